@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -211,23 +210,15 @@ func TestOccupied(t *testing.T) {
 				}
 				return
 			}
-			other := exec.Command(os.Args[0])
-			other.Env = append(os.Environ(), "NODE_TEST_ROLE="+role, "NODE_TEST_FILE="+file)
-			stdin := must[interface{ Close() error }](t)(other.StdinPipe())
-			stdout := must[interface{ Read([]byte) (int, error) }](t)(other.StdoutPipe())
-			if err := other.Start(); err != nil {
-				t.Fatal(err)
-			}
-			_, _ = stdout.Read(make([]byte, 4))
+			other, end := occupy(t, role, file, nil)
 			pid, held := locker(l.memory())
-			if held != (role == "locker") || held && pid != other.Process.Pid {
+			if held != (role == "locker") || held && pid != other {
 				t.Error(pid, held)
 			}
 			if err := l.occupied(); errors.Is(err, ErrInUse) == (role == "reader") {
 				t.Error(err)
 			}
-			_ = stdin.Close()
-			_ = other.Wait()
+			end()
 			if _, held := locker(l.memory()); held {
 				t.Error("the lock goes with its process")
 			}

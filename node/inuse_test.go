@@ -2,6 +2,7 @@ package node
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -51,6 +52,28 @@ func TestSupervisorWaitsForAnotherNodeos(t *testing.T) {
 			t.Logf("started %s after the end of the other process", time.Since(ended))
 			r.until("up", func(st Status) bool { return st.State == StateRunning })
 		})
+	}
+}
+
+// TestSupervisorNeverReplaysBesideAnother: nodeos reports a dirty state that another nodeos has opened meanwhile.
+func TestSupervisorNeverReplaysBesideAnother(t *testing.T) {
+	var pid int
+	r := newRig(t, "ok", func(c *Config) {
+		c.StartDown, c.Budget.Exits = true, 1
+		c.Stdout = func() (*os.File, error) { // between the check of the data and the start
+			pid, _ = occupy(t, "locker", c.DataDir+"/state/shared_memory.bin", nil)
+			return os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+		}
+	})
+	defer r.end() // before the other process ends, which would start the node again
+	if err := durable.Write(r.dir+"/data/state/dirty", nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Start(t.Context()); !errors.Is(err, ErrExited) || !strings.Contains(err.Error(), fmt.Sprintf("in use by nodeos, pid %d", pid)) {
+		t.Error(err)
+	}
+	if e := r.Status().LastExit; e.Cause != CauseInUse || e.Dirty() || e.Suspect || e.Hint() == "" || len(r.starts()) != 1 {
+		t.Error(e, r.starts())
 	}
 }
 

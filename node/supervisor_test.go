@@ -475,35 +475,6 @@ func TestSupervisorRefusals(t *testing.T) {
 	}
 }
 
-// TestSupervisorNeverReplaysBesideAnother: nodeos reports a dirty state that another nodeos has opened meanwhile.
-func TestSupervisorNeverReplaysBesideAnother(t *testing.T) {
-	var other *exec.Cmd
-	r := newRig(t, "ok", func(c *Config) {
-		c.StartDown, c.Budget.Exits = true, 1
-		c.Stdout = func() (*os.File, error) { // between the check of the data and the start
-			other = exec.Command(os.Args[0])
-			other.Env = append(os.Environ(), "NODE_TEST_ROLE=locker", "NODE_TEST_FILE="+c.DataDir+"/state/shared_memory.bin")
-			in := must[interface{ Close() error }](t)(other.StdinPipe())
-			t.Cleanup(func() { _ = in.Close(); _ = other.Wait() })
-			out := must[interface{ Read([]byte) (int, error) }](t)(other.StdoutPipe())
-			if err := other.Start(); err != nil {
-				return nil, err
-			}
-			_, _ = out.Read(make([]byte, 4))
-			return os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-		}
-	})
-	if err := durable.Write(r.dir+"/data/state/dirty", nil); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Start(t.Context()); !errors.Is(err, ErrExited) || !strings.Contains(err.Error(), fmt.Sprintf("in use by nodeos, pid %d", other.Process.Pid)) {
-		t.Error(err)
-	}
-	if e := r.Status().LastExit; e.Cause != CauseInUse || e.Dirty() || e.Suspect || e.Hint() == "" || len(r.starts()) != 1 {
-		t.Error(e, r.starts())
-	}
-}
-
 // underManager starts a manager in another process, with a child whose pid it returns. kill kills the manager and fails the test if the child
 // survives.
 func underManager(t *testing.T, env ...string) (manager *exec.Cmd, pid int, kill func(child string)) {
