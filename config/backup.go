@@ -17,65 +17,63 @@ import (
 	"roundtable/textfile"
 )
 
-// Backup sets where backups of this member's node go, how many are kept, and how they are made and restored. Requests can override some of it.
+// Backup controls this node's backups, retention and restores. Requests can override some keys.
 type Backup struct {
-	Repository string   `toml:"repository" change:"live"` // the repository for requests that name none; default: the first by name
-	Parallel   int      `toml:"parallel" change:"live"`   // segments worked on, and packs written or read, at a time; 0: by the number of processors
-	StepLimit  Duration `toml:"step_limit" change:"live"` // for one step of an operation on a backup; at most 168h
-	// folder that a backup is tried out in (`roundtable backup verify --trial`); it must have room for the whole of it; default: backup/scratch in the home
+	Repository string   `toml:"repository" change:"live"` // default repository; default: the first by name
+	Parallel   int      `toml:"parallel" change:"live"`   // segments processed and packs transferred in parallel; 0: based on CPU count
+	StepLimit  Duration `toml:"step_limit" change:"live"` // time limit per operation step; at most 168h
+	// directory for `roundtable backup verify --trial`; must fit a whole backup; default: `backup/scratch`
 	Scratch string `toml:"scratch" change:"live"`
-	// how long the data that a restore moved aside is kept; 0s: it is dropped when the node is proved back
+	// how long to keep data replaced by a restore; 0s: until the node is healthy again
 	KeepOld Duration `toml:"keep_old" change:"live"`
-	// executable that is run before a backup or restore stops anything; where it fails, so does the step, and nothing was stopped
+	// executable run before a backup or restore stops anything; an error fails the step, with nothing stopped
 	PreHook string `toml:"pre_hook" change:"live"`
-	// executable that is run when it is over; a failure is an alarm
+	// executable run afterward; an error raises an alarm
 	PostHook    string   `toml:"post_hook" change:"live"`
-	HookTimeout Duration `toml:"hook_timeout" change:"live"` // for each of them; killed after it, which is a failure
-	// executable that takes a snapshot of the node's volume, so that the node is down for a moment only: deploy/volume
+	HookTimeout Duration `toml:"hook_timeout" change:"live"` // kill and fail either hook after this long
+	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
 	VolumeDriver string `toml:"volume_driver" change:"live"`
-	// what happens to a database that nodeos reports as dirty: last, it is replayed, and restored if that is not possible; first, restored at once; off, never restored automatically
+	// when to restore a dirty nodeos database: last (if replay is impossible), first (immediately) or off
 	AutoRestore     string   `toml:"auto_restore" change:"manager"`
-	TrialLimit      Duration `toml:"trial_limit" change:"live"`      // for a node to come up on a backup that is tried out
-	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"` // for nodeos' chain snapshot: its block must become irreversible
+	TrialLimit      Duration `toml:"trial_limit" change:"live"`      // time limit for a trial node to start
+	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"` // time limit for a chain snapshot, whose block must become irreversible
 	// see below
 	Repositories map[string]Repository `toml:"repositories" change:"live"`
 }
 
-// Repository is one repository, by a name of its own that is the same on all members. A cloud's credentials come from the environment, from its own
-// files, or from env_file.
+// Repository is one repository, named the same on all members. Backups that no keep rule covers expire; without rules, all are kept.
 type Repository struct {
 	URL     string `toml:"url"`      // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
-	EnvFile string `toml:"env_file"` // file with the credentials for it, lines of NAME=value, mode 0600
-	// file with the age identities that it is encrypted for and read with, mode 0600, the same on all members: `roundtable backup keygen` makes one; default: not encrypted
+	EnvFile string `toml:"env_file"` // [credentials](#backup-credentials) as NAME=value lines, mode 0600
+	// age identities to encrypt and decrypt with (`roundtable backup keygen`), mode 0600, the same on all members; default: not encrypted
 	EncryptionKeyFile string   `toml:"encryption_key_file"`
-	Recipients        []string `toml:"recipients"`   // age recipients that may read it besides, such as one whose key is in a safe; post-quantum if the keys in encryption_key_file are
-	KeepLast          int      `toml:"keep_last"`    // backups of each kind that are kept, the newest. What no rule keeps expires; without any rule all are kept
-	KeepDaily         int      `toml:"keep_daily"`   // so many days that have one keep their newest
+	Recipients        []string `toml:"recipients"`   // extra age recipients, such as an offline key; must be post-quantum if encryption_key_file is
+	KeepLast          int      `toml:"keep_last"`    // keep the newest N backups of each kind
+	KeepDaily         int      `toml:"keep_daily"`   // keep each day's newest backup for N days that have one
 	KeepWeekly        int      `toml:"keep_weekly"`  // likewise for weeks
 	KeepMonthly       int      `toml:"keep_monthly"` // likewise for months
-	KeepWithin        Duration `toml:"keep_within"`  // all that are not older are kept
-	// of all that is kept, the oldest expire until the rest takes no more than this
+	KeepWithin        Duration `toml:"keep_within"`  // keep all backups up to this age
+	// expire the oldest kept backups until the rest fit this size
 	KeepBytes     Size `toml:"keep_bytes"`
-	UploadLimit   Size `toml:"upload_limit"`   // bytes a second, such as "20MiB"; default: no limit
+	UploadLimit   Size `toml:"upload_limit"`   // bytes per second, such as "20MiB"; default: no limit
 	DownloadLimit Size `toml:"download_limit"` // likewise
 }
 
-// Bootstrap sets what a node begins with. The first key that applies is used, in this order: the backup that is named, the chain snapshot that is named,
-// data that is there already, the latest chain snapshot, the archive, the script, the genesis file. One that is named is put in place once, whatever is there, which is moved aside.
-// If that fails, the node is not started, the manager tries it again, and an alarm has the reason. finalizers/ is never touched.
+// Bootstrap sets a node's initial data. The first available source wins: backup, snapshot, existing data, latest, archive, script, genesis. A
+// named backup or snapshot is installed once, moving existing data aside. On failure, the node stays stopped, and the manager raises an alarm
+// with the reason and retries. finalizers/ is never touched.
 //
-// A download lies in the folder restore of the node's data until it is unpacked. It resumes after an interruption. 1 GiB of that disk stays free, or more if nodeos
-// wants more. There must be
-// room for the download and for its contents, but not for both at once: when the room gets short, the part that is already unpacked is removed from the download.
+// Downloads are resumable and stay in restore/ in the data directory until unpacked. They leave 1 GiB free, or more if nodeos requires it. The
+// disk must fit the download and its contents, but not both at once: unpacked parts of the download are freed when space runs low.
 type Bootstrap struct {
-	Backup string `toml:"backup" change:"live"` // id of a backup in the repository backup.repository
-	// a chain snapshot: the path or https:// URL of a file as providers publish it (.bin, .bin.zst, .bin.gz, .tar.gz, ...), or the id of a backup of kind snapshot
+	Backup string `toml:"backup" change:"live"` // ID of a backup in backup.repository
+	// path or https:// URL of a chain snapshot (.bin, .bin.zst, .bin.gz, .tar.gz, ...), or a snapshot backup's ID
 	Snapshot string `toml:"snapshot" change:"live"`
-	Latest   bool   `toml:"latest" change:"live"`  // the newest chain snapshot of the cluster's chain in the repository backup.repository
-	Archive  string `toml:"archive" change:"live"` // a .tar.zst, .tar.gz, .tar.xz or .tar with the node's data folder: an https:// URL or a path
-	SHA256   string `toml:"sha256" change:"live"`  // of the archive, needed for a URL; without an archive, of the snapshot's file
-	Script   string `toml:"script" change:"live"`  // executable that fills the folder $ROUNDTABLE_FOLDER with what the data folder is to have
-	Genesis  string `toml:"genesis" change:"live"` // genesis.json that the chain begins with
+	Latest   bool   `toml:"latest" change:"live"`  // use this chain's newest snapshot in backup.repository
+	Archive  string `toml:"archive" change:"live"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
+	SHA256   string `toml:"sha256" change:"live"`  // checksum of the archive (required for a URL), otherwise of the snapshot file
+	Script   string `toml:"script" change:"live"`  // executable that writes the node's data to $ROUNDTABLE_FOLDER
+	Genesis  string `toml:"genesis" change:"live"` // the chain's genesis.json
 }
 
 // SnapshotFile reports whether Snapshot is a path or a URL and not the id of a backup.

@@ -15,7 +15,7 @@ import (
 // change tags the class of each key (class.go). After Load, or Finish for one made in code, everything optional is filled in
 // and every path is absolute.
 type Config struct {
-	// a cluster for trying things out: loopback only, no TLS, everybody is admin
+	// test cluster: loopback only, no TLS, everyone is admin
 	Sandbox   bool      `toml:"sandbox" change:"manager"`
 	Manager   Manager   `toml:"manager"`
 	Cluster   Cluster   `toml:"cluster"`
@@ -38,111 +38,110 @@ type Config struct {
 	flags   map[string]string
 }
 
-// Manager is this process: its name, where it listens and how it is reached.
+// Manager is this manager's identity and addresses.
 type Manager struct {
-	ID        string   `toml:"id" change:"manager"`        // this member's name in the cluster; it never changes
-	Home      string   `toml:"home" change:"manager"`      // folder for this manager's files; default: the folder of config.toml
-	API       string   `toml:"api" change:"manager"`       // host:port that the HTTP API listens on
-	Raft      string   `toml:"raft" change:"manager"`      // host:port that raft listens on (TCP)
-	Gossip    string   `toml:"gossip" change:"manager"`    // host:port that gossip listens on (TCP and UDP)
-	Advertise string   `toml:"advertise" change:"manager"` // host that the other members reach this one by; default: the host listened on
-	Join      []string `toml:"join" change:"manager"`      // gossip host:port of other members; empty: this one founds the cluster, if its home has the permission
+	ID        string   `toml:"id" change:"manager"`        // permanent member name
+	Home      string   `toml:"home" change:"manager"`      // directory for this manager's files; default: config.toml's directory
+	API       string   `toml:"api" change:"manager"`       // HTTP API listen host:port
+	Raft      string   `toml:"raft" change:"manager"`      // raft listen host:port (TCP)
+	Gossip    string   `toml:"gossip" change:"manager"`    // gossip listen host:port (TCP and UDP)
+	Advertise string   `toml:"advertise" change:"manager"` // host advertised to other members; default: the listen host
+	Join      []string `toml:"join" change:"manager"`      // other members' gossip host:port; empty: create the cluster, if this home is authorized to
 	Priority  int      `toml:"priority" change:"live"`     // higher is preferred as holder
-	// never chosen as holder automatically; a handoff may still name it
+	// never chosen as holder automatically; explicit handoffs still work
 	NoFailover bool `toml:"nofailover" change:"live"`
-	Witness    bool `toml:"witness" change:"manager"` // votes, has no node; [node] and [signer] must be left out
-	// for how long this member says that it is not ready before its node stops, so that load balancers turn away first; never while it produces
+	Witness    bool `toml:"witness" change:"manager"` // vote only, without a node; omit [node] and [signer]
+	// how long to report not ready before stopping the node, so load balancers drain it; skipped while producing
 	StopDelay Duration `toml:"stop_delay" change:"live"`
 	LogLevel  string   `toml:"log_level" change:"live"`     // debug, info, warn, error
 	LogFormat string   `toml:"log_format" change:"manager"` // text, json
-	// host:port for HAProxy's agent-check, in plain text and without a token: it answers up or down; empty: off
+	// host:port for HAProxy's agent-check (up or down; plain text, no token); empty: off
 	AgentCheck     string `toml:"agent_check" change:"manager"`
-	AgentCheckRole string `toml:"agent_check_role" change:"manager"` // what agent_check answers for: holder, standby, ready, synced, leader, live, public
+	AgentCheckRole string `toml:"agent_check_role" change:"manager"` // role to check: holder, standby, ready, synced, leader, live, public
 }
 
-// Cluster is what the founder writes into the cluster's state; later it is changed there and not here.
+// Cluster is the initial cluster state, written by the founder. Later edits here do not change it.
 type Cluster struct {
 	Name      string   `toml:"name" change:"manager"`      // the same on all members
-	Producers []string `toml:"producers" change:"manager"` // accounts that this cluster signs for; default: the node's
+	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
 }
 
 // Node is the local nodeos.
 type Node struct {
-	Path           string            `toml:"path" change:"node"`            // of nodeos; a bare name is looked up in PATH
-	Args           []string          `toml:"args" change:"node"`            // further arguments of nodeos
-	ConfigTemplate string            `toml:"config_template" change:"node"` // file with lines of config.ini that roundtable does not own
-	DataDir        string            `toml:"data_dir" change:"manager"`     // nodeos' data; default: node/data in the home
-	ConfigDir      string            `toml:"config_dir" change:"manager"`   // config.ini and logging.json are written here; default: node/config in the home
-	HTTP           string            `toml:"http" change:"manager"`         // host:port of nodeos' API; loopback only, it has no authentication
-	P2P            string            `toml:"p2p" change:"manager"`          // host:port that nodeos' p2p listens on
-	Peers          []string          `toml:"peers" change:"node"`           // p2p host:port of others
-	Producers      []string          `toml:"producers" change:"manager"`    // ours; default: the cluster's
-	Fence          string            `toml:"fence" change:"manager"`        // what keeps a node without the lease from signing: gate, the only one in this version
-	StartTimeout   Duration          `toml:"start_timeout" change:"live"`   // for nodeos to show a sign of work while it starts: CPU time, I/O, a line of its log; ended after it
-	StartLimit     Duration          `toml:"start_limit" change:"live"`     // for a start that works, but writes no line
-	StopTimeout    Duration          `toml:"stop_timeout" change:"live"`    // for nodeos to show a sign of work while it stops: I/O, a line of its log; killed after it, and then its database is dirty
-	StopLimit      Duration          `toml:"stop_limit" change:"live"`      // for a stop as a whole, such as one that writes a large state; killed after it
-	SnapshotEvery  Duration          `toml:"snapshot_every" change:"live"`  // how often a chain snapshot is made here that restores the node after a power loss; not by the holder near its slots; 0s: never
-	SnapshotKeep   int               `toml:"snapshot_keep" change:"live"`   // how many of these are kept
-	Watchdog       bool              `toml:"watchdog" change:"live"`        // act when the node receives no blocks, and before its disk is full; off: alerts only
-	CrashBudget    int               `toml:"crash_budget" change:"live"`    // ends within crash_window after which the node is no longer started
+	Path           string            `toml:"path" change:"node"`            // nodeos binary; a bare name is looked up in PATH
+	Args           []string          `toml:"args" change:"node"`            // extra nodeos arguments
+	ConfigTemplate string            `toml:"config_template" change:"node"` // file of config.ini lines that Roundtable does not manage
+	DataDir        string            `toml:"data_dir" change:"manager"`     // nodeos data directory; default: `node/data`
+	ConfigDir      string            `toml:"config_dir" change:"manager"`   // directory for the generated config.ini and logging.json; default: `node/config`
+	HTTP           string            `toml:"http" change:"manager"`         // nodeos API host:port; unauthenticated, so loopback only
+	P2P            string            `toml:"p2p" change:"manager"`          // p2p listen host:port
+	Peers          []string          `toml:"peers" change:"node"`           // peers' p2p host:port
+	Producers      []string          `toml:"producers" change:"manager"`    // producer accounts; default: cluster.producers
+	Fence          string            `toml:"fence" change:"manager"`        // what prevents signing without the lease; only gate is supported
+	StartTimeout   Duration          `toml:"start_timeout" change:"live"`   // stop a starting nodeos after this long without CPU, I/O or log activity
+	StartLimit     Duration          `toml:"start_limit" change:"live"`     // time limit for a start that is active but logs nothing
+	StopTimeout    Duration          `toml:"stop_timeout" change:"live"`    // kill a stopping nodeos after this long without I/O or log activity, leaving its database dirty
+	StopLimit      Duration          `toml:"stop_limit" change:"live"`      // kill a stopping nodeos after this long, even if it is still writing state
+	SnapshotEvery  Duration          `toml:"snapshot_every" change:"live"`  // interval between local chain snapshots for power-loss recovery; the holder takes none near its slots; 0s: never
+	SnapshotKeep   int               `toml:"snapshot_keep" change:"live"`   // local snapshots to keep
+	Watchdog       bool              `toml:"watchdog" change:"live"`        // intervene when the node receives no blocks or its disk is nearly full; false: only alert
+	CrashBudget    int               `toml:"crash_budget" change:"live"`    // stop restarting the node after this many crashes within crash_window
 	CrashWindow    Duration          `toml:"crash_window" change:"live"`    // see crash_budget
-	Env            map[string]string `toml:"env" change:"node"`             // added to nodeos' environment
-	// instead of config_template, for a manager in a pod: the ConfigMap with these lines, NAME or NAMESPACE/NAME, followed through Kubernetes' API
+	Env            map[string]string `toml:"env" change:"node"`             // extra nodeos environment variables
+	// replaces config_template in a pod: a ConfigMap (NAME or NAMESPACE/NAME), watched through the Kubernetes API
 	ConfigMap    string `toml:"config_map" change:"node"`
-	ConfigMapKey string `toml:"config_map_key" change:"node"` // the key in that ConfigMap
+	ConfigMapKey string `toml:"config_map_key" change:"node"` // key in that ConfigMap
 }
 
-// Signer is where the block signing keys are: in a file, or in another process that signs, such as keosd. nodeos has none of them, and the manager writes its
-// signature-provider lines.
+// Signer is the source of block signing keys: a file, or a signer such as keosd. nodeos never has them; the manager writes its signature-
+// provider lines.
 type Signer struct {
-	Kind    string   `toml:"kind" change:"manager"`     // file; or keosd, for a keosd or any server with its requests get_public_keys and sign_digest
-	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: keys in the home
-	URL     string   `toml:"url" change:"manager"`      // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port for another machine
-	Timeout Duration `toml:"timeout" change:"manager"`  // for one signature; a remote signer whose answers take longer counts as away; nodeos itself waits 400 ms
+	Kind    string   `toml:"kind" change:"manager"`     // file, or keosd for any server with keosd's get_public_keys and sign_digest
+	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: `keys`
+	URL     string   `toml:"url" change:"manager"`      // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
+	Timeout Duration `toml:"timeout" change:"manager"`  // time limit per signature; a slower remote signer counts as down; nodeos itself waits 400 ms
 }
 
-// Finalizer is a permission to choose which member's finalizer key votes. With it the cluster makes the holder's key the active one
-// (actfinkey) when the member with the active key is away.
+// Finalizer lets the cluster activate the holder's finalizer key (actfinkey) when the member with the active key is down.
 type Finalizer struct {
-	Account    string `toml:"account" change:"manager"`    // whose finalizer keys they are; default: the only one of cluster.producers
-	Permission string `toml:"permission" change:"manager"` // of that account, linked to eosio::actfinkey and to nothing else
-	KeyFile    string `toml:"key_file" change:"manager"`   // private key of the permission, mode 0600; empty: the cluster leaves the active key alone
+	Account    string `toml:"account" change:"manager"`    // owner of the finalizer keys; default: the sole account in cluster.producers
+	Permission string `toml:"permission" change:"manager"` // account permission linked only to eosio::actfinkey
+	KeyFile    string `toml:"key_file" change:"manager"`   // the permission's private key, mode 0600; empty: never switch the active key
 }
 
 // Lease is how far ahead the holder may sign.
 type Lease struct {
-	Slots int `toml:"slots" change:"manager"` // L: slots of 500 ms; more lets a longer election pass, and costs as much at a failover
+	Slots int `toml:"slots" change:"manager"` // lease length L in 500 ms slots; a longer lease survives longer elections but delays failover equally
 }
 
 // Raft is the raft group's timing.
 type Raft struct {
-	Heartbeat         Duration `toml:"heartbeat" change:"manager"`          // how long a follower waits for the leader before it asks for an election
-	Election          Duration `toml:"election" change:"manager"`           // how long an election may take before the next try
-	SnapshotThreshold int      `toml:"snapshot_threshold" change:"manager"` // entries between two raft snapshots
-	TrailingLogs      int      `toml:"trailing_logs" change:"manager"`      // entries kept behind a raft snapshot
+	Heartbeat         Duration `toml:"heartbeat" change:"manager"`          // how long a follower waits for the leader before calling an election
+	Election          Duration `toml:"election" change:"manager"`           // time limit per election attempt
+	SnapshotThreshold int      `toml:"snapshot_threshold" change:"manager"` // entries between raft snapshots
+	TrailingLogs      int      `toml:"trailing_logs" change:"manager"`      // entries kept after taking a raft snapshot
 }
 
-// Upgrade sets where versions of nodeos come from that are not in the folder versions yet, and how upgrades go. Requests can override some of it.
+// Upgrade controls nodeos downloads and upgrades. Requests can override some keys.
 type Upgrade struct {
-	AutoInstall bool   `toml:"auto_install" change:"live"` // fetch a version that is not there; off: an operator puts its folder into versions, on each member
-	Source      string `toml:"source" change:"live"`       // where from: `file:///DIR/nodeos-{version}.tar.gz`, `https://HOST/{tag}/nodeos-{arch}.deb`, or `github.com/OWNER/REPO`; {tag}, {version} (the tag without v), {os} and {arch} are filled in
-	Asset       string `toml:"asset" change:"live"`        // which file of a release: a name or a pattern such as `antelope-spring_{version}_{arch}.deb`; default: the only one that may be it
-	Checksums   string `toml:"checksums" change:"live"`    // file with its SHA-256: a URL, or a name beside the asset, {asset} being that one's name; default: as given by the release, or the usual names
-	Binary      string `toml:"binary" change:"live"`       // nodeos in the asset: a name, wherever it is there, or a path
-	// file with the bearer token for the source, mode 0600
+	AutoInstall bool   `toml:"auto_install" change:"live"` // download missing versions; false: put them in versions/ on each member yourself
+	Source      string `toml:"source" change:"live"`       // `file:///DIR/nodeos-{version}.tar.gz`, `https://HOST/{tag}/nodeos-{arch}.deb` or `github.com/OWNER/REPO`; expands {tag}, {version} (the tag without v), {os} and {arch}
+	Asset       string `toml:"asset" change:"live"`        // release file name or pattern, such as `antelope-spring_{version}_{arch}.deb`; default: the only candidate
+	Checksums   string `toml:"checksums" change:"live"`    // SHA-256 file: a URL, or a file next to the asset; expands {asset} to the asset's name; default: the release's checksum, or common names
+	Binary      string `toml:"binary" change:"live"`       // path of nodeos in the asset, or a name to search for
+	// bearer token for the source, mode 0600
 	TokenFile string `toml:"token_file" change:"live"`
-	// how often a connection that was lost is tried again without having come further
+	// maximum reconnects without progress
 	ConnectionRetries int               `toml:"connection_retries" change:"live"`
-	Folders           map[string]string `toml:"folders" change:"live"` // by the tag of a version: a folder that has it, used instead of versions/TAG
-	// versions that stay beside the present one and the one before it; older ones are removed after an upgrade
+	Folders           map[string]string `toml:"folders" change:"live"` // directories by version tag, overriding versions/TAG
+	// versions to keep besides the current and previous; upgrades remove older ones
 	Keep int `toml:"keep" change:"live"`
-	// executable that is run on each member before its node is stopped for an upgrade; where it fails, nothing is stopped
+	// executable run on each member before an upgrade stops its node; if it fails, nothing is stopped
 	Hook        string   `toml:"hook" change:"live"`
-	HookTimeout Duration `toml:"hook_timeout" change:"live"` // for the hook; killed after it, which is a failure
-	// for one member of a restart, an upgrade or a rollout, from the stop of its node to the proof that it is back; at most 1h; default: 10m, or 5m more than node.stop_timeout
+	HookTimeout Duration `toml:"hook_timeout" change:"live"` // kill and fail the hook after this long
+	// time limit per member in a restart, upgrade or rollout, from stop to healthy; at most 1h; default: 10m, or node.stop_timeout plus 5m if longer
 	StepTimeout Duration `toml:"step_timeout" change:"live"`
-	Rollout     string   `toml:"rollout" change:"live"` // auto: changes of the node's settings in this file or in its template are rolled out automatically; manual: by roundtable rollout
+	Rollout     string   `toml:"rollout" change:"live"` // when to apply node changes in this file or the template: auto, or manual (`roundtable rollout`)
 }
 
 // Values of upgrade.rollout.
@@ -151,16 +150,16 @@ const (
 	RolloutManual = "manual"
 )
 
-// TLS names the files that raft, gossip and API are secured with.
+// TLS secures raft, gossip and the API.
 type TLS struct {
-	Off       bool     `toml:"off" change:"manager"`        // no TLS at all: loopback only
-	CA        string   `toml:"ca" change:"manager"`         // the certificates of the cluster's CA, of both while one takes over from another; default: tls/ca.pem in the home
-	CAKey     string   `toml:"ca_key" change:"manager"`     // the CA's key, mode 0600; a member without it asks one that has it; default: tls/ca.key in the home, if it is there
-	Cert      string   `toml:"cert" change:"manager"`       // this member's certificate; default: tls/cert.pem in the home
-	Key       string   `toml:"key" change:"manager"`        // its private key, mode 0600; default: tls/key.pem in the home
-	GossipKey string   `toml:"gossip_key" change:"manager"` // file with the 32 bytes, in base64, that gossip is encrypted with, mode 0600; default: tls/gossip.key in the home
-	Renew     bool     `toml:"renew" change:"manager"`      // renew the certificate automatically when a third of its life is left; off: the operator replaces the files
-	Hosts     []string `toml:"hosts" change:"live"`         // further names and addresses that clients reach this member's API by, such as a load balancer's
+	Off       bool     `toml:"off" change:"manager"`        // disable TLS; loopback only
+	CA        string   `toml:"ca" change:"manager"`         // cluster CA certificate, or both during a rotation; default: `tls/ca.pem`
+	CAKey     string   `toml:"ca_key" change:"manager"`     // CA key, mode 0600; a member without it asks one that has it; default: `tls/ca.key`, if present
+	Cert      string   `toml:"cert" change:"manager"`       // this member's certificate; default: `tls/cert.pem`
+	Key       string   `toml:"key" change:"manager"`        // its private key, mode 0600; default: `tls/key.pem`
+	GossipKey string   `toml:"gossip_key" change:"manager"` // gossip encryption key file (32 bytes, base64), mode 0600; default: `tls/gossip.key`
+	Renew     bool     `toml:"renew" change:"manager"`      // renew the certificate with a third of its lifetime left; false: replace the files yourself
+	Hosts     []string `toml:"hosts" change:"live"`         // extra names and addresses for this member's API, such as a load balancer's
 }
 
 // Duration is a time.Duration that is written as Go writes one: "300ms", "1m30s".

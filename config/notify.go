@@ -13,14 +13,14 @@ import (
 	"roundtable/textfile"
 )
 
-// Notify sets who is told of failovers and alerts. Of the members with such a section one tells, and the next one if it cannot: give all members the same.
+// Notify reports failovers and alerts. One configured member sends, and the next takes over if it cannot, so configure all members alike.
 type Notify struct {
-	OnEvent     string   `toml:"on_event" change:"live"`     // executable that is run for each message, with the message as JSON on its stdin and its main parts in the environment
-	HookTimeout Duration `toml:"hook_timeout" change:"live"` // for on_event; killed after it, which is a failure
-	WebhookFile string   `toml:"webhook_file" change:"live"` // file with the URL that each message is posted to, mode 0600
-	Format      string   `toml:"format" change:"live"`       // what the webhook takes: json, slack, discord, telegram, ntfy
-	Severity    string   `toml:"severity" change:"live"`     // the least severity that is told: critical, warning, info
-	History     []string `toml:"history" change:"live"`      // kinds of lines of the history that are told as well, such as `lease.transferred`, or `operation` for all that begin with it
+	OnEvent     string   `toml:"on_event" change:"live"`     // executable run per message, with JSON on stdin and the main fields in the environment
+	HookTimeout Duration `toml:"hook_timeout" change:"live"` // kill and fail on_event after this long
+	WebhookFile string   `toml:"webhook_file" change:"live"` // file with the URL to post messages to, mode 0600
+	Format      string   `toml:"format" change:"live"`       // webhook format: json, slack, discord, telegram, ntfy
+	Severity    string   `toml:"severity" change:"live"`     // minimum severity: critical, warning, info
+	History     []string `toml:"history" change:"live"`      // history kinds to send too, such as `lease.transferred`, or prefixes, such as `operation`
 }
 
 // Values of notify.format.

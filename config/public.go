@@ -9,18 +9,19 @@ import (
 	"roundtable/publicapi"
 )
 
-// PublicAPI is a port where everybody may read the chain through the local nodeos, and send transactions. It is plain HTTP and open only while the node is synced.
+// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It is plain HTTP and uses that node only while it is
+// synced.
 type PublicAPI struct {
-	Listen string `toml:"listen" change:"manager"` // host:port to listen on, such as `0.0.0.0:9999`; empty: off
-	// paths of nodeos' API that pass beside the usual ones of /v1/chain/, such as `/v1/trace_api/get_block`
+	Listen string `toml:"listen" change:"manager"` // listen host:port, such as `0.0.0.0:9999`; empty: off
+	// paths allowed besides the standard /v1/chain/ ones, such as `/v1/trace_api/get_block`
 	Paths []string `toml:"paths" change:"live"`
-	// by id: host:port of other members' public APIs, which answer while the node here is not synced; default: their hosts with the port of listen
+	// other members' public API host:port by ID, used while this node is not synced; default: their hosts, with listen's port
 	Members        map[string]string `toml:"members" change:"live"`
-	AllowOrigin    string            `toml:"allow_origin" change:"live"`    // origin of the web pages that may use it, such as `https://wallet.example.org`; `*`: all, empty: none
-	MaxConnections int               `toml:"max_connections" change:"live"` // open at a time; more are closed at once
-	MaxRequests    int               `toml:"max_requests" change:"manager"` // that nodeos works on at a time; others wait
-	Timeout        Duration          `toml:"timeout" change:"live"`         // for nodeos to answer; at most 1m
-	Cache          Size              `toml:"cache" change:"live"`           // memory for answers that are kept: get_info for 100 ms, irreversible blocks for 10 minutes; 0: none
+	AllowOrigin    string            `toml:"allow_origin" change:"live"`    // allowed CORS origin, such as `https://wallet.example.org`; `*`: all, empty: none
+	MaxConnections int               `toml:"max_connections" change:"live"` // maximum open connections; extra ones are closed immediately
+	MaxRequests    int               `toml:"max_requests" change:"manager"` // maximum concurrent nodeos requests; others wait
+	Timeout        Duration          `toml:"timeout" change:"live"`         // nodeos response timeout; at most 1m
+	Cache          Size              `toml:"cache" change:"live"`           // response cache size; keeps get_info for 100 ms, irreversible blocks for 10 minutes; 0: off
 }
 
 var defaultPublicAPI = PublicAPI{AllowOrigin: "*", MaxConnections: 1000, MaxRequests: 64, Timeout: Duration(10 * time.Second), Cache: 64 << 20}

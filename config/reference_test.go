@@ -29,10 +29,10 @@ const referenceHead = `# Configuration: config.toml
 
 - Environment variables override it: ` + "`ROUNDTABLE_SECTION_KEY`" + `, with lists like ` + "`a:9060,b:9060`" + `.
 - Unknown keys are errors. All errors are reported together, each with a hint.
-- Relative paths start in the home. Durations are written ` + "`300ms`, `2m`, `1h30m`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
-- A changed file is checked as a whole. The column *change* says when a key takes effect: ` + "`live`" + `, at once; ` + "`node`" + `, with the node's
-  next start, which is [rolled out](../operate.md#change-nodeos-configuration); ` + "`manager`" + `, with ` + "`systemctl restart roundtable`" + `.
-- Secrets are in files of their own, which the keys name.
+- Paths, including defaults, are relative to the home. Durations are written ` + "`300ms`, `2m`, `1h30m`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
+- A changed file is validated as a whole. The *change* column says when a key takes effect: ` + "`live`" + `, immediately; ` + "`node`" + `, at the node's
+  next start, which is [rolled out](../operate.md#change-nodeos-configuration); ` + "`manager`" + `, after ` + "`systemctl restart roundtable`" + `.
+- Secrets go in separate files.
 `
 
 // TestReference holds docs/reference/config.md to the keys, defaults and comments of this package.
@@ -70,7 +70,7 @@ func referenceText(t *testing.T) string {
 			section, tables = in, ""
 			heading, about := "## ["+in+"]", said[owner.Name()]
 			if in == "" {
-				heading, about = "## At the top", "Before the first section."
+				heading, about = "## Top level", "Before the first section."
 			}
 			fmt.Fprintf(&b, "\n%s\n\n%s\n\n| key | value | default | change | meaning |\n|---|---|---|---|---|\n", heading, about)
 		}
@@ -86,7 +86,7 @@ func referenceText(t *testing.T) string {
 const credentials = `
 ## Backup credentials
 
-They come from the manager's environment, the cloud's own files, or ` + "`env_file`" + `, which takes these variables:
+Credentials come from the manager's environment, the cloud provider's files, or ` + "`env_file`" + `, which takes these variables:
 
 | store | variables |
 |---|---|
@@ -99,14 +99,14 @@ They come from the manager's environment, the cloud's own files, or ` + "`env_fi
 | with a service principal | ` + "`AZURE_TENANT_ID`, `AZURE_CLIENT_ID`, and `AZURE_CLIENT_SECRET` or `AZURE_CLIENT_CERTIFICATE_PATH` (`AZURE_CLIENT_CERTIFICATE_PASSWORD`, `AZURE_CLIENT_SEND_CERTIFICATE_CHAIN`)" + ` |
 | with a workload or managed identity | ` + "`AZURE_TENANT_ID`, `AZURE_CLIENT_ID`, `AZURE_FEDERATED_TOKEN_FILE`" + ` |
 | in another Azure cloud | ` + "`AZURE_AUTHORITY_HOST`, `AZURE_STORAGE_DOMAIN`" + ` |
-| all | ` + "`SSL_CERT_FILE`: a private authority's certificate" + ` |
+| all | ` + "`SSL_CERT_FILE`: a private CA certificate" + ` |
 `
 
 // tableText is a section of its own for the entries of a table.
 func tableText(t *testing.T, f field, of reflect.Type, said map[string]string) string {
 	t.Helper()
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n### [%s.NAME]\n\n%s Each counts at once (`%s`); the environment has only `%s`, for all of them, as TOML.\n\n| key | value | default | meaning |\n|---|---|---|---|\n",
+	fmt.Fprintf(&b, "\n### [%s.NAME]\n\n%s Changes are `%s`. The only environment override is `%s`: all entries, as TOML.\n\n| key | value | default | meaning |\n|---|---|---|---|\n",
 		f.key, said[of.Name()], f.class, env(f.key))
 	for _, in := range f.inside("") {
 		meaning, byDefault := meanings(t, said, of, in)
@@ -149,15 +149,15 @@ func kindWords(t *testing.T, f field) string {
 	case map[string]Repository:
 		return "table of sections"
 	case string:
-		return "text"
+		return "string"
 	case bool:
-		return "true, false"
+		return "boolean"
 	case int:
 		return "number"
 	case []string:
-		return "list of texts"
+		return "string list"
 	case map[string]string:
-		return "table of texts"
+		return "string table"
 	}
 	t.Errorf("%s: no words for a %s", f.key, f.value.Type())
 	return ""

@@ -35,11 +35,11 @@ const commonFlag = "roundtable_common"
 // reaches adds the flags for the server to ask.
 func (a *app) reaches(f *pflag.FlagSet) {
 	own := pflag.NewFlagSet("", pflag.ContinueOnError)
-	own.StringSliceVar(&a.flags.servers, "server", nil, "`URL` of any member's API, or several: the next one is asked when one is slow; https://, http:// or unix:///PATH (ROUNDTABLE_SERVER)")
-	own.StringVar(&a.flags.home, "home", "", "home `DIR` of a manager on this machine: its socket is asked, which needs no token (ROUNDTABLE_HOME)")
-	own.StringVar(&a.flags.tokenFile, "token-file", "", "`FILE` with the token, - for stdin (ROUNDTABLE_TOKEN_FILE)")
-	own.StringVar(&a.flags.token, "token", "", "the `TOKEN` itself, which others on this machine can see: rather --token-file, or ROUNDTABLE_TOKEN")
-	own.StringVar(&a.flags.ca, "ca", "", "`FILE` with the cluster's CA certificate (ROUNDTABLE_CA)")
+	own.StringSliceVar(&a.flags.servers, "server", nil, "API `URL` of one or more members, tried in turn: https://, http:// or unix:///PATH (ROUNDTABLE_SERVER)")
+	own.StringVar(&a.flags.home, "home", "", "local manager's home `DIR`; its socket needs no token (ROUNDTABLE_HOME)")
+	own.StringVar(&a.flags.tokenFile, "token-file", "", "token `FILE`, - for stdin (ROUNDTABLE_TOKEN_FILE)")
+	own.StringVar(&a.flags.token, "token", "", "API `TOKEN`, visible to other local users; prefer --token-file or ROUNDTABLE_TOKEN")
+	own.StringVar(&a.flags.ca, "ca", "", "cluster CA certificate `FILE` (ROUNDTABLE_CA)")
 	mark(own, f)
 }
 
@@ -77,7 +77,7 @@ func (a *app) asks(cmd *cobra.Command) *cobra.Command {
 	own := cmd.Flags()
 	a.reaches(own)
 	one := pflag.NewFlagSet("", pflag.ContinueOnError)
-	one.StringVar(&a.flags.context, "context", "", "`NAME` of a context, see: roundtable context (ROUNDTABLE_CONTEXT)")
+	one.StringVar(&a.flags.context, "context", "", "context `NAME`; see roundtable context (ROUNDTABLE_CONTEXT)")
 	mark(one, own)
 	_ = cmd.RegisterFlagCompletionFunc("context", a.completeContexts) // fails only without the flag
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {

@@ -24,7 +24,7 @@ func (a *app) attachCommand() *cobra.Command {
 	dry := false
 	c := &cobra.Command{
 		Use:   "attach",
-		Short: "Bring a nodeos that runs here into a cluster, with its data and its production",
+		Short: "Add a running local nodeos to a cluster, keeping its data and production",
 		Long: `Brings a nodeos that runs here into a cluster: one under systemd, in a container, or started by scripts. It shows first
 what it will change. The data stays where it is. If the node produces, it is replaced in the gap after its window. A
 run that was interrupted can be repeated; roundtable detach is the way back.`,
@@ -39,24 +39,24 @@ run that was interrupted can be repeated; roundtable detach is the way back.`,
 	}
 	d := config.Default()
 	f := a.mayAsk(c).Flags()
-	f.StringVar(&o.Unit, "unit", "", "`NAME` of the systemd unit that runs nodeos (default: the only nodeos here)")
+	f.StringVar(&o.Unit, "unit", "", "`NAME` of nodeos' systemd unit (default: the only local nodeos)")
 	f.IntVar(&o.PID, "pid", 0, "`PID` of nodeos")
-	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` that starts nodeos, where no unit or container does")
-	f.StringVar(&o.StopCommand, "stop-command", "", "`COMMAND` that stops it and waits until it has ended")
-	f.StringVar(&l.cluster, "cluster", "", "found the cluster `NAME` with this node")
-	f.StringVar(&l.join, "join", "", "join a cluster: the `STRING` that roundtable member add printed, - for stdin")
-	f.StringVar(&l.id, "id", "m1", "with --cluster: this member's `ID`, for good")
-	f.StringSliceVar(&l.producers, "producers", nil, "with --cluster: `ACCOUNT`s to sign for (default: those of nodeos)")
-	f.StringVar(&l.advertise, "advertise", "", "`HOST` by which the other members reach this one (default: this machine's name)")
-	f.StringVar(&l.home, "home", filepath.Dir(localSocket), "`DIR` to make: the manager's home")
-	f.StringVar(&l.nodeos, "nodeos", "", "`PATH` of nodeos (default: the program that runs)")
-	f.StringVar(&l.keyFile, "key-file", "", "`FILE` with the producer's private key, where nodeos has none; mode 0600")
-	f.StringVar(&l.api, "api", everywhere(d.Manager.API), "`HOST:PORT` that the API listens on")
-	f.StringVar(&l.raft, "raft", everywhere(d.Manager.Raft), "`HOST:PORT` that raft listens on")
-	f.StringVar(&l.gossip, "gossip", everywhere(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
+	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` to start nodeos without a unit or container")
+	f.StringVar(&o.StopCommand, "stop-command", "", "`COMMAND` to stop nodeos and wait until it exits")
+	f.StringVar(&l.cluster, "cluster", "", "create cluster `NAME` with this node")
+	f.StringVar(&l.join, "join", "", "join `STRING` from roundtable members add, - for stdin")
+	f.StringVar(&l.id, "id", "m1", "with --cluster: permanent member `ID`")
+	f.StringSliceVar(&l.producers, "producers", nil, "with --cluster: producer `ACCOUNT`s (default: the node's)")
+	f.StringVar(&l.advertise, "advertise", "", "`HOST` advertised to other members (default: the hostname)")
+	f.StringVar(&l.home, "home", filepath.Dir(localSocket), "home `DIR` to create")
+	f.StringVar(&l.nodeos, "nodeos", "", "`PATH` of nodeos (default: the running binary)")
+	f.StringVar(&l.keyFile, "key-file", "", "producer's private key `FILE` (mode 0600), if nodeos has no key")
+	f.StringVar(&l.api, "api", everywhere(d.Manager.API), "API listen `HOST:PORT`")
+	f.StringVar(&l.raft, "raft", everywhere(d.Manager.Raft), "raft listen `HOST:PORT`")
+	f.StringVar(&l.gossip, "gossip", everywhere(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
 	f.StringVar(&o.ManagerStart, "manager-start", "", "`COMMAND` that starts the manager and returns (default: systemctl enable --now roundtable)")
 	f.StringVar(&o.ManagerStop, "manager-stop", "", "`COMMAND` that stops the manager")
-	f.BoolVar(&dry, "dry-run", false, "show what would change, and change nothing")
+	f.BoolVar(&dry, "dry-run", false, "only show what would change")
 	return c
 }
 

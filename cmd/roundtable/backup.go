@@ -18,7 +18,7 @@ const backupTime = 24 * time.Hour
 
 func (a *app) backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "backup", Aliases: []string{"backups"}, Short: "Backups of the nodes: make, list, verify and restore them", Args: only(),
+		Use: "backup", Aliases: []string{"backups"}, Short: "Create, list, verify and restore backups", Args: only(),
 		Long: `Backups are stored in repositories: a folder, S3, Google Storage or Azure, set in
 [backup.repositories.NAME] of config.toml. Standbys make and restore them, never the holder. See
 also: roundtable plan, which makes them regularly.
@@ -47,12 +47,12 @@ func (f *taskFlags) flags(a *app, cmd *cobra.Command, member string) {
 		set.StringVar(&f.member, "member", "", member)
 		_ = cmd.RegisterFlagCompletionFunc("member", a.completeMember) // fails only without the flag
 	}
-	set.StringVar(&f.limit, "limit", "", "how long a step may take, up to 7d; default: as configured")
-	set.StringVar(&f.queue, "queue", "", "how long to wait for an operation that is in the way; default: not at all, be refused then")
+	set.StringVar(&f.limit, "limit", "", "time limit per step, up to 7d (default: backup.step_limit)")
+	set.StringVar(&f.queue, "queue", "", "maximum wait for a conflicting operation (default: fail immediately)")
 }
 
 func (f *taskFlags) in(a *app, cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.repository, "repository", "", "`NAME` of the repository, as in config.toml; default: the one that is used by default")
+	cmd.Flags().StringVar(&f.repository, "repository", "", "repository `NAME` in config.toml (default: backup.repository)")
 	_ = cmd.RegisterFlagCompletionFunc("repository", a.completeRepository) // fails only without the flag
 }
 
@@ -74,7 +74,7 @@ func (a *app) backupCreateCommand() *cobra.Command {
 	var f taskFlags
 	kind, keep := "", ""
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "create", Aliases: []string{"make"}, Short: "Have a backup made, by the best standby for it", Args: cobra.NoArgs,
+		Use: "create", Aliases: []string{"make"}, Short: "Back up the best standby", Args: cobra.NoArgs,
 		Long: `data: blocks, state and the rest of the node's data folder. The node is stopped cleanly for a copy
 of its state on its own disk and restarted; then the copy is stored. Without room for a copy, the
 node stays down until all is stored.
@@ -100,14 +100,14 @@ ended.`,
 		},
 	}), backupTime)
 	kindFlag(cmd, &kind, fsm.CopiesData)
-	f.flags(a, cmd, "`ID` of the member whose node it is to be of; default: the best standby for it")
+	f.flags(a, cmd, "member `ID` to back up (default: the best standby)")
 	f.in(a, cmd)
-	cmd.Flags().StringVar(&keep, "keep", "", "how long it is kept, such as 30d; default: the repository's retention")
+	cmd.Flags().StringVar(&keep, "keep", "", "retention, such as 30d (default: the repository's)")
 	return cmd
 }
 
 func kindFlag(cmd *cobra.Command, kind *string, def string) {
-	cmd.Flags().StringVar(kind, "kind", def, "data: blocks and state; snapshot: a chain snapshot")
+	cmd.Flags().StringVar(kind, "kind", def, "data (blocks and state) or snapshot (chain snapshot)")
 	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions([]string{fsm.CopiesData, fsm.CopiesSnapshot}, cobra.ShellCompDirectiveNoFileComp)) // fails only without the flag
 }
 
@@ -122,7 +122,7 @@ func (a *app) backupListCommand() *cobra.Command {
 	var from repositoryFlags
 	filters := map[string]*string{"kind": new(string), "state": new(string), "repository": new(string), "member": new(string)}
 	cmd := a.asks(&cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the backups, newest first", Args: cobra.NoArgs,
+		Use: "list", Aliases: []string{"ls"}, Short: "List backups, newest first", Args: cobra.NoArgs,
 		Long: `Lists the backups that the cluster knows, newest first; with --url those in a repository, without a
 manager.`,
 		Example: "roundtable backup list\nroundtable backup list --kind data --state done\nroundtable backup list --url s3://backups/eos --env-file s3.env --key-file backup.key",
@@ -147,8 +147,8 @@ manager.`,
 			return a.get(cmd.Context(), path, &list, func(w *printer) { a.printBackups(w, list) })
 		},
 	})
-	for name, what := range map[string]string{"kind": "data or snapshot", "state": "running, done, damaged, failed or expired", "repository": "`NAME` of a repository", "member": "`ID` of a member"} {
-		cmd.Flags().StringVar(filters[name], name, "", "only these: "+what)
+	for name, what := range map[string]string{"kind": "kind: data or snapshot", "state": "state: running, done, damaged, failed or expired", "repository": "repository `NAME`", "member": "member `ID`"} {
+		cmd.Flags().StringVar(filters[name], name, "", "filter by "+what)
 	}
 	from.flags(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("member", a.completeMember) // fails only without the flag
@@ -160,7 +160,7 @@ manager.`,
 
 func (a *app) backupShowCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "show ID", Short: "One backup with all that is known of it", Args: cobra.ExactArgs(1),
+		Use: "show ID", Short: "Show backup details", Args: cobra.ExactArgs(1),
 		Example: "roundtable backup show 20261121-033000-1a2b3c4d", ValidArgsFunction: a.completeBackups,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var b api.Backup

@@ -20,7 +20,7 @@ func (a *app) backupVerifyCommand() *cobra.Command {
 	var from repositoryFlags
 	trial := false
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "verify ID", Aliases: []string{"test"}, Short: "Read all of a backup, or have a node come up on it", Args: cobra.ExactArgs(1),
+		Use: "verify ID", Aliases: []string{"test"}, Short: "Verify a backup with a full read or a trial restore", Args: cobra.ExactArgs(1),
 		Long: `Reads a backup and compares it with its checksums; a damaged one is marked as such. With --trial a
 standby restores it into a scratch folder and starts a node on it, alone, which must reach the
 backup's block. Needs the role operate.
@@ -44,8 +44,8 @@ Prints the id of the operation and returns; with --wait, when it has ended.`,
 			return a.begin(cmd, backupPath(args[0])+"/verify", body)
 		},
 	}), backupTime)
-	cmd.Flags().BoolVar(&trial, "trial", false, "restore it into a scratch folder and start a node on it")
-	f.flags(a, cmd, "`ID` of the member that does it; default: the standby that is needed least")
+	cmd.Flags().BoolVar(&trial, "trial", false, "restore to a scratch directory and start a node there")
+	f.flags(a, cmd, "member `ID` to run on (default: the least needed standby)")
 	from.flags(cmd)
 	return cmd
 }
@@ -55,7 +55,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	var from repositoryFlags
 	folder := ""
 	cmd := a.mayAsk(a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "restore ID", Short: "Replace the data of a member's node by a backup", Args: cobra.ExactArgs(1),
+		Use: "restore ID", Short: "Replace a node's data with a backup", Args: cobra.ExactArgs(1),
 		Long: `Fetches and verifies the backup while the node runs, after a check for free space. Then stops the
 node, moves its data aside and starts it on the backup's. If the node does not come back, its former
 data is restored. Never on the holder: hand production over first. Needs the role operate. Prints
@@ -88,9 +88,9 @@ then a node's data folder.`,
 			return a.begin(cmd, backupPath(args[0])+"/restore", body)
 		},
 	}), backupTime))
-	f.flags(a, cmd, "`ID` of the member whose node gets the backup")
+	f.flags(a, cmd, "target member `ID`")
 	from.flags(cmd)
-	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` that the backup is written into, which must be empty or not there")
+	cmd.Flags().StringVar(&folder, "to", "", "with --url: target `DIR`, new or empty")
 	return cmd
 }
 
@@ -106,7 +106,7 @@ func (a *app) restoreQuestion(cmd *cobra.Command, id, member string) (string, er
 
 func (a *app) backupRemoveCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
-		Use: "rm ID...", Aliases: []string{"remove", "expire"}, Short: "Give backups up: the next sweep removes them", Args: cobra.MinimumNArgs(1),
+		Use: "rm ID...", Aliases: []string{"remove", "expire"}, Short: "Expire backups; the next sweep removes them", Args: cobra.MinimumNArgs(1),
 		Long: `Marks backups as expired: no restore takes them, and the next sweep removes them from their
 repository and from the list. Sweeps run automatically; roundtable backup sweep runs one now. Pinned
 backups are refused. Needs the role admin.`,
@@ -196,7 +196,7 @@ func (a *app) eachBackup(cmd *cobra.Command, ids []string, method string, body a
 
 func (a *app) backupPinCommand(pin bool) *cobra.Command {
 	c := &cobra.Command{
-		Use: "pin ID...", Short: "Keep backups until they are unpinned", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeMoreBackups,
+		Use: "pin ID...", Short: "Keep backups until unpinned", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeMoreBackups,
 		Long: `A pinned backup does not expire, whatever the retention is, and cannot be removed. Needs the role
 operate.`,
 		Example: "roundtable backup pin 20261121-033000-1a2b3c4d",
@@ -215,7 +215,7 @@ operate.`,
 func (a *app) backupSetCommand() *cobra.Command {
 	expires := ""
 	cmd := a.asks(&cobra.Command{
-		Use: "set ID...", Short: "Say when backups expire", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeMoreBackups,
+		Use: "set ID...", Short: "Set when backups expire", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeMoreBackups,
 		Long: `Sets when backups expire: a length of time from now, a time, or retention for the repository's
 rules.
 Later than before needs the role operate, sooner the role admin.`,
@@ -235,7 +235,7 @@ Later than before needs the role operate, sooner the role admin.`,
 			return a.eachBackup(cmd, args, http.MethodPatch, map[string]any{"expires": when}, func(api.Backup) bool { return false }, func(w *printer, b api.Backup) { w.line("backup %s expires %s", b.ID, a.expiryOf(b)) })
 		},
 	})
-	cmd.Flags().StringVar(&expires, "expires", "", "`WHEN`: such as 90d, 2027-01-31T00:00:00Z, or retention")
+	cmd.Flags().StringVar(&expires, "expires", "", "`WHEN` to expire: a duration (90d), a time (2027-01-31T00:00:00Z) or retention")
 	return cmd
 }
 
@@ -243,7 +243,7 @@ func (a *app) backupSweepCommand() *cobra.Command {
 	var f taskFlags
 	unknown := false
 	cmd := a.mayAsk(a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "sweep", Short: "Remove what failed or expired from a repository, and what no backup refers to", Args: cobra.NoArgs,
+		Use: "sweep", Short: "Remove failed and expired backups and unreferenced data from a repository", Args: cobra.NoArgs,
 		Long: `Sweeps also run automatically. Backups that the cluster does not know, such as another cluster's,
 stay; --unknown removes them too, after a question, and needs the role admin. The next sweep retries
 what could not be deleted. Needs the role operate. Prints the id of the operation and returns; with
@@ -265,8 +265,8 @@ what could not be deleted. Needs the role operate. Prints the id of the operatio
 			return a.begin(cmd, "/cluster/backups/sweep", body)
 		},
 	}), backupTime))
-	cmd.Flags().BoolVar(&unknown, "unknown", false, "remove backups that the cluster does not know as well")
-	f.flags(a, cmd, "`ID` of the member that does it; default: the standby that is needed least")
+	cmd.Flags().BoolVar(&unknown, "unknown", false, "also remove backups unknown to the cluster")
+	f.flags(a, cmd, "member `ID` to run on (default: the least needed standby)")
 	f.in(a, cmd)
 	return cmd
 }
@@ -274,7 +274,7 @@ what could not be deleted. Needs the role operate. Prints the id of the operatio
 func (a *app) backupScanCommand() *cobra.Command {
 	var f taskFlags
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "scan", Short: "Put what a repository holds and the cluster does not know into its list", Args: cobra.NoArgs,
+		Use: "scan", Short: "Add a repository's unknown backups to the cluster's list", Args: cobra.NoArgs,
 		Long: `Use it if the list was lost, as in a new cluster, or for a repository that another cluster of the
 same chain has written. It changes nothing in the repository, and pins what is new, so that the
 retention deletes none of it. If there is not room for all, the newest are taken. Needs the role
@@ -288,7 +288,7 @@ operate. Prints the id of the operation and returns; with --wait, when it has en
 			return a.begin(cmd, "/cluster/backups/scan", body)
 		},
 	}), backupTime)
-	f.flags(a, cmd, "`ID` of the member that does it; default: the standby that is needed least")
+	f.flags(a, cmd, "member `ID` to run on (default: the least needed standby)")
 	f.in(a, cmd)
 	return cmd
 }

@@ -33,7 +33,7 @@ type checkView struct {
 func (a *app) backupCheckCommand() *cobra.Command {
 	var from repositoryFlags
 	cmd := a.atHome(&cobra.Command{
-		Use: "check [REPOSITORY]", Short: "Try whether this machine can use its repositories: write, read, list, delete, decrypt", Args: cobra.MaximumNArgs(1),
+		Use: "check [REPOSITORY]", Short: "Test repository access from this machine: write, read, list, delete, decrypt", Args: cobra.MaximumNArgs(1),
 		Long: `Tests the repositories of a home's config.toml, the named one, or with --url any: writes a small
 object, reads, lists and deletes it, and opens the repository with its key. For a home it also lists
 hooks that cannot be run. It asks no manager, and changes nothing that is there. Run it on every

@@ -41,7 +41,7 @@ type caView struct {
 
 func (a *app) certificateCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "certificate", Aliases: []string{"cert"}, Short: "A manager's certificate: show or renew it", Args: only(), Example: "roundtable certificate show",
+		Use: "certificate", Aliases: []string{"cert"}, Short: "Show or renew a manager's certificate", Args: only(), Example: "roundtable certificate show",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.certificateShowCommand(), a.certificateRenewCommand(), a.certificateCACommand())
@@ -51,7 +51,7 @@ func (a *app) certificateCommand() *cobra.Command {
 // atHome adds the flag of the commands that read a home's files and ask no manager.
 func (a *app) atHome(cmd *cobra.Command) *cobra.Command {
 	a.prints(cmd)
-	cmd.Flags().StringVar(&a.flags.home, "home", "", "home `DIR` of the manager (ROUNDTABLE_HOME)")
+	cmd.Flags().StringVar(&a.flags.home, "home", "", "manager's home `DIR` (ROUNDTABLE_HOME)")
 	return cmd
 }
 
@@ -73,7 +73,7 @@ func (a *app) homeConfig() (*config.Config, error) {
 
 func (a *app) certificateShowCommand() *cobra.Command {
 	return a.atHome(&cobra.Command{
-		Use: "show", Short: "Show the certificate in a home: its end, hosts and CA", Args: cobra.NoArgs,
+		Use: "show", Short: "Show the certificate's expiration, hosts and CA", Args: cobra.NoArgs,
 		Example: "roundtable certificate show --home /var/lib/roundtable",
 		RunE: func(*cobra.Command, []string) error {
 			c, err := a.homeConfig()
@@ -134,7 +134,7 @@ const renewTime = 30 * time.Second
 func (a *app) certificateRenewCommand() *cobra.Command {
 	var servers []string
 	cmd := a.atHome(&cobra.Command{
-		Use: "renew", Short: "Get a new certificate now, for a manager that runs or not", Args: cobra.NoArgs,
+		Use: "renew", Short: "Renew the certificate now, even if the manager is stopped", Args: cobra.NoArgs,
 		Long: `Gets a new certificate now: signed here, where the CA's key is (tls.ca_key), or by the member that
 has it (--server). A running manager uses it at once, and connections stay open. Running managers
 renew automatically: this is for a manager that was off for a long time, or for a new CA. If the old
@@ -161,7 +161,7 @@ certificate has expired, only the CA's key helps.`,
 			return nil
 		},
 	})
-	cmd.Flags().StringSliceVar(&servers, "server", nil, "`URL` of the API of a member that has the CA's key, where it is not here; or several")
+	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members with the CA key, if it is not local")
 	return cmd
 }
 

@@ -10,7 +10,7 @@ import (
 // certificateCACommand changes the cluster's CA, step by step, while the cluster runs.
 func (a *app) certificateCACommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ca", Short: "Change the cluster's CA, while the cluster runs", Args: only(),
+		Use: "ca", Short: "Rotate the cluster's CA without downtime", Args: only(),
 		Long: `Changes the cluster's CA while the cluster runs. No manager is restarted, and no connection ends for it:
 
   1. where the CA's key is:   roundtable certificate ca new --home DIR
@@ -37,21 +37,21 @@ Between the steps roundtable certificate show lists which CAs a member believes 
 		})
 	}
 	cmd.AddCommand(
-		step("new", "Draw the next CA, and believe in it beside the one that signs", func(f security.Files, cluster string) error {
+		step("new", "Generate a new CA and trust it alongside the current one", func(f security.Files, cluster string) error {
 			if err := f.NewCA(cluster, a.now()); err != nil {
 				return err
 			}
 			a.out.line("the next CA is in %s beside the one that signs; now renew the certificates of all other members: they learn of it so", f.CA)
 			return nil
 		}),
-		step("use", "Let the next CA sign, when every member believes in it", func(f security.Files, _ string) error {
+		step("use", "Sign with the new CA, once every member trusts it", func(f security.Files, _ string) error {
 			if err := f.UseCA(); err != nil {
 				return err
 			}
 			a.out.line("the next CA signs now; renew the certificates of all members, this one's first")
 			return nil
 		}),
-		step("forget", "Believe in the CA alone that signed the certificate in a home, when no other one is in use", func(f security.Files, _ string) error {
+		step("forget", "Trust only the CA of this home's certificate, once no other is in use", func(f security.Files, _ string) error {
 			gone, err := f.ForgetCAs()
 			if err != nil {
 				return err

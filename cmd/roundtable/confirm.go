@@ -10,7 +10,7 @@ import (
 
 // mayAsk adds --yes to a command that destroys something.
 func (a *app) mayAsk(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask; needed where there is no terminal")
+	cmd.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "skip confirmation; required without a terminal")
 	return cmd
 }
 

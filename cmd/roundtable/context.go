@@ -33,7 +33,7 @@ func (c *contexts) show(name string) shownContext {
 
 func (a *app) contextCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "context", Short: "Clusters that this user's commands know, by name", Args: only(),
+		Use: "context", Short: "Manage your saved cluster connections", Args: only(),
 		Long: `A context is a name for a cluster: its servers, its CA and a token. Contexts are stored in
 $XDG_CONFIG_HOME/roundtable/contexts.toml (or ~/.config/roundtable), which only this user may read.
 Commands use the one of --context or ROUNDTABLE_CONTEXT, or the current one if no server is given.`,
@@ -46,7 +46,7 @@ Commands use the one of --context or ROUNDTABLE_CONTEXT, or the current one if n
 
 func (a *app) contextListCommand() *cobra.Command {
 	return a.prints(&cobra.Command{
-		Use: "list", Short: "List the contexts", Args: cobra.NoArgs, Example: "roundtable context list",
+		Use: "list", Short: "List contexts", Args: cobra.NoArgs, Example: "roundtable context list",
 		RunE: func(*cobra.Command, []string) error {
 			all, err := a.contexts()
 			if err != nil {
@@ -77,7 +77,7 @@ func (a *app) contextListCommand() *cobra.Command {
 
 func (a *app) contextShowCommand() *cobra.Command {
 	return a.prints(&cobra.Command{
-		Use: "show [NAME]", Short: "Show a context, or the current one; never its token", Args: cobra.MaximumNArgs(1), Example: "roundtable context show prod",
+		Use: "show [NAME]", Short: "Show the named or current context, without its token", Args: cobra.MaximumNArgs(1), Example: "roundtable context show prod",
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			all, err := a.contexts()
@@ -116,7 +116,7 @@ func (a *app) contextShowCommand() *cobra.Command {
 
 func (a *app) contextUseCommand() *cobra.Command {
 	return a.prints(&cobra.Command{
-		Use: "use NAME", Short: "Make a context the current one", Args: cobra.ExactArgs(1), Example: "roundtable context use prod",
+		Use: "use NAME", Short: "Switch to a context", Args: cobra.ExactArgs(1), Example: "roundtable context use prod",
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			return a.changeContexts(args[0], "is the current one now", func(all *contexts) error {
@@ -130,7 +130,7 @@ func (a *app) contextUseCommand() *cobra.Command {
 
 func (a *app) contextRemoveCommand() *cobra.Command {
 	return a.prints(&cobra.Command{
-		Use: "remove NAME", Aliases: []string{"rm"}, Short: "Forget a context", Args: cobra.ExactArgs(1), Example: "roundtable context remove old",
+		Use: "remove NAME", Aliases: []string{"rm"}, Short: "Remove a context", Args: cobra.ExactArgs(1), Example: "roundtable context remove old",
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			return a.changeContexts(args[0], "removed", func(all *contexts) error {
@@ -169,7 +169,7 @@ func (a *app) changeContexts(name, what string, change func(*contexts) error) er
 func (a *app) contextAddCommand() *cobra.Command {
 	use := false
 	cmd := a.prints(&cobra.Command{
-		Use: "add NAME", Short: "Remember a cluster under a name", Args: cobra.ExactArgs(1),
+		Use: "add NAME", Short: "Save a cluster connection", Args: cobra.ExactArgs(1),
 		Long: `Stores the address of a cluster and the credentials for it. The first context becomes the current
 one. --token-file names a file that is read each time; with --token, or --token-file - (which reads
 the token from stdin), the token itself is stored. If one server is named and it answers, the other
@@ -198,7 +198,7 @@ members are stored as well, so that commands go on without it.`,
 		},
 	})
 	a.reaches(cmd.Flags())
-	cmd.Flags().BoolVar(&use, "use", false, "make it the current one")
+	cmd.Flags().BoolVar(&use, "use", false, "switch to this context")
 	return cmd
 }
 

@@ -29,7 +29,7 @@ const dashboardAddress = "127.0.0.1:9085"
 func (a *app) dashboardCommand() *cobra.Command {
 	listen := ""
 	cmd := a.asks(&cobra.Command{
-		Use: "dashboard", Short: "Show the cluster in a browser, on this machine", Args: cobra.NoArgs,
+		Use: "dashboard", Short: "Show the cluster in a local browser", Args: cobra.NoArgs,
 		Long: `Serves a web page that shows the cluster, and prints its address. The page asks the cluster with the
 identity that this command has, and the next member when one does not answer. Only who has the whole
 address can use it. Ends at ^C.`,
@@ -65,7 +65,7 @@ address can use it. Ends at ^C.`,
 			return d.serve(ctx, l)
 		},
 	})
-	cmd.Flags().StringVar(&listen, "listen", "", "`ADDRESS` on this machine; default: "+dashboardAddress+", or a free port if that is taken")
+	cmd.Flags().StringVar(&listen, "listen", "", "local listen `ADDRESS` (default: "+dashboardAddress+", or a free port if taken)")
 	return cmd
 }
 

@@ -17,7 +17,7 @@ func (a *app) detachCommand() *cobra.Command {
 	home, keep := "", false
 	c := &cobra.Command{
 		Use:   "detach",
-		Short: "Give an attached nodeos back: its unit, container or scripts, its config.ini, its production",
+		Short: "Undo attach: restore nodeos' unit, container or scripts, config.ini and production",
 		Long: `Undoes roundtable attach. The cluster produces until the end of our window, then the old node starts with its old
 configuration and produces from the next window on. The manager's home is kept, under another name. A run that was
 interrupted can be repeated.`,
@@ -31,8 +31,8 @@ interrupted can be repeated.`,
 		},
 	}
 	f := a.mayAsk(c).Flags()
-	f.StringVar(&home, "home", filepath.Dir(localSocket), "the manager's home `DIR`")
-	f.BoolVar(&keep, "keep-production", false, "the other members go on to produce; the old node stays stopped, since it has the key")
+	f.StringVar(&home, "home", filepath.Dir(localSocket), "manager's home `DIR`")
+	f.BoolVar(&keep, "keep-production", false, "the other members keep producing; the old node stays stopped because it has the key")
 	return c
 }
 

@@ -23,7 +23,7 @@ func drillCommand() *cobra.Command {
 	var file, page string
 	c := &cobra.Command{
 		Use:   "drill SCENARIO...",
-		Short: "Prove it: do something to a sandbox cluster again and again, and count what was missed and what was signed twice",
+		Short: "Repeat scenarios on a sandbox cluster; count missed and double-signed slots",
 		Long: `Start clusters of real processes on this machine (loopback only), do SCENARIO to them --runs times at seeded moments,
 and let an independent checker count from the nodes' ledgers, the chain and the raft logs: slots due, missed, signed twice.
 "all" is every scenario. --baselines does the same to two usual ways of doing the job: "leader signs" and "keepalived".
@@ -87,16 +87,16 @@ something was done; 1 if not, 2 for wrong usage. How much a fault may cost is no
 		},
 	}
 	f := c.Flags()
-	f.IntVar(&p.Runs, "runs", 10, "how often")
-	f.IntVar(&p.Only, "only", 0, "this run of them alone, to repeat it")
-	f.DurationVar(&p.Length, "length", 0, "of every fault (default: each draws its own)")
-	f.DurationVar(&p.Longest, "longest", 0, "no fault lasts longer (default: as each draws)")
-	f.IntVar(&p.Parallel, "parallel", 1, "clusters at once, which share the runs")
-	f.BoolVar(&p.Baselines, "baselines", false, "do the same to the usual ways of doing the job, and show them beside")
-	f.Int64Var(&p.Seed, "seed", 0, "seed of the moments and choices, to repeat a drill (default: from the clock)")
-	f.BoolVar(&p.Sandbox.Namespaces, "netns", false, "every member in a network namespace of its own; partitions drop packets in the kernel (needs root, iproute2 and nftables)")
-	f.StringVar(&file, "json", "", "write the report to this file as well")
-	f.StringVar(&page, "html", "", "write the report with each run's timeline to this file as a page")
+	f.IntVar(&p.Runs, "runs", 10, "number of runs")
+	f.IntVar(&p.Only, "only", 0, "repeat only this run")
+	f.DurationVar(&p.Length, "length", 0, "fault duration (default: random)")
+	f.DurationVar(&p.Longest, "longest", 0, "maximum fault duration (default: no cap)")
+	f.IntVar(&p.Parallel, "parallel", 1, "parallel clusters sharing the runs")
+	f.BoolVar(&p.Baselines, "baselines", false, "compare with conventional setups")
+	f.Int64Var(&p.Seed, "seed", 0, "random seed, to repeat a drill (default: the clock)")
+	f.BoolVar(&p.Sandbox.Namespaces, "netns", false, "one network namespace per member, with kernel-level partitions (needs root, iproute2 and nftables)")
+	f.StringVar(&file, "json", "", "JSON report file")
+	f.StringVar(&page, "html", "", "HTML report file, with each run's timeline")
 	sandboxFlags(c, &p.Sandbox)
 	c.AddCommand(drillReportCommand(), drillComposeCommand(), drillChainCommand())
 	return c
@@ -135,13 +135,13 @@ func writeReport(file string, write func(io.Writer) error) error {
 // sandboxFlags are the flags of everything that starts a sandbox.
 func sandboxFlags(c *cobra.Command, o *drill.Options) {
 	f := c.Flags()
-	f.IntVar(&o.Managers, "managers", 3, "how many managers")
-	f.IntVar(&o.Producers, "producers", 1, "how many producers the chain has; one is ours, a node of the sandbox has the others")
-	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on a real nodeos (with several producers, or faults of the network, it is always on)")
-	f.StringVar(&o.Dir, "dir", "", "where everything lives (default: a temporary folder, removed at the end)")
-	f.StringVar(&o.Nodeos, "nodeos", "", "nodeos to run (default: a stand-in, which is part of this program)")
-	f.StringVar(&o.NodeosNext, "nodeos-next", "", "another version of it, to upgrade to (default: the stand-in with another version, or the same nodeos under another tag)")
-	f.BoolVar(&o.Secure, "tls", false, "TLS, tokens and encrypted gossip, as an operator has it")
-	f.DurationVar(&o.Latency, "latency", 0, "one-way latency between the members")
-	f.StringVar(&o.LogLevel, "log-level", "info", "of the managers: debug, info, warn, error")
+	f.IntVar(&o.Managers, "managers", 3, "number of managers")
+	f.IntVar(&o.Producers, "producers", 1, "number of producers; the cluster runs one, an extra node the rest")
+	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on real nodeos (always on with several producers or network faults)")
+	f.StringVar(&o.Dir, "dir", "", "working directory (default: temporary, removed on exit)")
+	f.StringVar(&o.Nodeos, "nodeos", "", "nodeos binary (default: the built-in simulator)")
+	f.StringVar(&o.NodeosNext, "nodeos-next", "", "nodeos to upgrade to (default: another simulator version, or the same nodeos retagged)")
+	f.BoolVar(&o.Secure, "tls", false, "use TLS, tokens and encrypted gossip, as in production")
+	f.DurationVar(&o.Latency, "latency", 0, "one-way latency between members")
+	f.StringVar(&o.LogLevel, "log-level", "info", "manager log level: debug, info, warn, error")
 }

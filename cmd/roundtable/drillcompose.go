@@ -16,7 +16,7 @@ func drillComposeCommand() *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use:   "compose",
-		Short: "Prove it in real containers: docker-compose.yml under a project of its own",
+		Short: "Run a drill on docker-compose.yml in a separate Compose project",
 		Long: `Start the cluster of docker-compose.yml in containers, under a project of its own and on free ports, and do to it what happens
 to machines: a handoff over TLS with a token, docker kill of the holder, docker network disconnect of the next one, and
 a restart of each. Then count from the nodes' ledgers, the chains and the raft logs, and remove everything.
@@ -37,11 +37,11 @@ Exit code 0 if nothing was signed twice, handoff and restarts missed no slot, an
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.File, "file", "docker-compose.yml", "the compose file")
-	f.StringVar(&o.Image, "image", "roundtable:local", "of the managers; it is not pulled")
-	f.StringVar(&o.Project, "project", "", "compose's project (default: a new name)")
-	f.StringVar(&o.Dir, "dir", "", "keep logs and ledgers here (default: only where something was not in order)")
-	f.StringVar(&file, "json", "", "write the report to this file as well")
+	f.StringVar(&o.File, "file", "docker-compose.yml", "Compose file")
+	f.StringVar(&o.Image, "image", "roundtable:local", "manager image, never pulled")
+	f.StringVar(&o.Project, "project", "", "Compose project name (default: generated)")
+	f.StringVar(&o.Dir, "dir", "", "keep logs and ledgers here (default: kept only on failure)")
+	f.StringVar(&file, "json", "", "JSON report file")
 	return c
 }
 
@@ -50,7 +50,7 @@ func drillChainCommand() *cobra.Command {
 	var node string
 	var from uint32
 	c := &cobra.Command{
-		Use: "chain", Short: "Read a node's chain, as JSON: the blocks that the checker counts", Args: cobra.NoArgs, Example: "roundtable drill chain --node http://127.0.0.1:8888",
+		Use: "chain", Short: "Print a node's blocks as JSON for the checker", Args: cobra.NoArgs, Example: "roundtable drill chain --node http://127.0.0.1:8888",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
 			defer stop()
@@ -61,7 +61,7 @@ func drillChainCommand() *cobra.Command {
 			return json.NewEncoder(cmd.OutOrStdout()).Encode(chain)
 		},
 	}
-	c.Flags().StringVar(&node, "node", "http://127.0.0.1:8888", "URL of nodeos' HTTP API")
-	c.Flags().Uint32Var(&from, "from", 2, "the first block; 1 is the genesis")
+	c.Flags().StringVar(&node, "node", "http://127.0.0.1:8888", "nodeos API URL")
+	c.Flags().Uint32Var(&from, "from", 2, "first block; 1 is genesis")
 	return c
 }

@@ -15,7 +15,7 @@ func drillReportCommand() *cobra.Command {
 	var markdown bool
 	c := &cobra.Command{
 		Use:   "report FILE...",
-		Short: "Show the reports that drills wrote with --json, as one table",
+		Short: "Combine drill --json reports into one table",
 		Args:  cobra.MinimumNArgs(1), Example: "roundtable drill report bin/drills/*.json --markdown",
 		RunE: func(cmd *cobra.Command, files []string) error {
 			var reports []drill.Report
@@ -37,7 +37,7 @@ func drillReportCommand() *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&markdown, "markdown", false, "as a table for a page")
+	c.Flags().BoolVar(&markdown, "markdown", false, "print Markdown")
 	return c
 }
 

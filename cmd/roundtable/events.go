@@ -63,7 +63,7 @@ func (a *app) eventsCommand() *cobra.Command {
 	var follow bool
 	var from, kind string
 	cmd := a.asks(&cobra.Command{
-		Use: "events", Short: "What happens in the cluster, as it happens", Args: cobra.NoArgs,
+		Use: "events", Short: "Show live cluster events", Args: cobra.NoArgs,
 		Long: `Shows the cluster's history, oldest first. With --follow it shows new events until ^C, from now on
 or from --since on. If the member that is asked goes away, another one takes over: no line is lost
 or repeated. With --output json each line is an object.`,
@@ -89,9 +89,9 @@ or repeated. With --output json each line is an object.`,
 			return f.run(ctx)
 		},
 	})
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with what happens, until ^C")
-	cmd.Flags().StringVar(&from, "since", "", "from then on: a length of time (1h), a time (2026-11-21T12:00:00Z), or after the `ID` of an event (1520.1)")
-	cmd.Flags().StringVar(&kind, "kind", "", "only what begins so, such as lease, lease.granted or alarm")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "stream events until ^C")
+	cmd.Flags().StringVar(&from, "since", "", "start from a duration ago (1h), a time (2026-11-21T12:00:00Z), or after an event `ID` (1520.1)")
+	cmd.Flags().StringVar(&kind, "kind", "", "filter by prefix, such as lease, lease.granted or alarm")
 	return cmd
 }
 

@@ -11,7 +11,7 @@ import (
 
 func (a *app) finalizerCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "finalizer", Short: "The finalizer keys with which this host's node votes", Args: only(), Example: "roundtable finalizer reset",
+		Use: "finalizer", Short: "Manage the local node's finalizer keys", Args: only(), Example: "roundtable finalizer reset",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.finalizerResetCommand())
@@ -20,7 +20,7 @@ func (a *app) finalizerCommand() *cobra.Command {
 
 func (a *app) finalizerResetCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
-		Use: "reset", Short: "Let this host's node vote although the record of its votes is lost", Args: cobra.NoArgs,
+		Use: "reset", Short: "Let the local node vote despite a lost voting record", Args: cobra.NoArgs,
 		Long: `A node whose finalizers/safety.dat is lost, or older than it was, is not started: it may vote against
 itself. Put the file back or give the node a new key, and it starts automatically. Only where its
 former votes do not matter, as on a chain that was begun anew, let it start as it is with this

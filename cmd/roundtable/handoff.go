@@ -16,7 +16,7 @@ func (a *app) handoffCommand() *cobra.Command {
 	var to, when, at string
 	var queue time.Duration
 	cmd := a.waits(a.asks(&cobra.Command{
-		Use: "handoff [MEMBER]", Short: "Hand production over to another member", Args: cobra.MaximumNArgs(1),
+		Use: "handoff [MEMBER]", Short: "Move production to another member", Args: cobra.MaximumNArgs(1),
 		Long: `Hands production over to the named member, or to the best fit standby, without a missed slot.
 Prints the id of the operation and returns; with --wait, when it has ended. --timeout bounds all of
 it.
@@ -45,10 +45,10 @@ rm. If it cannot begin within 3 minutes, it is skipped, and the history says why
 			return a.queued(cmd, queue, func() error { return a.begin(cmd, "/cluster/handoff", map[string]string{"to": to, "when": when}) })
 		},
 	}))
-	cmd.Flags().StringVar(&to, "to", "", "the member that is to produce; default: the best fit standby")
-	cmd.Flags().StringVar(&when, "when", "safe", "safe: in the gap after our window; now: at the next block")
-	cmd.Flags().StringVar(&at, "at", "", "begin at this `TIME`, such as 15:04, 15:04Z or +10m")
-	cmd.Flags().DurationVar(&queue, "queue", 0, "how long to wait for a handoff that is under way; default: not at all, be refused then")
+	cmd.Flags().StringVar(&to, "to", "", "target member (default: the best fit standby)")
+	cmd.Flags().StringVar(&when, "when", "safe", "safe: after your producer's window; now: at the next block")
+	cmd.Flags().StringVar(&at, "at", "", "start `TIME`, such as 15:04, 15:04Z or +10m")
+	cmd.Flags().DurationVar(&queue, "queue", 0, "maximum wait for a running handoff (default: fail immediately)")
 	_ = cmd.RegisterFlagCompletionFunc("to", a.completeMember) // fails only without the flag
 	_ = cmd.RegisterFlagCompletionFunc("when", cobra.FixedCompletions([]string{"safe", "now"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd

@@ -11,7 +11,7 @@ import (
 func (a *app) healthcheckCommand() *cobra.Command {
 	roles, role := []string{"live", "ready", "synced", "holder", "standby", "leader"}, ""
 	cmd := a.asks(&cobra.Command{
-		Use: "healthcheck", Aliases: []string{"health"}, Short: "Ask one manager about its health; the exit code is the answer", Args: cobra.NoArgs,
+		Use: "healthcheck", Aliases: []string{"health"}, Short: "Report one manager's health as an exit code", Args: cobra.NoArgs,
 		Example: "roundtable healthcheck --role ready --home /var/lib/roundtable",
 		Long: "Asks the first --server only. Roles:\n" +
 			"  live     the program answers\n" +

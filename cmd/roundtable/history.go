@@ -16,7 +16,7 @@ import (
 func (a *app) historyCommand() *cobra.Command {
 	limit, kind, from, incidents := 20, "", "", false
 	cmd := a.asks(&cobra.Command{
-		Use: "history", Short: "What happened in the cluster, newest first", Args: only("list"),
+		Use: "history", Short: "Show cluster history, newest first", Args: only("list"),
 		Long: `Shows what happened in the cluster, newest first. With --incidents one line for each failover, lost
 quorum and the like, and nothing that went as planned.`,
 		Example: "roundtable history --limit 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
@@ -31,10 +31,10 @@ quorum and the like, and nothing that went as planned.`,
 			return a.history(cmd.Context(), w, limit, incidents)
 		},
 	})
-	cmd.Flags().IntVar(&limit, "limit", limit, "how many lines")
-	cmd.Flags().StringVar(&kind, "kind", "", "only what begins so, such as lease, lease.granted or alarm")
-	cmd.Flags().StringVar(&from, "since", "", "only from then on: a length of time (12h), a time (2026-11-21T12:00:00Z), or after the `ID` of an event")
-	cmd.Flags().BoolVar(&incidents, "incidents", false, "one line for each incident")
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum lines")
+	cmd.Flags().StringVar(&kind, "kind", "", "filter by prefix, such as lease, lease.granted or alarm")
+	cmd.Flags().StringVar(&from, "since", "", "start from a duration ago (1h), a time (2026-11-21T12:00:00Z), or after an event `ID` (1520.1)")
+	cmd.Flags().BoolVar(&incidents, "incidents", false, "one line per incident")
 	return cmd
 }
 

@@ -52,7 +52,7 @@ func (a *app) initCommand() *cobra.Command {
 	var l layout
 	c := &cobra.Command{
 		Use:   "init",
-		Short: "Make a manager's home: configuration, certificates, keys; of the first member, of one that joins, or of all at once",
+		Short: "Create a home (configuration, certificates, keys) for the first member, a joining member, or all members",
 		Long: `Makes a manager's home. Nothing that is there is ever replaced; a run that was interrupted can be repeated.
 
   The first member (the cluster's CA is made, and stays, in its home; the tokens are shown once):
@@ -85,31 +85,31 @@ func (a *app) initCommand() *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&l.home, "home", "", "`DIR` to make: the home of one manager")
-	f.StringVar(&l.id, "id", "", "the first member's `ID`, for good")
-	f.StringVar(&l.cluster, "cluster", "", "the cluster's `NAME`")
-	f.StringSliceVar(&l.producers, "producers", nil, "`ACCOUNT`s that the cluster signs for")
-	f.StringVar(&l.join, "join", "", "`STRING` that roundtable member add printed, - for stdin; it is a secret until it was used")
-	f.StringVar(&l.advertise, "advertise", "", "`HOST` by which the other members reach this one (default: this machine's name)")
-	f.StringSliceVar(&l.hosts, "host", nil, "further `HOST`s that the certificate is to be good for, such as a load balancer's")
-	f.BoolVar(&l.witness, "witness", false, "a member that votes and has no node")
-	f.StringVar(&l.dir, "dir", "", "`DIR` for the homes of all members")
-	f.StringSliceVar(&l.members, "members", nil, "`ID=HOST` of each member, the founder first; without =HOST the id is the host")
-	f.StringSliceVar(&l.witnesses, "witnesses", nil, "`ID`s of --members that are witnesses")
-	f.StringVar(&l.mounted, "at", "", "`DIR` where each manager of --dir will find its home (default: where it is made)")
+	f.StringVar(&l.home, "home", "", "home `DIR` to create for one manager")
+	f.StringVar(&l.id, "id", "", "first member's permanent `ID`")
+	f.StringVar(&l.cluster, "cluster", "", "cluster `NAME`")
+	f.StringSliceVar(&l.producers, "producers", nil, "producer `ACCOUNT`s")
+	f.StringVar(&l.join, "join", "", "join `STRING` from roundtable members add, - for stdin; secret until used")
+	f.StringVar(&l.advertise, "advertise", "", "`HOST` advertised to other members (default: the hostname)")
+	f.StringSliceVar(&l.hosts, "host", nil, "extra certificate `HOST`s, such as a load balancer")
+	f.BoolVar(&l.witness, "witness", false, "vote only, without a node")
+	f.StringVar(&l.dir, "dir", "", "`DIR` for all members' homes")
+	f.StringSliceVar(&l.members, "members", nil, "`ID=HOST` of each member, founder first; HOST defaults to ID")
+	f.StringSliceVar(&l.witnesses, "witnesses", nil, "witness `ID`s among --members")
+	f.StringVar(&l.mounted, "at", "", "with --dir: each manager's home `DIR` once deployed (default: where created)")
 	f.StringVar(&l.nodeos, "nodeos", "nodeos", "`PATH` of nodeos")
 	f.StringArrayVar(&l.nodeArgs, "node-arg", nil, "`ARGUMENT` for nodeos, repeatable")
-	f.StringVar(&l.keyFile, "key-file", "", "`FILE` with the producer's private key, mode 0600; with --home it stays where it is, with --dir each home gets a copy")
-	f.StringVar(&l.tokenDir, "token-dir", "", "write the tokens to `DIR`/admin.token, operate.token and read.token instead of showing them")
-	f.StringVar(&l.from, "from", "", "with --home alone: copy a home that --dir made from `DIR`, once; what is there already stays")
-	f.StringVar(&l.scraperDir, "scraper-dir", "", "with --dir: write what Prometheus needs to `DIR`, as deploy/prometheus wants it: ca.pem, and a token with the role read")
-	f.BoolVar(&l.demoChain, "demo-chain", false, "with --dir: draw a producer key and begin a chain of its own, with simnodeos as the node")
+	f.StringVar(&l.keyFile, "key-file", "", "producer's private key `FILE`, mode 0600; --home uses it in place, --dir copies it to each home")
+	f.StringVar(&l.tokenDir, "token-dir", "", "write tokens to `DIR`/admin.token, operate.token and read.token instead of printing them")
+	f.StringVar(&l.from, "from", "", "with --home alone: copy a home created by --dir from `DIR`, once; keeps existing files")
+	f.StringVar(&l.scraperDir, "scraper-dir", "", "with --dir: write ca.pem and a read token to `DIR` for deploy/prometheus")
+	f.BoolVar(&l.demoChain, "demo-chain", false, "with --dir: generate a producer key and a new simnodeos chain")
 	d := config.Default()
-	f.StringVar(&l.api, "api", everywhere(d.Manager.API), "`HOST:PORT` that the API listens on")
-	f.StringVar(&l.raft, "raft", everywhere(d.Manager.Raft), "`HOST:PORT` that raft listens on")
-	f.StringVar(&l.gossip, "gossip", everywhere(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
+	f.StringVar(&l.api, "api", everywhere(d.Manager.API), "API listen `HOST:PORT`")
+	f.StringVar(&l.raft, "raft", everywhere(d.Manager.Raft), "raft listen `HOST:PORT`")
+	f.StringVar(&l.gossip, "gossip", everywhere(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
 	f.StringVar(&l.http, "http", d.Node.HTTP, "`HOST:PORT` of nodeos' API, loopback only")
-	f.StringVar(&l.p2p, "p2p", everywhere(d.Node.P2P), "`HOST:PORT` that nodeos listens on for other nodes")
+	f.StringVar(&l.p2p, "p2p", everywhere(d.Node.P2P), "nodeos p2p listen `HOST:PORT`")
 	return c
 }
 

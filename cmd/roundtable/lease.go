@@ -10,7 +10,7 @@ import (
 
 func (a *app) leaseCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "lease", Short: "Who may sign, up to which slot, why, and who could be next", Args: only("show"), Example: "roundtable lease",
+		Use: "lease", Short: "Show who may sign, until which slot, why, and possible successors", Args: only("show"), Example: "roundtable lease",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var l api.Lease
 			return a.get(cmd.Context(), "/cluster/lease", &l, func(w *printer) { printLease(w, l) })

@@ -11,7 +11,7 @@ import (
 func (a *app) maintenanceCommand() *cobra.Command {
 	member, length := "", ""
 	cmd := a.asks(&cobra.Command{
-		Use: "maintenance [on|off] [MEMBER]", Short: "Keep production from moving automatically, for a member or the whole cluster", Args: cobra.MaximumNArgs(2),
+		Use: "maintenance [on|off] [MEMBER]", Short: "Suspend automatic failover, cluster-wide or to one member", Args: cobra.MaximumNArgs(2),
 		Long: `In maintenance production does not move automatically: not at all, or not to the named member. The
 holder keeps signing, and planned handoffs are allowed. Needs the role operate.
 
@@ -64,9 +64,9 @@ Switched on again without --for, it lasts. Without arguments: how things stand.`
 			})
 		},
 	})
-	cmd.Flags().StringVar(&member, "member", "", "`ID` of a member; default: the whole cluster")
+	cmd.Flags().StringVar(&member, "member", "", "member `ID` (default: the whole cluster)")
 	neverAsks(cmd)
-	cmd.Flags().StringVar(&length, "for", "", "end it after so long, such as 30m or 2d; default: it lasts until it is switched off")
+	cmd.Flags().StringVar(&length, "for", "", "duration, such as 30m or 2d (default: until turned off)")
 	_ = cmd.RegisterFlagCompletionFunc("member", a.completeMember) // fails only without the flag
 	return cmd
 }
@@ -94,12 +94,12 @@ func printMaintenance(w *printer, o api.Overview) {
 
 func (a *app) leaderCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "leader", Short: "Move the leadership of the raft group, which is not production", Args: only(), Example: "roundtable leader transfer --to m2",
+		Use: "leader", Short: "Move raft leadership (not production)", Args: only(), Example: "roundtable leader transfer --to m2",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	to := ""
 	transfer := a.asks(&cobra.Command{
-		Use: "transfer", Short: "Let another member lead the raft group", Args: cobra.NoArgs, Example: "roundtable leader transfer\nroundtable leader transfer --to m2",
+		Use: "transfer", Short: "Transfer raft leadership", Args: cobra.NoArgs, Example: "roundtable leader transfer\nroundtable leader transfer --to m2",
 		Long: `Moves the raft leadership to a member, or to the most up to date one. This does not move production;
 see handoff. Needs the role operate.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -107,7 +107,7 @@ see handoff. Needs the role operate.`,
 			return a.change(cmd.Context(), http.MethodPost, "/cluster/leader/transfer", map[string]string{"to": to}, &v, func(w *printer) { w.line("%s leads, term %d", v.Leader, v.Term) })
 		},
 	})
-	transfer.Flags().StringVar(&to, "to", "", "`ID` of the member that is to lead; default: the most up to date one")
+	transfer.Flags().StringVar(&to, "to", "", "new leader's `ID` (default: the most up-to-date member)")
 	_ = transfer.RegisterFlagCompletionFunc("to", a.completeMember) // fails only without the flag
 	cmd.AddCommand(transfer)
 	return cmd

@@ -26,14 +26,14 @@ func (a *app) membersCommand() *cobra.Command {
 		})
 	}
 	cmd := a.asks(&cobra.Command{
-		Use: "members", Aliases: []string{"member"}, Short: "The members and their nodes; add, remove and set them", Args: only(),
+		Use: "members", Aliases: []string{"member"}, Short: "Manage members", Args: only(),
 		Example: "roundtable members\nroundtable members show m1", RunE: list,
 	})
 	cmd.AddCommand(
-		a.asks(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the members, their nodes and whether they could hold the lease", Args: cobra.NoArgs, Example: "roundtable members list", RunE: list}),
+		a.asks(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List members, their nodes and lease eligibility", Args: cobra.NoArgs, Example: "roundtable members list", RunE: list}),
 		a.memberShowCommand(), a.memberAddCommand(), a.memberRemoveCommand(), a.memberSetCommand(),
-		a.voteCommand("promote", "Give a member its vote in the raft group", "Gives a demoted member its vote back, once it has the newest entries.", "voter"),
-		a.voteCommand("demote", "Take a member's vote in the raft group", "Takes a member's vote: it follows, and may still hold the lease. The cluster then survives fewer losses.", "nonvoter"))
+		a.voteCommand("promote", "Give a member a raft vote", "Gives a demoted member its vote back, once it has the newest entries.", "voter"),
+		a.voteCommand("demote", "Revoke a member's raft vote", "Takes a member's vote: it follows, and may still hold the lease. The cluster then survives fewer losses.", "nonvoter"))
 	return cmd
 }
 
@@ -42,7 +42,7 @@ func memberPath(id string) string { return "/cluster/members/" + url.PathEscape(
 func (a *app) memberAddCommand() *cobra.Command {
 	ttl := "1h"
 	cmd := a.waits(a.asks(&cobra.Command{
-		Use: "add ID", Short: "Invite a member: prints the string that it joins with", Args: cobra.ExactArgs(1),
+		Use: "add ID", Short: "Invite a member and print its join string", Args: cobra.ExactArgs(1),
 		Long: `Invites a member with this id, and prints the string that it joins with. The string is a secret,
 works once, and expires after --ttl. With --wait: until the member has joined and votes. Needs the
 role admin.`,
@@ -84,13 +84,13 @@ role admin.`,
 			}, v.ID+" has joined and votes")
 		},
 	}))
-	cmd.Flags().StringVar(&ttl, "ttl", ttl, "how long the invitation lasts, up to 7d")
+	cmd.Flags().StringVar(&ttl, "ttl", ttl, "invitation lifetime, up to 7d")
 	return cmd
 }
 
 func (a *app) memberRemoveCommand() *cobra.Command {
 	return a.mayAsk(a.waits(a.asks(&cobra.Command{
-		Use: "remove ID", Aliases: []string{"rm"}, Short: "Remove a member for good", Args: cobra.ExactArgs(1),
+		Use: "remove ID", Aliases: []string{"rm"}, Short: "Remove a member permanently", Args: cobra.ExactArgs(1),
 		Long: `Removes a member from the raft group and the state. Its id and its certificate are refused until it
 is invited again. The holder cannot be removed: hand production over first. Needs the role admin.`,
 		Example:           "roundtable members remove m3\nroundtable members remove m3 --yes --wait",
@@ -131,7 +131,7 @@ func (a *app) removal(ctx context.Context, id string) (string, error) {
 func (a *app) memberSetCommand() *cobra.Command {
 	priority, nofailover := 0, false
 	cmd := a.asks(&cobra.Command{
-		Use: "set ID", Short: "Set how a member is chosen when production moves automatically", Args: cobra.ExactArgs(1),
+		Use: "set ID", Short: "Set a member's failover preferences", Args: cobra.ExactArgs(1),
 		Long: `Sets a member's priority (the highest of the fit ones is chosen), or that production never moves to
 it automatically (nofailover); planned handoffs may still name it. Needs the role operate.`,
 		Example:           "roundtable members set m2 --priority 10\nroundtable members set m3 --nofailover=false",
@@ -153,8 +153,8 @@ it automatically (nofailover); planned handoffs may still name it. Needs the rol
 			})
 		},
 	})
-	cmd.Flags().IntVar(&priority, "priority", 0, "the higher, the sooner it is chosen")
-	cmd.Flags().BoolVar(&nofailover, "nofailover", false, "production never moves to it automatically")
+	cmd.Flags().IntVar(&priority, "priority", 0, "higher is preferred")
+	cmd.Flags().BoolVar(&nofailover, "nofailover", false, "never choose this member automatically")
 	return cmd
 }
 

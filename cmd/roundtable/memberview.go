@@ -46,7 +46,7 @@ func (a *app) printHomes(w *printer, list []api.Member) {
 
 func (a *app) memberShowCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "show ID", Short: "One member with all that is known of it, its addresses too", Args: cobra.ExactArgs(1),
+		Use: "show ID", Short: "Show member details, including addresses", Args: cobra.ExactArgs(1),
 		Example: "roundtable members show m1", ValidArgsFunction: a.completeMembers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var m api.Member

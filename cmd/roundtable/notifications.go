@@ -17,7 +17,7 @@ import (
 // notificationsCommand is `roundtable notify`.
 func (a *app) notificationsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "notify", Short: "Messages about failovers and alerts: send one as a trial", Args: only(), Example: "roundtable notify test",
+		Use: "notify", Short: "Test failover and alert notifications", Args: only(), Example: "roundtable notify test",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.notifyTestCommand())
@@ -33,7 +33,7 @@ type tried struct {
 
 func (a *app) notifyTestCommand() *cobra.Command {
 	return a.atHome(&cobra.Command{
-		Use: "test", Short: "Send a trial message to the receivers in [notify] of config.toml, and show what they answer", Args: cobra.NoArgs,
+		Use: "test", Short: "Send a test message to the [notify] receivers in config.toml and show their responses", Args: cobra.NoArgs,
 		Example: "roundtable notify test --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			home := cmp.Or(a.flags.home, a.environ("ROUNDTABLE_HOME"), filepath.Dir(a.socket))

@@ -26,11 +26,11 @@ func (a *app) operationsCommand() *cobra.Command {
 		return a.get(cmd.Context(), "/cluster/operations", &list, func(w *printer) { a.printOperations(w, list) })
 	}
 	following := func(cmd *cobra.Command) *cobra.Command {
-		cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show how it goes on, until it has ended")
+		cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show progress until the operation ends")
 		return cmd
 	}
 	cmd := following(a.asks(&cobra.Command{
-		Use: "operations [ID]", Aliases: []string{"operation"}, Short: "Operations, running and ended; or one of them with its steps", Args: cobra.MaximumNArgs(1),
+		Use: "operations [ID]", Aliases: []string{"operation"}, Short: "List operations, or show one with its steps", Args: cobra.MaximumNArgs(1),
 		Long: `Shows the running operations and the newest that ended, or one with its steps. With --follow: the
 named one, or the running one, until it ends; the exit code is the outcome. ^C ends only the
 display.`,
@@ -39,8 +39,8 @@ display.`,
 		RunE:              show,
 	}))
 	cmd.AddCommand(
-		a.asks(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the running operations, and the newest that ended", Args: cobra.NoArgs, Example: "roundtable operations list", RunE: show}),
-		following(a.asks(&cobra.Command{Use: "show ID", Short: "One operation with its steps", Args: cobra.ExactArgs(1), Example: "roundtable operations show 70", ValidArgsFunction: a.completeOperations, RunE: show})),
+		a.asks(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List running and recent operations", Args: cobra.NoArgs, Example: "roundtable operations list", RunE: show}),
+		following(a.asks(&cobra.Command{Use: "show ID", Short: "Show an operation's steps", Args: cobra.ExactArgs(1), Example: "roundtable operations show 70", ValidArgsFunction: a.completeOperations, RunE: show})),
 		a.cancelCommand())
 	return cmd
 }
@@ -78,7 +78,7 @@ func (a *app) followOperation(cmd *cobra.Command, args []string) error {
 
 func (a *app) cancelCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "cancel ID", Short: "Cancel a running operation, where it can still be left", Args: cobra.ExactArgs(1),
+		Use: "cancel ID", Short: "Cancel a running operation, if still possible", Args: cobra.ExactArgs(1),
 		Long: `Cancels a running operation.
 A handoff: until production is being moved; then it ends within seconds anyway.
 A restart, upgrade or rollout: at once if no node is stopped, else after the present member. Members

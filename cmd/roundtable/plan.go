@@ -14,7 +14,7 @@ import (
 
 func (a *app) planCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "plan", Aliases: []string{"plans"}, Short: "Plans: backups, verifications and sweeps at regular times, and planned handoffs", Args: only(),
+		Use: "plan", Aliases: []string{"plans"}, Short: "Manage scheduled backups, verifications, sweeps and handoffs", Args: only(),
 		Long: `A plan runs at an interval, by a cron expression (UTC), or every so many blocks. It runs once in the
 whole cluster, whichever member leads or restarts meanwhile. A handoff that is planned with
 roundtable handoff --at is in the list as well, and is removed here; it runs once.`,
@@ -27,7 +27,7 @@ roundtable handoff --at is in the list as well, and is removed here; it runs onc
 
 func (a *app) planListCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the plans: what, when, and how the last one went", Args: cobra.NoArgs, Example: "roundtable plan list",
+		Use: "list", Aliases: []string{"ls"}, Short: "List plans with action, schedule and last result", Args: cobra.NoArgs, Example: "roundtable plan list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var list []api.Plan
 			return a.get(cmd.Context(), "/cluster/plans", &list, func(w *printer) {
@@ -104,7 +104,7 @@ func planOutcome(p api.Plan) any {
 
 func (a *app) planShowCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "show ID", Short: "Show a plan, its settings and its last runs", Args: cobra.ExactArgs(1), Example: "roundtable plan show nightly", ValidArgsFunction: a.completePlans,
+		Use: "show ID", Short: "Show a plan's settings and recent runs", Args: cobra.ExactArgs(1), Example: "roundtable plan show nightly", ValidArgsFunction: a.completePlans,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var p api.Plan
 			return a.get(cmd.Context(), planPath(args[0]), &p, func(w *printer) { a.printPlan(w, p) })
@@ -167,7 +167,7 @@ type planFlags struct {
 func (a *app) planAddCommand() *cobra.Command {
 	var p planFlags
 	cmd := a.asks(&cobra.Command{
-		Use: "add ID", Aliases: []string{"put"}, Short: "Add a plan, or change one", Args: cobra.ExactArgs(1),
+		Use: "add ID", Aliases: []string{"put"}, Short: "Add or change a plan", Args: cobra.ExactArgs(1),
 		Long: `Adds a plan, or replaces the one with this id, which keeps its record. Needs the role operate.
 
 backup makes one (--kind); verify reads the newest one that was not verified, with --trial by
@@ -192,22 +192,22 @@ Each backup of the data stops a node, so these are at least 10 minutes, or 1200 
 	})
 	f := cmd.Flags()
 	f.StringVar(&p.action, "action", fsm.KindBackup, "backup, verify or sweep")
-	f.StringVar(&p.kind, "kind", "", "of a backup: data (the default) or snapshot")
-	f.StringVar(&p.repositories, "repository", "", "`NAME` of the repository, as in config.toml; default: the one that is used by default")
-	f.StringVar(&p.every, "every", "", "how long from one to the next, such as 6h or 7d")
-	f.StringVar(&p.cron, "cron", "", "when, as five fields in UTC, such as \"30 3 * * *\": minute, hour, day, month, weekday")
-	f.Uint32Var(&p.blocks, "blocks", 0, "every `N` blocks of the chain")
-	f.StringVar(&p.keep, "keep", "", "of a backup: how long it is kept, such as 30d; default: the repository's retention")
-	f.StringVar(&p.jitter, "jitter", "", "begin by up to so much later, each time a little different")
-	f.StringVar(&p.blackout, "blackout", "", "do not begin so long before and after a window of ours, where the schedule leaves such a gap; up to 1h")
-	f.StringVar(&p.missed, "missed", api.SkipLate, "one that was missed: skip it, or \"catch up\", once")
-	f.StringVar(&p.late, "late", "", "after how long it counts as missed; default: when it is due again")
-	f.IntVar(&p.tries, "tries", 0, "how often one that failed is tried again, on another member first")
-	f.StringVar(&p.limit, "limit", "", "how long a step may take, up to 7d; default: as configured when it fires")
-	f.StringVar(&p.member, "member", "", "`ID` of the member that does it; default: whoever is fit")
-	f.BoolVar(&p.trial, "trial", false, "of a verify: restore it into a scratch folder and start a node on it")
-	f.BoolVar(&p.unknown, "unknown", false, "of a sweep: remove backups that the cluster does not know as well; needs the role admin")
-	f.BoolVar(&p.disabled, "disabled", false, "add it switched off")
+	f.StringVar(&p.kind, "kind", "", "backup kind: data (default) or snapshot")
+	f.StringVar(&p.repositories, "repository", "", "repository `NAME` in config.toml (default: backup.repository)")
+	f.StringVar(&p.every, "every", "", "interval, such as 6h or 7d")
+	f.StringVar(&p.cron, "cron", "", "UTC schedule (minute, hour, day, month, weekday), such as \"30 3 * * *\"")
+	f.Uint32Var(&p.blocks, "blocks", 0, "run every `N` blocks")
+	f.StringVar(&p.keep, "keep", "", "backup retention, such as 30d (default: the repository's)")
+	f.StringVar(&p.jitter, "jitter", "", "maximum random start delay")
+	f.StringVar(&p.blackout, "blackout", "", "do not start this close to your producer's windows, if the schedule allows; up to 1h")
+	f.StringVar(&p.missed, "missed", api.SkipLate, "missed runs: skip, or \"catch up\" once")
+	f.StringVar(&p.late, "late", "", "delay before a run counts as missed (default: until the next is due)")
+	f.IntVar(&p.tries, "tries", 0, "retries after a failure, preferring another member")
+	f.StringVar(&p.limit, "limit", "", "time limit per step, up to 7d (default: backup.step_limit at run time)")
+	f.StringVar(&p.member, "member", "", "member `ID` to run on (default: any fit member)")
+	f.BoolVar(&p.trial, "trial", false, "for verify: restore to a scratch directory and start a node there")
+	f.BoolVar(&p.unknown, "unknown", false, "for sweep: also remove backups unknown to the cluster; needs the admin role")
+	f.BoolVar(&p.disabled, "disabled", false, "add the plan disabled")
 	_ = cmd.RegisterFlagCompletionFunc("member", a.completeMember) // fails only without the flag
 	_ = cmd.RegisterFlagCompletionFunc("repository", a.completeRepository)
 	for flag, values := range map[string][]string{"action": {fsm.KindBackup, fsm.KindVerify, fsm.KindSweep}, "kind": {fsm.CopiesData, fsm.CopiesSnapshot}, "missed": {api.SkipLate, api.CatchUp}} {
@@ -259,7 +259,7 @@ func (p planFlags) body(id string) (map[string]any, error) {
 
 func (a *app) planRemoveCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
-		Use: "rm ID", Aliases: []string{"remove"}, Short: "Remove a plan; the backups that it made stay", Args: cobra.ExactArgs(1), Example: "roundtable plan rm nightly", ValidArgsFunction: a.completePlans,
+		Use: "rm ID", Aliases: []string{"remove"}, Short: "Remove a plan, keeping its backups", Args: cobra.ExactArgs(1), Example: "roundtable plan rm nightly", ValidArgsFunction: a.completePlans,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.confirm("remove a plan", func() (string, error) {
 				var p api.Plan
@@ -276,11 +276,11 @@ func (a *app) planRemoveCommand() *cobra.Command {
 
 func (a *app) planSwitchCommand(disable bool) *cobra.Command {
 	c := &cobra.Command{
-		Use: "enable ID", Short: "Switch a plan on again", Args: cobra.ExactArgs(1), Example: "roundtable plan enable nightly", ValidArgsFunction: a.completePlans,
+		Use: "enable ID", Short: "Enable a plan", Args: cobra.ExactArgs(1), Example: "roundtable plan enable nightly", ValidArgsFunction: a.completePlans,
 		Long: `The plan is scheduled like a new one; missed runs are not made up for. Needs the role operate.`,
 	}
 	if disable {
-		c.Use, c.Short, c.Example = "disable ID", "Switch a plan off", "roundtable plan disable nightly"
+		c.Use, c.Short, c.Example = "disable ID", "Disable a plan", "roundtable plan disable nightly"
 		c.Long = "It does not fire until it is enabled again; what it started goes on. Needs the role operate."
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -298,7 +298,7 @@ func (a *app) planSwitchCommand(disable bool) *cobra.Command {
 
 func (a *app) planRunCommand() *cobra.Command {
 	return a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "run ID", Short: "Do now what a plan does", Args: cobra.ExactArgs(1), Example: "roundtable plan run nightly --wait", ValidArgsFunction: a.completePlans,
+		Use: "run ID", Short: "Run a plan now", Args: cobra.ExactArgs(1), Example: "roundtable plan run nightly --wait", ValidArgsFunction: a.completePlans,
 		Long: `Runs a plan now, even if it is disabled. Its schedule does not change. Needs the role operate.
 Prints the id of the operation and returns; with --wait, when it has ended.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.begin(cmd, planPath(args[0])+"/run", nil) },

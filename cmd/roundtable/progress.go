@@ -122,8 +122,8 @@ func (a *app) waits(cmd *cobra.Command) *cobra.Command { return a.waitsUpTo(cmd,
 
 // waitsUpTo is waits with another length of time where none is given.
 func (a *app) waitsUpTo(cmd *cobra.Command, timeout time.Duration) *cobra.Command {
-	cmd.Flags().BoolVar(&a.flags.wait, "wait", false, "wait for the outcome and show the progress; the exit code is the outcome")
-	cmd.Flags().DurationVar(&a.flags.timeout, "timeout", timeout, "how long to wait; what was started goes on after it")
+	cmd.Flags().BoolVar(&a.flags.wait, "wait", false, "show progress until done; the exit code reports the result")
+	cmd.Flags().DurationVar(&a.flags.timeout, "timeout", timeout, "maximum wait; the operation continues afterward")
 	prepare := cmd.PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("timeout") { // the commands share one variable

@@ -12,7 +12,7 @@ import (
 func (a *app) raftCommand() *cobra.Command {
 	all := false
 	cmd := a.asks(&cobra.Command{
-		Use: "raft", Short: "The raft group as a member sees it, or as every member does", Args: only("show"), Example: "roundtable raft --all",
+		Use: "raft", Short: "Show one or every member's raft state", Args: only("show"), Example: "roundtable raft --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if all {
 				var list []api.RaftAll

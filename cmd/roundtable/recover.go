@@ -24,7 +24,7 @@ func (a *app) recoverCommand() *cobra.Command {
 	var look, clock bool
 	c := &cobra.Command{
 		Use:   "recover --home DIR --lost ID,ID",
-		Short: "Go on with one survivor when the majority is lost for good",
+		Short: "Recover from one survivor after permanently losing the majority",
 		Long: `Go on with one survivor of a cluster that lost its majority for good. This is the last resort: as long as a majority can be
 brought back, bring it back and do not do this.
 
@@ -60,11 +60,11 @@ it joins as a new member. The founder's config.toml needs manager.join for that.
 		a.flags.output, a.flags.color = "table", "auto"
 		return a.prepare()
 	}
-	c.Flags().StringVar(&home, "home", ".", "home `DIR` of the member that goes on; its manager must not run")
-	c.Flags().StringSliceVar(&lost, "lost", nil, "`ID,ID`: all the other members")
-	c.Flags().StringSliceVar(&off, "confirm-off", nil, "`ID,ID`: you have made sure that the nodes of these members are off (asked for on a terminal)")
-	c.Flags().BoolVar(&clock, "clock-checked", false, "you have made sure that this machine's clock is right (asked for on a terminal, where it is not synchronised)")
-	c.Flags().BoolVar(&look, "look", false, "show what the home holds, and change nothing")
+	c.Flags().StringVar(&home, "home", ".", "survivor's home `DIR`; its manager must be stopped")
+	c.Flags().StringSliceVar(&lost, "lost", nil, "all other members, as `ID,ID`")
+	c.Flags().StringSliceVar(&off, "confirm-off", nil, "confirm that the nodes of `ID,ID` are off (prompted on a terminal)")
+	c.Flags().BoolVar(&clock, "clock-checked", false, "confirm that the local clock is correct (prompted on a terminal if unsynchronized)")
+	c.Flags().BoolVar(&look, "look", false, "only show the home's contents")
 	return c
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,30 +19,30 @@ const referenceHead = `# Commands
 
 <!-- Written by: go test ./cmd/roundtable -run Reference -rewrite. Change the commands' help instead. -->
 
-` + "`roundtable COMMAND --help`" + ` has the details and examples. ` + "`--output json`" + ` prints the API's answer ([api.md](api.md)).
+` + "`roundtable COMMAND --help`" + ` has details and examples. ` + "`--output json`" + ` prints the API response ([api.md](api.md)).
 
 | exit code | meaning |
 |---|---|
 | 0 | done |
 | 1 | refused or failed; the message has a hint |
-| 2 | wrong usage; nothing was sent |
+| 2 | usage error; nothing was sent |
 | 3 | no manager answered |
 | 4 | timed out; it may still be running |
 
-` + "`status --check`" + ` has the exit codes of Nagios plugins. ` + "`source <(roundtable completion bash)`" + ` completes commands, members and operations.
+` + "`status --check`" + ` uses Nagios exit codes. ` + "`source <(roundtable completion bash)`" + ` completes commands, members and operations.
 
-A command finds its manager by its flags, then the environment, then the [context](#roundtable-context), then this machine: the socket in
-/var/lib/roundtable, or port 9080 of 127.0.0.1. With several servers, the next one is asked when one is slow or gone. If this machine's
-manager does not run, commands that only read ask the other members.
+Commands find a manager through flags, then the environment, then the [context](#roundtable-context), then locally: the socket in
+/var/lib/roundtable, or 127.0.0.1:9080. If a server is slow or down, they try the next. If the local manager is down, read-only
+commands ask other members.
 `
 
-// line describes a flag.
-func line(f *pflag.Flag) string {
+// line describes a flag, with or without its default.
+func line(f *pflag.Flag, withDefault bool) string {
 	kind, about := pflag.UnquoteUsage(f)
 	if kind != "" {
 		kind = " " + kind
 	}
-	if f.DefValue != "" && f.DefValue != "false" && f.DefValue != "0" && f.DefValue != "[]" && f.DefValue != "0s" {
+	if withDefault && !slices.Contains([]string{"", "false", "0", "[]", "0s"}, f.DefValue) {
 		about += " (default " + f.DefValue + ")"
 	}
 	return fmt.Sprintf("| `--%s%s` | %s |\n", f.Name, kind, strings.ReplaceAll(about, "|", "\\|"))
@@ -57,33 +58,45 @@ func flagsOf(c *cobra.Command, common bool) (list []*pflag.Flag) {
 	return list
 }
 
+// sharedFlags picks the rows of the shared table: for each flag name, the description that most commands use, if several do.
+// Names in the common table are left out, so that no name has two rows.
+func sharedFlags(all []*cobra.Command, common []*pflag.Flag) map[string][]*pflag.Flag {
+	byLine, shared := map[string][]*pflag.Flag{}, map[string][]*pflag.Flag{}
+	for _, c := range all {
+		for _, f := range flagsOf(c, false) {
+			l := line(f, false)
+			byLine[l] = append(byLine[l], f)
+			if len(byLine[l]) > max(1, len(shared[f.Name])) {
+				shared[f.Name] = byLine[l]
+			}
+		}
+	}
+	for _, f := range common {
+		delete(shared, f.Name)
+	}
+	return shared
+}
+
+func sameDefault(flags []*pflag.Flag) bool {
+	return !slices.ContainsFunc(flags, func(f *pflag.Flag) bool { return f.DefValue != flags[0].DefValue })
+}
+
 // reference is docs/reference/cli.md. A flag that several commands have in common is described once.
 func reference() string {
 	var b bytes.Buffer
 	b.WriteString(referenceHead)
 	all := commands(rootCommand(thisMachine()))
-	count := map[string]int{}
-	var most *cobra.Command
-	for _, c := range all {
-		if c.Name() == "status" {
-			most = c
-		}
-		for _, f := range flagsOf(c, false) {
-			count[line(f)]++
-		}
+	status := all[slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == "status" })]
+	common := flagsOf(status, true)
+	b.WriteString("\n## Common flags\n\nMost commands take these. A command's own table takes precedence.\n\n| flag | |\n|---|---|\n")
+	for _, f := range common {
+		b.WriteString(line(f, true))
 	}
-	b.WriteString("\n## Common flags\n\nMost commands have these:\n\n| flag | |\n|---|---|\n")
-	for _, f := range flagsOf(most, true) {
-		b.WriteString(line(f))
+	shared := sharedFlags(all, common)
+	b.WriteString("\nThese apply where a usage line lists them in brackets. A value there is that command's default.\n\n| flag | |\n|---|---|\n")
+	for _, name := range slices.Sorted(maps.Keys(shared)) {
+		b.WriteString(line(shared[name][0], sameDefault(shared[name])))
 	}
-	var shared []string
-	for l, n := range count {
-		if n > 1 {
-			shared = append(shared, l)
-		}
-	}
-	slices.Sort(shared)
-	b.WriteString("\nSeveral commands have these; below, only their names are listed:\n\n| flag | |\n|---|---|\n" + strings.Join(shared, ""))
 	for _, c := range all {
 		if !c.HasParent() {
 			continue
@@ -92,9 +105,14 @@ func reference() string {
 		if c.Runnable() {
 			use := strings.TrimSuffix(c.UseLine(), " [flags]")
 			for _, f := range flagsOf(c, false) {
-				if count[line(f)] > 1 {
-					use += " [--" + f.Name + "]"
+				if !slices.Contains(shared[f.Name], f) {
+					continue
 				}
+				name := f.Name
+				if !sameDefault(shared[f.Name]) {
+					name += "=" + f.DefValue
+				}
+				use += " [--" + name + "]"
 			}
 			if use != c.CommandPath() {
 				fmt.Fprintf(&b, "\n`%s`\n", use)
@@ -102,8 +120,8 @@ func reference() string {
 		}
 		head := "\n| flag | |\n|---|---|\n"
 		for _, f := range flagsOf(c, false) {
-			if count[line(f)] == 1 {
-				b.WriteString(head + line(f))
+			if !slices.Contains(shared[f.Name], f) {
+				b.WriteString(head + line(f, true))
 				head = ""
 			}
 		}

@@ -27,9 +27,9 @@ import (
 type repositoryFlags struct{ url, keyFile, envFile string }
 
 func (f *repositoryFlags) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.url, "url", "", "`URL` of a repository, which is read straight, without any manager: file:///folder, s3://bucket/prefix?region=..., gs:// or azblob://")
-	cmd.Flags().StringVar(&f.keyFile, "key-file", "", "with --url: `FILE` with the key that the repository is encrypted with, as backup keygen makes it")
-	cmd.Flags().StringVar(&f.envFile, "env-file", "", "with --url: `FILE` with the credentials, lines of NAME=value; default: the environment and the cloud's own files")
+	cmd.Flags().StringVar(&f.url, "url", "", "repository `URL` to access without a manager: file:///folder, s3://bucket/prefix?region=..., gs:// or azblob://")
+	cmd.Flags().StringVar(&f.keyFile, "key-file", "", "with --url: encryption key `FILE` from backup keygen")
+	cmd.Flags().StringVar(&f.envFile, "env-file", "", "with --url: credentials `FILE` of NAME=value lines (default: the environment and cloud provider's files)")
 }
 
 // fit refuses flags that would have no effect: those of a repository without --url, and with it those that are for a manager.
@@ -234,7 +234,7 @@ func (a *app) result(v any, format string, args ...any) error {
 
 func (a *app) backupKeygenCommand() *cobra.Command {
 	return a.prints(&cobra.Command{
-		Use: "keygen FILE", Short: "Make a key that a repository is encrypted with", Args: cobra.ExactArgs(1),
+		Use: "keygen FILE", Short: "Generate a repository encryption key", Args: cobra.ExactArgs(1),
 		Long: `Writes a new age identity into FILE, which must not exist, readable for its owner only, and prints
 its recipient, which is no secret. Set FILE as encryption_key_file of the repository, on every
 member. Keep a copy away from the backups: without it they cannot be read.`,

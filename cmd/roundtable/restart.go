@@ -13,8 +13,8 @@ const rollTime = 2 * time.Hour
 type patience struct{ limit, queue string }
 
 func (p *patience) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&p.limit, "limit", "", "how long a member may take, from the stop to the proof that it is back, up to 1h; default: as configured")
-	cmd.Flags().StringVar(&p.queue, "queue", "", "how long to wait for the operation before it; default: not at all, be refused then")
+	cmd.Flags().StringVar(&p.limit, "limit", "", "time limit per member, from stop to healthy, up to 1h (default: upgrade.step_timeout)")
+	cmd.Flags().StringVar(&p.queue, "queue", "", "maximum wait for a conflicting operation (default: fail immediately)")
 }
 
 // body is what of it goes into a request.
@@ -30,7 +30,7 @@ func (a *app) restartCommand() *cobra.Command {
 	var wait patience
 	member, rolling := "", false
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "restart [MEMBER]", Short: "Restart one node, or all of them in turn, without a missed slot", Args: cobra.MaximumNArgs(1),
+		Use: "restart [MEMBER]", Short: "Restart one node, or all in turn, without missing a slot", Args: cobra.MaximumNArgs(1),
 		Long: `Restarts nodeos; the managers keep running. With --rolling all nodes: standbys first, each proved
 back before the next, the holder last, after a handoff. It stops at the first failure. Needs the
 role operate.
@@ -59,8 +59,8 @@ Prints the id of the operation and returns; with --wait, when it has ended.`,
 			return a.begin(cmd, "/cluster/restart", body)
 		},
 	}), rollTime)
-	cmd.Flags().StringVar(&member, "member", "", "`ID` of the member whose node is restarted")
-	cmd.Flags().BoolVar(&rolling, "rolling", false, "all nodes, one after another")
+	cmd.Flags().StringVar(&member, "member", "", "member `ID` to restart")
+	cmd.Flags().BoolVar(&rolling, "rolling", false, "restart all nodes in turn")
 	neverAsks(cmd)
 	wait.flags(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("member", a.completeMember) // fails only without the flag
@@ -70,7 +70,7 @@ Prints the id of the operation and returns; with --wait, when it has ended.`,
 func (a *app) rolloutCommand() *cobra.Command {
 	var wait patience
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "rollout", Short: "Bring changed configurations to the nodes, one after another", Args: cobra.NoArgs,
+		Use: "rollout", Short: "Apply configuration changes node by node", Args: cobra.NoArgs,
 		Long: `Restarts the nodes with a changed configuration (the template, the cluster's overlay, see config
 set, or the node's settings in config.toml), one after another as restart --rolling does. Members do
 it automatically unless upgrade.rollout is "manual". If a node does not come back with its new

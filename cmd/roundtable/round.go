@@ -15,7 +15,7 @@ import (
 func (a *app) roundCommand() *cobra.Command {
 	hours, days, from := false, false, ""
 	cmd := a.asks(&cobra.Command{
-		Use: "round", Short: "Our next window, and what was missed, by slot, hour and day", Args: only("show"),
+		Use: "round", Short: "Show your producer's next window and misses by slot, hour and day", Args: only("show"),
 		Long: `Shows when our next window is and who signs now, what was missed, and our last windows slot by slot:
 # is a signed slot, ! a missed one, . one that is still to come or not known.`,
 		Example: "roundtable round\nroundtable round --hours\nroundtable round --hours --since 3d\nroundtable round --days",
@@ -43,9 +43,9 @@ func (a *app) roundCommand() *cobra.Command {
 			})
 		},
 	})
-	cmd.Flags().BoolVar(&hours, "hours", false, "the slots of each of the last 24 hours")
-	cmd.Flags().BoolVar(&days, "days", false, "the slots of each of the last 30 days, in UTC")
-	cmd.Flags().StringVar(&from, "since", "", "with --hours or --days: from then on, such as 3d or 2026-11-21T12:00:00Z")
+	cmd.Flags().BoolVar(&hours, "hours", false, "hourly slots, last 24 hours")
+	cmd.Flags().BoolVar(&days, "days", false, "daily slots (UTC), last 30 days")
+	cmd.Flags().StringVar(&from, "since", "", "with --hours or --days: start time, such as 3d or 2026-11-21T12:00:00Z")
 	return cmd
 }
 

@@ -27,7 +27,7 @@ func runCommand() *cobra.Command {
 	var home string
 	c := &cobra.Command{
 		Use:   "run --home DIR",
-		Short: "Run one manager with its node, as configured in DIR/config.toml",
+		Short: "Run a manager and its node from DIR/config.toml",
 		Long: `Run one manager with its node, as configured in DIR/config.toml (environment ROUNDTABLE_SECTION_KEY over it).
 
 SIGTERM or SIGINT stops it in order: a holder hands production over first, then the node is stopped. A second signal
@@ -49,7 +49,7 @@ usage. A crash ends it with SIGABRT.`,
 			return runManager(cmd.Context(), conf, cmd.ErrOrStderr())
 		},
 	}
-	c.Flags().StringVar(&home, "home", ".", "folder that holds config.toml, keys and data")
+	c.Flags().StringVar(&home, "home", ".", "directory with config.toml, keys and data")
 	return c
 }
 

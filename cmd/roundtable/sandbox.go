@@ -56,9 +56,9 @@ of the nodes' own ledgers. Exit code 0 only if nothing was signed twice, each ha
 		},
 	}
 	sandboxFlags(c, &o)
-	c.Flags().BoolVar(&demo, "demo", false, "show the main job and end")
-	c.Flags().DurationVar(&idle, "bench-idle", 0, "measure what one idle manager costs for so long, and end")
-	c.Flags().DurationVar(&length, "for", 0, "end after so long (default: at ^C)")
+	c.Flags().BoolVar(&demo, "demo", false, "demonstrate handoffs and a failover, then exit")
+	c.Flags().DurationVar(&idle, "bench-idle", 0, "measure an idle manager's resource use for this long, then exit")
+	c.Flags().DurationVar(&length, "for", 0, "run time (default: until ^C)")
 	return c
 }
 

@@ -17,7 +17,7 @@ import (
 
 func (a *app) configCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "config", Short: "The settings that the cluster has in common", Args: only(), Example: "roundtable config show\nroundtable config set slots=6",
+		Use: "config", Short: "Manage cluster-wide settings", Args: only(), Example: "roundtable config show\nroundtable config set slots=6",
 		Long: `Settings that all members share. A member's own settings are in its config.toml.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -58,7 +58,7 @@ func printRollout(w *printer, c api.ClusterConfig) {
 
 func (a *app) configGetCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "get [KEY]", Aliases: []string{"show", "list"}, Short: "Show the cluster's settings, or the value of one", Args: cobra.MaximumNArgs(1),
+		Use: "get [KEY]", Aliases: []string{"show", "list"}, Short: "Show one or all cluster settings", Args: cobra.MaximumNArgs(1),
 		ValidArgs: settingKeys, Example: "roundtable config get\nroundtable config get slots",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var c api.ClusterConfig
@@ -99,7 +99,7 @@ func unknownSetting(key string) error {
 func (a *app) configSetCommand() *cobra.Command {
 	overlay, takeOver := "", false
 	cmd := a.asks(&cobra.Command{
-		Use: "set [KEY=VALUE...]", Short: "Change settings of the cluster",
+		Use: "set [KEY=VALUE...]", Short: "Change cluster settings",
 		Long: `Changes settings of the cluster, all at once or none. Needs the role admin.
 
   producers   the producer accounts that the cluster signs for, separated by commas
@@ -136,8 +136,8 @@ func (a *app) configSetCommand() *cobra.Command {
 			})
 		},
 	})
-	cmd.Flags().StringVar(&overlay, "overlay", "", "`FILE` with lines of config.ini for every node, - for stdin; an empty one ends the overlay")
-	cmd.Flags().BoolVar(&takeOver, "take-over", false, "after a rollout the member that was restarted last takes production over")
+	cmd.Flags().StringVar(&overlay, "overlay", "", "`FILE` of config.ini lines for every node, - for stdin; an empty file clears the overlay")
+	cmd.Flags().BoolVar(&takeOver, "take-over", false, "after a rollout, move production to the last restarted member")
 	return cmd
 }
 

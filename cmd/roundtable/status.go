@@ -13,7 +13,7 @@ import (
 func (a *app) statusCommand() *cobra.Command {
 	watch, check := false, false
 	cmd := a.asks(&cobra.Command{
-		Use: "status", Short: "What is wrong, who signs, and when our next window is", Args: only("show"),
+		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: only("show"),
 		Long: `Shows the whole cluster as one member sees it: what is wrong first, then who signs, our next window,
 what was missed in the last 24 h, running operations and the members. Where the manager of this host
 does not run, another member is asked. The exit code is 0 whenever there is an answer.
@@ -56,8 +56,8 @@ With --output json it prints the alerts: code, severity, member, since, text, hi
 		}
 		return err
 	}
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show it again every second, until ^C")
-	cmd.Flags().BoolVar(&check, "check", false, "print one line, and exit with 0, 1, 2 or 3 as Nagios' plugins do")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until ^C")
+	cmd.Flags().BoolVar(&check, "check", false, "print one line and exit with a Nagios code (0-3)")
 	return cmd
 }
 

@@ -12,7 +12,7 @@ import (
 
 func (a *app) takeoverCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
-		Use: "takeover", Short: "Take production over from a node outside of the cluster", Args: cobra.NoArgs,
+		Use: "takeover", Short: "Take over production from a node outside the cluster", Args: cobra.NoArgs,
 		Long: `While the chain has new blocks of the account that this cluster did not sign, no member produces:
 two nodes would sign the same slots. Stop the other node, or pause its production, in the gap after
 its window; then this command starts production here at once. Without it the cluster waits for a

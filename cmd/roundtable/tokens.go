@@ -16,7 +16,7 @@ import (
 
 func (a *app) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "token", Aliases: []string{"tokens"}, Short: "Tokens for the API: who may look, operate and administer", Args: only(),
+		Use: "token", Aliases: []string{"tokens"}, Short: "Manage API tokens and their roles", Args: only(),
 		Long: `Tokens name a client and give it a role: read looks, operate hands over and sets maintenance, admin
 changes who is in the cluster. Only hashes are stored: a token is shown once, when it is made. All
 of this needs the role admin.`,
@@ -29,7 +29,7 @@ of this needs the role admin.`,
 
 func (a *app) tokenListCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "list", Short: "List the tokens, never their text", Args: cobra.NoArgs, Example: "roundtable token list",
+		Use: "list", Short: "List tokens, without secrets", Args: cobra.NoArgs, Example: "roundtable token list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var list []api.Token
 			return a.get(cmd.Context(), "/cluster/tokens", &list, func(w *printer) {
@@ -45,7 +45,7 @@ func (a *app) tokenListCommand() *cobra.Command {
 
 func (a *app) tokenShowCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
-		Use: "show ID", Short: "One token, never its text", Args: cobra.ExactArgs(1), Example: "roundtable token show alice", ValidArgsFunction: a.completeTokens,
+		Use: "show ID", Short: "Show a token, without its secret", Args: cobra.ExactArgs(1), Example: "roundtable token show alice", ValidArgsFunction: a.completeTokens,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := a.findToken(cmd.Context(), args[0])
 			if err != nil {
@@ -80,7 +80,7 @@ func (a *app) expiry(t string) any {
 func (a *app) tokenCreateCommand() *cobra.Command {
 	role, ttl := "", ""
 	cmd := a.asks(&cobra.Command{
-		Use: "create NAME", Aliases: []string{"add"}, Short: "Make a token; its text is printed this once", Args: cobra.ExactArgs(1),
+		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
 		Long: `Makes a token and prints it, alone, to stdout. It is not stored. The history shows its name with
 each change made with it. Roles: read, operate, admin.`,
 		Example: "roundtable token create alice --role operate --ttl 90d > alice.token",
@@ -110,14 +110,14 @@ each change made with it. Roles: read, operate, admin.`,
 		},
 	})
 	cmd.Flags().StringVar(&role, "role", "", "read, operate or admin")
-	cmd.Flags().StringVar(&ttl, "ttl", "", "how long it is good, such as 90d; default: until it is revoked")
+	cmd.Flags().StringVar(&ttl, "ttl", "", "lifetime, such as 90d (default: until revoked)")
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"read", "operate", "admin"}, cobra.ShellCompDirectiveNoFileComp)) // fails only without the flag
 	return cmd
 }
 
 func (a *app) tokenRevokeCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
-		Use: "revoke ID", Aliases: []string{"remove", "rm"}, Short: "Refuse a token from now on", Args: cobra.ExactArgs(1),
+		Use: "revoke ID", Aliases: []string{"remove", "rm"}, Short: "Revoke a token", Args: cobra.ExactArgs(1),
 		Long: `Refuses a token from now on, and ends the streams that were opened with it. Give its id, or its name
 if no other token has the same.`,
 		Example: "roundtable token revoke alice", ValidArgsFunction: a.completeTokens,

@@ -25,7 +25,7 @@ type upgrade struct {
 func (a *app) upgradeCommand() *cobra.Command {
 	var u upgrade
 	cmd := a.mayAsk(a.waitsUpTo(a.asks(&cobra.Command{
-		Use: "upgrade TAG", Short: "Upgrade nodeos on one member after another, without a missed slot", Args: cobra.ExactArgs(1),
+		Use: "upgrade TAG", Short: "Upgrade nodeos member by member without missing a slot", Args: cobra.ExactArgs(1),
 		Long: `Installs the version on every member (from HOME/versions/TAG, or as set in [upgrade] of
 config.toml), and then switches the nodes as restart --rolling does, at once or at a point of the
 chain. No node is stopped before all members have the version. A node that does not come back
@@ -47,14 +47,14 @@ Prints the id of the operation and returns; with --wait, when it has ended.`,
 		},
 	}), rollTime))
 	f := cmd.Flags()
-	f.Uint32Var(&u.atBlock, "at-block", 0, "begin when the head is at block `N`; with --hard-fork: switch there")
-	f.StringVar(&u.feature, "feature", "", "begin when this protocol feature is activated: its `NAME` or digest")
-	f.StringVar(&u.row, "row", "", "begin when a table has this `ROW`: CODE/SCOPE/TABLE/KEY/FIELD=VALUE; without KEY the first one")
-	f.StringVar(&u.sha256, "sha256", "", "of the file that is fetched; default: taken from the release's checksum file, and shown")
-	f.BoolVar(&u.hardFork, "hard-fork", false, "all nodes stop at the block, are switched at once, and production goes on behind it")
-	f.StringVar(&u.undo, "undo", "", "when a node does not come back: member brings it back (the default), all those that are through as well")
-	f.BoolVar(&u.snapshot, "snapshot", false, "have a chain snapshot made before the first node is stopped")
-	f.StringSliceVar(&u.members, "members", nil, "`ID,ID`: only these; default: all that have a node")
+	f.Uint32Var(&u.atBlock, "at-block", 0, "start at head block `N`; with --hard-fork, switch there")
+	f.StringVar(&u.feature, "feature", "", "start when this protocol feature (`NAME` or digest) activates")
+	f.StringVar(&u.row, "row", "", "start when a table `ROW` matches CODE/SCOPE/TABLE/KEY/FIELD=VALUE; an empty KEY means the first row")
+	f.StringVar(&u.sha256, "sha256", "", "download checksum (default: read from the release's checksum file and shown)")
+	f.BoolVar(&u.hardFork, "hard-fork", false, "stop all nodes at the block, switch them together, then resume production")
+	f.StringVar(&u.undo, "undo", "", "what to roll back if a node fails: member (default), or all upgraded nodes too")
+	f.BoolVar(&u.snapshot, "snapshot", false, "take a chain snapshot before stopping any node")
+	f.StringSliceVar(&u.members, "members", nil, "upgrade only `ID,ID` (default: all members with a node)")
 	u.flags(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("members", a.completeMember) // fails only without the flag
 	_ = cmd.RegisterFlagCompletionFunc("undo", cobra.FixedCompletions([]string{api.UndoMember, api.UndoAll}, cobra.ShellCompDirectiveNoFileComp))

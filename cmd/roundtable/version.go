@@ -27,7 +27,7 @@ type versions struct {
 func (a *app) versionCommand() *cobra.Command {
 	alone := false
 	cmd := a.asks(&cobra.Command{
-		Use: "version", Short: "The version of this program, and of the manager that answers", Args: cobra.NoArgs,
+		Use: "version", Short: "Show client and manager versions", Args: cobra.NoArgs,
 		Long:    `Shows the version of this program and of the manager that answers. It is no error if none answers.`,
 		Example: "roundtable version\nroundtable version --client",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -60,7 +60,7 @@ func (a *app) versionCommand() *cobra.Command {
 			})
 		},
 	})
-	cmd.Flags().BoolVar(&alone, "client", false, "ask no server")
+	cmd.Flags().BoolVar(&alone, "client", false, "client version only")
 	return cmd
 }
 

@@ -27,7 +27,7 @@ import (
 func (a *app) watchNodeCommand() *cobra.Command {
 	var o watched
 	cmd := a.prints(&cobra.Command{
-		Use: "watch", Short: "Watch a nodeos that somebody else runs: no cluster, no home, no root", Args: cobra.NoArgs,
+		Use: "watch", Short: "Watch an unmanaged nodeos; needs no cluster, home or root", Args: cobra.NoArgs,
 		Long: `Shows what is wrong with a nodeos, who produces, the next window of its producer, what that missed since
 the watch began, its head, peers and votes. It only reads the node's HTTP API: it has no key and sends
 no command. What the node has switched off (producer_api, net_api) is shown as not known.
@@ -48,10 +48,10 @@ minute; with --output json an object a second.
 		},
 	})
 	f := cmd.Flags()
-	f.StringVar(&o.node, "node", "", "`URL` of nodeos' HTTP API, such as http://127.0.0.1:8888 (default: that of the nodeos on this machine)")
-	f.StringSliceVar(&o.producers, "producers", nil, "`ACCOUNT`s whose windows count (default: those in its configuration)")
+	f.StringVar(&o.node, "node", "", "nodeos API `URL`, such as http://127.0.0.1:8888 (default: the local nodeos)")
+	f.StringSliceVar(&o.producers, "producers", nil, "producer `ACCOUNT`s to track (default: the node's)")
 	f.StringVar(&o.listen, "listen", "", "serve /metrics for Prometheus and /health at `HOST:PORT`")
-	f.BoolVar(&o.once, "once", false, "show it once; the exit code says how it is")
+	f.BoolVar(&o.once, "once", false, "print once; the exit code reports health")
 	return cmd
 }
 

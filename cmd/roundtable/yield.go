@@ -15,7 +15,7 @@ const yieldTime = 10 * time.Second
 func (a *app) yieldCommand() *cobra.Command {
 	reason := ""
 	cmd := a.mayAsk(a.asks(&cobra.Command{
-		Use: "yield", Short: "Give production to a node outside of the cluster", Args: cobra.NoArgs,
+		Use: "yield", Short: "Give production to a node outside the cluster", Args: cobra.NoArgs,
 		Long: `The cluster signs until the end of the present window of ours. After that no member gets the lease,
 whatever happens, until roundtable takeover. The command returns when the lease has ended: the other
 node may sign from the slot that it prints on. Nobody produces until that node does.`,
