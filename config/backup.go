@@ -22,7 +22,7 @@ type Backup struct {
 	Repository string   `toml:"repository" change:"live"` // default repository; default: the first by name
 	Parallel   int      `toml:"parallel" change:"live"`   // segments processed and packs transferred in parallel; 0: based on CPU count
 	StepLimit  Duration `toml:"step_limit" change:"live"` // time limit per operation step; at most 168h
-	// directory for `roundtable backup verify --trial`; must fit a whole backup; default: `backup/scratch`
+	// directory for `roundtable backup verify --trial`; must fit a whole backup; default: backup/scratch in the home
 	Scratch string `toml:"scratch" change:"live"`
 	// how long to keep data replaced by a restore; 0s: until the node is healthy again
 	KeepOld Duration `toml:"keep_old" change:"live"`

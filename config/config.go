@@ -71,8 +71,8 @@ type Node struct {
 	Path           string            `toml:"path" change:"node"`            // nodeos binary; a bare name is looked up in PATH
 	Args           []string          `toml:"args" change:"node"`            // extra nodeos arguments
 	ConfigTemplate string            `toml:"config_template" change:"node"` // file of config.ini lines that Roundtable does not manage
-	DataDir        string            `toml:"data_dir" change:"manager"`     // nodeos data directory; default: `node/data`
-	ConfigDir      string            `toml:"config_dir" change:"manager"`   // directory for the generated config.ini and logging.json; default: `node/config`
+	DataDir        string            `toml:"data_dir" change:"manager"`     // nodeos data directory; default: node/data in the home
+	ConfigDir      string            `toml:"config_dir" change:"manager"`   // directory for the generated config.ini and logging.json; default: node/config in the home
 	HTTP           string            `toml:"http" change:"manager"`         // nodeos API host:port; unauthenticated, so loopback only
 	P2P            string            `toml:"p2p" change:"manager"`          // p2p listen host:port
 	Peers          []string          `toml:"peers" change:"node"`           // peers' p2p host:port
@@ -97,7 +97,7 @@ type Node struct {
 // provider lines.
 type Signer struct {
 	Kind    string   `toml:"kind" change:"manager"`     // file, or keosd for any server with keosd's get_public_keys and sign_digest
-	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: `keys`
+	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: keys in the home
 	URL     string   `toml:"url" change:"manager"`      // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
 	Timeout Duration `toml:"timeout" change:"manager"`  // time limit per signature; a slower remote signer counts as down; nodeos itself waits 400 ms
 }
@@ -153,11 +153,11 @@ const (
 // TLS secures raft, gossip and the API.
 type TLS struct {
 	Off       bool     `toml:"off" change:"manager"`        // disable TLS; loopback only
-	CA        string   `toml:"ca" change:"manager"`         // cluster CA certificate, or both during a rotation; default: `tls/ca.pem`
-	CAKey     string   `toml:"ca_key" change:"manager"`     // CA key, mode 0600; a member without it asks one that has it; default: `tls/ca.key`, if present
-	Cert      string   `toml:"cert" change:"manager"`       // this member's certificate; default: `tls/cert.pem`
-	Key       string   `toml:"key" change:"manager"`        // its private key, mode 0600; default: `tls/key.pem`
-	GossipKey string   `toml:"gossip_key" change:"manager"` // gossip encryption key file (32 bytes, base64), mode 0600; default: `tls/gossip.key`
+	CA        string   `toml:"ca" change:"manager"`         // cluster CA certificate, or both during a rotation; default: tls/ca.pem in the home
+	CAKey     string   `toml:"ca_key" change:"manager"`     // CA key, mode 0600; a member without it asks one that has it; default: tls/ca.key in the home, if present
+	Cert      string   `toml:"cert" change:"manager"`       // this member's certificate; default: tls/cert.pem in the home
+	Key       string   `toml:"key" change:"manager"`        // its private key, mode 0600; default: tls/key.pem in the home
+	GossipKey string   `toml:"gossip_key" change:"manager"` // gossip encryption key file (32 bytes, base64), mode 0600; default: tls/gossip.key in the home
 	Renew     bool     `toml:"renew" change:"manager"`      // renew the certificate with a third of its lifetime left; false: replace the files yourself
 	Hosts     []string `toml:"hosts" change:"live"`         // extra names and addresses for this member's API, such as a load balancer's
 }

@@ -29,7 +29,7 @@ const referenceHead = `# Configuration: config.toml
 
 - Environment variables override it: ` + "`ROUNDTABLE_SECTION_KEY`" + `, with lists like ` + "`a:9060,b:9060`" + `.
 - Unknown keys are errors. All errors are reported together, each with a hint.
-- Paths, including defaults, are relative to the home. Durations are written ` + "`300ms`, `2m`, `1h30m`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
+- Paths are relative to the home. Durations are written ` + "`300ms`, `2m`, `1h30m`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
 - A changed file is validated as a whole. The *change* column says when a key takes effect: ` + "`live`" + `, immediately; ` + "`node`" + `, at the node's
   next start, which is [rolled out](../operate.md#change-nodeos-configuration); ` + "`manager`" + `, after ` + "`systemctl restart roundtable`" + `.
 - Secrets go in separate files.
