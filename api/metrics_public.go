@@ -20,10 +20,10 @@ func (s *Server) publicAPI() *PublicAPI {
 }
 
 var (
-	famPublicOpen        = gauge("public_api_open", "1 while the node here answers the public: it is synced and nobody has asked it to stop. 0 for long: GET /v1/health of the public port has the reason.")
-	famPublicConnections = gauge("public_api_connections", "Open connections of the public API.")
-	famPublicRequests    = counter("public_api_requests_total", "Requests of the public, by who answered (node, member) or why nobody did. connections: closed at once, beyond public_api.max_connections.", "outcome")
-	famPublicSeconds     = histogram("public_api_request_seconds", "Time to answer a request of the public that a node was asked for.")
+	famPublicOpen        = gauge("public_api_open", "1 if this node serves the public API (synced, not stopping). If it stays 0, see GET /v1/health on the public port.")
+	famPublicConnections = gauge("public_api_connections", "Open public API connections.")
+	famPublicRequests    = counter("public_api_requests_total", "Public requests by responder (node, member) or failure reason. connections: closed for exceeding public_api.max_connections.", "outcome")
+	famPublicSeconds     = histogram("public_api_request_seconds", "Latency of public requests passed to a node.")
 )
 
 func (p *PublicAPI) collect(out sample) {

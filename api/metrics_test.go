@@ -235,17 +235,15 @@ func referenceText() string {
 	var b strings.Builder
 	b.WriteString(`# Metrics
 
-What GET /metrics of each manager says; it needs the role read. This page is written from the program
-(` + "`go test ./api -run TestMetricsReference -rewrite`" + `). Beside these there are the usual ` + "`go_*` and `process_*`" + ` of the manager's own process.
+<!-- Written by: go test ./api -run TestMetricsReference -rewrite. -->
 
-Names, types and labels stay as they are. Counters begin at 0 when a manager starts. What all members know (the lease, the
-slots, the members) every member says: take the maximum over the members, for one that is cut off knows less. What is one
-member's own (gate, node, raft, API) has only the label ` + "`instance`" + ` that Prometheus adds; ` + "`roundtable_member_info`" + ` says whose
-instance it is. A witness has no gate and no node.
+Every manager serves these at ` + "`GET /metrics` (role `read`), plus the usual `go_*` and `process_*`" + `. Names, types and labels are stable;
+deploy/prometheus/alerts.yml and deploy/grafana use them. Counters reset when the manager starts, except those marked cluster-wide.
 
-The alerts (deploy/prometheus/alerts.yml) and the dashboard (deploy/grafana) use these names.
+Each member reports its view of the lease, slots and members. Take the maximum, because an isolated member lags. For local metrics
+(gate, node, raft, API), ` + "`roundtable_member_info` maps Prometheus's `instance`" + ` label to a member. Witnesses have no gate or node.
 
-| name | type | labels | what it says |
+| name | type | labels | meaning |
 |---|---|---|---|
 `)
 	for _, f := range families {

@@ -4,37 +4,40 @@ info:
   version: "1"
   license: {name: Apache-2.0, url: "https://www.apache.org/licenses/LICENSE-2.0"}
   description: |
-    The API of a manager. Each manager serves it (default port 9080), knows the whole cluster, and passes on to the leader what
-    must go there: a client asks any member and is never redirected.
+    Every manager serves this API (default port 9080) for the whole cluster. It forwards requests to the leader as needed and never redirects.
 
-    **Who asks.** A bearer token (`Authorization: Bearer rt1_...`), or the certificate of a member of the cluster (role `read`), or
-    no credentials at all over the manager's own socket `api.sock` in its home: whoever may open that file is an admin. In a
-    sandbox, which is on loopback only, everybody is an admin. `x-role` is the least role that a path asks for: `none`, `read`,
-    `operate`, `admin`, each with all that the ones before it may do; `member` is for another member's certificate only, `host` for
-    the manager's own socket only. Who made a change stands in the history as `actor`: `token:NAME`, `member:ID`, `local:UID`, `sandbox`.
+    **Authentication.** Use a token (`Authorization: Bearer rt1_...`) or a member certificate (role `read`). Anyone who can open `api.sock` in the
+    manager's home directory is an admin, as is every client of a sandbox (loopback only). The history records each change's `actor`: `token:NAME`,
+    `member:ID`, `local:UID` or `sandbox`.
 
-    **Changes** that take effect at once answer 200 with `index`, the place in the log: they are applied on the member that
-    answers. A change that takes longer is an operation: 202 with its id and `Location`, or `?wait=30s`. Every change takes an
-    `Idempotency-Key`: a repeat with the same key and the same content has no second effect and gets the first one's result,
-    from any member (for `/cluster/leader/transfer`: from the same member). The cluster remembers the newest 256.
+    **Roles.** Each request has a minimum role (`x-role`), in ascending order `none`, `read`, `operate` or `admin`. `member` requires another member's
+    certificate; `host` requires `api.sock`.
 
-    **Errors** have one shape: `{"error":{"code","message","hint"}}`. 400 names what is not understood, unknown fields and parameters
-    included; 401, 403: who asks, and what would be needed; 404; 409: refused by the cluster's rules, `code` is the rule;
-    413, 415, 408: too large, not JSON, too slow; 429 with `Retry-After`: too often (10,000 requests and 20 changes a second with
-    one token, or from all strangers at one address, and 10 refusals with 401 or 403); 503: no leader, with who was asked, or this manager cannot now.
+    **Changes** return 200 and their log `index` once applied on the responding member. Longer ones are operations: they return 202 with an ID and
+    `Location`, unless you use `?wait=30s`. `PATCH` leaves omitted fields unchanged. Repeating a change with the same `Idempotency-Key` and content
+    only returns the first result, on any member (`/cluster/leader/transfer`: on the same member). The cluster remembers the last 256 keys.
 
-    **Times** are RFC 3339 in UTC with milliseconds, `""` where there is none. **Slots** are numbers of half seconds since 2000-01-01:
-    a slot's time stands beside it as `..._at`. Fields may be added; a client ignores those that it does not know.
+    **Errors** are `{"error":{"code","message","hint"}}`:
+
+    - 400: bad input, including unknown fields and parameters
+    - 401, 403: access denied; names the caller and what is required
+    - 404, 408, 413, 415: not found, too slow, too large, not JSON
+    - 409: refused by the cluster rule in `code`
+    - 429, with `Retry-After`: over 10,000 requests, 20 changes or 10 denials (401, 403) per second, per token or anonymous address
+    - 503: no leader (lists the members tried), or this manager is unavailable
+
+    **Times** are RFC 3339 in UTC with milliseconds, or `""` if unset. **Slots** count half seconds since 2000-01-01; `..._at` fields give their
+    times. Ignore unknown response fields: more may be added.
 servers: [{url: /}]
 security: [{token: []}]
 tags:
-  - {name: status, description: "What is, as the asked member knows it: these never wait."}
-  - {name: production, description: Who signs.}
-  - {name: backups, description: "What a node needs to come back: the catalogue, and the plans that fill it."}
-  - {name: node, description: "Commands for the node of the member that is asked, as scripts for dfuse's and StreamingFast's node-manager send them."}
-  - {name: members, description: Who is in the cluster.}
+  - {name: status, description: Current state as the responding member knows it. These requests never block.}
+  - {name: production, description: Block production and the lease.}
+  - {name: backups, description: The backup catalog and plans.}
+  - {name: node, description: "Commands for the responding member's node, compatible with the dfuse and StreamingFast node-manager."}
+  - {name: members, description: Cluster membership.}
   - {name: access, description: Tokens and certificates.}
-  - {name: process, description: "This one manager, for load balancers, Prometheus and debuggers."}
+  - {name: process, description: "This manager's process, for load balancers, Prometheus and debuggers."}
 
 paths:
   /cluster:
@@ -42,8 +45,8 @@ paths:
       tags: [status]
       operationId: getCluster
       x-role: read
-      summary: "The whole cluster: what is wrong, who holds, who leads, who is fit"
-      description: "`alarms` lists what is wrong, the worst first. The answer may be 50 ms old, but never older than the last change."
+      summary: "Get the cluster's problems, holder, leader and fit members"
+      description: "`alarms` is sorted worst first. The response may be 50 ms old but always includes the last change."
       responses:
         "200": {description: The overview, content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -52,15 +55,15 @@ paths:
       tags: [status]
       operationId: getRaft
       x-role: read
-      summary: "This member's raft, or every member's"
+      summary: Get this member's raft status
       parameters:
         - name: all
           in: query
-          description: "`true` asks every member, for a second at most: who does not answer has an `error`."
+          description: "`true` queries every member; any that takes over a second has an `error`."
           schema: {type: string, enum: ["true", "false"]}
       responses:
         "200":
-          description: "One object, or with `?all=true` a list in the order of the ids"
+          description: "One object, or with `?all=true` a list sorted by ID"
           content:
             application/json:
               schema:
@@ -73,7 +76,7 @@ paths:
       tags: [members]
       operationId: getMembers
       x-role: read
-      summary: The members, in the order of their ids
+      summary: List members by ID
       responses:
         "200": {description: The members, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Member"}}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -83,8 +86,8 @@ paths:
       x-role: admin
       summary: Invite a member
       description: |
-        The answer has the string for `roundtable init --join`, which gets the new member its certificate, once. It is a secret until
-        then and shown only now. Inviting a member that was removed lets it in again.
+        Returns the single-use secret, shown only once, that `roundtable init --join` exchanges for a certificate. Inviting a removed member readmits
+        it.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/InviteRequest"}}}}
       responses:
@@ -97,7 +100,7 @@ paths:
       tags: [members]
       operationId: getMember
       x-role: read
-      summary: One member
+      summary: Get a member
       responses:
         "200": {description: The member, content: {application/json: {schema: {$ref: "#/components/schemas/Member"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -106,14 +109,13 @@ paths:
       tags: [members]
       operationId: setMember
       x-role: operate
-      summary: Change what operators may change of a member
+      summary: Update a member
       description: |
-        What is not named stays as it is. `voter` needs the role `admin`. A member that was invited with a token gets its vote on the
-        host of another member only: 409 `member.unconfirmed`.
+        A member invited with a token can only be made a voter from another member's host (otherwise 409 `member.unconfirmed`).
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/MemberRequest"}}}}
       responses:
-        "200": {description: The member as it is now, content: {application/json: {schema: {$ref: "#/components/schemas/MemberSet"}}}}
+        "200": {description: The updated member, content: {application/json: {schema: {$ref: "#/components/schemas/MemberSet"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -121,13 +123,13 @@ paths:
       tags: [members]
       operationId: removeMember
       x-role: admin
-      summary: Remove a member for good
+      summary: Remove a member
       description: |
-        Its vote goes, its certificate and its id are refused until it is invited again. Stop its manager and node first: a holder
-        of the lease is refused. Removing a member that was removed is no error.
+        It loses its vote; its certificate and ID are refused until it is invited again. Stop its manager and node first: the holder cannot be
+        removed. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
-        "200": {description: It is removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
+        "200": {description: Removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -136,7 +138,7 @@ paths:
       tags: [production]
       operationId: getLease
       x-role: read
-      summary: "The slot lease: who may sign, until which slot, who could be next, who was before"
+      summary: "Get the lease: holder, slots, candidates and past holders"
       responses:
         "200": {description: The lease, content: {application/json: {schema: {$ref: "#/components/schemas/Lease"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -145,7 +147,7 @@ paths:
       tags: [production]
       operationId: getRound
       x-role: read
-      summary: "The production round: schedule, standing of our producers, slots due, signed and missed"
+      summary: "Get the schedule, your producers' status, and slots due, signed and missed"
       responses:
         "200": {description: The round, content: {application/json: {schema: {$ref: "#/components/schemas/Round"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -154,11 +156,11 @@ paths:
       tags: [production]
       operationId: takeOver
       x-role: operate
-      summary: Take production over from a node outside of the cluster
+      summary: Take over production from an external node
       description: |
-        While blocks of the account arrive that this cluster did not sign, no lease is granted. This request confirms that the other node is
-        stopped: the lease is granted at once, beyond its last block. If it still runs, both sign the same slots. 409 `lease.takeover`
-        while its blocks keep coming, where the lease is held, and where no member is fit for it.
+        No lease is granted while an external node signs for the account. This request confirms that it has stopped and immediately grants a lease
+        starting after its last block. If it is still running, both sign the same slots. Returns 409 `lease.takeover` if its blocks keep arriving, the
+        lease is held, or no member is fit.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/TakeoverRequest"}}}}
       responses:
@@ -170,15 +172,14 @@ paths:
       tags: [production]
       operationId: yield
       x-role: operate
-      summary: Give production to a node outside of the cluster
+      summary: Yield production to an external node
       description: |
-        The cluster signs until the end of the present window of ours, or at once nothing more where there is none. Then no member gets the
-        lease until `POST /cluster/takeover`. The answer comes when the lease has ended: the other node may sign from `from` on. Asking again
-        changes nothing.
+        The cluster finishes your current window, if any, then grants no lease until `POST /cluster/takeover`. Returns when the lease ends; the
+        external node may start at slot `from`. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/YieldRequest"}}}}
       responses:
-        "200": {description: No member signs any more, content: {application/json: {schema: {$ref: "#/components/schemas/YieldedTo"}}}}
+        "200": {description: The cluster has stopped signing, content: {application/json: {schema: {$ref: "#/components/schemas/YieldedTo"}}}}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
   /cluster/handoff:
@@ -186,16 +187,15 @@ paths:
       tags: [production]
       operationId: handoff
       x-role: operate
-      summary: Hand production over
+      summary: Hand off production
       description: |
-        A planned handoff costs no slot. `safe` waits for the gap after our window, `now` does not. The target must be fit;
-        without one the best fit standby gets it. The operation's steps are in `/cluster/operations/{id}`.
+        Loses no slots. `safe` waits until your window ends; `now` does not. The target must be fit and defaults to the best standby.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/HandoffRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -208,17 +208,17 @@ paths:
       tags: [production]
       operationId: restart
       x-role: operate
-      summary: Restart the node of one member, or of all, one after another
+      summary: "Restart one node, or all in turn"
       description: |
-        A rolling restart costs no slot: standbys first, one by one, each proved back (running, head within 2 slots of the best, peers, 5
-        blocks about 500 ms apart) before the next; the holder last, after a handoff to one that is through. It stops at the first failure
-        with the reason. Where one member is named that holds the lease, production is handed over first. The managers go on running.
+        A rolling restart loses no slots and stops at the first failure, reporting why. Standbys go first; each must be healthy (running, head within
+        2 slots of the best, peers, 5 blocks about 500 ms apart) before the next. The holder goes last, after a handoff to a restarted node. A holder
+        restarted alone also hands off first. Managers keep running.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RestartRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -231,19 +231,17 @@ paths:
       tags: [production]
       operationId: upgrade
       x-role: operate
-      summary: Bring the nodes of all members to another version of nodeos, one after another
+      summary: Upgrade or downgrade nodeos
       description: |
-        First the version is staged on every member: it is there, or is fetched and its checksum compared, and reports the right
-        version. Nothing is stopped before that. Then, at once or at the block, feature or row that is named, the nodes are switched as in a
-        rolling restart. One that does not come back is brought back to what it ran before, and no further one is begun; with `"undo":"all"`
-        those that were through go back as well. A former version is gone back to in the same way. `hard_fork`: all nodes stop at the block,
-        are switched at once, and production goes on behind it.
+        Before any node stops, every member stages the version: it downloads and checksums it if missing, and checks the version it reports. A rolling
+        restart follows, immediately or at the given block, feature or row. A failed node is rolled back, ending the upgrade. With `hard_fork`, all
+        nodes stop at the block, switch together and resume production.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/UpgradeRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -256,17 +254,16 @@ paths:
       tags: [production]
       operationId: rollout
       x-role: operate
-      summary: Bring the configuration that members offer to their nodes, one after another
+      summary: Apply pending node configuration with a rolling restart
       description: |
-        What a node runs with changes with its template, the cluster's overlay (`PATCH /cluster/config`), and config.toml's settings of the
-        node. Members roll a change out automatically, unless `upgrade.rollout` is `manual`: then this does. As a rolling restart; a
-        configuration with which a node does not come back is taken back on that member and reaches no other one.
+        Changes to the template, the overlay (`PATCH /cluster/config`) or config.toml's node settings roll out automatically unless `upgrade.rollout`
+        is `manual`. A failed node is rolled back, ending the rollout.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RolloutRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -279,19 +276,19 @@ paths:
       tags: [backups]
       operationId: backUp
       x-role: operate
-      summary: "Have a backup made"
+      summary: Create a backup
       description: |
-        `data`: blocks, state and what else the node's data folder holds, but never `finalizers/`. What is only appended to is stored while the node
-        runs; then the node is stopped cleanly, copied on its own disk, started, and proved back before the rest is stored. `snapshot`: a chain snapshot that nodeos
-        makes while it runs. Neither is made on the holder, nor on a node whose window is near: the best standby does it, or the one that is named;
-        409 `backup.refused` when none is fit, with why. Only what is not in the repository yet is sent there. The backup is `done` once all of it
-        was read back; its id is in the operation.
+        Runs on the named or best standby, never on the holder or a node whose window is near; 409 `backup.refused` explains why none is fit. Uploads
+        only what the repository lacks. The backup is `done` once fully read back; the operation has its ID.
+
+        A `snapshot` backup is a chain snapshot of the running node. A `data` backup covers the data directory except `finalizers/`. Append-only files
+        are stored while the node runs. The rest is copied locally during a clean stop and stored once the node is healthy again.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BackupRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -304,12 +301,12 @@ paths:
       tags: [backups]
       operationId: getBackups
       x-role: read
-      summary: The catalogue of backups, newest first
+      summary: "List backups, newest first"
       parameters:
-        - {name: kind, in: query, description: Only these, schema: {type: string, enum: [data, snapshot]}}
-        - {name: state, in: query, description: Only those, schema: {type: string, enum: [running, done, damaged, failed, expired]}}
-        - {name: repository, in: query, description: Only those in it, schema: {type: string}}
-        - {name: member, in: query, description: Only those of its node, schema: {type: string}}
+        - {name: kind, in: query, description: Filter by kind, schema: {type: string, enum: [data, snapshot]}}
+        - {name: state, in: query, description: Filter by state, schema: {type: string, enum: [running, done, damaged, failed, expired]}}
+        - {name: repository, in: query, description: Filter by repository, schema: {type: string}}
+        - {name: member, in: query, description: Filter by member, schema: {type: string}}
       responses:
         "200": {description: The backups, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Backup"}}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -319,7 +316,7 @@ paths:
       tags: [backups]
       operationId: getBackup
       x-role: read
-      summary: One backup
+      summary: Get a backup
       responses:
         "200": {description: The backup, content: {application/json: {schema: {$ref: "#/components/schemas/Backup"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -328,12 +325,12 @@ paths:
       tags: [backups]
       operationId: setBackup
       x-role: operate
-      summary: Keep a backup for longer, or let it go
-      description: What is not named stays as it is. What lets it go sooner needs the role `admin`.
+      summary: Change a backup's retention
+      description: "Shortening it requires `admin`."
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BackupPatchRequest"}}}}
       responses:
-        "200": {description: The backup as it is now, content: {application/json: {schema: {$ref: "#/components/schemas/BackupSet"}}}}
+        "200": {description: The updated backup, content: {application/json: {schema: {$ref: "#/components/schemas/BackupSet"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -341,13 +338,12 @@ paths:
       tags: [backups]
       operationId: expireBackup
       x-role: admin
-      summary: Give a backup up
+      summary: Expire a backup
       description: |
-        It is `expired` from now on and no restore takes it; the next sweep removes it from its repository, and then from the catalogue. A pinned
-        one, and one that an operation uses, is refused. Giving up an expired one is no error.
+        It can no longer be restored; the next sweep removes it from the repository and catalog. Refused if pinned or in use. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
-        "200": {description: The backup as it is now, content: {application/json: {schema: {$ref: "#/components/schemas/BackupSet"}}}}
+        "200": {description: The updated backup, content: {application/json: {schema: {$ref: "#/components/schemas/BackupSet"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -357,17 +353,16 @@ paths:
       tags: [backups]
       operationId: restore
       x-role: operate
-      summary: "Replace the data of a member's node by a backup"
+      summary: Restore a backup to a standby
       description: |
-        The backup is fetched beside the node's data and proved whole, with room for it checked first, while the node runs: a bit that is wrong is
-        found before anything is touched. Then the node is stopped, its data moved aside, and started on the backup's; it is done once the node is
-        proved back. Where it is not, the former data is put back. Never on the holder. `finalizers/` is neither moved nor written.
+        While the node runs, the member checks free space, then downloads the backup next to the node's data and verifies it. The node then restarts
+        on the backup. If it does not become healthy, the old data is put back. `finalizers/` is never touched.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RestoreRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -381,16 +376,16 @@ paths:
       tags: [backups]
       operationId: verify
       x-role: operate
-      summary: "Read all of a backup, or have a node come up on it"
+      summary: Verify a whole backup
       description: |
-        A backup that is not whole becomes `damaged`, of which alarms tell. With `trial` it is restored into a scratch folder and a node is started
-        on it, alone and without its keys, which must come to the backup's block.
+        A corrupt backup becomes `damaged` and raises an alarm. `trial` also restores it to a scratch directory, where an isolated node without keys
+        must reach the backup's block.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/VerifyRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -403,16 +398,16 @@ paths:
       tags: [backups]
       operationId: sweep
       x-role: operate
-      summary: "Remove what failed or expired from a repository, and what no backup refers to"
+      summary: Delete failed and expired backups and unreferenced data from a repository
       description: |
-        Sweeps also run automatically. What the catalogue does not know, such as another cluster's backups, stays, unless `unknown` is set, which
-        needs the role `admin`. What could not be deleted is tried again by the next one.
+        Also runs automatically. Uncataloged backups, such as another cluster's, are kept unless `unknown` is set (requires `admin`). The next sweep
+        retries failed deletions.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SweepRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -425,15 +420,15 @@ paths:
       tags: [backups]
       operationId: scan
       x-role: operate
-      summary: "Put what a repository holds and the catalogue does not know into it"
+      summary: Add a repository's unknown backups to the catalog
       description: |
-        For a catalogue that was lost, or a repository that another cluster of the same chain has written.
+        Recovers a lost catalog, or imports from another cluster on the same chain.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ScanRequest"}}}}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -446,7 +441,7 @@ paths:
       tags: [node]
       operationId: nodeListBackups
       x-role: read
-      summary: "The backups that can be restored, newest first"
+      summary: "List restorable backups, newest first"
       responses:
         "200": {description: The backups, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Backup"}}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -455,13 +450,13 @@ paths:
       tags: [node]
       operationId: nodeBackup
       x-role: operate
-      summary: "Back up the data of this member's node"
-      description: "As `POST /cluster/backup` with `data` and this member: the node is stopped for a while, and never while it is the holder's."
+      summary: Back up this node's data
+      description: "See `POST /cluster/backup`. Stops the node temporarily; refused on the holder."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -474,7 +469,7 @@ paths:
       operationId: ping
       x-role: none
       security: []
-      summary: "An answer, for checks of the manager"
+      summary: Ping the manager
       responses:
         "200": {description: "`pong`", content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -484,8 +479,8 @@ paths:
       operationId: getHealthz
       x-role: none
       security: []
-      summary: "Whether this member's node is fit to be asked"
-      description: "It runs, its head is near the best one, and neither a stop nor a maintenance is under way. Takes any parameters."
+      summary: Check that this node is ready
+      description: "It must be running, near the best head, and neither stopping nor in maintenance. Ignores parameters."
       responses:
         "200": {description: "`ready`", content: {text/plain: {schema: {type: string}}}}
         "503": {description: "`not ready: ` and the reason", content: {text/plain: {schema: {type: string}}}}
@@ -496,7 +491,7 @@ paths:
       operationId: getNodeHealthz
       x-role: none
       security: []
-      summary: "As `/healthz`"
+      summary: "Same as `/healthz`"
       responses:
         "200": {description: "`ready`", content: {text/plain: {schema: {type: string}}}}
         "503": {description: "`not ready: ` and the reason", content: {text/plain: {schema: {type: string}}}}
@@ -506,7 +501,7 @@ paths:
       tags: [node]
       operationId: getServerID
       x-role: read
-      summary: "The host's name, without a line end"
+      summary: "Get the hostname, without a newline"
       responses:
         "200": {description: The name, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -516,7 +511,7 @@ paths:
       operationId: getIsRunning
       x-role: none
       security: []
-      summary: "Whether nodeos has a process"
+      summary: Check whether nodeos is running
       responses:
         "200": {description: "`{\"is_running\":true}` or false", content: {application/json: {schema: {$ref: "#/components/schemas/IsRunning"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -525,8 +520,8 @@ paths:
       tags: [node]
       operationId: getStartCommand
       x-role: read
-      summary: "The command line with which nodeos was started last"
-      description: "Values that are neither a path nor a number are shown as `***`: they may be secret."
+      summary: Get the last nodeos command line
+      description: "Values other than paths and numbers are masked as `***`."
       responses:
         "200": {description: "`Command:`, and the command in the next line", content: {text/plain: {schema: {type: string}}}}
         "409": {$ref: "#/components/responses/Refused"}
@@ -536,8 +531,8 @@ paths:
       tags: [node]
       operationId: haltNode
       x-role: operate
-      summary: "Stop this member's node until `/v1/resume`"
-      description: "A holder hands production over first. The member is in maintenance: production does not come to it automatically."
+      summary: "Stop this node until `/v1/resume`"
+      description: A holder hands off first. The member enters maintenance and is never chosen automatically.
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -552,11 +547,11 @@ paths:
       tags: [node]
       operationId: resumeNode
       x-role: operate
-      summary: "End this member's maintenance and start its node"
-      description: "A node that runs is left alone."
+      summary: End maintenance and start this node
+      description: A running node is left alone.
       parameters:
         - {$ref: "#/components/parameters/sync"}
-        - {name: debug-firehose-logs, in: query, description: "`false`: there are none", schema: {type: string, enum: ["false"]}}
+        - {name: debug-firehose-logs, in: query, description: "Only `false` is supported", schema: {type: string, enum: ["false"]}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {$ref: "#/components/responses/Completed"}
@@ -569,8 +564,8 @@ paths:
       tags: [node]
       operationId: reloadNode
       x-role: operate
-      summary: "Restart this member's node"
-      description: "As `POST /cluster/restart` with this member: a holder hands production over first."
+      summary: Restart this node
+      description: "See `POST /cluster/restart`; a holder hands off first."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -585,8 +580,8 @@ paths:
       tags: [node]
       operationId: safelyReloadNode
       x-role: operate
-      summary: "Restart this member's node"
-      description: "As `/v1/reload`, which is safe as well."
+      summary: "Same as `/v1/reload`"
+      description: Both are safe.
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -602,7 +597,7 @@ paths:
       operationId: pauseProduction
       x-role: operate
       summary: "Move production away from this member"
-      description: "In the gap after our window, to the best standby. It does not come back automatically until `/v1/safely_resume_production` is sent to any member."
+      description: "The best standby takes over after your window. Production cannot return automatically until any member receives `/v1/safely_resume_production`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -618,7 +613,7 @@ paths:
       operationId: resumeProduction
       x-role: operate
       summary: "Move production to this member"
-      description: "In the gap after our window. All members that were paused may produce again."
+      description: Waits until your window ends. All paused members become eligible again.
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -633,10 +628,10 @@ paths:
       tags: [node]
       operationId: resetFinalizer
       x-role: host
-      summary: "Let this member's node vote although the record of its votes is lost"
+      summary: Let this node vote after losing its voting record
       description: |
-        A node that has lost `finalizers/safety.dat`, or has an older one, is not started, for it may vote against itself. This
-        lets it start. Only whoever is on its host may say that its former votes do not matter.
+        A node with a missing or outdated `finalizers/safety.dat` is not started, because it could cast conflicting votes. This request overrides that
+        check.
       responses:
         "200": {description: "The keys that may vote again; none if nothing was lost", content: {application/json: {schema: {$ref: "#/components/schemas/FinalizerReset"}}}}
         "409": {$ref: "#/components/responses/Refused"}
@@ -646,13 +641,13 @@ paths:
       tags: [node]
       operationId: nodeSnapshot
       x-role: operate
-      summary: "Back up a chain snapshot of this member's node"
-      description: "As `POST /cluster/backup` with `snapshot` and this member."
+      summary: Back up this node's chain snapshot
+      description: "See `POST /cluster/backup`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -664,14 +659,14 @@ paths:
       tags: [node]
       operationId: nodeRestore
       x-role: operate
-      summary: "Give this member's node a backup of the data"
-      description: "As `POST /cluster/backups/{id}/restore` with this member."
+      summary: Restore a data backup to this node
+      description: "See `POST /cluster/backups/{id}/restore`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
-        - {name: backupName, in: query, description: "Id of a backup of the data; `latest`, and none: the newest good one", schema: {type: string}}
+        - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -684,14 +679,14 @@ paths:
       tags: [node]
       operationId: nodeSnapshotRestore
       x-role: operate
-      summary: "Give this member's node a chain snapshot from a backup"
-      description: "As `POST /cluster/backups/{id}/restore` with this member."
+      summary: Restore a snapshot backup to this node
+      description: "See `POST /cluster/backups/{id}/restore`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
-        - {name: snapshotName, in: query, description: "Id of a backup of a chain snapshot; `latest`, and none: the newest good one", schema: {type: string}}
+        - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -704,24 +699,24 @@ paths:
       tags: [backups]
       operationId: getPlans
       x-role: read
-      summary: "The plans: backups, verifications and sweeps at regular times"
+      summary: "List plans: scheduled backups, verifications and sweeps"
       responses:
-        "200": {description: The plans in the order of their ids, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Plan"}}}}}
+        "200": {description: "The plans, sorted by ID", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Plan"}}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
       tags: [backups]
       operationId: putPlan
       x-role: operate
-      summary: Add a plan, or change one
+      summary: Create or replace a plan
       description: |
-        A plan fires once in the whole cluster, also across restarts and changes of the leader. One with the same id becomes this one and keeps
-        what it did. `unknown` needs the role `admin`.
+        Each run fires once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its history. `unknown`
+        requires `admin`.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/PlanRequest"}}}}
       responses:
-        "200": {description: It was there and is changed, content: {application/json: {schema: {$ref: "#/components/schemas/PlanSet"}}}}
+        "200": {description: Replaced, content: {application/json: {schema: {$ref: "#/components/schemas/PlanSet"}}}}
         "201":
-          description: It is added
+          description: Created
           headers: {Location: {description: Path of the plan, schema: {type: string}}}
           content: {application/json: {schema: {$ref: "#/components/schemas/PlanSet"}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -733,7 +728,7 @@ paths:
       tags: [backups]
       operationId: getPlan
       x-role: read
-      summary: One plan
+      summary: Get a plan
       responses:
         "200": {description: The plan, content: {application/json: {schema: {$ref: "#/components/schemas/Plan"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -742,12 +737,12 @@ paths:
       tags: [backups]
       operationId: setPlan
       x-role: operate
-      summary: Change a plan, or switch it off and on
-      description: What is not named stays as it is; one of `every`, `cron` and `blocks` takes the place of the other two.
+      summary: "Update, disable or enable a plan"
+      description: "Setting `every`, `cron` or `blocks` clears the other two."
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/PlanPatchRequest"}}}}
       responses:
-        "200": {description: The plan as it is now, content: {application/json: {schema: {$ref: "#/components/schemas/PlanSet"}}}}
+        "200": {description: The updated plan, content: {application/json: {schema: {$ref: "#/components/schemas/PlanSet"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -756,10 +751,10 @@ paths:
       operationId: removePlan
       x-role: operate
       summary: Remove a plan
-      description: What it started goes on, and the backups that it made stay.
+      description: Its running operations and backups remain.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
-        "200": {description: It is gone, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
+        "200": {description: Removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -769,14 +764,14 @@ paths:
       tags: [backups]
       operationId: runPlan
       x-role: operate
-      summary: "Do now what a plan does"
+      summary: Run a plan now
       description: |
-        Whenever it is due, and though it is disabled; the next time stays as it is.
+        Works even if disabled; the schedule is unchanged.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
-        "200": {description: "Waited for, and done", content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
           description: Started
           headers: {Location: {description: Path of the operation, schema: {type: string}}}
@@ -789,14 +784,14 @@ paths:
       tags: [production]
       operationId: setMaintenance
       x-role: operate
-      summary: Set or end maintenance
+      summary: Start or end maintenance
       description: |
-        Of the whole cluster: the lease does not move automatically; planned handoffs are allowed and the holder goes on. Of one member:
-        it gets the lease by a planned handoff only.
+        During cluster maintenance, the holder keeps signing and only planned handoffs move the lease. A member in maintenance gets the lease only by
+        planned handoff.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/MaintenanceRequest"}}}}
       responses:
-        "200": {description: It is so, content: {application/json: {schema: {$ref: "#/components/schemas/MaintenanceSet"}}}}
+        "200": {description: The new maintenance state, content: {application/json: {schema: {$ref: "#/components/schemas/MaintenanceSet"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -805,14 +800,13 @@ paths:
       tags: [members]
       operationId: transferLeadership
       x-role: operate
-      summary: Move raft's leadership
+      summary: Transfer raft leadership
       description: |
-        Which is not production: that stays where it is. Answered once the new leader has committed an entry. To the leader itself
-        nothing is done.
+        Production does not move. Returns once the new leader commits an entry. Naming the current leader does nothing.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/TransferRequest"}}}}
       responses:
-        "200": {description: Who leads now, content: {application/json: {schema: {$ref: "#/components/schemas/LeaderMoved"}}}}
+        "200": {description: The new leader, content: {application/json: {schema: {$ref: "#/components/schemas/LeaderMoved"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -821,18 +815,18 @@ paths:
       tags: [production]
       operationId: getOperations
       x-role: read
-      summary: The operations under way and the newest that ended, newest first
+      summary: "List running and recent operations, newest first"
       responses:
         "200": {description: The operations, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Operation"}}}}}
         default: {$ref: "#/components/responses/Error"}
   /cluster/operations/{id}:
     parameters:
-      - {name: id, in: path, required: true, description: Id of an operation, schema: {type: string}}
+      - {name: id, in: path, required: true, description: Operation ID, schema: {type: string}}
     get:
       tags: [production]
       operationId: getOperation
       x-role: read
-      summary: One operation with its steps
+      summary: Get an operation and its steps
       responses:
         "200": {description: The operation, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -843,12 +837,12 @@ paths:
       x-role: operate
       summary: Cancel an operation
       description: |
-        A handoff: where that is safe, which is before anything was stopped; else 409 `operation.late`. A rolling operation: at once where
-        no node is stopped, else after the member at work, which is 202. Canceling a canceled one is no error.
+        A handoff can be canceled until it stops anything (then 409 `operation.late`). A rolling operation ends immediately if no node is stopped,
+        otherwise after the current member (202). Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: The operation as it ended, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
-        "202": {description: "It ends after the member at work", content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
+        "202": {description: The operation ends after the current member, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -857,14 +851,14 @@ paths:
       tags: [status]
       operationId: getHistory
       x-role: read
-      summary: What happened, newest first
+      summary: "List past events, newest first"
       parameters:
-        - {name: limit, in: query, description: So many lines at most; the cluster keeps 512, schema: {type: integer, minimum: 1}}
+        - {name: limit, in: query, description: Maximum events; the cluster keeps 512, schema: {type: integer, minimum: 1}}
         - name: incidents
           in: query
           description: |
-            `true`: only what went wrong, one line each: failovers, lost majorities, members that were lost, refusals of nodeos, alarms, failed operations, and missed slots with
-            what they were missed for. The texts then need no subject beside them.
+            `true` lists only failovers, lost majorities, lost members, nodeos refusals, alarms, failed operations, and missed slots with their
+            causes, one self-contained line each.
           schema: {type: string, enum: ["true", "false"]}
       responses:
         "200": {description: The lines, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Event"}}}}}
@@ -874,24 +868,22 @@ paths:
       tags: [status]
       operationId: getEvents
       x-role: read
-      summary: What happens, as server-sent events
+      summary: Stream server-sent events
       description: |
-        At first the lease, the alerts and the operations under way as they are, then what changes:
+        Sends the current lease, alerts and running operations, then these events:
 
-        - `event: history`, with `id: INDEX.N`: a line of the history (Event), the N-th that the entry at INDEX made.
-        - `event: operation`: an Operation, whenever one moves on or ends; while it is at one step, its progress at most 4 times a second.
-        - `event: backup`, `event: plan`: a Backup or a Plan that has changed, at most 4 times a second; the history has those that are gone.
-        - `event: lease`: a Lease without candidates, whenever its epoch, its holder or `released` changes; never for extensions.
-        - `event: alerts`: all alerts (list of Alert), whenever one comes, goes or changes its severity; not for another text.
-        - `event: gap`: a Gap. The history no longer reaches back to where the stream is to be resumed; what is left follows.
-        - a comment at least every 15 seconds.
+        - `history`: an Event; `id: INDEX.N` means the Nth from log entry INDEX.
+        - `operation`: an Operation that advanced or ended; progress within a step at most 4 times a second.
+        - `backup`, `plan`: a changed Backup or Plan, at most 4 times a second. Removals appear in `history`.
+        - `lease`: a Lease without candidates, when its epoch, holder or `released` changes (not on extensions).
+        - `alerts`: every Alert, when one appears, clears or changes severity (not text).
+        - `gap`: a Gap, if the resume point has left the history. The remaining events follow.
 
-        With `Last-Event-ID`, which browsers and the roundtable command send automatically, or `?since=`, the stream resumes where it
-        was, from any member. Without either it begins now; `?since=0` begins with all that is left of the history. A client that takes
-        nothing for 5 seconds is cut off, and so is one whose token is removed. At most 64 streams, 16 to one address.
+        A comment is sent at least every 15 seconds. Clients that read nothing for 5 seconds are disconnected. The limit is 64 streams, 16 per
+        address.
       parameters:
-        - {name: since, in: query, description: "Id of the last event that the client has, or an index alone: after all its lines", schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
-        - {name: Last-Event-ID, in: header, description: The same; wins over since, schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
+        - {name: since, in: query, description: "Resume after this event ID or log index, on any member; `0` replays the history. Default: now", schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
+        - {name: Last-Event-ID, in: header, description: "Overrides `since`; browsers and `roundtable` send it automatically", schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
       responses:
         "200": {description: "The stream; the server does not end it", content: {text/event-stream: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -900,7 +892,7 @@ paths:
       tags: [status]
       operationId: getConfig
       x-role: read
-      summary: The configuration that all members share
+      summary: Get the shared configuration
       responses:
         "200": {description: The configuration, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterConfig"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -908,14 +900,13 @@ paths:
       tags: [production]
       operationId: setConfig
       x-role: admin
-      summary: Change it
+      summary: Update the shared configuration
       description: |
-        What is not named stays as it is. An `overlay` is brought to the nodes by a rollout; where a node does not come back with it, the
-        overlay from before counts again. Lines that no node could run with, or that hold a key, are refused with 409 `config.invalid`.
+        A rollout applies `overlay` and reverts it if a node fails. Lines that are invalid or contain a key return 409 `config.invalid`.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ConfigRequest"}}}}
       responses:
-        "200": {description: The configuration as it is now, content: {application/json: {schema: {$ref: "#/components/schemas/ConfigSet"}}}}
+        "200": {description: The updated configuration, content: {application/json: {schema: {$ref: "#/components/schemas/ConfigSet"}}}}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
   /cluster/tokens:
@@ -923,7 +914,7 @@ paths:
       tags: [access]
       operationId: getTokens
       x-role: admin
-      summary: The tokens, the oldest first; their texts are kept nowhere
+      summary: "List tokens, oldest first; secrets are never stored"
       responses:
         "200": {description: The tokens, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Token"}}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -931,8 +922,8 @@ paths:
       tags: [access]
       operationId: addToken
       x-role: admin
-      summary: Make a token
-      description: The only time that its text is shown. A repeat with the same `Idempotency-Key` makes no second one, and cannot show the first.
+      summary: Create a token
+      description: "The secret is shown only once, even if you repeat the `Idempotency-Key`."
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/TokenRequest"}}}}
       responses:
@@ -941,16 +932,16 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/tokens/{id}:
     parameters:
-      - {name: id, in: path, required: true, description: "Id of a token: the part between its two underscores", schema: {type: string}}
+      - {name: id, in: path, required: true, description: The part between the token's two underscores, schema: {type: string}}
     delete:
       tags: [access]
       operationId: removeToken
       x-role: admin
-      summary: Take a token away
-      description: It is refused from now on, and its event streams end.
+      summary: Revoke a token
+      description: Also closes its event streams.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
-        "200": {description: It is gone, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
+        "200": {description: Removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -960,14 +951,13 @@ paths:
       operationId: join
       x-role: none
       security: []
-      summary: "Join the cluster with an invite: roundtable init --join does it"
+      summary: "Join with an invite (used by `roundtable init --join`)"
       description: |
-        An invite is good once, for one member, until it expires; a used or wrong one stands in the history as an alarm. A member
-        without the CA's key passes the request on to one that has it.
+        An invite works once, for one member, until it expires; a reused or wrong one raises an alarm. Members without the CA key forward the request.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/JoinRequest"}}}}
       responses:
-        "200": {description: What the new member's home needs, content: {application/json: {schema: {$ref: "#/components/schemas/Joined"}}}}
+        "200": {description: Credentials and settings for the new member, content: {application/json: {schema: {$ref: "#/components/schemas/Joined"}}}}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
   /cluster/certificate:
@@ -975,7 +965,7 @@ paths:
       tags: [access]
       operationId: renewCertificate
       x-role: member
-      summary: "A new certificate for the one that the request comes with: managers do it automatically"
+      summary: "Renew the caller's certificate (managers do this automatically)"
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/CertificateRequest"}}}}
       responses:
         "200": {description: The certificate, content: {application/json: {schema: {$ref: "#/components/schemas/Certificate"}}}}
@@ -987,7 +977,7 @@ paths:
       operationId: getChecks
       x-role: none
       security: []
-      summary: "The results of all checks, a line for each; 200 as long as the program answers"
+      summary: "List all check results, one per line; always 200"
       responses:
         "200": {description: "Such as `holder: this member does not hold the lease`", content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -997,33 +987,33 @@ paths:
       operationId: getHealth
       x-role: none
       security: []
-      summary: "Is this member what is asked? 200 or 503, also to HEAD and OPTIONS"
+      summary: "Run one check, for load balancers and probes"
       description: |
-        For load balancers and probes: no token, no waiting, any parameters. The line of text has the reason.
+        Immediately returns 200, or 503 with the reason. Accepts HEAD and OPTIONS; ignores parameters.
 
-        - `live`: the program answers
-        - `ready`: it is a member, knows the leader, its node runs (a witness has none), and it is not about to stop. A manager that
-          is stopped answers 503 first, then hands production over, then closes.
-        - `synced`: its node is healthy and its head is near the best one
-        - `holder`: it holds the lease, for the slot now
-        - `standby`: it does not hold the lease, could be given it, and is not about to stop
-        - `leader`: it leads the raft group
-        - `public`: its own node answers the public API
+        - `live`: the manager responds
+        - `ready`: it is a member, knows the leader, is not stopping, and its node (if any) is running. A stopping manager returns 503 before it hands
+          off and exits.
+        - `synced`: its node is healthy and near the best head
+        - `holder`: it holds the lease for the current slot
+        - `standby`: it is a fit standby and not stopping
+        - `leader`: it is the raft leader
+        - `public`: its own node serves the public API
       parameters:
         - name: role
           in: path
           required: true
           schema: {type: string, enum: [live, ready, synced, holder, standby, leader, public]}
       responses:
-        "200": {description: "Yes: the line is ok", content: {text/plain: {schema: {type: string}}}}
-        "503": {description: "No: the line has the reason", content: {text/plain: {schema: {type: string}}}}
+        "200": {description: The check passed, content: {text/plain: {schema: {type: string}}}}
+        "503": {description: The check failed; the body gives the reason, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /metrics:
     get:
       tags: [process]
       operationId: getMetrics
       x-role: read
-      summary: "Metrics for Prometheus: see docs/reference/metrics.md"
+      summary: "Get Prometheus metrics (docs/reference/metrics.md)"
       responses:
         "200": {description: The metrics in Prometheus' text format, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1033,7 +1023,7 @@ paths:
       operationId: getVersion
       x-role: none
       security: []
-      summary: The program's version
+      summary: Get the version
       responses:
         "200": {description: The version, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1043,16 +1033,16 @@ paths:
       operationId: getOpenAPI
       x-role: none
       security: []
-      summary: This document
+      summary: Get the OpenAPI specification
       responses:
-        "200": {description: This document, content: {application/yaml: {schema: {type: object}}}}
+        "200": {description: Get the OpenAPI specification, content: {application/yaml: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Error"}
   /debug/pprof/:
     get:
       tags: [process]
       operationId: getProfiles
       x-role: admin
-      summary: "The profiles that there are: for go tool pprof"
+      summary: "List profiles for `go tool pprof`"
       responses:
         "200": {description: A page, content: {text/html: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1061,10 +1051,10 @@ paths:
       tags: [process]
       operationId: getProfile
       x-role: admin
-      summary: One profile
+      summary: Get a profile
       parameters:
-        - {name: name, in: path, required: true, description: "Such as profile (of the processor), heap, goroutine, trace", schema: {type: string}}
-        - {name: seconds, in: query, description: How long to watch, schema: {type: number, minimum: 0, exclusiveMinimum: true, maximum: 300}}
+        - {name: name, in: path, required: true, description: "Such as profile (CPU), heap, goroutine, trace", schema: {type: string}}
+        - {name: seconds, in: query, description: Sampling time, schema: {type: number, minimum: 0, exclusiveMinimum: true, maximum: 300}}
         - {name: debug, in: query, description: 1 for text, schema: {type: string}}
         - {name: gc, in: query, description: 1 collects garbage first, schema: {type: string}}
       responses:
@@ -1081,7 +1071,7 @@ paths:
       operationId: getPage
       x-role: none
       security: []
-      summary: "The page that shows the cluster, for a browser: see docs/monitoring.md; for a program, where to begin"
+      summary: "Get the status page (docs/monitoring.md) or, for programs, API links"
       responses:
         "200": {description: "By Accept: text/html, or an object", content: {text/html: {schema: {type: string}}, application/json: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1091,9 +1081,9 @@ paths:
       operationId: getPageFile
       x-role: none
       security: []
-      summary: A file of the page, or a page of the manual
+      summary: Get a status page asset or manual page
       parameters:
-        - {name: name, in: path, required: true, description: "Its name, without a folder", schema: {type: string}}
+        - {name: name, in: path, required: true, description: Base file name, schema: {type: string}}
       responses:
         "200": {description: The file, content: {"*/*": {schema: {type: string}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -1103,7 +1093,7 @@ paths:
       tags: [access]
       operationId: getSession
       x-role: read
-      summary: Who asks, and the role
+      summary: Get the caller's identity and role
       responses:
         "200": {description: The session, content: {application/json: {schema: {$ref: "#/components/schemas/Session"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1112,7 +1102,7 @@ paths:
       operationId: postSession
       x-role: none
       security: []
-      summary: "Log in: the browser keeps the token in a cookie that no script can read"
+      summary: "Log in, storing the token in an HttpOnly cookie"
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SessionRequest"}}}}
       responses:
@@ -1123,7 +1113,7 @@ paths:
       operationId: deleteSession
       x-role: none
       security: []
-      summary: "Log out: the browser forgets the token, which stays good"
+      summary: Log out; the token stays valid
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: Done, content: {application/json: {schema: {type: object}}}}
@@ -1135,14 +1125,14 @@ components:
       type: http
       scheme: bearer
       bearerFormat: rt1_ID_SECRET
-      description: "`roundtable init` prints the first ones, `roundtable token create` makes more. A member's certificate or the manager's own socket do without."
+      description: "`roundtable init` prints the first tokens; `roundtable token create` creates more. Not needed with a member certificate or over `api.sock`."
   parameters:
-    member: {name: id, in: path, required: true, description: Id of a member, schema: {type: string}}
-    backup: {name: id, in: path, required: true, description: Id of a backup, schema: {type: string}}
-    plan: {name: id, in: path, required: true, description: Id of a plan, schema: {type: string}}
-    wait: {name: wait, in: query, description: "Wait for the operation's end for so long, at most 1h; a Go duration such as 30s", schema: {type: string}}
-    sync: {name: sync, in: query, description: "`true`: answer when the operation has ended, with 500 where it has not succeeded; it waits for an hour at most", schema: {type: string, enum: ["true", "false"]}}
-    idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID: makes a repeat harmless", schema: {type: string, maxLength: 100}}
+    member: {name: id, in: path, required: true, description: Member ID, schema: {type: string}}
+    backup: {name: id, in: path, required: true, description: Backup ID, schema: {type: string}}
+    plan: {name: id, in: path, required: true, description: Plan ID, schema: {type: string}}
+    wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (Go duration, maximum 1h)", schema: {type: string}}
+    sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
+    idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
   responses:
     Completed:
       description: "`Success: NAME completed`, with `sync=true`"
@@ -1159,10 +1149,10 @@ components:
       description: "What is wrong, and what to do: 400 bad input, 401 no or bad credentials, 403 not allowed, 405 wrong method, 408, 413, 415, 429, 500, 503"
       content: {application/json: {schema: {$ref: "#/components/schemas/ErrorBody"}}}
     NotFound:
-      description: There is no such thing
+      description: Not found
       content: {application/json: {schema: {$ref: "#/components/schemas/ErrorBody"}}}
     Refused:
-      description: The cluster's rules do not allow it; nothing was changed. `code` is the rule's name
+      description: "Refused by the cluster rule in `code`; nothing changed"
       content: {application/json: {schema: {$ref: "#/components/schemas/ErrorBody"}}}
 
   schemas:
@@ -1171,7 +1161,7 @@ components:
       required: [error]
       properties:
         error: {$ref: "#/components/schemas/Error"}
-        operation: {type: string, description: "Id of the operation that was waited for and did not succeed"}
+        operation: {type: string, description: ID of the awaited operation that did not succeed}
     Error:
       type: object
       required: [code, message]
@@ -1179,9 +1169,9 @@ components:
         code:
           type: string
           description: |
-            Stable. A rule of the state such as `handoff.unfit`, or one of `bad_input`, `wrong_type`, `too_large`, `too_slow`,
-            `unauthenticated`, `forbidden`, `cross_origin`, `rate_limited`, `too_many_streams`, `unknown_path`, `wrong_method`,
-            `shown_before`, `no_leader`, `lagging`, `stalled`, `unknown_outcome`, `starting`, `closing`, `timeout`, `internal`.
+            Stable. A cluster rule such as `handoff.unfit`, or `bad_input`, `wrong_type`, `too_large`, `too_slow`, `unauthenticated`, `forbidden`,
+            `cross_origin`, `rate_limited`, `too_many_streams`, `unknown_path`, `wrong_method`, `shown_before`, `no_leader`, `lagging`, `stalled`,
+            `unknown_outcome`, `starting`, `closing`, `timeout`, `internal`.
         message: {type: string, description: What is wrong}
         hint: {type: string, description: What to do about it}
 
@@ -1191,48 +1181,48 @@ components:
       properties:
         cluster: {type: string, description: Name of the cluster}
         chain_id: {type: string, description: "64 hex digits; empty until the first node reports it"}
-        producers: {type: array, items: {type: string}, description: Ours}
-        maintenance: {type: boolean, description: Of the whole cluster}
-        maintenance_until: {type: string, description: "When it ends automatically; absent: when it is switched off"}
-        member: {type: string, description: "Who answers: it shows what it knows"}
-        at: {type: string, description: When}
-        index: {type: integer, format: int64, description: Of the last entry applied there}
-        alarms: {type: array, items: {type: string}, description: "The alerts as lines of text, each with its hint"}
-        alerts: {type: array, items: {$ref: "#/components/schemas/Alert"}, description: "What is wrong, the worst first; empty: nothing"}
-        leader: {type: string, description: Empty where none is known}
+        producers: {type: array, items: {type: string}, description: Your producers}
+        maintenance: {type: boolean, description: Cluster-wide maintenance}
+        maintenance_until: {type: string, description: "When maintenance ends automatically; absent if it lasts until turned off"}
+        member: {type: string, description: "The responding member, whose view this is"}
+        at: {type: string, description: Time of the response}
+        index: {type: integer, format: int64, description: Last log index applied on that member}
+        alarms: {type: array, items: {type: string}, description: "The alerts as text, with hints"}
+        alerts: {type: array, items: {$ref: "#/components/schemas/Alert"}, description: "Current problems, worst first"}
+        leader: {type: string, description: Empty if unknown}
         term: {type: integer, format: int64}
         lease: {$ref: "#/components/schemas/Lease"}
         round: {$ref: "#/components/schemas/Round"}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
-        operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Those under way}
-        backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: "How they stand, by repository and kind"}
+        operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
+        backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
     Lease:
       type: object
-      description: The holder's node, and no other, may sign the slots first..last.
+      description: "Only the holder's node may sign slots `first` through `last`."
       required: [epoch, holder, first, first_at, last, last_at, released, slot, slots_left, reason]
       properties:
-        epoch: {type: integer, format: int64, description: "It only grows; 0: there was no lease yet"}
+        epoch: {type: integer, format: int64, description: Only increases; 0 before the first lease}
         holder: {type: string}
         first: {type: integer, format: int64}
         first_at: {type: string}
         last: {type: integer, format: int64}
         last_at: {type: string}
-        released: {type: boolean, description: "The holder gave it up: final for the epoch"}
-        slot: {type: integer, format: int64, description: "Now, by the clock of the member that answers"}
-        slots_left: {type: integer, format: int64, description: "After that slot; negative: the range is used up and no member may sign"}
-        reason: {type: string, description: "Why the lease is where it is, or why no member has it"}
+        released: {type: boolean, description: Released by the holder; final for this epoch}
+        slot: {type: integer, format: int64, description: "Current slot, by the responding member's clock"}
+        slots_left: {type: integer, format: int64, description: "Slots after the current one; if negative, no member may sign"}
+        reason: {type: string, description: "Why this member, or none, holds the lease"}
         yielded: {$ref: "#/components/schemas/Yielded"}
         candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "Best first; in /cluster/lease only"}
         past: {type: array, items: {$ref: "#/components/schemas/PastLease"}, description: "Newest first; in /cluster/lease only"}
     Yielded:
       type: object
-      description: "Production is with a node outside of the cluster: absent where it is not"
+      description: Present only while production is yielded to an external node.
       required: [from, from_at]
       properties:
         from: {type: integer, format: int64, description: The first slot that it may sign}
         from_at: {type: string}
         reason: {type: string}
-        actor: {type: string, description: "Who asked for it, such as token:alice"}
+        actor: {type: string, description: "The requester, such as token:alice"}
     Candidate:
       type: object
       required: [member, fit]
@@ -1266,30 +1256,30 @@ components:
         id: {type: string}
         role: {type: string, enum: [holder, standby, witness]}
         leader: {type: boolean}
-        alive: {type: boolean, description: "Gossip hears it, and it reported lately"}
-        seen_seconds: {type: number, description: "Since its newest report; -1: none ever came"}
+        alive: {type: boolean, description: Reachable by gossip and reported recently}
+        seen_seconds: {type: number, description: "Time since its last report; -1: never"}
         fit: {type: boolean, description: Could be given the lease}
         reason: {type: string, description: Why it is not fit}
-        node: {type: string, enum: [running, starting, stopping, stopped, backoff, failed, none, unknown], description: "Its nodeos; backoff: it ended and will be started again; none: a witness"}
+        node: {type: string, enum: [running, starting, stopping, stopped, backoff, failed, none, unknown], description: "State of nodeos; backoff: exited and awaiting restart; none: a witness"}
         head: {$ref: "#/components/schemas/Block"}
-        lag: {type: integer, format: int64, description: "Slots behind the best head among live members; 0 while it has no head"}
+        lag: {type: integer, format: int64, description: Slots behind the best live member's head; 0 without a head}
         lib: {type: integer, format: int64, description: Number of the last irreversible block}
         peers: {type: integer, description: Connected p2p peers of its node}
         paused: {type: boolean, description: Production is paused on its node}
-        clock_offset_ms: {type: integer, format: int64, description: Its clock against the median}
+        clock_offset_ms: {type: integer, format: int64, description: Offset from the median clock}
         rtt_ms: {type: number}
-        sealed: {type: string, description: Why its gate is closed until its manager is started again}
-        stalled: {type: boolean, description: Its disk does not answer}
-        doubled: {type: integer, format: int64, description: "Blocks of ours that it saw and this cluster did not sign, or signed differently"}
+        sealed: {type: string, description: Why its gate is closed until the manager restarts}
+        stalled: {type: boolean, description: Its disk is unresponsive}
+        doubled: {type: integer, format: int64, description: "Your producers' blocks it saw that this cluster did not sign, or signed differently"}
         priority: {type: integer, description: Higher is preferred as holder}
-        nofailover: {type: boolean, description: "Gets the lease by a planned handoff only, for good"}
-        maintenance: {type: boolean, description: "The same, for now"}
+        nofailover: {type: boolean, description: Gets the lease only by planned handoff}
+        maintenance: {type: boolean, description: "Like nofailover, but temporary"}
         maintenance_until: {type: string, description: When it ends automatically}
-        suffrage: {type: string, enum: [voter, nonvoter, none, unknown], description: "In the raft group; none: it is not in it"}
-        nonvoter: {type: boolean, description: An operator took its vote}
+        suffrage: {type: string, enum: [voter, nonvoter, none, unknown], description: "Raft voting status; none: not in the group"}
+        nonvoter: {type: boolean, description: An operator revoked its vote}
         fence: {type: string, description: "gate; empty for a witness"}
-        version: {type: string, description: Of its roundtable}
-        node_version: {type: string, description: Of its nodeos}
+        version: {type: string, description: Roundtable version}
+        node_version: {type: string, description: nodeos version}
         entry_version: {type: integer, description: The newest kind of log entry that it understands}
         api: {type: string, description: URL}
         raft: {type: string}
@@ -1299,23 +1289,23 @@ components:
         home: {$ref: "#/components/schemas/Home"}
     Home:
       type: object
-      description: "What a member's node should run, and what the member reports that it runs. Configurations are named by their hashes. Absent until it reports."
+      description: A node's desired and reported version and configuration hash. Absent until the member reports.
       required: [tag, runs_tag, config, runs_config]
       properties:
-        tag: {type: string, description: "The version that it is to run; empty: what is there"}
+        tag: {type: string, description: "The version the node should run; empty: whichever is installed"}
         runs_tag: {type: string}
-        config: {type: string, description: "The configuration that it is to run; empty: what is there"}
+        config: {type: string, description: "The configuration the node should run; empty: the existing one"}
         runs_config: {type: string}
         offers: {type: string, description: "The configuration on disk, which waits for a rollout"}
-        auto: {type: boolean, description: That is done without being asked for}
-        refused: {type: string, description: One that failed there}
+        auto: {type: boolean, description: The rollout is automatic}
+        refused: {type: string, description: A configuration that failed on this member}
     Session:
       type: object
       required: [actor, role, login]
       properties:
         actor: {type: string, description: "As in the history, such as token:alice"}
         role: {type: string, enum: [read, operate, admin]}
-        login: {type: boolean, description: "By a token that the browser keeps: it can log out"}
+        login: {type: boolean, description: Authenticated by browser cookie; can log out}
     SessionRequest:
       type: object
       required: [token]
@@ -1324,67 +1314,66 @@ components:
     Alert:
       type: object
       description: |
-        Something that is wrong. Its severity is `critical` where production is lost or a slot was signed twice: a screen turns red for it. It is `warning` where less is
-        left for the next failure, and `info` where an operator should know. Each code has the severity below. While something has just begun that may be over in a moment,
-        and while an operator asked for what causes it (a restart, an ordered stop), it is one degree milder.
+        `critical` (shown in red) means lost production or double signing, `warning` reduced redundancy, and `info` a notice. Severity is one level lower
+        while a problem is new and possibly transient, or operator-requested (a restart or stop). `alarm.*` codes are history events from the last hour.
 
         | code | severity | |
         |---|---|---|
-        | `double_signed` | critical | a block of ours is on the chain that this cluster did not sign |
-        | `gate_sealed` | critical | a member signs nothing until its manager is started again |
+        | `double_signed` | critical | this cluster did not sign one of your on-chain blocks |
+        | `gate_sealed` | critical | a member cannot sign until its manager restarts |
         | `no_holder` | critical | no member may sign |
-        | `holder_unfit` | critical | the holder's node is not well; milder while a standby can take over |
-        | `holder_paused` | critical | production is paused on the holder's node |
-        | `production_withheld` | critical | nodeos has paused itself there for missing votes |
-        | `no_leader` | critical | no majority of the members reach each other |
+        | `holder_unfit` | critical | the holder's node is unhealthy; lower if a standby is fit |
+        | `holder_paused` | critical | the holder's node is paused |
+        | `production_withheld` | critical | the holder's nodeos paused itself for missing votes |
+        | `no_leader` | critical | no majority is connected |
         | `no_majority` | critical | too few members are alive |
-        | `holder_silent` | warning | the holder is not heard; a failover follows |
-        | `leader_flapping` | warning | the members elect leader after leader |
-        | `members_far_apart` | warning | the network is too slow for the timeouts of raft |
-        | `finality_stands` | warning | no block becomes final |
-        | `finalizer_silent` | warning | our finalizer does not vote |
-        | `member_down` | warning | a member is not alive |
-        | `member_unfit` | warning | a member could not take over |
-        | `no_standby` | warning | none could |
+        | `holder_silent` | warning | the holder is unreachable; failover follows |
+        | `leader_flapping` | warning | repeated elections |
+        | `members_far_apart` | warning | the network is too slow for raft's timeouts |
+        | `finality_stands` | warning | finality has stalled |
+        | `finalizer_silent` | warning | your finalizer is not voting |
+        | `member_down` | warning | a member is down |
+        | `member_unfit` | warning | a member cannot take over |
+        | `no_standby` | warning | no standby is fit |
         | `no_quorum_margin` | warning | one more loss stops the cluster |
-        | `two_members` | warning | the cluster has only two members |
+        | `two_members` | warning | only two members |
         | `members_without_vote` | warning | members that should vote do not |
-        | `removed_member_runs` | warning | a removed member was not stopped |
-        | `not_scheduled` | warning | a producer left the schedule; info if it was not in it within a day |
-        | `slots_missed` | warning | within the last hour; critical beyond 24 in ten minutes, info when the last one is 15 minutes old |
+        | `removed_member_runs` | warning | a removed member is still running |
+        | `not_scheduled` | warning | a producer left the schedule; info if unscheduled for the past day |
+        | `slots_missed` | warning | in the last hour; critical above 24 in ten minutes, info after 15 minutes without a miss |
         | `weak_fence` | warning | a member has no signing gate |
         | `certificate_ends` | warning | a certificate was not renewed; critical in its last two days |
-        | `configuration_failed` | warning | a node's new configuration was rolled back |
-        | `configuration_waits` | warning | a node's new configuration was not rolled out for an hour |
-        | `maintenance` | warning | it has been on for two hours |
+        | `configuration_failed` | warning | a new node configuration was rolled back |
+        | `configuration_waits` | warning | a rollout has been pending for an hour |
+        | `maintenance` | warning | on for two hours |
         | `backup_damaged` | warning | |
         | `backup_failed` | warning | the newest of its kind |
-        | `catalogue_full` | warning | no more backups can be made, or soon |
+        | `catalogue_full` | warning | the backup catalog is full or nearly full |
         | `plan_failed` | warning | |
-        | `plan_late` | warning | a plan has been due for an hour |
-        | `produced_outside` | info | production was given to a node outside of the cluster; warning when that one misses a window of ours |
-        | `node_without_blocks` | warning | although other members' nodes receive some |
-        | `chain_stands` | warning | no node has received a block for half an hour |
-        | `disk_full` | critical | nodeos stops soon for lack of disk; a warning while there are days left, or another member can produce |
-        | `state_full` | critical | the same of the state database |
+        | `plan_late` | warning | a plan is an hour overdue |
+        | `produced_outside` | info | production was yielded; warning if the external node misses a window |
+        | `node_without_blocks` | warning | a node receives no blocks while others do |
+        | `chain_stands` | warning | no node received a block for 30 minutes |
+        | `disk_full` | critical | nodeos will soon run out of disk; warning if days remain or another member can produce |
+        | `state_full` | critical | likewise for the state database |
         | `member_unconfirmed` | info | a member was invited with a token |
-        | `vote_taken` | info | an operator took a member's vote |
-        | `alarm.doubled` | critical | alarms of the last hour have the kind of their line in the history |
-        | `alarm.superseded` | critical | a member claims that the cluster was recovered without the others |
+        | `vote_taken` | info | an operator revoked a member's vote |
+        | `alarm.doubled` | critical | a slot was signed twice |
+        | `alarm.superseded` | critical | a member claims the cluster was recovered without the others |
         | `alarm.backup` | warning | a repository, key or hook is missing |
         | `alarm.blocks` | warning | a node's block log was damaged |
         | `alarm.bootstrap` | warning | a node has nothing to start from |
         | `alarm.config` | warning | a changed configuration was refused |
         | `alarm.dirty` | warning | a node's database cannot be repaired automatically |
-        | `alarm.join` | warning | an invite was used twice, or guessed |
-        | `alarm.votes` | warning | a node is not started, for it may vote against itself |
+        | `alarm.join` | warning | an invite was reused or guessed |
+        | `alarm.votes` | warning | a node is kept stopped to prevent conflicting votes |
       required: [code, severity, since, text, link]
       properties:
-        code: {type: string, description: "One of the table above; there may be more some day"}
+        code: {type: string, description: See the table; more may be added}
         severity: {type: string, enum: [critical, warning, info]}
-        member: {type: string, description: That it is about}
-        subject: {type: string, description: "What else it is about: a backup, a plan, a producer. No two alerts have the same code, member and subject"}
-        since: {type: string, description: "When it began; as far as the member that answers knows"}
+        member: {type: string, description: The affected member}
+        subject: {type: string, description: "The affected backup, plan or producer. Code, member and subject identify an alert"}
+        since: {type: string, description: "Start time, as known to the responding member"}
         text: {type: string}
         hint: {type: string, description: A command to run}
         link: {type: string, description: "To a paragraph of the manual, relative to docs"}
@@ -1392,14 +1381,14 @@ components:
       type: object
       required: [version, schedule, window, window_first, window_first_at, producers, windows, due, signed, missed, last_24h, last_7d, last_30d]
       properties:
-        version: {type: integer, format: int64, description: Of the on-chain schedule}
+        version: {type: integer, format: int64, description: On-chain schedule version}
         schedule: {type: array, items: {type: string}, description: "Empty: not known yet"}
-        window: {type: integer, format: int64, description: Number of the one that runs}
+        window: {type: integer, format: int64, description: Current window number}
         window_first: {type: integer, format: int64}
         window_first_at: {type: string}
-        producers: {type: array, items: {$ref: "#/components/schemas/ProducerRound"}, description: Ours}
-        windows: {type: array, items: {$ref: "#/components/schemas/Window"}, description: "Finished ones of ours, newest first"}
-        due: {type: integer, description: Of those windows together}
+        producers: {type: array, items: {$ref: "#/components/schemas/ProducerRound"}, description: Your producers}
+        windows: {type: array, items: {$ref: "#/components/schemas/Window"}, description: "Your finished windows, newest first"}
+        due: {type: integer, description: Total over those windows}
         signed: {type: integer}
         missed: {type: integer}
         now: {$ref: "#/components/schemas/Turn"}
@@ -1408,18 +1397,18 @@ components:
         last_24h: {$ref: "#/components/schemas/Total"}
         last_7d: {$ref: "#/components/schemas/Total"}
         last_30d: {$ref: "#/components/schemas/Total"}
-        hours: {type: array, items: {$ref: "#/components/schemas/Total"}, description: "Those with slots of ours, newest first; only in GET /cluster/round"}
+        hours: {type: array, items: {$ref: "#/components/schemas/Total"}, description: "Hours with slots due, newest first; only in GET /cluster/round"}
         yielded: {$ref: "#/components/schemas/Yielded"}
     Turn:
       type: object
-      description: "A producer's window. `now`: whose it is, absent while the schedule is unknown. `next`: our next one, absent where none of ours is in the schedule."
+      description: "`now` is the current window, absent if the schedule is unknown. `next` is your next window, absent if you are not scheduled."
       required: [producer, first, first_at, seconds, ours]
       properties:
         producer: {type: string}
         first: {type: integer, format: int64}
         first_at: {type: string}
-        seconds: {type: number, description: "Until it begins; 0: it has"}
-        slot: {type: integer, minimum: 1, maximum: 12, description: Of the window that runs}
+        seconds: {type: number, description: "Time until it starts; 0: started"}
+        slot: {type: integer, minimum: 1, maximum: 12, description: Position in the current window}
         ours: {type: boolean}
     Total:
       type: object
@@ -1446,79 +1435,79 @@ components:
         due: {type: integer}
         signed: {type: integer}
         missed: {type: integer}
-        slots: {type: string, pattern: '^[sm.]{12}$', description: "One character for each slot: s signed, m missed, . not known or still to come"}
+        slots: {type: string, pattern: '^[sm.]{12}$', description: "One character per slot: `s` signed, `m` missed, `.` unknown or upcoming"}
     Operation:
       type: object
-      description: "What its kind does not have is absent. `members` to `snapshot`: what a rolling one is asked to do; `repository` to `avoid`: what one on a backup is; then how far it is."
+      description: "Inapplicable fields are absent. `members` through `snapshot` describe rolling operations, `repository` through `avoid` backup operations; later fields show progress."
       required: [id, kind, by, outcome, steps, percent, message, started, seconds]
       properties:
         id: {type: string}
         kind: {type: string, enum: [handoff, restart, upgrade, rollout, backup, restore, verify, sweep, scan]}
-        parent: {type: string, description: "Of a handoff: the operation that it belongs to"}
-        from: {type: string, description: Of a handoff}
+        parent: {type: string, description: The operation that this handoff belongs to}
+        from: {type: string, description: Handoffs only}
         to: {type: string}
         when: {type: string, enum: [safe, now]}
         by: {type: string, description: The member that took the request}
-        actor: {type: string, description: On whose behalf}
+        actor: {type: string, description: The requester}
         outcome: {type: string, enum: [running, done, failed, canceled, expired]}
-        reason: {type: string, description: "Why it ended so. While it runs: why it does not go on, if the leader can be asked"}
+        reason: {type: string, description: "Why it ended or, if the leader is reachable, why it is waiting"}
         step: {type: string, description: The current one while running}
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
-        percent: {type: integer, minimum: 0, maximum: 100, description: "Of the whole; where one failed: how far it had come"}
-        message: {type: string, description: "One line for people: what happens now, or how it ended"}
+        percent: {type: integer, minimum: 0, maximum: 100, description: "Overall progress, frozen on failure"}
+        message: {type: string, description: "One-line, human-readable status or result"}
         waits_for: {type: string, description: "Another operation, a block, a feature, a row"}
         started: {type: string}
         ended: {type: string}
         deadline: {type: string, description: Of the current step}
-        seconds: {type: number, description: "So far, or in all"}
-        members: {type: array, items: {type: string}, description: Whose nodes it is for}
-        limit: {type: string, description: "That one member may take, from the stop to the proof that it is back; of one on a backup: that a step may take"}
-        take_over: {type: boolean, description: The one that was restarted last is to produce}
-        tag: {type: string, description: "Of an upgrade, as the next ones: the version"}
+        seconds: {type: number, description: Elapsed time}
+        members: {type: array, items: {type: string}, description: The affected members}
+        limit: {type: string, description: "Time allowed per member from stop to healthy, or per backup step"}
+        take_over: {type: boolean, description: The last member restarted takes over production}
+        tag: {type: string, description: "Target version (this and following fields: upgrades only)"}
         sha256: {type: string}
-        at_block: {type: integer, format: int64, description: "The head at which it begins, or the block of the hard fork"}
+        at_block: {type: integer, format: int64, description: "Starting head block, or the hard fork block"}
         feature: {type: string, description: A protocol feature whose activation begins it}
         row: {$ref: "#/components/schemas/TableRow"}
         hard_fork: {type: boolean}
-        undo: {type: string, enum: [member, all], description: What is brought back when one fails}
+        undo: {type: string, enum: [member, all], description: What is rolled back on failure}
         snapshot: {type: boolean, description: A chain snapshot before the first node is stopped}
-        repository: {type: string, description: "Of one on a backup, as the next ones"}
-        copies: {type: string, enum: [data, snapshot], description: What a backup is of}
-        backup: {type: string, description: "Id of the backup that is made, restored or verified"}
-        member: {type: string, description: "Who does it, once that is known; of a restore: whose node it is for"}
-        keep: {type: string, description: "How long the backup is kept; absent: by the repository's retention alone"}
-        trial: {type: boolean, description: "Of a verification: a node is started on it"}
-        unknown: {type: boolean, description: "Of a sweep: what the catalogue does not know is removed as well"}
-        auto: {type: boolean, description: "Of a restore: the member asked for it itself, since its node's database is dirty"}
-        plan: {type: string, description: That started it}
-        avoid: {type: array, items: {type: string}, description: "Members that are chosen last: they failed at it"}
-        why: {type: string, description: "Of one on a backup: why it is that member who does it"}
-        done: {type: array, items: {type: string}, description: "Who is through, in this order"}
-        undone: {type: array, items: {type: string}, description: Who was brought back to what it ran before}
-        fault: {type: string, description: Why no further member is begun}
-        canceling: {type: boolean, description: "It stops after the member at work, or when its node is back"}
+        repository: {type: string, description: "This and following fields: backup operations only"}
+        copies: {type: string, enum: [data, snapshot], description: Backup kind}
+        backup: {type: string, description: "ID of the backup created, restored or verified"}
+        member: {type: string, description: "The member running it (once chosen) or being restored"}
+        keep: {type: string, description: "How long to keep the backup; absent: repository retention applies"}
+        trial: {type: boolean, description: The verification starts a node on the backup}
+        unknown: {type: boolean, description: The sweep also deletes uncataloged backups}
+        auto: {type: boolean, description: The member requested this restore because its database is dirty}
+        plan: {type: string, description: The plan that started it}
+        avoid: {type: array, items: {type: string}, description: Members chosen last because they failed earlier}
+        why: {type: string, description: Why this backup operation's member was chosen}
+        done: {type: array, items: {type: string}, description: "Finished members, in order"}
+        undone: {type: array, items: {type: string}, description: Members rolled back}
+        fault: {type: string, description: Why the remaining members are skipped}
+        canceling: {type: boolean, description: Stopping once the current member finishes or its node is back}
     Step:
       type: object
       required: [name, assignee, since, seconds]
       properties:
         name: {type: string}
-        assignee: {type: string, description: "Empty: whoever leads, or those that the parts name"}
+        assignee: {type: string, description: "Empty: the leader, or the members in parts"}
         since: {type: string}
         seconds: {type: number}
-        parts: {type: array, items: {$ref: "#/components/schemas/Part"}, description: "Of a rolling operation's step, by member; of one on a backup the one that does it"}
+        parts: {type: array, items: {$ref: "#/components/schemas/Part"}, description: Per-member progress of a rolling or backup step}
     Part:
       type: object
       required: [member, percent]
       properties:
         member: {type: string}
         percent: {type: integer, minimum: 0, maximum: 100}
-        text: {type: string, description: "How far it is, or what came out of it"}
+        text: {type: string, description: Progress or result}
         fault: {type: string, description: Why it failed}
         ended: {type: string}
     TableRow:
       type: object
       additionalProperties: false
-      description: "A row of a contract's table: the field of the first row at the key has the value"
+      description: "Matches when `field` equals `value` in a contract table's first row at `key`."
       required: [code, scope, table, key, field, value]
       properties:
         code: {type: string}
@@ -1529,19 +1518,19 @@ components:
         value: {type: string}
     Backup:
       type: object
-      description: "What it does not have yet is absent. Only one that is `done` can be restored."
+      description: "Fields are absent until known. Only `done` backups can be restored."
       required: [id, kind, repository, state, created, seconds]
       properties:
         id: {type: string}
         kind: {type: string, enum: [data, snapshot]}
         repository: {type: string}
-        state: {type: string, enum: [running, done, damaged, failed, expired], description: "done: stored, read back and committed; damaged: not whole any more; failed, expired: the next sweep removes it"}
-        member: {type: string, description: Whose node it is of}
-        operation: {type: string, description: "That made it; absent: it was found in the repository"}
+        state: {type: string, enum: [running, done, damaged, failed, expired], description: "done: stored, read back and committed; damaged: corrupt; failed, expired: removed by the next sweep"}
+        member: {type: string, description: The source member}
+        operation: {type: string, description: The operation that created it; absent if found in the repository}
         plan: {type: string}
         created: {type: string}
         ended: {type: string}
-        seconds: {type: number, description: "That it took, or has taken so far"}
+        seconds: {type: number, description: Elapsed time}
         chain_id: {type: string}
         first: {type: integer, format: int64, description: The first block in its blocks.log}
         head: {type: integer, format: int64}
@@ -1550,17 +1539,17 @@ components:
         lib: {type: integer, format: int64, description: The last irreversible block}
         node_version: {type: string}
         files: {type: integer, format: int64}
-        size: {type: integer, format: int64, description: Bytes that its files seem to have}
-        data: {type: integer, format: int64, description: The same without their holes}
+        size: {type: integer, format: int64, description: Apparent file size in bytes}
+        data: {type: integer, format: int64, description: Size without sparse holes}
         stored: {type: integer, format: int64, description: Bytes that it added to the repository}
-        manifest: {type: string, description: "SHA-256 of its manifest, as it is in the repository"}
-        expires: {type: string, description: "Absent: by the repository's retention alone"}
+        manifest: {type: string, description: SHA-256 of the stored manifest}
+        expires: {type: string, description: "Absent: repository retention applies"}
         pinned: {type: boolean, description: It does not expire}
-        verified: {type: string, description: When it was last found whole}
-        trial: {type: boolean, description: And a node came up on it}
-        suspect: {type: boolean, description: "It may share what was found damaged in another one, and was not verified since"}
+        verified: {type: string, description: Last successful verification}
+        trial: {type: boolean, description: That verification also started a node}
+        suspect: {type: boolean, description: May share another backup's damaged data and has not been verified since}
         fault: {type: string, description: "Why it failed, or what is damaged"}
-        why: {type: string, description: It expired}
+        why: {type: string, description: Why it expired}
     BackupSet:
       type: object
       required: [index, backup]
@@ -1573,53 +1562,53 @@ components:
       properties:
         repository: {type: string}
         kind: {type: string, enum: [data, snapshot]}
-        last: {type: string, description: Id of the newest good one}
-        last_at: {type: string, description: When that was done}
-        age_seconds: {type: number, description: "Of it; -1: there is none"}
-        verified: {type: string, description: When a good one was last found whole}
-        good: {type: integer, description: How many could be restored}
+        last: {type: string, description: ID of the newest valid backup}
+        last_at: {type: string, description: Its completion time}
+        age_seconds: {type: number, description: "Its age; -1: no backup"}
+        verified: {type: string, description: Last successful verification of a valid backup}
+        good: {type: integer, description: Number of restorable backups}
         stored: {type: integer, format: int64, description: Bytes that these added to the repository}
-        running: {type: array, items: {type: string}, description: Ids}
-        damaged: {type: array, items: {type: string}, description: Ids}
-        failed: {type: string, description: Id of one that failed after the newest good one was made}
-        fault: {type: string, description: Why}
-        operation: {type: string, description: Of that one}
+        running: {type: array, items: {type: string}, description: IDs}
+        damaged: {type: array, items: {type: string}, description: IDs}
+        failed: {type: string, description: "Failed backup newer than the last valid one (ID)"}
+        fault: {type: string, description: Why it failed}
+        operation: {type: string, description: The failed backup's operation}
     Plan:
       type: object
       required: [id, action, repository, missed, tries, disabled, count, skipped]
       properties:
         id: {type: string}
         action: {type: string, enum: [backup, verify, sweep, handoff]}
-        kind: {type: string, enum: [data, snapshot], description: Of a backup}
+        kind: {type: string, enum: [data, snapshot], description: Backups only}
         repository: {type: string}
-        member: {type: string, description: "Who does it; absent: whoever is fit"}
-        keep: {type: string, description: "How long such a backup is kept; absent: by the repository's retention alone"}
+        member: {type: string, description: "Member that runs it; absent: any fit member"}
+        keep: {type: string, description: "How long to keep the backup; absent: repository retention applies"}
         trial: {type: boolean}
         unknown: {type: boolean}
-        limit: {type: string, description: That a step may take}
-        every: {type: string, description: "One of every, cron and blocks is there"}
+        limit: {type: string, description: Time limit per step}
+        every: {type: string, description: "Exactly one of every, cron and blocks is set"}
         cron: {type: string, description: "Five fields, UTC"}
         blocks: {type: integer, format: int64}
-        jitter: {type: string, description: "By up to so much later than it would be, each time a little different"}
-        blackout: {type: string, description: "It does not begin so long before and after a window of ours, where the schedule leaves such a gap"}
-        missed: {type: string, enum: [catch up, skip], description: "What becomes of one that was missed: it is made up for, once, or left out"}
-        late: {type: string, description: "After which it counts as missed; absent: when it is due again"}
-        tries: {type: integer, description: How often one that failed is tried again at most}
+        jitter: {type: string, description: Each run is delayed by a varying amount up to this}
+        blackout: {type: string, description: "No run starts this close to your windows, if the schedule leaves room"}
+        missed: {type: string, enum: [catch up, skip], description: "Whether to skip missed runs (default) or catch up with a single run"}
+        late: {type: string, description: "Delay before a run counts as missed; absent: until the next is due"}
+        tries: {type: integer, description: The maximum number of times a failed run is retried}
         disabled: {type: boolean}
-        due: {type: string, description: Next}
+        due: {type: string, description: Next run}
         due_block: {type: integer, format: int64}
-        fired: {type: string, description: The last time}
-        operation: {type: string, description: That it started last}
-        outcome: {type: string, enum: [running, done, failed, canceled, expired], description: "Of that one; absent: it is forgotten"}
+        fired: {type: string, description: Last run}
+        operation: {type: string, description: The last run's operation}
+        outcome: {type: string, enum: [running, done, failed, canceled, expired], description: Its outcome; absent if no longer recorded}
         reason: {type: string}
-        try: {type: integer, description: How often that one was tried again}
-        count: {type: integer, format: int64, description: Of firings}
+        try: {type: integer, description: Retries of the last run}
+        count: {type: integer, format: int64, description: Number of runs}
         skipped: {type: integer, format: int64}
-        why: {type: string, description: The last one was skipped}
-        waits: {type: string, description: "Why it does not fire although it is due, or when it tries again, if the leader can be asked"}
+        why: {type: string, description: Why the last run was skipped}
+        waits: {type: string, description: "Why a due run is waiting, or when it retries (needs a reachable leader)"}
         actor: {type: string, description: Who made or changed it}
-        to: {type: string, description: "Of a handoff: the member that is to produce; absent: the best standby then"}
-        when: {type: string, enum: [safe, now], description: Of a handoff}
+        to: {type: string, description: "Target of a handoff; absent: the best standby at that time"}
+        when: {type: string, enum: [safe, now], description: Handoffs only}
     PlanSet:
       type: object
       required: [index, plan]
@@ -1630,20 +1619,20 @@ components:
       type: object
       required: [index, at, kind, by, subject, text]
       properties:
-        index: {type: integer, format: int64, description: Of the entry that made it}
+        index: {type: integer, format: int64, description: Index of its log entry}
         at: {type: string}
         kind: {type: string, description: "Such as lease.granted, operation.done, alarm.doubled"}
         by: {type: string, description: The member that proposed it}
-        actor: {type: string, description: "On whose behalf; absent for what the cluster did automatically"}
+        actor: {type: string, description: The requester; absent for automatic actions}
         subject: {type: string}
         text: {type: string}
-        since: {type: string, description: "When what the line reports began, and"}
-        until: {type: string, description: "ended, where it took a while"}
+        since: {type: string, description: Start of an event with a duration}
+        until: {type: string, description: End of that event}
     Gap:
       type: object
       required: [after, oldest]
       properties:
-        after: {type: string, description: Id of the last event that the client has}
+        after: {type: string, description: ID of the last event that the client has}
         oldest: {type: integer, format: int64, description: Index of the oldest line that is left}
     RaftStatus:
       type: object
@@ -1657,13 +1646,13 @@ components:
         last_index: {type: integer, format: int64}
         commit_index: {type: integer, format: int64}
         applied_index: {type: integer, format: int64}
-        last_contact_ms: {type: integer, format: int64, description: "Since the leader was heard; 0 on the leader, -1: never"}
+        last_contact_ms: {type: integer, format: int64, description: "Time since leader contact; 0 on the leader, -1 if never"}
         peers: {type: array, items: {$ref: "#/components/schemas/RaftPeer"}}
-        log_bytes: {type: integer, format: int64, description: Of the raft folder}
+        log_bytes: {type: integer, format: int64, description: Size of the raft directory}
         snapshots: {type: array, items: {$ref: "#/components/schemas/Snapshot"}}
         stalled: {type: boolean, description: The disk does not answer}
-        elections: {type: integer, format: int64, description: That this member won since its start}
-        group: {type: string, description: Id of the raft group}
+        elections: {type: integer, format: int64, description: Elections won since this manager started}
+        group: {type: string, description: ID of the raft group}
     RaftPeer:
       type: object
       required: [id, address, suffrage, alive, applied_index]
@@ -1671,7 +1660,7 @@ components:
         id: {type: string}
         address: {type: string}
         suffrage: {type: string, enum: [voter, nonvoter, staging]}
-        trouble: {type: string, description: "Why it was not reached when it was last tried; absent where it is alive, or nothing is known"}
+        trouble: {type: string, description: Why the last contact failed; absent if alive or unknown}
         alive: {type: boolean}
         applied_index: {type: integer, format: int64}
     Snapshot:
@@ -1702,32 +1691,32 @@ components:
       type: object
       additionalProperties: false
       properties:
-        to: {type: string, description: "Id of a member; empty: the best fit standby"}
+        to: {type: string, description: "ID of a member; empty: the best fit standby"}
         when: {type: string, enum: ["", safe, now], default: safe}
         at: {type: string, description: "Begin then, RFC 3339; empty: at once"}
-        queue: {type: string, description: "How long to wait for the operation before it, 1s to 1h; empty: be refused then"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 1h; empty: fail immediately"}
     RestartRequest:
       type: object
       additionalProperties: false
-      description: One of `member` and `rolling` is given.
+      description: "Set either `member` or `rolling`."
       properties:
-        member: {type: string, description: Id of a member}
+        member: {type: string, description: Member ID}
         rolling: {type: boolean, description: "All members that have a node, one after another"}
-        limit: {type: string, description: "How long a member may take, from the stop to the proof that it is back, 1s to 1h; empty: as configured"}
-        queue: {type: string, description: "How long to wait for the operation before it, 1s to 1h; empty: be refused then"}
+        limit: {type: string, description: "Time per member from stop to healthy, 1s to 1h; empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 1h; empty: fail immediately"}
     UpgradeRequest:
       type: object
       additionalProperties: false
       required: [tag]
       properties:
-        tag: {type: string, pattern: '^[0-9A-Za-z][0-9A-Za-z._+-]{0,63}$', description: "The version, as its folder is called"}
-        sha256: {type: string, pattern: '^([0-9a-fA-F]{64})?$', description: "Of the file that is fetched; empty: taken from the release's checksum file"}
-        at_block: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "Begin when the head is there; 0: at once"}
-        feature: {type: string, description: "Begin when this protocol feature is activated: its digest or name"}
-        row: {allOf: [{$ref: "#/components/schemas/TableRow"}], nullable: true, description: "Begin when the row has the value: code, table and field are needed"}
+        tag: {type: string, pattern: '^[0-9A-Za-z][0-9A-Za-z._+-]{0,63}$', description: The version's directory name}
+        sha256: {type: string, pattern: '^([0-9a-fA-F]{64})?$', description: "Checksum of the download; empty: from the release's checksum file"}
+        at_block: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "Start at this head block; 0: immediately"}
+        feature: {type: string, description: "Start when this protocol feature (digest or name) is activated"}
+        row: {allOf: [{$ref: "#/components/schemas/TableRow"}], nullable: true, description: "Start when this row matches; requires code, table and field"}
         hard_fork: {type: boolean, description: All at once at the block}
-        undo: {type: string, enum: ["", member, all], default: member, description: "When one fails: bring it back, or those that were through as well"}
-        snapshot: {type: boolean, description: Have a chain snapshot made before the first node is stopped}
+        undo: {type: string, enum: ["", member, all], default: member, description: "On failure, roll back that `member` (default) or `all` upgraded members"}
+        snapshot: {type: boolean, description: Take a chain snapshot before the first node is stopped}
         members: {type: array, items: {type: string}, nullable: true, description: "Empty: all that have a node"}
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart, up to 720h"}
@@ -1743,51 +1732,51 @@ components:
       required: [kind]
       properties:
         kind: {type: string, enum: [data, snapshot]}
-        member: {type: string, description: "Id of a member; empty: the best standby for it"}
-        repository: {type: string, description: "As config.toml calls it; empty: the one that is used by default"}
-        keep: {type: string, description: "How long it is kept, such as 30d, up to 3650d; empty: by the repository's retention alone"}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured"}
-        queue: {type: string, description: "How long to wait for an operation that is in the way, 1s to 720h; empty: be refused then"}
+        member: {type: string, description: "Member ID; default: the best standby"}
+        repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
+        keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies"}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     RestoreRequest:
       type: object
       additionalProperties: false
       required: [member]
       properties:
-        member: {type: string, description: Whose node's data is replaced}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured"}
-        queue: {type: string, description: "How long to wait for an operation that is in the way, 1s to 720h; empty: be refused then"}
+        member: {type: string, description: The member to restore}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     VerifyRequest:
       type: object
       additionalProperties: false
       properties:
-        member: {type: string, description: "Who reads it; empty: the standby that is needed least"}
-        trial: {type: boolean, description: "A node is started on it, in a scratch folder"}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured"}
-        queue: {type: string, description: "How long to wait for an operation that is in the way, 1s to 720h; empty: be refused then"}
+        member: {type: string, description: "The member that runs it; empty: the least needed standby"}
+        trial: {type: boolean, description: Start a node on it in a scratch directory}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     SweepRequest:
       type: object
       additionalProperties: false
       properties:
-        repository: {type: string, description: "As config.toml calls it; empty: the one that is used by default"}
-        member: {type: string, description: "Who does it; empty: the standby that is needed least"}
-        unknown: {type: boolean, description: "Backups that the catalogue does not know are removed as well: needs the role admin"}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured"}
-        queue: {type: string, description: "How long to wait for an operation that is in the way, 1s to 720h; empty: be refused then"}
+        repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
+        member: {type: string, description: "The member that runs it; empty: the least needed standby"}
+        unknown: {type: boolean, description: Also delete uncataloged backups; requires admin}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     ScanRequest:
       type: object
       additionalProperties: false
       properties:
-        repository: {type: string, description: "As config.toml calls it; empty: the one that is used by default"}
-        member: {type: string, description: "Who does it; empty: the standby that is needed least"}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured"}
-        queue: {type: string, description: "How long to wait for an operation that is in the way, 1s to 720h; empty: be refused then"}
+        repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
+        member: {type: string, description: "The member that runs it; empty: the least needed standby"}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     BackupPatchRequest:
       type: object
       additionalProperties: false
       minProperties: 1
       properties:
         pinned: {type: boolean, nullable: true, description: "It does not expire; false needs the role admin"}
-        expires: {type: string, nullable: true, description: "A time, or a length of time from now such as 30d; empty: by the repository's retention alone. Sooner than it is now needs the role admin"}
+        expires: {type: string, nullable: true, description: "A time or duration, such as 30d; empty: repository retention applies"}
     PlanRequest:
       type: object
       additionalProperties: false
@@ -1795,16 +1784,16 @@ components:
       properties:
         id: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,63}$'}
         action: {type: string, enum: ["", backup, verify, sweep], default: backup}
-        kind: {type: string, enum: ["", data, snapshot], description: "Of a backup: needed there"}
-        repository: {type: string, description: "As config.toml calls it; empty: the one that is used by default"}
-        member: {type: string, description: "Empty: whoever is fit"}
-        keep: {type: string, description: "Of a backup: such as 30d, up to 3650d; empty: by the repository's retention alone"}
-        trial: {type: boolean, description: Of a verification}
-        unknown: {type: boolean, description: "Of a sweep: needs the role admin"}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured"}
-        every: {type: string, description: "Such as 6h or 7d: one of every, cron and blocks is given; of the data 10m at least"}
+        kind: {type: string, enum: ["", data, snapshot], description: Required for backups}
+        repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
+        member: {type: string, description: "Empty: any fit member"}
+        keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies"}
+        trial: {type: boolean, description: Verifications only}
+        unknown: {type: boolean, description: Sweeps only; requires admin}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        every: {type: string, description: "Such as 6h or 7d; at least 10m for data backups. Set one of `every`, `cron` and `blocks`"}
         cron: {type: string, maxLength: 128, description: "Five fields, UTC, such as 30 3 * * *"}
-        blocks: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "From one to the next; of the data 1200 at least"}
+        blocks: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: Number of blocks between runs; at least 1200 for data backups}
         jitter: {type: string, description: "Such as 10m, up to 24h"}
         blackout: {type: string, description: "Such as 30s, up to 1h"}
         missed: {type: string, enum: ["", catch up, skip], default: skip}
@@ -1817,15 +1806,15 @@ components:
       minProperties: 1
       properties:
         kind: {type: string, enum: [data, snapshot], nullable: true}
-        repository: {type: string, description: "As config.toml calls it; empty: the one that is used by default", nullable: true}
-        member: {type: string, description: "Empty: whoever is fit", nullable: true}
-        keep: {type: string, description: "Of a backup: such as 30d, up to 3650d; empty: by the repository's retention alone", nullable: true}
-        trial: {type: boolean, description: Of a verification, nullable: true}
-        unknown: {type: boolean, description: "Of a sweep: needs the role admin", nullable: true}
-        limit: {type: string, description: "How long a step may take, 1s to 7d, and to 24h while a node is stopped; empty: as configured", nullable: true}
-        every: {type: string, description: "Such as 6h or 7d: one of every, cron and blocks is given; of the data 10m at least", nullable: true}
+        repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository", nullable: true}
+        member: {type: string, description: "Empty: any fit member", nullable: true}
+        keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies", nullable: true}
+        trial: {type: boolean, description: Verifications only, nullable: true}
+        unknown: {type: boolean, description: Sweeps only; requires admin, nullable: true}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured", nullable: true}
+        every: {type: string, description: "Such as 6h or 7d; at least 10m for data backups. Set one of `every`, `cron` and `blocks`", nullable: true}
         cron: {type: string, maxLength: 128, description: "Five fields, UTC, such as 30 3 * * *", nullable: true}
-        blocks: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "From one to the next; of the data 1200 at least", nullable: true}
+        blocks: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: Number of blocks between runs; at least 1200 for data backups, nullable: true}
         jitter: {type: string, description: "Such as 10m, up to 24h", nullable: true}
         blackout: {type: string, description: "Such as 30s, up to 1h", nullable: true}
         missed: {type: string, enum: ["", catch up, skip], default: skip, nullable: true}
@@ -1836,9 +1825,9 @@ components:
       type: object
       required: [operation]
       properties:
-        operation: {type: string, description: "Id of the operation; empty: it begins later"}
+        operation: {type: string, description: "ID of the operation; empty: it begins later"}
         details: {$ref: "#/components/schemas/Operation"}
-        plan: {type: string, description: Id of the plan that begins it later}
+        plan: {type: string, description: ID of the plan that begins it later}
     TakeoverRequest:
       type: object
       additionalProperties: false
@@ -1861,15 +1850,15 @@ components:
         index: {type: integer, format: int64}
         from: {type: integer, format: int64, description: The first slot that the other node may sign}
         from_at: {type: string}
-        next_at: {type: string, description: "The first slot of ours from then on; empty where the schedule is not known"}
+        next_at: {type: string, description: Your first slot from then on; empty if the schedule is unknown}
     MaintenanceRequest:
       type: object
       additionalProperties: false
       required: ["on"]
       properties:
         "on": {type: boolean}
-        member: {type: string, description: "Id of a member; empty: the whole cluster"}
-        for: {type: string, description: "It ends after so long, 1m to 720h; empty: when it is switched off"}
+        member: {type: string, description: "ID of a member; empty: the whole cluster"}
+        for: {type: string, description: "Duration of the maintenance, 1m to 720h; empty: until turned off"}
     MaintenanceSet:
       type: object
       required: [index, "on", member]
@@ -1882,7 +1871,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        to: {type: string, description: "Id of a member; empty: the one that is most up to date"}
+        to: {type: string, description: "ID of the new leader; empty: the most up-to-date member"}
     LeaderMoved:
       type: object
       required: [leader, term]
@@ -1896,20 +1885,20 @@ components:
         cluster: {type: string}
         chain_id: {type: string}
         producers: {type: array, items: {type: string}}
-        slots: {type: integer, format: int64, description: "How far past the slot now the lease reaches: an unplanned death costs about so many slots"}
+        slots: {type: integer, format: int64, description: How far ahead the lease extends; a crash loses about this many slots}
         maintenance: {type: boolean}
-        overlay: {type: string, description: "Lines of config.ini for every node, laid over its own template; private keys are masked"}
-        pending: {type: boolean, description: "The overlay is not with all nodes yet: a rollout is due or under way"}
-        waiting: {type: array, items: {type: string}, description: Members whose node waits for a rollout of its configuration}
-        take_over: {type: boolean, description: "After a rollout the member that was restarted last takes production over, unless it moved in the last 5 s"}
+        overlay: {type: string, description: config.ini lines that override every node's template; private keys are masked}
+        pending: {type: boolean, description: An overlay rollout is due or running}
+        waiting: {type: array, items: {type: string}, description: Members awaiting a configuration rollout}
+        take_over: {type: boolean, description: "After a rollout, the last member restarted takes over, unless production moved in the last 5 s"}
     ConfigRequest:
       type: object
       additionalProperties: false
       minProperties: 1
       properties:
-        producers: {type: array, items: {type: string}, nullable: true, description: "Ours, all of them"}
+        producers: {type: array, items: {type: string}, nullable: true, description: The full list of your producers}
         slots: {type: integer, format: int64, minimum: 0, nullable: true, description: "1 to 14, and longer than the worst election"}
-        overlay: {type: string, maxLength: 8192, nullable: true, description: "Lines of config.ini; empty: none. No keys, and nothing that roundtable sets itself"}
+        overlay: {type: string, maxLength: 8192, nullable: true, description: "config.ini lines, excluding keys and settings that Roundtable manages; empty: none"}
         take_over: {type: boolean, nullable: true}
     ConfigSet:
       type: object
@@ -1925,7 +1914,7 @@ components:
         priority: {type: integer, nullable: true}
         nofailover: {type: boolean, nullable: true}
         maintenance: {type: boolean, nullable: true}
-        voter: {type: boolean, nullable: true, description: "false takes its vote, true gives it back; needs the role admin"}
+        voter: {type: boolean, nullable: true, description: "`false` revokes the member's vote, `true` restores it; requires `admin`"}
     MemberSet:
       type: object
       required: [index, member]
@@ -1953,7 +1942,7 @@ components:
       additionalProperties: false
       required: [id]
       properties:
-        id: {type: string, pattern: '^[a-zA-Z0-9][a-zA-Z0-9._-]{0,62}$', description: "Of the new member, never used for another machine"}
+        id: {type: string, pattern: '^[a-zA-Z0-9][a-zA-Z0-9._-]{0,62}$', description: New member's ID; never reuse it for another machine}
         ttl: {type: string, description: "How long the invite lasts, 1m to 168h; default 1h"}
     Invited:
       type: object
@@ -1962,13 +1951,13 @@ components:
         id: {type: string}
         join: {type: string, description: "For roundtable init --join; a secret"}
         expires: {type: string}
-        confirm: {type: string, description: "The command that gives it its vote, to be run on the host of another member. Absent where the invite was made on one: it gets its vote automatically"}
+        confirm: {type: string, description: "Command to run on another member's host to grant the vote. Absent if invited from such a host: the vote is then automatic"}
     Token:
       type: object
       required: [id, name, role, created, expires, actor]
       properties:
         id: {type: string}
-        name: {type: string, description: "Stands in the history as token:NAME"}
+        name: {type: string, description: "Appears in the history as token:NAME"}
         role: {type: string, enum: [read, operate, admin]}
         created: {type: string}
         expires: {type: string, description: "Empty: never"}
@@ -1980,7 +1969,7 @@ components:
       properties:
         name: {type: string, pattern: '^[a-zA-Z0-9][a-zA-Z0-9._-]{0,62}$'}
         role: {type: string, enum: [read, operate, admin]}
-        ttl: {type: string, description: "How long it is good, from 1m on; a Go duration such as 2160h. Empty: for good"}
+        ttl: {type: string, description: "Lifetime as a Go duration, such as 2160h, at least 1m; empty: unlimited"}
     NewToken:
       type: object
       required: [id, name, role, token, expires]
@@ -1988,7 +1977,7 @@ components:
         id: {type: string}
         name: {type: string}
         role: {type: string, enum: [read, operate, admin]}
-        token: {type: string, description: The text; shown only now}
+        token: {type: string, description: The secret; shown only once}
         expires: {type: string, description: "Empty: never"}
     JoinRequest:
       type: object
@@ -2006,7 +1995,7 @@ components:
         cluster: {type: string}
         producers: {type: array, items: {type: string}}
         certificate: {type: string, description: "The chain, as PEM"}
-        ca: {type: string, description: "The CAs to believe, as PEM"}
+        ca: {type: string, description: "Trusted CAs, as PEM"}
         gossip_key: {type: string, description: A secret}
         join: {type: array, items: {type: string}, description: Gossip addresses}
         p2p: {type: array, items: {type: string}, description: "P2p addresses of the members' nodes"}
@@ -2021,4 +2010,4 @@ components:
       required: [certificate, ca]
       properties:
         certificate: {type: string, description: "The chain, as PEM"}
-        ca: {type: string, description: "The CAs to believe, as PEM"}
+        ca: {type: string, description: "Trusted CAs, as PEM"}

@@ -125,8 +125,8 @@ const apiHead = `# The HTTP API
 
 <!-- Written by: go test ./test/docs -run APIReference -rewrite. Change api/openapi.yaml instead. -->
 
-Every manager serves it on port 9080, and any member answers. The complete contract, with all fields and answers, is ` + "`api/openapi.yaml`" + `, also at
-` + "`GET /openapi.yaml`" + `. Here are the requests, with the parameters and fields that need an explanation. [Errors](errors.md), [tokens and roles](../security.md#access-to-the-api).
+This page lists all requests and the less obvious fields. The full specification is ` + "`api/openapi.yaml` (`GET /openapi.yaml`)" + `.
+See also [errors](errors.md) and [tokens and roles](../security.md#access-to-the-api).
 
 `
 
