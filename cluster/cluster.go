@@ -36,6 +36,7 @@ type Cluster struct {
 
 	mayFound     atomic.Bool   // it may found the group and first looks for existing members (found.go)
 	removed      atomic.Bool   // another member says that an operator removed this one (noleader.go)
+	steppedAside time.Time     // when stepAside last transferred the leadership
 	filling      atomic.Bool   // it lost its log, or has none yet (filling.go)
 	proving      chan struct{} // capacity 1: only one leader is checked at a time
 	provenLeader string        // the leader that proved its leadership; guarded by proving

@@ -283,6 +283,7 @@ func nonvoters(s *fsm.State) map[string]bool {
 
 // manageMembership runs on the leader and adapts raft's configuration to the live members.
 func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
+	c.transport.rejectedBy.Store(nil) // from an earlier term
 	proofs := proofs{of: map[string]proof{}}
 	since := map[string]time.Time{}
 	alive := map[string]bool{}
@@ -311,6 +312,7 @@ func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 				continue // plan the next change at once
 			}
 		}
+		c.stepAside(ctx, nodes)
 		timer.Reset(clock.NextTick(membershipEvery))
 		select {
 		case <-ctx.Done():
@@ -368,7 +370,12 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 		if s.leading {
 			return c.removeHere(ctx, id, Actor(ctx))
 		}
-		return c.askLeader(ctx, s, request{Op: opRemove, Member: id, Actor: Actor(ctx)})
+		index, err := c.askLeader(ctx, s, request{Op: opRemove, Member: id, Actor: Actor(ctx)})
+		if id == c.cfg.ID && (err == nil || refusedWith(err, errBanned)) {
+			c.removed.Store(true)
+			return 0, nil // a removed member may get neither the response nor the entry
+		}
+		return index, err
 	})
 	if err != nil {
 		return err

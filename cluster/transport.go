@@ -13,7 +13,7 @@ import (
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.
 const rpcTimeout = 2 * time.Second
 
-// transport is raft's network transport with three changes for which raft has no other hook. filling.go adds a fourth
+// transport is raft's network transport with four changes for which raft has no other hook. filling.go adds a fifth
 // while this member is filling.
 //
 // 1. Raft backs off for up to 10 s after repeated failures of one follower (failureWait), so a restarted member would lag
@@ -27,6 +27,10 @@ const rpcTimeout = 2 * time.Second
 // 3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
 // interval is up to a third of the timeout, on beats that all followers share: one wake-up sends them all. The first
 // heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
+//
+// 4. A follower recognizes its snapshot's last index only while no entry follows it. If the response to the first entries after
+// a snapshot is lost, it rejects the repeat, and raft sends the same snapshot forever. Here a rejected request is sent again
+// with its first entry as the previous one. If the follower has that entry, the logs match up to it.
 type transport struct {
 	*raft.NetworkTransport
 	self raft.RPCHeader
@@ -35,6 +39,8 @@ type transport struct {
 	stop <-chan struct{}
 	// filling reports whether this member must not vote yet (filling.go).
 	filling func() bool
+	// rejectedBy is a follower whose state says that this member cannot lead (rejected.go); nil: none.
+	rejectedBy atomic.Pointer[raft.ServerID]
 
 	mu       sync.Mutex
 	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent one
@@ -49,8 +55,23 @@ const retryPause = 100 * time.Millisecond
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if heartbeat := req.PrevLogEntry == 0 && len(req.Entries) == 0 && req.LeaderCommitIndex == 0; heartbeat {
 		t.paceHeartbeat(id)
-		return t.NetworkTransport.AppendEntries(id, target, req, resp)
+		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+		if refusedWith(err, errBanned) || refusedWith(err, errUnconfirmed) {
+			t.rejectedBy.Store(new(id))
+		}
+		return err
 	}
+	err := t.replicate(id, target, req, resp)
+	if err != nil || resp.Success || resp.Term != req.Term || len(req.Entries) == 0 || resp.LastLog <= req.PrevLogEntry {
+		return err
+	}
+	rest := *req
+	rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = req.Entries[0].Index, req.Entries[0].Term, req.Entries[1:]
+	return t.replicate(id, target, &rest, resp)
+}
+
+// replicate sends entries until the follower responds or this member no longer replicates to it.
+func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 	for err != nil && t.stillReplicating(id, target, req.Term) {
 		timer := time.NewTimer(retryPause)

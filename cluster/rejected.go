@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"roundtable/logkey"
+)
+
+// A follower that catches up may reach an old state in which the current leader was removed or had no vote. It then rejects
+// that leader, and never gets the entry that admitted it. It cannot take a removed member's word for that entry, so another
+// voter has to lead.
+
+// stepAsideEvery limits how often followers can make one member give up the leadership.
+const stepAsideEvery = 10 * time.Minute
+
+// refusedWith reports whether a peer refused a stream for the given reason.
+func refusedWith(err, reason error) bool {
+	var refused *refusedError
+	return errors.As(err, &refused) && refused.reason == reason.Error()
+}
+
+// stepAside transfers the leadership if a follower rejects this leader. Only manageMembership calls it.
+func (c *Cluster) stepAside(ctx context.Context, nodes map[string]Node) {
+	follower := c.transport.rejectedBy.Swap(nil)
+	if follower == nil || time.Since(c.steppedAside) < stepAsideEvery {
+		return
+	}
+	for _, s := range c.otherVoters() {
+		if s.ID == *follower || !nodes[string(s.ID)].Alive || c.transferHere(ctx, string(s.ID)) != nil && ctx.Err() == nil {
+			continue
+		}
+		c.steppedAside = time.Now()
+		c.log.Info("leadership transferred: a follower has not seen this member's admission yet", logkey.Peer, string(*follower))
+		return
+	}
+}
