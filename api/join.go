@@ -259,7 +259,7 @@ func (s *Server) passOn(r *http.Request, body JoinRequest) (answer, error) {
 	}
 	return answer{}, &Error{
 		Status: http.StatusServiceUnavailable, Code: noCA, Message: "no member that has the key of the cluster's CA can be reached",
-		Hint: "start the member on which roundtable init was run first, or copy its tls/ca.key to another one",
+		Hint: "start the founder, or put your copy of its tls/ca.key into a running member's tls folder (mode 0600, owned by the manager's user); then try again",
 	}
 }
 

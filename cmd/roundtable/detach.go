@@ -46,7 +46,7 @@ func (a *app) detach(ctx context.Context, home string, keep bool) error {
 	case errors.Is(err, fs.ErrNotExist):
 		hint := "for another home: roundtable detach --home DIR"
 		if complete(home) {
-			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID"
+			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID; to go back to plain nodeos, see \"Go back to plain nodeos\" in the manual"
 		}
 		return &failure{exitFailed, "no node was attached here: " + filepath.Join(home, attach.RecordName) + " is missing", hint}
 	case err != nil:

@@ -23,7 +23,8 @@ func (a *app) healthcheckCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			one := *a
 			one.servers = a.servers[:1]
-			r, err := one.ask(cmd.Context(), http.MethodGet, "/health/"+url.PathEscape(role), nil)
+			// Not ask: another member must not answer for a manager that is down.
+			r, err := one.tryKeyed(cmd.Context(), http.MethodGet, "/health/"+url.PathEscape(role), "", nil)
 			if err != nil {
 				return err
 			}

@@ -116,6 +116,7 @@ func (a *app) askToJoin(ctx context.Context, join security.Join, request []byte)
 	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
 	var all []error
+	hint := "can this machine reach one of them at its API's port? If the invite was used already: ask for a new one"
 	for _, url := range join.APIs {
 		err := api.AskMember(ctx, client, url, "/cluster/join", api.JoinRequest{ID: join.Member, Invite: join.Invite, CSR: string(request)}, &j)
 		var refusal *api.Error
@@ -125,9 +126,9 @@ func (a *app) askToJoin(ctx context.Context, join security.Join, request []byte)
 		case errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError && refusal.Status != http.StatusTooManyRequests:
 			return j, &failure{exitFailed, fmt.Sprintf("the cluster refuses it: %s (%s)", refusal.Message, refusal.Code), refusal.Hint}
 		case errors.As(err, &refusal):
-			err = fmt.Errorf("%s (%s)", refusal.Message, refusal.Code)
+			err, hint = fmt.Errorf("%s (%s)", refusal.Message, refusal.Code), firstOf(refusal.Hint, hint)
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}
-	return j, &failure{exitUnreachable, fmt.Sprintf("no member let %s in:\n%v", join.Member, errors.Join(all...)), "can this machine reach one of them at its API's port? If the invite was used already: ask for a new one"}
+	return j, &failure{exitUnreachable, fmt.Sprintf("no member let %s in:\n%v", join.Member, errors.Join(all...)), hint}
 }

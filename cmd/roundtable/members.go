@@ -56,10 +56,9 @@ role admin.`,
 			err = a.change(cmd.Context(), http.MethodPost, "/cluster/members", map[string]string{"id": args[0], "ttl": length}, &v, func(w *printer) {
 				w.line("%s is invited until %s (%s). On its machine:", v.ID, moment(v.Expires), since(v.Expires, a.now()))
 				w.line("")
-				w.line("    roundtable init --home /var/lib/roundtable --join -")
-				w.line("    roundtable run --home /var/lib/roundtable")
+				w.line("    runuser -u roundtable -- roundtable init --home /var/lib/roundtable --join - --advertise HOST")
 				w.line("")
-				w.line("Paste this string into the first one, then Enter. It is a secret until it was used, and works once:")
+				w.line("Paste this string into that command, then press Enter. It is a secret, and works once:")
 				w.line("")
 				w.line("%s", v.Join)
 				if v.Confirm != "" {

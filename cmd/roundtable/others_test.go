@@ -85,6 +85,9 @@ func TestManagerIsDown(t *testing.T) {
 		}
 	}
 	f.asked = nil
+	if code, out, errs := command("healthcheck", "--role", "synced", "--home", home); code != exitUnreachable || len(f.asked) > 0 {
+		t.Errorf("another member answered the health check: exit %d: %s%s", code, out, errs)
+	}
 	if code, _, errs := command("handoff", "--home", home); code != exitUnreachable || !strings.Contains(errs, "m1 does not run here, and nothing was changed") || !strings.Contains(errs, "on the host of m2") || len(f.asked) > 0 {
 		t.Errorf("exit %d: %s", code, errs)
 	}

@@ -51,11 +51,11 @@ func (f repositoryFlags) repository() (worker.Repository, error) {
 	r := worker.Repository{URL: f.url}
 	if f.keyFile != "" {
 		text, err := os.ReadFile(f.keyFile)
-		if err != nil {
-			return r, usagef("the file with the key that the repository is encrypted with", "--key-file: %v", err)
+		if err == nil {
+			text, err = textfile.Decode(text)
 		}
-		if text, err = textfile.Decode(text); err != nil {
-			return r, usagef("the file with the key that the repository is encrypted with", "--key-file: %v", err)
+		if err != nil {
+			return r, usagef("check the path in --key-file or encryption_key_file, and that this user can read the file", "encryption key: %v", err)
 		}
 		r.Key = string(text)
 	}

@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -37,5 +37,7 @@ func (a *app) otherNode(ctx context.Context) (string, error) {
 	if _, err := a.call(ctx, http.MethodGet, "/cluster/lease", nil, &l); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s\nIf the other node still runs, two blocks are signed for each slot. Is it stopped?", l.Reason), nil
+	seen, _, _ := strings.Cut(l.Reason, "; ") // the rest recommends this command
+	a.err.line("%s", seen)
+	return "If the other node still runs, slots are signed twice. Is it stopped?", nil
 }

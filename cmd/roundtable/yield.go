@@ -22,7 +22,7 @@ node may sign from the slot that it prints on. Nobody produces until that node d
 		Example: "roundtable yield\nroundtable yield --yes --reason back-to-the-old-host",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.confirm("give production away", func() (string, error) {
-				return "No member of this cluster produces any more until: roundtable takeover\nIs the other node ready to produce?", nil
+				return `The cluster will stop producing until you run "roundtable takeover". Is the other node ready to start?`, nil
 			})
 			if err != nil {
 				return err
