@@ -156,13 +156,17 @@ func (n *Node) saw(b chain.Block) {
 	n.blocks = append(n.blocks, b)
 }
 
-// Signed counts the blocks in the slots; it returns false if it does not remember enough blocks, or if the node has newer ones that it has
-// not reported yet.
+// Signed counts the blocks in the slots. It returns false if it does not remember enough blocks, if the node has newer ones that it has not
+// reported yet, or if the node has not synced that far.
 func (n *Node) Signed(first, last chain.Slot) (int, bool) {
 	v, _ := n.Monitor.View()
+	return n.signed(v, first, last)
+}
+
+func (n *Node) signed(v *node.View, first, last chain.Slot) (int, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.blocks) == 0 || n.unseen(v.Head) >= first {
+	if len(n.blocks) == 0 || n.unseen(v.Head) >= first || v.Syncing && last > n.blocks[len(n.blocks)-1].Slot {
 		return 0, false
 	}
 	count := 0

@@ -27,6 +27,13 @@ func TestBlocksOfTheNodeAreCounted(t *testing.T) {
 			t.Errorf("%d..%d: %d %v, want %d %v", c.first, c.last, got, ok, c.want, c.ok)
 		}
 	}
+	syncing := &node.View{Syncing: true, Head: chain.Block{Num: 109, Slot: 209}}
+	if _, ok := n.signed(syncing, 300, 311); ok {
+		t.Error("slots that a syncing node has not reached count as missed")
+	}
+	if got, ok := n.signed(syncing, 201, 209); !ok || got != 9 {
+		t.Errorf("slots that a syncing node has passed: %d %v", got, ok)
+	}
 	see(105, 215) // a fork switch: 105 and the later blocks were replaced
 	if got, _ := n.Signed(201, 230); got != 5 {
 		t.Errorf("after a fork switch: %d, want 5", got)
