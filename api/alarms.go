@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -38,7 +39,7 @@ func (v sight) pastAlarms(say sayer) {
 	said := map[[2]string]bool{}
 	for _, e := range slices.Backward(v.state.History) {
 		which := [2]string{e.Kind, e.Subject}
-		if !pastAlarm(e) || said[which] || v.now.UnixMilli()-e.At >= recent.Milliseconds() {
+		if !pastAlarm(e) || said[which] || v.fixed(e) || v.now.UnixMilli()-e.At >= recent.Milliseconds() {
 			continue
 		}
 		said[which] = true
@@ -49,6 +50,11 @@ func (v sight) pastAlarms(say sayer) {
 			d.about(e.Subject)
 		}
 	}
+}
+
+// fixed reports whether an alarm is about a member's config.toml, which the member now reports as usable.
+func (v sight) fixed(e fsm.Event) bool {
+	return v.peers[e.Subject].Report.ConfigOK && (strings.HasPrefix(e.Text, health.ConfigRefused) || strings.HasPrefix(e.Text, health.BackupFilesMissing))
 }
 
 // pastAlarm reports whether a line of the history is an alarm that no other function here covers.

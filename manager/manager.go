@@ -184,7 +184,7 @@ func (m *manager) open(ctx context.Context) error {
 		conf.Hold = holdFile(os.Getenv(EnvHold))
 	}
 	m.announcer = m.newAnnouncer()
-	conf.Told = m.announcer.Told
+	conf.Told, conf.ConfigOK = m.announcer.Told, m.reload.ok.Load
 	conf.First = fsm.Cluster{Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots)}
 	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
 	if !c.Manager.Witness {
@@ -410,7 +410,7 @@ func lockHome(home string) (unlock func() error, err error) {
 	}
 	if err := flock(f); err != nil {
 		f.Close()
-		return nil, fmt.Errorf("manager: %s is in use by another manager (hint: give each manager a home of its own): %w", home, err)
+		return nil, fmt.Errorf("manager: %s is in use by another manager (hint: stop that manager first; two cannot share a home): %w", home, err)
 	}
 	return f.Close, nil
 }

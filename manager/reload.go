@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/logkey"
 	"roundtable/watch"
@@ -26,6 +27,7 @@ type reloader struct {
 	started *config.Config                // as at startup: keys of the class manager do not change during the process
 	now     atomic.Pointer[config.Config] // the configuration in force
 	waiting atomic.Pointer[[]string]      // keys waiting for the next start
+	ok      atomic.Bool                   // health.Report.ConfigOK
 	onLive  func(old, now *config.Config) // called by run's goroutine
 	onNode  func(now *config.Config)      // the same
 	alarm   func(name, subject, text string)
@@ -65,6 +67,9 @@ func (r *reloader) run(ctx context.Context) error {
 	changes := watch.Files(ctx, r.log, r.started.File())
 	var again <-chan time.Time
 	for {
+		if again == nil && r.missing != "" {
+			again = time.After(reloadAgain) // the missing files are not watched
+		}
 		last := false
 		select {
 		case _, open := <-changes:
@@ -119,12 +124,10 @@ func (r *reloader) reload() error {
 	return nil
 }
 
-// missed is the message in the log and the history.
-const missed = "operations on backups will not find what the configuration names"
-
 // miss warns, once per problem, about resources missing for backup operations. It does not stop the manager's start, because nothing else needs them.
 func (r *reloader) miss() {
 	err := r.now.Load().Missing()
+	r.ok.Store(err == nil)
 	text := ""
 	if err != nil {
 		text = config.Words(err, wrongKeys)
@@ -136,8 +139,8 @@ func (r *reloader) miss() {
 		r.log.Info("operations on backups find what the configuration names")
 		return
 	}
-	r.log.Warn(missed, logkey.Reason, text)
-	r.alarm("backup", r.started.Manager.ID, missed+": "+config.Words(err, 1))
+	r.log.Warn(health.BackupFilesMissing, logkey.Reason, text)
+	r.alarm("backup", r.started.Manager.ID, health.BackupFilesMissing+": "+config.Words(err, 1))
 }
 
 // wait logs, once, the keys that wait for the next start.
@@ -164,8 +167,9 @@ func (r *reloader) refuse(err error) {
 		return
 	}
 	r.refused = text
+	r.ok.Store(false)
 	r.log.Error("changed configuration refused, the former one stays in force", logkey.Reason, text)
-	r.alarm("config", r.started.Manager.ID, "refused, the former one stays in force: "+config.Words(err, 1))
+	r.alarm("config", r.started.Manager.ID, health.ConfigRefused+": "+config.Words(err, 1))
 }
 
 // words formats keys for a log line.

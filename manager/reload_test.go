@@ -170,6 +170,29 @@ func TestReloadMissing(t *testing.T) {
 	}
 }
 
+// TestReloadNoticesAMissingFileArrive: config.toml does not have to change for it.
+func TestReloadNoticesAMissingFileArrive(t *testing.T) {
+	t.Parallel()
+	r := newReloading(t)
+	r.text += "[backup.repositories.main]\nurl = \"s3://bucket/x?region=r\"\nenv_file = \"s3.env\"\n"
+	r.edit()
+	if err := r.reload(); err != nil || r.ok.Load() {
+		t.Fatalf("without the file: ok %v, %v", r.ok.Load(), err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- r.run(t.Context()) }()
+	t.Cleanup(func() { <-ended })
+	time.Sleep(reloadAgain / 2) // past the check at the start
+	if err := os.WriteFile(filepath.Join(r.home, "s3.env"), []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for limit := time.Now().Add(30 * time.Second); !r.ok.Load(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(limit) {
+			t.Fatal("the file is not noticed")
+		}
+	}
+}
+
 // TestReloadFollowsTheFile, and refuses invalid content, once per problem.
 func TestReloadFollowsTheFile(t *testing.T) {
 	t.Parallel()

@@ -24,6 +24,8 @@ type Config struct {
 	// Repositories returns the names of this member's backup repositories for its reports; nil: it has none. It must not
 	// block.
 	Repositories func() []string
+	// ConfigOK returns health.Report.ConfigOK; nil: false. It must not block.
+	ConfigOK func() bool
 	// Told returns what its reports say of notifications; nil: there are none. It must not block.
 	Told func() (tells bool, told []byte)
 	// Watch returns what this member's watchdog sees, for its reports; nil: there is none. It must not block.
@@ -56,6 +58,7 @@ type Manager struct {
 	node            Node
 	gate            Gate
 	repositories    func() []string
+	configOK        func() bool
 	told            func() (tells bool, told []byte)
 	watched         func() health.Watch
 	now             func() time.Time
@@ -115,7 +118,7 @@ func NewManager(c Config) *Manager {
 	}
 	m := &Manager{
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
-		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
+		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
 		last: c.Last, keepSettings: c.Keep,
 		extensions: meter.NewHistogram(meter.Commits),
 	}

@@ -49,6 +49,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	ahead, _, _ := m.clocks.judge(m.now())
 	r.OffsetMs = ahead.Milliseconds()
 	r.Tells, r.Told = m.told()
+	r.ConfigOK = m.configOK != nil && m.configOK()
 	if m.node == nil {
 		r.Reason = "witness"
 		return r

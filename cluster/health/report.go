@@ -51,7 +51,16 @@ type Report struct {
 	Told  []byte `json:"ao,omitempty"` // at most 64 bytes
 
 	Watch Watch `json:"wd,omitzero"`
+
+	// ConfigOK is set if its config.toml is valid and the files that it names are usable.
+	ConfigOK bool `json:"ok,omitempty"`
 }
+
+// The texts of the alarms that Report.ConfigOK clears begin with these.
+const (
+	ConfigRefused      = "refused, the former one stays in force"
+	BackupFilesMissing = "operations on backups will not find what the configuration names"
+)
 
 // Finality is a member's view of the chain's finality and of our finalizer's votes. Times are in seconds.
 type Finality struct {
