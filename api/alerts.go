@@ -94,7 +94,7 @@ var kinds = map[code]kind{
 	removedRuns:     {Warning, time.Minute, "operate.md#remove-a-member", ""},
 	notScheduled:    {Warning, 0, "troubleshooting.md#missed-slots", "roundtable round"},
 	slotsMissed:     {Warning, 0, "troubleshooting.md#missed-slots", "roundtable round"},
-	weakFence:       {Warning, 0, "operate.md#replace-a-member", ""},
+	weakFence:       {Warning, 0, "troubleshooting.md#replace-a-member", ""},
 	certificateEnds: {Warning, 0, "security.md#certificates", ""},
 	configFailed:    {Warning, 0, "operate.md#change-nodeos-configuration", "roundtable history --kind operation"},
 	configWaits:     {Warning, time.Hour, "operate.md#change-nodeos-configuration", "roundtable rollout"},

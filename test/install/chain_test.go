@@ -66,12 +66,7 @@ func begin(t *testing.T, docker, program string) *network {
 		host.run("systemctl enable --now nodeos")
 	}
 	// It is answered once the block is final.
-	n.peer.run(`request() {
-	exec 3<>/dev/tcp/127.0.0.1/8888
-	printf 'POST /v1/producer/create_snapshot HTTP/1.0\r\nHost: 127.0.0.1:8888\r\nContent-Length: 2\r\n\r\n{}' >&3
-	cat <&3
-}
-until request > snapshot.json && grep snapshot_name snapshot.json; do sleep 0.2; done < /dev/null > /dev/null 2>&1 &`)
+	n.peer.run("until curl --fail -X POST -o snapshot.json http://127.0.0.1:8888/v1/producer/create_snapshot; do sleep 0.2; done < /dev/null > /dev/null 2>&1 &")
 	return n
 }
 

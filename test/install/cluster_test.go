@@ -48,6 +48,7 @@ func TestThreeHosts(t *testing.T) {
 	}
 	t.Run("Remove", func(t *testing.T) { c.in(t).remove() })
 	t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() })
+	t.Run("Leave", func(t *testing.T) { c.in(t).leave() })
 }
 
 // cluster is on the hosts bp1 to bp3, as in docs/install.md.
@@ -86,6 +87,8 @@ func (c *cluster) everywhere(script string) {
 	}
 }
 
+const addRepository = `printf '\n[backup.repositories.default]\nurl = "file:///mnt/backups/roundtable?create_dir=true"\n' >> /var/lib/roundtable/config.toml`
+
 // set follows the sections 1 to 7.
 func (c *cluster) set(guide *chapter) {
 	bp1 := c.hosts[0]
@@ -123,7 +126,7 @@ func (c *cluster) set(guide *chapter) {
 	bp1.run("sed -i 's|^# join = .*|" + guide.take("6.", 3) + "|' /var/lib/roundtable/config.toml")
 	check, plan, _ := strings.Cut(guide.take("7.", 0), "\n")
 	for _, m := range c.hosts {
-		m.run(`printf '\n[backup.repositories.default]\nurl = "file:///mnt/backups/roundtable?create_dir=true"\n' >> /var/lib/roundtable/config.toml`)
+		m.run(addRepository)
 		m.run(check)
 	}
 	bp1.run(plan)

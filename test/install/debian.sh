@@ -7,8 +7,8 @@ if [ ! -e "$cache" ]; then
 	mkdir -p "$(dirname "$cache")"
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
-	# man-db, procps: every Debian that was installed in the usual way has them, and the documentation uses them.
-	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db bookworm "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
+	# curl, man-db, procps: the documentation uses them.
+	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db,curl bookworm "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
 	# Without lists apt can install nothing but the package itself.
 	rm -rf "$work"/root/var/{lib/apt/lists,cache/apt}/*
 	tar -C "$work/root" --numeric-owner -cf "$cache.new" .

@@ -3,6 +3,7 @@ package install
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,6 +30,44 @@ func (c *cluster) well(what string) {
 	c.hosts[0].until(what+": the next window is signed", "roundtable round", `ours: ([6-9]|1\d) of 12`)
 }
 
+// replaceFounder loses bp1's disk, which has the only CA key, and restores its node from the backup.
+func (c *cluster) replaceFounder() {
+	bp1, bp2 := c.hosts[0], c.hosts[1]
+	page := read(c.t, "troubleshooting.md", "## Replace a member")
+	bp2.write("ca.key", "600", bp1.run("cat /var/lib/roundtable/tls/ca.key")) // the offline copy
+	bp1.run("systemctl stop roundtable; rm -rf /var/lib/roundtable/*")
+	bp2.run(page.take("", 0))
+	invitation := bp2.run(page.take("", 1, "remove m3", "remove m1 --yes", "m3", "m1")) // --yes: there is no terminal
+	bp1.enter(page.take("", 2, "bp3", "bp1"), lastLine(invitation)+"\n")
+	for _, file := range []string{"keys", "nodeos.ini"} {
+		bp1.write(file, "600", bp2.run("cat /var/lib/roundtable/"+file))
+	}
+	bp1.run(page.take("", 3, "bp1", "bp3"))
+	bp1.run(addRepository)
+	bp1.run(page.take("", 4))
+	page.complete()
+}
+
+// leave moves the producer to a plain nodeos on bp1 and uninstalls the cluster.
+func (c *cluster) leave() {
+	bp1, bp2 := c.hosts[0], c.hosts[1]
+	page := read(c.t, "troubleshooting.md", "## Go back to plain nodeos")
+	began := time.Now()
+	bp1.run("cp --remove-destination /usr/bin/roundtable " + standIn) // nodeos must outlive the package
+	bp1.run(page.take("", 0))
+	bp1.run(page.take("", 1))
+	bp1.until("nodeos follows the chain", "journalctl -u nodeos -o cat --no-pager -n 3", "Received block")
+	bp2.until("our window runs", "roundtable round", "ours: [1-8] of 12")
+	bp2.run(page.take("", 2) + " --yes")
+	bp1.run(page.take("", 3))
+	page.complete()
+	c.everywhere(read(c.t, "install.md", "## Uninstall").take("", 0))
+	bp1.until("nodeos signs a window", "journalctl -u nodeos -o cat --no-pager | grep -c 'Produced block'", `^(1[2-9]|[2-9]\d)$`)
+	if missed, _ := c.chain.missed(c.t); slices.ContainsFunc(missed, began.Before) {
+		c.t.Errorf("slots were missed after %s: %v", began, missed)
+	}
+}
+
 // disasters are survived with the commands of the manual.
 func (c *cluster) disasters() {
 	bp1, bp2, bp3 := c.hosts[0], c.hosts[1], c.hosts[2]
@@ -37,20 +76,7 @@ func (c *cluster) disasters() {
 	power(true, c.hosts...)
 	c.well("after a power loss everywhere")
 
-	// The disk of bp3 is lost.
-	bp3.run("systemctl stop roundtable; rm -rf /var/lib/roundtable/*")
-	replace := read(c.t, "operate.md", "## Members").take("Replace a member", 0, "remove m2", "remove m3 --yes", "m2", "m3") // --yes: there is no terminal
-	invitation := bp1.run(replace)
-	guide := read(c.t, "install.md", "## Three hosts")
-	bp3.enter(guide.take("6.", 1, "bp2.example.org", "bp3.example.org"), lastLine(invitation)+"\n")
-	bp3.enter(guide.take("3.", 0), c.chain.key+"\n")
-	bp3.run(guide.take("3.", 1))
-	bp3.run(guide.take("3.", 2, "bp3.example.org", "bp1.example.org"))
-	bp3.run("sed -i 's/^nofailover = true/# nofailover = true/' /var/lib/roundtable/config.toml") // only for a cluster that does not produce yet
-	bp3.put(c.chain.snapshot(c.t), "/root/snapshot.bin")
-	bp3.run(guide.take("4.", 1))
-	bp3.run(guide.take("6.", 2))
-	bp3.until("it is in sync", "roundtable healthcheck --role synced", "")
+	c.replaceFounder()
 	c.well("after the loss of a member")
 
 	// bp2 and bp3 burn.
