@@ -181,7 +181,11 @@ func TestReloadNoticesAMissingFileArrive(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- r.run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 	time.Sleep(reloadAgain / 2) // past the check at the start
 	if err := os.WriteFile(filepath.Join(r.home, "s3.env"), []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"), 0o600); err != nil {
 		t.Fatal(err)
