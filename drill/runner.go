@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -42,7 +41,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	switch {
 	case err != nil:
 		return Report{}, err
-	case act.standIn && p.Sandbox.Nodeos != "" && filepath.Base(p.Sandbox.Nodeos) != StandIn:
+	case !act.runsOn(p.Sandbox.Nodeos):
 		return Report{}, fmt.Errorf("drill: %s is for the stand-in: a real nodeos cannot be brought into that trouble (hint: leave --nodeos out)", act.name)
 	case p.Runs < 1:
 		return Report{}, fmt.Errorf("drill: %d runs are not a drill", p.Runs)

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 )
 
@@ -16,6 +17,19 @@ const StandIn = "simnodeos"
 
 // simulated reports whether the nodes are the stand-in.
 func (s *Sandbox) simulated() bool { return filepath.Base(s.opts.Nodeos) == StandIn }
+
+// runsOn reports whether a scenario works with a nodeos; "" is the stand-in.
+func (s scenario) runsOn(nodeos string) bool {
+	return !s.standIn || nodeos == "" || filepath.Base(nodeos) == StandIn
+}
+
+// ScenariosFor returns the names of the scenarios that work with a nodeos; "" is the stand-in.
+func ScenariosFor(nodeos string) []string {
+	return slices.DeleteFunc(Scenarios(), func(name string) bool {
+		s, err := scenarioOf(name)
+		return err != nil || !s.runsOn(nodeos)
+	})
+}
 
 // linkStandIn makes a link by which the program roundtable is the stand-in, and returns its path.
 func linkStandIn(dir, roundtable string) (string, error) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,5 +89,14 @@ func TestOneProgram(t *testing.T) {
 	}
 	if err := <-ended; err != nil {
 		t.Errorf("at the end: %v", err)
+	}
+}
+
+func TestScenariosFor(t *testing.T) {
+	if got := ScenariosFor(""); !slices.Equal(got, Scenarios()) {
+		t.Errorf("the stand-in: %v", got)
+	}
+	if got := ScenariosFor("/usr/bin/nodeos"); !slices.Contains(got, "handoff") || slices.Contains(got, "disk-full") {
+		t.Errorf("a real nodeos: %v", got)
 	}
 }

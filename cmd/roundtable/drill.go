@@ -26,7 +26,7 @@ func drillCommand() *cobra.Command {
 		Short: "Repeat scenarios on a sandbox cluster; count missed and double-signed slots",
 		Long: `Start clusters of real processes on this machine (loopback only), do SCENARIO to them --runs times at seeded moments,
 and let an independent checker count from the nodes' ledgers, the chain and the raft logs: slots due, missed, signed twice.
-"all" is every scenario. --baselines does the same to two usual ways of doing the job: "leader signs" and "keepalived".
+"all" is every scenario that works with the chosen nodeos. --baselines does the same to two usual ways of doing the job: "leader signs" and "keepalived".
 
 Scenarios:
 ` + drill.Describe() + `
@@ -36,7 +36,7 @@ something was done; 1 if not, 2 for wrong usage. How much a fault may cost is no
 		ValidArgs: append(drill.Scenarios(), "all"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && args[0] == "all" {
-				args = drill.Scenarios()
+				args = drill.ScenariosFor(p.Sandbox.Nodeos)
 			}
 			if err := checkDrill(args, p); err != nil {
 				return err
