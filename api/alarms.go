@@ -39,7 +39,7 @@ func (v sight) pastAlarms(say sayer) {
 	said := map[[2]string]bool{}
 	for _, e := range slices.Backward(v.state.History) {
 		which := [2]string{e.Kind, e.Subject}
-		if !pastAlarm(e) || said[which] || v.fixed(e) || v.now.UnixMilli()-e.At >= recent.Milliseconds() {
+		if !pastAlarm(e) || said[which] || v.cleared(e) || v.now.UnixMilli()-e.At >= recent.Milliseconds() {
 			continue
 		}
 		said[which] = true
@@ -52,9 +52,10 @@ func (v sight) pastAlarms(say sayer) {
 	}
 }
 
-// fixed reports whether an alarm is about a member's config.toml, which the member now reports as usable.
-func (v sight) fixed(e fsm.Event) bool {
-	return v.peers[e.Subject].Report.ConfigOK && (strings.HasPrefix(e.Text, health.ConfigRefused) || strings.HasPrefix(e.Text, health.BackupFilesMissing))
+// cleared reports whether an alarm is about a member's config.toml, and that member no longer reports the problem.
+func (v sight) cleared(e fsm.Event) bool {
+	p := v.peers[e.Subject]
+	return (!p.Alive || p.Report.ConfigOK) && (strings.HasPrefix(e.Text, health.ConfigRefused) || strings.HasPrefix(e.Text, health.BackupFilesMissing))
 }
 
 // pastAlarm reports whether a line of the history is an alarm that no other function here covers.
@@ -94,7 +95,7 @@ func (v sight) holderAlarms(say sayer) {
 	switch {
 	case p.Alive && p.Report.Withheld != "":
 		say(holderWithholds, "the node of the holder %s has paused itself: nodeos reports: %s; it resumes when the other finalizers vote again", l.Holder, p.Report.Withheld).of(l.Holder)
-	case p.Alive && p.Report.Paused:
+	case p.Alive && p.Report.Paused && v.slot() >= l.First: // a node stays paused until its lease begins
 		d := say(holderPaused, "production is paused on the node of the holder %s", l.Holder).of(l.Holder)
 		if _, moving := v.state.HandoffOf(l.Holder); moving {
 			d.severity(Info)

@@ -50,11 +50,16 @@ func TestAlarms(t *testing.T) {
 			w.apply(t, fsm.RaiseAlarm{Name: "backup", Subject: "b", Text: "the hook failed"})
 			w.apply(t, fsm.RaiseAlarm{Name: "backup", Subject: "b", Text: health.BackupFilesMissing + ": backup.key"})
 			w.apply(t, fsm.RaiseAlarm{Name: "config", Subject: "b", Text: health.ConfigRefused + ": line 3"})
+			w.apply(t, fsm.RaiseAlarm{Name: "config", Subject: "gone", Text: health.ConfigRefused + ": line 3"})
 			w.peer("b", func(p *health.Peer) { p.Report.ConfigOK = true })
 		}, []string{"warning alarm.backup: BACKUP at 2026-11-21T12:00:00.000Z: b the hook failed"}},
 		{"config.toml was not fixed", func(t *testing.T, w *world) {
 			w.apply(t, fsm.RaiseAlarm{Name: "config", Subject: "b", Text: health.ConfigRefused + ": line 3"})
 		}, []string{"warning alarm.config: CONFIG at 2026-11-21T12:00:00.000Z: b refused"}},
+		{"paused before the lease begins", func(t *testing.T, w *world) {
+			lease(func(l *fsm.Lease) { l.First, l.Last = slotNow+10, slotNow+14 })(t, w)
+			w.peer("a", func(p *health.Peer) { p.Report.Paused = true })
+		}, nil},
 		{"sealed", peer("b", func(p *health.Peer) { p.Report.Sealed = "a jump of the clock" }), []string{"critical gate_sealed: the gate of member b is closed until it is restarted: a jump"}},
 		{"no leader", func(_ *testing.T, w *world) { w.leader, w.leading = "", false }, []string{"warning no_leader: no raft leader is known here"}},
 		{"no lease yet", lease(func(l *fsm.Lease) { *l = fsm.Lease{} }), []string{"critical no_holder: no member may sign: there was no lease yet"}},

@@ -96,7 +96,7 @@ func (v sight) yieldAlarm(say sayer) {
 	y := v.state.Yielded
 	since := y.From.UnixMilli()
 	if v.slot() < y.From {
-		say(producedOutside, "production goes to a node outside of this cluster at %s%s", stamp(since), because(": ", y.Reason)).since(y.At)
+		say(producedOutside, "production goes to a node outside of this cluster at %s%s; stop that node before you take production back", stamp(since), because(": ", y.Reason)).since(y.At)
 		return
 	}
 	if first, ok := control.Neglected(v.state, v.peers, v.slot()); ok {
@@ -104,5 +104,5 @@ func (v sight) yieldAlarm(say sayer) {
 			since(since).severity(Warning)
 		return
 	}
-	say(producedOutside, "production is with a node outside of this cluster since %s%s", stamp(since), because(": ", y.Reason)).since(since)
+	say(producedOutside, "production is with a node outside of this cluster since %s%s; stop that node before you take production back", stamp(since), because(": ", y.Reason)).since(since)
 }

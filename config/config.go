@@ -93,8 +93,8 @@ type Node struct {
 	ConfigMapKey string `toml:"config_map_key" change:"node"` // key in that ConfigMap
 }
 
-// Signer is the source of block signing keys: a file, or a signer such as keosd. nodeos never has them; the manager writes its signature-
-// provider lines.
+// Signer is the source of block signing keys: a file, or a signer such as keosd. nodeos never has them; the manager writes its
+// signature-provider lines.
 type Signer struct {
 	Kind    string   `toml:"kind" change:"manager"`     // file, or keosd for any server with keosd's get_public_keys and sign_digest
 	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: keys in the home

@@ -190,14 +190,24 @@ func (c *presenceLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 	peers, now := c.cluster.Peers(), c.now()
 	var errs error
 	for _, id := range s.MemberIDs() {
-		if n, ok := planPresence(s.Incident(fsm.MemberLost, id), id, peers[id], c.since, now); ok && id != c.id {
+		if n, ok := planPresence(s.Incident(fsm.MemberLost, id), id, peers[id], expectedSince(s, id, c.since), now); ok && id != c.id {
 			errs = errors.Join(errs, Propose(ctx, c.cluster, n, ""))
 		}
 	}
 	return 0, errs
 }
 
-// planPresence returns the line that the history lacks about a member. led is when this leader began to lead. A member that
+// expectedSince returns when this leader could first have heard a member: when it began to lead, or when the member joined.
+func expectedSince(s *fsm.State, id string, led time.Time) time.Time {
+	for _, e := range slices.Backward(s.History) {
+		if e.Kind == "member.joined" && e.Subject == id && e.At > led.UnixMilli() {
+			return time.UnixMilli(e.At)
+		}
+	}
+	return led
+}
+
+// planPresence returns the line that the history lacks about a member. led is the result of expectedSince. A member that
 // comes and goes keeps the line of its first loss and one of its newest state.
 func planPresence(last fsm.Event, id string, p health.Peer, led, now time.Time) (fsm.NoteIncident, bool) {
 	lost, here := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh

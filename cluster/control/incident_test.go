@@ -221,3 +221,15 @@ func TestMarks(t *testing.T) {
 type knows struct{ *nodeos }
 
 func (knows) Signed(first, _ chain.Slot) (int, bool) { return int(1 - first%2), true }
+
+// TestNewMemberIsNotLost: its record may arrive before its first report.
+func TestNewMemberIsNotLost(t *testing.T) {
+	joined := time.UnixMilli(1_800_000_000_000)
+	s := &fsm.State{History: []fsm.Event{{Kind: "member.joined", Subject: "b", At: joined.UnixMilli()}}}
+	since := expectedSince(s, "b", joined.Add(-time.Hour))
+	for silent, want := range map[time.Duration]bool{time.Second: false, missedAfter: true} {
+		if _, lost := planPresence(fsm.Event{}, "b", health.Peer{}, since, joined.Add(silent)); lost != want {
+			t.Errorf("after %s: lost %v, want %v", silent, lost, want)
+		}
+	}
+}

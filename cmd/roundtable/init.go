@@ -300,6 +300,9 @@ func (a *app) joinText(given string) (string, error) {
 	if given != "-" {
 		return given, nil
 	}
+	if columns(a.stdin) > 0 {
+		fmt.Fprint(a.err, "Paste the join string: ")
+	}
 	line, err := bufio.NewReader(a.stdin).ReadString('\n')
 	if err != nil && line == "" {
 		return "", usagef("such as: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)

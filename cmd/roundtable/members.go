@@ -56,7 +56,7 @@ role admin.`,
 			err = a.change(cmd.Context(), http.MethodPost, "/cluster/members", map[string]string{"id": args[0], "ttl": length}, &v, func(w *printer) {
 				w.line("%s is invited until %s (%s). On its machine:", v.ID, moment(v.Expires), since(v.Expires, a.now()))
 				w.line("")
-				w.line("    runuser -u roundtable -- roundtable init --home /var/lib/roundtable --join - --advertise HOST")
+				w.raw("    ", "runuser -u roundtable -- roundtable init --home /var/lib/roundtable --join - --advertise HOST")
 				w.line("")
 				w.line("Paste this string into that command, then press Enter. It is a secret, and works once:")
 				w.line("")

@@ -22,7 +22,7 @@ node may sign from the slot that it prints on. Nobody produces until that node d
 		Example: "roundtable yield\nroundtable yield --yes --reason back-to-the-old-host",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.confirm("give production away", func() (string, error) {
-				return `The cluster will stop producing until you run "roundtable takeover". Is the other node ready to start?`, nil
+				return `The cluster will stop producing until you run "roundtable takeover". Is the other node ready to produce?`, nil
 			})
 			if err != nil {
 				return err
@@ -31,7 +31,7 @@ node may sign from the slot that it prints on. Nobody produces until that node d
 			var v api.YieldedTo
 			return a.change(cmd.Context(), http.MethodPost, "/cluster/yield", map[string]string{"reason": reason}, &v, func(w *printer) {
 				w.line("the cluster signs nothing from slot %d (%s) on%s", v.From, clockUTC(v.FromAt), nextWindow(v.NextAt))
-				w.line("take production back with: roundtable takeover")
+				w.line("to take production back, stop the other node first, then: roundtable takeover")
 			})
 		},
 	}))
