@@ -9,15 +9,15 @@ groups:
         expr: max by (cluster) (max_over_time(roundtable_slots_doubled_total[1h])) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'A slot of {{ $labels.cluster }} was signed by somebody else, or twice'
-          description: 'A member saw {{ $value }} blocks of ours that this cluster did not sign, or signed differently. Somebody else has the producer key. Stop whatever else signs at once; the members that saw it have sealed their gates. roundtable history names the blocks.'
+          summary: 'A slot of {{ $labels.cluster }} was signed twice, or outside the cluster'
+          description: 'A member saw {{ $value }} of your producer''s blocks that this cluster did not sign, or signed differently. Another node has the producer key: stop it now. Members that saw the blocks have sealed their gates. roundtable history lists the blocks.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-doublesigned
       - alert: GateSealed
         expr: roundtable_gate_sealed == 1
         labels: {severity: critical}
         annotations:
           summary: 'The gate of {{ $labels.instance }} is closed until it is restarted'
-          description: 'This manager signs nothing more: it saw a block that it did not sign, or its clock jumped. Find the reason with roundtable status before you restart it.'
+          description: 'This manager has stopped signing: it saw a block that it did not sign, or its clock jumped. Find the cause with roundtable status before you restart it.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-gatesealed
 
   - name: roundtable-production
@@ -28,28 +28,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No node signs for {{ $labels.cluster }}'
-          description: 'No member holds a lease for the slot now, or no member can be asked. roundtable status begins with what is wrong.'
+          description: 'No member holds the lease for the current slot, or no member is reachable. Run roundtable status.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nobodysigns
       - alert: SlotsMissed
         expr: max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 24.5
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.cluster }} goes on missing slots'
-          description: '{{ $value | printf "%.0f" }} slots of ours were missed within 10 minutes: more than one failover costs. roundtable round shows which, roundtable history what happened then.'
+          summary: '{{ $labels.cluster }} keeps missing slots'
+          description: '{{ $value | printf "%.0f" }} slots were missed in 10 minutes, more than one failover costs. roundtable round shows the slots, roundtable history the cause.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-slotsmissed
       - alert: SlotsMissed
         expr: max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 0.5
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.cluster }} missed slots'
-          description: '{{ $value | printf "%.0f" }} slots of ours were missed within 10 minutes. One failover costs up to 7. roundtable history shows what happened.'
+          description: '{{ $value | printf "%.0f" }} slots were missed in 10 minutes. A failover usually costs 4 or 5. roundtable history shows what happened.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-slotsmissed
       - alert: LeaseFlapping
         expr: max by (cluster) (sum by (cluster, instance) (increase(roundtable_lease_changes_total{kind=~"grant|transfer"}[10m]))) > 6.5
         labels: {severity: warning}
         annotations:
-          summary: 'The lease of {{ $labels.cluster }} does not stay anywhere'
-          description: '{{ $value | printf "%.0f" }} changes of hands within 10 minutes. roundtable history has the reason of each; a signer that does not answer at any member looks like this.'
+          summary: 'The lease of {{ $labels.cluster }} is flapping'
+          description: 'The holder changed {{ $value | printf "%.0f" }} times in 10 minutes. roundtable history gives each reason. One possible cause is a signer that no member can reach.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-leaseflapping
       - alert: NoFitStandby
         expr: cluster:roundtable_standbys_fit:max < 1
@@ -65,7 +65,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Maintenance of {{ $labels.cluster }} {{ $labels.id }} is still on'
-          description: 'While the cluster is in maintenance a dead holder is not replaced; a member in maintenance is no standby. roundtable maintenance off, if the work is done.'
+          description: 'A cluster in maintenance does not replace a failed holder, and a member in maintenance does not take over. If the work is done, run roundtable maintenance off.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-maintenanceforgotten
 
   - name: roundtable-gate
@@ -80,14 +80,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Signing on {{ $labels.instance }} is slow'
-          description: 'One signature in a hundred takes {{ $value | humanizeDuration }}. nodeos waits 0.4 s and then loses the slot. Look at the signer: its load, its network, its hardware.'
+          description: 'The p99 signing time is {{ $value | humanizeDuration }}. nodeos waits 0.4 s, then misses the slot. Check the signer''s load, network and hardware.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-gateslow
       - alert: GateRefusals
         expr: sum by (cluster, instance) (increase(roundtable_gate_refused_total{reason!="client_gone"}[5m])) > 10.5
         labels: {severity: warning}
         annotations:
           summary: 'The gate of {{ $labels.instance }} refuses to sign'
-          description: '{{ $value | printf "%.0f" }} signing requests were refused within 5 minutes. The reasons: roundtable_gate_refused_total by reason, and the manager''s log. signer_error is the signer''s fault; bad_request is something else than nodeos at the socket.'
+          description: '{{ $value | printf "%.0f" }} signing requests were refused in 5 minutes. See roundtable_gate_refused_total by reason, and the manager''s log. signer_error means the signer failed; bad_request means a client other than nodeos is using the socket.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-gaterefusals
 
   - name: roundtable-members
@@ -106,15 +106,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Member {{ $labels.id }} of {{ $labels.cluster }} is down'
-          description: 'Most members do not hear it. Look at its machine, its network and its manager''s log.'
+          description: 'Most members cannot reach it. Check its host, network and manager log.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-memberdown
       - alert: NoQuorumMargin
         expr: cluster:roundtable_quorum_margin:max < 1 and max by (cluster) (count by (cluster, instance) (roundtable_member_up)) > 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'One more loss stops {{ $labels.cluster }}'
-          description: 'The voters that are alive are just a majority, or none ({{ $value }} may be lost). Bring the missing members back, or remove them and add others. A cluster of two is always so: add a witness.'
+          summary: 'One more failure will stop {{ $labels.cluster }}'
+          description: 'The cluster has no spare voter (failure tolerance: {{ $value }}). Bring the missing members back, or replace them. A two-member cluster needs a witness.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-noquorummargin
       - alert: NoLeader
         expr: max by (cluster) (roundtable_raft_leader_known) == 0
@@ -122,22 +122,22 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.cluster }} has no leader'
-          description: 'No majority of the members reach each other: nothing can be changed, and the holder stops when its range is used up. If the majority is lost for good: roundtable recover.'
+          description: 'The cluster has lost quorum. No changes are possible, and the holder stops signing when its lease expires. If the majority is permanently lost, see roundtable recover.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-noleader
       - alert: LeaderFlapping
         expr: sum by (cluster) (increase(roundtable_raft_elections_total[10m])) > 3.5
         labels: {severity: warning}
         annotations:
           summary: 'The leader of {{ $labels.cluster }} changes too often'
-          description: '{{ $value | printf "%.0f" }} elections within 10 minutes. Look for a member whose network, disk or processor stalls, or lengthen raft.heartbeat and raft.election.'
+          description: '{{ $value | printf "%.0f" }} elections in 10 minutes. Check the members for network, disk or CPU stalls, or raise raft.heartbeat and raft.election.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-leaderflapping
       - alert: DiskStall
         expr: roundtable_raft_disk_stall == 1 or increase(roundtable_raft_canary_errors_total[5m]) > 0.5
         for: 5s
         labels: {severity: warning}
         annotations:
-          summary: 'The disk of {{ $labels.instance }} does not answer'
-          description: 'Writes into the manager''s home hang or fail. It has given up its roles; look at the disk: full, broken, or busy.'
+          summary: 'The disk of {{ $labels.instance }} is not responding'
+          description: 'Writes to the manager''s home hang or fail, so it has given up its roles. Check whether the disk is full, faulty or overloaded.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-diskstall
       - alert: ClockOff
         expr: max by (cluster, id) (abs(roundtable_clock_offset_seconds)) > 0.25
@@ -145,14 +145,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The clock of {{ $labels.id }} of {{ $labels.cluster }} is off'
-          description: 'It is {{ $value | humanizeDuration }} off the median of the members. Beyond half a second it can neither hold nor lead. Fix its time synchronisation; slew it, do not step it.'
+          description: 'It differs from the members'' median by {{ $value | humanizeDuration }}. Beyond 0.5 s it cannot be holder or leader. Fix its time synchronization; slew the clock, do not step it.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-clockoff
       - alert: ManagerCrashLoop
         expr: changes(process_start_time_seconds{job="roundtable"}[15m]) > 2
         labels: {severity: warning}
         annotations:
-          summary: 'The manager on {{ $labels.instance }} is started again and again'
-          description: '{{ $value }} starts within 15 minutes. Its log, or that of its service manager, has the reason.'
+          summary: 'The manager on {{ $labels.instance }} keeps restarting'
+          description: '{{ $value }} starts in 15 minutes. Check its log and the service manager''s log.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-managercrashloop
 
   - name: roundtable-node
@@ -162,15 +162,15 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'The node of {{ $labels.instance }} does not run'
-          description: 'nodeos is down or its API does not answer (a replay looks like that, too). roundtable_node_state has its state, the manager''s log its last words.'
+          summary: 'nodeos on {{ $labels.instance }} is down'
+          description: 'nodeos has stopped or its API is not responding, as during a replay. Check roundtable_node_state and the manager''s log.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nodedown
       - alert: NodeCrashLoop
         expr: increase(roundtable_node_restarts_total[15m]) > 2.5 or roundtable_node_state{state="failed"} == 1
         labels: {severity: warning}
         annotations:
-          summary: 'The node of {{ $labels.instance }} ends again and again'
-          description: 'It was started again several times within 15 minutes, or ended so often that it stays down. The manager''s log has cause and hint ("node ended").'
+          summary: 'nodeos on {{ $labels.instance }} keeps crashing'
+          description: 'It restarted several times in 15 minutes, or crashed so often that it stays down. Search the manager''s log for "node ended".'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nodecrashloop
       - alert: NodeBehind
         expr: roundtable_node_lag > 10 and roundtable_node_up == 1
@@ -178,15 +178,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The node of {{ $labels.instance }} is behind'
-          description: 'Its head is {{ $value }} slots behind the best of the members. Look at its peers, its disk and its processor; it is no standby meanwhile.'
+          description: 'Its head is {{ $value }} slots behind the best member''s, so it cannot take over. Check its peers, disk and CPU.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nodebehind
       - alert: FinalityStands
         expr: max by (cluster) (roundtable_node_lib) <= max by (cluster) (roundtable_node_lib offset 1m)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'No block becomes final for the cluster {{ $labels.cluster }}'
-          description: 'The last irreversible block has been the same on all nodes for two minutes. Producers pause themselves then. roundtable status shows whether a finalizer of ours is missing.'
+          summary: 'Finality has stalled for {{ $labels.cluster }}'
+          description: 'The last irreversible block has not advanced on any node for two minutes, which makes producers pause. roundtable status shows whether your finalizer is missing.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-finalitystands
       - alert: StateDatabaseFull
         expr: nodeos_db_size_info_bytes{metric="free"} / on (cluster, instance) nodeos_db_size_info_bytes{metric="size"} < 0.1
@@ -204,14 +204,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A disk of the node of {{ $labels.instance }} is nearly full'
-          description: '{{ $labels.dir }}: nodeos stops when nothing is left, by its own threshold. Free some space. Shortly before the end Roundtable removes its old snapshots there, and production moves to a member with room.'
+          description: '{{ $labels.dir }}: nodeos stops when it reaches its disk threshold. Free some space. Shortly before that, Roundtable deletes its old snapshots there and moves production to a member with free space.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-diskfull
       - alert: UnknownNodeosLines
         expr: increase(roundtable_node_log_unknown_total[15m]) > 20.5
         labels: {severity: warning}
         annotations:
           summary: 'The node of {{ $labels.instance }} writes log lines in an unknown format'
-          description: '{{ $value | printf "%.0f" }} lines of its log within 15 minutes are in no known format. After an upgrade of nodeos: its format has changed. Else a peer may be forging lines. They stand in the manager''s log.'
+          description: '{{ $value | printf "%.0f" }} log lines in 15 minutes could not be parsed; they are in the manager''s log. A nodeos upgrade may have changed the format. Otherwise a peer may be forging lines.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-unknownnodeoslines
 
   - name: roundtable-operations
@@ -221,14 +221,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A {{ $labels.kind }} of {{ $labels.cluster }} has {{ $labels.outcome }}'
-          description: 'Production goes on, and no further member is touched; some may be done and some not. roundtable operations shows them and the reason.'
+          description: 'Production continues. The operation has stopped, possibly after changing some members. roundtable operations shows which, and why.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-operationfailed
       - alert: OperationLong
         expr: max by (cluster, kind) (roundtable_operation_age_seconds{kind=~"handoff|restart|upgrade|rollout"}) > 3600 or max by (cluster, kind) (roundtable_operation_age_seconds) > 12 * 3600
         labels: {severity: warning}
         annotations:
-          summary: 'A {{ $labels.kind }} of {{ $labels.cluster }} has been at work for {{ $value | humanizeDuration }}'
-          description: 'Its waiting for a turn or a block is not counted. roundtable operations --follow shows the present member; a node that syncs for long looks like this, or a backup on a slow line. Nothing else that stops a node can begin while it does.'
+          summary: 'A {{ $labels.kind }} of {{ $labels.cluster }} has been running for {{ $value | humanizeDuration }}'
+          description: 'Time spent queued or waiting for a block is not counted. Usual causes are a long sync or a slow backup link. Other operations that stop a node must wait. roundtable operations --follow shows the current member.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-operationlong
       - alert: VersionsDiffer
         expr: count by (cluster) (count by (cluster, version) (roundtable_member_node_info)) > 1 or count by (cluster) (count by (cluster, version) (roundtable_build_info)) > 1
@@ -236,7 +236,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The members of {{ $labels.cluster }} run different versions'
-          description: 'Of nodeos or of roundtable, for more than a day: an upgrade was not finished, or one member was brought back. roundtable members shows who runs what.'
+          description: 'Their nodeos or Roundtable versions have differed for over a day: an upgrade is incomplete, or a member was rolled back. roundtable members lists the versions.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-versionsdiffer
       - alert: ConfigurationWaits
         expr: max by (cluster, id) (roundtable_member_config_waits) == 1
@@ -256,43 +256,43 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The newest {{ $labels.kind }} backup of {{ $labels.cluster }} in {{ $labels.repository }} is too old'
-          description: 'It was done {{ $value | humanizeDuration }} ago, or there is none at all though a plan is to make it. roundtable plan list and roundtable operations have the reason.'
+          description: 'It was made {{ $value | humanizeDuration }} ago, or its plan has never produced one. Check roundtable plan list and roundtable operations.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-backupold
       - alert: BackupFailed
         expr: max by (cluster, kind, outcome) (increase(roundtable_operations_total{kind=~"backup|restore|verify|sweep|scan",outcome=~"failed|expired"}[15m])) > 0.5
         labels: {severity: warning}
         annotations:
           summary: 'A {{ $labels.kind }} of {{ $labels.cluster }} has {{ $labels.outcome }}'
-          description: 'Production goes on, and earlier backups are still good. roundtable operations has the member and the reason.'
+          description: 'Production continues, and earlier backups are unaffected. roundtable operations shows the member and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-backupfailed
       - alert: BackupDamaged
         expr: max by (cluster, repository, kind) (roundtable_backups{state="damaged"}) > 0
         labels: {severity: warning}
         annotations:
           summary: 'A {{ $labels.kind }} backup of {{ $labels.cluster }} in {{ $labels.repository }} is damaged'
-          description: '{{ $value }} backups are not whole any more, and newer ones may rest on the same bytes. Verify those, make a new one, and look at the store.'
+          description: '{{ $value }} backups are damaged, and newer ones may share their data. Verify those, make a new backup, and check the store.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-backupdamaged
       - alert: CatalogueFull
         expr: sum by (cluster) (max by (cluster, repository, kind, state) (roundtable_backups{state=~"running|done|damaged"})) > 448
         labels: {severity: warning}
         annotations:
           summary: 'The list of backups of {{ $labels.cluster }} is nearly full'
-          description: 'It has {{ $value }} of 512. When it is full no backup can be made. Unpin what the retention may have, or give some up: roundtable backup unpin, roundtable backup rm.'
+          description: 'It holds {{ $value }} of 512 entries; backups fail when it is full. Free some with roundtable backup unpin or roundtable backup rm.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-cataloguefull
       - alert: PlanMissed
         expr: max by (cluster, plan) (increase(roundtable_plan_skipped_total[1h])) > 0.5 or time() - max by (cluster, plan) (roundtable_plan_due_timestamp_seconds) > 3600
         labels: {severity: warning}
         annotations:
-          summary: 'Plan {{ $labels.plan }} of {{ $labels.cluster }} did not come when it was due'
-          description: 'It was left out, or has been due for more than an hour. roundtable plan show {{ $labels.plan }} has the reason.'
+          summary: 'Plan {{ $labels.plan }} of {{ $labels.cluster }} did not run on schedule'
+          description: 'It was skipped, or is more than an hour overdue. roundtable plan show {{ $labels.plan }} gives the reason.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-planmissed
       - alert: VerifyOld
         expr: (time() - max by (cluster, repository, kind) (roundtable_backup_last_verified_timestamp_seconds) > 14 * 86400) and max by (cluster, repository, kind) (roundtable_backups{state="done"}) > 0
         for: 24h
         labels: {severity: warning}
         annotations:
-          summary: 'No {{ $labels.kind }} backup of {{ $labels.cluster }} in {{ $labels.repository }} was verified lately'
-          description: 'None was, ever or for two weeks. An unverified backup may be useless: roundtable backup verify ID --trial, or a plan that does it.'
+          summary: 'No {{ $labels.kind }} backup of {{ $labels.cluster }} in {{ $labels.repository }} was verified recently'
+          description: 'None was verified in the last two weeks. Run roundtable backup verify ID --trial, or add a plan for it.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-verifyold
 
   - name: roundtable-access
@@ -301,15 +301,15 @@ groups:
         expr: sum by (cluster, instance) (increase(roundtable_api_refused_total[5m])) > 20.5
         labels: {severity: warning}
         annotations:
-          summary: 'Somebody is refused at the API of {{ $labels.instance }} again and again'
-          description: '{{ $value | printf "%.0f" }} requests were refused within 5 minutes. roundtable_api_refused_total by reason shows whether tokens are guessed, an old one is still in use, or a client asks too often.'
+          summary: 'The API of {{ $labels.instance }} keeps rejecting requests'
+          description: '{{ $value | printf "%.0f" }} requests were rejected in 5 minutes. roundtable_api_refused_total by reason distinguishes guessed or outdated tokens from rate limiting.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-apirefusals
       - alert: CertificateExpires
         expr: min by (cluster, instance, certificate) (roundtable_certificate_expiry_seconds) < 2 * 86400
         labels: {severity: critical}
         annotations:
-          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in two days'
-          description: 'It ends in {{ $value | humanizeDuration }}; then the other members refuse this one. It renews itself only while a member with the CA''s key can be reached.'
+          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within two days'
+          description: 'It expires in {{ $value | humanizeDuration }}; the other members will then reject this one. Automatic renewal needs a reachable member with the CA key.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-certificateexpires
       - alert: CertificateExpires
         expr: min by (cluster, instance, certificate) (roundtable_certificate_expiry_seconds) < 14 * 86400
@@ -317,5 +317,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} was not renewed'
-          description: 'It ends in {{ $value | humanizeDuration }}, and should have been renewed with a month to go. Is a member with the CA''s key up?'
+          description: 'It expires in {{ $value | humanizeDuration }} and should have been renewed a month before expiry. Check that a member with the CA key is up.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-certificateexpires
