@@ -52,7 +52,7 @@ var meanings = map[Code]struct{ text, hint string }{
 	Throttled:   {"the store wants fewer requests", "limit the bandwidth, or raise the store's limits"},
 	Server:      {"the store has a fault of its own", "it was tried again for as long as was allowed; look at the store's log"},
 	NoSpace:     {"no room is left", "free space or raise the quota, or let fewer backups be kept"},
-	ReadOnly:    {"the file system is read-only", "mount it for writing; under systemd name it in ReadWritePaths= of the unit; the kernel's log says so if it became that by itself after a fault of the disk"},
+	ReadOnly:    {"the file system is read-only", "mount it for writing; under systemd name it in ReadWritePaths= of the unit; check the kernel log for a remount after a disk error"},
 	Unreadable:  {"the object cannot be read", "the disk or its file system has a fault: dmesg, smartctl"},
 	NotFound:    {"there is no such object", "verify the backup that needs it"},
 	Exists:      {"there is an object with this name already", ""},

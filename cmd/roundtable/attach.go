@@ -25,9 +25,9 @@ func (a *app) attachCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "attach",
 		Short: "Add a running local nodeos to a cluster, keeping its data and production",
-		Long: `Brings a nodeos that runs here into a cluster: one under systemd, in a container, or started by scripts. It shows first
-what it will change. The data stays where it is. If the node produces, it is replaced in the gap after its window. A
-run that was interrupted can be repeated; roundtable detach is the way back.`,
+		Long: `Moves a local nodeos into a cluster, whether systemd, a container or a script runs it. Shows the
+changes first. The data stays where it is. If the node produces, it is replaced in the gap after its
+window. Safe to rerun if interrupted; roundtable detach undoes it.`,
 		Example: "roundtable attach --cluster prod --dry-run\nroundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

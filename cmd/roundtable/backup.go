@@ -77,11 +77,10 @@ func (a *app) backupCreateCommand() *cobra.Command {
 		Use: "create", Aliases: []string{"make"}, Short: "Back up the best standby", Args: cobra.NoArgs,
 		Long: `data: blocks, state and the rest of the node's data folder. The node is stopped cleanly for a copy
 of its state on its own disk and restarted; then the copy is stored. Without room for a copy, the
-node stays down until all is stored.
+node stays down until the upload ends.
 snapshot: a chain snapshot, which nodeos makes while it runs.
 Never uses the holder, nor a node whose window is near. Sends only what the repository does not have
-yet. Needs the role operate. Prints the id of the operation and returns; with --wait, when it has
-ended.`,
+yet. Needs the operate role. Prints the operation's id and returns; --wait waits for it to finish.`,
 		Example: "roundtable backup create --wait\nroundtable backup create --kind snapshot --repository far --keep 30d",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			body, err := f.body()

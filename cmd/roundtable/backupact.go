@@ -22,10 +22,10 @@ func (a *app) backupVerifyCommand() *cobra.Command {
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "verify ID", Aliases: []string{"test"}, Short: "Verify a backup with a full read or a trial restore", Args: cobra.ExactArgs(1),
 		Long: `Reads a backup and compares it with its checksums; a damaged one is marked as such. With --trial a
-standby restores it into a scratch folder and starts a node on it, alone, which must reach the
-backup's block. Needs the role operate.
+standby restores it into a scratch folder and starts an isolated node on it, which must reach the
+backup's block. Needs the operate role.
 With --url it reads a repository directly, without a manager.
-Prints the id of the operation and returns; with --wait, when it has ended.`,
+Prints the operation's id and returns; --wait waits for it to finish.`,
 		Example: "roundtable backup verify 20261121-033000-1a2b3c4d --trial --wait\nroundtable backup verify 20261121-033000-1a2b3c4d --url file:///mnt/backups", ValidArgsFunction: a.completeBackups,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := from.fit(cmd, "trial", "member", "limit", "queue"); err != nil {
@@ -57,9 +57,9 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	cmd := a.mayAsk(a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "restore ID", Short: "Replace a node's data with a backup", Args: cobra.ExactArgs(1),
 		Long: `Fetches and verifies the backup while the node runs, after a check for free space. Then stops the
-node, moves its data aside and starts it on the backup's. If the node does not come back, its former
-data is restored. Never on the holder: hand production over first. Needs the role operate. Prints
-the id of the operation and returns; with --wait, when it has ended.
+node, moves its data aside and starts it from the backup. If the node does not come back, its former
+data is restored. Never on the holder: hand production over first. Needs the operate role. Prints
+the operation's id and returns; --wait waits for it to finish.
 
 With --url it reads a repository directly, without a manager, into the folder --to: that folder is
 then a node's data folder.`,
@@ -107,9 +107,9 @@ func (a *app) restoreQuestion(cmd *cobra.Command, id, member string) (string, er
 func (a *app) backupRemoveCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
 		Use: "rm ID...", Aliases: []string{"remove", "expire"}, Short: "Expire backups; the next sweep removes them", Args: cobra.MinimumNArgs(1),
-		Long: `Marks backups as expired: no restore takes them, and the next sweep removes them from their
+		Long: `Marks backups as expired: they cannot be restored, and the next sweep removes them from their
 repository and from the list. Sweeps run automatically; roundtable backup sweep runs one now. Pinned
-backups are refused. Needs the role admin.`,
+backups are refused. Needs the admin role.`,
 		Example: "roundtable backup rm 20261121-033000-1a2b3c4d --yes", ValidArgsFunction: a.completeMoreBackups,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.confirm("give backups up", func() (string, error) {
@@ -197,14 +197,14 @@ func (a *app) eachBackup(cmd *cobra.Command, ids []string, method string, body a
 func (a *app) backupPinCommand(pin bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "pin ID...", Short: "Keep backups until unpinned", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeMoreBackups,
-		Long: `A pinned backup does not expire, whatever the retention is, and cannot be removed. Needs the role
-operate.`,
+		Long: `A pinned backup does not expire, whatever the retention is, and cannot be removed. Needs the
+operate role.`,
 		Example: "roundtable backup pin 20261121-033000-1a2b3c4d",
 	}
 	done := "backup %s is pinned: it does not expire"
 	if !pin {
 		c.Use, c.Short, c.Example = "unpin ID...", "Let pinned backups expire again", "roundtable backup unpin 20261121-033000-1a2b3c4d"
-		c.Long, done = "Its repository's retention counts for it again, and a time at which it expires. Needs the role admin.", "backup %s is no longer pinned"
+		c.Long, done = "Retention rules and its expiry time apply again. Needs the admin role.", "backup %s is no longer pinned"
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.eachBackup(cmd, args, http.MethodPatch, map[string]any{"pinned": pin}, func(b api.Backup) bool { return b.Pinned == pin }, func(w *printer, b api.Backup) { w.line(done, b.ID) })
@@ -216,9 +216,8 @@ func (a *app) backupSetCommand() *cobra.Command {
 	expires := ""
 	cmd := a.asks(&cobra.Command{
 		Use: "set ID...", Short: "Set when backups expire", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeMoreBackups,
-		Long: `Sets when backups expire: a length of time from now, a time, or retention for the repository's
-rules.
-Later than before needs the role operate, sooner the role admin.`,
+		Long: `Sets when backups expire: a duration from now, a time, or retention for the repository's rules.
+Extending needs the operate role; shortening needs admin.`,
 		Example: "roundtable backup set 20261121-033000-1a2b3c4d --expires 90d\nroundtable backup set 20261121-033000-1a2b3c4d --expires retention",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			when := expires
@@ -245,9 +244,9 @@ func (a *app) backupSweepCommand() *cobra.Command {
 	cmd := a.mayAsk(a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "sweep", Short: "Remove failed and expired backups and unreferenced data from a repository", Args: cobra.NoArgs,
 		Long: `Sweeps also run automatically. Backups that the cluster does not know, such as another cluster's,
-stay; --unknown removes them too, after a question, and needs the role admin. The next sweep retries
-what could not be deleted. Needs the role operate. Prints the id of the operation and returns; with
---wait, when it has ended.`,
+stay; --unknown removes them too, after confirmation, and needs the admin role. The next sweep
+retries what could not be deleted. Needs the operate role. Prints the operation's id and returns;
+--wait waits for it to finish.`,
 		Example: "roundtable backup sweep --wait\nroundtable backup sweep --repository far --unknown --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			body, err := f.body()
@@ -276,9 +275,9 @@ func (a *app) backupScanCommand() *cobra.Command {
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "scan", Short: "Add a repository's unknown backups to the cluster's list", Args: cobra.NoArgs,
 		Long: `Use it if the list was lost, as in a new cluster, or for a repository that another cluster of the
-same chain has written. It changes nothing in the repository, and pins what is new, so that the
-retention deletes none of it. If there is not room for all, the newest are taken. Needs the role
-operate. Prints the id of the operation and returns; with --wait, when it has ended.`,
+same chain has written. It changes nothing in the repository, and pins the backups it finds so that
+retention keeps them. If they do not all fit, it takes the newest. Needs the operate role. Prints
+the operation's id and returns; --wait waits for it to finish.`,
 		Example: "roundtable backup scan --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			body, err := f.body()

@@ -36,9 +36,9 @@ func (a *app) backupCheckCommand() *cobra.Command {
 		Use: "check [REPOSITORY]", Short: "Test repository access from this machine: write, read, list, delete, decrypt", Args: cobra.MaximumNArgs(1),
 		Long: `Tests the repositories of a home's config.toml, the named one, or with --url any: writes a small
 object, reads, lists and deletes it, and opens the repository with its key. For a home it also lists
-hooks that cannot be run. It asks no manager, and changes nothing that is there. Run it on every
-member, as the manager's user. The service may have other credentials in its environment than this
-shell, and systemd may keep it from folders that this shell can write to.`,
+hooks that cannot be run. It needs no manager and changes no existing data. Run it on every member,
+as the manager's user. The service may have different credentials than this shell, and systemd may
+deny it folders that this shell can write to.`,
 		Example: "roundtable backup check --home /var/lib/roundtable\nroundtable backup check far\nroundtable backup check --url s3://backups/eos --env-file s3.env",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := interruptible(cmd)

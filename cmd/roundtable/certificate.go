@@ -138,7 +138,7 @@ func (a *app) certificateRenewCommand() *cobra.Command {
 		Long: `Gets a new certificate now: signed here, where the CA's key is (tls.ca_key), or by the member that
 has it (--server). A running manager uses it at once, and connections stay open. Running managers
 renew automatically: this is for a manager that was off for a long time, or for a new CA. If the old
-certificate has expired, only the CA's key helps.`,
+certificate has expired, renewal needs the CA key on this host.`,
 		Example: "roundtable certificate renew --home /var/lib/roundtable\nroundtable certificate renew --home /var/lib/roundtable --server https://bp1.example.org:9080",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.homeConfig()

@@ -11,7 +11,8 @@ import (
 func (a *app) certificateCACommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ca", Short: "Rotate the cluster's CA without downtime", Args: only(),
-		Long: `Changes the cluster's CA while the cluster runs. No manager is restarted, and no connection ends for it:
+		Long: `Changes the cluster's CA while the cluster runs. No manager is restarted, and connections stay
+open:
 
   1. where the CA's key is:   roundtable certificate ca new --home DIR
   2. on each other member:    roundtable certificate renew --home DIR --server https://FOUNDER:9080   (it learns of the new CA)
@@ -19,8 +20,8 @@ func (a *app) certificateCACommand() *cobra.Command {
   4. on every member:         roundtable certificate renew --home DIR [--server https://FOUNDER:9080]  (of the new CA)
   5. on every member:         roundtable certificate ca forget --home DIR
 
-Between the steps roundtable certificate show lists which CAs a member believes and which one signed its certificate. Clients
-(--ca FILE) need the new ca.pem after step 1.`,
+Between the steps roundtable certificate show lists which CAs a member trusts and which one signed
+its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
 		Example: "roundtable certificate ca new --home /var/lib/roundtable",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -307,7 +307,7 @@ func refused(r reply) error {
 	case http.StatusUnauthorized:
 		f.hint = "give a token with --token-file FILE, ROUNDTABLE_TOKEN or a context (roundtable context add); on a manager's own machine --home DIR needs none"
 	case http.StatusForbidden:
-		f.hint = firstOf(f.hint, "who has the role admin can make a token: roundtable token create NAME --role ROLE")
+		f.hint = firstOf(f.hint, "an admin can create a token: roundtable token create NAME --role ROLE")
 	}
 	return &refusal{f, r.status}
 }

@@ -36,7 +36,8 @@ func (a *app) contextCommand() *cobra.Command {
 		Use: "context", Short: "Manage your saved cluster connections", Args: only(),
 		Long: `A context is a name for a cluster: its servers, its CA and a token. Contexts are stored in
 $XDG_CONFIG_HOME/roundtable/contexts.toml (or ~/.config/roundtable), which only this user may read.
-Commands use the one of --context or ROUNDTABLE_CONTEXT, or the current one if no server is given.`,
+Commands use the one named by --context or ROUNDTABLE_CONTEXT, or the current one if no server is
+given.`,
 		Example: "roundtable context add prod --server https://m1:9080,https://m2:9080 --ca ca.pem --token-file operator.token\nroundtable context use prod",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -173,7 +174,7 @@ func (a *app) contextAddCommand() *cobra.Command {
 		Long: `Stores the address of a cluster and the credentials for it. The first context becomes the current
 one. --token-file names a file that is read each time; with --token, or --token-file - (which reads
 the token from stdin), the token itself is stored. If one server is named and it answers, the other
-members are stored as well, so that commands go on without it.`,
+members are stored as well, so that commands still work when it is down.`,
 		Example: "roundtable context add prod --server https://m1:9080,https://m2:9080 --ca ca.pem --token-file operator.token\nroundtable context add local --home /srv/roundtable --use",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := a.newContext(args[0])

@@ -30,9 +30,9 @@ func (a *app) dashboardCommand() *cobra.Command {
 	listen := ""
 	cmd := a.asks(&cobra.Command{
 		Use: "dashboard", Short: "Show the cluster in a local browser", Args: cobra.NoArgs,
-		Long: `Serves a web page that shows the cluster, and prints its address. The page asks the cluster with the
-identity that this command has, and the next member when one does not answer. Only who has the whole
-address can use it. Ends at ^C.`,
+		Long: `Serves a web page that shows the cluster, and prints its address. The page uses this command's
+credentials and switches members if one stops responding. Access requires the full URL. Ctrl-C stops
+it.`,
 		Example: "roundtable dashboard\nroundtable dashboard --context prod --listen 127.0.0.1:9086",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)

@@ -18,9 +18,9 @@ func (a *app) detachCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "detach",
 		Short: "Undo attach: restore nodeos' unit, container or scripts, config.ini and production",
-		Long: `Undoes roundtable attach. The cluster produces until the end of our window, then the old node starts with its old
-configuration and produces from the next window on. The manager's home is kept, under another name. A run that was
-interrupted can be repeated.`,
+		Long: `Undoes roundtable attach. The cluster produces until the end of our window, then the old node
+starts with its old configuration and produces from the next window on. The manager's home is kept,
+under another name. Safe to rerun if interrupted.`,
 		Example: "roundtable detach\nroundtable detach --keep-production",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

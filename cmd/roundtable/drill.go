@@ -24,14 +24,16 @@ func drillCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drill SCENARIO...",
 		Short: "Repeat scenarios on a sandbox cluster; count missed and double-signed slots",
-		Long: `Start clusters of real processes on this machine (loopback only), do SCENARIO to them --runs times at seeded moments,
-and let an independent checker count from the nodes' ledgers, the chain and the raft logs: slots due, missed, signed twice.
-"all" is every scenario that works with the chosen nodeos. --baselines does the same to two usual ways of doing the job: "leader signs" and "keepalived".
+		Long: `Starts clusters of real processes on loopback and runs SCENARIO --runs times with seeded timing. An
+independent checker counts slots due, missed and signed twice from the nodes' ledgers, the chain and
+the raft logs. "all" is every scenario that works with the chosen nodeos. --baselines also tests two
+conventional setups: "leader signs" and "keepalived".
 
 Scenarios:
 ` + drill.Describe() + `
-Exit code 0 if nothing was signed twice, every run recovered, what is planned missed no slot, and production moved only when
-something was done; 1 if not, 2 for wrong usage. How much a fault may cost is not judged: see the table.`,
+Exit code 0 if nothing was signed twice, every run recovered, planned operations missed no slot, and
+production never moved without cause; 1 otherwise, 2 for a usage error. Slots missed during faults
+are reported but do not affect it.`,
 		Args:      cobra.MinimumNArgs(1),
 		ValidArgs: append(drill.Scenarios(), "all"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -17,12 +17,13 @@ func drillComposeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compose",
 		Short: "Run a drill on docker-compose.yml in a separate Compose project",
-		Long: `Start the cluster of docker-compose.yml in containers, under a project of its own and on free ports, and do to it what happens
-to machines: a handoff over TLS with a token, docker kill of the holder, docker network disconnect of the next one, and
-a restart of each. Then count from the nodes' ledgers, the chains and the raft logs, and remove everything.
+		Long: `Starts docker-compose.yml as a separate project on free ports and runs a handoff over TLS with a
+token, docker kill of the holder, docker network disconnect of the next one, and a restart of each.
+Then checks the nodes' ledgers, the chains and the raft logs, and removes everything.
 
-The image is the one that "make image" makes. Needed: a Docker engine, and docker compose or docker-compose.
-Exit code 0 if nothing was signed twice, handoff and restarts missed no slot, and kill and disconnect at most 7 each.`,
+Requires the image from "make image", a Docker engine, and docker compose or docker-compose. Exit
+code 0 if nothing was signed twice, handoff and restarts missed no slot, and kill and disconnect at
+most 7 each.`,
 		Args: cobra.NoArgs, Example: "roundtable drill compose --json compose.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)

@@ -64,9 +64,9 @@ func (a *app) eventsCommand() *cobra.Command {
 	var from, kind string
 	cmd := a.asks(&cobra.Command{
 		Use: "events", Short: "Show live cluster events", Args: cobra.NoArgs,
-		Long: `Shows the cluster's history, oldest first. With --follow it shows new events until ^C, from now on
-or from --since on. If the member that is asked goes away, another one takes over: no line is lost
-or repeated. With --output json each line is an object.`,
+		Long: `Shows the cluster's history, oldest first. With --follow it shows new events until Ctrl-C, starting
+now or at --since. If the member goes down, it switches to another: no line is lost or repeated.
+With --output json each line is an object.`,
 		Example: "roundtable events --follow\nroundtable events --since 1h --kind lease\nroundtable events --follow --since 1520.1 --output json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			w, err := a.wanted(from, kind)

@@ -21,10 +21,10 @@ func (a *app) finalizerCommand() *cobra.Command {
 func (a *app) finalizerResetCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
 		Use: "reset", Short: "Let the local node vote despite a lost voting record", Args: cobra.NoArgs,
-		Long: `A node whose finalizers/safety.dat is lost, or older than it was, is not started: it may vote against
-itself. Put the file back or give the node a new key, and it starts automatically. Only where its
-former votes do not matter, as on a chain that was begun anew, let it start as it is with this
-command. It must be run on that host.`,
+		Long: `A node whose finalizers/safety.dat is missing or outdated is not started, because it could cast
+conflicting votes. Put the file back or give the node a new key, and it starts automatically. This
+command overrides the check. Use it only if earlier votes no longer matter, such as after a chain
+reset. Run it on that host.`,
 		Example: "roundtable finalizer reset\nroundtable finalizer reset --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.confirm("let the node vote without the record of its votes", func() (string, error) {

@@ -18,12 +18,12 @@ func (a *app) handoffCommand() *cobra.Command {
 	cmd := a.waits(a.asks(&cobra.Command{
 		Use: "handoff [MEMBER]", Short: "Move production to another member", Args: cobra.MaximumNArgs(1),
 		Long: `Hands production over to the named member, or to the best fit standby, without a missed slot.
-Prints the id of the operation and returns; with --wait, when it has ended. --timeout bounds all of
-it.
+Prints the operation's id and returns; --wait waits for it to finish. --timeout limits the total
+time.
 
-With --at it begins at a time: as 15:04 on this machine's clock, 15:04Z in UTC, +10m, or in full as
-2026-12-24T15:04:00Z. It is then a plan that runs once: see roundtable plan list, and roundtable plan
-rm. If it cannot begin within 3 minutes, it is skipped, and the history says why.`,
+--at schedules it: 15:04 in local time, 15:04Z in UTC, +10m, or in full as 2026-12-24T15:04:00Z. It
+is then a plan that runs once: see roundtable plan list, and roundtable plan rm. If it cannot begin
+within 3 minutes, it is skipped, and the history says why.`,
 		Example:           "roundtable handoff --wait\nroundtable handoff --to m2 --wait --queue 1m\nroundtable handoff m2 --at 03:00Z",
 		ValidArgsFunction: a.completeMembers,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -17,7 +17,7 @@ func (a *app) healthcheckCommand() *cobra.Command {
 			"  live     the program answers\n" +
 			"  ready    it is a member, knows the leader, and its node runs\n" +
 			"  synced   its node is healthy and its head near the best one\n" +
-			"  holder   it holds the lease for the slot now\n" +
+			"  holder   it holds the lease for the current slot\n" +
 			"  standby  it does not, and could be given it\n" +
 			"  leader   it leads the raft group",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -17,8 +17,8 @@ func (a *app) historyCommand() *cobra.Command {
 	limit, kind, from, incidents := 20, "", "", false
 	cmd := a.asks(&cobra.Command{
 		Use: "history", Short: "Show cluster history, newest first", Args: only("list"),
-		Long: `Shows what happened in the cluster, newest first. With --incidents one line for each failover, lost
-quorum and the like, and nothing that went as planned.`,
+		Long: `Shows what happened in the cluster, newest first. --incidents shows only unplanned events, such as
+a failover or lost quorum, one per line.`,
 		Example: "roundtable history --limit 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 1 {

@@ -53,15 +53,15 @@ func (a *app) initCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Create a home (configuration, certificates, keys) for the first member, a joining member, or all members",
-		Long: `Makes a manager's home. Nothing that is there is ever replaced; a run that was interrupted can be repeated.
+		Long: `Creates a manager's home directory. Never overwrites files; safe to rerun if interrupted.
 
-  The first member (the cluster's CA is made, and stays, in its home; the tokens are shown once):
+  The first member (creates the cluster's CA in its home and prints the tokens once):
       roundtable init --home DIR --id m1 --cluster NAME --producers ACCOUNT [--advertise HOST]
   A member that was invited with "roundtable member add":
       roundtable init --home DIR --join - [--advertise HOST]
-  All members at once, for containers; again, it does what is missing:
+  All members at once, for containers (a rerun adds what is missing):
       roundtable init --dir DIR --members m1=host1,m2=host2,m3=host3 --cluster NAME --producers ACCOUNT
-  One that was laid out so, from where it was put (a Secret of Kubernetes) to where it lives:
+  Copy one of those homes into place, for example from a Kubernetes Secret:
       roundtable init --home DIR --from DIR`,
 		Example: "roundtable init --home /var/lib/roundtable --id m1 --cluster prod --producers mybp --advertise bp1.example.org --nodeos /usr/bin/nodeos\n" +
 			"roundtable init --home /var/lib/roundtable --join - --advertise bp2.example.org\n" +

@@ -12,11 +12,11 @@ func (a *app) maintenanceCommand() *cobra.Command {
 	member, length := "", ""
 	cmd := a.asks(&cobra.Command{
 		Use: "maintenance [on|off] [MEMBER]", Short: "Suspend automatic failover, cluster-wide or to one member", Args: cobra.MaximumNArgs(2),
-		Long: `In maintenance production does not move automatically: not at all, or not to the named member. The
-holder keeps signing, and planned handoffs are allowed. Needs the role operate.
+		Long: `Maintenance disables automatic failover, either entirely or to the named member. The holder keeps
+signing, and planned handoffs are allowed. Needs the operate role.
 
-With --for it ends automatically, also while the managers have another leader or are restarted.
-Switched on again without --for, it lasts. Without arguments: how things stand.`,
+With --for it ends automatically, even across elections and restarts. Turning it on again without
+--for removes the time limit. Without arguments, shows the current state.`,
 		Example: "roundtable maintenance\nroundtable maintenance on --for 30m\nroundtable maintenance on m2 --for 2h\nroundtable maintenance off",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {
@@ -100,8 +100,8 @@ func (a *app) leaderCommand() *cobra.Command {
 	to := ""
 	transfer := a.asks(&cobra.Command{
 		Use: "transfer", Short: "Transfer raft leadership", Args: cobra.NoArgs, Example: "roundtable leader transfer\nroundtable leader transfer --to m2",
-		Long: `Moves the raft leadership to a member, or to the most up to date one. This does not move production;
-see handoff. Needs the role operate.`,
+		Long: `Moves the raft leadership to a member, or to the most up to date one. This does not move
+production; see handoff. Needs the operate role.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var v api.LeaderMoved
 			return a.change(cmd.Context(), http.MethodPost, "/cluster/leader/transfer", map[string]string{"to": to}, &v, func(w *printer) { w.line("%s leads, term %d", v.Leader, v.Term) })

@@ -43,9 +43,8 @@ func (a *app) memberAddCommand() *cobra.Command {
 	ttl := "1h"
 	cmd := a.waits(a.asks(&cobra.Command{
 		Use: "add ID", Short: "Invite a member and print its join string", Args: cobra.ExactArgs(1),
-		Long: `Invites a member with this id, and prints the string that it joins with. The string is a secret,
-works once, and expires after --ttl. With --wait: until the member has joined and votes. Needs the
-role admin.`,
+		Long: `Invites a member with this id, and prints its join string. The string is a secret, works once, and
+expires after --ttl. --wait waits until the member is a voter. Needs the admin role.`,
 		Example: "roundtable members add m4\nroundtable members add m4 --ttl 24h --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			length, err := span("--ttl", ttl)
@@ -91,7 +90,7 @@ func (a *app) memberRemoveCommand() *cobra.Command {
 	return a.mayAsk(a.waits(a.asks(&cobra.Command{
 		Use: "remove ID", Aliases: []string{"rm"}, Short: "Remove a member permanently", Args: cobra.ExactArgs(1),
 		Long: `Removes a member from the raft group and the state. Its id and its certificate are refused until it
-is invited again. The holder cannot be removed: hand production over first. Needs the role admin.`,
+is invited again. The holder cannot be removed: hand production over first. Needs the admin role.`,
 		Example:           "roundtable members remove m3\nroundtable members remove m3 --yes --wait",
 		ValidArgsFunction: a.completeMembers,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -131,8 +130,8 @@ func (a *app) memberSetCommand() *cobra.Command {
 	priority, nofailover := 0, false
 	cmd := a.asks(&cobra.Command{
 		Use: "set ID", Short: "Set a member's failover preferences", Args: cobra.ExactArgs(1),
-		Long: `Sets a member's priority (the highest of the fit ones is chosen), or that production never moves to
-it automatically (nofailover); planned handoffs may still name it. Needs the role operate.`,
+		Long: `Sets a member's priority (the fit member with the highest is chosen), or excludes it from automatic
+failover (nofailover); planned handoffs may still name it. Needs the operate role.`,
 		Example:           "roundtable members set m2 --priority 10\nroundtable members set m3 --nofailover=false",
 		ValidArgsFunction: a.completeMembers,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -159,7 +158,7 @@ it automatically (nofailover); planned handoffs may still name it. Needs the rol
 
 func (a *app) voteCommand(name, short, long, suffrage string) *cobra.Command {
 	return a.waits(a.asks(&cobra.Command{
-		Use: name + " ID", Short: short, Args: cobra.ExactArgs(1), Long: long + "\nWith --wait: until raft has it so. Needs the role admin.",
+		Use: name + " ID", Short: short, Args: cobra.ExactArgs(1), Long: long + "\n--wait waits until raft has applied the change. Needs the admin role.",
 		Example: "roundtable members " + name + " m3 --wait", ValidArgsFunction: a.completeMembers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := args[0]

@@ -31,9 +31,9 @@ func (a *app) operationsCommand() *cobra.Command {
 	}
 	cmd := following(a.asks(&cobra.Command{
 		Use: "operations [ID]", Aliases: []string{"operation"}, Short: "List operations, or show one with its steps", Args: cobra.MaximumNArgs(1),
-		Long: `Shows the running operations and the newest that ended, or one with its steps. With --follow: the
-named one, or the running one, until it ends; the exit code is the outcome. ^C ends only the
-display.`,
+		Long: `Lists running and recent operations, or shows the steps of one. --follow tracks the named or
+running operation until it ends; the exit code reports the outcome. Ctrl-C does not cancel the
+operation.`,
 		Example:           "roundtable operations\nroundtable operations 70\nroundtable operations 70 --follow",
 		ValidArgsFunction: a.completeOperations,
 		RunE:              show,
@@ -80,10 +80,10 @@ func (a *app) cancelCommand() *cobra.Command {
 	return a.asks(&cobra.Command{
 		Use: "cancel ID", Short: "Cancel a running operation, if still possible", Args: cobra.ExactArgs(1),
 		Long: `Cancels a running operation.
-A handoff: until production is being moved; then it ends within seconds anyway.
-A restart, upgrade or rollout: at once if no node is stopped, else after the present member. Members
-that are done stay as they are. A backup: at once if no node is stopped, else when it is back. A
-restore: until the node's data is being replaced.`,
+A handoff: until production is being moved; then it ends within seconds anyway. A restart, upgrade
+or rollout: at once if no node is stopped, else after the current member. Members that are done stay
+as they are. A backup: at once if no node is stopped, else when it is back. A restore: until the
+node's data is being replaced.`,
 		Example:           "roundtable operations cancel 70",
 		ValidArgsFunction: a.completeOperations,
 		RunE: func(cmd *cobra.Command, args []string) error {

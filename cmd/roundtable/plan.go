@@ -168,7 +168,7 @@ func (a *app) planAddCommand() *cobra.Command {
 	var p planFlags
 	cmd := a.asks(&cobra.Command{
 		Use: "add ID", Aliases: []string{"put"}, Short: "Add or change a plan", Args: cobra.ExactArgs(1),
-		Long: `Adds a plan, or replaces the one with this id, which keeps its record. Needs the role operate.
+		Long: `Adds a plan, or replaces the one with this id, which keeps its record. Needs the operate role.
 
 backup makes one (--kind); verify reads the newest one that was not verified, with --trial by
 starting a node on it; sweep removes failed and expired ones, which managers also do automatically.
@@ -277,11 +277,11 @@ func (a *app) planRemoveCommand() *cobra.Command {
 func (a *app) planSwitchCommand(disable bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "enable ID", Short: "Enable a plan", Args: cobra.ExactArgs(1), Example: "roundtable plan enable nightly", ValidArgsFunction: a.completePlans,
-		Long: `The plan is scheduled like a new one; missed runs are not made up for. Needs the role operate.`,
+		Long: `The plan is scheduled like a new one; missed runs are skipped. Needs the operate role.`,
 	}
 	if disable {
 		c.Use, c.Short, c.Example = "disable ID", "Disable a plan", "roundtable plan disable nightly"
-		c.Long = "It does not fire until it is enabled again; what it started goes on. Needs the role operate."
+		c.Long = "The plan does not run until it is enabled again. Operations it already started continue. Needs the operate role."
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		var v api.PlanSet
@@ -299,8 +299,8 @@ func (a *app) planSwitchCommand(disable bool) *cobra.Command {
 func (a *app) planRunCommand() *cobra.Command {
 	return a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "run ID", Short: "Run a plan now", Args: cobra.ExactArgs(1), Example: "roundtable plan run nightly --wait", ValidArgsFunction: a.completePlans,
-		Long: `Runs a plan now, even if it is disabled. Its schedule does not change. Needs the role operate.
-Prints the id of the operation and returns; with --wait, when it has ended.`,
+		Long: `Runs a plan now, even if it is disabled. Its schedule does not change. Needs the operate role.
+Prints the operation's id and returns; --wait waits for it to finish.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.begin(cmd, planPath(args[0])+"/run", nil) },
 	}), backupTime)
 }

@@ -25,23 +25,25 @@ func (a *app) recoverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover --home DIR --lost ID,ID",
 		Short: "Recover from one survivor after permanently losing the majority",
-		Long: `Go on with one survivor of a cluster that lost its majority for good. This is the last resort: as long as a majority can be
-brought back, bring it back and do not do this.
+		Long: `Rebuilds a cluster from one survivor after its majority is permanently lost. This is a last resort:
+if you can bring a majority back, do that instead.
 
-Choose the survivor: of the members that are left the one with the highest last index (--look shows it and changes nothing).
-Stop every other member, manager and node. Then, on the survivor's machine, with its manager stopped:
+Choose the surviving member with the highest last index (--look shows it and changes nothing). Stop
+every other member, manager and node. Then, on the survivor's machine, with its manager stopped:
 
     roundtable recover --home DIR --lost ID,ID        every member but this one
 
-It shows what the home holds and asks you to confirm for each lost member that its NODE IS OFF and will stay off until its
-raft folder is emptied. Only you can know: a lost member that cannot be reached may still sign, and a slot signed twice is
-what the chain does not forgive. It refuses while any of them answers on a known address. And which slots they may have signed
-is reckoned by this machine's clock: where nothing keeps that synchronised, you confirm that it is right.
+It shows what the home holds and asks you to confirm for each lost member that its NODE IS OFF and
+will stay off until its raft folder is emptied. An unreachable member may still be signing, and only
+you can rule that out. The command refuses while any of them responds at a known address. It uses
+this machine's clock to work out which slots they may have signed; if the clock is not synchronized,
+you must confirm that it is right.
 
-The raft folder is copied aside, everything in its log counts as committed, the lost members are removed, and no member may
-sign a slot that they may have signed. Stopped at any moment, run it again. Afterwards start this manager: it goes on
-alone, and produces if its node is fit. On each other machine empty the raft folder (DIR/raft) before you start it again:
-it joins as a new member. The founder's config.toml needs manager.join for that.`,
+The raft folder is copied aside, everything in its log counts as committed, the lost members are
+removed, and no member may sign a slot that they may have signed. Safe to rerun if interrupted.
+Afterwards start this manager: it runs alone, and produces if its node is fit. On each other machine
+empty the raft folder (DIR/raft) before you start it again: it joins as a new member. The founder's
+config.toml needs manager.join for that.`,
 		Example: "roundtable recover --home /var/lib/roundtable --lost m2,m3 --look\nroundtable recover --home /var/lib/roundtable --lost m2,m3 --confirm-off m2,m3",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

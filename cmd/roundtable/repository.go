@@ -235,9 +235,9 @@ func (a *app) result(v any, format string, args ...any) error {
 func (a *app) backupKeygenCommand() *cobra.Command {
 	return a.prints(&cobra.Command{
 		Use: "keygen FILE", Short: "Generate a repository encryption key", Args: cobra.ExactArgs(1),
-		Long: `Writes a new age identity into FILE, which must not exist, readable for its owner only, and prints
-its recipient, which is no secret. Set FILE as encryption_key_file of the repository, on every
-member. Keep a copy away from the backups: without it they cannot be read.`,
+		Long: `Writes a new age identity into FILE, which must not exist, readable only by its owner, and prints
+its recipient, which is public. Set FILE as encryption_key_file of the repository, on every member.
+Keep a copy away from the backups: without it they cannot be read.`,
 		Example: "roundtable backup keygen /var/lib/roundtable/backup.key",
 		RunE: func(_ *cobra.Command, args []string) error {
 			text, recipient, err := worker.NewKey(a.now())

@@ -31,10 +31,9 @@ func (a *app) restartCommand() *cobra.Command {
 	member, rolling := "", false
 	cmd := a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "restart [MEMBER]", Short: "Restart one node, or all in turn, without missing a slot", Args: cobra.MaximumNArgs(1),
-		Long: `Restarts nodeos; the managers keep running. With --rolling all nodes: standbys first, each proved
-back before the next, the holder last, after a handoff. It stops at the first failure. Needs the
-role operate.
-Prints the id of the operation and returns; with --wait, when it has ended.`,
+		Long: `Restarts nodeos; the managers keep running. --rolling restarts all nodes, waiting for each to be
+healthy: standbys first, then the holder after a handoff. It stops at the first failure. Needs the
+operate role. Prints the operation's id and returns; --wait waits for it to finish.`,
 		Example:           "roundtable restart --rolling --wait\nroundtable restart --member m2 --wait",
 		ValidArgsFunction: a.completeMembers,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -75,7 +74,7 @@ func (a *app) rolloutCommand() *cobra.Command {
 set, or the node's settings in config.toml), one after another as restart --rolling does. Members do
 it automatically unless upgrade.rollout is "manual". If a node does not come back with its new
 configuration, that is rolled back and reaches no other member; this command tries it again. Needs
-the role operate.`,
+the operate role.`,
 		Example: "roundtable rollout --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			body, err := wait.body()

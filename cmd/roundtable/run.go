@@ -28,11 +28,12 @@ func runCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run --home DIR",
 		Short: "Run a manager and its node from DIR/config.toml",
-		Long: `Run one manager with its node, as configured in DIR/config.toml (environment ROUNDTABLE_SECTION_KEY over it).
+		Long: `Runs one manager and its node from DIR/config.toml. ROUNDTABLE_SECTION_KEY environment variables
+override the file.
 
-SIGTERM or SIGINT stops it in order: a holder hands production over first, then the node is stopped. A second signal
-shortens that. Exit code 0 after an ordered stop, 1 when it could not start or had to give up, 2 for wrong
-usage. A crash ends it with SIGABRT.`,
+SIGTERM or SIGINT stops it cleanly: a holder hands production over first, then the node is stopped.
+A second signal shortens that. Exit code 0 after a clean stop, 1 when it could not start or had to
+give up, 2 for wrong usage. A crash ends it with SIGABRT.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			conf, err := config.Load(filepath.Join(home, "config.toml"), os.Environ(), nil)

@@ -22,11 +22,12 @@ func (a *app) sandboxCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sandbox",
 		Short: "Run a whole cluster on this machine, loopback only",
-		Long: `Run a whole cluster on this machine, loopback only: managers, each with its node, one producer on every slot (the hardest
-case: there is no gap to hide in). Ends at ^C, or after --for.
+		Long: `Runs a cluster of managers and nodes on loopback. One producer owns every slot, the worst case for
+a handoff. Stops on Ctrl-C or after --for.
 
---demo shows the main job and ends: two handoffs, a SIGKILL of the holder's manager and node, and the verdict
-of the nodes' own ledgers. Exit code 0 only if nothing was signed twice, each handoff missed 0 slots and the kill at most 6.`,
+--demo runs two handoffs, kills the holder's manager and node with SIGKILL, checks the nodes'
+ledgers and exits. Exit code 0 only if nothing was signed twice, each handoff missed 0 slots and the
+kill at most 6.`,
 		Args:    cobra.NoArgs,
 		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo",
 		RunE: func(cmd *cobra.Command, _ []string) error {

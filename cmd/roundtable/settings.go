@@ -100,10 +100,10 @@ func (a *app) configSetCommand() *cobra.Command {
 	overlay, takeOver := "", false
 	cmd := a.asks(&cobra.Command{
 		Use: "set [KEY=VALUE...]", Short: "Change cluster settings",
-		Long: `Changes settings of the cluster, all at once or none. Needs the role admin.
+		Long: `Changes cluster settings atomically. Needs the admin role.
 
   producers   the producer accounts that the cluster signs for, separated by commas
-  slots       how far past the present slot the lease reaches: more slots survive a longer election, and are lost when a holder dies
+  slots       how far past the current slot the lease reaches: more slots survive a longer election, and are lost when a holder dies
   --overlay   lines of config.ini for every node, which override its own template; a rollout applies them, one node after another
   --take-over after a rollout the member whose node was restarted last takes production over`,
 		Example: "roundtable config set slots=6\nroundtable config set producers=alice,bob\nroundtable config set --overlay overlay.ini\nroundtable config set --take-over=false", ValidArgs: []string{"producers=", "slots="},

@@ -14,14 +14,15 @@ func (a *app) statusCommand() *cobra.Command {
 	watch, check := false, false
 	cmd := a.asks(&cobra.Command{
 		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: only("show"),
-		Long: `Shows the whole cluster as one member sees it: what is wrong first, then who signs, our next window,
-what was missed in the last 24 h, running operations and the members. Where the manager of this host
-does not run, another member is asked. The exit code is 0 whenever there is an answer.
+		Long: `Shows the whole cluster as one member sees it: what is wrong first, then who signs, our next
+window, what was missed in the last 24 h, running operations and the members. If the local manager
+is down, it asks another member. The exit code is 0 whenever there is an answer.
 
---check is for Nagios, Icinga and scripts. It prints one line, and the exit code is the worst alert's:
+--check is for Nagios, Icinga and scripts. It prints one line, and the exit code is the worst
+alert's:
 
-  0  OK: nothing is wrong, or only what an operator should know
-  1  WARNING: the next failure would be worse for it
+  0  OK: no alerts, or only informational ones
+  1  WARNING: the cluster is less able to survive a failure
   2  CRITICAL: production is at risk, or a slot was signed twice
   3  UNKNOWN: no member answered
 

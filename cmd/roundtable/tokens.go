@@ -17,9 +17,9 @@ import (
 func (a *app) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Aliases: []string{"tokens"}, Short: "Manage API tokens and their roles", Args: only(),
-		Long: `Tokens name a client and give it a role: read looks, operate hands over and sets maintenance, admin
-changes who is in the cluster. Only hashes are stored: a token is shown once, when it is made. All
-of this needs the role admin.`,
+		Long: `A token identifies a client and gives it a role: read for status, operate for handoffs and
+maintenance, admin for membership. Only hashes are stored: a token is shown once, when it is made.
+Managing tokens needs the admin role.`,
 		Example: "roundtable token create grafana --role read > grafana.token\nroundtable token list",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -81,8 +81,8 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 	role, ttl := "", ""
 	cmd := a.asks(&cobra.Command{
 		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
-		Long: `Makes a token and prints it, alone, to stdout. It is not stored. The history shows its name with
-each change made with it. Roles: read, operate, admin.`,
+		Long: `Creates a token and prints only the token to stdout. It is not stored. The history shows its name
+with each change made with it. Roles: read, operate, admin.`,
 		Example: "roundtable token create alice --role operate --ttl 90d > alice.token",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch role {
@@ -118,8 +118,7 @@ each change made with it. Roles: read, operate, admin.`,
 func (a *app) tokenRevokeCommand() *cobra.Command {
 	return a.mayAsk(a.asks(&cobra.Command{
 		Use: "revoke ID", Aliases: []string{"remove", "rm"}, Short: "Revoke a token", Args: cobra.ExactArgs(1),
-		Long: `Refuses a token from now on, and ends the streams that were opened with it. Give its id, or its name
-if no other token has the same.`,
+		Long:    `Revokes a token and closes the streams opened with it. Give its id, or its name if that is unique.`,
 		Example: "roundtable token revoke alice", ValidArgsFunction: a.completeTokens,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := a.findToken(cmd.Context(), args[0])

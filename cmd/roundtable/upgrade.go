@@ -29,9 +29,8 @@ func (a *app) upgradeCommand() *cobra.Command {
 		Long: `Installs the version on every member (from HOME/versions/TAG, or as set in [upgrade] of
 config.toml), and then switches the nodes as restart --rolling does, at once or at a point of the
 chain. No node is stopped before all members have the version. A node that does not come back
-returns to its former version. Going back to an older version works the same way. Needs the role
-operate.
-Prints the id of the operation and returns; with --wait, when it has ended.`,
+returns to its former version. Going back to an older version works the same way. Needs the operate
+role. Prints the operation's id and returns; --wait waits for it to finish.`,
 		Example: "roundtable upgrade v1.2.3 --wait\nroundtable upgrade v1.2.3 --at-block 412345678 --yes\nroundtable upgrade v1.2.3 --row eosio/eosio/global//nodeos=v1.2.3 --undo all\n" +
 			"roundtable upgrade v2.0.0 --at-block 412345678 --hard-fork",
 		ValidArgsFunction: a.completeVersions,

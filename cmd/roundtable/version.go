@@ -28,7 +28,8 @@ func (a *app) versionCommand() *cobra.Command {
 	alone := false
 	cmd := a.asks(&cobra.Command{
 		Use: "version", Short: "Show client and manager versions", Args: cobra.NoArgs,
-		Long:    `Shows the version of this program and of the manager that answers. It is no error if none answers.`,
+		Long: `Shows the version of this program and of the manager that answers. Succeeds even if no manager is
+reachable.`,
 		Example: "roundtable version\nroundtable version --client",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v := versions{Client: api.Version{Version: version, Go: runtime.Version(), EntryVersion: fsm.EntryVersion}}

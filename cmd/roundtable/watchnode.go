@@ -28,15 +28,15 @@ func (a *app) watchNodeCommand() *cobra.Command {
 	var o watched
 	cmd := a.prints(&cobra.Command{
 		Use: "watch", Short: "Watch an unmanaged nodeos; needs no cluster, home or root", Args: cobra.NoArgs,
-		Long: `Shows what is wrong with a nodeos, who produces, the next window of its producer, what that missed since
-the watch began, its head, peers and votes. It only reads the node's HTTP API: it has no key and sends
-no command. What the node has switched off (producer_api, net_api) is shown as not known.
+		Long: `Monitors a nodeos: alerts, the current producer, its next window, slots missed while watching,
+head, peers and votes. It only reads the node's HTTP API: it has no key and sends no command. Data
+from disabled APIs (producer_api, net_api) is shown as not known.
 
-On a terminal the page is updated in place. Elsewhere a line comes when something changes, and once a
-minute; with --output json an object a second.
+On a terminal the page is updated in place. Otherwise it prints a line on each change and once a
+minute; --output json prints one object per second.
 
---once shows it once, for scripts, and exits as status --check does: 0 nothing is wrong, 1 a warning,
-2 production is at risk or the node does not answer, 3 it is not known which node to ask.`,
+--once shows it once, for scripts, and exits as status --check does: 0 nothing is wrong, 1 a
+warning, 2 production is at risk or the node does not answer, 3 the node could not be determined.`,
 		Example: "roundtable watch\nroundtable watch --node http://127.0.0.1:8888 --producers mybp --listen 127.0.0.1:9099\nroundtable watch --once",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.once && o.listen != "" {

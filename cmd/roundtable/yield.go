@@ -16,9 +16,9 @@ func (a *app) yieldCommand() *cobra.Command {
 	reason := ""
 	cmd := a.mayAsk(a.asks(&cobra.Command{
 		Use: "yield", Short: "Give production to a node outside the cluster", Args: cobra.NoArgs,
-		Long: `The cluster signs until the end of the present window of ours. After that no member gets the lease,
+		Long: `The cluster signs until the end of your current window. After that no member gets the lease,
 whatever happens, until roundtable takeover. The command returns when the lease has ended: the other
-node may sign from the slot that it prints on. Nobody produces until that node does.`,
+node may sign starting at the printed slot. Slots are missed until it does.`,
 		Example: "roundtable yield\nroundtable yield --yes --reason back-to-the-old-host",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.confirm("give production away", func() (string, error) {

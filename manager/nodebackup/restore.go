@@ -156,7 +156,7 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 }
 
 // errCameBack is returned when a member requested a restore because its node could not start, but the node has started since.
-var errCameBack = errors.New("the node came back by itself")
+var errCameBack = errors.New("the node came back without a restore")
 
 // stillDown returns nil once the node has failed to start, and errCameBack if it runs or replays its blocks.
 func (r *Runner) stillDown(ctx context.Context) error {

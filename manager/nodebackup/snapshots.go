@@ -87,7 +87,7 @@ func (r *Runner) makeSnapshots(ctx context.Context) {
 		text := ""
 		if err != nil && ctx.Err() == nil {
 			if text = err.Error(); text != failed {
-				r.log.Warn("no local chain snapshot: after a power loss the node comes back with an older one, or not by itself", logkey.Err, err)
+				r.log.Warn("no local chain snapshot: after a power loss the node restarts from an older one, or needs a manual restore", logkey.Err, err)
 			}
 			select {
 			case <-time.After(min(r.cfg().Node.SnapshotEvery.D(), 10*time.Minute)):

@@ -61,7 +61,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return dirtyEvery, nil
 	case control.Refused(err):
 		c.log.Warn("the node's database is dirty and cannot be restored now", logkey.Reason, reason, logkey.Err, err)
-		return dirtyEvery, c.complain(ctx, reason, "it is not restored by itself now: "+err.Error(), fmt.Sprintf("roundtable backup restore %s --member %s", backup.ID, c.id))
+		return dirtyEvery, c.complain(ctx, reason, "automatic restore is not possible now: "+err.Error(), fmt.Sprintf("roundtable backup restore %s --member %s", backup.ID, c.id))
 	case err != nil:
 		c.next = time.Time{}
 		return dirtyEvery, err
