@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"runtime/pprof"
 	"syscall"
 	"time"
@@ -218,6 +219,9 @@ func answers(ctx context.Context, addr string) error {
 
 // public serves the public API as a manager does, without the cluster.
 func public(target, listen string) error {
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(1) // as in "roundtable run"
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if file := os.Getenv("ROUNDTABLE_BENCH_PROFILE"); file != "" {
