@@ -149,7 +149,7 @@ SEED   ?= 42
 LOAD   ?= 60m
 REPORT := bin/drills
 DRILL  := bin/roundtable drill --seed $(SEED)
-FAULTS := handoff kill-holder kill-manager kill-node kill-leader freeze-manager freeze-node freeze-holder partition partition-oneway \
+FAULTS := handoff kill-holder kill-manager kill-node kill-leader freeze-manager freeze-node freeze-holder partition partition-oneway split-brain \
 	disk-stall clock-step signer-slow rolling-restart restart upgrade backup restore silent-peers stalled-head missing-votes disk-full state-full
 
 drill: build

@@ -15,10 +15,16 @@ const (
 
 func needWire(o *Options) { o.Wire = true }
 
+// needChain adds a node outside the cluster to the wire.
+func needChain(o *Options) { o.Wire, o.Savanna = true, true }
+
 // The faults of the network.
 var (
 	partition = fault{name: "partition", least: leastCut, most: mostCut, needs: needWire, draw: plain(func(d *drill, _ context.Context, m *Member) error {
 		return d.cutOff(m, true, true)
+	}, (*drill).healAll)}
+	splitBrain = fault{name: "split brain", least: leastCut, most: mostCut, needs: needChain, draw: plain(func(d *drill, _ context.Context, m *Member) error {
+		return d.cutLinks(m, d.Members, true, true, false)
 	}, (*drill).healAll)}
 	oneway = fault{name: "partition one way", least: leastCut, most: mostCut, needs: needWire, draw: func(r *rand.Rand) hurt {
 		out, text := r.IntN(2) == 0, "nothing gets in"
@@ -36,17 +42,19 @@ var (
 		}}
 	}}
 	lonely = fault{name: "p2p cut", least: leastCut, most: mostCut, needs: needWire, draw: plain(func(d *drill, _ context.Context, m *Member) error {
-		return d.cutLinks(m, true, true, true)
+		return d.cutLinks(m, d.ends(), true, true, true)
 	}, (*drill).healAll)}
 )
 
-// cutOff cuts a member's links to all others: what it sends, what it is sent, or both.
-func (d *drill) cutOff(m *Member, out, in bool) error { return d.cutLinks(m, out, in, false) }
+// cutOff cuts a member's links to the other members and to the rest of the chain: what it sends, what it is sent, or both.
+func (d *drill) cutOff(m *Member, out, in bool) error {
+	return d.cutLinks(m, d.ends(), out, in, false)
+}
 
-// cutLinks does so at one blow, for all or for the nodes' connections alone.
-func (d *drill) cutLinks(m *Member, out, in, p2p bool) error {
+// cutLinks cuts the links between m and others atomically: all traffic, or only p2p.
+func (d *drill) cutLinks(m *Member, others []*Member, out, in, p2p bool) error {
 	return d.change(func(cuts map[link]bool) {
-		for _, o := range d.Members {
+		for _, o := range others {
 			if o == m {
 				continue
 			}

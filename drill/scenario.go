@@ -37,6 +37,7 @@ var scenarios = append([]scenario{
 	on("freeze-holder", "SIGSTOP the holder, manager and node, for 0.1 to 60 s", freezeBoth, (*drill).holder),
 	on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder),
 	on("partition-oneway", "cut one direction of the holder's links", oneway, (*drill).holder),
+	on("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
 	oursAlone(on("disk-stall", "the holder's disk takes no write", diskStall, (*drill).holder), "what the drill stalls is our raft log"),
 	on("clock-step", "the clock of the holder, manager and node, steps by up to 20 s", clockStep, (*drill).holder),
 	oursAlone(on("signer-slow", "the holder's key answers late, or not at all", signerSlow, (*drill).holder), "nodeos itself has the key there"),
