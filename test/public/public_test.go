@@ -29,9 +29,12 @@ func TestMain(m *testing.M) {
 // stale is how old a head may be that the public sees: a node may be 3 s behind, and the others' heads are known a second late.
 const stale = 6 * time.Second
 
-// TestRestartUnderLoad restarts all nodes one after another while clients read from each member's public API. Each read is answered, with a new head.
-func TestRestartUnderLoad(t *testing.T) {
-	b := box.New(t, built, drill.Options{})
+// next is the newer version that drill.Options.Versions installs.
+const next = "v1.2.3"
+
+// TestRollingUnderLoad restarts, then upgrades all nodes while clients read from each member's public API. No read may fail or be stale.
+func TestRollingUnderLoad(t *testing.T) {
+	b := box.New(t, built, drill.Options{Versions: true})
 	addrs, ports := map[string]string{}, []string{}
 	for _, m := range b.Members {
 		port, err := drill.FreePort()
@@ -75,13 +78,17 @@ func TestRestartUnderLoad(t *testing.T) {
 	}
 	before := b.Nodes()
 	b.Done("/cluster/restart", box.Fields{"rolling": true}, time.Minute)
-	stop()
-	clients.Wait()
 	if got := box.Changed(before, b.Nodes()); len(got) != len(b.Members) {
 		t.Errorf("only %v were restarted", got)
 	}
+	b.Done("/cluster/upgrade", box.Fields{"tag": next}, time.Minute)
+	stop()
+	clients.Wait()
 	passed := 0.0
 	for _, m := range b.Members {
+		if err := b.Runs(t.Context(), m, next); err != nil {
+			t.Error(err)
+		}
 		n, err := box.Metric(t.Context(), m, "roundtable_public_api_requests_total", `outcome="member"`)
 		if err != nil {
 			t.Fatal(err)
