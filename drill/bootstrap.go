@@ -229,14 +229,8 @@ func (s *Sandbox) active(feature string) func(context.Context) error {
 
 // finalized reports whether the finalizer policy is in force.
 func (s *Sandbox) finalized(ctx context.Context) error {
-	var f node.Finalizers
-	if err := s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
-		return err
-	}
-	if f.Active == nil {
-		return errors.New("no finalizer policy is active")
-	}
-	return nil
+	_, err := s.policy(ctx)
+	return err
 }
 
 // scheduled reports whether the producers are these.

@@ -42,7 +42,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	case err != nil:
 		return Report{}, err
 	case !act.runsOn(p.Sandbox.Nodeos):
-		return Report{}, fmt.Errorf("drill: %s is for the stand-in: a real nodeos cannot be brought into that trouble (hint: leave --nodeos out)", act.name)
+		return Report{}, fmt.Errorf("drill: %s works only with the stand-in (hint: leave --nodeos out)", act.name)
 	case p.Runs < 1:
 		return Report{}, fmt.Errorf("drill: %d runs are not a drill", p.Runs)
 	case p.Length < 0 || p.Longest < 0:

@@ -22,7 +22,7 @@ type scenario struct {
 	planned  bool   // it may come at any moment
 	free     bool   // it must cost nothing
 	fresh    bool   // each run has a cluster of its own
-	standIn  bool   // a real nodeos cannot be brought into it
+	standIn  bool   // it works only with the stand-in
 	ours     string // why the usual ways of doing the job are not hit by it; "" where they are
 }
 

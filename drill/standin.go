@@ -16,11 +16,14 @@ import (
 const StandIn = "simnodeos"
 
 // simulated reports whether the nodes are the stand-in.
-func (s *Sandbox) simulated() bool { return filepath.Base(s.opts.Nodeos) == StandIn }
+func (s *Sandbox) simulated() bool { return isSimulated(s.opts.Nodeos) }
+
+// isSimulated reports whether a value of Options.Nodeos means the stand-in.
+func isSimulated(nodeos string) bool { return nodeos == "" || filepath.Base(nodeos) == StandIn }
 
 // runsOn reports whether a scenario works with a nodeos; "" is the stand-in.
 func (s scenario) runsOn(nodeos string) bool {
-	return !s.standIn || nodeos == "" || filepath.Base(nodeos) == StandIn
+	return !s.standIn || isSimulated(nodeos)
 }
 
 // ScenariosFor returns the names of the scenarios that work with a nodeos; "" is the stand-in.

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
+
+	"roundtable/node"
 )
 
 // policyFile has the finalizers of a simulated chain (--sim-finalizers), which actfinkey changes.
@@ -28,18 +29,32 @@ func (s *Sandbox) layPolicy() error {
 	return nil
 }
 
-// voter is the member whose finalizer key is the active one.
-func (s *Sandbox) voter() (*Member, error) {
-	text, err := os.ReadFile(s.policyFile())
+// voter is the member whose finalizer key is active on the chain.
+func (s *Sandbox) voter(ctx context.Context) (*Member, error) {
+	policy, err := s.policy(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("drill: %w", err)
+		return nil, err
 	}
-	for _, m := range s.Members {
-		if strings.Contains(string(text), m.finalizer.public) {
-			return m, nil
+	for _, f := range policy.Finalizers {
+		for _, m := range s.Members {
+			if f.PublicKey == m.finalizer.public {
+				return m, nil
+			}
 		}
 	}
 	return nil, errors.New("drill: no member has the active finalizer key")
+}
+
+// policy returns the chain's active finalizer policy.
+func (s *Sandbox) policy(ctx context.Context) (*node.FinalizerPolicy, error) {
+	var f node.Finalizers
+	if err := s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
+		return nil, err
+	}
+	if f.Active == nil {
+		return nil, errors.New("no finalizer policy is active")
+	}
+	return f.Active, nil
 }
 
 // voteless is how long the voter is away: nodeos pauses itself after 6 s without its votes.
@@ -47,7 +62,7 @@ const voteless = 20 * time.Second
 
 // missingVotes kills the member with the active finalizer key, and wants another one to vote before it is back.
 func (d *drill) missingVotes(ctx context.Context) (Event, error) {
-	m, err := d.voter()
+	m, err := d.voter(ctx)
 	if err != nil {
 		return Event{What: "missing votes"}, err
 	}
@@ -68,7 +83,7 @@ func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 	if err := wait(ctx, voteless); err != nil {
 		return e, err
 	}
-	if now, err := d.voter(); err != nil || now == m {
+	if now, err := d.voter(ctx); err != nil || now == m {
 		return e, errors.Join(err, fmt.Errorf("drill: the finalizer key of %s is still the active one", m.ID))
 	}
 	e.HealedAt = time.Now()

@@ -12,38 +12,65 @@ import (
 	"roundtable/node"
 )
 
-// What the watchdogs are for (manager/watchdog): each scenario brings a node into a trouble that it must come out of, or that production must
-// leave in time, without a slot missed.
+// Scenarios for manager/watchdog. In each, a node must recover or production must leave it in time, without a missed slot.
 var watchdogs = []scenario{
-	watched("silent-peers", "the peers of a standby's node send nothing any more", (*drill).silentPeers),
-	watched("stalled-head", "the same, and connecting them again does not help", (*drill).stalledHead),
-	watched("missing-votes", "kill the standby whose finalizer key is the active one, for longer than nodeos waits for votes", (*drill).missingVotes),
-	moving(watched("disk-full", "the disk of the holder's node fills up", (*drill).diskFull)),
-	moving(watched("state-full", "the state database of the holder's node fills up", (*drill).stateFull)),
+	stalled("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needSilence),
+	stalled("stalled-head", "the same, and reconnecting does not help", (*drill).stalledHead, needSilence),
+	stalled("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes", (*drill).missingVotes,
+		func(o *Options) { o.Savanna = true }),
+	filling("disk-full", "the disk of the holder's node fills up", (*drill).diskFull),
+	filling("state-full", "the state database of the holder's node fills up", (*drill).stateFull),
 }
 
-func watched(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
-	s := scenario{name: name, help: help, act: act, harmless: true, planned: true, free: true, standIn: true, ours: "they have no watchdogs"}
-	if name == "missing-votes" {
-		s.needs = func(o *Options) { o.Savanna = true }
-	}
-	return s
+const noWatchdogs = "they have no watchdogs"
+
+// stalled is a scenario in which the holder keeps producing.
+func stalled(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
+	return scenario{name: name, help: help, act: act, needs: needs, harmless: true, planned: true, free: true, ours: noWatchdogs}
 }
 
-// moving is a scenario that production has to move in.
-func moving(s scenario) scenario {
-	s.harmless = false
-	return s
+// filling is a scenario in which production must move. Only the stand-in can pretend to run out of space.
+func filling(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
+	return scenario{name: name, help: help, act: act, planned: true, free: true, standIn: true, ours: noWatchdogs}
 }
+
+// needSilence adds a wire for a real nodeos. The stand-in can ignore its peers without one.
+func needSilence(o *Options) { o.Wire = o.Wire || !isSimulated(o.Nodeos) }
 
 // blockTime bounds the wait for a node that was restarted: the watchdog waits a minute before that.
 const blockTime = 2 * time.Minute
 
-func (d *drill) silentPeers(ctx context.Context) (Event, error) { return d.mute(ctx, "") }
-func (d *drill) stalledHead(ctx context.Context) (Event, error) { return d.mute(ctx, "all") }
+func (d *drill) silentPeers(ctx context.Context) (Event, error) { return d.silence(ctx, false) }
+func (d *drill) stalledHead(ctx context.Context) (Event, error) { return d.silence(ctx, true) }
 
-// mute makes a standby's node deaf to its peers and waits for its next block.
-func (d *drill) mute(ctx context.Context, what string) (Event, error) {
+// mute keeps a node from hearing its current peers; with all, any peer until the node restarts. The caller polls the returned function.
+func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err error) {
+	if d.simulated() {
+		which := ""
+		if all {
+			which = "all"
+		}
+		return func() {}, d.control(ctx, m, "mute", which)
+	}
+	w, ok := d.network.(*wire)
+	if !ok {
+		return nil, errors.New("drill: only the proxies can silence the peers of a real nodeos (hint: leave --netns out)")
+	}
+	w.mute(m, time.Now())
+	if !all {
+		return func() {}, nil
+	}
+	w.mute(m, time.Now().Add(blockTime))
+	pid, err := d.NodePID(m)
+	return func() {
+		if now, err := d.NodePID(m); err == nil && now != pid {
+			w.mute(m, time.Time{})
+		}
+	}, err
+}
+
+// silence mutes the peers of a standby's node and waits for its next block.
+func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 	m, err := d.dialling(ctx)
 	if err != nil {
 		return Event{What: "silent peers"}, err
@@ -52,7 +79,8 @@ func (d *drill) mute(ctx context.Context, what string) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	if err := d.control(ctx, m, "mute", what); err != nil {
+	poll, err := d.mute(ctx, m, all)
+	if err != nil {
 		return e, err
 	}
 	before, err := headOf(ctx, d.http, m.NodeHTTP())
@@ -62,6 +90,7 @@ func (d *drill) mute(ctx context.Context, what string) (Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, blockTime)
 	defer cancel()
 	err = Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+		poll()
 		head, err := headOf(ctx, d.http, m.NodeHTTP())
 		if err == nil && head <= before+1 { // one may have been on its way
 			err = fmt.Errorf("drill: the node of %s stays at block %d", m.ID, head)

@@ -29,7 +29,8 @@ type wire struct {
 
 	mu      sync.Mutex
 	cuts    map[link]bool
-	latency time.Duration // one way
+	muted   map[*Member]time.Time // p2p connections opened before this time deliver nothing to the member
+	latency time.Duration         // one way
 	loss    float64
 	changed chan struct{} // closed at the next change of the cuts
 }
@@ -46,7 +47,7 @@ func (l link) back() link { return link{l.to, l.from, l.p2p} }
 func (l link) inside() bool { return l.from != nil && l.to != nil }
 
 func newWire(caller func(net.Conn) *Member, latency time.Duration, loss float64) *wire {
-	w := &wire{caller: caller, cuts: map[link]bool{}, latency: latency, loss: loss, changed: make(chan struct{})}
+	w := &wire{caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{}, latency: latency, loss: loss, changed: make(chan struct{})}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	return w
 }
@@ -79,6 +80,13 @@ func (w *wire) setLoss(p float64) error {
 	defer w.mu.Unlock()
 	w.loss = p
 	return nil
+}
+
+// mute drops all data for a member's node on connections opened before a time. They stay open.
+func (w *wire) mute(m *Member, before time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.muted[m] = before
 }
 
 // broken reports whether a link is cut, with a channel that is closed at the next change.
@@ -186,12 +194,19 @@ type flow struct {
 	link   link
 	chunks chan chunk
 	over   chan struct{} // closed when no more chunks are taken
+	born   time.Time
 	opened time.Time     // when the first of it can arrive
 	ended  chan struct{} // closed when the sender has closed
 }
 
 func (w *wire) flow(l link) *flow {
-	return &flow{w: w, link: l, chunks: make(chan chunk, chunksHeld), over: make(chan struct{}), ended: make(chan struct{})}
+	return &flow{w: w, link: l, born: time.Now(), chunks: make(chan chunk, chunksHeld), over: make(chan struct{}), ended: make(chan struct{})}
+}
+
+func (f *flow) muted() bool {
+	f.w.mu.Lock()
+	defer f.w.mu.Unlock()
+	return f.link.p2p && f.born.Before(f.w.muted[f.link.to])
 }
 
 // read takes what the sender sends.
@@ -208,7 +223,7 @@ func (f *flow) read(from *net.TCPConn) {
 			at = last
 		}
 		last = at
-		if n > 0 && !f.push(chunk{data: append([]byte(nil), buf[:n]...), due: at}) {
+		if n > 0 && !f.muted() && !f.push(chunk{data: append([]byte(nil), buf[:n]...), due: at}) {
 			return
 		}
 		if err != nil {

@@ -301,3 +301,29 @@ func TestCallerOfAConnection(t *testing.T) {
 		t.Errorf("the caller is %v, not m1", m)
 	}
 }
+
+// TestWireMute: a muted node hears nothing on its open connections, but still sends, and hears new ones.
+func TestWireMute(t *testing.T) {
+	x := newWired(t, 0, 0)
+	port, err := freePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	manager := x.dial(t)
+	managerEnd := x.accept(t)
+	x.front = local(port)
+	if err := x.tcp(x.b, true, x.front, x.server.Addr().String()); err != nil {
+		t.Fatal(err)
+	}
+	old := x.dial(t)
+	oldEnd := x.accept(t)
+	x.mute(x.b, time.Now())
+	send(t, old, "lost")
+	silent(t, oldEnd)
+	send(t, oldEnd, "out")
+	expect(t, old, "out")
+	send(t, manager, "raft")
+	expect(t, managerEnd, "raft")
+	send(t, x.dial(t), "new")
+	expect(t, x.accept(t), "new")
+}
