@@ -156,7 +156,7 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 	step := o.Current()
 	switch {
 	case o.Roll.Fault != "" || working(step.Name) && step.Faults() != "":
-		return ErrStep.with("operation %d is being rolled back, or ends by itself", c.ID)
+		return ErrStep.with("operation %d is being rolled back, or ends automatically", c.ID)
 	case step.Name == StepArm || step.Name == StepFork || step.Name == StepResume:
 		return ErrStep.with("operation %d is a hard fork, which begins at once", c.ID)
 	case !working(step.Name) || step.Over():

@@ -78,7 +78,7 @@ func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {
 	case step.Name == StepReplace:
-		return ErrStep.with("operation %d replaces a node's data, which ends by itself", c.ID)
+		return ErrStep.with("operation %d replaces a node's data, and ends automatically", c.ID)
 	case !working(step.Name) || step.Over():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Task.Cancel:
