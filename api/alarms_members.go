@@ -50,7 +50,7 @@ func (v sight) memberAlarms(say sayer) {
 		say(noMajority, "%d of %d members are alive, which is no majority: the cluster is about to stop", alive, len(members))
 	}
 	v.voterAlarm(say)
-	v.pairAlarm(say)
+	v.sizeAlarm(say)
 }
 
 // downAlarm reports a member that is not alive.
@@ -66,13 +66,8 @@ func (v sight) unstarted(m Member) bool { return v.state.Unconfirmed(m.ID) && m.
 
 // voterAlarm reports members without a vote: the cluster survives fewer losses than its size suggests.
 func (v sight) voterAlarm(say sayer) {
-	voters := 0
+	voters := v.voters()
 	var without, taken, unsure []string
-	for _, p := range v.servers {
-		if p.Suffrage == "voter" {
-			voters++
-		}
-	}
 	for _, id := range v.state.MemberIDs() {
 		switch {
 		case v.suffrage(id) == "voter":
@@ -100,15 +95,22 @@ func (v sight) voterAlarm(say sayer) {
 	}
 }
 
-// pairAlarm warns of a cluster of two: neither member is a majority without the other.
-func (v sight) pairAlarm(say sayer) {
-	voters := 0
-	for _, p := range v.servers {
-		if p.Suffrage == "voter" {
-			voters++
-		}
-	}
-	if voters == 2 && len(v.state.Members) == 2 {
+// sizeAlarm warns of a cluster that is too small to survive the loss of a member.
+func (v sight) sizeAlarm(say sayer) {
+	switch members := len(v.state.Members); {
+	case members == 1:
+		say(oneMember, "there is only one member: if it fails, production stops; add two more")
+	case members == 2 && v.voters() == 2:
 		say(twoMembers, "there are only two members, and neither is a majority without the other: the loss or restart of either one stops production; add a third one, a small witness without a node will do")
 	}
+}
+
+// voters counts the members that vote in raft.
+func (v sight) voters() (n int) {
+	for _, p := range v.servers {
+		if p.Suffrage == "voter" {
+			n++
+		}
+	}
+	return n
 }

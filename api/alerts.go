@@ -35,6 +35,7 @@ const (
 	noStandby       code = "no_standby"
 	noMargin        code = "no_quorum_margin"
 	noMajority      code = "no_majority"
+	oneMember       code = "one_member"
 	twoMembers      code = "two_members"
 	fewerVoters     code = "members_without_vote"
 	voteTaken       code = "vote_taken"
@@ -87,6 +88,7 @@ var kinds = map[code]kind{
 	noStandby:       {Warning, time.Minute, "troubleshooting.md#a-standby-is-not-fit", "roundtable members"},
 	noMargin:        {Warning, 0, "troubleshooting.md#a-member-is-down", ""},
 	noMajority:      {Critical, 5 * time.Second, "troubleshooting.md#lost-quorum", "roundtable raft --all"},
+	oneMember:       {Warning, 0, "operate.md#add-a-member", "roundtable member add ID"},
 	twoMembers:      {Warning, 0, "operate.md#witness", "roundtable member add ID"},
 	fewerVoters:     {Warning, time.Minute, "operate.md#votes-and-leadership", "roundtable raft --all"},
 	voteTaken:       {Info, 0, "operate.md#votes-and-leadership", ""},

@@ -1336,6 +1336,7 @@ components:
         | `member_unfit` | warning | a member cannot take over |
         | `no_standby` | warning | no standby is fit |
         | `no_quorum_margin` | warning | one more loss stops the cluster |
+        | `one_member` | warning | only one member |
         | `two_members` | warning | only two members |
         | `members_without_vote` | warning | members that should vote do not |
         | `removed_member_runs` | warning | a removed member is still running |

@@ -175,6 +175,11 @@ func TestAlarms(t *testing.T) {
 			w.apply(t, fsm.RemoveMember{ID: "c"})
 			w.apply(t, fsm.RemoveMember{ID: "w"})
 		}, []string{"warning two_members: there are only two members, and neither is a majority without the other"}},
+		{"one member", func(t *testing.T, w *world) {
+			for _, id := range []string{"b", "c", "w"} {
+				w.apply(t, fsm.RemoveMember{ID: id})
+			}
+		}, []string{"warning one_member: there is only one member: if it fails, production stops"}},
 		{"two nodes and a witness", func(t *testing.T, w *world) { w.apply(t, fsm.RemoveMember{ID: "c"}) }, nil},
 		{"no name service", func(_ *testing.T, w *world) {
 			w.trouble = map[string]string{"c": "failed to resolve bp3:9060: no such host"}
