@@ -120,9 +120,9 @@ func TestRecover(t *testing.T) {
 	refuses("a stranger named", 1, "no such member: m9", "--lost", "m1,m2,m9")
 	refuses("itself named", 1, "the one that goes on", "--lost", "m1,m2,m3")
 	refuses("one not named", 1, "what about m1", "--lost", "m2", "--confirm-off", "m2")
-	refuses("not confirmed, and no terminal to ask at", 2, "must be confirmed", "--lost", "m1,m2")
-	refuses("half confirmed", 2, "nodes of m2 are off must be confirmed", "--lost", "m1,m2", "--confirm-off", "m1")
-	refuses("only looked at", 0, "None of m1, m2 answers", "--lost", "m1,m2", "--look")
+	refuses("not confirmed, and no terminal to ask at", 2, "confirm that the nodes of m1, m2 are off", "--lost", "m1,m2")
+	refuses("half confirmed", 2, "confirm that the nodes of m2 are off", "--lost", "m1,m2", "--confirm-off", "m1")
+	refuses("only looked at", 0, "No lost member answers (m1, m2)", "--lost", "m1,m2", "--look")
 	if found, err := filepath.Glob(filepath.Join(m3.Home, "raft.before-recover-*")); err != nil || len(found) > 0 {
 		t.Errorf("%v: a refusal left %v", err, found)
 	}

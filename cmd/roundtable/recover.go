@@ -41,9 +41,10 @@ you must confirm that it is right.
 
 The raft folder is copied aside, everything in its log counts as committed, the lost members are
 removed, and no member may sign a slot that they may have signed. Safe to rerun if interrupted.
-Afterwards start this manager: it runs alone, and produces if its node is fit. On each other machine
-empty the raft folder (DIR/raft) before you start it again: it joins as a new member. The founder's
-config.toml needs manager.join for that.`,
+Afterwards start this manager: it runs alone, and produces if its node is fit. Bring the others back
+ONE MACHINE AT A TIME: together they could form the old group and sign. On each, stop the manager,
+delete DIR/raft and start it again: it joins as a new member. The founder's config.toml needs
+manager.join for that.`,
 		Example: "roundtable recover --home /var/lib/roundtable --lost m2,m3 --look\nroundtable recover --home /var/lib/roundtable --lost m2,m3 --confirm-off m2,m3",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -79,7 +80,7 @@ func (a *app) recover(cmd *cobra.Command, conf *config.Config, r *manager.Recove
 	}
 	if len(lost) > 0 && r.Done(lost) {
 		a.out.line("")
-		a.out.line("%s goes on without %s already: there is nothing to do.", self, strings.Join(lost, ", "))
+		a.out.line("%s already runs without %s: there is nothing to do.", self, strings.Join(lost, ", "))
 		return nil
 	}
 	if err := r.Check(lost); err != nil {
@@ -91,11 +92,11 @@ func (a *app) recover(cmd *cobra.Command, conf *config.Config, r *manager.Recove
 			for _, l := range list {
 				texts = append(texts, fmt.Sprintf("%s at %s (%s)", l.Member, l.Address, l.What))
 			}
-			return &failure{exitFailed, "not lost: there is an answer from " + strings.Join(texts, ", "), "if the member lives, bring the majority back instead; if it shall go, stop its manager and its node first"}
+			return &failure{exitFailed, "not lost: there is an answer from " + strings.Join(texts, ", "), "if the member still works, bring the majority back instead; otherwise stop its manager and its node first"}
 		}
 		if look {
 			a.out.line("")
-			a.out.line("None of %s answers. Nothing was changed (--look).", strings.Join(lost, ", "))
+			a.out.line("No lost member answers (%s). Nothing was changed (--look).", strings.Join(lost, ", "))
 			return nil
 		}
 		if err := a.confirmClock(clock); err != nil {
@@ -166,7 +167,7 @@ func (a *app) showFound(self string, r *manager.Recovery) {
 	if f.Filling {
 		a.out.line("  %s", yellow("it lost its log before and had not regained all of it: what was committed may be missing. Another survivor is the better one."))
 	}
-	a.out.line("  %d entries behind the last raft snapshot (index %d) may have been committed or not; all of them will count:", len(f.Unsure), f.Snapshot.Index)
+	a.out.line("  %d entries after the last raft snapshot (index %d) may not have been committed; all will be treated as committed:", len(f.Unsure), f.Snapshot.Index)
 	const shown = 12
 	list := f.Unsure
 	if len(list) > shown {
@@ -198,9 +199,9 @@ func leaseText(l fsm.Lease) string {
 func (a *app) unsynced() string {
 	switch ok, err := a.synced(); {
 	case err != nil:
-		return fmt.Sprintf("whether it is synchronised is not known: %v", err)
+		return fmt.Sprintf("possibly not synchronized: %v", err)
 	case !ok:
-		return "not synchronised, as far as the kernel knows"
+		return "not synchronized, as far as the kernel knows"
 	}
 	return ""
 }
@@ -213,10 +214,10 @@ func (a *app) confirmClock(checked bool) error {
 		return nil
 	}
 	if columns(a.stdin) == 0 {
-		return usagef("compare it with another clock, set it where it is wrong, and add --clock-checked; or have it synchronised (chrony, systemd-timesyncd)", "this machine's clock (%s) is %s", a.now().UTC().Format(time.RFC3339), why)
+		return usagef("compare it with another clock, set it where it is wrong, and add --clock-checked; or have it synchronized (chrony, systemd-timesyncd)", "this machine's clock (%s) is %s", a.now().UTC().Format(time.RFC3339), why)
 	}
 	a.err.line("")
-	a.err.line("%s", red("If this machine's clock is late, slots may be signed twice. It is "+why+"."))
+	a.err.line("%s", red("If this machine's clock is behind, slots may be signed twice. It is "+why+"."))
 	fmt.Fprintf(a.err, "It shows %s. Compare it with another clock; if it is right to the second, type yes: ", a.now().UTC().Format(time.RFC3339))
 	answer, _ := bufio.NewReader(a.stdin).ReadString('\n')
 	if strings.TrimSpace(answer) != "yes" {
@@ -245,11 +246,11 @@ func (a *app) confirmOff(lost, off []string) error {
 		return nil
 	}
 	if len(off) > 0 || columns(a.stdin) == 0 {
-		return usagef("when you have made sure that each of these nodes is off, add --confirm-off "+strings.Join(lost, ","), "that the nodes of %s are off must be confirmed", strings.Join(left, ", "))
+		return usagef("when you have made sure that each of these nodes is off, add --confirm-off "+strings.Join(lost, ","), "confirm that the nodes of %s are off", strings.Join(left, ", "))
 	}
 	a.err.line("")
 	a.err.line("%s", red("If a node of a lost member still runs, slots may be signed twice."))
-	fmt.Fprint(a.err, "Type the ids of the lost members whose nodes you have made sure are off ("+printable(strings.Join(lost, ","))+"): ")
+	fmt.Fprint(a.err, "Make sure that the lost members are off, then type their IDs ("+printable(strings.Join(lost, ","))+"): ")
 	answer, _ := bufio.NewReader(a.stdin).ReadString('\n')
 	typed := strings.FieldsFunc(answer, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\r' })
 	if left := missing(typed); len(left) > 0 {
@@ -264,7 +265,7 @@ func (a *app) whatNext(self, join string, r *manager.Recovery, lost []string) {
 	first := s.Lease.Last + 1
 	a.out.line("")
 	a.out.line("%s", green("Recovered: "+self+" is the only member."))
-	a.out.line("  Its group is %s: what is left of the old one cannot speak to it.", r.Found().Group)
+	a.out.line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
 	a.out.line("  No member signs before slot %d (%s).", first, time.UnixMilli(first.UnixMilli()).UTC().Format(time.RFC3339))
 	a.out.line("Now:")
 	a.out.line("  1. Start the manager of %s.", self)
@@ -274,7 +275,8 @@ func (a *app) whatNext(self, join string, r *manager.Recovery, lost []string) {
 	if s.Cluster.Maintenance {
 		a.out.line("     %s", yellow("The cluster is in maintenance: nothing is produced until you end it (roundtable maintenance off)."))
 	}
-	a.out.line("  2. On each of %s: while it is stopped, delete its raft folder (HOME/raft, nothing else), then start it.", strings.Join(lost, ", "))
-	a.out.line("     One whose config.toml has no manager.join needs it now: %s.", join)
-	a.out.line("     It joins as a new member. Until three members vote, another loss stops the cluster again.")
+	a.out.line("  2. Bring back %s. %s", strings.Join(lost, ", "), red("Switch on one machine at a time: together they could form the old group and sign."))
+	a.out.line("     On each, stop the manager, delete HOME/raft (nothing else), and start the manager.")
+	a.out.line("     If its config.toml has no manager.join, add this first: %s.", join)
+	a.out.line("     Wait until `roundtable raft` lists it as a voter. Until three members vote, another loss stops the cluster again.")
 }

@@ -59,9 +59,9 @@ func TestRecoverWantsTheClockConfirmed(t *testing.T) {
 		want     string
 	}{
 		{func() (bool, error) { return false, nil }, false, "yes\n", nil, exitUsage, "add --clock-checked"},
-		{func() (bool, error) { return false, errors.New("no such call") }, false, "yes\n", nil, exitUsage, "is not known: no such call"},
+		{func() (bool, error) { return false, errors.New("no such call") }, false, "yes\n", nil, exitUsage, "possibly not synchronized: no such call"},
 		{func() (bool, error) { return false, nil }, true, "\n", nil, exitFailed, "the clock is not confirmed. Nothing was changed"},
-		{func() (bool, error) { return false, nil }, false, "", []string{"--look"}, exitDone, "not synchronised, as far as the kernel knows"},
+		{func() (bool, error) { return false, nil }, false, "", []string{"--look"}, exitDone, "not synchronized, as far as the kernel knows"},
 		{func() (bool, error) { return false, nil }, true, "yes\nm2\n", nil, exitFailed, "not confirmed: m3"},
 		{func() (bool, error) { return false, nil }, false, "", []string{"--clock-checked"}, exitUsage, "add --confirm-off m2,m3"},
 		{func() (bool, error) { return false, nil }, false, "", []string{"--clock-checked", "--confirm-off", "m2,m3"}, exitDone, "Recovered: m1 is the only member."},
@@ -98,9 +98,9 @@ func TestRecoverAsks(t *testing.T) {
 		{"y", exitFailed, []string{"slots may be signed twice", "(m2,m3)", "not confirmed: m2, m3. Nothing was changed"}},
 		{"m2", exitFailed, []string{"not confirmed: m3"}},
 		{"m2, m3", exitDone, []string{
-			"m1 of t, raft group ", "lease        epoch 1 of m2, slots 100 to 104", "Recovered: m1 is the only member.", "It is a witness", "The cluster is in maintenance", "One whose config.toml has no manager.join",
+			"m1 of t, raft group ", "lease        epoch 1 of m2, slots 100 to 104", "Recovered: m1 is the only member.", "It is a witness", "The cluster is in maintenance", "one machine at a time", "If its config.toml has no manager.join, add this first",
 		}},
-		{"", exitDone, []string{"epoch 2, of a recovery: without a holder", "m1 goes on without m2, m3 already: there is nothing to do."}},
+		{"", exitDone, []string{"epoch 2, of a recovery: without a holder", "m1 already runs without m2, m3: there is nothing to do."}},
 	} {
 		s := newTerminal(t, 24, 200)
 		if _, err := s.typing.WriteString(c.typed + "\n"); err != nil {
