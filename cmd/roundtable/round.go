@@ -52,7 +52,7 @@ func (a *app) roundCommand() *cobra.Command {
 // roundLine is when our next window is, and who signs now.
 func roundLine(r api.Round) string {
 	var parts []string
-	if n := r.Now; n != nil && n.Ours && r.Current != nil && r.Current.First == n.First {
+	if n := r.Now; n != nil && n.Ours && r.Current != nil && r.Current.First == n.First && r.Current.Signed+r.Current.Missed > 0 { // else an outside node may be signing
 		text := fmt.Sprintf("%s: %d of %d signed so far", ours(r, n.Producer), r.Current.Signed, chain.WindowSlots)
 		if r.Current.Missed > 0 {
 			text += fmt.Sprintf(", %d missed", r.Current.Missed)
