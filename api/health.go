@@ -74,7 +74,7 @@ func (s *Server) health(role string) (why string, known bool) {
 		return no(v.leading, "this member does not lead")
 	case !member:
 		_, known := map[string]bool{"ready": true, "synced": true, "holder": true, "standby": true}[role]
-		return "not a member yet", known
+		return "this manager has not joined the cluster yet", known
 	}
 	switch role {
 	case "ready":

@@ -136,7 +136,7 @@ func unwell(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Ti
 	case m.Paused && !planned:
 		return "is paused: safely_resume_production ends that"
 	case m.NoFailover && !planned:
-		return "is set nofailover"
+		return "has nofailover set"
 	case !p.Alive:
 		return "is not alive in gossip"
 	case now.Sub(p.Seen) > Fresh:

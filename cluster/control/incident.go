@@ -132,7 +132,7 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 
 // planOutage returns the line of an outage, joined to that of one shortly before.
 func planOutage(last fsm.Event, n fsm.NoteIncident) fsm.NoteIncident {
-	const why = ": the managers had no leader, which takes a majority of them"
+	const why = ": there was no raft leader, which needs a majority"
 	n.Text = "nobody could sign " + chain.Span(n.Since, n.Until) + why
 	if again(last, n.Since) && last.Until <= n.Since {
 		n.Joins, n.Times = last.Index, max(last.Times, 1)+1

@@ -65,7 +65,7 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 
 // TestALostQuorumIsToldOnce: the managers lose their majority while a holds the lease up to slot 104, and have a leader again in slot 140.
 func TestALostQuorumIsToldOnce(t *testing.T) {
-	const why = ": the managers had no leader, which takes a majority of them"
+	const why = ": there was no raft leader, which needs a majority"
 	for name, c := range map[string]struct {
 		seen  chain.Slot // when this process last knew a leader; 0: it was killed as well
 		since chain.Slot // when the new leadership began
@@ -119,7 +119,7 @@ func TestAHolderThatSurvivesTellsOfTheLostQuorum(t *testing.T) {
 	g.Before = nil
 	m.reconcile(t, &extendController{m.Manager})
 	m.reconcile(t, &incidentController{Manager: m.Manager})
-	sameLines(t, g, "quorum.lost: nobody could sign "+chain.Span(chain.Slot(105).UnixMilli(), chain.Slot(109).UnixMilli())+": the managers had no leader, which takes a majority of them")
+	sameLines(t, g, "quorum.lost: nobody could sign "+chain.Span(chain.Slot(105).UnixMilli(), chain.Slot(109).UnixMilli())+": there was no raft leader, which needs a majority")
 }
 
 // TestRepeatedOutagesAreOneLine as long as they follow each other closely.
@@ -133,7 +133,7 @@ func TestRepeatedOutagesAreOneLine(t *testing.T) {
 		m.reconcile(t, &incidentController{Manager: m.Manager})
 	}
 	span := func(a, b chain.Slot) string {
-		return chain.Span(a.UnixMilli(), b.UnixMilli()) + ": the managers had no leader, which takes a majority of them"
+		return chain.Span(a.UnixMilli(), b.UnixMilli()) + ": there was no raft leader, which needs a majority"
 	}
 	sameLines(t, g, "quorum.lost: nobody could sign, 3 times "+span(1000, 1820), "quorum.lost: nobody could sign "+span(9000, 9020))
 }

@@ -112,7 +112,7 @@ repository and from the list. Sweeps run automatically; roundtable backup sweep 
 backups are refused. Needs the admin role.`,
 		Example: "roundtable backup rm 20261121-033000-1a2b3c4d --yes", ValidArgsFunction: a.completeMoreBackups,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.confirm("give backups up", func() (string, error) {
+			if err := a.confirm("remove backups", func() (string, error) {
 				var what []string
 				var gone error // a sweep may have removed some since this was begun
 				for _, id := range args {

@@ -60,11 +60,11 @@ func (a *app) try(ctx context.Context, method, path string, body any) (reply, er
 	case len(others) == 0:
 		return r, err
 	case method != http.MethodGet:
-		return r, &failure{exitUnreachable, self + " does not run here, and nothing was changed", "run this on the host of " + labels(others) + ", or name one with --server URL and give a token"}
+		return r, &failure{exitUnreachable, self + "'s manager is not running, and nothing was changed", "run this on the host of " + labels(others) + ", or name one with --server URL and give a token"}
 	}
 	a.servers = append(a.servers, others...)
 	if r, err = a.tryKeyed(ctx, method, path, "", nil); err == nil {
-		a.tell(self + " does not run here; " + a.servers[0].label() + " says:")
+		a.tell(self + "'s manager is not running; " + a.servers[0].label() + " says:")
 	}
 	return r, err
 }

@@ -27,7 +27,7 @@ func (a *app) confirm(what string, question func() (string, error)) error {
 		return nil
 	}
 	if columns(a.stdin) == 0 {
-		return usagef("add --yes", "to %s must be confirmed, and there is no terminal to ask on", what)
+		return usagef("add --yes", "cannot %s without confirmation, and there is no terminal", what)
 	}
 	text, err := question()
 	if err != nil {

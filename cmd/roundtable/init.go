@@ -219,7 +219,7 @@ func (a *app) found(l layout) error {
 		return err
 	}
 	a.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.", home, m.id, m.cluster, m.advertise)
-	a.printf("The cluster's CA is %s: who has it can make members. Keep a copy of it offline.", files.CAKey)
+	a.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
 	tokens()
 	if m.attached != nil {
 		return nil

@@ -74,7 +74,7 @@ func (a *app) layOutAll(l layout) error {
 		}
 		a.printf("%s is the home of %s, which the others reach at %s.", m.home, m.id, m.advertise)
 	}
-	a.printf("The cluster's CA is %s: who has it can make members.", security.InHome(founder.home).CAKey)
+	a.printf("The cluster's CA is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
 	shown()
 	if l.keyFile == "" && !l.demoChain {
 		a.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")

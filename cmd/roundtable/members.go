@@ -100,7 +100,7 @@ is invited again. The holder cannot be removed: hand production over first. Need
 			}
 			var v api.Removed
 			if err := a.change(cmd.Context(), http.MethodDelete, memberPath(id), nil, &v, func(w *printer) {
-				w.line("%s is removed: stop its manager and its node, they may not come back without a new invitation", v.ID)
+				w.line("%s was removed. Stop its manager and node; it needs a new invitation to rejoin", v.ID)
 			}); err != nil {
 				return err
 			}

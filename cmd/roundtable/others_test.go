@@ -72,7 +72,7 @@ func TestManagerIsDown(t *testing.T) {
 			t.Setenv(name, value)
 		}
 		code, out, errs := command("status", "--home", home)
-		if code != exitDone || !strings.HasPrefix(out, "ok: nothing is wrong\n") || errs != "m1 does not run here; m2 says:\n" {
+		if code != exitDone || !strings.HasPrefix(out, "ok: nothing is wrong\n") || errs != "m1's manager is not running; m2 says:\n" {
 			t.Errorf("exit %d: %s%s", code, out, errs)
 		}
 	}
@@ -88,7 +88,7 @@ func TestManagerIsDown(t *testing.T) {
 	if code, out, errs := command("healthcheck", "--role", "synced", "--home", home); code != exitUnreachable || len(f.asked) > 0 {
 		t.Errorf("another member answered the health check: exit %d: %s%s", code, out, errs)
 	}
-	if code, _, errs := command("handoff", "--home", home); code != exitUnreachable || !strings.Contains(errs, "m1 does not run here, and nothing was changed") || !strings.Contains(errs, "on the host of m2") || len(f.asked) > 0 {
+	if code, _, errs := command("handoff", "--home", home); code != exitUnreachable || !strings.Contains(errs, "m1's manager is not running, and nothing was changed") || !strings.Contains(errs, "on the host of m2") || len(f.asked) > 0 {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	if err := os.Remove(filepath.Join(home, "raft", "apis.json")); err != nil {

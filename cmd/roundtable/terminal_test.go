@@ -211,7 +211,7 @@ func TestConfirm(t *testing.T) {
 		id, typed, want string
 		code            int
 	}{
-		{"m3", "y\n", "Remove m3 from mainnet-eu, leaving 2 members? It is not alive, and comes back only with a new invitation. [y/N] m3 is removed", exitDone},
+		{"m3", "y\n", "Remove m3 from mainnet-eu, leaving 2 members? It is not alive, and comes back only with a new invitation. [y/N] m3 was removed", exitDone},
 		{"m2", "n\n", "It is alive, a standby, and comes back only with a new invitation. [y/N] error: nothing was changed", exitFailed},
 		{"m2", "\n", "[y/N] error: nothing was changed", exitFailed},
 		{"m2", "\x04", "[y/N] \nerror: nothing was changed", exitFailed}, // ^D

@@ -228,7 +228,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	if err != nil {
 		return fmt.Errorf("manager: nodeos' own snapshots: %w", err)
 	}
-	say(0, "nodeos makes it; it is there when its block is irreversible")
+	say(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg().Backup.SnapshotTimeout.D(), errSnapshotLate)
 	defer cancel()
 	s, err := r.node.Client.CreateSnapshot(ctx)

@@ -31,7 +31,7 @@ systemctl start nodeos`)
 	m.until("nodeos answers", "roundtable attach --cluster prod --dry-run", "(?s)user eos, produces for mybp.*stopped: nodeos.service, when our window ends")
 	began := time.Now() // the restart above may have cost slots
 	m.run("roundtable attach --cluster prod --advertise old.example.org --yes")
-	m.until("the cluster produces", "roundtable status --check || true", "^ROUNDTABLE WARNING - there is only one member[^\n]*$")
+	m.until("the cluster produces", "roundtable status --check || true", "^ROUNDTABLE WARNING - there is only one member.*add two more$")
 	m.expect("ps -o user= -p $(systemctl show -P MainPID roundtable); systemctl is-enabled roundtable", "^eos\nenabled$")
 	m.expect("systemctl start nodeos 2>&1 || true; systemctl is-active nodeos || true", "(?s)Assertion failed.*inactive")
 	m.expect("runuser -u eos -- nodeos --config-dir /etc/nodeos --data-dir /home/eos/data 2>&1 || true", "Unknown option 'managed-by-roundtable'")

@@ -292,7 +292,7 @@ func TestPlanRolling(t *testing.T) {
 		"to one that it is not for":             {handing(restart).with(func(w *rolled) { w.op.Roll.Members, w.op.Roll.Done = []string{"a"}, nil }), "handoff to b"},
 		"to one that is fit":                    {handing(restart).sick("b"), "handoff to c"},
 		"not to one that nobody has confirmed":  {handing(restart).sick("b").with(unconfirmed("c")), "wait: nobody to hand production over to: b is sick; c was invited with a token, and has no vote yet"},
-		"not to one that is kept from it":       {handing(restart).sick("b").with(func(w *rolled) { m := w.s.Members["c"]; m.NoFailover = true; w.s.Members["c"] = m }), "wait: nobody to hand production over to: b is sick; c is set nofailover"},
+		"not to one that is kept from it":       {handing(restart).sick("b").with(func(w *rolled) { m := w.s.Members["c"]; m.NoFailover = true; w.s.Members["c"] = m }), "wait: nobody to hand production over to: b is sick; c has nofailover set"},
 		"to nobody, for long":                   {handing(restart).sick("b").sick("c").later(51 * time.Second), "failed: nobody to hand production over to: b is sick; c is sick"},
 		"from nobody":                           {handing(restart).with(func(w *rolled) { w.s.Lease.Released = true }), "wait: nobody holds the lease"},
 		"it is on its way":                      {handing(restart).tried(fsm.Running, "b"), `wait: handoff 60 to b, at "verify"`},
