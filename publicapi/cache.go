@@ -108,11 +108,9 @@ func keep(path string, body []byte, final uint32) (canonical string, ttl time.Du
 
 // entry is a kept answer.
 type entry struct {
-	key    string
-	status int
-	kind   string // its Content-Type
-	body   []byte
-	until  time.Time
+	answer
+	key   string
+	until time.Time
 }
 
 func (e *entry) size() int64 { return int64(len(e.key) + len(e.body) + overhead) }
@@ -177,58 +175,47 @@ func (c *cache) drop(at *list.Element) {
 	c.size -= e.size()
 }
 
-// fromCache answers a read whose answer may be kept. Of the same requests at one time one gets to the node. It reports false if the request must go
-// its own way: the answer is too large.
-func (s *Server) fromCache(w http.ResponseWriter, r *http.Request, path, body string, ttl, limit time.Duration) bool {
-	key := path + body
-	e := s.cache.get(key, time.Now())
-	if e != nil {
+// fromCache answers a cacheable read, given its canonical body. Of concurrent equal requests, one reaches the node. It returns false if the
+// response is too large to share.
+func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl time.Duration) (answer, bool) {
+	key := q.path + canonical
+	if e := s.cache.get(key, time.Now()); e != nil {
 		s.outcomes.Add(byCache, 1)
-		e.write(w)
-		return true
+		return e.answer, true
 	}
-	passed := r.Header.Get(forwarded) != ""
-	if passed {
-		key = forwarded + key // it must not wait for an answer that comes from the member that asks
+	flight := key
+	if q.forwarded {
+		flight = forwarded + key // it must not wait for an answer that comes from the member that asks
 	}
-	found, err, _ := s.flights.Do(key, func() (any, error) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), limit) // the first client may go, the others still wait
-		defer cancel()
-		return s.fetch(ctx, path, body, ttl, passed)
+	q.body = []byte(canonical)
+	found, err, _ := s.flights.Do(flight, func() (any, error) {
+		e, err := s.fetch(context.WithoutCancel(ctx), q) // the first client may leave while the others still wait
+		if e != nil && e.status == http.StatusOK {
+			e.key, e.until = key, time.Now().Add(ttl)
+			s.cache.put(e)
+		}
+		return e, err
 	})
 	if err != nil {
-		s.fail(w, r, err)
-		return true
+		return s.fail(q, err), true
 	}
-	if e, _ = found.(*entry); e == nil {
-		return false
+	if e, _ := found.(*entry); e != nil {
+		return e.answer, true
 	}
-	e.write(w)
-	return true
+	return answer{}, false
 }
 
-// fetch asks a node and keeps a good answer. It returns nil if that is too large.
-func (s *Server) fetch(ctx context.Context, path, body string, ttl time.Duration, passed bool) (*entry, error) {
-	resp, err := s.relay.RoundTrip(request(ctx, path, true, passed, []byte(body)))
+// fetch reads a node's whole response. It returns nil if that is too large.
+func (s *Server) fetch(ctx context.Context, q query) (*entry, error) {
+	a, err := s.relay.ask(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxEntry+1))
-	if err != nil || len(text) > maxEntry {
-		return nil, err
+	defer a.close()
+	if a.stream != nil {
+		if a.body, err = io.ReadAll(io.LimitReader(a.stream, maxEntry+1)); err != nil || len(a.body) > maxEntry {
+			return nil, q.cause(ctx, err)
+		}
 	}
-	e := &entry{key: path + body, status: resp.StatusCode, kind: resp.Header.Get("Content-Type"), body: text, until: time.Now().Add(ttl)}
-	if e.status == http.StatusOK {
-		s.cache.put(e)
-	}
-	return e, nil
-}
-
-func (e *entry) write(w http.ResponseWriter) {
-	h := w.Header()
-	h["Content-Type"] = []string{e.kind}
-	h["Content-Length"] = []string{strconv.Itoa(len(e.body))}
-	w.WriteHeader(e.status)
-	_, _ = w.Write(e.body)
+	return &entry{answer: answer{status: a.status, kind: a.kind, body: a.body}}, nil
 }

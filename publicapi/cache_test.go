@@ -47,7 +47,7 @@ func TestCacheIsBounded(t *testing.T) {
 	c := new(cache)
 	c.bound(10 * (1000 + overhead + 2))
 	put := func(key string) {
-		c.put(&entry{key: key, body: make([]byte, 1000), until: now.Add(time.Second)})
+		c.put(&entry{key: key, answer: answer{body: make([]byte, 1000)}, until: now.Add(time.Second)})
 	}
 	for i := range 10 {
 		put(fmt.Sprintf("%02d", i))

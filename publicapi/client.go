@@ -1,11 +1,12 @@
 package publicapi
 
 import (
-	"bytes"
+	"context"
+	"io"
 	"net"
 	"net/http"
+	"net/http/httputil"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -24,7 +25,7 @@ func (l *limited) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		if l.server.connections.Add(1) <= int64(l.server.rules.Load().Connections) {
-			return &client{Conn: conn, server: l.server}, nil
+			return newClient(newSocket(conn), l.server), nil
 		}
 		l.server.connections.Add(-1)
 		l.server.outcomes.Add(tooMany, 1)
@@ -32,20 +33,23 @@ func (l *limited) Accept() (net.Conn, error) {
 	}
 }
 
-// client is a connection under net/http. While net/http waits there for the next request, reads whose answer is kept are answered here, with one
-// Write. It never decides where a request ends: only text that is one whole plain request is looked at, and once anything else came, all of the
-// connection is net/http's.
+// client is a connection under net/http. While net/http waits for the next request, Read answers plain requests itself, at half the CPU time. It
+// never decides where a request ends: it only handles text that is exactly one plain request, and after anything else it leaves the connection to
+// net/http for good.
 type client struct {
 	net.Conn
 	server *Server
 	once   sync.Once
+	busy   chan struct{} // full while Read answers a request; net/http sees the connection as idle then
 
 	// Used by net/http's goroutines for this connection, of which one at a time reads.
 	phase   phase
-	renewed time.Time // when the deadline was set here, since net/http did last
+	renewed time.Time // when Read last set the deadline; zero if net/http did
 	out     []byte
+}
 
-	writing sync.Mutex // Close waits for an answer under way
+func newClient(conn net.Conn, s *Server) *client {
+	return &client{Conn: conn, server: s, busy: make(chan struct{}, 1)}
 }
 
 type phase uint8
@@ -66,7 +70,7 @@ func (c *client) Read(b []byte) (int, error) {
 		if n == 0 || c.phase == other {
 			return n, err
 		}
-		q, plain := parse(b[:n])
+		q, plain := parseRequest(b[:n])
 		if c.phase == given || !plain { // a part of a request, or another one before the answer
 			c.phase = other
 			return n, err
@@ -85,48 +89,73 @@ func (c *client) rest() {
 	}
 }
 
-// answer answers a request if its answer is kept. It reports false if nothing was sent.
+// answer answers a request, or returns false to leave it to net/http. That includes requests that must wait for the node, because only net/http
+// notices that their client has gone.
 func (c *client) answer(q query) bool {
 	s, began := c.server, time.Now()
 	set := s.rules.Load()
-	if _, known := set.paths[q.path]; !known || set.Cache <= 0 {
+	read, known := set.paths[q.path]
+	if !known || !read || s.relay.full() {
 		return false
 	}
-	canonical, ttl := keep(q.path, q.body, s.final.Load())
-	if ttl == 0 || s.Closed() != "" {
-		return false
+	c.busy <- struct{}{}
+	defer func() { <-c.busy }()
+	q.read, q.deadline = read, began.Add(set.Timeout)
+	a := s.answer(context.Background(), q, set)
+	defer a.close()
+	now := time.Now()
+	if now.Sub(c.renewed) > renewEvery {
+		c.renewed = now
+		_ = c.SetDeadline(now.Add(idleTime)) // if it fails, so does Write
 	}
-	e := s.cache.get(q.path+canonical, began)
-	if e == nil || len(e.body) > smallBody {
-		return false
-	}
-	c.out = append(c.out[:0], "HTTP/1.1 200 OK\r\n"...)
-	if set.Origin != "" {
-		c.out = append(append(append(c.out, "Access-Control-Allow-Origin: "...), set.Origin...), "\r\n"...)
-	}
-	c.out = append(append(append(c.out, "Content-Type: "...), e.kind...), "\r\nContent-Length: "...)
-	c.out = append(strconv.AppendInt(c.out, int64(len(e.body)), 10), "\r\nDate: "...)
-	c.out = append(append(began.UTC().AppendFormat(c.out, http.TimeFormat), "\r\n\r\n"...), e.body...)
-
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	if began.Sub(c.renewed) > renewEvery {
-		c.renewed = began
-		_ = c.SetDeadline(began.Add(idleTime)) // the next Read or Write would fail as well
-	}
-	s.outcomes.Add(byCache, 1)
-	if _, err := c.Write(c.out); err != nil {
+	if err := c.send(&a, set.Origin, now); err != nil {
 		c.phase = other
-		_ = c.Conn.Close() // half an answer may have been sent
+		_ = c.Conn.Close() // the client must not mistake a part for the whole
 	}
 	s.seconds.Observe(time.Since(began))
 	return true
 }
 
-// Close closes it and gives its place back.
+// send writes a response, a small one with a single system call.
+func (c *client) send(a *answer, origin string, now time.Time) error {
+	out := strconv.AppendInt(append(c.out[:0], "HTTP/1.1 "...), int64(a.status), 10)
+	out = append(append(append(out, ' '), http.StatusText(a.status)...), "\r\nDate: "...)
+	out = append(now.UTC().AppendFormat(out, http.TimeFormat), crlf...)
+	add := func(name, value string) {
+		out = append(append(append(append(out, name...), ": "...), value...), crlf...)
+	}
+	if origin != "" {
+		add(allowOrigin, origin)
+	}
+	a.headers(add)
+	if a.length < 0 {
+		add("Transfer-Encoding", "chunked")
+	}
+	out = append(append(out, crlf...), a.body...)
+	if cap(out) <= smallBody {
+		c.out = out
+	}
+	if _, err := c.Write(out); err != nil || a.stream == nil {
+		return err
+	}
+	if a.length >= 0 {
+		_, err := io.Copy(c.Conn, a.stream)
+		return err
+	}
+	if _, err := io.Copy(httputil.NewChunkedWriter(c.Conn), a.stream); err != nil {
+		return err
+	}
+	_, err := io.WriteString(c.Conn, "0\r\n\r\n")
+	return err
+}
+
+// Close closes the connection and frees its place. It waits for a request in progress, but not beyond the server's shutdown period.
 func (c *client) Close() error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
+	select {
+	case c.busy <- struct{}{}:
+		defer func() { <-c.busy }()
+	case <-c.server.overdue:
+	}
 	c.once.Do(func() { c.server.connections.Add(-1) })
 	return c.Conn.Close()
 }
@@ -137,92 +166,3 @@ func watchState(conn net.Conn, state http.ConnState) {
 		c.rest()
 	}
 }
-
-// query is a plain request.
-type query struct {
-	path string
-	body []byte
-}
-
-// parse takes a text apart that is one whole plain request: every part is spelled as nearly all programs do, its length is beyond doubt, and
-// nothing in it asks for more than an answer. It reports false for all others.
-func parse(text []byte) (q query, plain bool) {
-	line, rest, ok := bytes.Cut(text, crlf)
-	if !ok {
-		return q, false
-	}
-	if line, ok = bytes.CutSuffix(line, []byte(" HTTP/1.1")); !ok {
-		return q, false
-	}
-	path, ok := bytes.CutPrefix(line, []byte("POST "))
-	if !ok {
-		if path, ok = bytes.CutPrefix(line, []byte("GET ")); !ok {
-			return q, false
-		}
-	}
-	if !spelled(path, "_/") {
-		return q, false
-	}
-	host, length := false, -1
-	for {
-		if line, rest, ok = bytes.Cut(rest, crlf); !ok {
-			return q, false
-		}
-		if len(line) == 0 {
-			break
-		}
-		colon := bytes.IndexByte(line, ':')
-		if colon <= 0 || !spelled(line[:colon], "-") {
-			return q, false
-		}
-		name, value := line[:colon], line[colon+1:]
-		for _, c := range value {
-			if c < ' ' || c > '~' {
-				return q, false
-			}
-		}
-		value = bytes.TrimLeft(value, " ")
-		switch len(name) {
-		case len("Host"):
-			if !bytes.EqualFold(name, []byte("Host")) {
-				break
-			}
-			if host || len(value) == 0 || !spelled(value, ".-:[]") {
-				return q, false
-			}
-			host = true
-		case len("Content-Length"):
-			if !bytes.EqualFold(name, []byte("Content-Length")) {
-				break
-			}
-			n, err := strconv.ParseUint(string(value), 10, 16)
-			if length >= 0 || err != nil {
-				return q, false
-			}
-			length = int(n)
-		case len("Connection"), len("Transfer-Encoding"), len("Expect"), len("Trailer"), len(forwarded):
-			if bytes.EqualFold(name, []byte("Connection")) && !bytes.EqualFold(value, []byte("keep-alive")) {
-				return q, false
-			}
-			for _, special := range []string{"Transfer-Encoding", "Expect", "Upgrade", "Trailer", forwarded} {
-				if strings.EqualFold(string(name), special) {
-					return q, false
-				}
-			}
-		}
-	}
-	return query{string(path), rest}, host && len(rest) == max(length, 0)
-}
-
-// spelled reports whether a text has nothing but letters, digits and some others.
-func spelled(text []byte, others string) bool {
-	for _, c := range text {
-		letter, digit := c|0x20 >= 'a' && c|0x20 <= 'z', c >= '0' && c <= '9'
-		if !letter && !digit && strings.IndexByte(others, c) < 0 {
-			return false
-		}
-	}
-	return true
-}
-
-var crlf = []byte("\r\n")

@@ -3,7 +3,6 @@ package publicapi
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -12,13 +11,13 @@ import (
 	"time"
 )
 
-// direct asks the node in the caller's goroutine. http.Transport has two more for each connection, and waking them costs more processor time than
-// the rest of a request. It is for reads only: one that fails on a connection that was open before is sent again on a new one.
+// direct sends requests to the node from the caller's goroutine. http.Transport has two more goroutines per connection, and waking them costs more
+// CPU time than the rest of a request. It is for reads only: a request that fails on a reused connection is repeated on a new one.
 type direct struct {
 	addr string
 
 	mu    sync.Mutex
-	spare []*line // connections without a request, the one used last at the end
+	spare []*line // idle connections, the most recently used last
 }
 
 // line is a connection to the node.
@@ -27,21 +26,21 @@ type line struct {
 	direct *direct
 	in     *bufio.Reader
 	out    []byte
-	since  time.Time // when it became spare
+	since  time.Time // when it became idle
 }
 
-// ask sends a read and returns the answer's head; its Body must be closed.
-func (d *direct) ask(ctx context.Context, path string, body []byte) (*http.Response, error) {
+func (d *direct) ask(ctx context.Context, q query) (answer, error) {
 	if l := d.take(); l != nil {
-		if resp, err := l.ask(ctx, path, body); err == nil || ctx.Err() != nil {
-			return resp, err
+		if a, err := l.ask(ctx, q); err == nil || q.expired(ctx) != nil {
+			return a, err
 		}
 	}
-	conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", d.addr)
+	conn, err := (&net.Dialer{Timeout: dialTime, Deadline: q.deadline}).DialContext(ctx, "tcp", d.addr)
 	if err != nil {
-		return nil, err
+		return answer{}, err
 	}
-	return (&line{Conn: conn, direct: d, in: bufio.NewReader(conn)}).ask(ctx, path, body)
+	conn = newSocket(conn)
+	return (&line{Conn: conn, direct: d, in: bufio.NewReader(conn)}).ask(ctx, q)
 }
 
 func (d *direct) take() *line {
@@ -76,66 +75,47 @@ func (d *direct) close() {
 	}
 }
 
-var errAnswer = errors.New("the node's answer makes no sense")
+// ask sends a read. The connection is kept for the next one if the response was plain and small.
+func (l *line) ask(ctx context.Context, q query) (answer, error) {
+	_ = l.SetDeadline(q.deadline) // if it fails, so does Write
+	stop := context.AfterFunc(ctx, func() { _ = l.Close() })
+	a, reusable, err := l.exchange(q)
+	if reusable && stop() {
+		l.direct.put(l)
+		return a, nil
+	}
+	a.afterward(func() {
+		stop()
+		_ = l.Close()
+	})
+	return a, err
+}
 
-func (l *line) ask(ctx context.Context, path string, body []byte) (*http.Response, error) {
-	stop := context.AfterFunc(ctx, func() { _ = l.SetDeadline(time.Unix(1, 0)) })
-	l.out = append(append(append(l.out[:0], "POST "...), path...), " HTTP/1.1\r\nHost: "...)
-	l.out = append(append(l.out, l.direct.addr...), "\r\nContent-Type: application/json\r\nContent-Length: "...) // nodeos refuses any other host
-	l.out = append(append(strconv.AppendInt(l.out, int64(len(body)), 10), "\r\n\r\n"...), body...)
-	_, err := l.Write(l.out)
+func (l *line) exchange(q query) (a answer, reusable bool, err error) {
+	l.out = append(append(append(l.out[:0], "POST "...), q.path...), " HTTP/1.1\r\nHost: "...)
+	l.out = append(append(l.out, l.direct.addr...), "\r\nContent-Type: "+jsonType+"\r\nContent-Length: "...) // nodeos refuses any other host
+	l.out = append(append(strconv.AppendInt(l.out, int64(len(q.body)), 10), "\r\n\r\n"...), q.body...)
+	_, err = l.Write(l.out)
 	if cap(l.out) > smallBody {
 		l.out = nil
 	}
-	var resp *http.Response
 	if err == nil {
-		resp, err = http.ReadResponse(l.in, nil)
-	}
-	if err == nil && resp.StatusCode < http.StatusOK {
-		err = errAnswer
+		_, err = l.in.Peek(1)
 	}
 	if err != nil {
-		stop()
-		_ = l.Close()
-		if ctx.Err() != nil {
-			err = ctx.Err()
+		return a, false, err
+	}
+	text, _ := l.in.Peek(l.in.Buffered()) // cannot fail
+	status, h, size, plain := parseResponse(text)
+	if !plain || h.length > smallAnswer {
+		resp, err := http.ReadResponse(l.in, nil) //nolint:bodyclose // ask closes the connection; Body.Close would read all of it first
+		if err == nil {
+			a, err = answerOf(resp)
 		}
-		return nil, err
+		return a, false, err
 	}
-	resp.Body = &answered{ReadCloser: resp.Body, ctx: ctx, line: l, stop: stop, again: !resp.Close}
-	return resp, nil
-}
-
-// answered is an answer's body. When all of it was read, its connection is spare.
-type answered struct {
-	io.ReadCloser
-	ctx   context.Context
-	line  *line
-	stop  func() bool
-	again bool
-	ended bool
-}
-
-// Read reads.
-func (a *answered) Read(b []byte) (int, error) {
-	n, err := a.ReadCloser.Read(b)
-	a.ended = err == io.EOF //nolint:errorlint // a Reader's own EOF
-	if err != nil && !a.ended && a.ctx.Err() != nil {
-		err = a.ctx.Err()
-	}
-	return n, err
-}
-
-// Close gives the connection back.
-func (a *answered) Close() error {
-	if a.line == nil {
-		return nil
-	}
-	l := a.line
-	a.line = nil
-	if a.stop() && a.ended && a.again && l.in.Buffered() == 0 {
-		l.direct.put(l)
-		return nil
-	}
-	return l.Close()
+	a = answer{status: status, kind: string(h.kind), body: make([]byte, h.length)}
+	_, _ = l.in.Discard(size) // cannot fail
+	_, err = io.ReadFull(l.in, a.body)
+	return a, err == nil && l.in.Buffered() == 0, err
 }

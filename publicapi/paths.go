@@ -49,7 +49,7 @@ var writes = []string{
 	"/v1/chain/send_transaction2",
 }
 
-// private are the parts of nodeos' API that control the node or tell of it. No configuration opens them.
+// private are the parts of nodeos' API that control the node or expose its internals. No configuration opens them.
 var private = []string{"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet"}
 
 var pathPattern = regexp.MustCompile(`^/v1/([a-z][a-z0-9_]*)/([a-z][a-z0-9_]*)$`)
@@ -67,7 +67,7 @@ func CheckPath(path string) error {
 	case parts == nil:
 		return fmt.Errorf("%q %w", path, ErrPath)
 	case slices.Contains(private, parts[1]):
-		return fmt.Errorf("%q %w: /v1/%s/ controls the node or tells of it", path, ErrPrivate, parts[1])
+		return fmt.Errorf("%q %w: /v1/%s/ controls the node or exposes its internals", path, ErrPrivate, parts[1])
 	case parts[2] == "push_block":
 		return fmt.Errorf("%q %w: blocks come from peers", path, ErrPrivate)
 	}

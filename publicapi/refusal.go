@@ -1,9 +1,12 @@
 package publicapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
+
+	"roundtable/logkey"
 )
 
 // What became of a request, in the metrics.
@@ -50,8 +53,22 @@ func refusalOf(err error) *refusal {
 	return badBody
 }
 
-// refuse writes a refusal.
-func (s *Server) refuse(w http.ResponseWriter, r *refusal) {
+// fail returns the answer to a query that no node answered.
+func (s *Server) fail(q query, err error) answer {
+	switch {
+	case errors.Is(err, errClosed):
+		return s.refuse(closed)
+	case errors.Is(err, context.Canceled):
+		return s.refuse(gone)
+	case errors.Is(err, context.DeadlineExceeded):
+		return s.refuse(timeout)
+	}
+	s.cfg.Log.Debug("a request failed", "path", q.path, logkey.Err, err)
+	return s.refuse(broken)
+}
+
+// refuse counts a refusal and returns its answer.
+func (s *Server) refuse(r *refusal) answer {
 	s.outcomes.Add(r.outcome, 1)
 	type detail struct {
 		Message string `json:"message"`
@@ -70,7 +87,5 @@ func (s *Server) refuse(w http.ResponseWriter, r *refusal) {
 		Message string `json:"message"`
 		Error   reason `json:"error"`
 	}{r.status, http.StatusText(r.status), reason{Name: "exception", What: "unspecified", Details: []detail{{Message: r.text}}}})
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(r.status)
-	_, _ = w.Write(body)
+	return answer{status: r.status, kind: jsonType, closed: r == closed, body: body}
 }

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"sync"
 	"time"
 
@@ -19,10 +17,9 @@ import (
 const forwarded = "Roundtable-Forwarded"
 
 const (
-	dialTime    = time.Second
-	spareTime   = 30 * time.Second // that an unused connection to a node stays open
-	avoidFor    = 10 * time.Second // that a member is asked last after it did not answer
-	smallAnswer = 256 << 10        // bytes; such an answer is read before it is passed on, so that another member can be asked if it breaks off
+	dialTime  = time.Second
+	spareTime = 30 * time.Second // that an unused connection to a node stays open
+	avoidFor  = 10 * time.Second // that a member is asked last after it did not answer
 )
 
 var errClosed = errors.New("no node is ready")
@@ -53,115 +50,102 @@ func (r *relay) close() {
 	r.direct.close()
 }
 
-// RoundTrip returns the first answer.
-func (r *relay) RoundTrip(req *http.Request) (*http.Response, error) {
+// ask returns the first answer.
+func (r *relay) ask(ctx context.Context, q query) (answer, error) {
 	s := r.server
-	_, read := req.Header[idempotent]
 	again := func(err error) bool {
 		var op *net.OpError
-		return req.Context().Err() == nil && (read || errors.As(err, &op) && op.Op == "dial")
+		return q.expired(ctx) == nil && (q.read || errors.As(err, &op) && op.Op == "dial")
 	}
 	failed := errClosed
 	if s.Closed() == "" {
-		resp, err := r.askNode(req, read)
+		a, err := r.askNode(ctx, q)
 		if err == nil {
 			s.outcomes.Add(byNode, 1)
-			return resp, nil
+			return a, nil
 		}
 		if failed = err; !again(err) {
-			return nil, err
+			return answer{}, q.cause(ctx, err)
 		}
 	}
-	if req.Header.Get(forwarded) != "" {
-		return nil, errClosed
+	if q.forwarded {
+		return answer{}, errClosed
 	}
 	for _, addr := range r.order(s.cfg.Members()) {
-		resp, err := r.ask(req, addr)
+		a, err := r.post(ctx, q, addr)
 		switch {
-		case err == nil && resp.Header.Get(forwarded) == "":
+		case err == nil && !a.closed:
 			s.outcomes.Add(byMember, 1)
-			return resp, nil
+			return a, nil
 		case err == nil:
-			resp.Body.Close()
+			a.close()
 			continue
 		}
 		s.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, addr, logkey.Err, err)
 		if r.avoid(addr); !again(err) {
-			return nil, err
+			return answer{}, q.cause(ctx, err)
 		}
 	}
-	return nil, failed
+	return answer{}, failed
 }
 
-// askNode asks the local node, when there is a place.
-func (r *relay) askNode(req *http.Request, read bool) (*http.Response, error) {
+// full reports whether a request to the node would have to wait.
+func (r *relay) full() bool { return len(r.places) == cap(r.places) }
+
+// enter waits for a place at the node.
+func (r *relay) enter(ctx context.Context, deadline time.Time) error {
 	select {
 	case r.places <- struct{}{}:
-	case <-req.Context().Done():
-		return nil, req.Context().Err()
+		return nil
+	default: // start a timer only when needed
 	}
-	leave := func() { <-r.places }
-	var resp *http.Response
-	var err error
-	if read {
-		body, _ := req.GetBody() // never fails: it is in memory
-		text, _ := io.ReadAll(body)
-		if resp, err = r.direct.ask(req.Context(), req.URL.Path, text); err == nil {
-			resp, err = whole(resp)
-		}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	select {
+	case r.places <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// askNode asks the local node.
+func (r *relay) askNode(ctx context.Context, q query) (a answer, err error) {
+	if err := r.enter(ctx, q.deadline); err != nil {
+		return a, err
+	}
+	if q.read {
+		a, err = r.direct.ask(ctx, q)
 	} else {
-		resp, err = r.ask(req, r.server.cfg.Node)
+		a, err = r.post(ctx, q, r.server.cfg.Node)
 	}
+	a.afterward(func() { <-r.places })
+	return a, err
+}
+
+// post sends a query to the node or a member through net/http.
+func (r *relay) post(ctx context.Context, q query, addr string) (a answer, err error) {
+	ctx, cancel := context.WithDeadline(ctx, q.deadline)
+	defer a.afterward(cancel)
+	body := bytes.NewReader(bytes.Clone(q.body)) // the transport may read it after an early response, when q.body is reused
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+q.path, body)
 	if err != nil {
-		leave()
-		return nil, err
+		return a, err
 	}
-	resp.Body = &leaving{resp.Body, sync.OnceFunc(leave)}
-	return resp, nil
-}
-
-// leaving is a body whose end makes room for another request.
-type leaving struct {
-	io.ReadCloser
-	leave func()
-}
-
-// Close closes it.
-func (l *leaving) Close() error {
-	defer l.leave()
-	return l.ReadCloser.Close()
-}
-
-// ask sends a request to one address.
-func (r *relay) ask(req *http.Request, addr string) (*http.Response, error) {
-	out := req.WithContext(req.Context())                                              // a copy
-	out.URL, out.Host = &url.URL{Scheme: "http", Host: addr, Path: req.URL.Path}, addr // nodeos refuses any other name
+	req.Header.Set("Content-Type", jsonType)
+	if q.read {
+		req.Header["Idempotency-Key"] = nil // not sent; it lets the transport repeat the request on a broken connection
+	}
 	if addr != r.server.cfg.Node {
-		out.Header = req.Header.Clone()
-		out.Header.Set(forwarded, r.server.cfg.Self)
+		req.Header.Set(forwarded, r.server.cfg.Self)
 	}
-	if req.GetBody != nil {
-		out.Body, _ = req.GetBody() // never fails: it is in memory
-	}
-	resp, err := r.transport.RoundTrip(out)
+	resp, err := r.transport.RoundTrip(req)
 	if err != nil {
-		return nil, err
+		return a, err
 	}
-	return whole(resp)
-}
-
-// whole reads an answer, if it is not large.
-func whole(resp *http.Response) (*http.Response, error) {
-	if resp.ContentLength < 0 || resp.ContentLength > smallAnswer {
-		return resp, nil
-	}
-	defer resp.Body.Close()
-	body := make([]byte, resp.ContentLength)
-	if _, err := io.ReadFull(resp.Body, body); err != nil {
-		return nil, err
-	}
-	resp.Body = io.NopCloser(bytes.NewReader(body))
-	return resp, nil
+	a, err = answerOf(resp)
+	a.afterward(func() { _ = resp.Body.Close() })
+	return a, err
 }
 
 // avoid remembers that a member did not answer.
@@ -171,7 +155,7 @@ func (r *relay) avoid(addr string) {
 	r.silent[addr] = time.Now()
 }
 
-// order puts members that did not answer of late last.
+// order puts members that recently failed to answer last.
 func (r *relay) order(members []string) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -185,21 +169,4 @@ func (r *relay) order(members []string) []string {
 		}
 	}
 	return append(first, last...)
-}
-
-// fail answers a request that no node answered.
-func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
-	switch {
-	case errors.Is(err, errClosed):
-		w.Header().Set(forwarded, "closed")
-		w.Header().Set("Retry-After", "1")
-		s.refuse(w, closed)
-	case errors.Is(err, context.Canceled): // the client has gone
-		s.refuse(w, gone)
-	case errors.Is(err, context.DeadlineExceeded):
-		s.refuse(w, timeout)
-	default:
-		s.cfg.Log.Debug("a request failed", "path", r.URL.Path, logkey.Err, err)
-		s.refuse(w, broken)
-	}
 }

@@ -1,7 +1,6 @@
 package publicapi
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +30,8 @@ const (
 	smallBody   = 64 << 10 // bytes; of larger ones only a few are held at a time
 	largeBodies = 32
 )
+
+const allowOrigin = "Access-Control-Allow-Origin"
 
 // HealthPath answers 200 while the local node answers the public, and 503 with the reason while it does not.
 const HealthPath = "/v1/health"
@@ -72,6 +72,8 @@ type Server struct {
 	relay *relay
 	large chan struct{}
 
+	overdue chan struct{} // closed at the end of the shutdown period
+
 	cache   cache
 	flights singleflight.Group // equal reads under way
 	final   atomic.Uint32      // number of the node's last irreversible block
@@ -86,7 +88,7 @@ func New(cfg Config) *Server {
 	if cfg.Members == nil {
 		cfg.Members = func() []string { return nil }
 	}
-	s := &Server{cfg: cfg, large: make(chan struct{}, largeBodies), seconds: meter.NewHistogram(meter.Latencies)}
+	s := &Server{cfg: cfg, large: make(chan struct{}, largeBodies), overdue: make(chan struct{}), seconds: meter.NewHistogram(meter.Latencies)}
 	for _, outcome := range outcomes {
 		s.outcomes.Add(outcome, 0)
 	}
@@ -102,7 +104,7 @@ func (s *Server) configure(set Settings) {
 	s.rules.Store(&rules{set, allow(set.Paths)})
 }
 
-// Serve answers on a listener until ctx ends, and closes it. Requests under way then get a short time.
+// Serve answers on a listener until ctx ends, and closes it. Requests in progress then get a short time. Call it once.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTime, ReadTimeout: readTime, WriteTimeout: writeTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader, ConnState: watchState,
@@ -121,6 +123,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
 	defer cancel()
+	context.AfterFunc(closing, func() { close(s.overdue) })
 	if err := server.Shutdown(closing); err != nil {
 		return server.Close() // what a slow client still waited for
 	}
@@ -132,7 +135,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
 	set := s.rules.Load()
 	if set.Origin != "" {
-		w.Header().Set("Access-Control-Allow-Origin", set.Origin)
+		w.Header().Set(allowOrigin, set.Origin)
 	}
 	if r.URL.Path == HealthPath {
 		s.health(w)
@@ -141,60 +144,25 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path, known := set.paths.canonical(r.URL)
 	switch {
 	case !known:
-		s.refuse(w, unknownPath)
+		s.refuse(unknownPath).write(w)
 		return
 	case r.Method == http.MethodOptions:
 		s.preflight(w, set)
 		return
 	case r.Method != http.MethodPost && r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD, POST, OPTIONS")
-		s.refuse(w, wrongMethod)
+		s.refuse(wrongMethod).write(w)
 		return
 	}
 	body, release, err := s.read(w, r)
 	defer release()
 	if err != nil {
-		s.refuse(w, refusalOf(err))
+		s.refuse(refusalOf(err)).write(w)
 		return
 	}
-	if canonical, ttl := keep(path, body, s.final.Load()); ttl > 0 && set.Cache > 0 && s.Closed() == "" && s.fromCache(w, r, path, canonical, ttl, set.Timeout) {
-		s.seconds.Observe(time.Since(began))
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), set.Timeout)
-	defer cancel()
-	resp, err := s.relay.RoundTrip(request(ctx, path, set.paths[path], r.Header.Get(forwarded) != "", body))
-	if err != nil {
-		s.fail(w, r, err)
-	} else {
-		pass(w, resp)
-	}
+	q := query{path: path, body: body, read: set.paths[path], forwarded: r.Header.Get(forwarded) != "", deadline: time.Now().Add(set.Timeout)}
+	s.answer(r.Context(), q, set).write(w)
 	s.seconds.Observe(time.Since(began))
-}
-
-// idempotent is a header that net/http does not send without a value: with it a request may be repeated on a connection that broke.
-const idempotent = "Idempotency-Key"
-
-// request is what the node is asked, whatever the client's method and header were: nodeos takes any method and looks at no header.
-func request(ctx context.Context, path string, read, passed bool, body []byte) *http.Request {
-	header := http.Header{"Content-Type": {"application/json"}}
-	if read {
-		header[idempotent] = nil
-	}
-	if passed {
-		header.Set(forwarded, "yes")
-	}
-	r := &http.Request{
-		Method: http.MethodPost, URL: &url.URL{Scheme: "http", Path: path}, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: header,
-		ContentLength: int64(len(body)), GetBody: func() (io.ReadCloser, error) {
-			if len(body) == 0 {
-				return http.NoBody, nil
-			}
-			return io.NopCloser(bytes.NewReader(body)), nil
-		},
-	}
-	r.Body, _ = r.GetBody()
-	return r.WithContext(ctx)
 }
 
 // read reads a body. release must be called when it is no longer needed.
@@ -218,34 +186,12 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request) (body []byte, rele
 	return append(body, rest...), release, err
 }
 
-// ownHeaders are not passed on: the answer has its own, or they are about the connection to the node.
-var ownHeaders = map[string]bool{
-	"Access-Control-Allow-Origin": true, "Access-Control-Allow-Headers": true, "Access-Control-Allow-Credentials": true, "Access-Control-Max-Age": true,
-	"Connection": true, "Keep-Alive": true, "Proxy-Connection": true, "Proxy-Authenticate": true, "Te": true, "Trailer": true, "Transfer-Encoding": true,
-	"Upgrade": true, forwarded: true,
-}
-
-// pass passes on an answer.
-func pass(w http.ResponseWriter, resp *http.Response) {
-	defer resp.Body.Close()
-	h := w.Header()
-	for name, values := range resp.Header {
-		if !ownHeaders[name] {
-			h[name] = values
-		}
-	}
-	w.WriteHeader(resp.StatusCode)
-	if _, err := io.Copy(w, resp.Body); err != nil {
-		panic(http.ErrAbortHandler) // the client must not take a part for the whole
-	}
-}
-
 func (s *Server) preflight(w http.ResponseWriter, set *rules) {
 	if set.Origin != "" {
 		w.Header().Set("Access-Control-Allow-Headers", "Content-Type")
 		w.Header().Set("Access-Control-Max-Age", "7200")
 	}
-	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Type", jsonType)
 	_, _ = io.WriteString(w, "{}")
 }
 
