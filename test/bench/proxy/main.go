@@ -23,22 +23,25 @@ import (
 )
 
 func main() {
-	if len(os.Args) > 1 { // this program also is the node and the public API
+	if len(os.Args) > 1 { // this program is also three of the servers
 		switch os.Args[1] {
 		case "nodeos":
 			os.Exit(sim.Main(os.Args[2:]))
 		case "public":
-			if err := public(os.Args[2], os.Args[3]); err != nil {
-				fmt.Fprintln(os.Stderr, err)
-				os.Exit(1)
-			}
-			return
+			exit(public(os.Args[2], os.Args[3]))
+		case ceiling:
+			exit(constant(os.Args[2]))
 		}
 	}
-	if err := run(); err != nil {
+	exit(run())
+}
+
+func exit(err error) {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+	os.Exit(0)
 }
 
 // question is a kind of request and who is asked.
@@ -55,10 +58,11 @@ const (
 	ours    = "roundtable"
 	nginx   = "nginx"
 	haproxy = "haproxy"
+	ceiling = "ceiling" // does no work, so it shows the most that wrk can measure on this machine
 )
 
 var questions = []question{
-	{"get_info, cached", "/v1/chain/get_info", "", []string{node, ours, nginx}},
+	{"get_info, cached", "/v1/chain/get_info", "", []string{node, ours, nginx, ceiling}},
 	{"irreversible block, cached", "/v1/chain/get_block", `{"block_num_or_id":2}`, []string{node, ours, nginx}},
 	{"get_producer_schedule, not cached", "/v1/chain/get_producer_schedule", "", []string{node, ours, nginx, haproxy}},
 }
@@ -186,6 +190,8 @@ func report(got map[string]map[string][]figure, genuine bool) {
 		}
 		line(q.name+": times nginx", median(q.name, ours).rate/median(q.name, nginx).rate, 0.8, false)
 	}
-	q := questions[2].name
+	q := questions[0].name
+	fmt.Fprintf(w, "%-60s%6.2f\n", q+": times the ceiling", median(q, ours).rate/median(q, ceiling).rate)
+	q = questions[2].name
 	line(q+": p99, times HAProxy", float64(median(q, ours).p99)/float64(median(q, haproxy).p99), 1.5, true)
 }

@@ -84,7 +84,7 @@ func serve(ctx context.Context, dir, program string) (all map[string]server, end
 	}
 	addrs := map[string]string{}
 	all = map[string]server{}
-	for _, name := range []string{node, ours, nginx, haproxy, "p2p"} {
+	for _, name := range []string{node, ours, nginx, haproxy, ceiling, "p2p"} {
 		port, err := drill.FreePort()
 		if err != nil {
 			return nil, end, err
@@ -166,6 +166,7 @@ listen api
 	}{
 		{node, append(nodeos, "--config-dir", dir, "--data-dir", filepath.Join(dir, "data"), "--genesis-json", filepath.Join(dir, "genesis.json"), "-e")},
 		{ours, []string{self, "public", addrs[node], addrs[ours]}},
+		{ceiling, []string{self, ceiling, addrs[ceiling]}},
 		{nginx, []string{nginx, "-p", dir, "-c", "nginx.conf"}},
 		{haproxy, []string{haproxy, "-db", "-f", filepath.Join(dir, "haproxy.cfg")}},
 	} {
@@ -214,6 +215,31 @@ func answers(ctx context.Context, addr string) error {
 		case <-ctx.Done():
 			return err
 		}
+	}
+}
+
+// constant answers every read from a connection with the same bytes, as many as get_info has. It parses nothing.
+func constant(listen string) error {
+	runtime.GOMAXPROCS(1) // wrk needs the other core of two
+	const size = 900
+	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%*s", size, size, "")
+	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", listen)
+	if err != nil {
+		return err
+	}
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		go func() {
+			defer conn.Close()
+			for request := make([]byte, 4096); err == nil; {
+				if _, err = conn.Read(request); err == nil {
+					_, err = conn.Write(response)
+				}
+			}
+		}()
 	}
 }
 
