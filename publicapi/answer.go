@@ -32,7 +32,7 @@ func (q query) expired(ctx context.Context) error {
 	return context.DeadlineExceeded
 }
 
-// cause returns why the query expired in place of the I/O error that this has caused.
+// cause replaces an I/O error with the timeout or cancellation behind it, if any.
 func (q query) cause(ctx context.Context, err error) error {
 	if err == nil {
 		return nil

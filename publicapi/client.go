@@ -33,7 +33,7 @@ func (l *limited) Accept() (net.Conn, error) {
 	}
 }
 
-// client is a connection under net/http. While net/http waits for the next request, Read answers plain requests itself, at half the CPU time. It
+// client is a connection under net/http. While net/http waits for the next request, Read answers plain reads itself, at half the CPU time. It
 // never decides where a request ends: it only handles text that is exactly one plain request, and after anything else it leaves the connection to
 // net/http for good.
 type client struct {
@@ -89,18 +89,17 @@ func (c *client) rest() {
 	}
 }
 
-// answer answers a request, or returns false to leave it to net/http. That includes requests that must wait for the node, because only net/http
+// answer answers a read, or returns false to leave the request to net/http. That includes reads that must wait for the node, because only net/http
 // notices that their client has gone.
 func (c *client) answer(q query) bool {
 	s, began := c.server, time.Now()
 	set := s.rules.Load()
-	read, known := set.paths[q.path]
-	if !known || !read || s.relay.full() {
+	if q.read = set.paths[q.path]; !q.read || s.relay.full() {
 		return false
 	}
 	c.busy <- struct{}{}
 	defer func() { <-c.busy }()
-	q.read, q.deadline = read, began.Add(set.Timeout)
+	q.deadline = began.Add(set.Timeout)
 	a := s.answer(context.Background(), q, set)
 	defer a.close()
 	now := time.Now()

@@ -13,7 +13,7 @@ import (
 // socket is a connection that reads and writes without notifying the Go scheduler. That is safe because its descriptor is non-blocking: waits still
 // go through the network poller, with deadlines. A regular system call wakes the runtime's monitor thread, which moves the other goroutines to a new
 // thread if the call takes 20 µs. A write to a local process often takes that long, because the kernel runs the receiver first. Avoiding
-// that saves a fifth of the CPU time of an uncached read.
+// that saves almost a fifth of the CPU time of an uncached read.
 type socket struct {
 	net.Conn
 	raw     syscall.RawConn
@@ -24,7 +24,7 @@ type socket struct {
 type transfer struct {
 	trap, flags uintptr
 	streak      atomic.Uint32         // reads since the socket was last empty
-	try         func(fd uintptr) bool // the method call, bound once
+	try         func(fd uintptr) bool // t.call, stored to avoid an allocation per use
 
 	mu     sync.Mutex
 	buffer []byte
