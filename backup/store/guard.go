@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -126,7 +127,7 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 		return errThere
 	case len(there) > 1: // writers were cut off before they took theirs back, or are about to
 		for _, newer := range there[:len(there)-1] {
-			if err := b.eraseVersion(ctx, name, newer); err != nil {
+			if err := b.withdraw(ctx, name, newer); err != nil {
 				return err
 			}
 		}
@@ -142,7 +143,7 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 			return err
 		}
 		if len(there) == 0 || there[len(there)-1] != own {
-			if err := b.eraseVersion(ctx, name, own); err != nil {
+			if err := b.withdraw(ctx, name, own); err != nil {
 				return err
 			}
 			return errContended
@@ -150,6 +151,18 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 		rest(ctx, pause)
 	}
 	return errContended
+}
+
+// withdraw deletes a version that lost. Another writer may have deleted it first, which some stores report as an error.
+func (b *s3Bucket) withdraw(ctx context.Context, name, version string) error {
+	err := b.eraseVersion(ctx, name, version)
+	if err == nil {
+		return nil
+	}
+	if left, listErr := b.versions(ctx, name); listErr == nil && !slices.Contains(left, version) {
+		return nil
+	}
+	return err
 }
 
 // versions returns those of an object since it was last deleted, the newest first.

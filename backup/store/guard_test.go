@@ -125,6 +125,39 @@ func TestLeftVersions(t *testing.T) {
 	}
 }
 
+// TestVersionAlreadyGone: two writers may delete the same version, and some stores answer the second one with an error.
+func TestVersionAlreadyGone(t *testing.T) {
+	for _, gone := range []bool{true, false} {
+		mock := &s3Mock{versioned: true}
+		b := open(t, mock.url(t, "kept"), now)
+		if err := b.Put(t.Context(), "packs/first", nil); err != nil { // finds out that there are no conditions
+			t.Fatal(err)
+		}
+		bucket := b.driver.(*cloud).remote.(*s3Bucket)
+		for _, body := range []string{"oldest", "newer"} {
+			if _, err := bucket.put(t.Context(), "format", []byte(body), byVersion); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var once atomic.Bool
+		mock.before = func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method != http.MethodDelete || !once.CompareAndSwap(false, true) {
+				return false
+			}
+			if gone {
+				if err := bucket.eraseVersion(t.Context(), "format", r.URL.Query().Get("versionId")); err != nil {
+					t.Error(err)
+				}
+			}
+			s3Refuse(w, http.StatusBadRequest, "InvalidArgument")
+			return true
+		}
+		if err := b.Put(t.Context(), "format", []byte("late")); err == nil || errors.Is(err, backup.ErrExists) != gone {
+			t.Errorf("gone: %v: %v", gone, err)
+		}
+	}
+}
+
 // TestTwoWriters: two processes make the same repository and the same backup at the same time, on buckets without conditional writes. One backup
 // comes out of it, whole.
 func TestTwoWriters(t *testing.T) {
