@@ -216,10 +216,16 @@ func TestVersionsOnServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(to); r.Out.Host = r.In.Host /* it is signed */ }}
+	var oneRequest sync.Mutex
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut && r.Header.Get("If-None-Match") != "" {
 			s3Refuse(w, http.StatusNotImplemented, "NotImplemented")
 			return
+		}
+		// Each S3 request is atomic, but versitygw deletes a version in several steps, without a lock. Writers still interleave between requests.
+		if r.Method == http.MethodPut || r.Method == http.MethodDelete || r.URL.Query().Has("versions") {
+			oneRequest.Lock()
+			defer oneRequest.Unlock()
 		}
 		forward.ServeHTTP(w, r)
 	}))
