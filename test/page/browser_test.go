@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"roundtable/drill"
 )
 
 // browser is a headless Chromium, driven over the WebDriver protocol.
@@ -41,13 +43,18 @@ func openBrowser(t *testing.T) *browser {
 		}
 		t.Skip(missing)
 	}
+	port, err := drill.FreePort() // with port 0 it binds one number on both IPv6 and IPv4, and exits if the second is taken
+	if err != nil {
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	cmd := exec.CommandContext(ctx, driver, "--port=0")
+	cmd := exec.CommandContext(ctx, driver, fmt.Sprintf("--port=%d", port))
 	cmd.Env = append(os.Environ(), "HOME="+t.TempDir())
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
+	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -57,13 +64,15 @@ func openBrowser(t *testing.T) *browser {
 	})
 	b := &browser{t: t}
 	lines := bufio.NewScanner(out)
+	var printed []string
 	for b.session == "" && lines.Scan() {
+		printed = append(printed, lines.Text())
 		if m := startedOn.FindStringSubmatch(lines.Text()); m != nil {
 			b.session = "http://127.0.0.1:" + m[1] + "/session"
 		}
 	}
 	if b.session == "" {
-		t.Fatalf("chromedriver did not start: %v", lines.Err())
+		t.Fatalf("chromedriver did not start: %v: %q", lines.Err(), printed)
 	}
 	go func() {
 		for lines.Scan() { // nobody must wait for a full pipe

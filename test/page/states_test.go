@@ -42,9 +42,11 @@ func newStage(t *testing.T) *stage {
 			case v == nil:
 				w.WriteHeader(http.StatusBadGateway)
 			}
-			if err := json.NewEncoder(w).Encode(v); err != nil {
+			body, err := json.Marshal(v)
+			if err != nil {
 				t.Error(err)
 			}
+			_, _ = w.Write(body) // the browser may have left the page
 		}
 	}
 	mux := http.NewServeMux()
