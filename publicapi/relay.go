@@ -127,8 +127,10 @@ func (r *relay) askNode(ctx context.Context, q query) (a answer, err error) {
 func (r *relay) post(ctx context.Context, q query, addr string) (a answer, err error) {
 	ctx, cancel := context.WithDeadline(ctx, q.deadline)
 	defer a.afterward(cancel)
-	body := bytes.NewReader(bytes.Clone(q.body)) // the transport may read it after an early response, when q.body is reused
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+q.path, body)
+	if q.read { // its body may be in the client's read buffer, and the transport can still be sending it after an early response
+		q.body = bytes.Clone(q.body)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+q.path, bytes.NewReader(q.body))
 	if err != nil {
 		return a, err
 	}
