@@ -56,8 +56,8 @@ func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err
 	if !ok {
 		return nil, errors.New("drill: only the proxies can silence the peers of a real nodeos (hint: leave --netns out)")
 	}
-	w.mute(m, time.Now())
 	if !all {
+		w.mute(m, time.Now())
 		return func() {}, nil
 	}
 	w.mute(m, time.Now().Add(blockTime))

@@ -194,7 +194,7 @@ type flow struct {
 	link   link
 	chunks chan chunk
 	over   chan struct{} // closed when no more chunks are taken
-	born   time.Time
+	born   time.Time     // when the connection was made
 	opened time.Time     // when the first of it can arrive
 	ended  chan struct{} // closed when the sender has closed
 }
