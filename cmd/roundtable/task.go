@@ -79,7 +79,7 @@ func standingLine(b api.BackupStanding) string {
 	} else {
 		text += fmt.Sprintf("%s ago, %d good, %s stored", age(time.Duration(b.AgeSeconds*float64(time.Second))), b.Good, bytesOf(b.Stored))
 		if b.Verified == "" {
-			text += ", not verified since"
+			text += ", none re-verified"
 		}
 	}
 	for _, g := range []struct {
