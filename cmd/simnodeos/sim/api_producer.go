@@ -37,6 +37,11 @@ func (n *Node) createSnapshot([]byte) response {
 					httpDetail{err.Error(), "snapshot_scheduler.cpp", 190, "create_snapshot"})
 				return
 			}
+			if errors.Is(err, errForkedOut) {
+				answer <- failure(500, "Internal Service Error", 3170009, "snapshot_finalization_exception", "Snapshot Finalization Exception",
+					httpDetail{"Snapshotted block was forked out of the chain.  ID: " + at.id.String(), "pending_snapshot.hpp", 59, "finalize"})
+				return
+			}
 			if err != nil {
 				answer <- failure(500, "Internal Service Error", 3240000, "snapshot_exception", "Snapshot exception",
 					httpDetail{err.Error(), "producer_plugin.cpp", 1950, "create_snapshot"})

@@ -36,6 +36,9 @@ type errSnapshotExists string
 
 func (e errSnapshotExists) Error() string { return "snapshot named " + string(e) + " already exists" }
 
+// errForkedOut is nodeos' answer if another block of that height becomes irreversible (from its source, not recorded).
+var errForkedOut = errors.New("the block was forked out")
+
 // create writes a snapshot of the head under a pending name; done is called once its block becomes irreversible, which is
 // never while the chain stands still (fact 26), even if the head is irreversible already.
 func (s *snapshots) create(done func(*node, error)) {
@@ -103,14 +106,25 @@ func (s *snapshots) finish(n *node) {
 			kept = append(kept, p)
 			continue
 		}
-		path := s.node.snapshotPath(p.at.id, "")
-		err := os.Rename(s.node.snapshotPath(p.at.id, ".pending-"), path)
-		if err == nil {
-			s.node.logInfo(site{"pending_snapshot.hpp", 67, "finalize"}, "Snapshot created at block %d available at %s", p.at.num, path)
-		}
+		err := s.finalize(p.at, n)
 		for _, done := range p.done {
 			done(p.at, err)
 		}
 	}
 	s.pending = kept
+}
+
+// finalize gives the snapshot of a block its final name, or deletes it if the irreversible block lib has replaced that block.
+func (s *snapshots) finalize(at, lib *node) error {
+	pending, path := s.node.snapshotPath(at.id, ".pending-"), s.node.snapshotPath(at.id, "")
+	if at.num == lib.num && at.id != lib.id {
+		err := os.Remove(pending)
+		s.node.logInfo(site{"pending_snapshot.hpp", 57, "finalize"}, "Snapshot created at block id %s invalidated because block was forked out", at.id)
+		return errors.Join(errForkedOut, err)
+	}
+	if err := os.Rename(pending, path); err != nil {
+		return err
+	}
+	s.node.logInfo(site{"pending_snapshot.hpp", 67, "finalize"}, "Snapshot created at block %d available at %s", at.num, path)
+	return nil
 }
