@@ -254,7 +254,11 @@ func TestMachinesOfOneMember(t *testing.T) {
 	short(t)
 	t.Parallel()
 	tool(t, "prometheus")
-	b := start(t, drill.Options{})
+	b := &sandbox{box.New(t, built, drill.Options{})}
+	for _, m := range b.Members {
+		box.Edit(t, m, map[string]string{"crash_budget = 1000": "crash_budget = 5"})
+	}
+	b.Up()
 	m := b.bystander()
 	t.Run("node", func(t *testing.T) {
 		p := b.watch(t, slices.Concat(nodeStuck, nodeOff)...)
@@ -264,12 +268,13 @@ func TestMachinesOfOneMember(t *testing.T) {
 		p.fires(t, 30*time.Second, nodeStuck...)
 		p.onlyFired(t, nodeStuck...)
 		b.Whole()
-		for range 4 {
-			box.Eventually(t, 20*time.Second, "a node that runs", func(ctx context.Context) error { return b.NodeExit(ctx, m) })
-		}
+		b.crash(t, m, 3, "roundtable_node_restarts_total")
+		p.fires(t, 30*time.Second, "NodeCrashLoop")
+		b.crash(t, m, 1, "roundtable_node_state", `state="failed"`) // the pause before a restart can be too short for NodeDown
 		p.fires(t, 30*time.Second, nodeOff...)
 		p.onlyFired(t, slices.Concat(nodeStuck, nodeOff)...)
 	})
+	b.change(m, http.MethodPost, "/cluster/restart?wait=25s", `{"member":"`+m.ID+`"}`)
 	b.Whole()
 	t.Run("clock", func(t *testing.T) {
 		p := b.watch(t, clockOff...)
@@ -309,6 +314,19 @@ func TestMachinesOfOneMember(t *testing.T) {
 				t.Errorf("%s fired: %v", other, err)
 			}
 		}
+	})
+}
+
+// crash kills a member's node whenever it is up, until a metric of its manager reaches a value. Counting requests would be wrong: two can
+// reach the same dying process.
+func (b *sandbox) crash(t *testing.T, m *drill.Member, want float64, metric string, labels ...string) {
+	t.Helper()
+	box.Eventually(t, time.Minute, fmt.Sprint(metric, labels, " reaches ", want), func(ctx context.Context) error {
+		got, err := box.Metric(ctx, m, metric, labels...)
+		if err != nil || got >= want {
+			return err
+		}
+		return errors.Join(fmt.Errorf("it is %v", got), b.NodeExit(ctx, m))
 	})
 }
 
