@@ -85,6 +85,10 @@ func incidentOf(e fsm.Event, now int64) *incident {
 		i.from, i.to = e.Since, cmp.Or(e.Until, now)
 	case e.Kind == fsm.MemberLost, e.Kind == fsm.MemberBack:
 	case kind == "alarm", e.Kind == "backup.damaged":
+	case e.Kind == "cluster.recovered":
+		without, _, _ := strings.Cut(e.Text, ";")
+		i.Text = e.Subject + " recovered the cluster " + without
+		return i
 	case e.Kind == "operation.failed" || e.Kind == "operation.expired":
 		if strings.HasPrefix(e.Text, fsm.KindHandoff) { // it left production where it was, and who asked for it was told
 			return nil

@@ -86,3 +86,11 @@ func TestIncidents(t *testing.T) {
 		})
 	}
 }
+
+func TestRecoveryIsAnIncident(t *testing.T) {
+	s := newWorld(t).state.Recovered(fsm.Recovery{By: "c", Lost: []string{"b", "a"}, At: now.UnixMilli()})
+	const want = "c recovered the cluster without a, b"
+	if list := incidents(s.History, now.UnixMilli()); len(list) != 1 || list[0].Text != want {
+		t.Errorf("got %+v, want %q", list, want)
+	}
+}
