@@ -47,8 +47,9 @@ func TestThreeHosts(t *testing.T) {
 		t.Errorf("the chain has %d blocks of our producer and misses those of %v", signed, missed)
 	}
 	t.Run("Remove", func(t *testing.T) { c.in(t).remove() })
-	t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() })
-	t.Run("Leave", func(t *testing.T) { c.in(t).leave() })
+	if t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() }) { // otherwise the logs should end with the failure
+		t.Run("Leave", func(t *testing.T) { c.in(t).leave() })
+	}
 }
 
 // cluster is on the hosts bp1 to bp3, as in docs/install.md.
