@@ -277,12 +277,13 @@ func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) er
 }
 
 // settleLeft ends an abandoned swap if that does not require stopping the node: the new data is kept if the node is or was up with it; if the node is
-// down, the former data returns. Otherwise it is left for the next call. The caller holds Changing.
+// down, the former data returns. Otherwise it is left for the next call. A chain snapshot is settled only while the node runs: after a kill, the
+// next start needs it again (launchArgs). The caller holds Changing.
 func (r *Runner) settleLeft(ctx context.Context, s swap) error {
 	switch st := r.node.Supervisor.Status(); {
-	case s.Up, s.State == swapIn && st.State == node.StateRunning:
+	case s.Up && (s.Snapshot == "" || s.State != swapIn), s.State == swapIn && st.State == node.StateRunning:
 		return r.settle()
-	case st.State == node.StateFailed, st.State == node.StateStopped:
+	case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):
 		err := r.settleOther(ctx, s) // the node is down: this only prevents a start meanwhile
 		r.node.OrderStart()
 		return err

@@ -254,3 +254,32 @@ func TestNoReplayBesideARestore(t *testing.T) {
 		t.Error("it has ended")
 	}
 }
+
+// TestForgetKeepsTheSnapshotThatANodeNeeds: a node is killed after the restore of a chain snapshot, and the next start is interrupted once the
+// unusable data is cleared away. Without the snapshot, nodeos would begin a new chain in the empty folder.
+func TestForgetKeepsTheSnapshotThatANodeNeeds(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	ctx, v := t.Context(), r.runner
+	r.head(2)
+	made := r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, dataID))
+	r.restore(task(2, fsm.KindRestore, "", dataID))
+	if err := errors.Join(r.Supervisor.Stop(ctx), os.Remove(v.data("state", "chain_head.dat"))); err != nil { // as after a kill
+		t.Fatal(err)
+	}
+	if _, err := v.launchArgs(); err != nil || !r.lies().Empty() {
+		t.Fatalf("%v, %+v", err, r.lies())
+	}
+	if err := errors.Join(v.Forget(ctx, nobody), r.Supervisor.Start(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.head(0); got.ChainID != made.ChainID || got.HeadNum < made.Head {
+		t.Errorf("block #%d of chain %s, restored was #%d of %s", got.HeadNum, got.ChainID, made.Head, made.ChainID)
+	}
+	if err := v.Forget(ctx, nobody); err != nil {
+		t.Error(err)
+	}
+	if s, ok := v.unsettled(); ok {
+		t.Errorf("it is not settled: %+v", s)
+	}
+}
