@@ -37,7 +37,7 @@ var vaultMutants = []mutant{
 	},
 	{
 		name: "backup: the housekeeping stops a node", guard: neverHolder, file: "manager/nodebackup/check.go",
-		edits: []string{"case st.State == node.StateFailed, st.State == node.StateStopped:", "case true:"},
+		edits: []string{"case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):", "case true:"},
 		pkg:   "manager/nodebackup", by: []string{"TestForgetNeverStopsTheNode"},
 		world: "a node is stopped behind the back of whoever decides that, the holder's as well",
 	},
