@@ -136,9 +136,9 @@ func (w *world) revive(l life) error {
 
 // kill ends a member's processes like SIGKILL.
 func (w *world) kill(m *member) error {
-	w.hub.Unplug(m.id) // first, or the manager could still report its dead node and release the lease
 	m.gate.die()
 	m.node.die()
+	w.hub.Unplug(m.id)
 	close(m.process.dead)
 	m.frozen.thaw()
 	w.hub.Thaw(m.id)
