@@ -47,7 +47,7 @@ func TestThreeHosts(t *testing.T) {
 		t.Errorf("the chain has %d blocks of our producer and misses those of %v", signed, missed)
 	}
 	t.Run("Remove", func(t *testing.T) { c.in(t).remove() })
-	if t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() }) { // otherwise the logs should end with the failure
+	if t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() }) { // stop after a failure, so that the last log lines show it
 		t.Run("Leave", func(t *testing.T) { c.in(t).leave() })
 	}
 }
