@@ -26,6 +26,57 @@ func TestVirtualRemoveSelf(t *testing.T) {
 	}
 }
 
+// TestVirtualRemoveAfterHandoff: the removal of the former holder waits for the end of its handoff, but not forever.
+func TestVirtualRemoveAfterHandoff(t *testing.T) {
+	for _, c := range []struct {
+		verify time.Duration
+		want   error
+	}{{time.Second, nil}, {time.Minute, fsm.ErrBusy}} {
+		virtual(t, 3, func(w *world) error {
+			if err := w.leads("m2"); err != nil {
+				return err
+			}
+			handoff, err := w.transfer("m1", "m2")
+			if err != nil {
+				return err
+			}
+			leader := w.members["m2"]
+			finish := time.AfterFunc(c.verify, func() {
+				if _, err := leader.Propose(context.Background(), fsm.FinishOperation{ID: handoff, Step: fsm.StepStart, Outcome: fsm.Failed, Reason: "test"}, ""); err != nil {
+					t.Error(err)
+				}
+			})
+			defer finish.Stop()
+			err = w.remove("m3", "m1")
+			if s, _ := leader.View(); !errors.Is(err, c.want) || (s.Banned["m1"] != 0) != (c.want == nil) {
+				return fmt.Errorf("a handoff that ends after %s: error %w, bans %v", c.verify, err, s.Banned)
+			}
+			return nil
+		})
+	}
+}
+
+// transfer registers all members and runs a handoff up to the transfer of the lease. It returns the operation's id.
+func (w *world) transfer(from, to string) (handoff uint64, err error) {
+	incarnation := func(id string) string { return strings.Repeat(id[1:], 32) }
+	propose := func(by string, c fsm.Command) (index uint64) {
+		if err == nil {
+			index, err = w.members[by].Propose(context.Background(), c, "")
+		}
+		return index
+	}
+	for id := range w.members {
+		propose(id, fsm.PutMember{Member: fsm.Member{ID: id, Incarnation: incarnation(id), EntryVersion: fsm.EntryVersion}})
+	}
+	leader, deadline := w.leader(), time.Now().Add(time.Hour).UnixMilli()
+	propose(leader, fsm.Grant{Epoch: 1, Holder: from, Incarnation: incarnation(from), First: 1, Last: 2})
+	handoff = propose(leader, fsm.StartOperation{Name: fsm.KindHandoff, Handoff: &fsm.Handoff{To: to, When: "now"}, Deadline: deadline})
+	propose(leader, fsm.AdvanceOperation{ID: handoff, From: fsm.StepValidate, To: fsm.StepAwait, Assignee: from, Deadline: deadline})
+	propose(from, fsm.AdvanceOperation{ID: handoff, From: fsm.StepAwait, To: fsm.StepStop, Assignee: from, Deadline: deadline})
+	propose(from, fsm.Transfer{Epoch: 1, Incarnation: incarnation(from), Signed: 1, To: to, ToIncarnation: incarnation(to), Last: 3, Operation: handoff, Deadline: deadline})
+	return handoff, err
+}
+
 // TestVirtualReplacedLeader: a member catches up through the part of the log in which the current leader was removed.
 func TestVirtualReplacedLeader(t *testing.T) {
 	virtual(t, 3, func(w *world) error {

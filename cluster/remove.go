@@ -1,0 +1,130 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"roundtable/fsm"
+)
+
+// Remove removes a member from the group for an operator: first its record, then its entry in raft's configuration. Gossip
+// does not bring it back. Refused if the remaining live voters would be no quorum, or by the state (it holds the lease).
+// On a follower the request is forwarded to the leader. A leader that removes itself transfers the leadership first.
+func (c *Cluster) Remove(ctx context.Context, id string) error {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	index, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {
+		if s.leading {
+			return c.removeHere(ctx, id, Actor(ctx))
+		}
+		index, err := c.askLeader(ctx, s, request{Op: opRemove, Member: id, Actor: Actor(ctx)})
+		if id == c.cfg.ID && (err == nil || refusedWith(err, errBanned)) {
+			c.removed.Store(true)
+			return 0, nil // a removed member may get neither the response nor the entry
+		}
+		return index, err
+	})
+	if err != nil {
+		return err
+	}
+	return c.WaitIndex(ctx, index)
+}
+
+// answerTime is how long a member may take to answer a ping.
+const answerTime = time.Second
+
+// mayLoseVote returns an error if the group would have no quorum of live voters without a member's vote. It pings every
+// voter, since gossip takes seconds to notice a loss. It runs on the leader.
+func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
+	s, ok := c.server(id)
+	if !ok || s.Suffrage != raft.Voter {
+		return nil
+	}
+	in := membershipInput{self: c.cfg.ID, servers: c.servers(), nodes: map[string]Node{}, now: c.cfg.Now()}
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	var wg sync.WaitGroup
+	var mu sync.Mutex
+	for _, o := range c.otherVoters() {
+		wg.Go(func() {
+			if c.answers(ctx, o) {
+				mu.Lock()
+				in.nodes[string(o.ID)] = Node{Alive: true, Seen: in.now}
+				mu.Unlock()
+			}
+		})
+	}
+	wg.Wait()
+	if !in.safeWithout(id, 1) {
+		return fmt.Errorf("%w: without %s the live voters are no majority", ErrQuorum, id)
+	}
+	return nil
+}
+
+// handoffTail is how long a removal waits for the last steps of a handoff. They usually take a second.
+const handoffTail = 5 * time.Second
+
+// afterHandoff returns the state once a handoff that has moved the lease away from a member has ended, or after handoffTail.
+// A stopping holder exits right after the transfer, so its removal may arrive before the target's first block is verified.
+func (c *Cluster) afterHandoff(ctx context.Context, id string) *fsm.State {
+	ctx, cancel := context.WithTimeout(ctx, handoffTail)
+	defer cancel()
+	for {
+		state, changed := c.View()
+		if o, ok := state.HandoffOf(id); !ok || o.Handoff.From != id || state.Lease.Holder == id {
+			return state
+		}
+		select {
+		case <-ctx.Done():
+			return state
+		case <-changed:
+		}
+	}
+}
+
+// removeHere removes and bans a member, on the leader. Repeating it is harmless.
+func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, error) {
+	state := c.afterHandoff(ctx, id)
+	_, recorded := state.Members[id]
+	s, listed := c.server(id)
+	if !recorded && !listed {
+		return 0, fmt.Errorf("%w: %s", ErrUnknownMember, id)
+	}
+	// A change that will be refused must have no side effects, such as a new leader.
+	if err := c.mayLoseVote(ctx, id); err != nil {
+		return 0, err
+	}
+	if o, ok := state.HandoffOf(id); ok {
+		return 0, &fsm.Refusal{Rule: fsm.ErrBusy.Rule, Message: fmt.Sprintf("%s: %s %d from %s to %s names the member", fsm.ErrBusy.Message, o.Kind, o.ID, o.Handoff.From, o.Handoff.To), Hint: fsm.ErrBusy.Hint}
+	}
+	entry := fsm.Entry{Index: state.Index + 1, At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Actor: actor, Command: fsm.RemoveMember{ID: id, Ban: true}}
+	if _, tried := state.Apply(entry); recorded && tried.Err != nil {
+		return 0, tried.Err
+	}
+	if id == c.cfg.ID {
+		if err := c.transferHere(ctx, ""); err != nil {
+			return 0, err
+		}
+		return 0, notAppended(errNotLeading) // the retry goes to the new leader
+	}
+	var index uint64
+	if recorded || state.Banned[id] == 0 {
+		var err error
+		index, err = c.appendEntry(ctx, entry)
+		if err != nil && !errors.Is(err, fsm.ErrMember) {
+			return 0, err
+		}
+	}
+	if listed {
+		if err := c.wait(ctx, func() raft.Future { return c.raft.RemoveServer(s.ID, 0, 0) }); err != nil {
+			return 0, unknownOutcome(err)
+		}
+	}
+	c.gossip.forget(id)
+	return index, nil
+}
