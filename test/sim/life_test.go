@@ -63,7 +63,7 @@ func (w *world) start(m *member) error {
 	if m.cluster, err = cluster.Open(context.Background(), c); err != nil {
 		return err
 	}
-	ops.Cluster, ops.Lease, ops.Hold = group{m.cluster, m.id, m.frozen, w.history}, m.manager, conf.Hold
+	ops.Cluster, ops.Lease, ops.Hold = group{m.cluster, m.process, m.id, w.history}, m.manager, conf.Hold
 	m.manager.SetCluster(ops.Cluster)
 	m.operations = operations.New(ops)
 	m.config.Join = nil // from the second start on it knows the others, as from the file in a real folder
@@ -96,10 +96,8 @@ func (w *world) start(m *member) error {
 // exits handles a manager's report that it and its node must exit: allowed for a stalled disk and for a clock jump.
 func (w *world) exits(l life, g *gate, err error) {
 	m := l.of
-	select {
-	case <-l.dead:
+	if l.killed() {
 		return
-	default:
 	}
 	w.mu.Lock()
 	lately := time.Since(m.thawed) < 5*time.Second // it was frozen itself when its disk's stall ended
@@ -134,12 +132,12 @@ func (w *world) revive(l life) error {
 	return w.start(m)
 }
 
-// kill ends a member's processes like SIGKILL.
+// kill ends a member's processes like SIGKILL. The manager dies first, or it could notice the loss of its node and release the lease.
 func (w *world) kill(m *member) error {
-	m.gate.die()
-	m.node.die()
 	w.hub.Unplug(m.id)
 	close(m.process.dead)
+	m.gate.die()
+	m.node.die()
 	m.frozen.thaw()
 	w.hub.Thaw(m.id)
 	m.end()

@@ -69,11 +69,12 @@ func (f *freezer) waitFor(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// group is the raft group as used by the controllers of one process: it blocks while the process is frozen, and records proposals about the lease.
+// group is the raft group as used by the controllers of one process: it blocks while the process is frozen, sends nothing once it is dead, and
+// records proposals about the lease.
 type group struct {
 	*cluster.Cluster
+	*process
 	id      string
-	frozen  *freezer
 	history *history
 }
 
@@ -82,6 +83,9 @@ var _ control.Cluster = group{}
 // Propose implements control.Cluster and passes on the idempotency key.
 func (g group) Propose(ctx context.Context, c fsm.Command, key string) (uint64, error) {
 	g.frozen.wait()
+	if g.killed() {
+		return 0, cluster.ErrClosed
+	}
 	done := g.history.proposes(g.id, c)
 	index, err := g.Cluster.Propose(ctx, c, key)
 	done(err)
@@ -95,7 +99,12 @@ func (g group) Barrier(ctx context.Context) error { g.frozen.wait(); return g.Cl
 
 func (g group) Peers() map[string]health.Peer { g.frozen.wait(); return g.Cluster.Peers() }
 
-func (g group) Publish(r health.Report) { g.frozen.wait(); g.Cluster.Publish(r) }
+func (g group) Publish(r health.Report) {
+	g.frozen.wait()
+	if !g.killed() {
+		g.Cluster.Publish(r)
+	}
+}
 
 func (g group) Leader() (id, addr string) { g.frozen.wait(); return g.Cluster.Leader() }
 
@@ -113,6 +122,15 @@ type process struct {
 	disk   *disk
 	frozen *freezer
 	dead   chan struct{}
+}
+
+func (p *process) killed() bool {
+	select {
+	case <-p.dead:
+		return true
+	default:
+		return false
+	}
 }
 
 func (p *process) write() {
