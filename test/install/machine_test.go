@@ -132,14 +132,17 @@ func (m *machine) run(script string) string {
 	return m.enter(script, "")
 }
 
-// enter is run for a script that reads what a person types or pastes.
+// enter is run for a script that reads what a person types or pastes. Only -v shows the scripts that succeed: they would bury a failure.
 func (m *machine) enter(script, stdin string) string {
 	m.t.Helper()
 	began := time.Now()
 	out, err := m.try(script, stdin)
-	m.t.Logf("%s# %s    (%.1f s)\n%s", m.name, script, time.Since(began).Seconds(), out)
+	transcript := fmt.Sprintf("%s# %s    (%.1f s)\n%s", m.name, script, time.Since(began).Seconds(), out)
 	if err != nil {
-		m.t.Fatalf("%s: %v", m.name, err)
+		m.t.Fatalf("%v: %s", err, transcript)
+	}
+	if testing.Verbose() {
+		m.t.Log(transcript)
 	}
 	return out
 }
