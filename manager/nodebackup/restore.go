@@ -265,13 +265,17 @@ func (r *Runner) startOnFormer(ctx context.Context, t operations.BackupTask) err
 	return r.start(ctx)
 }
 
-// settleOther ends an abandoned swap: the new data is kept if the node was up with it. The caller holds Changing.
+// settleOther ends an abandoned swap: the new data is kept if the node was up with it, unless the node has cleared it away to start over from its
+// chain snapshot (launchArgs). The caller holds Changing.
 func (r *Runner) settleOther(ctx context.Context, s swap) error {
-	if s.Up {
+	if s.Up && (s.Snapshot == "" || r.node.Supervisor.Status().State == node.StateRunning) {
 		return r.settle()
 	}
 	if err := r.stopFor(ctx); err != nil {
 		return err
+	}
+	if c, err := r.holds(); s.Up && (err != nil || !c.Empty()) {
+		return r.settle()
 	}
 	return r.putBack()
 }

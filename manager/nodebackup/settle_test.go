@@ -255,21 +255,40 @@ func TestNoReplayBesideARestore(t *testing.T) {
 	}
 }
 
-// TestForgetKeepsTheSnapshotThatANodeNeeds: a node is killed after the restore of a chain snapshot, and the next start is interrupted once the
-// unusable data is cleared away. Without the snapshot, nodeos would begin a new chain in the empty folder.
-func TestForgetKeepsTheSnapshotThatANodeNeeds(t *testing.T) {
-	t.Parallel()
-	r := producing(t)
-	ctx, v := t.Context(), r.runner
+// startingOver is a rig whose node was killed after the restore of a chain snapshot, and whose next start was interrupted once the unusable data
+// was cleared away. Started as it is, nodeos would begin a new chain in the empty folder.
+func startingOver(t *testing.T) (r *rig, made fsm.Stored) {
+	t.Helper()
+	r = producing(t)
 	r.head(2)
-	made := r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, dataID))
+	made = r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, dataID))
 	r.restore(task(2, fsm.KindRestore, "", dataID))
-	if err := errors.Join(r.Supervisor.Stop(ctx), os.Remove(v.data("state", "chain_head.dat"))); err != nil { // as after a kill
+	if err := errors.Join(r.Supervisor.Stop(t.Context()), os.Remove(r.runner.data("state", "chain_head.dat"))); err != nil { // as after a kill
 		t.Fatal(err)
 	}
-	if _, err := v.launchArgs(); err != nil || !r.lies().Empty() {
+	if _, err := r.runner.launchArgs(); err != nil || !r.lies().Empty() {
 		t.Fatalf("%v, %+v", err, r.lies())
 	}
+	return r, made
+}
+
+// TestARollbackNeverReturnsToAnEmptyFolder: a second restore begins while the node starts over, and is rolled back.
+func TestARollbackNeverReturnsToAnEmptyFolder(t *testing.T) {
+	t.Parallel()
+	r, made := startingOver(t)
+	ctx, v, again := t.Context(), r.runner, task(3, fsm.KindRestore, "", dataID)
+	if err := errors.Join(v.Fetch(ctx, again, quiet), v.Replace(ctx, again, quiet), v.Settle(ctx, again, true)); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.head(0); got.ChainID != made.ChainID || got.HeadNum < made.Head {
+		t.Errorf("block #%d of chain %s, the node was at #%d of %s", got.HeadNum, got.ChainID, made.Head, made.ChainID)
+	}
+}
+
+func TestForgetKeepsTheSnapshotThatANodeNeeds(t *testing.T) {
+	t.Parallel()
+	r, made := startingOver(t)
+	ctx, v := t.Context(), r.runner
 	if err := errors.Join(v.Forget(ctx, nobody), r.Supervisor.Start(ctx)); err != nil {
 		t.Fatal(err)
 	}
