@@ -117,7 +117,7 @@ func TestBackupMetrics(t *testing.T) {
 	scraped(t, srv, "roundtable_backup_last_verified_timestamp_seconds"+of+" "+at)
 }
 
-// TestBackupAlarms: what could not be relied on is said, in the order of its weight, and ends when it is mended.
+// TestBackupAlarms: what could not be relied on is said, in the order of its weight, and ends when it is fixed.
 func TestBackupAlarms(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)

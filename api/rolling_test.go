@@ -422,7 +422,7 @@ func TestOverlay(t *testing.T) {
 	}
 }
 
-// TestConfigAlarms: what waits for an operator is said, what goes by itself is not.
+// TestConfigAlarms: what waits for an operator is reported, what clears automatically is not.
 func TestConfigAlarms(t *testing.T) {
 	w := newWorld(t).homes(t)
 	s := w.server(t)

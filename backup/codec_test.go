@@ -283,7 +283,7 @@ func FuzzManifest(f *testing.F) {
 	}
 	f.Add(plain, true)
 	f.Fuzz(func(t *testing.T, b []byte, inner bool) {
-		if inner { // behind sum and compression, where a fuzzer does not come by itself
+		if inner { // behind sum and compression, which a fuzzer does not reach unaided
 			e := newEncoder()
 			defer func() { _ = e.Close() }()
 			compressed := e.EncodeAll(b, nil)

@@ -262,7 +262,7 @@ func TestBadInput(t *testing.T) {
 		{name: "a variable of a repository", env: []string{"ROUNDTABLE_BACKUP_REPOSITORIES_MAIN_URL=x"}, key: "ROUNDTABLE_BACKUP_REPOSITORIES_MAIN_URL", message: "unknown key", hint: "ROUNDTABLE"},
 		{name: "a flag of a repository", text: repository, flags: map[string]string{"backup.repositories.main.url": "x"}, key: "backup.repositories.main.url", message: "unknown key", hint: "as a whole"},
 		{name: "too long a step of a backup", flags: map[string]string{"backup.step_limit": "169h"}, key: "backup.step_limit", message: "1m0s to 168h", hint: "6h"},
-		{name: "restores by itself", flags: map[string]string{"backup.auto_restore": "true"}, key: "backup.auto_restore", message: "not known", hint: "last, first, off"},
+		{name: "automatic restores", flags: map[string]string{"backup.auto_restore": "true"}, key: "backup.auto_restore", message: "not known", hint: "last, first, off"},
 		{name: "an id that is none", flags: map[string]string{"bootstrap.backup": "../x"}, key: "bootstrap.backup", message: "no id", hint: "backup list"},
 		{name: "a backup from nowhere", flags: map[string]string{"bootstrap.backup": "x"}, key: "bootstrap.backup", message: "no repository", hint: "[backup.repositories.NAME]"},
 		{name: "a snapshot from nowhere", flags: map[string]string{"bootstrap.latest": "true"}, key: "bootstrap.latest", message: "no repository", hint: "[backup.repositories.NAME]"},

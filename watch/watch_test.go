@@ -104,7 +104,7 @@ func TestReplacedByEditors(t *testing.T) {
 		do(t, os.Rename(file, file+"~"))
 		put(t, file, fmt.Sprintf("vim %d", i))
 		do(t, os.Remove(file+"~"))
-		for said := ""; said != "vim"; { // between the two it was not there, which may be told by itself
+		for said := ""; said != "vim"; { // between the two it was not there, which may be reported separately
 			w.want("moved away and written anew", file)
 			b, _ := os.ReadFile(file)
 			said, _, _ = strings.Cut(string(b), " ")

@@ -98,8 +98,8 @@ func (h *Hub) Move(id string) {
 // Cut blocks one direction between two members. Data in streams waits until the cut ends, as with TCP; packets are lost.
 func (h *Hub) Cut(from, to string) { h.set(func() { h.cut[[2]string{from, to}] = true }) }
 
-// Mend ends the cut of one direction.
-func (h *Hub) Mend(from, to string) { h.set(func() { delete(h.cut, [2]string{from, to}) }) }
+// Reconnect ends the cut of one direction.
+func (h *Hub) Reconnect(from, to string) { h.set(func() { delete(h.cut, [2]string{from, to}) }) }
 
 // Isolate cuts all connections of a member to the members known so far, both ways.
 func (h *Hub) Isolate(id string) {

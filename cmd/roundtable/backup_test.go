@@ -212,7 +212,7 @@ func TestManyBackups(t *testing.T) {
 	}
 }
 
-// TestBackupProgress: each step, how far it is, and the backup at the end; what it looks like in a list and by itself.
+// TestBackupProgress: each step, how far it is, and the backup at the end; what it looks like in a list and alone.
 func TestBackupProgress(t *testing.T) {
 	noLeaks(t)
 	f := newFakeAPI(t)

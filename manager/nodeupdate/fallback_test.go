@@ -106,7 +106,7 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 	}
 	h.pending = third // as if written while the node was down
 	if got := h.fallbackConfig(node.Status{State: node.StateBackoff, LastExit: died}); got != "" {
-		t.Errorf("a node that will be back by itself: %q", got)
+		t.Errorf("a node that will restart automatically: %q", got)
 	}
 	for _, st := range []node.Status{{State: node.StateFailed, LastExit: died}, {State: node.StateBackoff, LastExit: refused}} {
 		if got := h.fallbackConfig(st); got != third {

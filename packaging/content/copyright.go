@@ -53,7 +53,7 @@ func where(file string) string {
 
 // linked are the licences of the modules in the program, in the order of the modules' names.
 func linked(root string) ([]*license, error) {
-	list := exec.Command("go", "list", "-deps", "-f", //nolint:noctx // it ends by itself
+	list := exec.Command("go", "list", "-deps", "-f", //nolint:noctx // a short command
 		"{{if .Standard}}Go\t{{context.GOROOT}}{{else if .Module.Version}}{{.Module.Path}} {{.Module.Version}}\t{{.Module.Dir}}{{end}}", program)
 	list.Dir, list.Stderr = root, os.Stderr
 	out, err := list.Output()

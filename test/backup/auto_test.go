@@ -39,7 +39,7 @@ func TestAutoRestore(t *testing.T) {
 		return nil
 	})
 	if !o.Auto || o.Member != m.ID || o.Outcome != "done" {
-		t.Fatalf("the restore of %s is %s (by itself: %v): %s", o.Member, o.Outcome, o.Auto, box.Told(o))
+		t.Fatalf("the restore of %s is %s (automatic: %v): %s", o.Member, o.Outcome, o.Auto, box.Told(o))
 	}
 	b.Whole()
 	t.Run("not twice within an hour", func(t *testing.T) {

@@ -183,7 +183,7 @@ var backupMutants = []mutant{
 		world: "the next operation begins while a node is down",
 	},
 	{
-		name: "restore: by itself, again and again", guard: wayBack, file: "fsm/task_start.go",
+		name: "restore: automatic, again and again", guard: wayBack, file: "fsm/task_start.go",
 		edits: []string{"case t.Auto && s.restoredLately(t.Member, e.At):", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a node that cannot start for another reason is restored for ever",

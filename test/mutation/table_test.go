@@ -65,7 +65,7 @@ func (m mutant) text() (string, error) {
 	text := string(b)
 	for i := 0; i+1 < len(m.edits); i += 2 {
 		if n := strings.Count(text, m.edits[i]); n != 1 {
-			return "", fmt.Errorf("%s: %s holds %d times %q, must be once: did the guard move? mend the table", m.name, m.file, n, m.edits[i])
+			return "", fmt.Errorf("%s: %s holds %d times %q, must be once: did the guard move? update the table", m.name, m.file, n, m.edits[i])
 		}
 		text = strings.Replace(text, m.edits[i], m.edits[i+1], 1)
 	}

@@ -18,7 +18,7 @@ var taskMutants = []mutant{
 		name: "leader: old data is produced on", guard: neverBehind, file: "cluster/control/fitness.go",
 		edits: []string{"case !planned && r.Head.Slot+maxLost < signed(s) && !restoredByOperator(s, id):", "case false:"},
 		pkg:   "cluster/control", by: []string{"TestPlanLease"},
-		world: "all nodes are down, one was restored by itself from yesterday's backup: a day of the chain is given up, and nobody asked for it",
+		world: "all nodes are down, one was restored automatically from yesterday's backup: a day of the chain is given up, and nobody asked for it",
 	},
 	{
 		name: "leader: old data is produced on since it was restored", guard: neverBehind, file: "cluster/control/fitness.go",

@@ -61,7 +61,7 @@ func TestAllNodesAreDown(t *testing.T) {
 	})
 	b.Whole()
 	if got := b.has("net-threads = 3"); len(got) != len(b.Members) {
-		t.Errorf("%v run with what was mended", got)
+		t.Errorf("%v run with the fixed template", got)
 	}
 }
 

@@ -151,7 +151,7 @@ func (w *world) fatalMoment(name, who string, back bool, outcome fsm.Outcome, be
 	if err := w.settle(); err != nil {
 		return err
 	}
-	if err := w.mended(); err != nil {
+	if err := w.converged(); err != nil {
 		return err
 	}
 	if missed := w.missedSince(from); len(missed) > limit {
@@ -164,8 +164,8 @@ func (w *world) fatalMoment(name, who string, back bool, outcome fsm.Outcome, be
 	return w.ends(next, fsm.Done, "")
 }
 
-// mended waits until every node runs what the state requires.
-func (w *world) mended() error {
+// converged waits until every node runs what the state requires.
+func (w *world) converged() error {
 	for range 3000 {
 		s, _ := w.someone().cluster.View()
 		why := ""

@@ -109,11 +109,11 @@ func (w *world) rolls() bool {
 		return false
 	}
 	s, _ := m.cluster.View()
-	mend := func(m *member) bool {
+	outdated := func(m *member) bool {
 		h := s.Homes[m.id]
 		return h.Tag != "" && h.Tag != m.homeNow.View().Runs
 	}
-	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool { return o.Rolling() || o.Task != nil }) || slices.ContainsFunc(w.members, mend)
+	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool { return o.Rolling() || o.Task != nil }) || slices.ContainsFunc(w.members, outdated)
 }
 
 // equal waits until all states have the same index, and compares them byte by byte. Any two states with the same index must be equal.

@@ -201,7 +201,7 @@ func (w *world) heal(from, to *member) {
 	healed := w.cuts[way] == 0
 	w.mu.Unlock()
 	if healed {
-		w.hub.Mend(from.id, to.id)
+		w.hub.Reconnect(from.id, to.id)
 		w.peers.meet()
 	}
 }

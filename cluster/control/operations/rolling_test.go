@@ -303,7 +303,7 @@ func TestPlanRolling(t *testing.T) {
 		"an earlier one came through":           {handing(restart).tried(fsm.Failed, "b", "c").tried(fsm.Done, "c").tried(fsm.Failed, "b"), "handoff to c"},
 		"those of others do not count":          {handing(restart).tried(fsm.Failed, "b", "c", "b").with(func(w *rolled) { w.s.Operations[0].Parent = 7 }), "handoff to b"},
 		"it came through":                       {handing(restart).tried(fsm.Done, "b").holder("b"), "turn restart of a for 1m0s"},
-		"it moved by itself":                    {handing(upgrade).holder("c"), "turn switch of a for 1m0s"},
+		"it moved on its own":                   {handing(upgrade).holder("c"), "turn switch of a for 1m0s"},
 		"the former holder is gone":             {handing(restart).tried(fsm.Done, "b").holder("b").dead("a"), "wait: a is not alive"},
 		"for long, but production moved lately": {handing(restart).later(51*time.Second).tried(fsm.Done, "b").holder("b").dead("a"), "wait: a is not alive"},
 		"and longer":                            {handing(restart).tried(fsm.Done, "b").holder("b").dead("a").later(61 * time.Second), "failed: a is not alive"},

@@ -75,7 +75,7 @@ func TestPauseForMissingVotes(t *testing.T) {
 	if status, body := send(); status != 500 || !strings.Contains(body, "finalizer key was already active: PUB_BLS_a") {
 		t.Error(status, body)
 	}
-	until(t, "it goes on by itself once its finalizer votes", func() bool { return !paused() })
+	until(t, "it resumes automatically once its finalizer votes", func() bool { return !paused() })
 	for _, p := range others {
 		_ = p.cmd.Process.Kill()
 		<-p.done

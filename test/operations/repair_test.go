@@ -70,7 +70,7 @@ func TestPowerCycle(t *testing.T) {
 		}
 		b.patch(box.Fields{"overlay": ""})
 	})
-	t.Run("templates that their operators mend", func(t *testing.T) {
+	t.Run("templates that their operators fix", func(t *testing.T) {
 		b := b.in(t)
 		for _, m := range b.Members {
 			rename(t, template(m), "no-such-option-at-all = 1\n")
@@ -85,7 +85,7 @@ func TestPowerCycle(t *testing.T) {
 		for _, m := range b.Members {
 			rename(t, template(m), "net-threads = 3\n")
 		}
-		b.Eventually(2*time.Minute, "all nodes run with what was mended", func(ctx context.Context) error {
+		b.Eventually(2*time.Minute, "all nodes run with the fixed template", func(ctx context.Context) error {
 			// A node that cannot start also runs for a moment.
 			if ids := b.has("net-threads = 3"); len(ids) < len(b.Members) {
 				return fmt.Errorf("only %v have it", ids)
@@ -153,7 +153,7 @@ func TestBrokenLink(t *testing.T) {
 	if err := b.StartMember(m); err != nil {
 		t.Fatal(err)
 	}
-	b.Eventually(2*time.Minute, "it is mended", func(ctx context.Context) error {
+	b.Eventually(2*time.Minute, "the link is repaired", func(ctx context.Context) error {
 		if err := b.allUp(ctx); err == nil {
 			return nil
 		}
