@@ -24,7 +24,8 @@ func TestTheScheduleChanges(t *testing.T) {
 	}
 	p := b.Schedule()
 	orders := [][]string{{p[1], p[0], p[2]}, {p[1], p[2], p[0]}, {p[0], p[1], p[2]}, {p[1], p[0]}, {p[0], p[1], p[2]}}
-	at, lines := drill.SlotNow()/36*36+36, ""
+	const notice = 8 // slots: a node may already be building the next block under the old schedule
+	at, lines := (drill.SlotNow()+notice)/36*36+36, ""
 	for _, names := range orders {
 		lines += fmt.Sprintf("%d %s\n", at, strings.Join(names, ","))
 		at += 24 // not always a whole round
