@@ -85,6 +85,8 @@ func boot(t *testing.T, network, names string, options ...string) *machine {
 	m := &machine{t, fmt.Sprintf("rt-install-%d-%s", os.Getpid(), name)}
 	args := []string{"run", "--detach", "--name", m.name, "--hostname", name, "--network", network, "--env", "container=docker", "--stop-signal", "SIGRTMIN+3",
 		"--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp:exec",
+		// A real file system for the data: on fuse-overlayfs, rename and unlink of a plain file can fail with ENOTDIR.
+		"--volume", "/var/lib",
 		// Mounts, for the sandboxes of services. Not the right to set the clock, which belongs to this machine.
 		"--cap-add", "SYS_ADMIN", "--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined"}
 	args = slices.Concat(args, hierarchy(), options)
