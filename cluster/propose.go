@@ -191,16 +191,22 @@ func (c *Cluster) Barrier(ctx context.Context) error {
 
 // WaitIndex waits until the entry at index, as returned by Propose, is applied here.
 func (c *Cluster) WaitIndex(ctx context.Context, index uint64) error {
+	_, err := c.waitState(ctx, func(s *fsm.State) bool { return s.Index >= index })
+	return err
+}
+
+// waitState waits until the applied state meets a condition. It returns the last state it saw, also with an error.
+func (c *Cluster) waitState(ctx context.Context, met func(*fsm.State) bool) (*fsm.State, error) {
 	for {
 		state, changed := c.View()
-		if state.Index >= index {
-			return nil
+		if met(state) {
+			return state, nil
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return state, ctx.Err()
 		case <-c.ctx.Done():
-			return ErrClosed
+			return state, ErrClosed
 		case <-changed:
 		}
 	}

@@ -74,17 +74,11 @@ const handoffTail = 5 * time.Second
 func (c *Cluster) afterHandoff(ctx context.Context, id string) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, handoffTail)
 	defer cancel()
-	for {
-		state, changed := c.View()
-		if o, ok := state.HandoffOf(id); !ok || o.Handoff.From != id || state.Lease.Holder == id {
-			return state
-		}
-		select {
-		case <-ctx.Done():
-			return state
-		case <-changed:
-		}
-	}
+	state, _ := c.waitState(ctx, func(s *fsm.State) bool { // removeHere refuses if the handoff still runs
+		o, ok := s.HandoffOf(id)
+		return !ok || o.Handoff.From != id || s.Lease.Holder == id
+	})
+	return state
 }
 
 // removeHere removes and bans a member, on the leader. Repeating it is harmless.
