@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -55,6 +56,25 @@ type Record struct {
 	Manager Manager  `json:"manager"`
 	Files   []string `json:"files"`  // made outside of the home
 	Others  bool     `json:"others"` // other members stay in the cluster, and might be told to produce
+
+	// Earlier releases did not record the fields below: there, empty means unknown.
+
+	Started     time.Time `json:"started,omitzero"`      // when PID began; a later process may get the same number
+	Dir         string    `json:"dir,omitempty"`         // the old node's working directory, where its scripts are run
+	Resumed     bool      `json:"resumed,omitempty"`     // it starts paused, and was resumed through its API
+	Accounts    []string  `json:"accounts,omitempty"`    // its producer-name values
+	Keys        []string  `json:"keys,omitempty"`        // the public keys that it can sign blocks with
+	ChainID     string    `json:"chain_id,omitempty"`    // of its chain
+	ChainAPI    Endpoint  `json:"chain_api,omitzero"`    // serves get_info
+	ProducerAPI Endpoint  `json:"producer_api,omitzero"` // serves paused
+	ResumeAPI   Endpoint  `json:"resume_api,omitzero"`   // serves resume
+	OneStart    []string  `json:"one_start,omitempty"`   // names of its options that were for one start, such as snapshot
+}
+
+// Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.
+type Endpoint struct {
+	Address string `json:"address"`        // HOST:PORT or unix:///PATH, as this host reaches it
+	Host    string `json:"host,omitempty"` // the Host header, if nodeos wants another one than Address
 }
 
 // Manager is how this member's manager is started and stopped.
