@@ -60,8 +60,12 @@ func (g *Gate) admit(q request) (record Signed, signature string, err error) {
 	defer g.mu.Unlock()
 	g.checkClocks()
 	if reason, detail := g.check(q, savanna); reason != "" {
+		if reason == ReasonNoLine && g.run != nil {
+			g.run.log.blind++
+		}
 		return Signed{}, "", g.refusal(reason, detail, q)
 	}
+	g.run.log.blind = 0
 	b := g.run.block
 	if b.recorded { // the same digest again
 		r := g.recordOf(b.slot)
@@ -113,8 +117,10 @@ func (g *Gate) check(q request, savanna bool) (reason, detail string) {
 		return ReasonStaleLine, "the node writes its log faster than it can be read"
 	case b.phase == phaseNone && g.run != nil && g.run.other != "":
 		return ReasonNoLine, fmt.Sprintf("the thread %q says which block it is building, but the main thread of the program that runs is %q", g.run.other, g.run.main)
+	case b.phase == phaseNone && g.run != nil && g.run.log.start != "":
+		return ReasonNoLine, "the node's log is not understood: " + g.run.log.start
 	case b.phase == phaseNone:
-		return ReasonNoLine, "the node has not said which block it is building; is producer_plugin's log on stdout?"
+		return ReasonNoLine, "the node has not said which block it is building"
 	case b.phase == phaseStarted:
 		return ReasonNoLine, fmt.Sprintf("the node has not said that block %d is due", b.num)
 	case b.phase == phaseVoid:

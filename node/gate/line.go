@@ -22,6 +22,7 @@ const (
 	headLen    = headEnd + len("] ")
 
 	producerFile = "producer_plugin.cpp:"
+	startPrefix  = "Starting block "
 
 	timeLayout = "2006-01-02T15:04:05.000"
 )
@@ -43,6 +44,7 @@ type logLine struct {
 	slot     chain.Slot
 	producer string
 	thread   string // set if a lineVoid is void only because of its thread
+	unknown  string // the message of an announcement in an unknown form
 }
 
 // cutPrefix removes the prefix that nodeos adds if JOURNAL_STREAM is set (fact 4).
@@ -65,19 +67,19 @@ func parseLine(s string, main []string) logLine {
 	}
 	thread, message := s[headThread:headFile-1], s[headLen:]
 	switch {
-	case strings.HasPrefix(message, "Starting block "):
+	case strings.HasPrefix(message, startPrefix):
 		if l, ok := parseStart(message); ok && trustedHead(s) && strings.TrimRight(s[headMethod:headEnd], " ") == "start_block" {
 			if slices.Contains(main, thread) {
 				return l
 			}
 			return logLine{kind: lineVoid, thread: thread}
 		}
-		return logLine{kind: lineVoid}
+		return logLine{kind: lineVoid, unknown: message}
 	case strings.HasPrefix(message, "Produce block timer for "):
 		if num, ok := parseTimer(message); ok && trustedHead(s) && slices.Contains(main, thread) {
 			return logLine{kind: lineTimer, num: num}
 		}
-		return logLine{kind: lineVoid}
+		return logLine{kind: lineVoid, unknown: message}
 	case strings.HasPrefix(message, "Producing Block #"):
 		num, _, _ := strings.Cut(strings.TrimPrefix(message, "Producing Block #"), " returned: ")
 		if n, ok := parseNum(num); ok {

@@ -34,6 +34,7 @@ type run struct {
 	main  []string // possible names of nodeos' main thread in this run's log; nil before the first line
 	other string   // thread of the last announcement that did not come from the main thread, "" if there was none
 	block *announced
+	log   legibility
 	lines chan []byte
 }
 
@@ -177,6 +178,7 @@ func (g *Gate) line(r *run, text string) {
 	if l.thread != "" {
 		r.other = strings.TrimRight(l.thread, " ")
 	}
+	r.log.read(l)
 	r.block = r.block.next(l)
 	if l.kind == lineStart && r == g.run && g.ours[l.producer] && l.slot <= g.clock()+g.cfg.MaxAhead {
 		g.lastStarted = l.slot

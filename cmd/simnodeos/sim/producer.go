@@ -20,6 +20,9 @@ type producer struct {
 	ledger  *ledger
 	agent   string
 
+	// startLine is the form of the line that announces a block: "leap5", "none", or anything else for Spring's.
+	startLine string
+
 	offset     time.Duration // produce-block-offset-ms: how early a window's last block is finished
 	maxLibAge  time.Duration // negative: no limit
 	trxRate    float64
@@ -185,7 +188,13 @@ func (p *producer) startBlock() startResult {
 		return startFailed
 	}
 	p.pending = &pendingBlock{num: p.chain.head.num + 1, slot: slot, owner: owner, parent: p.chain.head, started: now}
-	p.debug(2227, "start_block", "Starting block #%d %s producer %s, deadline %s", p.pending.num, slotTime(slot), owner, formatTime(p.deadline))
+	switch p.startLine {
+	case "none":
+	case "leap5":
+		p.debug(1865, "start_block", "Starting block #%d at %s producer %s", p.pending.num, formatTime(now), owner)
+	default:
+		p.debug(2227, "start_block", "Starting block #%d %s producer %s, deadline %s", p.pending.num, slotTime(slot), owner, formatTime(p.deadline))
+	}
 	if p.producing && p.full {
 		stall(20 * time.Millisecond) // the block fills
 		return startExhausted

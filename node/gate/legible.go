@@ -1,0 +1,87 @@
+package gate
+
+import (
+	"fmt"
+	"strings"
+
+	"roundtable/chain"
+)
+
+const (
+	// maxUnannounced is how many new blocks nodeos may apply without starting one. Paused or not, it starts a block after
+	// each that it applies (fact 57).
+	maxUnannounced = 8
+	// newBlockAge is the age in slots up to which a block counts as new. A node that is catching up starts no blocks.
+	newBlockAge = 4
+	// maxBlindRequests is how many requests in a row may come without an announcement. One is lost to a garbled line at times.
+	maxBlindRequests = 3
+	// maxQuoted limits a log line in a reason, which travels in the member's report.
+	maxQuoted = 80
+)
+
+// legibility is the evidence of one run of nodeos that the gate cannot follow its log. Each piece lasts until the log shows
+// the opposite, or nodeos restarts.
+type legibility struct {
+	start       string // what is wrong with the newest `Starting block` line
+	timer       string // the same for `Produce block timer`
+	unannounced int    // new blocks applied since the last `Starting block` line
+	blind       int    // requests in a row that no announcement belonged to
+}
+
+// read takes note of a trusted line.
+func (l *legibility) read(line logLine) {
+	switch {
+	case line.kind == lineStart:
+		l.start, l.unannounced = "", 0
+	case line.kind == lineTimer:
+		l.timer = ""
+	case line.thread != "":
+		l.start = fmt.Sprintf("its blocks are started by the thread %q, not by the main thread", strings.TrimSpace(line.thread))
+	case strings.HasPrefix(line.unknown, startPrefix):
+		l.start = "unknown line " + quote(line.unknown)
+	case line.unknown != "":
+		l.timer = "unknown line " + quote(line.unknown)
+	}
+}
+
+func quote(message string) string {
+	if len(message) > maxQuoted {
+		message = message[:maxQuoted] + "..."
+	}
+	return fmt.Sprintf("%+q", message)
+}
+
+// problem returns why no block of this run can be signed, or "".
+func (l *legibility) problem() string {
+	switch {
+	case l.start != "":
+		return l.start
+	case l.timer != "":
+		return l.timer
+	case l.blind >= maxBlindRequests:
+		return "it asks for signatures without announcing the block"
+	case l.unannounced >= maxUnannounced:
+		return `it follows the chain without writing "Starting block" lines`
+	}
+	return ""
+}
+
+// Applied tells the gate that nodeos has applied the block of a slot, so that it notices a log that stays silent.
+func (g *Gate) Applied(slot chain.Slot) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.run != nil && slot+newBlockAge >= g.clock() {
+		g.run.log.unannounced++
+	}
+}
+
+// LogProblem returns why the gate cannot take slots from the log of the running nodeos, and so cannot sign for it. It returns
+// "" if nothing has shown that.
+func (g *Gate) LogProblem() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.run == nil {
+		return ""
+	}
+	return g.run.log.problem()
+}

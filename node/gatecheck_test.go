@@ -1,0 +1,62 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func wrapperScript(t *testing.T, body string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "nodeos")
+	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+body+"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestCheckGateJudgesByTheLog(t *testing.T) {
+	sim := buildSim(t) + " --sim-calibration 0s"
+	for _, c := range []struct {
+		name, script string
+		want         error
+		text         string
+	}{
+		{"wrapper that execs", `exec SIM "$@"`, nil, ""},
+		{"wrapper that waits", `SIM "$@"; exit $?`, nil, ""},
+		{"version number of Leap", `exec SIM --sim-version v5.0.3wax02 "$@"`, nil, ""},
+		{"line of Leap", `exec SIM --sim-start-line leap5 "$@"`, ErrGateUnsupported, `unknown line "Starting block #2 at `},
+		{"no line", `exec SIM --sim-start-line none "$@"`, ErrGateUnsupported, "without announcing"},
+		{"stdout redirected", `exec SIM "$@" >/dev/null`, ErrGateUnsupported, "without announcing"},
+		{"unknown option", `exec SIM --no-such-option "$@"`, ErrGateUnchecked, "no-such-option"},
+		{"missing library", `echo "libatomic.so.1: cannot open" >&2; exit 127`, ErrGateUnchecked, "exit code 127: libatomic"},
+		{"not a nodeos", `exit 0`, ErrGateUnchecked, "ended before its first block"},
+	} {
+		program := wrapperScript(t, strings.ReplaceAll(c.script, "SIM", sim)) // before any test forks: ETXTBSY
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			err := CheckGate(t.Context(), program)
+			if !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.text) {
+				t.Errorf("got %v, want %v with %q", err, c.want, c.text)
+			}
+		})
+	}
+}
+
+func TestCheckGateLeavesNothingOfAProgramThatHangs(t *testing.T) {
+	program := wrapperScript(t, "exec sleep 600")
+	tmp := t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if err := CheckGate(ctx, program); !errors.Is(err, ErrGateUnchecked) || !errors.Is(err, context.DeadlineExceeded) {
+		t.Error(err)
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+		t.Error(left, err)
+	}
+}
