@@ -35,6 +35,7 @@ type Options struct {
 	StopCommand  string
 	ManagerStart string // "": systemd has the manager
 	ManagerStop  string
+	Role         string // "producer" or "standby", for a node whose role cannot be observed; "": observe it
 }
 
 // Plan is what attach will do.

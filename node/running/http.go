@@ -1,10 +1,12 @@
 package running
 
 import (
+	"context"
 	"net"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Has reports whether a plugin is loaded, such as producer_api_plugin. One that another plugin needs is loaded without being named.
@@ -17,23 +19,80 @@ func (n *Node) Has(plugin string) bool {
 // Default address of nodeos' HTTP API.
 const defaultHTTP = "127.0.0.1:8888"
 
-// HTTP is the address of the node's HTTP API as this machine reaches it: "127.0.0.1:8888", or "unix:///path/of.sock"; "" if it has none that
-// can be known from here.
-func (n *Node) HTTP() string {
-	if n.Isolated {
-		return ""
+// HTTP is the address of the node's chain API as this machine reaches it: "127.0.0.1:8888", or "unix:///path/of.sock";
+// "" if it has none that can be known from here.
+func (n *Node) HTTP() string { return n.address("chain_ro") }
+
+// Endpoint returns the address of a category of the node's API, such as chain_ro or producer_rw; "" if this machine
+// cannot reach it. The address also serves as the Host header: nodeos accepts the IP address that a request arrived at,
+// but neither a wildcard nor the name that it listens on.
+func (n *Node) Endpoint(category string) string {
+	address := n.address(category)
+	name, port, err := net.SplitHostPort(address)
+	if err != nil || strings.HasPrefix(address, "unix://") {
+		return address
 	}
-	given, said := lookup(n.Settings, "http-server-address")
-	switch {
+	return net.JoinHostPort(numeric(name), port)
+}
+
+// numeric returns the IP address of a host, or the host itself if it cannot be resolved.
+func numeric(host string) string {
+	if net.ParseIP(host) != nil {
+		return host
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
+	defer cancel()
+	for _, network := range []string{"ip4", "ip6"} {
+		if ips, err := net.DefaultResolver.LookupIP(ctx, network, host); err == nil && len(ips) > 0 {
+			return ips[0].String()
+		}
+	}
+	return host
+}
+
+const lookupTime = 3 * time.Second
+
+// Listeners returns the addresses that serve a category of the node's API, as they are configured. The path of a unix
+// socket is returned as "unix:///path/on/this/host".
+func (n *Node) Listeners(category string) (all []string) {
+	socket := func(name string) {
+		if file := n.file(name); file != "" && n.DataDir != "" {
+			all = append(all, "unix://"+file)
+		}
+	}
+	switch given, said := lookup(n.Settings, "http-server-address"); {
 	case !said:
-		return defaultHTTP
-	case given == "http-category-address":
-		return n.category()
-	case given != "":
-		return reached(given)
+		all = append(all, defaultHTTP)
+	case given != "" && given != "http-category-address":
+		all = append(all, given)
 	}
-	if socket := n.Get("unix-socket-path"); socket != "" {
-		return "unix://" + n.file(socket)
+	for _, value := range n.All("http-category-address") {
+		switch address, ok := strings.CutPrefix(value, category+","); {
+		case ok && IsSocket(address):
+			socket(address)
+		case ok:
+			all = append(all, address)
+		}
+	}
+	if name := n.Get("unix-socket-path"); name != "" {
+		socket(name)
+	}
+	return all
+}
+
+// IsSocket reports whether the address in an http-category-address is the path of a unix socket.
+func IsSocket(address string) bool {
+	return strings.HasPrefix(address, "/") || strings.HasPrefix(address, "./") || strings.HasPrefix(address, "../")
+}
+
+// address is the first of a category's addresses that this machine can connect to.
+func (n *Node) address(category string) string {
+	for _, address := range n.Listeners(category) {
+		if strings.HasPrefix(address, "unix://") {
+			return address
+		} else if !n.Isolated {
+			return reached(address)
+		}
 	}
 	return ""
 }
@@ -46,19 +105,6 @@ func (n *Node) file(name string) string {
 	return n.OnHost(name)
 }
 
-// category is the address of the chain's read-only calls where each category of calls has its own.
-func (n *Node) category() string {
-	for _, value := range n.All("http-category-address") {
-		if address, ok := strings.CutPrefix(value, "chain_ro,"); ok {
-			if strings.HasPrefix(address, "/") || strings.HasPrefix(address, ".") {
-				return "unix://" + n.file(address)
-			}
-			return reached(address)
-		}
-	}
-	return ""
-}
-
 // reached turns an address to listen on into one to connect to.
 func reached(address string) string {
 	host, port, err := net.SplitHostPort(address)
@@ -68,10 +114,10 @@ func reached(address string) string {
 	return net.JoinHostPort("127.0.0.1", port)
 }
 
-// Host is the Host header that the node wants: exactly its configured address (fact 27).
+// Host is the Host header for requests to the address that HTTP returns; "" if that address will do.
 func (n *Node) Host() string {
-	if given := n.Get("http-server-address"); strings.Contains(given, ":") {
-		return given
+	if address := n.Endpoint("chain_ro"); address != n.HTTP() {
+		return address
 	}
 	return ""
 }

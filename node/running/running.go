@@ -40,6 +40,8 @@ type Node struct {
 	Edited     bool // config.ini was changed after the start
 
 	mounted mapping
+	start   uint64 // clock ticks since boot
+	boot    string
 }
 
 // OnHost is where this host has a file of the process; "" if it is in a container's own layer.
@@ -51,41 +53,53 @@ type Proc string
 // Find returns the nodeos processes of this machine, by pid. Those of other users are only visible to root; hidden counts the ones that are not.
 func Find() (all []Node, hidden int, err error) { return Proc("/proc").Find() }
 
-// At reads one process.
+// At reads one process. For a process that nodeos has forked, it reads that nodeos.
 func At(pid int) (Node, error) { return Proc("/proc").At(pid) }
 
-// name is what nodeos and its stand-in are called, also with a version.
-var name = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
+// usualName is what nodeos and its stand-in are called, also with a version.
+var usualName = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
+
+// named reports whether a process is a node by its name. A copy such as nodeos-wax must also name one of its folders,
+// which tells it from tools such as nodeos_exporter.
+func (p Proc) named(pid int) bool {
+	args := p.list(pid, "cmdline")
+	if len(args) == 0 { // a kernel thread, or it has ended
+		return false
+	}
+	names := []string{filepath.Base(args[0]), filepath.Base(strings.TrimSuffix(p.link(pid, "exe"), deleted))}
+	return slices.ContainsFunc(names, func(name string) bool {
+		return usualName.MatchString(name) || strings.Contains(name, "nodeos") && namesFolder(args[1:])
+	})
+}
+
+func namesFolder(args []string) bool {
+	given := Arguments(args)
+	return last(given, "data-dir") != "" || last(given, "config-dir") != ""
+}
+
+// isNode reports whether a process is a nodeos: by its name, or by its arguments and the files that it writes.
+func (p Proc) isNode(pid int) bool {
+	args := p.list(pid, "cmdline")
+	found := p.named(pid) || len(args) > 0 && namesFolder(args[1:]) && len(p.chainFiles(pid)) > 0
+	return found && p.unforked(pid) == pid && !p.compiler(pid)
+}
 
 // Find is the function Find.
 func (p Proc) Find() (all []Node, hidden int, err error) {
-	entries, err := os.ReadDir(string(p))
+	pids, err := p.pids()
 	if err != nil {
-		return nil, 0, fmt.Errorf("running: %w", err)
+		return nil, 0, err
 	}
-	var pids []int
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil || pid == os.Getpid() {
-			continue
-		}
-		args := p.list(pid, "cmdline")
-		if len(args) == 0 { // a kernel thread, or it has ended
-			continue
-		}
-		program, _ := os.Readlink(p.path(pid, "exe"))
-		if name.MatchString(filepath.Base(args[0])) || name.MatchString(filepath.Base(strings.TrimSuffix(program, deleted))) {
-			pids = append(pids, pid)
-		}
-	}
-	slices.Sort(pids)
 	for _, pid := range pids {
+		if !p.isNode(pid) {
+			continue
+		}
 		switch n, err := p.At(pid); {
 		case err == nil:
 			all = append(all, n)
 		case errors.Is(err, fs.ErrPermission):
 			hidden++
-		case len(p.list(pid, "cmdline")) > 0: // it has not ended meanwhile
+		case p.exists(pid): // it has not ended meanwhile
 			return nil, 0, err
 		}
 	}
@@ -97,6 +111,7 @@ const deleted = " (deleted)"
 
 // At is the function At.
 func (p Proc) At(pid int) (Node, error) {
+	pid = p.unforked(pid)
 	n := Node{PID: pid}
 	args := p.list(pid, "cmdline")
 	if len(args) == 0 {
@@ -114,7 +129,9 @@ func (p Proc) At(pid int) (Node, error) {
 		return n, err
 	}
 	n.Env = p.list(pid, "environ")
-	n.Started = p.started(pid)
+	if s, err := p.stat(pid); err == nil {
+		n.start, n.boot, n.Started = s.start, p.boot(), p.clock(s.start)
+	}
 	n.Placed = p.placed(pid)
 	n.mounted = p.mounts(pid)
 	n.Isolated = p.link(pid, "ns/net") != p.link(0, "ns/net")
@@ -167,23 +184,17 @@ func (p Proc) owner(n *Node) error {
 	return nil
 }
 
-// started is when the process began; zero if it cannot be read.
-func (p Proc) started(pid int) time.Time {
-	stat, _ := os.ReadFile(p.path(pid, "stat"))
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	const field, ticks = 19, 100 // field 22 of all, USER_HZ
+// clock converts clock ticks since boot to a time; zero if the boot time cannot be read.
+func (p Proc) clock(ticks uint64) time.Time {
+	const perSecond = 100 // USER_HZ
 	system, _ := os.ReadFile(filepath.Join(string(p), "stat"))
-	_, boot, found := strings.Cut(string(system), "\nbtime ")
-	if len(fields) <= field || !found {
-		return time.Time{}
-	}
+	_, boot, _ := strings.Cut(string(system), "\nbtime ")
 	boot, _, _ = strings.Cut(boot, "\n")
 	since, err := strconv.ParseInt(strings.TrimSpace(boot), 10, 64)
-	after, err2 := strconv.ParseInt(fields[field], 10, 64)
-	if err != nil || err2 != nil {
+	if err != nil {
 		return time.Time{}
 	}
-	return time.Unix(since, 0).Add(time.Duration(after) * time.Second / ticks)
+	return time.Unix(since, 0).Add(time.Duration(ticks) * (time.Second / perSecond))
 }
 
 // program is the path by which the process was called, if that still leads to a program; else the file that it runs.
@@ -279,14 +290,8 @@ func (p Proc) configured(n *Node) error {
 		return fmt.Errorf("running: %s, %s", config, strings.TrimPrefix(err.Error(), "node: config template, "))
 	}
 	n.Settings = merge(given, fromFile)
-	n.Managed = p.managed(n)
+	n.Managed = p.managed(n.PID, n.DataDir)
 	return nil
-}
-
-// managed reports whether a roundtable manager has written this process into its lock file.
-func (p Proc) managed(n *Node) bool {
-	b, err := os.ReadFile(filepath.Join(n.DataDir, node.LockName))
-	return err == nil && n.DataDir != "" && bytes.Contains(b, []byte(`"child":{"pid":`+strconv.Itoa(n.PID)+`,`))
 }
 
 // Get returns the value that counts for an option, "" if it is not set.

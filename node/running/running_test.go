@@ -117,7 +117,7 @@ func TestFind(t *testing.T) {
 	if !slices.Equal(n.Settings, want) {
 		t.Errorf("%q", n.Settings)
 	}
-	h.write("home/eos/.local/share/eosio/nodeos/data/roundtable.lock", `{"manager":{"pid":7,"start":1,"boot":""},"since":"","child":{"pid":41,"start":5,"boot":""}}`)
+	h.write("home/eos/.local/share/eosio/nodeos/data/roundtable.lock", `{"manager":{"pid":7,"start":1,"boot":""},"since":"","child":{"pid":41,"start":500,"boot":""}}`)
 	if n, err := h.proc().At(41); err != nil || !n.Managed {
 		t.Errorf("the manager is not seen: %v", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -143,6 +144,20 @@ func (s *httpServer) close() {
 	s.wg.Wait()
 }
 
+// validHost accepts the IP address that a request arrived at, and the names in http-alias. Ports are not compared.
+func (s *httpServer) validHost(header string, c net.Conn) bool {
+	hostOf := func(address string) string {
+		if host, _, err := net.SplitHostPort(address); err == nil {
+			return host
+		}
+		return address
+	}
+	if ip := net.ParseIP(hostOf(header)); ip != nil {
+		return ip.Equal(net.ParseIP(hostOf(c.LocalAddr().String())))
+	}
+	return slices.ContainsFunc(s.node.opts.all("http-alias"), func(alias string) bool { return hostOf(alias) == hostOf(header) })
+}
+
 func (s *httpServer) session(c net.Conn, f front) {
 	defer s.wg.Done()
 	defer func() {
@@ -164,7 +179,7 @@ func (s *httpServer) session(c net.Conn, f front) {
 			}
 		}
 		var answer response
-		if f.validate && req.Host != f.address {
+		if f.validate && !s.validHost(req.Host, c) {
 			answer = response{status: 400, late: true,
 				body: `{"code":400,"message":"Disallowed HTTP HOST header in the request","error":{"code":0,"name":"","what":"","details":[]}}`}
 		} else {

@@ -1,0 +1,145 @@
+package running
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/node"
+)
+
+// Using returns the nodes that use a data directory, whatever their names: processes that write the chain's files
+// in it, and nodes that were started with it. Those of a manager are included and marked as Managed.
+//
+// A process that cannot be inspected has only its PID and DataDir set. The PID is not positive if the process has
+// locked the state from another PID namespace. A result with an error may be incomplete.
+func (p Proc) Using(dataDir string) ([]Node, error) {
+	pids, err := p.pids()
+	if err != nil {
+		return nil, err
+	}
+	folders := []string{dataDir, filepath.Join(dataDir, "blocks"), filepath.Join(dataDir, "state")}
+	for i, dir := range folders {
+		folders[i] = resolved(dir)
+	}
+	inside := func(file string) bool {
+		return slices.ContainsFunc(folders, func(dir string) bool { return filepath.Dir(file) == dir })
+	}
+	var all []Node
+	add := func(n Node) {
+		if !slices.ContainsFunc(all, func(other Node) bool { return other.PID == n.PID }) {
+			all = append(all, n)
+		}
+	}
+	unknown := func(pid int) Node { return Node{PID: pid, DataDir: dataDir, Managed: p.managed(pid, dataDir)} }
+	for _, pid := range pids {
+		files := p.chainFiles(pid)
+		if len(files) == 0 && !p.named(pid) || p.compiler(pid) {
+			continue
+		}
+		n, err := p.At(pid)
+		switch {
+		case sameFolder(n.DataDir, dataDir): // also if its config.ini cannot be read
+			n.Managed = p.managed(n.PID, dataDir)
+			add(n)
+		case n.mounted == nil && slices.ContainsFunc(files, inside) && (err == nil || p.exists(pid)):
+			add(unknown(pid))
+		}
+	}
+	pid, locked, err := locker(filepath.Join(dataDir, "state", stateFile))
+	if locked {
+		add(unknown(p.unforked(pid)))
+	}
+	return all, err
+}
+
+func (p Proc) exists(pid int) bool { return len(p.list(pid, "cmdline")) > 0 }
+
+// stateFile is the chain state, which nodeos locks while it runs.
+const stateFile = "shared_memory.bin"
+
+// chainFiles returns the block logs and state files that a process has open for writing.
+func (p Proc) chainFiles(pid int) (files []string) {
+	fds, _ := os.ReadDir(p.path(pid, "fd"))
+	for _, fd := range fds {
+		file := p.link(pid, filepath.Join("fd", fd.Name()))
+		if name := filepath.Base(file); (name == stateFile || name == "blocks.log") && p.writes(pid, fd.Name()) {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// writes reports whether a descriptor is open for writing. One whose flags cannot be read counts as such.
+func (p Proc) writes(pid int, fd string) bool {
+	b, err := os.ReadFile(p.path(pid, filepath.Join("fdinfo", fd)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	_, rest, _ := bytes.Cut(b, []byte("flags:"))
+	octal, _, _ := strings.Cut(string(rest), "\n")
+	flags, err := strconv.ParseUint(strings.TrimSpace(octal), 8, 32)
+	return err != nil || flags&unix.O_ACCMODE != unix.O_RDONLY
+}
+
+// locker returns the process that has locked a file. Unlike /proc, this reveals those of other users and containers.
+func locker(file string) (pid int, locked bool, err error) {
+	f, err := os.Open(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, false, nil
+	} else if err != nil {
+		return 0, false, err
+	}
+	defer func() { _ = f.Close() }()
+	lock := unix.Flock_t{Type: unix.F_WRLCK}
+	if err := unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock); err != nil {
+		return 0, false, &fs.PathError{Op: "test the lock of", Path: file, Err: err}
+	}
+	return int(lock.Pid), lock.Type != unix.F_UNLCK, nil
+}
+
+// managed reports whether a process is the manager that has locked a data directory, or one of its children.
+func (p Proc) managed(pid int, dataDir string) bool {
+	if dataDir == "" || pid <= 0 {
+		return false
+	}
+	var note struct{ Manager, Child Process }
+	b, _ := os.ReadFile(filepath.Join(dataDir, node.LockName))
+	if json.Unmarshal(b, &note) != nil {
+		return false
+	}
+	is := func(noted Process, pid int) bool {
+		if pid == 0 || noted.PID != pid {
+			return false
+		}
+		alive, _ := p.Alive(noted) // the file outlives its processes, and their pids are reused
+		return alive
+	}
+	// The manager notes its child only after it has started it.
+	return is(note.Child, pid) || is(note.Manager, pid) || is(note.Manager, p.Parent(pid))
+}
+
+func resolved(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return filepath.Clean(path)
+}
+
+// sameFolder reports whether two paths lead to one folder, also through links and bind mounts.
+func sameFolder(a, b string) bool {
+	if a == "" || b == "" {
+		return false
+	}
+	first, err := os.Stat(a)
+	second, err2 := os.Stat(b)
+	return filepath.Clean(a) == filepath.Clean(b) || err == nil && err2 == nil && os.SameFile(first, second)
+}
