@@ -49,9 +49,23 @@ type mutant struct {
 	world string   // the effect on a cluster without the guard
 }
 
+// registered has the mutants that other files add with register.
+var registered []mutant
+
+// register adds mutants and their guards to the table. A file calls it as `var _ = register(mutant{...}, ...)`.
+func register(list ...mutant) bool {
+	for _, m := range list {
+		if !slices.Contains(guards, m.guard) {
+			guards = append(guards, m.guard)
+		}
+	}
+	registered = append(registered, list...)
+	return true
+}
+
 // mutants returns all of them, by guard.
 func mutants() []mutant {
-	all := slices.Concat(leaseMutants, gateMutants, controlMutants, groupMutants, rollingMutants, backupMutants, taskMutants, vaultMutants, historyMutants)
+	all := slices.Concat(registered, leaseMutants, gateMutants, controlMutants, groupMutants, rollingMutants, backupMutants, taskMutants, vaultMutants, historyMutants)
 	slices.SortStableFunc(all, func(a, b mutant) int { return slices.Index(guards, a.guard) - slices.Index(guards, b.guard) })
 	return all
 }
