@@ -29,7 +29,7 @@ func TestVirtualOlderProgram(t *testing.T) {
 		for _, id := range w.ids {
 			version := uint32(fsm.EntryVersion)
 			if id == old {
-				version--
+				version = fsm.MinEntryVersion
 			}
 			if err := record(id, version); err != nil {
 				return err
@@ -39,11 +39,11 @@ func TestVirtualOlderProgram(t *testing.T) {
 			if err := note(id); !errors.Is(err, fsm.ErrNotYet) {
 				return fmt.Errorf("%s proposed what %s cannot read: %w", id, old, err)
 			}
-			if s, _ := w.members[id].View(); s.Level >= fsm.EntryVersion {
+			if s, _ := w.members[id].View(); s.Level > fsm.MinEntryVersion {
 				return fmt.Errorf("the log of %s has entries of version %d", id, s.Level)
 			}
 		}
-		if err := record(old, fsm.EntryVersion); err != nil { // it is upgraded
+		if err := record(old, 5); err != nil { // enough for this entry, though not the newest version
 			return err
 		}
 		return note(w.leader())

@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"slices"
+
+	"roundtable/chain"
 )
 
 // Cluster is the configuration that all members share. It is written when the cluster is created; only entries change it.
@@ -44,7 +46,7 @@ const MaxSlots = MaxLease - 2
 func (c Cluster) Ours(producer string) bool { return slices.Contains(c.Producers, producer) }
 
 // SetCluster replaces the configuration except for the fields of PatchCluster, which a proposer with an older state would
-// undo. A known chain id never changes.
+// undo. It cannot change a known chain id.
 type SetCluster struct {
 	Cluster Cluster `json:"cluster"`
 }
@@ -59,6 +61,8 @@ type PatchCluster struct {
 	Overlay     *string   `json:"overlay,omitempty"`           // version 3
 	TakeOver    *bool     `json:"take_over,omitempty"`         // version 3
 	Until       int64     `json:"maintenance_until,omitempty"` // Unix ms: when a maintenance that is switched on ends automatically; 0: it lasts. Version 5
+	// ChainID binds the cluster to another chain, and discards what the state knows of the former one. Version 6.
+	ChainID *string `json:"chain_id,omitempty"`
 }
 
 func (c SetCluster) needs() uint32 {
@@ -71,7 +75,7 @@ func (c SetCluster) beyond() bool {
 }
 
 func (c PatchCluster) needs() uint32 {
-	return max(sinceIf(3, c.Overlay != nil || c.TakeOver != nil), sinceIf(5, c.Until != 0))
+	return max(sinceIf(3, c.Overlay != nil || c.TakeOver != nil), sinceIf(5, c.Until != 0), sinceIf(6, c.ChainID != nil))
 }
 
 func (PatchCluster) Kind() string { return "cluster.patch" }
@@ -80,6 +84,9 @@ func (PatchCluster) Kind() string { return "cluster.patch" }
 func (c PatchCluster) On(n Cluster) Cluster {
 	if c.Producers != nil {
 		n.Producers = *c.Producers
+	}
+	if c.ChainID != nil {
+		n.ChainID = *c.ChainID
 	}
 	if c.Slots != nil {
 		n.Slots = *c.Slots
@@ -109,11 +116,30 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 	if err := mayLastUntil(e, c.Maintenance, c.Until); err != nil {
 		return err
 	}
+	if c.ChainID != nil {
+		if err := s.changeChain(e, *c.ChainID); err != nil {
+			return err
+		}
+	}
 	n := c.On(s.Cluster)
 	if n.Overlay != s.Cluster.Overlay {
 		n.Overlaid = e.Index
 	}
 	return s.setCluster(e, n)
+}
+
+// changeChain binds the cluster to a chain. The former chain's schedule, windows and block numbers mean nothing there. The
+// lease stays, because slots are times: those that were granted are never granted again.
+func (s *State) changeChain(e Entry, id string) error {
+	if !hashed(id) {
+		return ErrConfig.with("a chain id has 64 lower-case hex digits")
+	}
+	if old := s.Cluster.ChainID; old != "" && old != id {
+		s.Round, s.LastBlock, s.After = Round{}, chain.Block{}, chain.Block{}
+		s.note(e, "cluster.chain", s.Cluster.Name, "chain id %s, was %s", id, old)
+	}
+	s.Cluster.ChainID = id
+	return nil
 }
 
 func (c SetCluster) apply(s *State, e Entry) error {

@@ -1,6 +1,9 @@
 package fsm
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func chained(t testing.TB) *State {
 	return must(t, born(t), SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4}})
@@ -35,4 +38,27 @@ var clusterRules = []rule{
 		return last.Kind == "alarm.doubled" && last.Subject == "a" && last.Text == "slot 7" && last.At == 6000 && last.Index == 6
 	}},
 	{name: "nameless alarm", on: born, do: RaiseAlarm{"", "a", "slot 7"}, want: ErrConfig},
+}
+
+var otherChain = strings.Repeat("ab", 32)
+
+// produced is a cluster that has signed on its chain.
+func produced(t testing.TB) *State {
+	return must(t, chained(t), Grant{1, "a", inc("a", 0), 100, 107, ""},
+		PutWindow{Window{Producer: "alice", First: 96, Due: 8, Signed: 8}}, Release{1, inc("a", 0), 107, block(107), ""})
+}
+
+var chainRules = []rule{
+	{name: "another chain", on: produced, do: PatchCluster{ChainID: &otherChain}, check: func(s *State) bool {
+		return s.Cluster.ChainID == otherChain && s.Level == 6 &&
+			s.LastBlock.Num == 0 && len(s.Round.Windows) == 0 && s.Lease.Last == 107
+	}},
+	{name: "the same chain again", do: PatchCluster{ChainID: &otherChain},
+		on: func(t testing.TB) *State {
+			return must(t, leased(t), PatchCluster{ChainID: &otherChain}, Release{1, inc("a", 0), 107, block(107), ""})
+		},
+		check: func(s *State) bool { return s.LastBlock == block(107) },
+	},
+	{name: "not a chain id", on: chained, do: PatchCluster{ChainID: ptr("beef")}, want: ErrConfig},
+	{name: "no chain", on: chained, do: PatchCluster{ChainID: ptr("")}, want: ErrConfig},
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -60,7 +61,7 @@ const (
 // wrong unit must not block the next operation forever.
 const MaxStep = 3_600_000
 
-// handoffSteps maps each step to the next. Only the transfer entry leads from stop to start; verify is the last step.
+// handoffSteps maps each step to the next. Only an entry that moves the lease leads to start; verify is the last step.
 var handoffSteps = map[string]string{StepValidate: StepAwait, StepAwait: StepStop, StepStart: StepVerify}
 
 // Handoff is the request of a handoff and the lease that it started from.
@@ -69,6 +70,9 @@ type Handoff struct {
 	When  string `json:"when"`  // "safe" or "now"
 	From  string `json:"from"`  // holder at the start
 	Epoch uint64 `json:"epoch"` // lease epoch at the start: a different one before the transfer means that something else moved production
+	// Vacant is set if no member could sign at the start. The lease may be released then, and the leader moves it
+	// (GrantHandoff). Version 6.
+	Vacant bool `json:"vacant,omitempty"`
 }
 
 // Current returns the current step; zero when the operation has ended.
@@ -162,7 +166,8 @@ func (FinishOperation) Kind() string { return "operation.finish" }
 func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) needs() uint32 {
-	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil))
+	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil),
+		sinceIf(6, c.Handoff != nil && c.Handoff.Vacant))
 }
 
 func (c FinishOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }
@@ -239,16 +244,16 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		return ErrHolder.with("%q is a witness: it votes and has no node", h.To)
 	case s.Yielded != nil:
 		return ErrYielded.with("from slot %d on", s.Yielded.From)
-	case !s.Lease.Open():
+	case !s.Lease.Open() && !h.Vacant:
 		return ErrHandoff.with("nobody holds the lease")
-	case s.Lease.Holder == h.To:
+	case s.Lease.Open() && s.Lease.Holder == h.To:
 		return ErrHandoff.with("%q holds the lease already", h.To)
 	}
 	h.From, h.Epoch = s.Lease.Holder, s.Lease.Epoch
 	o.Handoff = &h
 	o.Steps = []Step{{Name: StepValidate, Since: e.At}}
 	s.Operations = appendOperation(s.Operations, o)
-	s.note(e, "operation.started", h.To, "handoff %d from %s, %s", o.ID, h.From, h.When)
+	s.note(e, "operation.started", h.To, "handoff %d from %s, %s", o.ID, cmp.Or(h.From, "nobody"), h.When)
 	return nil
 }
 

@@ -28,6 +28,7 @@ var allRules = []struct {
 	{"start", startRules}, {"turn", turnRules}, {"report", reportRules}, {"finish", finishRules}, {"cancel", cancelRules}, {"home", homeRules},
 	{"task start", taskStartRules}, {"task turn", taskTurnRules}, {"task report", taskReportRules}, {"task end", taskEndRules}, {"catalogue", catalogueRules}, {"plan", planRules},
 	{"hour", hourRules}, {"incident", incidentRules}, {"maintenance", maintenanceRules}, {"planned handoff", plannedRules}, {"yield", yieldRules},
+	{"vacancy", vacancyRules}, {"chain", chainRules},
 }
 
 // TestRules runs all tables. A refusal changes only the index, an accepted command never changes the original state, and

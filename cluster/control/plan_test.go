@@ -419,7 +419,7 @@ func TestPlanWindow(t *testing.T) {
 		}
 	}
 	old := s.Members["b"]
-	old.EntryVersion = fsm.EntryVersion - 1
+	old.EntryVersion = 4
 	s.Members["b"] = old
 	if got, ok := planWindow(s, 124, func(chain.Slot) (string, bool) { return "bp", true }, all); !ok || got.Slots != "" || got.Signed != 12 {
 		t.Errorf("a member of an older program reads %+v, %v", got, ok)
