@@ -2,9 +2,10 @@ package config
 
 import (
 	"maps"
-	"regexp"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"roundtable/publicapi"
 )
@@ -16,17 +17,26 @@ type PublicAPI struct {
 	// paths allowed besides the standard /v1/chain/ ones, such as `/v1/trace_api/get_block`
 	Paths []string `toml:"paths" change:"live"`
 	// other members' public API host:port by ID, used while this node is not synced; default: their hosts, with listen's port
-	Members        map[string]string `toml:"members" change:"live"`
-	AllowOrigin    string            `toml:"allow_origin" change:"live"`    // allowed CORS origin, such as `https://wallet.example.org`; `*`: all, empty: none
-	MaxConnections int               `toml:"max_connections" change:"live"` // maximum open connections; extra ones are closed immediately
-	MaxRequests    int               `toml:"max_requests" change:"manager"` // maximum concurrent nodeos requests; others wait
-	Timeout        Duration          `toml:"timeout" change:"live"`         // nodeos response timeout; at most 1m
-	Cache          Size              `toml:"cache" change:"live"`           // response cache size; keeps get_info for 100 ms, irreversible blocks for 10 minutes; 0: off
+	Members     map[string]string `toml:"members" change:"live"`
+	AllowOrigin string            `toml:"allow_origin" change:"live"` // allowed CORS origin, such as `https://wallet.example.org`; `*`: all, empty: no CORS headers at all
+	// request headers that pages of that origin may send, such as `*`; empty: only those that browsers always allow
+	AllowHeaders     string `toml:"allow_headers" change:"live"`
+	AllowCredentials bool   `toml:"allow_credentials" change:"live"` // whether those pages may send cookies
+	// how long browsers may cache a CORS preflight; 0s: their default
+	MaxAge Duration `toml:"max_age" change:"live"`
+	// largest request body; nodeos' max-body-size must allow it, too
+	MaxBody Size `toml:"max_body" change:"live"`
+
+	MaxConnections int      `toml:"max_connections" change:"live"` // maximum open connections; extra ones are closed immediately
+	MaxRequests    int      `toml:"max_requests" change:"manager"` // maximum concurrent nodeos requests; others wait
+	Timeout        Duration `toml:"timeout" change:"live"`         // time limit for nodeos to answer and the client to read it; at most 1m
+	Cache          Size     `toml:"cache" change:"live"`           // response cache size; keeps get_info for 100 ms, irreversible blocks for 10 minutes; 0: off
 }
 
-var defaultPublicAPI = PublicAPI{AllowOrigin: "*", MaxConnections: 1000, MaxRequests: 64, Timeout: Duration(10 * time.Second), Cache: 64 << 20}
-
-var originPattern = regexp.MustCompile(`^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?$`)
+var defaultPublicAPI = PublicAPI{
+	AllowOrigin: "*", AllowHeaders: "Origin, X-Requested-With, Content-Type, Accept", MaxAge: Duration(2 * time.Hour),
+	MaxBody: 2 << 20, MaxConnections: 1000, MaxRequests: 64, Timeout: Duration(10 * time.Second), Cache: 64 << 20,
+}
 
 func (c *Config) checkPublicAPI(found *problems) {
 	p := c.PublicAPI
@@ -40,8 +50,18 @@ func (c *Config) checkPublicAPI(found *problems) {
 			found.add(c, "public_api.members", `write { ID = "host:port" } of each`, "%q of %q is not a host:port that can be reached", p.Members[id], id)
 		}
 	}
-	if o := p.AllowOrigin; o != "" && o != "*" && !originPattern.MatchString(o) {
-		found.add(c, "public_api.allow_origin", "write *, or one such as https://wallet.example.org, without a path", "is not the origin of web pages")
+	// nodeos sends these as they are written, so any text is accepted that fits into a header.
+	if strings.ContainsFunc(p.AllowOrigin, unicode.IsControl) {
+		found.add(c, "public_api.allow_origin", "write *, or one such as https://wallet.example.org", "has a control character")
+	}
+	if strings.ContainsFunc(p.AllowHeaders, unicode.IsControl) {
+		found.add(c, "public_api.allow_headers", "write *, or names separated by commas", "has a control character")
+	}
+	if p.MaxAge < 0 {
+		found.add(c, "public_api.max_age", "2h suits most", "must not be negative")
+	}
+	if p.MaxBody < 1 {
+		found.add(c, "public_api.max_body", "2MiB is nodeos' default", "must be 1 byte or more")
 	}
 	c.between(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "1000 suits most")
 	c.between(found, "public_api.max_requests", p.MaxRequests, 1, 10_000, "64 suits most: nodeos answers most of them one after another")

@@ -14,17 +14,20 @@ func TestPublicAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	cases := map[string]string{ // keys -> part of the error; "": they are accepted
-		`listen = "127.0.0.1:9999"`:                "",
-		`listen = "9999"`:                          "public_api.listen",
-		`listen = "127.0.0.1:8888"`:                "has the port of",
-		`paths = ["/v1/producer/pause"]`:           "stays private",
-		`paths = ["/v1/chain/../producer/pause"]`:  "is not a path",
-		`members = { m2 = "10.0.0.2" }`:            "public_api.members",
-		`members = { m2 = "0.0.0.0:9999" }`:        "public_api.members",
-		`allow_origin = "https://a.example.org/x"`: "public_api.allow_origin",
-		`max_connections = 0`:                      "public_api.max_connections",
-		`max_requests = -1`:                        "public_api.max_requests",
-		`timeout = "0s"`:                           "public_api.timeout",
+		`listen = "127.0.0.1:9999"`:               "",
+		`listen = "9999"`:                         "public_api.listen",
+		`listen = "127.0.0.1:8888"`:               "has the port of",
+		`paths = ["/v1/producer/pause"]`:          "stays private",
+		`paths = ["/v1/chain/../producer/pause"]`: "is not a path",
+		`members = { m2 = "10.0.0.2" }`:           "public_api.members",
+		`members = { m2 = "0.0.0.0:9999" }`:       "public_api.members",
+		`allow_origin = "chrome-extension://abc"`: "",
+		`allow_origin = "*\r\nX: y"`:              "public_api.allow_origin",
+		`allow_headers = "a\nb"`:                  "public_api.allow_headers",
+		`max_body = "0"`:                          "public_api.max_body",
+		`max_connections = 0`:                     "public_api.max_connections",
+		`max_requests = -1`:                       "public_api.max_requests",
+		`timeout = "0s"`:                          "public_api.timeout",
 	}
 	examples := regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllSubmatch(page, -1)
 	if len(examples) != 3 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/api"
+	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -42,9 +43,26 @@ func (m *manager) newPublic() *publicapi.Server {
 		},
 		Settings: func() publicapi.Settings {
 			p := m.config().PublicAPI
-			return publicapi.Settings{Paths: p.Paths, Origin: p.AllowOrigin, Connections: p.MaxConnections, Timeout: p.Timeout.D(), Cache: int64(p.Cache)}
+			return publicapi.Settings{
+				Paths: p.Paths, Origin: p.AllowOrigin, Headers: p.AllowHeaders, Credentials: p.AllowCredentials,
+				MaxAge: p.MaxAge.D(), MaxBody: int64(p.MaxBody), Connections: p.MaxConnections, Timeout: p.Timeout.D(),
+				Cache: int64(p.Cache),
+			}
+		},
+		Producing: func() bool {
+			state, _ := m.cluster.View()
+			return producesSoon(state, c.Manager.ID, chain.SlotAt(m.opts.Now().UnixMilli()))
 		},
 	})
+}
+
+// producesSoon reports whether a member holds the lease, and one of our windows is under way or at most a window away.
+func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
+	if !s.Lease.Open() || s.Lease.Holder != member {
+		return false
+	}
+	next, ok := now.Next(s.Round.Schedule, func(name string) bool { return slices.Contains(s.Cluster.Producers, name) })
+	return ok && next <= now+chain.WindowSlots
 }
 
 // publicRetry is how often a port is tried again that another process has.

@@ -13,6 +13,7 @@ import (
 const (
 	jsonType    = "application/json"
 	smallAnswer = 256 << 10 // bytes; up to this size a response is buffered, so that another member can be asked if it breaks off
+	writeGrace  = time.Second
 )
 
 // query is all that is kept of a client's request. nodeos accepts any method and ignores headers.
@@ -31,6 +32,10 @@ func (q query) expired(ctx context.Context) error {
 	}
 	return context.DeadlineExceeded
 }
+
+// writeDeadline returns until when the client may read its answer, which occupies memory or a place at the node
+// meanwhile. An answer that came at the query's deadline, such as a timeout, gets a moment more.
+func (q query) writeDeadline() time.Time { return q.deadline.Add(writeGrace) }
 
 // cause replaces an I/O error with the timeout or cancellation behind it, if any.
 func (q query) cause(ctx context.Context, err error) error {
@@ -121,6 +126,9 @@ func (s *Server) answer(ctx context.Context, q query, set *rules) answer {
 	a, err := s.relay.ask(ctx, q)
 	if err != nil {
 		return s.fail(q, err)
+	}
+	if q.path == supportedPath {
+		return s.supported(a, set.paths)
 	}
 	return a
 }

@@ -94,7 +94,7 @@ func (c *client) rest() {
 func (c *client) answer(q query) bool {
 	s, began := c.server, time.Now()
 	set := s.rules.Load()
-	if q.read = set.paths[q.path]; !q.read || s.relay.full() {
+	if q.read = set.paths[q.path]; !q.read || int64(len(q.body)) > set.MaxBody || s.relay.full() {
 		return false
 	}
 	c.busy <- struct{}{}
@@ -105,9 +105,10 @@ func (c *client) answer(q query) bool {
 	now := time.Now()
 	if now.Sub(c.renewed) > renewEvery {
 		c.renewed = now
-		_ = c.SetDeadline(now.Add(idleTime)) // if it fails, so does Write
+		_ = c.SetReadDeadline(now.Add(idleTime)) // if it fails, so does Read
 	}
-	if err := c.send(&a, set.Origin, now); err != nil {
+	_ = c.SetWriteDeadline(q.writeDeadline())
+	if err := c.send(&a, set.fields, now); err != nil {
 		c.phase = other
 		_ = c.Conn.Close() // the client must not mistake a part for the whole
 	}
@@ -116,15 +117,15 @@ func (c *client) answer(q query) bool {
 }
 
 // send writes a response, a small one with a single system call.
-func (c *client) send(a *answer, origin string, now time.Time) error {
+func (c *client) send(a *answer, fields []field, now time.Time) error {
 	out := strconv.AppendInt(append(c.out[:0], "HTTP/1.1 "...), int64(a.status), 10)
 	out = append(append(append(out, ' '), http.StatusText(a.status)...), "\r\nDate: "...)
 	out = append(now.UTC().AppendFormat(out, http.TimeFormat), crlf...)
 	add := func(name, value string) {
 		out = append(append(append(append(out, name...), ": "...), value...), crlf...)
 	}
-	if origin != "" {
-		add(allowOrigin, origin)
+	for _, f := range fields {
+		add(f.name, f.value)
 	}
 	a.headers(add)
 	if a.length < 0 {

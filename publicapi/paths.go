@@ -39,6 +39,7 @@ var reads = []string{
 	"/v1/chain/get_transaction_id",
 	"/v1/chain/get_transaction_status",
 	"/v1/chain/send_read_only_transaction",
+	supportedPath,
 }
 
 // writes always pass, too. The same transaction sent again is an error of nodeos, so that a request is not repeated.

@@ -27,7 +27,7 @@ type refusal struct {
 var (
 	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // as nodeos says it
 	wrongMethod = &refusal{http.StatusMethodNotAllowed, "method", "use GET or POST"}
-	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than 2 MiB"}
+	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server takes"}
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
 	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are under way, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}

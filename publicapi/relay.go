@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"roundtable/logkey"
@@ -20,16 +21,19 @@ const (
 	dialTime  = time.Second
 	spareTime = 30 * time.Second // that an unused connection to a node stays open
 	avoidFor  = 10 * time.Second // that a member is asked last after it did not answer
+
+	stuckAfter = 2 * time.Second // without a free place at the node, the health check fails
 )
 
 var errClosed = errors.New("no node is ready")
 
-// relay asks the local node, or a fit member if that is closed or fails.
+// relay asks the local node, or a fit member if that is closed, fails or is producing.
 type relay struct {
 	server    *Server
 	transport *http.Transport
 	direct    direct
 	places    chan struct{} // at the node
+	entered   atomic.Int64  // Unix ns when a request last got one
 
 	mu     sync.Mutex
 	silent map[string]time.Time // members that did not answer, and when
@@ -53,40 +57,66 @@ func (r *relay) close() {
 // ask returns the first answer.
 func (r *relay) ask(ctx context.Context, q query) (answer, error) {
 	s := r.server
-	again := func(err error) bool {
-		var op *net.OpError
-		return q.expired(ctx) == nil && (q.read || errors.As(err, &op) && op.Op == "dial")
+	open := s.Closed() == ""
+	if open && !q.forwarded && s.cfg.Producing() { // the public must not cost the node its blocks
+		responsive, _ := r.split(s.cfg.Members())
+		if a, done, err := r.askMembers(ctx, q, responsive); done {
+			return a, err
+		}
 	}
 	failed := errClosed
-	if s.Closed() == "" {
+	if open {
 		a, err := r.askNode(ctx, q)
 		if err == nil {
 			s.outcomes.Add(byNode, 1)
 			return a, nil
 		}
-		if failed = err; !again(err) {
+		if failed = err; !q.repeatable(ctx, err) {
 			return answer{}, q.cause(ctx, err)
 		}
 	}
 	if q.forwarded {
 		return answer{}, errClosed
 	}
-	for _, addr := range r.order(s.cfg.Members()) {
+	responsive, silent := r.split(s.cfg.Members())
+	if a, done, err := r.askMembers(ctx, q, append(responsive, silent...)); done {
+		return a, err
+	}
+	return answer{}, failed
+}
+
+// repeatable reports whether a query that failed with err may be sent to another node.
+func (q query) repeatable(ctx context.Context, err error) bool {
+	var op *net.OpError
+	return q.expired(ctx) == nil && (q.read || errors.As(err, &op) && op.Op == "dial")
+}
+
+// askMembers asks other members in turn. done is false if none answered and the query may be sent elsewhere.
+func (r *relay) askMembers(ctx context.Context, q query, members []string) (_ answer, done bool, _ error) {
+	for _, addr := range members {
 		a, err := r.post(ctx, q, addr)
 		switch {
 		case err == nil && !a.closed:
-			s.outcomes.Add(byMember, 1)
-			return a, nil
+			r.server.outcomes.Add(byMember, 1)
+			return a, true, nil
 		case err == nil:
 			a.close()
 			continue
 		}
-		s.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, addr, logkey.Err, err)
-		if r.avoid(addr); !again(err) {
-			return answer{}, q.cause(ctx, err)
+		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, addr, logkey.Err, err)
+		if r.avoid(addr); !q.repeatable(ctx, err) {
+			return answer{}, true, q.cause(ctx, err)
 		}
 	}
-	return answer{}, failed
+	return answer{}, false, nil
+}
+
+// overload returns a message if all places at the node have been taken for a while; otherwise "".
+func (r *relay) overload() string {
+	if r.full() && time.Since(time.Unix(0, r.entered.Load())) > stuckAfter {
+		return "overloaded: no request has reached the node for " + stuckAfter.String()
+	}
+	return ""
 }
 
 // full reports whether a request to the node would have to wait.
@@ -114,6 +144,7 @@ func (r *relay) askNode(ctx context.Context, q query) (a answer, err error) {
 	if err := r.enter(ctx, q.deadline); err != nil {
 		return a, err
 	}
+	r.entered.Store(time.Now().UnixNano())
 	if q.read {
 		a, err = r.direct.ask(ctx, q)
 	} else {
@@ -157,18 +188,17 @@ func (r *relay) avoid(addr string) {
 	r.silent[addr] = time.Now()
 }
 
-// order puts members that recently failed to answer last.
-func (r *relay) order(members []string) []string {
+// split separates the members that recently failed to answer from the others.
+func (r *relay) split(members []string) (responsive, silent []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var first, last []string
 	for _, addr := range members {
-		if at, silent := r.silent[addr]; silent && time.Since(at) < avoidFor {
-			last = append(last, addr)
+		if at, ok := r.silent[addr]; ok && time.Since(at) < avoidFor {
+			silent = append(silent, addr)
 		} else {
 			delete(r.silent, addr)
-			first = append(first, addr)
+			responsive = append(responsive, addr)
 		}
 	}
-	return append(first, last...)
+	return responsive, silent
 }

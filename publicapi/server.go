@@ -1,6 +1,7 @@
 package publicapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +18,9 @@ import (
 	"roundtable/meter"
 )
 
-// Bounds of one request. nodeos takes no larger body.
+// Bounds of one request.
 const (
-	maxBody    = 2 << 20          // bytes
+	maxBody    = 2 << 20          // bytes, unless Settings.MaxBody says otherwise; nodeos' default
 	maxHeader  = 8 << 10          // bytes
 	headerTime = 10 * time.Second // to send the header
 	readTime   = 30 * time.Second // to send all of it
@@ -40,12 +41,16 @@ const HealthPath = "/v1/health"
 type Settings struct {
 	Paths       []string      // further paths; those that CheckPath refuses are left out
 	Origin      string        // of web pages that may read the answers; "*": all, "": none
+	Headers     string        // request headers that those pages may send, as a CORS list
+	Credentials bool          // whether they may send cookies
+	MaxAge      time.Duration // that a browser may keep a preflight's answer; 0: the browser's default
+	MaxBody     int64         // bytes of a request's body; 0: 2 MiB
 	Connections int           // at a time
-	Timeout     time.Duration // for the node to answer
+	Timeout     time.Duration // for the node to answer, and for the client to read the answer
 	Cache       int64         // bytes of answers that are kept; 0: none
 }
 
-// Config connects a Server to its node and to the other members. All but Members is required. The functions must not block.
+// Config connects a Server to its node and to the other members. All but Members and Producing is required. The functions must not block.
 type Config struct {
 	Self     string                              // this member's id
 	Node     string                              // host:port of nodeos' API, as in its http-server-address
@@ -56,12 +61,17 @@ type Config struct {
 	Settings func() Settings                     // those in force; called about once a second
 	Now      func() time.Time
 	Log      *slog.Logger
+
+	// Producing reports whether the node produces blocks now or soon. Other members answer the public meanwhile, if
+	// they can. It is called for each request; nil: never.
+	Producing func() bool
 }
 
 // rules are the settings as requests need them.
 type rules struct {
 	Settings
-	paths paths
+	paths  paths
+	fields []field // added to every response
 }
 
 // Server answers the public.
@@ -88,6 +98,9 @@ func New(cfg Config) *Server {
 	if cfg.Members == nil {
 		cfg.Members = func() []string { return nil }
 	}
+	if cfg.Producing == nil {
+		cfg.Producing = func() bool { return false }
+	}
 	s := &Server{cfg: cfg, large: make(chan struct{}, largeBodies), overdue: make(chan struct{}), seconds: meter.NewHistogram(meter.Latencies)}
 	for _, outcome := range outcomes {
 		s.outcomes.Add(outcome, 0)
@@ -101,7 +114,8 @@ func New(cfg Config) *Server {
 
 func (s *Server) configure(set Settings) {
 	s.cache.bound(set.Cache)
-	s.rules.Store(&rules{set, allow(set.Paths)})
+	set.MaxBody = cmp.Or(set.MaxBody, maxBody)
+	s.rules.Store(&rules{set, allow(set.Paths), set.cors()})
 }
 
 // Serve answers on a listener until ctx ends, and closes it. Requests in progress then get a short time. Call it once.
@@ -134,8 +148,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
 	set := s.rules.Load()
-	if set.Origin != "" {
-		w.Header().Set(allowOrigin, set.Origin)
+	for _, f := range set.fields {
+		w.Header().Set(f.name, f.value)
 	}
 	if r.URL.Path == HealthPath {
 		s.health(w)
@@ -147,31 +161,33 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.refuse(unknownPath).write(w)
 		return
 	case r.Method == http.MethodOptions:
-		s.preflight(w, set)
+		preflight(w)
 		return
 	case r.Method != http.MethodPost && r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD, POST, OPTIONS")
 		s.refuse(wrongMethod).write(w)
 		return
 	}
-	body, release, err := s.read(w, r)
+	body, release, err := s.read(w, r, set.MaxBody)
 	defer release()
 	if err != nil {
 		s.refuse(refusalOf(err)).write(w)
 		return
 	}
 	q := query{path: path, body: body, read: set.paths[path], forwarded: r.Header.Get(forwarded) != "", deadline: time.Now().Add(set.Timeout)}
-	s.answer(r.Context(), q, set).write(w)
+	a := s.answer(r.Context(), q, set)
+	_ = http.NewResponseController(w).SetWriteDeadline(q.writeDeadline()) // if it fails, so does the write
+	a.write(w)
 	s.seconds.Observe(time.Since(began))
 }
 
 // read reads a body. release must be called when it is no longer needed.
-func (s *Server) read(w http.ResponseWriter, r *http.Request) (body []byte, release func(), err error) {
+func (s *Server) read(w http.ResponseWriter, r *http.Request, limit int64) (body []byte, release func(), err error) {
 	release = func() {}
 	if r.ContentLength == 0 {
 		return nil, release, nil
 	}
-	bounded := http.MaxBytesReader(w, r.Body, maxBody)
+	bounded := http.MaxBytesReader(w, r.Body, limit)
 	body, err = io.ReadAll(io.LimitReader(bounded, smallBody))
 	if err != nil || len(body) < smallBody {
 		return body, release, err
@@ -186,11 +202,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request) (body []byte, rele
 	return append(body, rest...), release, err
 }
 
-func (s *Server) preflight(w http.ResponseWriter, set *rules) {
-	if set.Origin != "" {
-		w.Header().Set("Access-Control-Allow-Headers", "Content-Type")
-		w.Header().Set("Access-Control-Max-Age", "7200")
-	}
+func preflight(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", jsonType)
 	_, _ = io.WriteString(w, "{}")
 }
@@ -199,7 +211,7 @@ func (s *Server) health(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	text := "ok"
-	if why := s.Closed(); why != "" {
+	if why := cmp.Or(s.Closed(), s.relay.overload()); why != "" {
 		text = why
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}

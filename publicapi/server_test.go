@@ -75,6 +75,7 @@ type world struct {
 	condition notify.Value[Condition]
 	looked    atomic.Uint32 // the newest block that the gate was told of
 	stopped   atomic.Bool
+	producing atomic.Bool
 	members   notify.Value[[]string]
 	settings  notify.Value[Settings]
 	end       func()
@@ -83,11 +84,12 @@ type world struct {
 func newWorld(t testing.TB) *world {
 	t.Helper()
 	w := &world{TB: t, node: newStandIn(t)}
-	w.settings.Store(Settings{Origin: "*", Connections: 100, Timeout: 10 * time.Second})
+	w.settings.Store(Settings{Origin: "*", Headers: "Content-Type", Connections: 100, Timeout: 10 * time.Second})
 	w.condition.Store(Condition{Down: "the node is starting"})
 	w.Server = New(Config{
 		Self: "m1", Node: w.node.addr(), Requests: 8, Running: func() bool { return !w.stopped.Load() }, Watch: w.watched,
 		Members: w.members.Load, Settings: w.settings.Load, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		Producing: w.producing.Load,
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -309,7 +311,7 @@ func TestLimits(t *testing.T) {
 	if got := w.node.taken(); len(got) != 1 || !strings.HasSuffix(got[0], " "+strings.Repeat("x", maxBody)) {
 		t.Error("the largest request did not arrive as it was")
 	}
-	w.expect(http.StatusRequestEntityTooLarge, "2 MiB", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", maxBody+1))
+	w.expect(http.StatusRequestEntityTooLarge, "larger than", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", maxBody+1))
 	if code := w.raw("GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 2*maxHeader) + "\r\n\r\n"); code != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("a large header: %d", code)
 	}
@@ -351,7 +353,7 @@ func TestMembers(t *testing.T) {
 	other.sync()
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodGet, "/v1/chain/get_info", "")
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodPost, "/v1/chain/send_transaction", "{}")
-	if got := w.order([]string{gone.addr(), other.addr}); got[0] != other.addr {
+	if got, _ := w.relay.split([]string{gone.addr(), other.addr}); got[0] != other.addr {
 		t.Error("the silent member is asked first again")
 	}
 	w.sync()
@@ -362,8 +364,6 @@ func TestMembers(t *testing.T) {
 		t.Errorf("the stopped node was asked: %q", asked)
 	}
 }
-
-func (w *world) order(list []string) []string { return w.relay.order(list) }
 
 // TestANodeThatBreaksOff: a read is repeated on a member, a transaction only if the node cannot have it.
 func TestANodeThatBreaksOff(t *testing.T) {
