@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"roundtable/node/options"
 )
 
 // Config is one manager's configuration. The toml names of the fields are the keys of config.toml, their
@@ -74,8 +76,8 @@ type Node struct {
 	DataDir        string            `toml:"data_dir" change:"manager"`     // nodeos data directory; default: node/data in the home
 	ConfigDir      string            `toml:"config_dir" change:"manager"`   // directory for the generated config.ini and logging.json; default: node/config in the home
 	HTTP           string            `toml:"http" change:"manager"`         // nodeos API host:port; unauthenticated, so loopback only
-	P2P            string            `toml:"p2p" change:"manager"`          // p2p listen host:port
-	Peers          []string          `toml:"peers" change:"node"`           // peers' p2p host:port
+	P2P            string            `toml:"p2p" change:"manager"`          // p2p listen host:port, with nodeos' suffixes `:blk` and `:RATE` if wanted
+	Peers          []string          `toml:"peers" change:"node"`           // peers' p2p host:port, with `:trx` or `:blk` if wanted
 	Producers      []string          `toml:"producers" change:"manager"`    // producer accounts; default: cluster.producers
 	Fence          string            `toml:"fence" change:"manager"`        // what prevents signing without the lease; only gate is supported
 	StartTimeout   Duration          `toml:"start_timeout" change:"live"`   // stop a starting nodeos after this long without CPU, I/O or log activity
@@ -308,7 +310,7 @@ func (c *Config) RaftAddr() string { return c.reached(c.Manager.Raft) }
 func (c *Config) GossipAddr() string { return c.reached(c.Manager.Gossip) }
 
 // P2PAddr is the host:port that the others' nodes reach this member's node by.
-func (c *Config) P2PAddr() string { return c.reached(c.Node.P2P) }
+func (c *Config) P2PAddr() string { return c.reached(options.HostPort(c.Node.P2P)) }
 
 // APIURL is the URL that the others reach this member's API by.
 func (c *Config) APIURL() string {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"roundtable/node"
+	"roundtable/node/options"
 	"roundtable/node/versions"
 	"roundtable/security"
 )
@@ -130,7 +131,8 @@ func (c *Config) checkManager(found *problems) {
 func (c *Config) checkAddresses(found *problems) {
 	listen := map[string]string{"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip}
 	if !c.Manager.Witness {
-		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, c.Node.P2P
+		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, options.HostPort(c.Node.P2P)
+		c.checkP2P(found)
 	}
 	if c.Manager.AgentCheck != "" {
 		listen["manager.agent_check"] = c.Manager.AgentCheck
@@ -168,11 +170,9 @@ func (c *Config) checkAddresses(found *problems) {
 	if a := c.Manager.Advertise; a != "" && security.CheckHost(a) != nil {
 		found.add(c, "manager.advertise", "write a host name or an address, without a port", "is not a host that others could reach")
 	}
-	for key, list := range map[string][]string{"manager.join": c.Manager.Join, "node.peers": c.Node.Peers} {
-		for _, a := range list {
-			if host, _, err := splitAddr(a, false); err != nil || unspecified(host) {
-				found.add(c, key, "write host:port of each, such as [\"10.0.0.2:9060\"]", "%q is not a host:port that can be reached", a)
-			}
+	for _, a := range c.Manager.Join {
+		if host, _, err := splitAddr(a, false); err != nil || unspecified(host) {
+			found.add(c, "manager.join", `write host:port of each, such as ["10.0.0.2:9060"]`, "%q is not a host:port that can be reached", a)
 		}
 	}
 }

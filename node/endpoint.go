@@ -1,14 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
+
+	"roundtable/node/options"
 )
 
 // listen returns the values of p2p-listen-endpoint and p2p-server-address: the template's, with one endpoint at our address while its suffix stays
-// (`0.0.0.0:9876:600KB/s`). That is the endpoint with our port, otherwise the first one; never one for transactions only, because the other
+// (`0.0.0.0:9876:600KB/s`) unless ours has one. That is the endpoint with our port, otherwise the first one; never one for transactions only, because the other
 // members' nodes get their blocks there. If there is no such endpoint, ours is added. ours = "" changes nothing.
 func listen(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
 	if n := max(1, len(sorted(endpoints))); len(addresses) > n {
@@ -18,10 +21,11 @@ func listen(endpoints, addresses []string, ours string) (all, public []string, n
 	if ours == "" {
 		return all, addresses, "", nil
 	}
+	ourHost, ourPort, ourRest := options.SplitEndpoint(ours)
 	mine := -1
 	for i, e := range all {
-		if _, port, rest := splitEndpoint(e); !slices.Contains(strings.Split(rest, ":"), "trx") {
-			if _, want, _ := splitEndpoint(ours); port == want {
+		if _, port, rest := options.SplitEndpoint(e); !slices.Contains(strings.Split(rest, ":"), "trx") {
+			if port == ourPort {
 				mine = i
 				break
 			}
@@ -33,11 +37,12 @@ func listen(endpoints, addresses []string, ours string) (all, public []string, n
 	if mine < 0 {
 		all = append(all, ours)
 	} else {
-		host, port, rest := splitEndpoint(all[mine])
-		if host+":"+port != ours {
-			note = fmt.Sprintf("p2p-listen-endpoint: %q is replaced by %s", all[mine], ours+rest)
+		_, _, rest := options.SplitEndpoint(all[mine])
+		endpoint := ourHost + ":" + ourPort + cmp.Or(ourRest, rest)
+		if all[mine] != endpoint {
+			note = fmt.Sprintf("p2p-listen-endpoint: %q is replaced by %s", all[mine], endpoint)
 		}
-		all[mine] = ours + rest
+		all[mine] = endpoint
 	}
 	if len(endpoints) == 0 {
 		return all, addresses, note, nil
@@ -70,7 +75,7 @@ func announced(before, after, addresses []string) (public []string) {
 
 // ownAddress is what nodeos tells its peers of an endpoint without a public address.
 func ownAddress(endpoint string) string {
-	host, port, rest := splitEndpoint(endpoint)
+	host, port, rest := options.SplitEndpoint(endpoint)
 	if host == "" || host == "0.0.0.0" || host == "[::]" {
 		if name, err := os.Hostname(); err == nil {
 			host = name
@@ -86,17 +91,3 @@ func ownAddress(endpoint string) string {
 }
 
 func sorted(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
-
-// splitEndpoint splits `host:port[:trx|:blk][:rate]`; rest starts with its colon. An IPv6 address is in brackets.
-func splitEndpoint(s string) (host, port, rest string) {
-	from := strings.LastIndexByte(s, ']') + 1
-	colon := strings.IndexByte(s[from:], ':')
-	if colon < 0 {
-		return s, "", ""
-	}
-	host, port = s[:from+colon], s[from+colon+1:]
-	if end := strings.IndexByte(port, ':'); end >= 0 {
-		port, rest = port[:end], port[end:]
-	}
-	return host, port, rest
-}

@@ -9,6 +9,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/node"
+	"roundtable/node/options"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
 )
@@ -19,6 +20,15 @@ const keptBlocks = 1024
 // toldFor is how long the last pause or resume request takes precedence over an older observation.
 const toldFor = time.Second
 
+// hostPorts returns p2p addresses without suffixes such as :blk, as in the members' records. It never returns nil.
+func hostPorts(peers []string) []string {
+	list := make([]string, len(peers))
+	for i, p := range peers {
+		list[i] = options.HostPort(p)
+	}
+	return list
+}
+
 // View combines the state of the process and the chain.
 func (n *Node) View() control.NodeView {
 	st := n.Supervisor.Status()
@@ -26,7 +36,7 @@ func (n *Node) View() control.NodeView {
 	out := control.NodeView{
 		State: string(st.State), Run: uint64(st.Starts), Healthy: v.Healthy && st.State == node.StateRunning, Reason: v.Reason,
 		Head: v.Head, LIB: v.LIB, Paused: v.Paused, PausedKnown: v.PausedKnown, Peers: v.Peers,
-		Configured: n.start.Peers(), ChainID: v.ChainID, ScheduleVer: v.Schedule.Version, Version: v.Version, Finalizers: n.start.Finalizers(),
+		Configured: hostPorts(n.start.Peers()), ChainID: v.ChainID, ScheduleVer: v.Schedule.Version, Version: v.Version, Finalizers: n.start.Finalizers(),
 		Savanna: v.Savanna, Votes: control.Votes(v.Votes), FinalAt: v.LIBAt,
 		Refused: control.Refusal{Reason: v.LastNotProducing, At: v.LastNotProducingAt, Others: v.VotePause() > node.OwnVotes},
 	}
@@ -46,7 +56,7 @@ func (n *Node) View() control.NodeView {
 		}
 	}
 	if v.PeersKnown {
-		out.Connected = append([]string{}, v.PeerAddresses...)
+		out.Connected = hostPorts(v.PeerAddresses)
 	}
 	if v.PeerHead > v.Head.Num+1 && n.now().Sub(v.HeadAt) < peerTime {
 		out.Behind = v.PeerHead - v.Head.Num

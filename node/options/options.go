@@ -129,6 +129,28 @@ func Bool(value string) (on, ok bool) {
 	return false, false
 }
 
+// SplitEndpoint splits a p2p address, `host:port[:trx|:blk][:rate]`; rest starts with its colon. An IPv6 address is in
+// brackets.
+func SplitEndpoint(s string) (host, port, rest string) {
+	s = strings.TrimSpace(s)
+	from := strings.LastIndexByte(s, ']') + 1
+	colon := strings.IndexByte(s[from:], ':')
+	if colon < 0 {
+		return s, "", ""
+	}
+	host, port = s[:from+colon], s[from+colon+1:]
+	if end := strings.IndexByte(port, ':'); end >= 0 {
+		port, rest = port[:end], port[end:]
+	}
+	return host, port, rest
+}
+
+// HostPort returns a p2p address without its suffixes.
+func HostPort(endpoint string) string {
+	host, port, _ := SplitEndpoint(endpoint)
+	return host + ":" + port
+}
+
 // ErrUnwritable means that nodeos would read a key or a value back differently.
 var ErrUnwritable = errors.New("cannot stand in a config.ini")
 
