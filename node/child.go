@@ -26,6 +26,9 @@ type child struct {
 // startChild starts cmd in its own process group, which dies with this process. PR_SET_PDEATHSIG refers to the *thread* that forked, so the
 // fork happens on a thread locked to a goroutine that lives as long as the child [L10].
 func startChild(cmd *exec.Cmd) (*child, error) {
+	if err := checkLineEnds(cmd.Path); err != nil {
+		return nil, err
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	c := &child{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error)
@@ -42,7 +45,7 @@ func startChild(cmd *exec.Cmd) (*child, error) {
 		}
 	}()
 	if err := <-started; err != nil {
-		return nil, err
+		return nil, explainStart(cmd.Path, err)
 	}
 	return c, nil
 }

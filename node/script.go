@@ -1,0 +1,50 @@
+package node
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// firstLine returns the start of a file up to its first newline; nil if it cannot be read.
+func firstLine(path string) []byte {
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe must not block
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, 256)) // as much as the kernel reads of a script
+	line, _, _ := bytes.Cut(head, []byte("\n"))
+	return line
+}
+
+// checkLineEnds refuses a script with Windows line ends. It would fail with a message about another file, or run with
+// a carriage return at the end of every command.
+func checkLineEnds(path string) error {
+	if line := firstLine(path); bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r")) {
+		return fmt.Errorf("%s has Windows line ends (CRLF); convert it with dos2unix", path)
+	}
+	return nil
+}
+
+// explainStart adds the cause to the kernel's error about a script that it cannot start.
+func explainStart(path string, err error) error {
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOEXEC) {
+		return err
+	}
+	line := firstLine(path)
+	command, script := bytes.CutPrefix(line, []byte("#!"))
+	switch words := bytes.Fields(command); {
+	case bytes.HasPrefix(line, []byte("\xef\xbb\xbf")), bytes.HasPrefix(line, []byte("\xff\xfe")):
+		return fmt.Errorf("%w: the script begins with a byte order mark; save it as UTF-8 without one", err)
+	case script && len(words) > 0:
+		return fmt.Errorf("%w: the script's interpreter %q cannot be run", err, words[0])
+	case line != nil && !bytes.HasPrefix(line, []byte("\x7fELF")):
+		return fmt.Errorf("%w: a script must begin with a line such as #!/bin/sh", err)
+	}
+	return err
+}
