@@ -19,13 +19,13 @@ type appender struct {
 	Name    string         `json:"name"`
 	Type    string         `json:"type"`
 	Args    map[string]any `json:"args"`
-	Enabled bool           `json:"enabled"`
+	Enabled *bool          `json:"enabled,omitempty"` // nil: nodeos' default, true
 }
 
 type logger struct {
 	Name       string   `json:"name"`
-	Level      string   `json:"level"`
-	Enabled    bool     `json:"enabled"`
+	Level      string   `json:"level,omitempty"`
+	Enabled    *bool    `json:"enabled,omitempty"` // nil: nodeos' default, true
 	Additivity bool     `json:"additivity"`
 	Appenders  []string `json:"appenders"`
 }
@@ -48,14 +48,14 @@ func BuildLogging(addition []byte) ([]byte, error) {
 	out := loggingConfig{
 		Includes: []string{},
 		Appenders: []appender{
-			{Name: "stdout", Type: "console", Enabled: true, Args: map[string]any{"stream": "std_out", "level_colors": []any{}}},
-			{Name: "stderr", Type: "console", Enabled: true, Args: map[string]any{"stream": "std_error", "level_colors": []any{}}},
+			{Name: "stdout", Type: "console", Enabled: new(true), Args: map[string]any{"stream": "std_out", "level_colors": []any{}}},
+			{Name: "stderr", Type: "console", Enabled: new(true), Args: map[string]any{"stream": "std_error", "level_colors": []any{}}},
 		},
 	}
 	for _, name := range spring {
-		out.Loggers = append(out.Loggers, logger{Name: name, Level: "info", Enabled: true, Appenders: []string{"stderr"}})
+		out.Loggers = append(out.Loggers, logger{Name: name, Level: "info", Enabled: new(true), Appenders: []string{"stderr"}})
 	}
-	gate := logger{Name: gateLogger, Level: "debug", Enabled: true, Appenders: []string{"stdout"}}
+	gate := logger{Name: gateLogger, Level: "debug", Enabled: new(true), Appenders: []string{"stdout"}}
 	if len(bytes.TrimSpace(addition)) > 0 {
 		if err := out.add(addition, &gate); err != nil {
 			return nil, err
