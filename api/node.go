@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
@@ -26,7 +27,11 @@ func (s *Server) ownBackup(copies string) handler {
 // ownRestore gives this member's node the backup that a parameter names: without it the newest good one of its kind.
 func (s *Server) ownRestore(copies, parameter string) handler {
 	return func(r *http.Request) (answer, error) {
-		b, err := s.named(copies, r.URL.Query().Get(parameter))
+		query := r.URL.Query() // forceVerify changes nothing: every restore verifies what it reads
+		if tag := query.Get("backupTag"); tag != "" && tag != "default" {
+			return answer{}, badInput("name the backup with backupName", "backups have no tags, so there is no %.64q", tag)
+		}
+		b, err := s.named(copies, query.Get(parameter))
 		if err != nil {
 			return answer{}, err
 		}
@@ -70,8 +75,21 @@ func (s *Server) own(r *http.Request, begin func(ctx context.Context, key string
 }
 
 // ownList is the catalogue as far as it can be restored.
-func (s *Server) ownList(*http.Request) (answer, error) {
-	return s.catalogue(func(b fsm.Backup) bool { return b.State == fsm.BackupDone }), nil
+func (s *Server) ownList(r *http.Request) (answer, error) {
+	query := r.URL.Query()
+	offset, offsetErr := strconv.ParseUint(cmp.Or(query.Get("offset"), "0"), 10, 32)
+	limit, limitErr := strconv.ParseUint(cmp.Or(query.Get("limit"), "0"), 10, 32) // 0: all
+	if offsetErr != nil || limitErr != nil {
+		return answer{}, badInput("such as ?offset=20&limit=10", `"offset" and "limit" must be whole numbers from 0 on`)
+	}
+	var seen uint64
+	return s.catalogue(func(b fsm.Backup) bool {
+		if b.State != fsm.BackupDone {
+			return false
+		}
+		seen++
+		return seen > offset && (limit == 0 || seen <= offset+limit)
+	}), nil
 }
 
 // FinalizerReset answers POST /v1/finalizer/reset.

@@ -76,6 +76,16 @@ func TestNamedBackup(t *testing.T) {
 	restored("/v1/restore", newest)
 	restored("/v1/restore?backupName=latest", newest)
 	restored("/v1/restore?backupName="+old, old)
+	restored("/v1/restore?backupTag=default&forceVerify=true", newest)
+	refused("/v1/restore?backupTag=weekly", http.StatusBadRequest)
+	var page []Backup
+	if ask(t, srv, http.MethodGet, "/v1/list_backups?offset=1&limit=1", "", &page); len(page) != 1 || page[0].ID != old {
+		t.Errorf("the second page of one: %+v, want %s", page, old)
+	}
+	form := []string{"Content-Type", "application/x-www-form-urlencoded"}
+	if resp := ask(t, srv, http.MethodPost, "/v1/restore", "backupName=none", nil, form...); resp.StatusCode != http.StatusNotFound {
+		t.Errorf("a form that names an unknown backup: %d", resp.StatusCode)
+	}
 	w.apply(t, fsm.ExpireBackup{ID: newest})
 	restored("/v1/restore", old)
 }

@@ -442,6 +442,9 @@ paths:
       operationId: nodeListBackups
       x-role: read
       summary: "List restorable backups, newest first"
+      parameters:
+        - {name: offset, in: query, description: Backups to skip, schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, description: "Maximum number of backups; 0 (default): all", schema: {type: integer, minimum: 0}}
       responses:
         "200": {description: The backups, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Backup"}}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -663,6 +666,8 @@ paths:
       description: "See `POST /cluster/backups/{id}/restore`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {name: backupTag, in: query, description: "Only `default`: backups have no tags", schema: {type: string}}
+        - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
         - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
@@ -683,6 +688,7 @@ paths:
       description: "See `POST /cluster/backups/{id}/restore`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
         - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:

@@ -82,11 +82,11 @@ func (s *Server) routes() []route {
 		{post, "/cluster/backups/scan", Operate, []string{"wait"}, true, s.postScan, nil},
 		{patch, "/cluster/backups/:id", Operate, nil, true, s.patchBackup, nil}, // to let it go sooner needs Admin
 		{remove, "/cluster/backups/:id", Admin, nil, false, s.deleteBackup, nil},
-		{get, "/v1/list_backups", Read, nil, false, s.ownList, nil},
+		{get, "/v1/list_backups", Read, []string{"offset", "limit"}, false, s.ownList, nil},
 		{post, "/v1/backup", Operate, []string{"sync"}, false, s.ownBackup(fsm.CopiesData), nil},
 		{post, "/v1/snapshot", Operate, []string{"sync"}, false, s.ownBackup(fsm.CopiesSnapshot), nil},
-		{post, "/v1/restore", Operate, []string{"sync", "backupName"}, false, s.ownRestore(fsm.CopiesData, "backupName"), nil},
-		{post, "/v1/snapshot_restore", Operate, []string{"sync", "snapshotName"}, false, s.ownRestore(fsm.CopiesSnapshot, "snapshotName"), nil},
+		{post, "/v1/restore", Operate, []string{"sync", "backupName", "backupTag", "forceVerify"}, false, s.ownRestore(fsm.CopiesData, "backupName"), nil},
+		{post, "/v1/snapshot_restore", Operate, []string{"sync", "snapshotName", "forceVerify"}, false, s.ownRestore(fsm.CopiesSnapshot, "snapshotName"), nil},
 		{post, "/v1/finalizer/reset", Host, nil, false, s.resetFinalizer, nil},
 		{get, "/cluster/plans", Read, nil, false, s.getPlans, nil},
 		{get, "/cluster/plans/:id", Read, nil, false, s.getPlan, nil},
@@ -185,6 +185,9 @@ func (s *Server) serve(rt route) echo.HandlerFunc {
 			r.SetPathValue(name, c.ParamValues()[i])
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+		if err := rt.formToQuery(r); err != nil {
+			return err
+		}
 		if err := rt.check(r); err != nil {
 			return err
 		}
