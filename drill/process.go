@@ -174,7 +174,7 @@ func Poll(ctx context.Context, every time.Duration, f func(context.Context) erro
 
 var ports struct {
 	sync.Mutex
-	given map[int]*os.File // each locked for as long as this process lives
+	given []net.PacketConn // the reservations, held for as long as this process lives
 }
 
 // freePort finds a TCP and UDP port of loopback that is free and was not given out before, to this process or another one that lives:
@@ -183,28 +183,20 @@ var ports struct {
 func freePort() (int, error) {
 	ports.Lock()
 	defer ports.Unlock()
-	if ports.given == nil {
-		ports.given = map[int]*os.File{}
-	}
-	dir := filepath.Join(os.TempDir(), "roundtable-ports")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return 0, fmt.Errorf("drill: %w", err)
-	}
 	for range 1000 {
 		port := 12000 + rand.IntN(20000)
-		if ports.given[port] != nil {
+		// An abstract socket has the scope of the port itself, belongs to no user and ends with its process.
+		reservation, err := net.ListenPacket("unixgram", "@roundtable-port-"+strconv.Itoa(port)) //nolint:noctx // never blocks
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue
+		} else if err != nil {
+			return 0, fmt.Errorf("drill: reserve a port: %w", err)
+		}
+		if !listens("tcp", "127.0.0.1", port) || !listens("udp", "127.0.0.1", port) {
+			_ = reservation.Close()
 			continue
 		}
-		file, err := os.OpenFile(filepath.Join(dir, strconv.Itoa(port)), os.O_CREATE|os.O_RDWR, 0o600)
-		if err != nil {
-			return 0, fmt.Errorf("drill: %w", err)
-		}
-		locked := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil //nolint:gosec // G115: a file descriptor
-		if !locked || !listens("tcp", "127.0.0.1", port) || !listens("udp", "127.0.0.1", port) {
-			_ = file.Close()
-			continue
-		}
-		ports.given[port] = file
+		ports.given = append(ports.given, reservation)
 		return port, nil
 	}
 	return 0, errors.New("drill: no free port on loopback")

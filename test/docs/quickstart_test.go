@@ -19,7 +19,7 @@ import (
 
 const (
 	quickstart = "docs/quickstart.md"
-	folder     = "/tmp/rt-quickstart" // the page's folder; each test uses its own
+	folder     = "$HOME/rt-quickstart" // the page's folder; each test uses its own
 )
 
 // Notes on the page for this test only, each before a block of commands.
