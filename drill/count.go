@@ -12,6 +12,7 @@ import (
 // A slot counts once, for the latest event that had begun; an event without a last slot lasts until the next one.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 	r.Missed.Total, r.Elsewhere, r.Lost, r.Doubled = len(missed), 0, len(lost), len(r.Doubles)
+	r.MissedSlots = missed
 	for _, slot := range missed {
 		if e := eventAt(r.Events, slot); e != nil {
 			e.Missed++

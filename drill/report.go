@@ -53,6 +53,7 @@ type Report struct {
 	Outside        []Signature    `json:"outside,omitempty"` // by a node that did not hold the lease for that slot
 	Events         []Event        `json:"events,omitempty"`
 	Epochs         []replay.Epoch `json:"epochs,omitempty"` // from the raft logs
+	MissedSlots    []uint64       `json:"-"`                // all of them, in one sandbox
 	Dir            string         `json:"-"`                // of the sandbox
 }
 

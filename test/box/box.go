@@ -234,14 +234,19 @@ func (b *Box) Judge(missed bool) drill.Report {
 		r.Write(&text)
 		b.T.Errorf("the checker found:%s", &text)
 	}
-	if r.Missed.Total == 0 || missed {
+	if missed {
 		return r
 	}
-	_, lost, text := machine().since(time.UnixMilli(chain.Slot(b.First).UnixMilli()))
-	if r.Missed.Total > lost {
-		b.T.Errorf("%d of %d slots were missed", r.Missed.Total, r.SlotsDue)
-	} else {
-		b.T.Logf("%d of %d slots were missed: the machine stood still for %s", r.Missed.Total, r.SlotsDue, text)
+	var unexplained []uint64
+	for _, slot := range r.MissedSlots {
+		if s, ok := machine().explains(chain.Slot(slot)); ok {
+			b.T.Logf("slot %d was missed: the machine stood still for %v at %s", slot, s.took, s.at.UTC().Format(time.TimeOnly))
+		} else {
+			unexplained = append(unexplained, slot)
+		}
+	}
+	if len(unexplained) > 0 {
+		b.T.Errorf("%d of %d slots were missed: %v", len(unexplained), r.SlotsDue, unexplained)
 	}
 	return r
 }

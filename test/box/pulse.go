@@ -1,8 +1,6 @@
 package box
 
 import (
-	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -49,23 +47,31 @@ func (p *pulse) note(at time.Time, took time.Duration) {
 	p.stands = append(p.stands, stand{at, took})
 }
 
-// since returns for how long the machine stood still after a time, how many slots that may have cost, and the details.
-func (p *pulse) since(at time.Time) (total time.Duration, slots int, text string) {
+// since returns for how long the machine stood still after a time.
+func (p *pulse) since(at time.Time) (total time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var all []string
 	for _, s := range p.stands {
 		if s.at.Add(s.took).After(at) {
 			total += s.took
-			slots += int(s.took/(chain.SlotMillis*time.Millisecond)) + 2 // those in which it began and ended
-			all = append(all, fmt.Sprintf("%v at %s", s.took.Round(time.Millisecond), s.at.UTC().Format("15:04:05.000")))
 		}
 	}
-	return total, slots, strings.Join(all, ", ")
+	return total
+}
+
+// explains returns the standstill that can have cost a slot. A block is built during the slot before its time and is of
+// no use a slot after it. After a standstill, nodeos first finishes the block that it had begun, which takes up to a
+// slot more.
+func (p *pulse) explains(slot chain.Slot) (stand, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.stands {
+		if chain.SlotAt(s.at.UnixMilli()) <= slot && slot <= chain.SlotAt(s.at.Add(s.took).UnixMilli())+2 {
+			return s, true
+		}
+	}
+	return stand{}, false
 }
 
 // Ran returns for how long the machine has run since a time, without the time that it stood still.
-func Ran(since time.Time) time.Duration {
-	stood, _, _ := machine().since(since)
-	return time.Since(since) - stood
-}
+func Ran(since time.Time) time.Duration { return time.Since(since) - machine().since(since) }

@@ -1,8 +1,11 @@
 package box
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"roundtable/chain"
 )
 
 func TestPulse(t *testing.T) {
@@ -11,18 +14,21 @@ func TestPulse(t *testing.T) {
 	p.note(start, standstill-1)
 	p.note(start, standstill)
 	p.note(start.Add(10*time.Second), 1200*time.Millisecond)
-	for _, c := range []struct {
-		since time.Time
-		total time.Duration
-		slots int
-		text  string
-	}{
-		{start, 1500 * time.Millisecond, 2 + 4, "300ms at 03:04:05.000, 1.2s at 03:04:15.000"},
-		{start.Add(11 * time.Second), 1200 * time.Millisecond, 4, "1.2s at 03:04:15.000"}, // it still stood
-		{start.Add(12 * time.Second), 0, 0, ""},
+	for after, want := range map[time.Duration]time.Duration{
+		0: 1500 * time.Millisecond, 11 * time.Second: 1200 * time.Millisecond, 12 * time.Second: 0,
 	} {
-		if total, slots, text := p.since(c.since); total != c.total || slots != c.slots || text != c.text {
-			t.Errorf("since %v: %v, %d slots, %q", c.since, total, slots, text)
+		if got := p.since(start.Add(after)); got != want {
+			t.Errorf("from %v on: stood still for %v, want %v", after, got, want)
 		}
+	}
+	first := chain.SlotAt(start.UnixMilli())
+	var forgiven []int
+	for i := -5; i < 40; i++ {
+		if _, ok := p.explains(chain.Slot(int(first) + i)); ok {
+			forgiven = append(forgiven, i)
+		}
+	}
+	if want := []int{0, 1, 2, 20, 21, 22, 23, 24}; !slices.Equal(forgiven, want) {
+		t.Errorf("forgiven slots: %v, want %v", forgiven, want)
 	}
 }
