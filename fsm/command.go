@@ -10,7 +10,7 @@ import (
 
 // EntryVersion is the highest entry version that this program understands. An entry is written with the lowest version
 // that can encode it (docs/design/cluster.md).
-const EntryVersion = 5
+const EntryVersion = 6
 
 // MinEntryVersion is the lowest entry version that a member's program must understand: the leader refuses the record of an
 // older one. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand
@@ -91,6 +91,7 @@ var kinds = map[string]struct {
 	EndMaintenance{}.Kind():   {decoder[EndMaintenance], 5},
 	Yield{}.Kind():            {decoder[Yield], 5},
 	Reclaim{}.Kind():          {decoder[Reclaim], 5},
+	GrantHandoff{}.Kind():     {decoder[GrantHandoff], 6},
 }
 
 func decoder[C Command](b []byte) (Command, error) {
