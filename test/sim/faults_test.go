@@ -368,7 +368,7 @@ func (w *world) p2pWays(m *member, out bool) func() error {
 	add := func(n int) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		for _, o := range w.others(m) {
+		for _, o := range w.peers.nodes {
 			w.p2pCuts[[2]string{o.id, m.id}] += n
 			if out {
 				w.p2pCuts[[2]string{m.id, o.id}] += n

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"roundtable/chain"
 )
 
 // TestBesideTheOldNode starts a cluster while another node produces for the account, on a chain without gaps: the hardest case. The cluster
@@ -37,11 +35,7 @@ func TestBesideTheOldNode(t *testing.T) {
 }
 
 func (w *world) besideOld(takeOver bool, most int) error {
-	old := newNode("old", w.peers, time.Now, w.members[0].node.top())
-	g := newGate(old.id, &freezer{}, func() time.Duration { return 0 }, w.history, "")
-	g.Permit(1, 1, 1<<40)
-	w.wg.Go(func() { old.run(w.nodes) })
-	old.boot(g, func(chain.Block, string) {})
+	old := w.plainNode("old")
 	if err := old.Resume(context.Background()); err != nil {
 		return err
 	}

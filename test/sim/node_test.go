@@ -23,6 +23,8 @@ type peers struct {
 	delay func(from, to string) time.Duration // both are set before the first node runs
 	cut   func(from, to string) bool
 
+	producers []string // the chain's schedule
+
 	mu     sync.Mutex
 	nodes  []*node
 	ledger map[chain.Slot][]string // the signers of each slot, one entry per signature
@@ -99,7 +101,7 @@ func (p *peers) meet() {
 	}
 }
 
-// node is control.Node with a model of nodeos, on a chain where every slot is ours: the hardest case. It builds blocks like nodeos (block k
+// node is control.Node with a model of nodeos. It builds blocks like nodeos (block k
 // of a window is done 37.5*(k+1) ms before its slot's time), requests a signature from its gate, sends the block to the others, postpones
 // incoming blocks while it builds its own, and retries at the next slot after a refusal.
 type node struct {
@@ -252,7 +254,7 @@ func (n *node) run(ctx context.Context) {
 		if start != life {
 			refused, life = 0, start // another process
 		}
-		slot := max(chain.SlotAt(now.UnixMilli()), parent.Slot, refused) + 1
+		slot := n.nextOwn(max(chain.SlotAt(now.UnixMilli()), parent.Slot, refused) + 1)
 		begin, due := time.UnixMilli(slot.UnixMilli()-chain.SlotMillis), dueTime(slot)
 		if slot == slot.WindowFirst() && now.Before(begin) || refused+1 == slot && now.Before(begin) {
 			n.mu.Unlock() // neither a new window nor a retry begins early
@@ -348,7 +350,8 @@ func (n *node) adopt(b *block) {
 	}
 	n.head = b // no beat: a new block is not a change (control.Node)
 	for i := range fresh {
-		n.saw(fresh[len(fresh)-1-i], producer)
+		next := fresh[len(fresh)-1-i]
+		n.saw(next, n.peers.owner(next.Slot))
 	}
 }
 
@@ -408,14 +411,14 @@ func (n *node) Resume(ctx context.Context) error {
 }
 
 // The same for every node; allocated once.
-var configured, schedules = []string{"elsewhere:9876"}, []string{producer}
+var configured = []string{"elsewhere:9876"}
 
 func (n *node) View() control.NodeView {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	v := control.NodeView{
 		State: "running", Run: n.starts, Healthy: true, Head: n.head.Block, LIB: n.head.Num, Paused: n.paused, PausedKnown: true, Peers: n.peers.connected(n.id), Configured: configured,
-		ChainID: chainID, Schedule: schedules, ScheduleVer: 1, Version: "v1.2.2",
+		ChainID: chainID, Schedule: n.peers.producers, ScheduleVer: 1, Version: "v1.2.2",
 	}
 	if v.Connected = []string{}; n.met {
 		v.Connected = configured

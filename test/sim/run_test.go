@@ -178,7 +178,7 @@ func (w *world) judge() (class string, errs error) {
 	return class, errs
 }
 
-// count attributes the slots without a block, from the first block on, to events.
+// count attributes our slots without a block, from the first block on, to events.
 func (w *world) count() {
 	i := len(w.events) - 1
 	for b := w.members[0].node.top(); b.below != nil && b.below.Num > 1; b = b.below {
@@ -186,7 +186,7 @@ func (w *world) count() {
 			for i >= 0 && slot < w.events[i].at {
 				i--
 			}
-			if i >= 0 {
+			if i >= 0 && w.peers.owner(chain.Slot(slot)) == producer {
 				w.events[i].missed = append(w.events[i].missed, slot)
 			}
 		}

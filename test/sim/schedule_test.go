@@ -17,7 +17,10 @@ type schedule struct {
 	Phase span    `json:"phase"`          // the start's position in a window
 	Skew  [3]span `json:"skew,omitempty"` // of the members' clocks
 	Bug   string  `json:"bug,omitempty"`  // a guard missing in the model gate, to test the tests
-	Steps []step  `json:"steps"`
+	// Producers is the length of the chain's schedule. With 0 or 1 every slot is ours.
+	Producers int `json:"producers,omitempty"`
+
+	Steps []step `json:"steps"`
 }
 
 // step is one fault. A step with Settle ends an event: the cluster is left alone until it has recovered.
@@ -116,6 +119,9 @@ func draw(seed uint64, events int) schedule {
 		Seed: seed, Phase: span(d.IntN(6000)) * span(time.Millisecond),
 		Wire: span(pick(d.Rand, 500*time.Microsecond, 2*time.Millisecond, 10*time.Millisecond)),
 		P2P:  span(pick(d.Rand, time.Millisecond, 10*time.Millisecond, 40*time.Millisecond, 80*time.Millisecond)),
+	}
+	if seed%3 == 0 { // without gaps every fault hits a slot of ours, but nothing happens between windows
+		s.Producers = 3
 	}
 	if d.IntN(3) == 0 {
 		for i := range s.Skew {

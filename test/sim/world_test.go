@@ -94,7 +94,7 @@ func makeWorld(s schedule) *world {
 		cuts: map[[2]string]int{}, p2pCuts: map[[2]string]int{}, slow: map[[2]string]clustertest.Path{},
 		gone: make(chan life, 16),
 	}
-	w.peers = &peers{delay: w.p2pDelay, cut: w.isCut, ledger: map[chain.Slot][]string{}}
+	w.peers = &peers{delay: w.p2pDelay, cut: w.isCut, ledger: map[chain.Slot][]string{}, producers: producerNames(s.Producers)}
 	w.nodes, w.endAll = context.WithCancel(context.Background())
 	time.Sleep(time.Hour + time.Duration(s.Phase)) // away from slot 0, anywhere in a window
 	genesis := &block{Block: chain.Block{Slot: chain.SlotAt(time.Now().UnixMilli()), Num: 1, ID: strings.Repeat("0", 64)}}
@@ -116,6 +116,7 @@ func makeWorld(s schedule) *world {
 	for _, m := range w.members {
 		w.wg.Go(func() { m.node.run(w.nodes) })
 	}
+	w.startRivals()
 	return w
 }
 

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"roundtable/chain"
 )
 
 // TestYield gives production to a node outside of the cluster and takes it back, on a chain without gaps and with a fault in between. From the
@@ -61,11 +59,7 @@ func (w *world) yields(fault func(*world) error) error {
 	if err := w.settle(); err != nil {
 		return err
 	}
-	old := newNode("old", w.peers, time.Now, w.members[0].node.top())
-	g := newGate(old.id, &freezer{}, func() time.Duration { return 0 }, w.history, "")
-	g.Permit(1, 1, 1<<40)
-	w.wg.Go(func() { old.run(w.nodes) })
-	old.boot(g, func(chain.Block, string) {})
+	old := w.plainNode("old")
 
 	if _, err := w.members[1].manager.Yield(context.Background(), "to the old node", ""); err != nil {
 		return err
