@@ -57,6 +57,7 @@ const (
 	chainStands     code = "chain_stands"
 	diskFull        code = "disk_full"
 	stateFull       code = "state_full"
+	dataKept        code = "data_set_aside"
 )
 
 // kind is what the alerts of one code have in common.
@@ -110,6 +111,7 @@ var kinds = map[code]kind{
 	chainStands:     {Warning, 0, "troubleshooting.md#finality-stands-still", "roundtable members"},
 	diskFull:        {Critical, 10 * time.Minute, "monitoring.md#alert-diskfull", ""},
 	stateFull:       {Critical, 10 * time.Minute, "monitoring.md#alert-statedatabasefull", ""},
+	dataKept:        {Warning, 0, "backups.md#data-that-is-set-aside", ""},
 
 	"alarm.doubled":    {Critical, 0, "troubleshooting.md#somebody-else-signs", "roundtable history --kind alarm"},
 	"alarm.superseded": {Critical, 0, "troubleshooting.md#lost-quorum", "roundtable raft --all"},

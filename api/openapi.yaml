@@ -1363,6 +1363,7 @@ components:
         | `chain_stands` | warning | no node received a block for 30 minutes |
         | `disk_full` | critical | nodeos will soon run out of disk; warning if days remain or another member can produce |
         | `state_full` | critical | likewise for the state database |
+        | `data_set_aside` | warning | a restore or a recovery set data aside that no backup holds; it stays until you remove it |
         | `member_unconfirmed` | info | a member was invited with a token |
         | `vote_taken` | info | an operator revoked a member's vote |
         | `alarm.doubled` | critical | a slot was signed twice |

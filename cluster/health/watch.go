@@ -9,6 +9,15 @@ type Watch struct {
 	Restarted bool   `json:"r,omitempty"` // and that it was restarted for it
 	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if that is too long
 	Rooms     []Room `json:"m,omitempty"` // what runs out of room, the worst first; at most MaxRooms
+	Kept      Kept   `json:"k,omitzero"`
+}
+
+// Kept is former data of the node that may exist nowhere else, and that only an operator removes.
+type Kept struct {
+	Folders int    `json:"n"` // 0: there is none
+	Dir     string `json:"d"` // the oldest of them, at most 120 bytes
+	What    string `json:"w"` // the most valuable thing in that one, such as "state history"
+	MiB     int64  `json:"s"` // of all folders
 }
 
 // MaxRooms bounds Watch.Rooms, since reports are small.
