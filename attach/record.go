@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
 	"roundtable/node/options"
+	"roundtable/node/running"
 	"roundtable/textfile"
 )
 
@@ -59,16 +59,16 @@ type Record struct {
 
 	// Earlier releases did not record the fields below: there, empty means unknown.
 
-	Started     time.Time `json:"started,omitzero"`      // when PID began; a later process may get the same number
-	Dir         string    `json:"dir,omitempty"`         // the old node's working directory, where its scripts are run
-	Resumed     bool      `json:"resumed,omitempty"`     // it starts paused, and was resumed through its API
-	Accounts    []string  `json:"accounts,omitempty"`    // its producer-name values
-	Keys        []string  `json:"keys,omitempty"`        // the public keys that it can sign blocks with
-	ChainID     string    `json:"chain_id,omitempty"`    // of its chain
-	ChainAPI    Endpoint  `json:"chain_api,omitzero"`    // serves get_info
-	ProducerAPI Endpoint  `json:"producer_api,omitzero"` // serves paused
-	ResumeAPI   Endpoint  `json:"resume_api,omitzero"`   // serves resume
-	OneStart    []string  `json:"one_start,omitempty"`   // names of its options that were for one start, such as snapshot
+	Process     running.Process `json:"process,omitzero"`      // PID with its start time: a later process may get the same number
+	Dir         string          `json:"dir,omitempty"`         // the old node's working directory, where its scripts are run
+	Resumed     bool            `json:"resumed,omitempty"`     // it starts paused, and was resumed through its API
+	Accounts    []string        `json:"accounts,omitempty"`    // its producer-name values
+	Keys        []string        `json:"keys,omitempty"`        // the public keys that it can sign blocks with
+	ChainID     string          `json:"chain_id,omitempty"`    // of its chain
+	ChainAPI    Endpoint        `json:"chain_api,omitzero"`    // serves get_info
+	ProducerAPI Endpoint        `json:"producer_api,omitzero"` // serves paused
+	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves resume
+	OneStart    []string        `json:"one_start,omitempty"`   // names of its options that were for one start, such as snapshot
 }
 
 // Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.

@@ -25,6 +25,8 @@ type State struct {
 	Ready   bool   // this member's could
 	Reason  string // why not
 	Round
+
+	Finalizers map[string][]string // the public BLS keys of the other members, by member
 }
 
 // Cluster is this member's manager.
