@@ -30,6 +30,8 @@ const (
 	farApart        code = "members_far_apart"
 	finalityStands  code = "finality_stands"
 	finalizerSilent code = "finalizer_silent"
+	finalizerSetup  code = "finalizer_setup"
+	finalizerUnsure code = "finalizer_unchecked"
 	memberDown      code = "member_down"
 	memberUnfit     code = "member_unfit"
 	noStandby       code = "no_standby"
@@ -84,6 +86,8 @@ var kinds = map[code]kind{
 	farApart:        {Warning, 0, "troubleshooting.md#members-far-apart", ""},
 	finalityStands:  {Warning, 0, "troubleshooting.md#finality-stands-still", ""},
 	finalizerSilent: {Warning, 0, "operate.md#finalizer-keys", ""},
+	finalizerSetup:  {Warning, 0, "operate.md#finalizer-keys", ""},
+	finalizerUnsure: {Warning, 10 * time.Minute, "operate.md#finalizer-keys", ""},
 	memberDown:      {Warning, 3 * time.Second, "troubleshooting.md#a-member-is-down", ""},
 	memberUnfit:     {Warning, time.Minute, "troubleshooting.md#a-standby-is-not-fit", "roundtable members"},
 	noStandby:       {Warning, time.Minute, "troubleshooting.md#a-standby-is-not-fit", "roundtable members"},

@@ -1338,6 +1338,8 @@ components:
         | `members_far_apart` | warning | the network is too slow for raft's timeouts |
         | `finality_stands` | warning | finality has stalled |
         | `finalizer_silent` | warning | your finalizer is not voting |
+        | `finalizer_setup` | warning | the cluster could not switch the finalizer key, or not to every member |
+        | `finalizer_unchecked` | warning | a member could not check its `[finalizer]` section |
         | `member_down` | warning | a member is down |
         | `member_unfit` | warning | a member cannot take over |
         | `no_standby` | warning | no standby is fit |

@@ -94,6 +94,8 @@ type Config struct {
 	// Halt stops the local node for the maintenance that an entry of the log began, once production does not need it, until that ends. It does
 	// not wait. nil: a witness.
 	Halt func(index uint64)
+	// BeforeRemove is called before a member is removed, to move the active finalizer key away from it; nil: nothing is done.
+	BeforeRemove func(ctx context.Context, member string)
 	// Command is how the local node was started last, without secrets; "": it was not yet. nil: a witness.
 	Command func() string
 	Client  *http.Client // to ask the other members' APIs with; nil: http.DefaultTransport, no TLS of the cluster's

@@ -51,7 +51,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.Tells, r.Told = m.told()
 	r.ConfigOK = m.configOK != nil && m.configOK()
 	if m.node == nil {
-		r.Reason = "witness"
+		r.Reason, r.Leaving = "witness", m.stopping.Load()
 		return r
 	}
 	r.Repositories = m.reportedRepositories()
@@ -61,7 +61,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.Head, r.LIB, r.Paused, r.Peers = n.Head, n.LIB, n.Paused || !n.PausedKnown, n.Peers
 	m.reported.add(g.Signed.Block)
 	m.reported.add(g.Confirmed)
-	r.Started, r.Signed, r.Confirmed, r.Sealed, r.Finalizers = g.Started, g.Signed.Block, g.Confirmed, g.Sealed, n.Finalizers
+	r.Started, r.Signed, r.Confirmed, r.Sealed = g.Started, g.Signed.Block, g.Confirmed, g.Sealed
 	m.sights.noteSchedule(n)
 	r.Foreign, r.Unsure = m.foreign(s, n), m.unsure(s, n)
 	if r.Fit && MissesPeers(s, n) {

@@ -6,6 +6,9 @@
 package health
 
 import (
+	"crypto/sha256"
+	"encoding/base64"
+	"strings"
 	"time"
 
 	"roundtable/chain"
@@ -31,7 +34,7 @@ type Report struct {
 	Doubled     uint64      `json:"u,omitempty"` // blocks of ours it saw that this cluster did not sign, or signed twice
 	OffsetMs    int64       `json:"c,omitempty"` // its clock's lead over the median of the members' clocks
 	Chain       string      `json:"b,omitempty"` // first 16 digits of its node's chain id
-	Finalizers  []string    `json:"k,omitempty"` // public BLS keys of its node
+	Finalizers  []string    `json:"k,omitempty"` // not sent any more: see fsm.Member.Finalizers
 
 	Leaving  bool     `json:"y,omitempty"` // its manager and node are about to stop
 	Withheld string   `json:"w,omitempty"` // nodeos' reason for not producing although it may
@@ -68,6 +71,43 @@ type Finality struct {
 	Silent  int    `json:"s,omitempty"` // how long that finalizer has not voted while others did; 0: it votes
 	Stands  int    `json:"f,omitempty"` // how long no block has become final, if that is too long; else 0
 	Trouble string `json:"t,omitempty"` // why it could not activate another key
+
+	// Stopping is set while its node is about to be stopped, so that none of its keys should be the active one.
+	Stopping bool `json:"x,omitempty"`
+
+	// The rest is about its [finalizer] section; all empty if it has none, or if its program is older.
+
+	Account string `json:"a,omitempty"` // finalizer.account
+	Check   string `json:"c,omitempty"` // result of the last check: CheckPassed, CheckFailed, CheckUnknown; "": none yet
+	Problem string `json:"p,omitempty"` // why the check failed, or could not be made
+	// Unregistered has the members' keys that the chain does not know as the account's.
+	Unregistered KeySet `json:"u,omitempty"`
+}
+
+// The results of checking a member's [finalizer] section against the chain.
+const (
+	CheckPassed  = "ok"
+	CheckFailed  = "failed"
+	CheckUnknown = "unknown"
+)
+
+// KeySet is a set of public BLS keys, each as a short hash.
+type KeySet string
+
+// With returns the set with one more key.
+func (s KeySet) With(key string) KeySet {
+	if s.Has(key) {
+		return s
+	}
+	return s + KeySet(keyTag(key))
+}
+
+// Has reports whether the set contains the key.
+func (s KeySet) Has(key string) bool { return strings.Contains(string(s), keyTag(key)) }
+
+func keyTag(key string) string {
+	sum := sha256.Sum256([]byte(key))
+	return base64.RawURLEncoding.EncodeToString(sum[:4]) + "."
 }
 
 // KeyStart returns the part of a public BLS key that a report contains: enough to distinguish any two.
