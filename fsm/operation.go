@@ -23,7 +23,8 @@ type Operation struct {
 	Outcome  Outcome  `json:"outcome"`
 	Reason   string   `json:"reason,omitempty"` // of a failure, cancellation or expiry
 	Ended    int64    `json:"ended,omitempty"`
-	Deadline int64    `json:"deadline"` // of the current step, Unix ms
+	Deadline int64    `json:"deadline"`         // of the current step, Unix ms
+	Vacant   bool     `json:"vacant,omitempty"` // as in StartOperation; version 6
 }
 
 // Outcome is the result of an operation, or Running.
@@ -70,9 +71,6 @@ type Handoff struct {
 	When  string `json:"when"`  // "safe" or "now"
 	From  string `json:"from"`  // holder at the start
 	Epoch uint64 `json:"epoch"` // lease epoch at the start: a different one before the transfer means that something else moved production
-	// Vacant is set if no member could sign at the start. The lease may be released then, and the leader moves it
-	// (GrantHandoff). Version 6.
-	Vacant bool `json:"vacant,omitempty"`
 }
 
 // Current returns the current step; zero when the operation has ended.
@@ -129,6 +127,9 @@ type StartOperation struct {
 	Task     *Task    `json:"task,omitempty"`   // version 4
 	Queue    bool     `json:"queue,omitempty"`  // wait for the blocking operation until Deadline instead of being refused; version 3
 	Deadline int64    `json:"deadline"`         // of the first step, Unix ms
+	// Vacant marks a handoff that starts while no member can sign. The lease may be released then, and the leader moves it
+	// (GrantHandoff). Version 6.
+	Vacant bool `json:"vacant,omitempty"`
 }
 
 // AdvanceOperation ends step From and starts step To. Accepted iff From is the current step.
@@ -166,8 +167,7 @@ func (FinishOperation) Kind() string { return "operation.finish" }
 func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) needs() uint32 {
-	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil),
-		sinceIf(6, c.Handoff != nil && c.Handoff.Vacant))
+	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant))
 }
 
 func (c FinishOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }
@@ -244,13 +244,13 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		return ErrHolder.with("%q is a witness: it votes and has no node", h.To)
 	case s.Yielded != nil:
 		return ErrYielded.with("from slot %d on", s.Yielded.From)
-	case !s.Lease.Open() && !h.Vacant:
+	case !s.Lease.Open() && !c.Vacant:
 		return ErrHandoff.with("nobody holds the lease")
 	case s.Lease.Open() && s.Lease.Holder == h.To:
 		return ErrHandoff.with("%q holds the lease already", h.To)
 	}
 	h.From, h.Epoch = s.Lease.Holder, s.Lease.Epoch
-	o.Handoff = &h
+	o.Handoff, o.Vacant = &h, c.Vacant
 	o.Steps = []Step{{Name: StepValidate, Since: e.At}}
 	s.Operations = appendOperation(s.Operations, o)
 	s.note(e, "operation.started", h.To, "handoff %d from %s, %s", o.ID, cmp.Or(h.From, "nobody"), h.When)

@@ -15,7 +15,7 @@ func vacated(t testing.TB) *State {
 }
 
 func vacantHandoff(to string) StartOperation {
-	return StartOperation{Name: KindHandoff, Handoff: &Handoff{To: to, When: "now", Vacant: true}, Deadline: 20_000}
+	return StartOperation{Name: KindHandoff, Handoff: &Handoff{To: to, When: "now"}, Deadline: 20_000, Vacant: true}
 }
 
 func grantHandoff(change func(*GrantHandoff)) GrantHandoff {
@@ -33,7 +33,7 @@ func startsOnB(s *State) bool {
 
 var vacancyRules = []rule{
 	{name: "a handoff of a released lease", on: vacated, do: vacantHandoff("b"),
-		check: func(s *State) bool { return s.Level == 6 && s.RunningOperations()[0].Handoff.Epoch == 1 }},
+		check: func(s *State) bool { return s.Level == 6 && s.RunningOperations()[0].Vacant }},
 	{name: "back to the member that released it", on: vacated, do: vacantHandoff("a")},
 	{name: "to the holder", on: leased, do: vacantHandoff("a"), want: ErrHandoff},
 	{name: "granted at validate", on: atHandoffStep(StepValidate), do: grantHandoff(nil), check: startsOnB},
