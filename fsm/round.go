@@ -30,6 +30,11 @@ type Round struct {
 	Window    uint64                   `json:"window"`          // window number (slot/12) that this was committed for
 	Windows   []Window                 `json:"windows"`         // finished windows of ours, oldest first, bounded
 	Hours     []Hour                   `json:"hours,omitempty"` // their totals by hour, oldest first, bounded. Version 5
+
+	// Version 6:
+	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows that were counted when irreversible
+	Gaps    []Gap        `json:"gaps,omitempty"`    // what Hours leaves out, oldest first, bounded
+	Skipped chain.Slot   `json:"skipped,omitempty"` // end of the newest gap, even if that has been filled
 }
 
 // ProducerRound is the position of one producer.
@@ -64,7 +69,8 @@ type PutRound struct {
 	Window    uint64                   `json:"window"`
 }
 
-// PutWindow adds the result of a finished window. It replaces an existing one: a later count has seen more forks.
+// PutWindow adds the result of a finished window. It replaces an existing one that is not final: a later count has seen
+// more forks.
 type PutWindow struct {
 	Window Window `json:"window"`
 }
@@ -102,7 +108,15 @@ func (c PutRound) apply(s *State, e Entry) error {
 }
 
 func (c PutWindow) apply(s *State, e Entry) error {
-	w := c.Window
+	first := c.Window.First
+	_, stored := s.Round.Counted(first)
+	if s.Round.IsFinal(first) || !stored && s.Round.Skipped != 0 && first < s.Round.Skipped {
+		return ErrRound.with("the window from slot %d is final, or was skipped", first)
+	}
+	return s.putWindow(e, c.Window)
+}
+
+func (s *State) putWindow(e Entry, w Window) error {
 	if w.First%chain.WindowSlots != 0 || w.Due < 0 || w.Due > chain.WindowSlots || w.Signed < 0 || w.Missed < 0 || w.Signed+w.Missed != w.Due || !s.Cluster.Ours(w.Producer) {
 		return ErrRound.with("window at %d of %q: due %d, signed %d, missed %d", w.First, w.Producer, w.Due, w.Signed, w.Missed)
 	}
@@ -152,21 +166,27 @@ func (s *State) sum(w, before Window) {
 		before = Window{}
 	}
 	at := w.First.UnixMilli()
-	at -= at % hour
-	i, found := slices.BinarySearchFunc(s.Round.Hours, at, func(h Hour, at int64) int { return cmp.Compare(h.At, at) })
+	s.addToHour(Hour{at - at%hour, w.Due - before.Due, w.Signed - before.Signed, w.Missed - before.Missed})
+}
+
+func (s *State) addToHour(add Hour) {
+	i, found := slices.BinarySearchFunc(s.Round.Hours, add.At, func(h Hour, at int64) int { return cmp.Compare(h.At, at) })
 	hours := make([]Hour, 0, len(s.Round.Hours)+1)
 	hours = append(hours, s.Round.Hours...)
 	if !found {
-		hours = slices.Insert(hours, i, Hour{At: at})
+		hours = slices.Insert(hours, i, Hour{At: add.At})
 	}
 	h := &hours[i]
-	h.Due, h.Signed, h.Missed = h.Due+w.Due-before.Due, h.Signed+w.Signed-before.Signed, h.Missed+w.Missed-before.Missed
+	h.Due, h.Signed, h.Missed = h.Due+add.Due, h.Signed+add.Signed, h.Missed+add.Missed
 	s.Round.Hours = hours[max(0, len(hours)-maxHours):]
 }
+
+// windowLine is the text of a history line about a window's missed slots.
+const windowLine = "%d of %d slots in the window from slot %d"
 
 // noteMissed adds a history line when a window has more missed slots than before.
 func (s *State) noteMissed(e Entry, w Window, before int) {
 	if w.Missed > before {
-		s.note(e, "round.missed", w.Producer, "%d of %d slots in the window from slot %d", w.Missed, w.Due, w.First)
+		s.note(e, "round.missed", w.Producer, windowLine, w.Missed, w.Due, w.First)
 	}
 }

@@ -1,0 +1,21 @@
+package health
+
+// Problems is a set of configuration problems that a member has at the moment. Each one raises an alarm in the history
+// when it begins; the report shows that it has not been fixed. Older members report none.
+type Problems uint8
+
+// The members of the set. Their values are part of the gossip format.
+const (
+	ConfigInvalid       Problems = 1 << iota // config.toml was refused, and the manager would not start with it
+	BackupFileMissing                        // a file that backups need cannot be used
+	NodeConfigInvalid                        // the configuration for nodeos was rejected
+	ConfigMapUnreadable                      // the ConfigMap with nodeos' configuration cannot be read
+)
+
+// If returns p if present is true, and the empty set otherwise.
+func (p Problems) If(present bool) Problems {
+	if present {
+		return p
+	}
+	return 0
+}

@@ -1,0 +1,166 @@
+package fsm
+
+import (
+	"slices"
+
+	"roundtable/chain"
+)
+
+// maxGaps bounds Round.Gaps.
+const maxGaps = 16
+
+// Gap is a range of whole windows in which nobody counted our slots.
+type Gap struct {
+	First chain.Slot `json:"first"`
+	Last  chain.Slot `json:"last"`
+}
+
+// Contains reports whether a slot is in the gap.
+func (g Gap) Contains(slot chain.Slot) bool { return g.First <= slot && slot <= g.Last }
+
+func (g Gap) whole() bool {
+	return g.First < g.Last && g.First == g.First.WindowFirst() && g.Last == g.Last.WindowLast()
+}
+
+// SettleWindow stores the result of a window as an irreversible chain has it. It replaces the first count, which may
+// have been taken on a fork that lost. Version 6.
+type SettleWindow struct {
+	Window Window `json:"window"`
+}
+
+// NoteGap records that windows of ours have passed without being counted, so that no total is taken for complete.
+// Version 6.
+type NoteGap struct {
+	Gap Gap `json:"gap"`
+}
+
+// FillGap adds a member's own count of a gap, or of a part of one, to the totals. Version 6.
+type FillGap struct {
+	Gap   Gap    `json:"gap"`
+	Hours []Hour `json:"hours"`
+}
+
+func (SettleWindow) Kind() string { return "round.settle" }
+
+func (NoteGap) Kind() string { return "round.gap" }
+
+func (FillGap) Kind() string { return "round.fill" }
+
+func (c SettleWindow) apply(s *State, e Entry) error {
+	w := c.Window
+	before, ok := s.Round.Counted(w.First)
+	switch {
+	case !ok:
+		return ErrRound.with("the window from slot %d is not stored", w.First)
+	case s.Round.IsFinal(w.First) && before == w:
+		return ErrRound.with("the window from slot %d is final already", w.First)
+	}
+	if err := s.putWindow(e, w); err != nil {
+		return err
+	}
+	if w.Missed < before.Missed {
+		s.note(e, "round.corrected", w.Producer, windowLine, w.Missed, w.Due, w.First)
+	}
+	final := slices.DeleteFunc(slices.Clone(s.Round.Final), func(first chain.Slot) bool {
+		return first == w.First || first < s.Round.Windows[0].First
+	})
+	s.Round.Final = append(final, w.First)
+	return nil
+}
+
+func (c NoteGap) apply(s *State, e Entry) error {
+	g := c.Gap
+	if !g.whole() || g.First < s.Round.next() {
+		return ErrRound.with("a gap from slot %d to %d, while slot %d is the next to count", g.First, g.Last, s.Round.next())
+	}
+	s.Round.Skipped = g.Last
+	if n := len(s.Round.Gaps); n > 0 && s.Round.Gaps[n-1].Last+1 == g.First {
+		s.Round.Gaps = slices.Clone(s.Round.Gaps)
+		s.Round.Gaps[n-1].Last = g.Last
+		return nil
+	}
+	s.Round.Gaps = appendBounded(s.Round.Gaps, g, maxGaps)
+	s.note(e, "round.uncounted", "", "nobody counted our slots from slot %d on", g.First)
+	return nil
+}
+
+func (c FillGap) apply(s *State, e Entry) error {
+	g := c.Gap
+	i := slices.IndexFunc(s.Round.Gaps, func(o Gap) bool { return o.Contains(g.First) && o.Contains(g.Last) })
+	if i < 0 || !g.whole() {
+		return ErrRound.with("the slots from %d to %d are not in a gap", g.First, g.Last)
+	}
+	var sum Hour
+	for _, h := range c.Hours {
+		inside := h.At%hour == 0 && h.At > g.First.UnixMilli()-hour && h.At <= g.Last.UnixMilli()
+		if !inside || h.Signed < 0 || h.Missed < 0 || h.Signed+h.Missed != h.Due {
+			return ErrRound.with("the hour at %d: due %d, signed %d, missed %d", h.At, h.Due, h.Signed, h.Missed)
+		}
+		s.addToHour(h)
+		sum.Due, sum.Missed = sum.Due+h.Due, sum.Missed+h.Missed
+	}
+	old := s.Round.Gaps[i]
+	rest := slices.DeleteFunc([]Gap{{old.First, g.First - 1}, {g.Last + 1, old.Last}}, func(o Gap) bool {
+		return o.First < old.First || o.Last > old.Last || o.First > o.Last
+	})
+	gaps := slices.Concat(s.Round.Gaps[:i], rest, s.Round.Gaps[i+1:])
+	s.Round.Gaps = gaps[max(0, len(gaps)-maxGaps):]
+	s.note(e, "round.filled", "", "%d of %d slots were missed from slot %d to %d", sum.Missed, sum.Due, g.First, g.Last)
+	return nil
+}
+
+// Counted returns the stored result of the window that begins with a slot.
+func (r Round) Counted(first chain.Slot) (Window, bool) {
+	i := slices.IndexFunc(r.Windows, func(w Window) bool { return w.First == first })
+	if i < 0 {
+		return Window{}, false
+	}
+	return r.Windows[i], true
+}
+
+// IsFinal reports whether the window that begins with a slot was counted on an irreversible chain.
+func (r Round) IsFinal(first chain.Slot) bool { return slices.Contains(r.Final, first) }
+
+// Lacks reports whether the totals leave out the window that begins with a slot: it is in a gap, or still to be counted.
+func (r Round) Lacks(first chain.Slot) bool {
+	if _, ok := r.Counted(first); ok {
+		return false
+	}
+	return first >= r.next() || slices.ContainsFunc(r.Gaps, func(g Gap) bool { return g.Contains(first) })
+}
+
+// next returns the first slot after all windows that were counted or recorded as a gap; 0 if there are none.
+func (r Round) next() chain.Slot {
+	var next chain.Slot
+	if r.Skipped != 0 {
+		next = r.Skipped + 1
+	}
+	if n := len(r.Windows); n > 0 {
+		next = max(next, r.Windows[n-1].First+chain.WindowSlots)
+	}
+	return next
+}
+
+// NextToCount returns the first slot of the next window of ours that the state expects a count of, from a slot on;
+// false if it expects none. That window is in the past if counting has stopped. Windows before the first lease or the
+// current schedule are not expected.
+func (s *State) NextToCount(from chain.Slot) (chain.Slot, bool) {
+	if s.Lease.Epoch == 0 || len(s.Round.Schedule) == 0 {
+		return 0, false
+	}
+	first := s.Lease.First
+	if len(s.Past) > 0 {
+		first = s.Past[0].First
+	}
+	if s.Round.next() != 0 { // a window was counted, so there was a lease before those that are remembered
+		first = s.Round.next()
+	}
+	for _, e := range slices.Backward(s.History) {
+		if e.Kind == "round.schedule" {
+			first = max(first, chain.SlotAt(e.At))
+			break
+		}
+	}
+	first = (max(first, from) + chain.WindowSlots - 1).WindowFirst()
+	return first.Next(s.Round.Schedule, s.Cluster.Ours)
+}
