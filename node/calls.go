@@ -91,6 +91,7 @@ type Producer struct {
 	Name      string
 	Threshold uint32
 	Keys      []string // public keys; usually one
+	Weights   []uint32 // of Keys; nil: each counts 1
 }
 
 // UnmarshalJSON reads {"producer_name", "authority": [0, {"threshold", "keys": [{"key", "weight"}]}]}, and the
@@ -112,7 +113,8 @@ func (p *Producer) UnmarshalJSON(b []byte) error {
 		var a struct {
 			Threshold uint32 `json:"threshold"`
 			Keys      []struct {
-				Key string `json:"key"`
+				Key    string `json:"key"`
+				Weight uint32 `json:"weight"`
 			} `json:"keys"`
 		}
 		if err := json.Unmarshal(in.Authority[1], &a); err != nil {
@@ -120,7 +122,7 @@ func (p *Producer) UnmarshalJSON(b []byte) error {
 		}
 		p.Threshold, p.Keys = a.Threshold, nil
 		for _, k := range a.Keys {
-			p.Keys = append(p.Keys, k.Key)
+			p.Keys, p.Weights = append(p.Keys, k.Key), append(p.Weights, k.Weight)
 		}
 	}
 	return nil

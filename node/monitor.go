@@ -156,7 +156,7 @@ func equalViews(a, b *View) bool {
 
 func equalSchedules(a, b Schedule) bool {
 	return a.Version == b.Version && slices.EqualFunc(a.Producers, b.Producers, func(p, q Producer) bool {
-		return p.Name == q.Name && p.Threshold == q.Threshold && slices.Equal(p.Keys, q.Keys)
+		return p.Name == q.Name && p.Threshold == q.Threshold && slices.Equal(p.Keys, q.Keys) && slices.Equal(p.Weights, q.Weights)
 	})
 }
 

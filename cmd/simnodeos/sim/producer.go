@@ -97,7 +97,7 @@ func (p *producer) determineMode(now time.Time, slot uint32, owner string) start
 		p.producing, refused = false, true
 	}
 	at := slotTime(slot)
-	auth := p.chain.sched.auth(owner)
+	auth := p.chain.sched.authAt(slot, owner)
 	switch {
 	case !p.enabled:
 		p.producing = false
@@ -312,7 +312,7 @@ func (p *producer) produce() error {
 	}
 	b.TrxRoot = trxRoot(b.Trxs, b.Fill)
 	digest := b.Digest(p.chain.savanna)
-	sigs, err := p.signers.sign(p.chain.sched.auth(pb.owner), digest)
+	sigs, err := p.signers.sign(p.chain.sched.authAt(pb.slot, pb.owner), digest)
 	if err != nil {
 		return err
 	}

@@ -93,6 +93,7 @@ type schedule struct {
 type change struct {
 	from  uint32
 	names []string
+	auths map[string]authority // of the producers whose keys the line names
 }
 
 // at is the schedule of a slot, with its version. All nodes read one file, so they agree without a contract. Any goroutine may call it.
@@ -108,7 +109,7 @@ func (s *schedule) at(slot uint32) (names []string, version int) {
 		for line := range strings.Lines(readSim(s.path)) {
 			from, list, ok := strings.Cut(strings.TrimSpace(line), " ")
 			if n, err := strconv.ParseUint(from, 10, 32); ok && err == nil {
-				s.later = append(s.later, change{uint32(n), strings.Split(list, ",")})
+				s.later = append(s.later, parseChange(uint32(n), list))
 			}
 		}
 	}
@@ -120,7 +121,55 @@ func (s *schedule) at(slot uint32) (names []string, version int) {
 	return names, version
 }
 
-// auth is who may sign for a producer. One that came with a change has the genesis key, as all have without --sim-keys.
+// parseChange reads "A,B=PUB[+PUB],...".
+func parseChange(from uint32, list string) change {
+	c := change{from: from, auths: map[string]authority{}}
+	for entry := range strings.SplitSeq(list, ",") {
+		name, keys, _ := strings.Cut(entry, "=")
+		c.names = append(c.names, name)
+		if auth, err := parseAuthority(keys); err == nil {
+			c.auths[name] = auth
+		}
+	}
+	return c
+}
+
+// parseAuthority reads "PUB[+PUB]".
+func parseAuthority(list string) (auth authority, err error) {
+	for text := range strings.SplitSeq(list, "+") {
+		pub, err := k1.ParsePublic(text)
+		if err != nil {
+			return authority{}, err
+		}
+		auth.keys = append(auth.keys, pub)
+	}
+	return auth, nil
+}
+
+// authAt is who may sign for a producer in a slot: the keys of the change in force, if it names any.
+func (s *schedule) authAt(slot uint32, name string) authority {
+	_, version := s.at(slot)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if version > 0 && version <= len(s.later) {
+		if a, ok := s.later[version-1].auths[name]; ok {
+			return a
+		}
+	}
+	return s.auth(name)
+}
+
+// pendingJSON is the pending schedule of get_producer_schedule: one that takes effect within a round.
+func (s *schedule) pendingJSON(slot uint32) string {
+	names, version := s.at(slot)
+	later := slot + 12*uint32(len(names)) //nolint:gosec // at most 21
+	if _, next := s.at(later); next == version {
+		return `{"version":0,"producers":[]}`
+	}
+	return s.json(later)
+}
+
+// auth is who may sign for a producer before any change of its keys. One that came with a change has the genesis key, as all have without --sim-keys.
 func (s *schedule) auth(name string) authority {
 	if a, ok := s.auths[name]; ok {
 		return a
@@ -158,13 +207,9 @@ func newSchedule(spec string, keys []string, g *genesis) (*schedule, error) {
 		if _, known := s.auths[name]; !ok || !known || name == "" {
 			return nil, fmt.Errorf("sim-keys: %q names no producer of the schedule", name)
 		}
-		var auth authority
-		for _, text := range strings.Split(list, "+") {
-			pub, err := k1.ParsePublic(text)
-			if err != nil {
-				return nil, fmt.Errorf("sim-keys: %s: %w", name, err)
-			}
-			auth.keys = append(auth.keys, pub)
+		auth, err := parseAuthority(list)
+		if err != nil {
+			return nil, fmt.Errorf("sim-keys: %s: %w", name, err)
 		}
 		s.auths[name] = auth
 	}
@@ -182,7 +227,7 @@ func (s *schedule) json(slot uint32) string {
 	names, version := s.at(slot)
 	parts := make([]string, len(names))
 	for i, n := range names {
-		parts[i] = fmt.Sprintf(`{"producer_name":"%s","authority":%s}`, n, s.auth(n).json())
+		parts[i] = fmt.Sprintf(`{"producer_name":"%s","authority":%s}`, n, s.authAt(slot, n).json())
 	}
 	return fmt.Sprintf(`{"version":%d,"producers":[`, version) + strings.Join(parts, ",") + `]}`
 }
@@ -201,7 +246,7 @@ func (s *schedule) verify(b *Block, savanna bool) error {
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(s.auth(b.Producer).keys, key) {
+		if !slices.Contains(s.authAt(b.Slot, b.Producer).keys, key) {
 			return fmt.Errorf("block signed by unexpected key: %s", key)
 		}
 	}

@@ -1,0 +1,59 @@
+package health
+
+// Signing is a member's report on its block signing keys and its gate. It is zero for a witness and for an older program.
+type Signing struct {
+	Keys    []SigningKey `json:"k,omitempty"` // those that its signer has, and those that the chain wants for our producers
+	More    bool         `json:"m,omitempty"` // Keys is cut short
+	Known   bool         `json:"c,omitempty"` // its node is up to date and has told which keys the chain wants
+	Unmet   Stages       `json:"u,omitempty"` // where the chain wants keys that this member cannot sign with
+	Problem string       `json:"p,omitempty"` // with its key file
+	Refusal Refusal      `json:"r,omitzero"`  // the last one of its gate, if it is recent
+}
+
+// SigningKey is one public key in a report.
+type SigningKey struct {
+	Public string   `json:"-"` // EOS...; only in a member's own report
+	ID     string   `json:"i"` // the characters of Public that follow EOS, enough to distinguish any two
+	State  KeyState `json:"s,omitempty"`
+	Wanted Stages   `json:"w,omitempty"`
+}
+
+// KeyState is what a member can do with a key.
+type KeyState uint8
+
+// The states of a key.
+const (
+	KeyMissing  KeyState = iota // the signer does not have it
+	KeyLoaded                   // the signer has it, but nodeos has not been started with it yet
+	KeyReady                    // the member can sign with it
+	KeyRetained                 // removed from the key file, but kept because the chain may still need it
+)
+
+// Stages is a set of the places that a signing key passes through on the chain.
+type Stages uint8
+
+// The stages, from the last to the first.
+const (
+	StageActive     Stages = 1 << iota // the schedule in force
+	StagePending                       // the schedule that follows it
+	StageProposed                      // the one after that; nodeos does not show it under Savanna
+	StageRegistered                    // the system contract's table, from which schedules are made
+)
+
+// Names lists the stages in the set.
+func (s Stages) Names() []string {
+	names := []string{}
+	for i, name := range []string{"active", "pending", "proposed", "registered"} {
+		if s&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Refusal is a request for a signature that a gate refused.
+type Refusal struct {
+	Reason string `json:"r"`
+	Detail string `json:"d"`
+	At     int64  `json:"t"` // Unix ms
+}

@@ -1,0 +1,47 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// Registration requests the signing keys that a producer has registered with the system contract (regproducer or
+// regproducer2). They enter a schedule when the contract next proposes one. found is false if the account is not an active
+// candidate, or if the chain has no such contract.
+func (c *Client) Registration(ctx context.Context, name string) (p Producer, found bool, err error) {
+	var answer struct {
+		Rows []struct {
+			Owner     string          `json:"owner"`
+			Key       string          `json:"producer_key"`
+			Authority json.RawMessage `json:"producer_authority"`
+			Active    json.RawMessage `json:"is_active"` // nodeos prints a bool as 0 or 1
+		} `json:"rows"`
+	}
+	err = c.read(ctx, "/v1/chain/get_table_rows", struct {
+		JSON    bool   `json:"json"`
+		KeyType string `json:"key_type"` // without it a name of digits is read as a number
+		TableQuery
+	}{true, "name", TableQuery{Code: "eosio", Scope: "eosio", Table: "producers", Lower: name, Upper: name, Limit: 1}}, &answer)
+	if errors.Is(err, ErrNoTable) {
+		return Producer{}, false, nil
+	}
+	if err != nil || len(answer.Rows) == 0 {
+		return Producer{}, false, err
+	}
+	row := answer.Rows[0]
+	if active := string(row.Active); row.Owner != name || active == "0" || active == "false" {
+		return Producer{}, false, nil
+	}
+	if len(row.Authority) > 0 {
+		if err := json.Unmarshal(fmt.Appendf(nil, `{"authority":%s}`, row.Authority), &p); err != nil {
+			return Producer{}, false, fmt.Errorf("nodeos: the registration of %s: %w", name, err)
+		}
+	}
+	if len(p.Keys) == 0 { // an older row has the key alone
+		p = Producer{Threshold: 1, Keys: []string{row.Key}}
+	}
+	p.Name = name
+	return p, true, nil
+}
