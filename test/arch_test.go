@@ -43,7 +43,7 @@ var siblings = map[string][]string{
 	"backup":                     {"chain", "durable"},
 	"backup/store":               {"backup", "durable", "download", "textfile"},
 	"backup/worker":              {"backup", "backup/store"},
-	"attach":                     {"chain", "durable", "textfile", "node", "node/k1", "node/options", "node/running"},
+	"attach":                     {"chain", "durable", "textfile", "node", "node/gate", "node/k1", "node/options", "node/running"},
 	"drill/replay":               {"fsm"},
 	// The packages for updates and backups do not know each other: manager connects them.
 	"manager/localnode":  {"chain", "clock", "config", "logkey", "cluster/control", "node", "node/options", "node/gate", "node/k1", "node/tx"},
