@@ -144,7 +144,7 @@ func (s *Server) checkUpgrade(u upgradeRequest) error {
 	case u.HardFork && u.Undo == UndoAll:
 		return badInput("behind the block of a hard fork the old version is of no use", `a hard fork takes no "undo" of "all"`)
 	case u.HardFork && u.Snapshot:
-		return badInput("have one made before it", `a hard fork takes no "snapshot"`)
+		return badInput("each member takes one by itself if the new version needs it", `a hard fork takes no "snapshot"`)
 	case u.Row != nil && (u.Row.Code == "" || u.Row.Table == "" || u.Row.Field == ""):
 		return badInput(`such as {"code":"eosio","scope":"eosio","table":"global","key":"","field":"flag","value":"1"}`, `"row" needs "code", "table" and "field"`)
 	}

@@ -51,6 +51,9 @@ func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func(
 			return fmt.Errorf("manager: the node has not recovered: it has no p2p peers: %w", ctx.Err())
 		}
 	}
+	if problem := u.Node.Gate.LogProblem(); problem != "" {
+		return fmt.Errorf("manager: the node runs, but %w: %s", node.ErrGateUnsupported, problem)
+	}
 	say(100, "it is back")
 	return nil
 }

@@ -2,11 +2,13 @@ package nodeupdate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/versions"
 )
@@ -78,11 +80,27 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if _, err := conf.build(u.Settings, v); err != nil { // finds errors before the node is stopped
 		return "", err
 	}
-	note, err := u.checkFormat(ctx, up, v)
+	u.tried.Store(nil) // the version's files may have been replaced
+	note, err := u.checkGate(ctx, v)
 	if err != nil {
 		return "", err
 	}
-	return stagedText(s) + note, nil
+	return note + stagedText(s), nil
+}
+
+// checkGate refuses a version for which the gate could not sign. A version that does not start in the trial may need the
+// node's own configuration. It is staged with a note, and the health check of the first standby decides.
+func (u *Updater) checkGate(ctx context.Context, v version) (note string, err error) {
+	switch err := node.CheckGateOf(ctx, u.formatProgram(v)); {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case errors.Is(err, node.ErrGateUnsupported):
+		return "", fmt.Errorf("manager: %s is refused: %w", v.Tag, err)
+	case err != nil:
+		u.Log.Warn("it is not known whether the gate can sign for the new version", "tag", v.Tag, logkey.Err, err)
+		return "not checked against the gate (its trial failed): ", nil
+	}
+	return "", nil
 }
 
 // stagedText describes a staged version for an operator.

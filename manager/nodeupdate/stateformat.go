@@ -3,13 +3,12 @@ package nodeupdate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
-	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -17,46 +16,101 @@ import (
 // formatTime limits the trial of two programs, which takes some seconds.
 const formatTime = 2 * time.Minute
 
-// checkFormat checks, before a node is stopped, whether a version can load the state written by the current one. If it cannot, the node must
-// start from a chain snapshot (package nodebackup), so there has to be one. The trial uses its own chain. If it fails for another reason, the
-// upgrade continues: a member whose node does not start is rolled back.
-func (u *Updater) checkFormat(ctx context.Context, up fsm.Upgrade, next version) (note string, err error) {
-	now, err := u.version("")
-	if err != nil || u.Node.Supervisor == nil || u.Node.Supervisor.Status().State != node.StateRunning { // the state's origin is unknown
-		return "", nil
+// stateFit says whether two versions of nodeos can load each other's state. Its text is why a switch between them needs a
+// chain snapshot.
+type stateFit string
+
+const (
+	fitsBothWays stateFit = ""
+	fitsNot      stateFit = "the new version cannot read the state"
+	fitsOneWay   stateFit = "the old version could not read the state again"
+	fitUnknown   stateFit = "unknown whether the new version can read the state"
+)
+
+// formatTrial is the result of a trial, by the tags of its versions.
+type formatTrial struct {
+	from, to string
+	fit      stateFit
+}
+
+// fitOf returns how a version fits the node's state. The last trial is remembered, so that a switch acts on what its
+// staging found. After a restart of the manager the trial is repeated.
+func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
+	from := u.View().Runs
+	if t := u.tried.Load(); t != nil && t.from == from && t.to == tag {
+		return t.fit
 	}
-	before, after := u.formatProgram(now), u.formatProgram(next)
-	if sameFile(before.Path, after.Path) {
-		return "", nil
+	fit, err := u.tryFormats(ctx, from, tag)
+	if ctx.Err() != nil {
+		return fitUnknown
 	}
-	dir := filepath.Join(u.Config().Backup.Scratch, "roundtable-format")
-	if err := os.RemoveAll(dir); err != nil {
-		return "", fmt.Errorf("manager: %w", err)
+	if err != nil {
+		u.Log.Warn("it is not known whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	bounded, cancel := context.WithTimeout(ctx, formatTime)
+	u.tried.Store(&formatTrial{from, tag, fit})
+	return fit
+}
+
+// tryFormats starts the old version, the new one and the old one again on a chain of their own. The error explains
+// fitUnknown.
+func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, error) {
+	old, err := u.version(from)
+	if err != nil {
+		return fitUnknown, err
+	}
+	next, err := u.version(to)
+	if err != nil {
+		return fitUnknown, err
+	}
+	before, after := u.formatProgram(old), u.formatProgram(next)
+	if sameFile(before.Path, after.Path) && slices.Equal(before.Args, after.Args) {
+		return fitsBothWays, nil
+	}
+	dir, err := u.trialFolder()
+	if err != nil {
+		return fitUnknown, err
+	}
+	defer u.dropTrial(dir)
+	ctx, cancel := context.WithTimeout(ctx, formatTime)
 	defer cancel()
-	reads, failed := node.ReadsState(bounded, node.TrialConfig{Program: before, Dir: dir, StopTimeout: 10 * time.Second}, after)
-	switch {
-	case ctx.Err() != nil:
-		return "", ctx.Err()
-	case failed != nil:
-		u.Log.Warn("it is not known whether the new version can read the node's state", "tag", up.Tag, logkey.Err, failed)
-		return "", nil
-	case reads:
-		return "", nil
-	case u.Restorable():
-		return "; it cannot read the present state, so the node will start from a chain snapshot", nil
-	case up.Snapshot:
-		return "; it cannot read the present state, so the node needs the chain snapshot", nil
+	trial := node.TrialConfig{Program: before, Dir: dir, StopTimeout: 10 * time.Second}
+	switch reads, err := node.ReadsState(ctx, trial, after); {
+	case err != nil:
+		return fitUnknown, err
+	case !reads:
+		return fitsNot, nil
 	}
-	return "", fmt.Errorf("manager: %s cannot read the state that the present version wrote, and there is no chain snapshot here to start from "+
-		"(hint: standbys make their first one some minutes after the start of their node, unless node.snapshot_every is 0s; hand production over if this is the holder)", up.Tag)
+	if _, err := node.Trial(ctx, trial); err != nil {
+		u.Log.Info("the present version does not start on a state that the new one wrote", "tag", to, logkey.Err, err)
+		return fitsOneWay, nil
+	}
+	return fitsBothWays, nil
+}
+
+// trialFolder creates an empty folder for a trial, and removes those that this member left behind when it was killed.
+func (u *Updater) trialFolder() (string, error) {
+	c := u.Config()
+	prefix := fmt.Sprintf("roundtable-format-%d-%s@", os.Getuid(), c.Manager.ID)
+	stale, _ := filepath.Glob(filepath.Join(c.Backup.Scratch, prefix+"*")) // with a bad pattern they stay
+	for _, dir := range stale {
+		u.dropTrial(dir)
+	}
+	if err := os.MkdirAll(c.Backup.Scratch, 0o755); err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(c.Backup.Scratch, prefix)
+}
+
+func (u *Updater) dropTrial(dir string) {
+	if err := os.RemoveAll(dir); err != nil {
+		u.Log.Warn("cannot remove the folder of a trial", "folder", dir, logkey.Err, err)
+	}
 }
 
 // formatProgram is a version without the settings that only the real node needs.
 func (u *Updater) formatProgram(v version) node.Program {
-	return node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, u.Config().Node.Path), Args: v.Args}
+	c := u.Config().Node
+	return node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, c.Path), Args: v.Args, Env: nodeEnv(os.Environ(), c.Env)}
 }
 
 // sameFile reports whether two paths refer to the same file.

@@ -42,6 +42,9 @@ type Updater struct {
 
 	cluster atomic.Pointer[stateView] // set once its View shows the current state
 
+	tried        atomic.Pointer[formatTrial] // the last one; nil: none
+	finalityWait time.Duration
+
 	untidy atomic.Bool // there may be unused versions and configurations
 
 	mu       sync.Mutex
@@ -81,6 +84,9 @@ type Options struct {
 	Alarm      func(name, subject, text string) // adds a line to the history without blocking
 	Now        func() time.Time
 	Log        *slog.Logger
+
+	// KeepSnapshot makes the chain snapshot before a change of versions. nil: it is left in nodeos' own folder.
+	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
 // Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out: after a power failure it would take
@@ -89,6 +95,7 @@ type Options struct {
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
+	u.finalityWait = finalityWait
 	u.remapped, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml was refused if it needs one and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one

@@ -69,7 +69,7 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err 
 	}
 	switch j.step {
 	case fsm.StepStage:
-		return c.updater.Stage(ctx, *j.roll.Upgrade, j.say)
+		return c.stage(ctx, j)
 	case fsm.StepTrigger:
 		return c.trigger(ctx, j)
 	case fsm.StepSnapshot:
@@ -114,14 +114,27 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 // replace restarts the node with its new version or configuration and checks it.
 func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error) {
 	tag, config, stop := c.target(j)
-	switch {
-	case stop && j.step == fsm.StepSwitch:
-		if err := c.updater.Ready(ctx, *j.roll.Upgrade); err != nil {
-			return "", fmt.Errorf("not ready for the upgrade: %w", err)
-		}
-	case stop && j.step == fsm.StepRestart && tag != "": // missing if the home folder was lost
+	if stop && j.step == fsm.StepRestart && tag != "" { // missing if the home folder was lost
 		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.say(percent/4, text) }); err != nil {
 			return "", fmt.Errorf("%s, which it is to run, cannot be made ready: %w", tag, err)
+		}
+	}
+	kept, err := c.snapshotBeforeSwitch(ctx, j, tag)
+	if err != nil {
+		return "", err
+	}
+	what, err := withinLimit(ctx, j, func(ctx context.Context) (string, error) { return c.restart(ctx, j, tag, config, stop) })
+	if err == nil && kept != "" {
+		what += "; " + kept
+	}
+	return what, err
+}
+
+// restart stops and starts the node if stop is set, and checks that it is healthy and runs the version.
+func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config string, stop bool) (string, error) {
+	if stop && j.step == fsm.StepSwitch {
+		if err := c.updater.Ready(ctx, *j.roll.Upgrade); err != nil {
+			return "", fmt.Errorf("not ready for the upgrade: %w", err)
 		}
 	}
 	if stop {
@@ -174,6 +187,7 @@ func (c *rollingMember) trigger(ctx context.Context, j *stepRun) (string, error)
 		at -= min(at, armBlocks)
 	}
 	from := c.node.View().Head.Num
+	refresh := refreshAt(j.roll, c.id, from)
 	for {
 		if u.AtBlock == 0 {
 			yes, what, err := c.updater.Triggered(ctx, u)
@@ -189,6 +203,10 @@ func (c *rollingMember) trigger(ctx context.Context, j *stepRun) (string, error)
 			head := c.node.View().Head.Num
 			if head >= at {
 				return fmt.Sprintf("block %d is there", head), nil
+			}
+			if refresh != 0 && head >= refresh {
+				refresh = 0
+				c.refreshSnapshot(ctx, j)
 			}
 			percent := 0
 			if from < at && head > from {

@@ -164,7 +164,7 @@ func (p *rollPlan) validated() decision {
 	switch {
 	case len(missing) > 0:
 		return p.waitUntil(p.planBy(), strings.Join(missing, "; "))
-	case p.state.Needless(p.op):
+	case p.state.Needless(p.op) && !slices.ContainsFunc(left, p.down):
 		return p.finish(fsm.Done, "all run "+p.roll.Upgrade.Tag+" already")
 	}
 	return p.turn(fsm.StepStage, stageTime, "", left...)
@@ -193,12 +193,7 @@ func (p *rollPlan) begin() decision {
 	case u.HardFork:
 		return p.turn(fsm.StepArm, armTime, "", p.state.Left(p.op)...)
 	case u.Snapshot && p.step.Name != fsm.StepSnapshot:
-		for _, id := range p.weakestFirst(p.state.MemberIDs()) {
-			if _, moving := p.state.HandoffOf(id); slices.Contains(p.roll.Members, id) && id != p.holder && p.fit(id) == "" && !moving { // nodeos does nothing else while it writes
-				return p.turn(fsm.StepSnapshot, snapshotTime, "", id)
-			}
-		}
-		return p.waitUntil(p.planBy(), "no fit standby to make the chain snapshot")
+		return p.firstSnapshot()
 	}
 	return p.next()
 }
@@ -220,10 +215,21 @@ func (p *rollPlan) working() decision {
 		}
 		return p.lacks("%s holds the lease, and nobody can take it over", at[0])
 	}
+	// The holder is the last to take its snapshot for a hard fork.
+	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(at) == 1 && part.Ended == 0 && part.Text == holdsReason {
+		if fault := p.step.Faults(); fault != "" {
+			return p.finish(fsm.Failed, fault)
+		}
+		return p.relieveHolder(p.planBy())
+	}
+	// The time that was added for a snapshot is of no use to a member that is gone. Only the deadline starts a full rollback.
+	if p.step.Name == fsm.StepSwitch && len(at) == 1 && p.takesSnapshot(at[0]) && !p.roll.Upgrade.UndoAll && p.silentFor(at[0], p.limit()) {
+		return p.finish(fsm.Failed, fmt.Sprintf("%s has not been heard of for %s; to be put right when it comes back", at[0], p.limit()))
+	}
 	// No node is stopped yet, so do not wait for a member that is gone.
 	if p.step.Name == fsm.StepStage || p.step.Name == fsm.StepSnapshot || p.step.Name == fsm.StepArm {
 		for _, id := range at {
-			if heard := p.peers[id].Seen; p.at.Sub(heard) > planTime && p.at.Sub(p.since) > planTime {
+			if p.silentFor(id, planTime) {
 				return p.finish(fsm.Failed, fmt.Sprintf("%s has not been heard of for %s", id, planTime))
 			}
 		}
@@ -239,6 +245,11 @@ func (p *rollPlan) working() decision {
 		}
 	}
 	return p.wait("%s: %s", p.step.Name, strings.Join(at, ", "))
+}
+
+// silentFor reports whether this leader has not heard of a member for so long.
+func (p *look) silentFor(id string, d time.Duration) bool {
+	return p.at.Sub(p.peers[id].Seen) > d && p.at.Sub(p.since) > max(d, hearTime)
 }
 
 // oneByOne reports whether a step stops the node of a single member.
@@ -257,7 +268,7 @@ func (p *rollPlan) next() decision {
 		step = fsm.StepSwitch
 	}
 	if id := p.firstUp(left); id != "" {
-		return p.turn(step, p.limit(), "", id)
+		return p.turn(step, p.stepLimit(id), "", id)
 	}
 	if p.holder == "" && !p.elsewhere() {
 		return p.waitUntil(p.planBy(), "nobody holds the lease")
@@ -273,5 +284,5 @@ func (p *rollPlan) next() decision {
 	if reason, culprit := p.ready(target, p.roll.Done); reason != "" {
 		return p.notReady(reason, culprit)
 	}
-	return p.turn(step, p.limit(), "", target)
+	return p.turn(step, p.stepLimit(target), "", target)
 }

@@ -3,6 +3,7 @@ package operations
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,12 +48,15 @@ func (p *rollPlan) forked(fault string) decision {
 	return p.finish(fsm.Failed, fault+"; through: "+strings.Join(p.roll.Done, ", "))
 }
 
-// resume ends the operation once there is a block after the hard fork.
+// resume ends the operation once every node has a block after the hard fork.
 func (p *rollPlan) resume() decision {
 	at, head := p.roll.Upgrade.AtBlock, p.bestNum()
+	stuck := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.peers[id].Report.Head.Num > at })
 	switch {
-	case head > at:
+	case head > at && len(stuck) == 0:
 		return p.finish(fsm.Done, fmt.Sprintf("block %d is behind the hard fork", head))
+	case head > at:
+		return p.waitUntil(p.op.Deadline, fmt.Sprintf("the chain has passed the hard fork at block %d, but not on %s", at, strings.Join(stuck, ", ")))
 	case p.late():
 		return p.waitUntil(p.op.Deadline, fmt.Sprintf("all nodes were switched at block %d, but no block came after it", at))
 	}

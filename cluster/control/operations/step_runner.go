@@ -15,8 +15,9 @@ import (
 // stepRunner does this member's steps of rolling or backup operations. Long work runs in a single goroutine (step_run.go).
 // The controller that embeds the runner starts that work, reports its progress, and cancels it when its step is over.
 //
-// Config.Hold is called in this order, with the step's name appended: "" before the start, "stop " right before the node
-// is stopped, "prove " when it answers again, and "after " when the work is finished but not reported.
+// Config.Hold is called in this order, with the step's name appended: "" before the start, "snapshot " before the chain
+// snapshot of an upgrade, "stop " right before the node is stopped, "prove " when it answers again, and "after " when the
+// work is finished but not reported.
 type stepRunner struct {
 	*Coordinator
 	mine func(*fsm.State) (fsm.Operation, fsm.Part, bool) // this member's part of the current step

@@ -1,0 +1,173 @@
+package operations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// snapshotter is a NodeUpdater that can prepare a change of versions with a chain snapshot.
+type snapshotter interface {
+	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
+	SnapshotReason(ctx context.Context, tag string) string
+	// SnapshotBefore makes that snapshot and keeps it for the way back. what is for the operator.
+	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
+}
+
+// UpgradeSnapshot requests the chain snapshot that is kept when a node changes its version.
+type UpgradeSnapshot struct {
+	From, To string // tags of the versions
+	Existing bool   // nodeos cannot make one now: keep the newest that fits the block log
+	Rebuild  bool   // the new version will build its state from the snapshot, next to the old state
+}
+
+// needsSnapshot starts the result of a member's staging if its switch will take a chain snapshot. The planner allows time
+// for it. Unlike a field of the entry, the text also works while members run different versions of Roundtable.
+const needsSnapshot = "needs a chain snapshot"
+
+// errLimit is the cause of a context that ended because a member took longer than the operation's limit.
+var errLimit = errors.New("the member's time limit has passed")
+
+// stage installs the version. A hard fork takes its snapshots now: a snapshot is finished only when its block is
+// irreversible, and the chain stands still at the fork.
+func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
+	u := *j.roll.Upgrade
+	what, err := c.updater.Stage(ctx, u, j.say)
+	if err != nil {
+		return "", err
+	}
+	reason := c.snapshotReason(ctx, j, u.Tag)
+	if reason == "" {
+		return what, ctx.Err()
+	}
+	if u.HardFork {
+		if err := c.awaitSnapshotTurn(ctx, j); err != nil {
+			return "", err
+		}
+		if _, err := c.snapshot(ctx, j, u.Tag); err != nil {
+			return "", err
+		}
+	}
+	return fmt.Sprintf("%s (%s): %s", needsSnapshot, reason, what), ctx.Err()
+}
+
+// snapshotReason returns why this member needs a chain snapshot before it switches to a version, or "".
+func (c *rollingMember) snapshotReason(ctx context.Context, j *stepRun, tag string) string {
+	s, ok := c.updater.(snapshotter)
+	if !ok || tag == "" || c.updater.View().Runs == tag {
+		return ""
+	}
+	reason := s.SnapshotReason(ctx, tag)
+	if u := j.roll.Upgrade; reason == "" && u != nil && u.Snapshot {
+		return "requested"
+	}
+	return reason
+}
+
+// snapshot makes the chain snapshot for which snapshotReason gave a reason.
+func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (string, error) {
+	s, ok := c.updater.(snapshotter)
+	if !ok {
+		return "", errors.ErrUnsupported
+	}
+	c.pauseAt(ctx, "snapshot "+j.step)
+	j.say(0, "takes a chain snapshot")
+	what, err := s.SnapshotBefore(ctx, tag)
+	if err != nil {
+		return "", fmt.Errorf("the node was not stopped, because it has no chain snapshot for %s: %w", versionName(tag), err)
+	}
+	return what, nil
+}
+
+// snapshotBeforeSwitch makes a chain snapshot if the switch to a version needs one; what is "" otherwise. The member does
+// not report itself busy meanwhile: if all others fail it must produce, or the snapshot's block never becomes irreversible.
+// A rollback takes none. It has the snapshot from before the switch, and must not depend on the version that failed.
+func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, tag string) (what string, err error) {
+	if j.step == fsm.StepUndo || c.snapshotReason(ctx, j, tag) == "" {
+		return "", nil
+	}
+	if err := c.free(ctx, j, func(string) error { return nil }); err != nil {
+		return "", err
+	}
+	return c.snapshot(ctx, j, tag)
+}
+
+// withinLimit runs work for at most the operation's limit for one member. The step itself may be longer, by the time that
+// the planner allowed for a snapshot.
+func withinLimit(ctx context.Context, j *stepRun, work func(context.Context) (string, error)) (string, error) {
+	limit := time.Duration(j.roll.Limit) * time.Millisecond
+	limited, cancel := context.WithTimeoutCause(ctx, limit, errLimit)
+	defer cancel()
+	what, err := work(limited)
+	if err != nil && errors.Is(context.Cause(limited), errLimit) {
+		return "", errors.New(strings.TrimSuffix(fmt.Sprintf("not done within %s: %s", limit, j.progress().text), ": "))
+	}
+	return what, err
+}
+
+// awaitSnapshotTurn returns when this member may pause its node for the snapshot of a hard fork.
+func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error {
+	for {
+		s, _ := c.cluster.View()
+		o, _ := s.Operation(j.op)
+		reason := snapshotDelay(s, o, c.id)
+		if reason == "" {
+			return nil
+		}
+		j.say(0, reason)
+		if !control.Sleep(ctx, freeAgain) {
+			return ctx.Err()
+		}
+	}
+}
+
+// snapshotDelay returns why a member must not take its snapshot for a hard fork yet, or "". Standbys take turns, so that
+// one can always take over. The holder waits until the planner has moved production, unless it has the only node.
+func snapshotDelay(s *fsm.State, o fsm.Operation, id string) string {
+	holds := func(member string) bool { return s.Lease.Open() && s.Lease.Holder == member }
+	parts := o.Current().Parts
+	if _, moving := s.HandoffOf(id); moving {
+		return "waits for a handoff"
+	}
+	if holds(id) && len(parts) > 1 {
+		return holdsReason
+	}
+	next := slices.IndexFunc(parts, func(p fsm.Part) bool { return p.Ended == 0 && !holds(p.Member) })
+	if next >= 0 && parts[next].Member != id {
+		return "waits with its chain snapshot for " + parts[next].Member
+	}
+	return ""
+}
+
+// refreshBlocks is the distance between the members' last snapshots before a hard fork: 10 minutes.
+const refreshBlocks = 1200
+
+// refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never.
+// Production stands still while the nodes replay the blocks after their snapshots, so those should be few.
+func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
+	ahead := uint32(armBlocks + refreshBlocks*(slices.Index(r.Members, id)+1)) //nolint:gosec // a few members
+	if !r.Upgrade.HardFork || r.Upgrade.AtBlock < head+ahead+refreshBlocks {
+		return 0
+	}
+	return r.Upgrade.AtBlock - ahead
+}
+
+// refreshSnapshot renews a standby's snapshot for a hard fork. If that fails, it still has the one from its staging.
+func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
+	tag := j.roll.Upgrade.Tag
+	s, _ := c.cluster.View()
+	_, moving := s.HandoffOf(c.id)
+	if moving || s.Lease.Open() && s.Lease.Holder == c.id || c.snapshotReason(ctx, j, tag) == "" {
+		return
+	}
+	if _, err := c.snapshot(ctx, j, tag); err != nil && ctx.Err() == nil {
+		c.log.Warn("the chain snapshot for the hard fork was not renewed", logkey.Err, err)
+	}
+}

@@ -1,0 +1,63 @@
+package operations
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// firstSnapshot chooses the standby for the chain snapshot that an operator requested before any node stops.
+func (p *rollPlan) firstSnapshot() decision {
+	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
+		// nodeos does nothing else while it writes.
+		if _, moving := p.state.HandoffOf(id); id != p.holder && p.fit(id) == "" && !moving {
+			return p.turn(fsm.StepSnapshot, snapshotTime, "", id)
+		}
+	}
+	if slices.Equal(p.state.Left(p.op), []string{p.holder}) {
+		return p.relieveHolder(p.planBy())
+	}
+	return p.waitUntil(p.planBy(), "no fit standby to make the chain snapshot")
+}
+
+// relieveHolder moves production so that the holder can take a chain snapshot, and fails the upgrade if that is not
+// possible by the deadline. The upgrade locks nothing yet, so the handoff is not its child but an operation of its own.
+func (p *rollPlan) relieveHolder(deadline int64) decision {
+	var tried []string
+	for _, o := range p.state.Operations {
+		switch {
+		case o.ID == p.op.ID:
+		case o.Outcome == fsm.Running && o.Disruptive():
+			return p.waitUntil(deadline, fmt.Sprintf("%s %d goes first", o.Kind, o.ID))
+		case o.Handoff != nil && o.Parent == 0 && o.Actor == "" && o.ID > p.op.ID && o.Started >= p.step.Since:
+			tried = append(tried, o.Handoff.To)
+		}
+	}
+	stuck := p.holder + " needs a chain snapshot, but "
+	if len(tried) >= handOverTries {
+		return p.finish(fsm.Failed, stuck+"production could not be handed over to "+strings.Join(tried, ", "))
+	}
+	if to := p.successor(tried, nil); to != "" {
+		return decision{handoff: to}
+	}
+	return p.waitUntil(deadline, stuck+"nobody can take production over")
+}
+
+// takesSnapshot reports whether a member said at staging that its switch will take a chain snapshot.
+func (p *rollPlan) takesSnapshot(id string) bool {
+	return slices.ContainsFunc(p.op.Steps, func(s fsm.Step) bool {
+		part, _ := s.Part(id)
+		return s.Name == fsm.StepStage && strings.HasPrefix(part.Text, needsSnapshot)
+	})
+}
+
+// stepLimit returns the time for a member's restart or switch. Its own limit starts only when its node stops.
+func (p *rollPlan) stepLimit(id string) time.Duration {
+	if p.takesSnapshot(id) {
+		return p.limit() + snapshotTime
+	}
+	return p.limit()
+}

@@ -1,0 +1,87 @@
+package nodeupdate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"roundtable/cluster/control/operations"
+	"roundtable/node"
+)
+
+// finalityWait is how long the last irreversible block may stay the same before a chain snapshot is given up on. nodeos
+// finishes a snapshot only when its block is irreversible.
+const finalityWait = time.Minute
+
+var (
+	errNodeDown       = errors.New("the node is down")
+	errFinalityStands = errors.New("no block becomes irreversible")
+)
+
+// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
+func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
+	return string(u.fitOf(ctx, tag))
+}
+
+// SnapshotBefore makes the chain snapshot from which a version can start, and keeps it for the way back. If nodeos cannot
+// make one, an earlier snapshot has to do. Only a node that is down may go without: the new version may be its cure.
+func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, err error) {
+	if u.KeepSnapshot == nil {
+		return u.Snapshot(ctx)
+	}
+	view := u.View()
+	order := operations.UpgradeSnapshot{From: cmp.Or(view.Runs, view.Tag), To: tag, Rebuild: u.fitOf(ctx, tag) == fitsNot}
+	obstacle := u.awaitFinality(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case obstacle == nil:
+	case u.Restorable():
+		order.Existing = true
+	case errors.Is(obstacle, errNodeDown):
+		return "no chain snapshot: " + obstacle.Error(), nil
+	default:
+		return "", fmt.Errorf("manager: %w, so nodeos cannot finish one (hint: put a snapshot of this chain into %s, "+
+			"with the name that nodeos gave it)", obstacle, u.Node.Supervisor.Layout().Snapshots)
+	}
+	kept, err := u.KeepSnapshot(ctx, order)
+	switch {
+	case err != nil:
+		return "", err
+	case order.Existing:
+		return fmt.Sprintf("no new chain snapshot, because %v; an earlier one is kept: %s", obstacle, kept.Path), nil
+	}
+	return fmt.Sprintf("chain snapshot of block %d kept for the way back", kept.Num), nil
+}
+
+// awaitFinality returns once the node has seen another block become irreversible, or with the reason why it does not.
+func (u *Updater) awaitFinality(ctx context.Context) error {
+	if failsToStart(u.Node.Supervisor.Status()) || u.Node.Answers(ctx) != nil {
+		return errNodeDown
+	}
+	if err := u.Node.LockSnapshots(ctx); err != nil { // while nodeos writes a snapshot, it sees no blocks
+		return err
+	}
+	defer u.Node.Shooting.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, u.finalityWait)
+	defer cancel()
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for first := uint32(0); ; {
+		if info, err := u.Node.Client.Info(ctx); err == nil {
+			if first = cmp.Or(first, info.LIBNum); info.LIBNum > first {
+				return nil
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			if u.Node.Supervisor.Status().State != node.StateRunning {
+				return errNodeDown
+			}
+			return errFinalityStands
+		}
+	}
+}
