@@ -19,6 +19,8 @@ type ClusterConfig struct {
 	Pending     bool     `json:"pending"`   // the overlay is not with all nodes yet
 	Waiting     []string `json:"waiting"`   // members whose node waits for a rollout of its configuration
 	TakeOver    bool     `json:"take_over"` // after a rollout the member that was restarted last takes production over
+
+	Rollout *Rollout `json:"rollout,omitempty"` // absent in the answer of an older manager
 }
 
 // ConfigSet answers PATCH /cluster/config.
@@ -30,7 +32,11 @@ type ConfigSet struct {
 func (s *Server) config() ClusterConfig {
 	state, _ := s.cfg.Cluster.View()
 	c := state.Cluster
-	v := ClusterConfig{c.Name, c.ChainID, append([]string{}, c.Producers...), c.Slots, c.Maintenance, masked(c.Overlay), c.Proven != nil, []string{}, c.TakeOver}
+	rollout := viewRollout(state, s.cfg.Cluster.Peers(), s.cfg.Now())
+	v := ClusterConfig{
+		Cluster: c.Name, ChainID: c.ChainID, Producers: append([]string{}, c.Producers...), Slots: c.Slots, Maintenance: c.Maintenance,
+		Overlay: masked(c.Overlay), Pending: c.Proven != nil, Waiting: []string{}, TakeOver: c.TakeOver, Rollout: &rollout,
+	}
 	for _, id := range state.MemberIDs() {
 		if state.Homes[id].Runs.Offers != "" {
 			v.Waiting = append(v.Waiting, id)

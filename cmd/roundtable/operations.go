@@ -32,8 +32,9 @@ func (a *app) operationsCommand() *cobra.Command {
 	cmd := following(a.asks(&cobra.Command{
 		Use: "operations [ID]", Aliases: []string{"operation"}, Short: "List operations, or show one with its steps", Args: cobra.MaximumNArgs(1),
 		Long: `Lists running and recent operations, or shows the steps of one. --follow tracks the named or
-running operation until it ends; the exit code reports the outcome. Ctrl-C does not cancel the
-operation.`,
+running operation until it ends; the exit code reports the outcome. After a change of the
+configuration it waits for the rollout to start, and fails unless the change reaches every node.
+Ctrl-C does not cancel the operation.`,
 		Example:           "roundtable operations\nroundtable operations 70\nroundtable operations 70 --follow",
 		ValidArgsFunction: a.completeOperations,
 		RunE:              show,
@@ -62,9 +63,15 @@ func (a *app) followOperation(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	var running []string
+	others := false
 	for _, o := range list {
 		if o.Outcome == fsm.Running && o.Parent == "" {
-			running = append(running, o.ID)
+			running, others = append(running, o.ID), others || o.Kind != fsm.KindRollout
+		}
+	}
+	if !others {
+		if followed, err := a.followRollout(ctx, list); followed {
+			return err
 		}
 	}
 	switch len(running) {

@@ -41,17 +41,12 @@ func (a *app) begin(cmd *cobra.Command, path string, body any) error {
 // members are asked then. ctx lasts for timeout, or 0: until it is cancelled.
 func (a *app) ride(ctx context.Context, id string, timeout time.Duration) error {
 	a.servers, _ = a.withMembers(ctx, a.servers, a.servers[0])
-	r := &rider{app: a, reported: map[string]string{}, reportedAt: map[string]time.Time{}}
+	r := a.newRider()
 	w := &awaited{what: "operation " + id, again: "look again with: roundtable operations " + id, stop: "roundtable operations cancel " + id}
 	err := a.await(ctx, timeout, w, func(ctx context.Context, p *progress) (string, bool, error) {
-		var o api.Operation
-		raw, err := a.call(ctx, http.MethodGet, operationPath(id), nil, &o)
-		if err != nil {
-			return err.Error(), false, nil //nolint:nilerr // it is shown, and asked again
-		}
-		r.last, r.raw, w.what = o, raw, o.Kind+" "+o.ID
-		r.show(p)
-		return doing(o), o.Outcome != fsm.Running, nil
+		text, ended := r.look(ctx, p, id)
+		w.what = firstOf(r.last.Kind, "operation") + " " + id
+		return text, ended, nil
 	})
 	if err != nil {
 		return err
@@ -70,6 +65,22 @@ type rider struct {
 	steps      int                  // whose lines stand
 	reported   map[string]string    // a member's progress, by step and member
 	reportedAt map[string]time.Time // when that was printed
+}
+
+func (a *app) newRider() *rider {
+	return &rider{app: a, reported: map[string]string{}, reportedAt: map[string]time.Time{}}
+}
+
+// look asks for an operation and shows what is new. text is what it does, or why there was no answer.
+func (r *rider) look(ctx context.Context, p *progress, id string) (text string, ended bool) {
+	var o api.Operation
+	raw, err := r.call(ctx, http.MethodGet, operationPath(id), nil, &o)
+	if err != nil {
+		return err.Error(), false
+	}
+	r.last, r.raw = o, raw
+	r.show(p)
+	return doing(o), o.Outcome != fsm.Running
 }
 
 // show writes what is new since the last look: a line for each step and for what came of each part, and below them, on a
@@ -192,11 +203,7 @@ func bar(percent int) string {
 func (a *app) outcome(o api.Operation, raw []byte) error {
 	if err := a.show(raw, func(w *printer) {
 		if o.Outcome == fsm.Done {
-			reason := ""
-			if o.Reason != "" {
-				reason = ": " + o.Reason
-			}
-			w.line("%s %s done%s in %.2f s%s", o.Kind, o.ID, result(o), o.Seconds, reason)
+			printDone(w, o)
 		}
 	}); err != nil {
 		return err
@@ -204,6 +211,19 @@ func (a *app) outcome(o api.Operation, raw []byte) error {
 	if o.Outcome == fsm.Done {
 		return nil
 	}
+	return failureOf(o)
+}
+
+func printDone(w *printer, o api.Operation) {
+	reason := ""
+	if o.Reason != "" {
+		reason = ": " + o.Reason
+	}
+	w.line("%s %s done%s in %.2f s%s", o.Kind, o.ID, result(o), o.Seconds, reason)
+}
+
+// failureOf is the error for an operation that ended in another way than done.
+func failureOf(o api.Operation) *failure {
 	step, hint := "", "see: roundtable status"
 	if name := failedAt(o); name != "" {
 		step = fmt.Sprintf(" at step %q", name)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/api"
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/textfile"
 )
@@ -47,7 +49,12 @@ func (s setting) print(w *printer) {
 
 // printRollout shows whether all nodes have the overlay, and which nodes wait.
 func printRollout(w *printer, c api.ClusterConfig) {
-	switch {
+	switch r := c.Rollout; {
+	case r != nil && r.Discarded != "":
+		w.line("%s", yellow("the last overlay failed and was discarded; see: roundtable operations "+r.Discarded))
+	case r != nil && r.State == operations.RolloutApplied:
+	case r != nil && (r.State == operations.RolloutBlocked || r.State == operations.RolloutFailed):
+		w.line("%s", yellow("not every node runs its configuration: "+r.Reason+"; see: roundtable rollout --help"))
 	case len(c.Waiting) > 0:
 		w.line("%s", yellow("a rollout of the configuration is due on "+strings.Join(c.Waiting, ", ")+"; see: roundtable operations"))
 	case c.Pending:
@@ -98,15 +105,18 @@ func unknownSetting(key string) error {
 
 func (a *app) configSetCommand() *cobra.Command {
 	overlay, takeOver := "", false
-	cmd := a.asks(&cobra.Command{
+	cmd := a.waitsUpTo(a.asks(&cobra.Command{
 		Use: "set [KEY=VALUE...]", Short: "Change cluster settings",
 		Long: `Changes cluster settings atomically. Needs the admin role.
 
   producers   the producer accounts that the cluster signs for, separated by commas
   slots       how far past the current slot the lease reaches: more slots survive a longer election, and are lost when a holder dies
   --overlay   lines of config.ini for every node, which override its own template; a rollout applies them, one node after another
-  --take-over after a rollout the member whose node was restarted last takes production over`,
-		Example: "roundtable config set slots=6\nroundtable config set producers=alice,bob\nroundtable config set --overlay overlay.ini\nroundtable config set --take-over=false", ValidArgs: []string{"producers=", "slots="},
+  --take-over after a rollout the member whose node was restarted last takes production over
+
+Only the overlay takes time. With --wait the exit code is 0 once every node runs it, and 1 if its
+rollout fails or cannot start.`,
+		Example: "roundtable config set slots=6\nroundtable config set producers=alice,bob\nroundtable config set --overlay overlay.ini --wait\nroundtable config set --take-over=false", ValidArgs: []string{"producers=", "slots="},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			body, err := settingsBody(args)
 			if err != nil {
@@ -123,22 +133,54 @@ func (a *app) configSetCommand() *cobra.Command {
 			if len(body) == 0 {
 				return usagef("such as: roundtable config set slots=6", "nothing to set is named")
 			}
-			var v api.ConfigSet
-			return a.change(cmd.Context(), http.MethodPatch, "/cluster/config", body, &v, func(w *printer) {
-				for _, s := range settingsOf(v.Config) {
-					if _, ok := body[s.key]; ok {
-						s.print(w)
-					}
-				}
-				if _, ok := body["overlay"]; ok {
-					printRollout(w, v.Config)
-				}
-			})
+			return a.setConfig(cmd, body)
 		},
-	})
+	}), rollTime)
 	cmd.Flags().StringVar(&overlay, "overlay", "", "`FILE` of config.ini lines for every node, - for stdin; an empty file clears the overlay")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "after a rollout, move production to the last restarted member")
 	return cmd
+}
+
+// setConfig changes the settings, and with --wait follows a new overlay to the nodes.
+func (a *app) setConfig(cmd *cobra.Command, body map[string]any) error {
+	var v api.ConfigSet
+	changed := func(w *printer) {
+		for _, s := range settingsOf(v.Config) {
+			if _, ok := body[s.key]; ok {
+				s.print(w)
+			}
+		}
+	}
+	if _, overlay := body["overlay"]; !overlay || !a.flags.wait {
+		return a.change(cmd.Context(), http.MethodPatch, "/cluster/config", body, &v, func(w *printer) {
+			if changed(w); overlay {
+				printRollout(w, v.Config)
+			}
+		})
+	}
+	ctx, stop := interruptible(cmd)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
+	defer cancel()
+	if _, err := a.call(ctx, http.MethodPatch, "/cluster/config", body, &v); err != nil {
+		return unknown(err, "whether it happened", "look with: roundtable config get")
+	}
+	if a.flags.output == "table" {
+		changed(a.out)
+	}
+	if v.Config.Rollout == nil {
+		return errNoRolloutStatus
+	}
+	// A revision is the index of its entry. A higher one is somebody else's change, made since.
+	w, err := a.awaitRollout(ctx, min(v.Config.Rollout.Revision, v.Index), a.flags.timeout)
+	if err != nil {
+		return err
+	}
+	raw, err := json.Marshal(api.ConfigSet{Index: v.Index, Config: w.config})
+	if err != nil {
+		return err
+	}
+	return a.show(raw, w.summary)
 }
 
 // settingsBody reads KEY=VALUE arguments.

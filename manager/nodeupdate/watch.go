@@ -137,7 +137,7 @@ func (u *Updater) checkDisk() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	defer u.show(func(*operations.UpdaterView) {})
-	known := u.onDisk
+	known, accepted := u.onDisk, u.overlaid
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
 	here, b, err := u.read(u.configs.Overlay, u.adopted, v)
@@ -159,6 +159,9 @@ func (u *Updater) checkDisk() {
 	}
 	if err != nil {
 		u.onDisk = ""
+		if u.adopted.Overlay != u.configs.Overlay { // "nothing to roll out" must not read as "the node has the overlay"
+			u.overlaid = accepted
+		}
 		u.report(text + reason(err))
 		return
 	}

@@ -94,7 +94,7 @@ func (m *Coordinator) resolve(ctx context.Context, u fsm.Upgrade) string {
 // Rollout rolls out the members' new configurations now and returns the operation's id. It also retries those that failed
 // before.
 func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, key string) (uint64, error) {
-	s, _ := m.cluster.View()
+	s := m.overlayRead(ctx)
 	configs := map[string]string{}
 	var members []string
 	for _, id := range s.MemberIDs() {
@@ -111,6 +111,20 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: &fsm.Roll{
 		Members: members, Limit: m.limit(limit).Milliseconds(), Configs: configs, TakeOver: s.Cluster.TakeOver,
 	}}, queue, key)
+}
+
+// overlayRead returns the state once the members have reported on an overlay that was set a moment ago, or after
+// resolveTime. A rollout that started earlier would leave out those that are still reading it.
+func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
+	ctx, cancel := context.WithTimeout(ctx, resolveTime)
+	defer cancel()
+	for {
+		s, _ := m.cluster.View()
+		p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
+		if len(p.readingOverlay()) == 0 || !control.Sleep(ctx, freeAgain) {
+			return s
+		}
+	}
 }
 
 // startRolling proposes a rolling operation.
@@ -146,8 +160,11 @@ func (m *Coordinator) mayRoll(s *fsm.State, members []string) string {
 // cannotRoll returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be able
 // to produce meanwhile.
 func (m *Coordinator) cannotRoll(s *fsm.State, members []string) string {
-	peers, now := m.cluster.Peers(), m.now()
-	p := newLook(planInput{state: s, peers: peers, at: now})
+	p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
+	return p.cannotRoll(members)
+}
+
+func (p *look) cannotRoll(members []string) string {
 	if p.firstUp(members) != "" {
 		return ""
 	}
@@ -164,7 +181,7 @@ func (m *Coordinator) cannotRoll(s *fsm.State, members []string) string {
 		return "not alive: " + strings.Join(dead, ", ")
 	}
 	fit := 0
-	candidates := control.Rank(s, peers, now, false)
+	candidates := control.Rank(p.state, p.peers, p.at, false)
 	for _, c := range candidates {
 		if c.Fit && c.ID != p.holder {
 			fit++

@@ -126,18 +126,21 @@ func disrupted(s *fsm.State) bool {
 // postponed reports whether a configuration's last rollout to a member was canceled, or ended too recently for another
 // try.
 func postponed(s *fsm.State, member, config string, now time.Time) bool {
+	o, ok := lastRollout(s, member, config)
+	if o.Outcome == fsm.Done && o.ID < s.Cluster.Overlaid { // a return to an overlay that worked
+		return false
+	}
+	return ok && (o.Outcome == fsm.Canceled || now.Sub(time.UnixMilli(o.Ended)) < rolloutAgain)
+}
+
+// lastRollout returns the last rollout of a configuration to a member.
+func lastRollout(s *fsm.State, member, config string) (fsm.Operation, bool) {
 	for _, o := range slices.Backward(s.Operations) {
-		if o.Kind != fsm.KindRollout || o.Roll == nil || o.Roll.Configs[member] != config {
-			continue
-		}
-		switch o.Outcome {
-		case fsm.Canceled:
-			return true
-		default:
-			return now.Sub(time.UnixMilli(o.Ended)) < rolloutAgain
+		if o.Kind == fsm.KindRollout && o.Roll != nil && o.Roll.Configs[member] == config {
+			return o, true
 		}
 	}
-	return false
+	return fsm.Operation{}, false
 }
 
 // limit returns the time limit of a member's restart; asked, if given, overrides the configured one.

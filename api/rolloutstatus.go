@@ -1,0 +1,61 @@
+package api
+
+import (
+	"strconv"
+	"time"
+
+	"roundtable/cluster/control/operations"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// Rollout says whether the nodes run the configurations that they should.
+type Rollout struct {
+	State     string `json:"state"`               // applied, due, running, blocked or failed
+	Reason    string `json:"reason,omitempty"`    // unless it is applied or running
+	Operation string `json:"operation,omitempty"` // the rollout that is running or has failed
+	Revision  uint64 `json:"revision"`            // of the overlay; it grows with each change
+
+	Discarded         string `json:"discarded,omitempty"`          // the rollout whose failure restored the previous overlay
+	DiscardedRevision uint64 `json:"discarded_revision,omitempty"` // of the overlay that it failed with
+}
+
+func viewRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) Rollout {
+	status := operations.StatusOfRollout(s, peers, now)
+	v := Rollout{State: status.State, Reason: masked(status.Reason), Revision: s.Cluster.Overlaid}
+	if status.Operation != 0 {
+		v.Operation = strconv.FormatUint(status.Operation, 10)
+	}
+	if o, ok := s.Operation(status.Discarded); ok {
+		v.Discarded, v.DiscardedRevision = strconv.FormatUint(o.ID, 10), o.Roll.Overlaid
+	}
+	return v
+}
+
+// rolloutAlarms report a change of the configuration that did not reach the nodes. A configuration that failed and is
+// still on a member's disk has an alarm of its own.
+func (v sight) rolloutAlarms(say sayer) {
+	status := operations.StatusOfRollout(v.state, v.peers, v.now)
+	if o, ok := v.state.Operation(status.Discarded); ok {
+		d := say(configFailed, "the new overlay failed and was rolled back by rollout %d: %s", o.ID, o.Reason).
+			about("overlay").since(o.Ended).hint("roundtable operations %d", o.ID)
+		if v.now.Sub(time.UnixMilli(o.Ended)) > day { // the nodes are well, and the change may have been given up
+			d.severity(Info)
+		}
+		return
+	}
+	if o, ok := v.state.Operation(status.Operation); ok && status.State == operations.RolloutFailed && !v.failedOnDisk() {
+		say(configFailed, "a node still waits for a rollout of its configuration: rollout %d %s%s", o.ID, o.Outcome, because(": ", o.Reason)).
+			about("rollout").since(o.Ended).hint("roundtable rollout --wait")
+	}
+}
+
+// failedOnDisk reports whether a member still offers a configuration that failed there.
+func (v sight) failedOnDisk() bool {
+	for _, h := range v.state.Homes {
+		if h.Refused != "" && h.Runs.Offers == h.Refused {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,160 @@
+package operations
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// The values of RolloutStatus.State.
+const (
+	RolloutApplied = "applied" // every node runs its member's configuration with the cluster's overlay
+	RolloutDue     = "due"     // a rollout is expected to start by itself
+	RolloutRunning = "running"
+	RolloutBlocked = "blocked" // a node lacks its configuration, and no rollout will bring it soon
+	RolloutFailed  = "failed"  // the same, because the last rollout failed or was canceled
+)
+
+// readTime is how long a live member may take to read a new overlay and report the result.
+const readTime = 10 * time.Second
+
+// RolloutStatus says whether the nodes run the configurations that they should, and if not, why.
+type RolloutStatus struct {
+	State     string
+	Reason    string // unless it is applied or running
+	Operation uint64 // the rollout that is running or has failed
+
+	// Discarded is the rollout whose failure restored the previous overlay, until an operator sets another one; 0: none.
+	Discarded uint64
+}
+
+// StatusOfRollout judges by the members' own reports. A member that has not reported on the overlay does not have it.
+func StatusOfRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) RolloutStatus {
+	p := newLook(planInput{state: s, peers: peers, at: now})
+	status := p.rolloutStatus()
+	status.Discarded = discardedBy(s)
+	return status
+}
+
+func (p *look) rolloutStatus() RolloutStatus {
+	for _, o := range p.state.RunningOperations() {
+		if o.Kind == fsm.KindRollout {
+			return RolloutStatus{State: RolloutRunning, Operation: o.ID}
+		}
+	}
+	if reading := p.readingOverlay(); len(reading) > 0 {
+		return RolloutStatus{State: RolloutDue, Reason: "the overlay is being read by " + strings.Join(reading, ", ")}
+	}
+	if offers := planRollout(p.state, p.peers, p.at); len(offers) > 0 {
+		members := slices.Sorted(maps.Keys(offers))
+		if reason := p.cannotRoll(members); reason != "" {
+			return RolloutStatus{State: RolloutBlocked, Reason: reason}
+		}
+		return RolloutStatus{State: RolloutDue, Reason: "a rollout is about to start on " + strings.Join(members, ", ")}
+	}
+	status := RolloutStatus{State: RolloutApplied}
+	var reasons []string
+	for _, id := range p.state.MemberIDs() {
+		m := p.memberRollout(id)
+		if m.State == RolloutApplied {
+			continue
+		}
+		if !slices.Contains(reasons, m.Reason) {
+			reasons = append(reasons, m.Reason)
+		}
+		if slices.Index(rolloutOrder, m.State) > slices.Index(rolloutOrder, status.State) {
+			status = m
+		}
+	}
+	status.Reason = strings.Join(reasons, "; ")
+	return status
+}
+
+// rolloutOrder ranks the members' states; the last one that occurs is the cluster's.
+var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, RolloutDue}
+
+// memberRollout returns the status of a member for which planRollout has nothing.
+func (p *look) memberRollout(id string) RolloutStatus {
+	s, runs := p.state, p.state.Homes[id].Runs
+	blocked := func(format string, args ...any) RolloutStatus {
+		return RolloutStatus{State: RolloutBlocked, Reason: fmt.Sprintf(format, args...)}
+	}
+	current := runs.Overlaid == s.Cluster.Overlaid
+	switch last, tried := lastRollout(s, id, runs.Offers); {
+	case s.Members[id].Witness:
+		return RolloutStatus{State: RolloutApplied}
+	case current && runs.Offers == "":
+		if runs.Overlaid != 0 && runs.Config != s.Homes[id].Config && p.down(id) { // it took the overlay without a rollout
+			return blocked("the node of %s does not run", id)
+		}
+		return RolloutStatus{State: RolloutApplied}
+	case !p.alive(id):
+		return blocked("%s is not alive", id)
+	case !current:
+		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
+	case tried && last.Outcome != fsm.Done && last.ID > s.Cluster.Overlaid &&
+		(failedOffer(s) != "" || postponed(s, id, runs.Offers, p.at)):
+		return RolloutStatus{State: RolloutFailed, Operation: last.ID, Reason: fmt.Sprintf("rollout %d %s", last.ID, last.Outcome)}
+	case failedOffer(s) != "":
+		return blocked("the new configuration of %s has failed before", failedOffer(s))
+	case !runs.Auto:
+		return blocked(`upgrade.rollout is "manual" on %s`, id)
+	case s.Cluster.Maintenance:
+		return blocked("maintenance is on")
+	case p.at.Before(RolloutAfter(s, id)):
+		return blocked("the configuration of %s changes so often that its next rollout waits until %s", id,
+			RolloutAfter(s, id).UTC().Format("15:04:05 UTC"))
+	case postponed(s, id, runs.Offers, p.at):
+		return blocked("rollout %d has tried the same configuration, so it is not repeated automatically now", last.ID)
+	}
+	return RolloutStatus{State: RolloutDue, Reason: "another operation goes first"}
+}
+
+// readingOverlay returns the live members that have not reported on an overlay that was set a moment ago.
+func (p *look) readingOverlay() []string {
+	set, _ := overlayEvent(p.state, "cluster.set", "cluster.overlay")
+	if p.at.Sub(time.UnixMilli(set.At)) > readTime {
+		return nil
+	}
+	return slices.DeleteFunc(p.state.MemberIDs(), func(id string) bool {
+		return p.state.Members[id].Witness || !p.alive(id) || p.state.Homes[id].Runs.Overlaid == p.state.Cluster.Overlaid
+	})
+}
+
+// overlayEvent returns the line of the history for the last change of the overlay, if it is of one of the kinds.
+func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
+	for _, e := range slices.Backward(s.History) {
+		if e.Index == s.Cluster.Overlaid && slices.Contains(kinds, e.Kind) {
+			return e, true
+		}
+	}
+	return fsm.Event{}, false
+}
+
+// discardedBy returns the rollout whose failure was the last change of the overlay; 0 if an operator changed it last.
+func discardedBy(s *fsm.State) uint64 {
+	if _, ok := overlayEvent(s, "cluster.overlay"); !ok {
+		return 0
+	}
+	for _, o := range slices.Backward(s.Operations) {
+		if o.Kind == fsm.KindRollout && o.ID < s.Cluster.Overlaid && o.Roll.Overlaid != 0 && o.Outcome != fsm.Running {
+			return o.ID
+		}
+	}
+	return 0
+}
+
+// lastConfigAlarm returns what a member last said about its configuration, as the end of a sentence.
+func lastConfigAlarm(s *fsm.State, id string) string {
+	for _, e := range slices.Backward(s.History) {
+		if e.Kind == "alarm.config" && e.Subject == id {
+			return ": " + e.Text
+		}
+	}
+	return ""
+}
