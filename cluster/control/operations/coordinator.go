@@ -39,6 +39,8 @@ type Config struct {
 	Gate            control.Gate // nil for a witness
 	Updater         NodeUpdater  // nil for a witness, and if nodes cannot be restarted or upgraded
 	Backups         BackupRunner // nil for a witness, and if there are no backups
+	// BeforeStop is called before an operation stops the node, when this member can no longer get the lease; nil: nothing.
+	BeforeStop func(context.Context)
 	// StepLimit is the default time limit for a step of a backup operation; 0: two hours.
 	StepLimit time.Duration
 	Now       func() time.Time
@@ -57,6 +59,7 @@ type Coordinator struct {
 	gate            control.Gate
 	updater         NodeUpdater
 	backups         BackupRunner
+	beforeStop      func(context.Context)
 	stepLimit       time.Duration
 	now             func() time.Time
 	log             *slog.Logger
@@ -81,7 +84,7 @@ func New(c Config) *Coordinator {
 	}
 	return &Coordinator{
 		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
-		stepLimit: c.StepLimit, now: c.Now, log: c.Log, hold: c.Hold,
+		stepLimit: c.StepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
 	}
 }
 

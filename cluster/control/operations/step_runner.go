@@ -183,6 +183,12 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(reason str
 	}
 	c.lease.SetNodeBusy(true)
 	defer c.lease.SetNodeBusy(false)
+	if c.beforeStop != nil {
+		c.beforeStop(ctx)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	return work()
 }
 
