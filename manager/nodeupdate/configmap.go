@@ -149,6 +149,7 @@ func (u *Updater) tellMapped(m kube.ConfigMap, file string, text []byte, err err
 
 // sayMapped notifies the operator that the ConfigMap cannot be read any more, or that it can. The caller holds u.mu.
 func (u *Updater) sayMapped(m kube.ConfigMap, err error) {
+	u.unreadable.Store(false)
 	if err == nil {
 		u.Log.Info("ConfigMap is read again", "of", m)
 		return
@@ -156,6 +157,7 @@ func (u *Updater) sayMapped(m kube.ConfigMap, err error) {
 	u.Log.Warn("ConfigMap cannot be read", "of", m, logkey.Reason, err)
 	var known *kube.Error
 	if _, _, none := u.template(); none == nil && errors.As(err, &known) && known.Hint != "" { // somebody has to do something; checkDisk reports a missing text
+		u.unreadable.Store(true)
 		u.Alarm("config", u.Config().Manager.ID, "node.config_map: the last known text counts: "+err.Error())
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/cluster/control/operations"
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/kube"
 	"roundtable/logkey"
@@ -44,6 +45,9 @@ type Updater struct {
 
 	tried        atomic.Pointer[formatTrial] // the last one; nil: none
 	finalityWait time.Duration
+
+	invalid    atomic.Bool // problem is not empty
+	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
 
 	untidy atomic.Bool // there may be unused versions and configurations
 
@@ -200,10 +204,16 @@ func (u *Updater) report(text string) {
 	if u.problem == text {
 		return
 	}
+	u.invalid.Store(text != "")
 	if u.problem = text; text != "" {
 		u.Log.Error("configuration", logkey.Reason, text)
 		u.Alarm("config", u.Config().Manager.ID, text)
 	}
+}
+
+// Problems returns what is wrong with the node's configuration at the moment. It does not block.
+func (u *Updater) Problems() health.Problems {
+	return health.NodeConfigInvalid.If(u.invalid.Load()) | health.ConfigMapUnreadable.If(u.unreadable.Load())
 }
 
 // Finalizers are the public BLS keys at the node's last start.
