@@ -1901,6 +1901,18 @@ components:
         pending: {type: boolean, description: An overlay rollout is due or running}
         waiting: {type: array, items: {type: string}, description: Members awaiting a configuration rollout}
         take_over: {type: boolean, description: "After a rollout, the last member restarted takes over, unless production moved in the last 5 s"}
+        rollout: {$ref: "#/components/schemas/Rollout"}
+    Rollout:
+      type: object
+      description: Whether the nodes run the configurations that they should
+      required: [state, revision]
+      properties:
+        state: {type: string, enum: [applied, due, running, blocked, failed], description: "due: a rollout will start by itself; blocked: it will not"}
+        reason: {type: string, description: Why a node does not have its configuration yet}
+        operation: {type: string, description: The rollout that is running or has failed}
+        revision: {type: integer, format: int64, description: Grows with each change of the overlay}
+        discarded: {type: string, description: The rollout whose failure restored the previous overlay; absent once another overlay is set}
+        discarded_revision: {type: integer, format: int64, description: The revision that it failed with}
     ConfigRequest:
       type: object
       additionalProperties: false

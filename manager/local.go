@@ -7,11 +7,13 @@ import (
 
 	"roundtable/api"
 	"roundtable/clock"
+	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
+	"roundtable/node"
 )
 
 // local is this manager's node with the components that choose its program and data.
@@ -33,6 +35,9 @@ func openLocal(ctx context.Context, c *config.Config, moved *clock.Clock, now fu
 		}
 	}()
 	l.update, err = nodeupdate.Open(c, nodeupdate.Options{
+		KeepSnapshot: func(ctx context.Context, s operations.UpgradeSnapshot) (node.SnapshotFile, error) {
+			return l.backup.KeepForUpgrade(ctx, s)
+		},
 		Node: l.Node, Settings: l.Settings(), Restorable: func() bool { return l.backup.Restorable() }, Alarm: alarm, Now: now, Log: log.With(logkey.Part, "node"),
 	})
 	if err != nil {
