@@ -18,6 +18,9 @@ type MonitorConfig struct {
 	Watch     func() (Status, <-chan struct{}) // Supervisor.Watch; nil = the process is not watched
 	Producers []string                         // this member's producers, for Stalled
 
+	// Finalizer is the producer whose votes View.Votes follows; "" = the first of Producers that is a finalizer.
+	Finalizer string
+
 	// Poll is the interval of get_info; 0 = 250 ms. If the pipeline reports blocks (Event), each one triggers a request instead, and the
 	// interval triples.
 	Poll       time.Duration

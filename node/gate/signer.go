@@ -49,7 +49,7 @@ func NewFileSigner(path string) (*FileSigner, error) {
 	return s, nil
 }
 
-// ReadKeys reads a key file in the format of parseKeys. The file must belong to the manager's user and be inaccessible to group and others.
+// ReadKeys reads a key file in the format of ParseKeys. The file must belong to the manager's user and be inaccessible to group and others.
 func ReadKeys(path string) ([]*k1.PrivateKey, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -68,7 +68,7 @@ func ReadKeys(path string) ([]*k1.PrivateKey, error) {
 	if _, err := io.ReadFull(f, text); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
-	keys, err := parseKeys(text)
+	keys, err := ParseKeys(text)
 	if err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrKeyFile, path, err)
 	}

@@ -90,7 +90,7 @@ func TestKeyFileForms(t *testing.T) {
 		"cut off":              {devPrivate[:50], "line 1: not a K1 private key"},
 		"UTF-16 without mark":  {strings.Join(strings.Split(devPrivate, ""), "\x00") + "\x00", "UTF-8"},
 	} {
-		keys, err := parseKeys([]byte(c.text))
+		keys, err := ParseKeys([]byte(c.text))
 		switch {
 		case c.want == "" && (err != nil || keys[len(keys)-1].Public().String() != devPublic):
 			t.Errorf("%s: %v", name, err)

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"slices"
+
+	"roundtable/node/k1"
+)
+
+// Among returns the producer's keys that are among the given ones, which must have the form EOS..., as the result has.
+func (p Producer) Among(keys []string) (found []string) {
+	for _, text := range p.Keys {
+		if key, ok := legacyForm(text, keys); ok && slices.Contains(keys, key) {
+			found = append(found, key)
+		}
+	}
+	return found
+}
+
+// SignableWith reports whether keys of the form EOS... reach the producer's threshold. A key of the producer that is not
+// K1 cannot be compared, so it counts as present.
+func (p Producer) SignableWith(keys []string) bool {
+	weight := uint32(0)
+	for i, text := range p.Keys {
+		if key, ok := legacyForm(text, keys); ok && !slices.Contains(keys, key) {
+			continue
+		}
+		if i < len(p.Weights) {
+			weight += p.Weights[i]
+		} else {
+			weight++
+		}
+	}
+	return len(p.Keys) == 0 || weight >= max(p.Threshold, 1)
+}
+
+// legacyForm converts a K1 key to the form EOS.... It spares the parsing, which is expensive, for one of the known keys.
+func legacyForm(text string, known []string) (string, bool) {
+	if slices.Contains(known, text) {
+		return text, true
+	}
+	key, err := k1.ParsePublic(text)
+	return key.String(), err == nil
+}
