@@ -33,7 +33,7 @@ func (v sight) roundAndHours() (Round, []fsm.Hour) {
 		view.Producers = append(view.Producers, v.producer(p))
 	}
 	for _, w := range slices.Backward(r.Windows) {
-		view.Windows = append(view.Windows, Window{w.Producer, w.First, slotAt(w.First), w.Due, w.Signed, w.Missed, w.Slots})
+		view.Windows = append(view.Windows, Window{Producer: w.Producer, First: w.First, FirstAt: slotAt(w.First), Due: w.Due, Signed: w.Signed, Missed: w.Missed, Slots: w.Slots})
 		view.Due, view.Signed, view.Missed = view.Due+w.Due, view.Signed+w.Signed, view.Missed+w.Missed
 	}
 	view.Now, view.Next = v.turns()
