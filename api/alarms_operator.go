@@ -80,6 +80,7 @@ const (
 // operatorAlarms report settings that an operator may have forgotten.
 func (v sight) operatorAlarms(say sayer) {
 	v.certificateAlarm(say)
+	v.rolloutAlarms(say)
 	for id, at := range v.state.Banned {
 		if v.peers[id].Alive {
 			say(removedRuns, "member %s was removed by an operator and still runs: stop it", id).of(id).since(at)
