@@ -45,6 +45,7 @@ const (
 	removedRuns     code = "removed_member_runs"
 	notScheduled    code = "not_scheduled"
 	slotsMissed     code = "slots_missed"
+	slotsUncounted  code = "slots_not_counted"
 	weakFence       code = "weak_fence"
 	certificateEnds code = "certificate_ends"
 	configFailed    code = "configuration_failed"
@@ -101,6 +102,7 @@ var kinds = map[code]kind{
 	removedRuns:     {Warning, time.Minute, "operate.md#remove-a-member", ""},
 	notScheduled:    {Warning, 0, "troubleshooting.md#missed-slots", "roundtable round"},
 	slotsMissed:     {Warning, 0, "troubleshooting.md#missed-slots", "roundtable round"},
+	slotsUncounted:  {Warning, 0, "monitoring.md#alert-slotsnotcounted", "roundtable round"},
 	weakFence:       {Warning, 0, "troubleshooting.md#replace-a-member", ""},
 	certificateEnds: {Warning, 0, "security.md#certificates", ""},
 	configFailed:    {Warning, 0, "operate.md#change-nodeos-configuration", "roundtable history --kind operation"},

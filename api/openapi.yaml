@@ -162,7 +162,7 @@ paths:
         starting after its last block. If it is still running, both sign the same slots. Returns 409 `lease.takeover` if its blocks keep arriving, the
         lease is held, or no member is fit.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/TakeoverRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TakeoverRequest"}}}}
       responses:
         "200": {description: The lease is granted, content: {application/json: {schema: {$ref: "#/components/schemas/TakenOver"}}}}
         "409": {$ref: "#/components/responses/Refused"}
@@ -177,7 +177,7 @@ paths:
         The cluster finishes your current window, if any, then grants no lease until `POST /cluster/takeover`. Returns when the lease ends; the
         external node may start at slot `from`. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/YieldRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/YieldRequest"}}}}
       responses:
         "200": {description: The cluster has stopped signing, content: {application/json: {schema: {$ref: "#/components/schemas/YieldedTo"}}}}
         "409": {$ref: "#/components/responses/Refused"}
@@ -189,11 +189,16 @@ paths:
       x-role: operate
       summary: Hand off production
       description: |
-        Loses no slots. `safe` waits until your window ends; `now` does not. The target must be fit and defaults to the best standby.
+        Loses no slots. The body is optional, and so is each of its fields:
+
+        - `to`: ID of the member that takes over. It must be fit. Default: the best standby
+        - `when`: `safe` (default) waits until your window ends; `now` does not
+        - `at`: start time, RFC 3339. Default: at once
+        - `queue`: time to wait for a conflicting operation, 1s to 1h. Default: fail immediately
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/HandoffRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/HandoffRequest"}}}}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
@@ -261,7 +266,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RolloutRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/RolloutRequest"}}}}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
@@ -383,7 +388,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/VerifyRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/VerifyRequest"}}}}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
@@ -405,7 +410,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SweepRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/SweepRequest"}}}}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
@@ -426,7 +431,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ScanRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/ScanRequest"}}}}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
         "202":
@@ -810,7 +815,7 @@ paths:
       description: |
         Production does not move. Returns once the new leader commits an entry. Naming the current leader does nothing.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/TransferRequest"}}}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TransferRequest"}}}}
       responses:
         "200": {description: The new leader, content: {application/json: {schema: {$ref: "#/components/schemas/LeaderMoved"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -1321,7 +1326,7 @@ components:
       type: object
       description: |
         `critical` (shown in red) means lost production or double signing, `warning` reduced redundancy, and `info` a notice. Severity is one level lower
-        while a problem is new and possibly transient, or operator-requested (a restart or stop). `alarm.*` codes are history events from the last hour.
+        while a problem is new and possibly transient, or operator-requested (a restart or stop). `alarm.*` codes are history events. They are shown for as long as the member reports their cause, or for an hour if they have no lasting cause.
 
         | code | severity | |
         |---|---|---|
@@ -1350,11 +1355,12 @@ components:
         | `removed_member_runs` | warning | a removed member is still running |
         | `not_scheduled` | warning | a producer left the schedule; info if unscheduled for the past day |
         | `slots_missed` | warning | in the last hour; critical above 24 in ten minutes, info after 15 minutes without a miss |
+        | `slots_not_counted` | warning | a window has passed, and neither the cluster nor this member could count it |
         | `weak_fence` | warning | a member has no signing gate |
         | `certificate_ends` | warning | a certificate was not renewed; critical in its last two days |
         | `configuration_failed` | warning | a new node configuration was rolled back |
         | `configuration_waits` | warning | a rollout has been pending for an hour |
-        | `maintenance` | warning | on for two hours |
+        | `maintenance` | warning | at once for the cluster, since automatic failover is off; after two hours for a member |
         | `backup_damaged` | warning | |
         | `backup_failed` | warning | the newest of its kind |
         | `catalogue_full` | warning | the backup catalog is full or nearly full |
@@ -1408,6 +1414,15 @@ components:
         last_7d: {$ref: "#/components/schemas/Total"}
         last_30d: {$ref: "#/components/schemas/Total"}
         hours: {type: array, items: {$ref: "#/components/schemas/Total"}, description: "Hours with slots due, newest first; only in GET /cluster/round"}
+        uncounted:
+          type: array
+          description: Periods in which nobody counted your slots, newest first. The totals leave them out
+          items:
+            type: object
+            required: [since]
+            properties:
+              since: {type: string}
+              until: {type: string, description: "Absent: counting has not resumed"}
         yielded: {$ref: "#/components/schemas/Yielded"}
     Turn:
       type: object
@@ -1446,6 +1461,8 @@ components:
         signed: {type: integer}
         missed: {type: integer}
         slots: {type: string, pattern: '^[sm.]{12}$', description: "One character per slot: `s` signed, `m` missed, `.` unknown or upcoming"}
+        provisional: {type: boolean, description: It will be counted again when it is irreversible}
+        counted_by: {type: string, description: "The responding member, if this is its own count and the cluster has not stored it yet"}
     Operation:
       type: object
       description: "Inapplicable fields are absent. `members` through `snapshot` describe rolling operations, `repository` through `avoid` backup operations; later fields show progress."

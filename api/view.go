@@ -169,7 +169,15 @@ type Round struct {
 	Month   Total   `json:"last_30d"`
 	Hours   []Total `json:"hours,omitempty"` // with slots of ours, newest first; only in GET /cluster/round
 
+	Uncounted []Uncounted `json:"uncounted,omitempty"` // what the totals leave out, newest first
+
 	Yielded *Yielded `json:"yielded,omitempty"` // a node outside of the cluster signs our windows from then on
+}
+
+// Uncounted is a period in which nobody counted our slots.
+type Uncounted struct {
+	Since string `json:"since"`
+	Until string `json:"until,omitempty"` // absent: counting has not resumed
 }
 
 // Turn is a producer's window.
@@ -206,6 +214,9 @@ type Window struct {
 	Signed   int        `json:"signed"`
 	Missed   int        `json:"missed"`
 	Slots    string     `json:"slots,omitempty"` // one character for each of the 12: s signed, m missed, . not known or still to come
+
+	Provisional bool   `json:"provisional,omitempty"` // it will be counted again when it is irreversible
+	CountedBy   string `json:"counted_by,omitempty"`  // the answering member, if the cluster has not stored the result yet
 }
 
 // Event is a line of GET /cluster/history.

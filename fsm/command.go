@@ -91,6 +91,9 @@ var kinds = map[string]struct {
 	EndMaintenance{}.Kind():   {decoder[EndMaintenance], 5},
 	Yield{}.Kind():            {decoder[Yield], 5},
 	Reclaim{}.Kind():          {decoder[Reclaim], 5},
+	SettleWindow{}.Kind():     {decoder[SettleWindow], 6},
+	NoteGap{}.Kind():          {decoder[NoteGap], 6},
+	FillGap{}.Kind():          {decoder[FillGap], 6},
 	GrantHandoff{}.Kind():     {decoder[GrantHandoff], 6},
 }
 

@@ -28,6 +28,8 @@ type reloader struct {
 	now     atomic.Pointer[config.Config] // the configuration in force
 	waiting atomic.Pointer[[]string]      // keys waiting for the next start
 	ok      atomic.Bool                   // health.Report.ConfigOK
+	invalid atomic.Bool                   // the file was refused
+	lacking atomic.Bool                   // a file for backup operations is missing
 	onLive  func(old, now *config.Config) // called by run's goroutine
 	onNode  func(now *config.Config)      // the same
 	alarm   func(name, subject, text string)
@@ -100,6 +102,7 @@ func (r *reloader) reload() error {
 	}
 	if r.refused != "" {
 		r.refused = ""
+		r.invalid.Store(false)
 		r.log.Info("the configuration can be used again")
 	}
 	old := r.now.Load()
@@ -128,6 +131,7 @@ func (r *reloader) reload() error {
 func (r *reloader) miss() {
 	err := r.now.Load().Missing()
 	r.ok.Store(err == nil)
+	r.lacking.Store(err != nil)
 	text := ""
 	if err != nil {
 		text = config.Words(err, wrongKeys)
@@ -168,6 +172,7 @@ func (r *reloader) refuse(err error) {
 	}
 	r.refused = text
 	r.ok.Store(false)
+	r.invalid.Store(true)
 	r.log.Error("changed configuration refused, the former one stays in force", logkey.Reason, text)
 	r.alarm("config", r.started.Manager.ID, health.ConfigRefused+": "+config.Words(err, 1))
 }

@@ -26,6 +26,8 @@ type Config struct {
 	Repositories func() []string
 	// ConfigOK returns health.Report.ConfigOK; nil: false. It must not block.
 	ConfigOK func() bool
+	// Problems returns health.Report.Problems; nil: none. It must not block.
+	Problems func() health.Problems
 	// Told returns what its reports say of notifications; nil: there are none. It must not block.
 	Told func() (tells bool, told []byte)
 	// Watch returns what this member's watchdog sees, for its reports; nil: there is none. It must not block.
@@ -59,6 +61,7 @@ type Manager struct {
 	gate            Gate
 	repositories    func() []string
 	configOK        func() bool
+	problems        func() health.Problems
 	told            func() (tells bool, told []byte)
 	watched         func() health.Watch
 	now             func() time.Time
@@ -89,6 +92,7 @@ type Manager struct {
 	refusal     atomic.Pointer[string] // the newest such reason; nil: there was none
 	reported    reportedBlocks
 	sights      sightings
+	tally       tally
 	proof       atomic.Pointer[seenBlock] // the newest block of ours in a slot that this cluster signed differently; nil: none
 	started     chain.Slot
 	incidents   incidents
@@ -119,7 +123,7 @@ func NewManager(c Config) *Manager {
 	m := &Manager{
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
 		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
-		last: c.Last, keepSettings: c.Keep,
+		last: c.Last, keepSettings: c.Keep, problems: c.Problems,
 		extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()
@@ -206,6 +210,7 @@ func (m *Manager) Run(ctx context.Context) {
 	start(&releaseController{Manager: m}, m.node.Changed)
 	start(&handoffMember{m}, m.node.Changed)
 	start(&roundController{Manager: m})
+	start(&countController{Manager: m})
 	if m.finalizer != nil {
 		start(&finalizerController{Manager: m})
 	}

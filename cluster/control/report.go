@@ -50,6 +50,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.OffsetMs = ahead.Milliseconds()
 	r.Tells, r.Told = m.told()
 	r.ConfigOK = m.configOK != nil && m.configOK()
+	if m.problems != nil {
+		r.Problems = m.problems()
+	}
 	if m.node == nil {
 		r.Reason, r.Leaving = "witness", m.stopping.Load()
 		return r

@@ -56,7 +56,8 @@ type Report struct {
 	Watch Watch `json:"wd,omitzero"`
 
 	// ConfigOK is set if its config.toml is valid and the files that it names are usable.
-	ConfigOK bool `json:"ok,omitempty"`
+	ConfigOK bool     `json:"ok,omitempty"`
+	Problems Problems `json:"pr,omitempty"`
 }
 
 // The texts of the alarms that Report.ConfigOK clears begin with these.
