@@ -112,6 +112,15 @@ func TestFreeze(t *testing.T) {
 	} {
 		put(stamp(w.live, c))
 	}
+	for _, o := range w.live.RunningOperations() {
+		put(stamp(w.live, FinishOperation{ID: o.ID, Outcome: Canceled}))
+	}
+	l, heir := w.live.Lease, w.live.Members["c"]
+	put(stamp(w.live, Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}))
+	start(change(vacantHandoff(heir.ID), func(c *StartOperation) { c.Deadline = int64(w.live.Index+9) * 1000 }))
+	start(GrantHandoff{Grant{l.Epoch + 1, heir.ID, heir.Incarnation, l.Last + 1, l.Last + 4, "handoff"}, w.live.Index, int64(w.live.Index+9) * 1000})
+	start(PatchCluster{ChainID: ptr(strings.Repeat("5a", 32))})
+	start(PatchCluster{ChainID: &otherChain})
 	w.at = int64(w.live.Index) * 1000
 	var keyed []Entry
 	for i := range 93 {
@@ -125,15 +134,6 @@ func TestFreeze(t *testing.T) {
 		}
 		put(e)
 	}
-	for _, o := range w.live.RunningOperations() {
-		put(stamp(w.live, FinishOperation{ID: o.ID, Outcome: Canceled, Number: o.Number()}))
-	}
-	l, heir := w.live.Lease, w.live.Members["c"]
-	put(stamp(w.live, Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}))
-	start(change(vacantHandoff(heir.ID), func(c *StartOperation) { c.Deadline = int64(w.live.Index+9) * 1000 }))
-	start(GrantHandoff{Grant{l.Epoch + 1, heir.ID, heir.Incarnation, l.Last + 1, l.Last + 4, "handoff"}, w.live.Index, int64(w.live.Index+9) * 1000})
-	start(PatchCluster{ChainID: ptr(strings.Repeat("5a", 32))})
-	start(PatchCluster{ChainID: &otherChain})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

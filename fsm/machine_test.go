@@ -411,6 +411,9 @@ func (m *machine) account(t failer, before, after *State, c Command) {
 	case Grant:
 		fresh(c.Holder, c.Incarnation)
 		give(c.Epoch, c.First, c.Last)
+	case GrantHandoff:
+		fresh(c.Grant.Holder, c.Grant.Incarnation)
+		give(c.Grant.Epoch, c.Grant.First, c.Grant.Last)
 	case Extend:
 		if m.over[c.Epoch] {
 			t.Fatalf("epoch %d was extended after its release", c.Epoch)
