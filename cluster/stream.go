@@ -300,7 +300,8 @@ func (s *streams) hasConnected(id string) bool {
 	return yes
 }
 
-// evict closes the streams whose peers match.
+// evict closes the streams whose peers match, so that the next ones are checked again. That happens after a removal or a new
+// invitation, and also while a restarted member replays one from its log.
 func (s *streams) evict(goes func(peer) bool) {
 	s.mu.Lock()
 	var gone []*stream
@@ -311,7 +312,7 @@ func (s *streams) evict(goes func(peer) bool) {
 	}
 	s.mu.Unlock()
 	for _, conn := range gone {
-		s.log.Info("stream closed: its member was removed", logkey.Peer, conn.peer.Load().id)
+		s.log.Debug("stream closed, to check its member's admission again", logkey.Peer, conn.peer.Load().id)
 		_ = conn.Close()
 	}
 }
