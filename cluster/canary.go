@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -89,7 +90,9 @@ func (c *Cluster) guardDisk(ctx context.Context) {
 func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	tctx, cancel := context.WithTimeout(ctx, c.cfg.StallAfter/2)
 	defer cancel()
-	err := c.wait(tctx, c.raft.LeadershipTransfer)
+	mainLoop := make(chan error, 1) // a transfer may also run out of time because no other voter is ready
+	go func() { mainLoop <- c.wait(tctx, c.raft.VerifyLeader) }()
+	err := c.transferHere(tctx, "")
 	if ctx.Err() != nil || c.raft.State() != raft.Leader {
 		c.log.Warn("leadership transferred: the disk is stalled", "for", busy)
 		return
@@ -97,8 +100,8 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	if c.disk.busy() < c.cfg.StallAfter {
 		return // the disk responds again
 	}
-	if tctx.Err() == nil {
-		c.log.Warn("leadership not transferred, trying again", "err", err) // raft answers: its main loop is alive
+	if !errors.Is(<-mainLoop, context.DeadlineExceeded) {
+		c.log.Warn("leadership not transferred, trying again", "err", err)
 		return
 	}
 	c.fatal(fmt.Errorf("%w for %v: raft's main loop does not answer and this member leads", ErrStalled, busy.Round(time.Millisecond)))

@@ -236,7 +236,7 @@ func (c *Cluster) IsLeader() bool {
 	return c.raft.State() == raft.Leader && !c.leadership.steppedDown.Load()
 }
 
-// TransferLeadership transfers raft's leadership to another member; to "" chooses the most up-to-date one. Success means
+// TransferLeadership transfers raft's leadership to another member; to "" chooses one that is up to date. Success means
 // that the new leader has committed an entry, since raft returns nil on any loss of leadership. On a follower the request
 // is forwarded to the leader.
 func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
@@ -278,25 +278,6 @@ func (c *Cluster) noteLeader(ctx context.Context) {
 	if _, err := c.Propose(ctx, fsm.NoteLeader{Leader: s.leader, Term: c.raft.CurrentTerm()}, ""); err != nil {
 		c.log.Warn("leadership transfer not noted in the history", "leader", s.leader, "err", err)
 	}
-}
-
-// transferHere asks raft for the transfer, which returns nil on any loss of leadership.
-func (c *Cluster) transferHere(ctx context.Context, to string) error {
-	f := c.raft.LeadershipTransfer
-	if to != "" {
-		s, ok := c.server(to)
-		if !ok {
-			return fmt.Errorf("%w: %s", ErrUnknownMember, to)
-		}
-		if s.Suffrage != raft.Voter {
-			return fmt.Errorf("%w: %s has no vote yet", ErrTransfer, to)
-		}
-		f = func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) }
-	}
-	if err := c.wait(ctx, f); err != nil {
-		return fmt.Errorf("%w: %w", ErrTransfer, err)
-	}
-	return nil
 }
 
 // confirmLeader waits until another leader has committed an entry.

@@ -339,6 +339,9 @@ func ids(servers []raft.Server) []string {
 }
 
 func (c *Cluster) changeMembership(ctx context.Context, ch change) error {
+	if ch.do == resign {
+		return c.transferHere(ctx, "")
+	}
 	id, address := raft.ServerID(ch.id), raft.ServerAddress(ch.address)
 	return c.wait(ctx, func() raft.Future {
 		switch ch.do {
@@ -348,8 +351,6 @@ func (c *Cluster) changeMembership(ctx context.Context, ch change) error {
 			return c.raft.AddVoter(id, address, 0, 0)
 		case demote:
 			return c.raft.DemoteVoter(id, 0, 0)
-		case resign:
-			return c.raft.LeadershipTransfer()
 		case readdress:
 			if s, ok := c.server(ch.id); ok && s.Suffrage == raft.Voter {
 				return c.raft.AddVoter(id, address, 0, 0)

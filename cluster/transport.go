@@ -14,7 +14,7 @@ import (
 const rpcTimeout = 2 * time.Second
 
 // transport is raft's network transport with four changes for which raft has no other hook. filling.go adds a fifth
-// while this member is filling.
+// while this member is filling, and transfer.go a sixth.
 //
 // 1. Raft backs off for up to 10 s after repeated failures of one follower (failureWait), so a restarted member would lag
 // for that long. Here a failed replication is retried at once, as long as the leadership lasts and the follower belongs to
@@ -37,6 +37,8 @@ type transport struct {
 	pace time.Duration             // between two heartbeats to one follower; a part of a slot
 	node atomic.Pointer[raft.Raft] // nil until raft is created
 	stop <-chan struct{}
+	// election is raft's election timeout.
+	election time.Duration
 	// filling reports whether this member must not vote yet (filling.go).
 	filling func() bool
 	// rejectedBy is a follower whose state says that this member cannot lead (rejected.go); nil: none.
@@ -46,6 +48,7 @@ type transport struct {
 	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent one
 	sending  map[raft.ServerID]bool
 	beats    map[raft.ServerID]time.Time // of the last heartbeat
+	stored   map[raft.ServerID]position
 	inflight sync.WaitGroup
 }
 
@@ -84,6 +87,9 @@ func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *
 		if t.stillReplicating(id, target, req.Term) {
 			err = t.NetworkTransport.AppendEntries(id, target, req, resp)
 		}
+	}
+	if err == nil && resp.Success {
+		t.noteStored(id, req)
 	}
 	return err
 }

@@ -25,7 +25,7 @@ func TestAppendRepeatedAfterSnapshot(t *testing.T) {
 		t.Cleanup(func() { network.CloseStreams(); check(network.Close()) })
 		return network
 	}
-	leader, network := &transport{NetworkTransport: listen()}, listen()
+	leader, network := &transport{NetworkTransport: listen(), stored: map[raft.ServerID]position{}}, listen()
 	conf, store := raft.DefaultConfig(), raft.NewInmemStore()
 	conf.LocalID, conf.LogOutput = "m2", io.Discard
 	follower, err := raft.NewRaft(conf, newMachine(100, func(err error) { t.Error(err) }), store, store, raft.NewInmemSnapshotStore(), network)

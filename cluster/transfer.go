@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft accepts no entry while it transfers the leadership, so a transfer that hangs stops production. It can hang in two
+// places: when it hands its request to a replication that is stuck, and in the final message to the target. So a transfer
+// starts only for a target that answers and has caught up, and that message has a time limit.
+
+// catchUpPoll is the interval at which a transfer checks whether its target has caught up.
+const catchUpPoll = 5 * time.Millisecond
+
+// transferHere transfers the leadership to a member, or for "" to the voter that is ready first. Raft returns nil on any loss
+// of leadership.
+func (c *Cluster) transferHere(ctx context.Context, to string) error {
+	targets := c.otherVoters()
+	if to != "" {
+		s, ok := c.server(to)
+		if !ok {
+			return fmt.Errorf("%w: %s", ErrUnknownMember, to)
+		}
+		if s.Suffrage != raft.Voter {
+			return fmt.Errorf("%w: %s has no vote yet", ErrTransfer, to)
+		}
+		targets = []raft.Server{s}
+	}
+	s, err := c.firstReady(ctx, targets)
+	if err == nil {
+		err = c.wait(ctx, func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) })
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrTransfer, err)
+	}
+	return nil
+}
+
+// firstReady returns the first of some voters that is ready to lead, within answerTime.
+func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Server, error) {
+	if len(voters) == 0 {
+		return raft.Server{}, errors.New("no other member has a vote")
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	type answer struct {
+		raft.Server
+		err error
+	}
+	answers := make(chan answer, len(voters))
+	for _, s := range voters {
+		go func() { answers <- answer{s, c.readyToLead(ctx, s)} }()
+	}
+	var errs error
+	for range voters {
+		a := <-answers
+		if a.err == nil {
+			return a.Server, nil
+		}
+		errs = errors.Join(errs, a.err)
+	}
+	return raft.Server{}, errs
+}
+
+// readyToLead returns nil once a voter has answered a ping and stored all entries that the log had at that moment.
+func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
+	if !c.answers(ctx, s) {
+		return fmt.Errorf("%s does not answer", s.ID)
+	}
+	for last := c.raft.LastIndex(); !c.transport.hasStored(s.ID, c.raft.CurrentTerm(), last); {
+		if c.raft.State() != raft.Leader {
+			return raft.ErrNotLeader
+		}
+		if !sleep(ctx, catchUpPoll) {
+			return fmt.Errorf("%s has not stored the newest entries", s.ID)
+		}
+	}
+	return nil
+}
+
+// position is the newest entry that a follower has acknowledged, and the leader's term then.
+type position struct{ term, index uint64 }
+
+// noteStored records a follower's answer to a request with entries.
+func (t *transport) noteStored(id raft.ServerID, req *raft.AppendEntriesRequest) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.stored[id] = position{req.Term, req.PrevLogEntry + uint64(len(req.Entries))}
+}
+
+// hasStored reports whether a follower has acknowledged the log up to an index, in a term.
+func (t *transport) hasStored(id raft.ServerID, term, index uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.stored[id].term == term && t.stored[id].index >= index
+}
+
+// TimeoutNow implements raft.Transport. Raft gives a transfer up after an election timeout, but refuses entries until this
+// call returns.
+func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	var answer raft.TimeoutNowResponse
+	done := make(chan error, 1)
+	go func() { done <- t.NetworkTransport.TimeoutNow(id, target, req, &answer) }()
+	timer := time.NewTimer(t.election)
+	defer timer.Stop()
+	select {
+	case err := <-done:
+		*resp = answer
+		return err
+	case <-timer.C:
+		return fmt.Errorf("no answer within %v", t.election)
+	}
+}
