@@ -1,11 +1,19 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"roundtable/chain"
 	"roundtable/fsm"
+)
+
+// The reason of a grant by TakeOver starts with one of these.
+const (
+	takenBack = "taken back by an operator"
+	takenOver = "taken over by an operator"
 )
 
 // grantReason returns why the lease is granted to a member, for the history. A failover names the holder that was lost.
@@ -14,10 +22,12 @@ func grantReason(in leaseInput, id string) string {
 	switch {
 	case l.Epoch == 0:
 		return "first lease"
+	case in.takeOver && in.state.Yielded != nil:
+		return takenBack + " from a node outside of this cluster"
+	case in.takeOver:
+		return takenOver
 	case l.Fenced():
 		return "the first lease after a recovery"
-	case in.takeOver && in.state.Yielded != nil:
-		return "taken back by an operator from a node outside of this cluster"
 	case id != l.Holder && l.Released:
 		return fsm.Failover(l.Holder, "the lease was released: "+releaseReason(in.state))
 	case id != l.Holder:
@@ -32,15 +42,19 @@ func grantReason(in leaseInput, id string) string {
 
 // releaseReason returns the holder's reason for its release, from the history.
 func releaseReason(s *fsm.State) string {
-	epoch := fmt.Sprintf("epoch %d,", s.Lease.Epoch)
-	for i := len(s.History) - 1; i >= 0; i-- {
-		if e := s.History[i]; e.Kind == "lease.released" && strings.HasPrefix(e.Text, epoch) {
-			if _, reason, ok := strings.Cut(e.Text, ": "); ok {
-				return reason
-			}
+	return cmp.Or(reasonInHistory(s, "lease.released", s.Lease.Epoch), "no reason is known")
+}
+
+// reasonInHistory returns the reason of an epoch's grant or release; "" if the history has none.
+func reasonInHistory(s *fsm.State, kind string, epoch uint64) string {
+	prefix := fmt.Sprintf("epoch %d,", epoch)
+	for _, e := range slices.Backward(s.History) {
+		if e.Kind == kind && strings.HasPrefix(e.Text, prefix) {
+			_, reason, _ := strings.Cut(e.Text, ": ")
+			return reason
 		}
 	}
-	return "no reason is known"
+	return ""
 }
 
 // lostHolder returns why the holder does not extend its lease, as far as the leader knows.

@@ -146,7 +146,7 @@ func unwell(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Ti
 	case r.Sealed != "":
 		return "gate sealed: " + r.Sealed
 	case r.Chain != "" && s.Cluster.ChainID != "" && !strings.HasPrefix(s.Cluster.ChainID, r.Chain):
-		return "its node is on another chain: " + r.Chain + "..."
+		return otherChain(s, r.Chain)
 	case r.Stalled:
 		return "disk stalled"
 	case !r.Fit:

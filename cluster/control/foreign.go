@@ -112,6 +112,18 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 	return newest, ok
 }
 
+// grantedAfter reports whether the first lease after a foreign block was granted on the understanding that its signer had
+// stopped: an operator said so, or a whole round had passed. Such a block says nothing against that lease, however late a
+// member reads it.
+func grantedAfter(s *fsm.State, slot chain.Slot) bool {
+	next := s.Lease
+	if i := slices.IndexFunc(s.Past, func(l fsm.Lease) bool { return l.First > slot }); i >= 0 {
+		next = s.Past[i]
+	}
+	reason := reasonInHistory(s, "lease.granted", next.Epoch)
+	return next.First > slot+roundOf(s.Round.Schedule) || strings.HasPrefix(reason, takenOver) || strings.HasPrefix(reason, takenBack)
+}
+
 // nextBlockSlots is how long TakeOver waits for the other node's next block. The newest one may arrive late, and a pause
 // of nodeos does not stop the block in progress.
 const nextBlockSlots = 2
@@ -135,7 +147,7 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 				return 0, noTakeOver(d.reason, "")
 			}
 			if seen && d.grant != nil {
-				d.grant.Reason = fmt.Sprintf("taken over by an operator from another node, whose last block was %d in slot %d", f.Num, f.Slot)
+				d.grant.Reason = fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOver, f.Num, f.Slot)
 			}
 			if y := s.Yielded; y != nil {
 				return m.cluster.Propose(ctx, fsm.Reclaim{Yield: y.Index, Grant: d.grant}, key)

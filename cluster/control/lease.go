@@ -45,6 +45,8 @@ type leaseInput struct {
 type leaseDecision struct {
 	grant  *fsm.Grant
 	reason string
+	// handoff is the operation that the grant belongs to; 0 for none.
+	handoff uint64
 }
 
 // headAhead is how far a head may be ahead of the leader's clock: nodeos signs up to a window early. A block further ahead
@@ -68,7 +70,7 @@ func planLease(in leaseInput) leaseDecision {
 		return leaseDecision{reason: "the cluster has no configuration yet"}
 	case l.Open() && holder.Incarnation == l.Incarnation && in.now < l.Last:
 		return leaseDecision{reason: heldReason}
-	case s.Yielded != nil && !in.takeOver && max(l.Last+1, in.now) >= s.Yielded.From:
+	case s.Yielded != nil && !in.takeOver && givenAway(s, max(l.Last+1, in.now)):
 		return leaseDecision{reason: Away(s)}
 	case forking != 0: // the old version must not build a block after the fork
 		return leaseDecision{reason: fmt.Sprintf("nobody produces until all nodes are through the hard fork of operation %d", forking)}
@@ -92,6 +94,15 @@ func planLease(in leaseInput) leaseDecision {
 	if other := Elsewhere(s, in.peers, in.now); other != "" && !in.takeOver {
 		return leaseDecision{reason: other}
 	}
+	if wait := survivorWaits(s, in.now); wait != "" {
+		return leaseDecision{reason: wait}
+	}
+	if doubt := maybeSuperseded(s, in.peers, in.now); doubt != "" && !in.takeOver {
+		return leaseDecision{reason: doubt}
+	}
+	if d, ok := planHandoffGrant(in); ok && !in.takeOver {
+		return d
+	}
 	candidates := leaseCandidates(in, Unfit)
 	if fit := func(c Candidate) bool { return c.Fit }; !slices.ContainsFunc(candidates, fit) {
 		if better := leaseCandidates(in, unwell); slices.ContainsFunc(better, fit) {
@@ -111,8 +122,8 @@ func planLease(in leaseInput) leaseDecision {
 			held += " " + c.ID
 			continue // no automatic moves
 		}
-		if why := in.peers[c.ID].Report.Unsure; why != "" && !in.takeOver {
-			unsure = cmp.Or(unsure, fmt.Sprintf("whether another node produces for the account is not known yet: %s: %s", c.ID, why))
+		if why := unsureOf(in, c.ID); why != "" && !in.takeOver {
+			unsure = cmp.Or(unsure, why)
 			continue
 		}
 		return leaseDecision{grant: newGrant(in, c.ID), reason: grantReason(in, c.ID)}
@@ -121,9 +132,18 @@ func planLease(in leaseInput) leaseDecision {
 		return leaseDecision{reason: unsure}
 	}
 	if held != "" {
-		return leaseDecision{reason: "the cluster is in maintenance: fit, but production is not moved to them:" + held + "; end it to let it move"}
+		return leaseDecision{reason: "the cluster is in maintenance: fit, but production is not moved to them:" + held + "; end it to let it move, or run: roundtable handoff"}
 	}
 	return leaseDecision{reason: "no fit candidate: " + Reasons(candidates)}
+}
+
+// unsureOf returns why a candidate has to wait until it knows the chain's last round, or "".
+func unsureOf(in leaseInput, id string) string {
+	why := in.peers[id].Report.Unsure
+	if why == "" {
+		return ""
+	}
+	return fmt.Sprintf("whether another node produces for the account is not known yet: %s: %s", id, why)
 }
 
 // PlanGrant returns the grant that a leader with a correct clock would propose at a slot, and the reason; nil for no
@@ -265,13 +285,20 @@ func (c *leaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	in := c.leaseInput(s, c.since)
 	d := planLease(in)
 	c.noteReason(d)
+	if yield, ok := planFenceYield(in); ok {
+		return 0, Propose(ctx, c.cluster, yield, "")
+	}
 	if d.grant == nil {
 		return c.untilSlot(in.now + 1), nil
 	}
 	// A hanging proposal must not delay the next decision: give it a second, then look again.
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	err := Propose(ctx, c.cluster, *d.grant, "")
+	var grant fsm.Command = *d.grant
+	if d.handoff != 0 {
+		grant = fsm.GrantHandoff{Grant: *d.grant, Operation: d.handoff, Deadline: in.at.Add(startTime).UnixMilli()}
+	}
+	err := Propose(ctx, c.cluster, grant, "")
 	if err == nil {
 		c.incidents.unled(s.Lease, c.since, d.grant.First)
 	}
@@ -317,7 +344,7 @@ var errJumped = errors.New("the leader's clock jumped: it gives no slots any mor
 func (m *Manager) Admit(c fsm.Command) (fsm.Command, error) {
 	limit := m.slotNow() + fsm.MaxLease
 	switch c.(type) {
-	case fsm.Extend, fsm.Grant, fsm.Transfer, fsm.Reclaim:
+	case fsm.Extend, fsm.Grant, fsm.Transfer, fsm.Reclaim, fsm.GrantHandoff:
 		if m.jumped() {
 			return nil, errJumped // the next leader accepts it; a release needs no clock
 		}
@@ -328,6 +355,9 @@ func (m *Manager) Admit(c fsm.Command) (fsm.Command, error) {
 		return v, nil
 	case fsm.Grant:
 		v.Last = min(v.Last, max(limit, v.First))
+		return v, nil
+	case fsm.GrantHandoff:
+		v.Grant.Last = min(v.Grant.Last, max(limit, v.Grant.First))
 		return v, nil
 	case fsm.Transfer:
 		v.Last = min(v.Last, max(limit, v.Signed+1))

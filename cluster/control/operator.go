@@ -21,8 +21,14 @@ func (m *Manager) Change(ctx context.Context, c fsm.Command, key string) (uint64
 }
 
 // mayPatch refuses what the state cannot check: a lease too short for this manager's raft timing, since an election could
-// then move production, and an overlay too long for an entry.
+// then move production, an overlay too long for an entry, and a chain id that the nodes contradict.
 func (m *Manager) mayPatch(c fsm.PatchCluster) error {
+	if c.ChainID != nil {
+		s, _ := m.cluster.View()
+		if err := mayBind(s, m.cluster.Peers(), *c.ChainID, m.slotNow()); err != nil {
+			return err
+		}
+	}
 	if c.Slots != nil && *c.Slots < m.minSlots {
 		return &fsm.Refusal{
 			Rule:    fsm.ErrConfig.Rule,

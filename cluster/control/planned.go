@@ -54,6 +54,8 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	to, err := handoffTarget(s, peers, h.To, now)
 	reason := HandoffBlocker(s, to)
 	_, known := s.Members[h.To]
+	_, parent := underWay(s)
+	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // if it is refused, no member can sign
 	switch {
 	case h.To != "" && !known:
 		return fsm.FireHandoff{ID: id, Skip: h.To + " is no member any more"}, true
@@ -61,7 +63,7 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 		return fsm.FireHandoff{ID: id, Skip: h.To + " produced already"}, true
 	case reason != "":
 		reason += " was under way"
-	case !s.Lease.Open() || s.Members[s.Lease.Holder].Incarnation != s.Lease.Incarnation || chain.SlotAt(now.UnixMilli()) > s.Lease.Last:
+	case vacant(s, chain.SlotAt(now.UnixMilli())) && !start.Vacant:
 		reason = "no member could sign"
 	case err != nil:
 		reason = err.Error()
@@ -75,8 +77,6 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	case reason != "":
 		return fsm.FireHandoff{}, false
 	}
-	_, parent := underWay(s)
-	start := NewHandoff(to, h.When, parent, now)
 	return fsm.FireHandoff{ID: id, Start: &start}, true
 }
 

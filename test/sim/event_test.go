@@ -1,6 +1,10 @@
 package sim_test
 
-import "strings"
+import (
+	"strings"
+
+	"roundtable/chain"
+)
 
 // event is one or several steps until the cluster had recovered.
 type event struct {
@@ -39,8 +43,11 @@ func (e event) group() string {
 	return e.kind()
 }
 
-func (e event) limit() int {
+// limit returns how many slots the event may miss, on a chain with or without other producers.
+func (e event) limit(gaps bool) int {
 	switch {
+	case gaps && len(e.steps) == 1 && e.kind() == "peerless holder":
+		return chain.WindowSlots // what it signs while it is cut off loses against the others' fork
 	case len(e.steps) == 1:
 		return kinds[e.steps[0].Kind].limit(e.steps[0])
 	case len(e.steps) == 2 && e.steps[0].Kind == "operation":

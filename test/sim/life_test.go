@@ -28,7 +28,9 @@ func (w *world) start(m *member) error {
 	m.frozen, m.icy = &freezer{}, false
 	m.exited.Store(false)
 	m.process = &process{disk: &m.disk, frozen: m.frozen, dead: make(chan struct{})}
-	c.Stores, c.Canary = m.process.on(c.Stores), m.process.canary
+	if c.Canary = m.process.canary; c.Dir == "" { // a member with a folder has real files, which never stall
+		c.Stores = m.process.on(c.Stores)
+	}
 	c.Incarnation = m.incarnation
 	c.Now, c.Log = m.clock.Now, logger
 	m.gate = newGate(m.id, m.frozen, m.clock.Shift, w.history, w.sched.Bug)

@@ -170,9 +170,9 @@ func (w *world) safe() error {
 func (w *world) judge() (class string, errs error) {
 	w.count()
 	for _, e := range w.events {
-		if n := len(e.missed); n > e.limit() {
+		if n := len(e.missed); n > e.limit(w.peers.gaps()) {
 			class = "missed: " + e.kind()
-			errs = errors.Join(errs, fmt.Errorf("%s missed %d slots, the most is %d", e.kind(), n, e.limit()))
+			errs = errors.Join(errs, fmt.Errorf("%s missed %d slots, the most is %d", e.kind(), n, e.limit(w.peers.gaps())))
 		}
 	}
 	return class, errs

@@ -12,11 +12,18 @@ import (
 // scenario runs a story in a settled cluster, on a chain with a number of producers. No slot may be signed twice.
 func scenario(t *testing.T, producers int, story func(*world) error) {
 	t.Helper()
+	preparedScenario(t, producers, func(*world) {}, story)
+}
+
+// preparedScenario is scenario with a change of the world before its members start.
+func preparedScenario(t *testing.T, producers int, prepare func(*world), story func(*world) error) {
+	t.Helper()
 	var w *world
 	var err error
 	bubble(t, func() {
 		w = makeWorld(schedule{Seed: 3, Wire: span(2 * time.Millisecond), P2P: span(10 * time.Millisecond), Producers: producers})
 		w.history.off = true
+		prepare(w)
 		if err = errors.Join(w.startAll(w.members...), w.settle()); err == nil {
 			err = story(w)
 		}
@@ -25,6 +32,11 @@ func scenario(t *testing.T, producers int, story func(*world) error) {
 	if err != nil {
 		t.Errorf("%v\n%s", err, w.log.buf.String())
 	}
+}
+
+// later does something once that much time has passed.
+func (w *world) later(d time.Duration, do func() error) {
+	w.active = append(w.active, trouble{time.Now().Add(d), "a delay", do})
 }
 
 func (w *world) startAll(members ...*member) (errs error) {

@@ -1,0 +1,100 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// The cluster is bound to the chain of the first node that reports one, and a node on another chain is unfit. A binding that
+// cannot be meant is corrected automatically; an operator can change any other.
+
+// defaultChain is the id of the chain that nodeos begins when it has neither data nor a genesis.
+const defaultChain = "8a34ec7df1b8cd06ff4a8abbaa7cc50300823350cadc59ab296cb00d104d2b8f"
+
+// chainController binds the cluster to the chain of this member's node. It runs on every member with a node, since a report
+// has only the first digits of the id.
+type chainController struct{ *Manager }
+
+func (*chainController) Name() string { return "chain" }
+
+// Reconcile proposes planBinding's command.
+func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	own := c.node.View().ChainID
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or it still replays its log
+		return 0, nil
+	}
+	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {
+		return 0, Propose(ctx, c.cluster, change, "")
+	}
+	return 0, nil
+}
+
+// planBinding returns the command that binds the cluster to the chain of a member's node; nil for none. Another id replaces
+// the bound one only before the first lease or if that is nodeos' default chain, and only if all nodes agree: a member that
+// is away may be the one with the right data.
+func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder bool) fsm.Command {
+	bound := s.Cluster.ChainID
+	switch {
+	case own == "" || own == bound:
+		return nil
+	case bound == "" && holder: // the leader has no node that could tell
+		want := s.Cluster.Version1()
+		want.ChainID = own
+		return fsm.SetCluster{Cluster: want}
+	case bound == "" || own == defaultChain || s.Lease.Epoch > 0 && bound != defaultChain:
+		return nil
+	}
+	for id, m := range s.Members {
+		if !m.Witness && !onChain(peers[id], own) {
+			return nil
+		}
+	}
+	change := fsm.PatchCluster{ChainID: &own}
+	if s.Understood(change) != nil {
+		return nil
+	}
+	return change
+}
+
+// onChain reports whether a live member's node is known to be on a chain.
+func onChain(p health.Peer, id string) bool {
+	return p.Alive && p.Report.Chain != "" && strings.HasPrefix(id, p.Report.Chain)
+}
+
+// otherChain is the reason why a node that reports these digits of a chain id is unfit.
+func otherChain(s *fsm.State, reported string) string {
+	bound := s.Cluster.ChainID
+	note := func(id string) string {
+		if strings.HasPrefix(defaultChain, id) {
+			return " (nodeos' default chain)"
+		}
+		return ""
+	}
+	return fmt.Sprintf("its node is on another chain: %s...%s, the cluster's is %s...%s; "+
+		"if the node is right: roundtable config set chain_id=ID",
+		reported, note(reported), bound[:min(len(bound), chainDigits)], note(bound))
+}
+
+// mayBind refuses an operator's chain id that would stop production, or leave no member fit.
+func mayBind(s *fsm.State, peers map[string]health.Peer, id string, now chain.Slot) error {
+	if id == s.Cluster.ChainID {
+		return nil
+	}
+	if holder := s.Lease.Holder; !vacant(s, now) && !onChain(peers[holder], id) {
+		return Refuse(fsm.ErrConfig, holder+" holds the lease on the current chain",
+			"give its node the data of the new chain first, or stop its manager")
+	}
+	for member := range s.Members {
+		if onChain(peers[member], id) {
+			return nil
+		}
+	}
+	return Refuse(fsm.ErrConfig, "no member's node is on that chain",
+		"start a node with that chain's data first, and take the id from its /v1/chain/get_info")
+}

@@ -1,0 +1,74 @@
+package control
+
+import (
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// A handoff normally ends with the holder's transfer. If the holder is gone and no failover replaces it, as in maintenance,
+// the leader grants the lease to the handoff's target instead, once the holder's range is over (fsm.GrantHandoff).
+
+// vacancyTime is how much longer a handoff's step may take if the leader has to wait for the end of the holder's range.
+const vacancyTime = (fsm.MaxLease + graceSlots) * chain.SlotMillis * time.Millisecond
+
+// vacant reports whether no member can sign in a slot.
+func vacant(s *fsm.State, now chain.Slot) bool {
+	l := s.Lease
+	return !l.Open() || s.Members[l.Holder].Incarnation != l.Incarnation || now > l.Last
+}
+
+// stranded reports whether the lease is vacant and no failover is going to fill it.
+func stranded(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
+	if s.Lease.Epoch == 0 || !vacant(s, chain.SlotAt(now.UnixMilli())) {
+		return false
+	}
+	return s.Cluster.Maintenance || !slices.ContainsFunc(Rank(s, peers, now, false), func(c Candidate) bool { return c.Fit })
+}
+
+// grantsHandoffs reports whether every member understands a grant for a handoff.
+func grantsHandoffs(s *fsm.State) bool { return s.Understood(fsm.GrantHandoff{}) == nil }
+
+// leaderMoves reports whether the leader moves the lease for a running handoff if its source does not.
+func leaderMoves(s *fsm.State, o fsm.Operation) bool {
+	return o.Handoff != nil && o.Handoff.Epoch == s.Lease.Epoch && (o.Vacant || s.Cluster.Maintenance) && grantsHandoffs(s)
+}
+
+// planHandoffGrant returns the grant of a vacant lease to the target of a running handoff; false if there is no such handoff,
+// or its target cannot take the lease now.
+func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
+	s := in.state
+	for _, o := range s.RunningOperations() {
+		if !leaderMoves(s, o) {
+			continue
+		}
+		to, through := o.Handoff.To, throughFork(s, in.at)
+		best := BestHead(s, withoutOwnBlocks(s, in.peers, s.Lease.Holder))
+		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || len(through) > 0 && !slices.Contains(through, to) {
+			continue
+		}
+		if why := unsureOf(in, to); why != "" {
+			return leaseDecision{reason: why}, true
+		}
+		g := newGrant(in, to)
+		g.Reason = "a handoff by an operator, while no member could sign"
+		return leaseDecision{grant: g, handoff: o.ID, reason: g.Reason}, true
+	}
+	return leaseDecision{}, false
+}
+
+// forVacancy marks the start of a handoff if the lease is stranded, or refuses it if it could only expire.
+func forVacancy(start fsm.StartOperation, s *fsm.State, peers map[string]health.Peer, now time.Time) (fsm.StartOperation, error) {
+	switch {
+	case !stranded(s, peers, now):
+	case grantsHandoffs(s):
+		start.Vacant = true
+	case s.Cluster.Maintenance:
+		return start, Refuse(fsm.ErrHandoff, "no member holds the lease, and one runs a version that cannot hand it off then",
+			"let a failover move it: roundtable maintenance off")
+	}
+	return start, nil
+}
