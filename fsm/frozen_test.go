@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"roundtable/chain"
 )
 
 var freeze = flag.Bool("freeze", false, "write the log of the newest entry version anew: only while no program of it was released")
@@ -119,6 +121,11 @@ func TestFreeze(t *testing.T) {
 	put(stamp(w.live, Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}))
 	start(change(vacantHandoff(heir.ID), func(c *StartOperation) { c.Deadline = int64(w.live.Index+9) * 1000 }))
 	start(GrantHandoff{Grant{l.Epoch + 1, heir.ID, heir.Incarnation, l.Last + 1, l.Last + 4, "handoff"}, w.live.Index, int64(w.live.Index+9) * 1000})
+	const first = chain.Slot(8400 + 12)
+	start(PutWindow{Window{"alice", first, 12, 12, 0, "ssssssssssss"}})
+	start(SettleWindow{Window{"alice", first, 12, 0, 12, "mmmmmmmmmmmm"}})
+	start(NoteGap{Gap{first + 12, first + 59}})
+	start(FillGap{Gap{first + 12, first + 35}, []Hour{{At: first.UnixMilli() / 3_600_000 * 3_600_000, Due: 12, Missed: 12}}})
 	start(PatchCluster{ChainID: ptr(strings.Repeat("5a", 32))})
 	start(PatchCluster{ChainID: &otherChain})
 	w.at = int64(w.live.Index) * 1000

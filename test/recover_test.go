@@ -150,7 +150,7 @@ func TestRecover(t *testing.T) {
 		}
 		return b.Flows(ctx, m3)
 	}
-	took := box.Eventually(t, 30*time.Second, "m3 produces alone", alone)
+	took := box.Eventually(t, 90*time.Second, "m3 produces alone", alone) // it waits a minute for the old group
 	t.Logf("m3 produces alone %v after its start", took.Round(time.Millisecond))
 
 	for _, m := range []*drill.Member{m1, m2} { // the old majority, unchanged

@@ -73,14 +73,15 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	return ids
 }
 
-// planFenceYield returns the yield that a recovered cluster proposes if the account signs elsewhere before its first lease.
-// The signer may be the old group, which resumes by itself after a pause, so a round without its blocks does not show that it
-// is gone. Only a takeover ends the yield.
-func planFenceYield(in leaseInput) (fsm.Yield, bool) {
+// oldGroupResumed reports whether the account has signed elsewhere between a recovery and the first lease after it. The leader
+// then yields, so that only a takeover lets this cluster sign: the old group resumes by itself after a pause, and a round
+// without its blocks does not show that it is gone.
+func (m *Manager) oldGroupResumed(in leaseInput) bool {
 	s := in.state
 	if !s.Lease.Fenced() || s.Yielded != nil {
-		return fsm.Yield{}, false
+		return false
 	}
-	f, seen := foreignBlock(s, in.peers, in.now)
-	return fsm.Yield{From: min(f.Since, in.now), Reason: "the lost members, or another node, signed after the recovery"}, seen
+	_, _, seenHere := m.sights.foreign(s) // a report has only the last round
+	_, reported := foreignBlock(s, in.peers, in.now)
+	return seenHere || reported
 }

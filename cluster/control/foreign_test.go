@@ -97,7 +97,7 @@ func TestWhoDoesNotKnowTheLastRoundWaits(t *testing.T) {
 		{name: "a failover does not wait", lease: held, now: 504, unseen: 500, behind: 7},
 		{name: "all were down", lease: held, now: 505, unseen: 500, want: "missing"},
 		{name: "what our lease covers need not be seen", lease: held, now: 505, unseen: 480},
-		{name: "after a recovery", lease: fsm.Lease{Epoch: 5, Last: 490, Released: true}, now: 500, unseen: 499, want: "missing"},
+		{name: "after a recovery", lease: fsm.Lease{Epoch: 5, Last: 360, Released: true}, now: 500, unseen: 499, want: "missing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, peers := elsewhere()

@@ -285,8 +285,8 @@ func (c *leaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	in := c.leaseInput(s, c.since)
 	d := planLease(in)
 	c.noteReason(d)
-	if yield, ok := planFenceYield(in); ok {
-		return 0, Propose(ctx, c.cluster, yield, "")
+	if c.oldGroupResumed(in) {
+		return 0, Propose(ctx, c.cluster, fsm.Yield{Reason: "the lost members, or another node, signed after the recovery"}, "")
 	}
 	if d.grant == nil {
 		return c.untilSlot(in.now + 1), nil

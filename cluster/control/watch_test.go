@@ -106,3 +106,36 @@ func TestHearsayIsAnAlarmNowAndThen(t *testing.T) {
 		t.Errorf("%d counted, %d lines in the history, sealed %q", m.Doubled(), alarms, m.gate.View().Sealed)
 	}
 }
+
+// TestBlockBetweenTwoLeases: it closes the gate only if the later lease was granted without knowing of its signer.
+func TestBlockBetweenTwoLeases(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		slot     chain.Slot
+		takeOver bool
+		sealed   bool
+	}{
+		{name: "just before a failover", slot: 100, sealed: true},
+		{name: "just before a takeover", slot: 100, takeOver: true},
+		{name: "more than a round before a grant", slot: 90},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, peers := world()
+			s.Lease = fsm.Lease{Epoch: 3, Holder: "a", Incarnation: incA, First: 80, Last: 84, Released: true}
+			m := newMachine(t, newGroup(s, peers), "b", incB)
+			m.started = 80
+			if !c.takeOver {
+				m.reconcile(t, &leaseController{Manager: m.Manager})
+			} else if _, err := m.TakeOver(t.Context(), ""); err != nil {
+				t.Fatal(err)
+			}
+			m.slot = 110
+			m.reconcile(t, m.watch)
+			m.Saw(blockOf(c.slot), "bp")
+			m.reconcile(t, m.watch)
+			if why := m.gate.View().Sealed; m.group.State.Lease.Epoch != 4 || (why != "") != c.sealed {
+				t.Errorf("%+v, sealed: %q", m.group.State.Lease, why)
+			}
+		})
+	}
+}

@@ -82,3 +82,16 @@ func TestNeglected(t *testing.T) {
 		}
 	}
 }
+
+// TestNoGrantThatIsReleasedAtOnce: after a yield between two windows, no slot of ours is left to grant.
+func TestNoGrantThatIsReleasedAtOnce(t *testing.T) {
+	s, peers := world()
+	s.Round.Schedule = []string{"bp", "x", "y"} // our windows are 72..83 and 108..119
+	s.Lease.Last, s.Lease.Released = 102, true
+	for from, want := range map[chain.Slot]bool{108: false, 109: true} {
+		s.Yielded = &fsm.Yielded{From: from}
+		if g, why := PlanGrant(s, peers, 103, testNow); (g != nil) != want {
+			t.Errorf("given away from slot %d on: granted %+v: %s", from, g, why)
+		}
+	}
+}

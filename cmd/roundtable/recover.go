@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/cluster/control"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/manager"
@@ -41,10 +42,10 @@ you must confirm that it is right.
 
 The raft folder is copied aside, everything in its log counts as committed, the lost members are
 removed, and no member may sign a slot that they may have signed. Safe to rerun if interrupted.
-Afterwards start this manager: it runs alone, and produces if its node is fit. Bring the others back
-ONE MACHINE AT A TIME: together they could form the old group and sign. On each, stop the manager,
-delete DIR/raft and start it again: it joins as a new member. The founder's config.toml needs
-manager.join for that.`,
+Afterwards start this manager. It runs alone, and starts to produce about a minute and one round
+after the recovery, when the lost members can no longer resume production on their own. Then bring
+them back: on each, stop the manager, delete DIR/raft and start it again. It joins as a new member.
+The founder's config.toml needs manager.join for that.`,
 		Example: "roundtable recover --home /var/lib/roundtable --lost m2,m3 --look\nroundtable recover --home /var/lib/roundtable --lost m2,m3 --confirm-off m2,m3",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -262,7 +263,7 @@ func (a *app) confirmOff(lost, off []string) error {
 // whatNext prints what is left to do.
 func (a *app) whatNext(self, join string, r *manager.Recovery, lost []string) {
 	s := r.Found().State
-	first := s.Lease.Last + 1
+	first := control.RecoveredFrom(s)
 	a.out.line("")
 	a.out.line("%s", green("Recovered: "+self+" is the only member."))
 	a.out.line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
@@ -275,7 +276,7 @@ func (a *app) whatNext(self, join string, r *manager.Recovery, lost []string) {
 	if s.Cluster.Maintenance {
 		a.out.line("     %s", yellow("The cluster is in maintenance: nothing is produced until you end it (roundtable maintenance off)."))
 	}
-	a.out.line("  2. Bring back %s. %s", strings.Join(lost, ", "), red("Switch on one machine at a time: together they could form the old group and sign."))
+	a.out.line("  2. After that time, bring back %s. %s", strings.Join(lost, ", "), red("Switch on one machine at a time, and never run `roundtable takeover` on the old group."))
 	a.out.line("     On each, stop the manager, delete HOME/raft (nothing else), and start the manager.")
 	a.out.line("     If its config.toml has no manager.join, add this first: %s.", join)
 	a.out.line("     Wait until `roundtable raft` lists it as a voter. Until three members vote, another loss stops the cluster again.")

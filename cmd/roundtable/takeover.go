@@ -16,7 +16,10 @@ func (a *app) takeoverCommand() *cobra.Command {
 		Long: `While the chain has new blocks of the account that this cluster did not sign, no member produces:
 two nodes would sign the same slots. Stop the other node, or pause its production, in the gap after
 its window; then this command starts production here at once. Without it the cluster waits for a
-whole round of the schedule without such a block.`,
+whole round of the schedule without such a block.
+
+A cluster that was down and restarts without one of its members also waits for this command. Make
+sure first that nobody ran "roundtable recover" on that member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.confirm("take production over", func() (string, error) { return a.otherNode(cmd.Context()) })
@@ -39,5 +42,8 @@ func (a *app) otherNode(ctx context.Context) (string, error) {
 	}
 	seen, _, _ := strings.Cut(l.Reason, "; ") // the rest recommends this command
 	a.err.line("%s", seen)
+	if strings.Contains(seen, "roundtable recover") {
+		return "If it was, slots are signed twice. Are you sure that it was not?", nil
+	}
 	return "If the other node still runs, slots are signed twice. Is it stopped?", nil
 }

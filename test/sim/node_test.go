@@ -417,7 +417,7 @@ func (n *node) View() control.NodeView {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	v := control.NodeView{
-		State: "running", Run: n.starts, Healthy: true, Head: n.head.Block, LIB: n.head.Num, Paused: n.paused, PausedKnown: true, Peers: n.peers.connected(n.id), Configured: configured,
+		State: "running", Run: n.starts, Healthy: true, Head: n.head.Block, LIB: n.irreversible(), Paused: n.paused, PausedKnown: true, Peers: n.peers.connected(n.id), Configured: configured,
 		ChainID: chainID, Schedule: n.peers.producers, ScheduleVer: 1, Version: "v1.2.2",
 	}
 	if v.Connected = []string{}; n.met {

@@ -63,3 +63,13 @@ func (w *world) untilPosition(position chain.Slot) error {
 	}
 	return w.pass(time.Until(time.UnixMilli(slot.UnixMilli())))
 }
+
+// irreversible returns the number of the node's last irreversible block: the newest one that another producer has built on,
+// or the head if there is no other. The caller holds n.mu.
+func (n *node) irreversible() uint32 {
+	b := n.head
+	for n.peers.gaps() && b.below != nil && n.peers.owner(b.Slot) == n.peers.owner(n.head.Slot) {
+		b = b.below
+	}
+	return b.Num
+}

@@ -1,0 +1,99 @@
+package control
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"testing"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+var firstChain, secondChain = strings.Repeat("c1", 32), strings.Repeat("e2", 32)
+
+func putOnChain(peers map[string]health.Peer, id string, members ...string) {
+	for _, member := range members {
+		p := peers[member]
+		p.Report.Chain = id[:chainDigits]
+		peers[member] = p
+	}
+}
+
+func TestChainIsCorrected(t *testing.T) {
+	for _, c := range []struct {
+		name, bound, own string
+		leased           bool
+		change           func(*fsm.State, map[string]health.Peer)
+		moves            bool
+	}{
+		{name: "before the first lease", bound: firstChain, moves: true},
+		{name: "not after it", bound: firstChain, leased: true},
+		{name: "from the default chain also after it", bound: defaultChain, leased: true, moves: true},
+		{name: "never to the default chain", bound: firstChain, own: defaultChain},
+		{name: "the holder binds a cluster whose leader has no node", leased: true, moves: true},
+		{name: "a node is still on the bound chain", bound: firstChain, change: func(_ *fsm.State, p map[string]health.Peer) {
+			putOnChain(p, firstChain, "c")
+		}},
+		{name: "a member is away", bound: firstChain, change: func(_ *fsm.State, p map[string]health.Peer) { delete(p, "c") }},
+		{name: "a witness has no say", bound: firstChain, moves: true, change: func(s *fsm.State, p map[string]health.Peer) {
+			s.Members["c"] = fsm.Member{ID: "c", Witness: true, EntryVersion: fsm.EntryVersion}
+			delete(p, "c")
+		}},
+		{name: "a member cannot read the entry", bound: firstChain, change: func(s *fsm.State, _ map[string]health.Peer) {
+			s.Members["c"] = fsm.Member{ID: "c", EntryVersion: 5}
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, peers := world()
+			own, want := cmp.Or(c.own, secondChain), c.bound
+			if s.Cluster.ChainID = c.bound; !c.leased {
+				s.Lease = fsm.Lease{}
+			}
+			putOnChain(peers, own, "a", "b", "c")
+			if c.change != nil {
+				c.change(s, peers)
+			}
+			m := newMachine(t, newGroup(s, peers), "a", incA)
+			m.node.view.ChainID = own
+			m.reconcile(t, &chainController{m.Manager})
+			if c.moves {
+				want = own
+			}
+			if got := m.group.State.Cluster.ChainID; got != want {
+				t.Errorf("bound to %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestOperatorChangesTheChain(t *testing.T) {
+	s, peers := world()
+	m := newMachine(t, newGroup(s, peers), "b", incB)
+	refused := func(text string) {
+		t.Helper()
+		_, err := m.Change(t.Context(), fsm.PatchCluster{ChainID: &secondChain}, "")
+		if !errors.Is(err, fsm.ErrConfig) || !strings.Contains(err.Error(), text) {
+			t.Errorf("got %v, want %q", err, text)
+		}
+	}
+	putOnChain(peers, firstChain, "a", "c")
+	putOnChain(peers, secondChain, "b")
+	why := Unfit(s, "b", peers["b"], 101, testNow, false)
+	if !strings.Contains(why, firstChain[:chainDigits]) || !strings.Contains(why, secondChain[:chainDigits]) {
+		t.Errorf("the reason lacks an id: %s", why)
+	}
+	refused("a holds the lease on the current chain")
+
+	s.Lease.Released = true
+	putOnChain(peers, firstChain, "b")
+	refused("no member's node is on that chain")
+
+	putOnChain(peers, secondChain, "b")
+	if _, err := m.Change(t.Context(), fsm.PatchCluster{ChainID: &secondChain}, ""); err != nil {
+		t.Fatal(err)
+	}
+	if g, why := PlanGrant(m.group.State, peers, 105, testNow); g == nil || g.Holder != "b" {
+		t.Errorf("granted %+v: %s", g, why)
+	}
+}
