@@ -175,7 +175,14 @@ func lastingAddress(n *memberlist.Node, raft string) string {
 }
 
 // leave announces that this manager leaves, for at most leaveWait.
+// The last report goes out first, since it says that the stop is orderly.
 func (g *gossip) leave() {
+	g.mu.Lock()
+	if own, ok := g.peers[g.id]; ok {
+		g.report = &own.Report
+	}
+	g.mu.Unlock()
+	g.sendBeat()
 	if err := g.list.Leave(leaveWait); err != nil {
 		g.log.Debug("leave message not delivered", "err", err)
 	}
