@@ -2,7 +2,14 @@ package node
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
 	"time"
+
+	"roundtable/node/options"
 )
 
 // Transaction is a signed transaction in nodeos' format; node/tx creates one.
@@ -33,4 +40,106 @@ func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint
 	}
 	err = c.read(ctx, "/v1/chain/send_transaction2", in, &answer)
 	return answer.Processed.Block, err
+}
+
+// ComputeTransaction executes a transaction on the node and discards its effects. A refusal is an *APIError, as from
+// SendTransaction. nodeos checks the permission's link and bills CPU and NET, but does not insist on the signatures.
+func (c *Client) ComputeTransaction(ctx context.Context, t Transaction) error {
+	const path = "/v1/chain/compute_transaction"
+	in := struct {
+		Transaction Transaction `json:"transaction"`
+	}{t}
+	var answer struct {
+		Processed struct {
+			Except *exception `json:"except"`
+		} `json:"processed"`
+	}
+	if err := c.read(ctx, path, in, &answer); err != nil {
+		return err
+	}
+	if e := answer.Processed.Except; e != nil {
+		return &APIError{Path: path, Status: http.StatusOK, Code: e.Code, Name: e.Name, What: e.Message, Message: e.detail()}
+	}
+	return nil
+}
+
+// exception is an error in a transaction's trace.
+type exception struct {
+	Code    int    `json:"code"`
+	Name    string `json:"name"`
+	Message string `json:"message"`
+	Stack   []struct {
+		Format string                     `json:"format"` // with ${name} for each of Data
+		Data   map[string]json.RawMessage `json:"data"`
+	} `json:"stack"`
+}
+
+// detail returns the most specific text.
+func (e *exception) detail() string {
+	for _, entry := range e.Stack {
+		if entry.Format == "" {
+			continue
+		}
+		return os.Expand(entry.Format, func(name string) (text string) {
+			if json.Unmarshal(entry.Data[name], &text) != nil {
+				return string(entry.Data[name])
+			}
+			return text
+		})
+	}
+	return e.Message
+}
+
+// Authority is who may act for a permission: any of its keys and accounts whose weights reach the threshold together.
+type Authority struct {
+	Threshold int `json:"threshold"`
+	Keys      []struct {
+		Key    string `json:"key"`
+		Weight int    `json:"weight"`
+	} `json:"keys"`
+	Accounts []struct {
+		Permission struct {
+			Actor string `json:"actor"`
+			Name  string `json:"permission"`
+		} `json:"permission"`
+		Weight int `json:"weight"`
+	} `json:"accounts"`
+}
+
+// Permissions returns the permissions of an account by name; ErrNoTable means that the account does not exist.
+func (c *Client) Permissions(ctx context.Context, account string) (map[string]Authority, error) {
+	var answer struct {
+		Permissions []struct {
+			Name      string    `json:"perm_name"`
+			Authority Authority `json:"required_auth"`
+		} `json:"permissions"`
+	}
+	if err := c.read(ctx, "/v1/chain/get_account", map[string]string{"account_name": account}, &answer); err != nil {
+		return nil, err
+	}
+	all := map[string]Authority{}
+	for _, p := range answer.Permissions {
+		all[p.Name] = p.Authority
+	}
+	return all, nil
+}
+
+// checkAcceptsTransactions refuses settings with which nodeos would reject the manager's actfinkey. The command line takes
+// precedence over config.ini, and may abbreviate the option.
+func checkAcceptsTransactions(ini []Setting, args []string) error {
+	const key, shortest = "api-accept-transactions", "api"
+	accepts := true
+	for _, s := range slices.Concat(ini, options.Args(args)) {
+		if strings.HasPrefix(key, s.Key) && strings.HasPrefix(s.Key, shortest) {
+			on, ok := options.Bool(s.Value)
+			accepts = on || !ok // nodeos itself refuses another value
+		}
+	}
+	if accepts {
+		return nil
+	}
+	return &ConfigError{
+		Key: key, Text: "is off, so nodeos would refuse the actfinkey of [finalizer]",
+		Hint: "remove this setting, or the [finalizer] section of config.toml",
+	}
 }

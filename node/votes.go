@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -18,34 +19,55 @@ type Votes struct {
 	HasOthers bool       // there are others
 }
 
-// votesOf reads the votes of a chain on which these producers are ours.
-func votesOf(f Finalizers, ours []string) Votes {
-	var v Votes
-	keyOf := func(p *FinalizerPolicy) (key string) {
-		if p == nil {
-			return ""
+// votesOf reads the votes of a chain on which these producers are ours. It follows one of them: account or, if that is "",
+// the first that is a finalizer. The others count neither as our finalizer nor as other ones, since their votes do not show
+// that the node hears the rest of the chain.
+func votesOf(f Finalizers, ours []string, account string) Votes {
+	for _, name := range ours {
+		if account == "" && cmp.Or(f.Active.keyOf(name), f.Pending.keyOf(name)) != "" {
+			account = name
 		}
-		for _, x := range p.Finalizers {
-			if slices.Contains(ours, x.Description) {
-				key = x.PublicKey
-			} else {
-				v.HasOthers = true
-			}
-		}
-		return key
 	}
-	v.Key = keyOf(f.Active)
-	if next := keyOf(f.Pending); next != v.Key {
-		v.Next = next
+	v := Votes{HasOthers: f.Active.hasOthers(ours) || f.Pending.hasOthers(ours)}
+	if account != "" {
+		v.Key = f.Active.keyOf(account)
+		if next := f.Pending.keyOf(account); next != v.Key {
+			v.Next = next
+		}
 	}
 	for _, vote := range f.Votes {
-		at := &v.Others
-		if slices.Contains(ours, vote.Description) {
-			at = &v.Own
+		switch slot := chain.SlotAt(vote.BlockTime.UnixMilli()); {
+		case !slices.Contains(ours, vote.Description):
+			v.Others = max(v.Others, slot)
+		case vote.Description == account:
+			v.Own = max(v.Own, slot)
 		}
-		*at = max(*at, chain.SlotAt(vote.BlockTime.UnixMilli()))
 	}
 	return v
+}
+
+// keyOf returns a finalizer's key; "" if the policy is nil or does not have it.
+func (p *FinalizerPolicy) keyOf(name string) string {
+	if p != nil {
+		for _, x := range p.Finalizers {
+			if x.Description == name {
+				return x.PublicKey
+			}
+		}
+	}
+	return ""
+}
+
+// hasOthers reports whether the policy, which may be nil, has a finalizer that is not ours.
+func (p *FinalizerPolicy) hasOthers(ours []string) bool {
+	if p != nil {
+		for _, x := range p.Finalizers {
+			if !slices.Contains(ours, x.Description) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // VotePause is whose missing votes made nodeos pause itself (production-pause-vote-timeout-ms).
@@ -80,7 +102,13 @@ func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 	var f Finalizers
 	fine, stuck := m.ask(ctx, func(ctx context.Context) (err error) { f, err = m.cfg.Client.FinalizerInfo(ctx); return err })
 	if fine {
-		m.update(func(v *View) { v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers) })
+		m.update(func(v *View) { v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers, m.cfg.Finalizer) })
 	}
 	return stuck
+}
+
+// ReadVotes asks the node for the votes; those in the View may be some seconds old.
+func (m *Monitor) ReadVotes(ctx context.Context) (Votes, error) {
+	f, err := m.cfg.Client.FinalizerInfo(ctx)
+	return votesOf(f, m.cfg.Producers, m.cfg.Finalizer), err
 }

@@ -47,7 +47,7 @@ func TestVotesOf(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &f); err != nil {
 			t.Fatal(err)
 		}
-		return votesOf(f, []string{"eosio"})
+		return votesOf(f, []string{"eosio"}, "")
 	}
 	const ours, other = `{"description":"eosio","weight":1,"public_key":"PUB_BLS_a"}`, `{"description":"prodbbbb","weight":1,"public_key":"PUB_BLS_b"}`
 	vote := func(name, at string) string {
@@ -68,6 +68,27 @@ func TestVotesOf(t *testing.T) {
 	} {
 		if got := read(c.text); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestVotesOfTwoAccounts(t *testing.T) {
+	const early, late = "2026-12-20T15:53:44.500", "2026-12-20T15:53:53.000"
+	var f Finalizers
+	if err := json.Unmarshal([]byte(`{"active_finalizer_policy":{"finalizers":[
+		{"description":"one","public_key":"PUB_BLS_1"},{"description":"two","public_key":"PUB_BLS_2"}]},"last_tracked_votes":[
+		{"description":"one","voted_for_block_timestamp":"`+early+`"},
+		{"description":"two","voted_for_block_timestamp":"`+late+`"}]}`), &f); err != nil {
+		t.Fatal(err)
+	}
+	for account, want := range map[string]Votes{
+		"one":      {Key: "PUB_BLS_1", Own: slotOf(t, early)},
+		"two":      {Key: "PUB_BLS_2", Own: slotOf(t, late)},
+		"":         {Key: "PUB_BLS_1", Own: slotOf(t, early)},
+		"votedout": {},
+	} {
+		if got := votesOf(f, []string{"votedout", "one", "two"}, account); got != want {
+			t.Errorf("account %q: %+v, want %+v", account, got, want)
 		}
 	}
 }
