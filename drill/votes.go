@@ -23,6 +23,10 @@ func (s *Sandbox) layPolicy() error {
 	for _, f := range s.rest.finalizers {
 		text += f.description + " " + f.key.public + "\n"
 	}
+	for _, m := range s.finalizers() {
+		text += "+registered " + s.Producer + " " + m.finalizer.public + "\n"
+	}
+	text += "+permission " + s.Producer + " " + activationName + " " + s.rest.activation.Public().String() + "\n"
 	if err := os.WriteFile(s.policyFile(), []byte(text), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}

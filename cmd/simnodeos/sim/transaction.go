@@ -6,19 +6,28 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
-	"time"
 )
 
-// sendTransaction answers send_transaction2. Of all actions only eosio::actfinkey does anything: it puts another key into the file of
-// sim-finalizers, as the system contract changes the finalizer policy. Signatures and permissions are not checked.
-func (n *Node) sendTransaction(body []byte) response {
-	refuse := func(message string) response {
-		return failure(500, "Internal Service Error", 3050003, "eosio_assert_message_exception", "eosio_assert_message assertion failure",
-			httpDetail{"assertion failure with message: " + message, "wasm_interface.cpp", 0, "apply"})
-	}
+// sendTransaction answers send_transaction2. Of all actions only eosio::actfinkey does anything: it puts another key into
+// the file of sim-finalizers, as the system contract changes the finalizer policy. Signatures are not checked.
+func (n *Node) sendTransaction(body []byte) response { return n.transact(body, false) }
+
+// computeTransaction answers compute_transaction: nothing changes, and a refusal is part of a successful answer.
+func (n *Node) computeTransaction(body []byte) response { return n.transact(body, true) }
+
+// chainRefusal is an exception of a transaction.
+type chainRefusal struct {
+	code                int64
+	name, what, message string
+}
+
+func contractRefusal(message string) *chainRefusal {
+	return &chainRefusal{3050003, "eosio_assert_message_exception", "eosio_assert_message assertion failure",
+		"assertion failure with message: " + message}
+}
+
+func (n *Node) transact(body []byte, dry bool) response {
 	var in struct {
 		Transaction struct {
 			Packed string `json:"packed_trx"`
@@ -34,17 +43,28 @@ func (n *Node) sendTransaction(body []byte) response {
 		actions, err = unpackActions(packed)
 	}
 	if err != nil {
-		return failure(400, "Invalid Request", 3010010, "packed_transaction_type_exception", "Invalid packed transaction", httpDetail{err.Error(), "chain_plugin.cpp", 0, "send_transaction2"})
+		return failure(400, "Invalid Request", 3010010, "packed_transaction_type_exception", "Invalid packed transaction",
+			httpDetail{err.Error(), "chain_plugin.cpp", 0, "send_transaction2"})
 	}
+	var r *chainRefusal
 	for _, a := range actions {
-		if a.account != nameValue("eosio") || a.name != nameValue("actfinkey") {
-			continue
-		}
-		if why := n.chain.finalizers.activate(a.data); why != "" {
-			return refuse(why)
+		if r == nil && a.account == nameValue("eosio") && a.name == nameValue("actfinkey") {
+			r = n.actfinkey(a.data, dry)
 		}
 	}
-	return response{status: 202, body: fmt.Sprintf(`{"transaction_id":"%064x","processed":{"block_num":%d}}`, len(packed), n.chain.head.num+1)}
+	status, except := 202, "null"
+	if dry {
+		status = 200
+	}
+	switch {
+	case r != nil && dry:
+		except = fmt.Sprintf(`{"code":%d,"name":%q,"message":%q,"stack":[{"format":"${s}","data":{"s":%s}}]}`,
+			r.code, r.name, r.what, quoteJSON(r.message))
+	case r != nil:
+		return failure(500, "Internal Service Error", r.code, r.name, r.what, httpDetail{r.message, "wasm_interface.cpp", 0, "apply"})
+	}
+	return response{status: status, body: fmt.Sprintf(`{"transaction_id":"%064x","processed":{"block_num":%d,"except":%s}}`,
+		len(packed), n.chain.head.num+1, except)}
 }
 
 type action struct {
@@ -88,38 +108,34 @@ func unpackActions(b []byte) (list []action, err error) {
 	return list, err
 }
 
-// activate is actfinkey's effect, or the contract's refusal.
-func (f *finalizers) activate(data []byte) (refusal string) {
-	const none = "finalizer has not registered any finalizer keys"
-	if f == nil || len(data) < 9 {
-		return none
+// actfinkey runs that action; nil means that it was accepted.
+func (n *Node) actfinkey(data []byte, dry bool) *chainRefusal {
+	const cutOff = "the data of actfinkey is cut off"
+	if len(data) < 9 {
+		return contractRefusal(cutOff)
 	}
-	account := binary.LittleEndian.Uint64(data)
 	length, size := binary.Uvarint(data[8:])
 	if size <= 0 || length != uint64(len(data)-8-size) {
-		return "the data of actfinkey is cut off"
+		return contractRefusal(cutOff)
 	}
-	key := string(data[8+size:])
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.read = time.Time{}
-	policy := slices.Clone(f.active())
-	i := slices.IndexFunc(policy, func(k finalizerKey) bool { return nameValue(k.name) == account })
-	switch {
-	case i < 0:
-		return none
-	case policy[i].key == key:
-		return "finalizer key was already active: " + key
+	f, key, name := n.chain.finalizers, string(data[8+size:]), ""
+	c := f.contract()
+	for _, k := range c.policy() {
+		if nameValue(k.name) == binary.LittleEndian.Uint64(data) {
+			name = k.name
+		}
 	}
-	policy[i].key = key
-	var text strings.Builder
-	for _, k := range policy {
-		text.WriteString(k.name + " " + k.key + "\n")
+	if slices.ContainsFunc(c.lines("+unlinked", 1), func(args []string) bool { return args[0] == name }) {
+		return &chainRefusal{3090005, "irrelevant_auth_exception", "Irrelevant authority included", "action declares irrelevant authority"}
 	}
-	fresh := f.file + ".new"
-	if err := errors.Join(os.WriteFile(fresh, []byte(text.String()), 0o644), os.Rename(fresh, f.file)); err != nil {
-		return err.Error()
+	if why := c.refusal(name, key); why != "" {
+		return contractRefusal(why)
 	}
-	f.read = time.Time{}
-	return ""
+	if dry {
+		return nil
+	}
+	if err := f.propose(name, key, n.chain.head.num); err != nil {
+		return contractRefusal(err.Error())
+	}
+	return nil
 }

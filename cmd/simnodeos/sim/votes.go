@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 )
 
 // Votes of finalizers (option sim-finalizers): which keys may vote stands in a file that all nodes read, lines "NAME PUB_BLS_...": actfinkey
-// (transaction.go) puts another key there. A node with a signature-provider for such a key votes for each block that it applies, also
+// (finkeys.go) puts another key there. A node with a signature-provider for such a key votes for each block that it applies, also
 // while it is paused. Votes travel by p2p; the next producer puts those of two thirds into its block as a certificate, and only
 // certificates make blocks irreversible. No vote is signed. While the file is empty everything becomes irreversible as without it.
 
@@ -41,6 +42,7 @@ type finalizers struct {
 
 	mu      sync.Mutex
 	read    time.Time
+	state   contractState
 	policy  []finalizerKey
 	votes   map[Hash]map[string]bool // of the newest blocks, by key
 	order   []Hash
@@ -79,13 +81,8 @@ func (n *Node) newFinalizers() *finalizers {
 func (f *finalizers) active() []finalizerKey {
 	if now := time.Now(); now.Sub(f.read) > slotDuration {
 		f.read = now
-		var policy []finalizerKey
-		for line := range strings.Lines(readSim(f.file)) {
-			if w := strings.Fields(line); len(w) == 2 {
-				policy = append(policy, finalizerKey{w[0], w[1]})
-			}
-		}
-		f.policy = policy
+		f.state = readContractState(f.file)
+		f.policy = f.state.policy()
 	}
 	return f.policy
 }
@@ -132,6 +129,9 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 		return nil
 	}
 	f.mu.Lock()
+	if c := n.block.Certificate; c != nil {
+		f.promote(c.Num)
+	}
 	policy, now := f.active(), f.clock.now()
 	at := slotStart(n.block.Slot)
 	if now.Before(at) {
@@ -156,8 +156,10 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 	return mine
 }
 
-// threshold is how many votes make a certificate: two thirds, as on the recorded chain.
-func threshold(policy []finalizerKey) int { return (2*len(policy) + 2) / 3 }
+// threshold is how many votes make a certificate: two thirds, as on the recorded chain. The lock is held.
+func (f *finalizers) threshold() int {
+	return cmp.Or(f.state.number("+threshold"), (2*len(f.policy)+2)/3)
+}
 
 // certify gives what a block on top of that one can certify beyond its branch; nil for nothing new.
 func (f *finalizers) certify(parent *node) *certificate {
@@ -174,7 +176,7 @@ func (f *finalizers) certify(parent *node) *certificate {
 				keys = append(keys, k.key)
 			}
 		}
-		if len(keys) >= threshold(policy) {
+		if len(keys) >= f.threshold() {
 			return &certificate{n.num, n.block.Slot, n.id, keys}
 		}
 	}
@@ -241,5 +243,5 @@ func (n *Node) finalizerInfo([]byte) response {
 		}
 	}
 	return ok200(fmt.Sprintf(`{"active_finalizer_policy":{"generation":1,"threshold":%d,"finalizers":[%s]},"pending_finalizer_policy":null,"last_tracked_votes":[%s]}`,
-		threshold(policy), strings.Join(members, ","), strings.Join(votes, ",")))
+		f.threshold(), strings.Join(members, ","), strings.Join(votes, ",")))
 }
