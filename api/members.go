@@ -77,6 +77,9 @@ func (s *Server) deleteMember(r *http.Request) (answer, error) {
 	if err := s.known(id); err != nil && !banned(s.cfg.Cluster, id) {
 		return answer{}, err
 	}
+	if s.cfg.BeforeRemove != nil {
+		s.cfg.BeforeRemove(r.Context(), id)
+	}
 	index, err := s.change(r, nil, func(ctx context.Context, _ string) (uint64, error) {
 		err := s.cfg.Cluster.Remove(ctx, id)
 		state, _ := s.cfg.Cluster.View()

@@ -2,7 +2,11 @@ package manager
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
+
+	"roundtable/cluster/control"
 )
 
 // stopDelay is how long the node goes on before it stops, while this member says that it is not ready. Where production is not certain to be
@@ -39,4 +43,24 @@ func (m *manager) leave(ctx context.Context, stopping func()) error {
 	case <-ctx.Done():
 	}
 	return err
+}
+
+// passKey returns two steps of a stop: one before the lease is given up, and one after. In one of them the node keeps voting
+// until the active finalizer key has moved to another member. The handoff is more urgent, so that is normally the second.
+// But if no member is going to produce afterwards, the new key may need our blocks, and waiting for it would cost slots.
+func (m *manager) passKey() (before, after func(context.Context) error) {
+	var once sync.Once
+	after = func(ctx context.Context) error {
+		once.Do(func() { m.control.PassKey(ctx, m.cfg.Manager.ID) })
+		return nil
+	}
+	before = func(ctx context.Context) error {
+		s, _ := m.cluster.View()
+		standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }
+		if m.control.Holds(s.Lease) && (s.Cluster.Maintenance || !slices.ContainsFunc(m.control.Candidates(), standby)) {
+			return after(ctx)
+		}
+		return nil
+	}
+	return before, after
 }

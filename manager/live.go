@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"roundtable/cluster/control"
 	"roundtable/config"
 	"roundtable/fsm"
 )
@@ -75,5 +76,6 @@ func stopTime(c *config.Config) time.Duration {
 // StopBound is the limit for an orderly stop with this configuration, not counting the time that the node works for it; a longer one
 // indicates a fault.
 func StopBound(stopNode time.Duration) time.Duration {
-	return closeAPI + closeLease + closeControl + closeGroup + stopNode + afterNodeStop + 10*time.Second // for the smaller parts
+	const smallerParts = 10 * time.Second
+	return closeAPI + closeLease + control.PassKeyTime + closeControl + closeGroup + stopNode + afterNodeStop + smallerParts
 }

@@ -49,8 +49,12 @@ func planAwake(in awakeInput) (resume bool, withheld string) {
 	case refused:
 		return false, n.Refused.Reason
 	}
-	return false, "no finalizer but ours votes" // nodeos gives its reason at the next slot of ours
+	return false, unexplained
 }
+
+// unexplained stands for nodeos' reason until it gives one, at the next slot of ours. It says only what is seen: when
+// finality needs our own missing vote, the chain shows nobody's votes, although the others do vote.
+const unexplained = "it is paused, and its chain shows no recent votes"
 
 // othersVote reports whether the chain has recent votes of finalizers that are not ours.
 func (n NodeView) othersVote(now chain.Slot) bool {
@@ -80,9 +84,17 @@ func (m *Manager) Withheld() string {
 	return ""
 }
 
+// refusedSlot returns the reason that nodeos gave for leaving out a slot of ours, while it stays paused; otherwise "".
+func (m *Manager) refusedSlot() string {
+	if why := m.Withheld(); why != unexplained {
+		return why
+	}
+	return ""
+}
+
 // setWithheld records why nodeos does not produce although it may; nil: it produces, or may not.
 func (m *Manager) setWithheld(why *string) {
-	if why != nil {
+	if why != nil && *why != unexplained {
 		m.refusal.Store(why) // it may be replaced before incidentController looks
 	}
 	m.withheld.Store(why)

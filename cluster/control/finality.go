@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"roundtable/chain"
@@ -18,6 +19,9 @@ type ballots struct {
 	late    time.Time // since when our finalizer has not voted; zero: it votes
 	key     string    // the active key at that time
 	trouble string    // why the last attempt to activate another key failed
+
+	setup   finalizerSetup
+	passing atomic.Int32 // running calls of PassKey for this member
 }
 
 // finalityTimeout is how long finality may stop without an alarm. Before instant finality, a block becomes final with each
@@ -34,7 +38,14 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	b := &m.ballots
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	f := health.Finality{Key: health.KeyStart(n.Votes.Key), Trouble: cut(b.trouble, 120)}
+	f := b.setup.read()
+	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
+	if f.Check != health.CheckFailed { // otherwise Problem is the reason, and a report has no room for both
+		f.Trouble = cut(b.trouble, 120)
+	}
+	if checker, ok := m.finalizer.(FinalizerChecker); ok {
+		f.Account = checker.Account()
+	}
 	switch slot := chain.SlotAt(now.UnixMilli()); {
 	case n.State != "running" || !n.ownLate(slot):
 		b.late = time.Time{}
@@ -108,7 +119,7 @@ func planFinalityAlarm(s *fsm.State, peers map[string]health.Peer) (text, key st
 	switch holder := peers[s.Lease.Holder]; {
 	case stands > 0:
 		return fmt.Sprintf("no block has become final since #%d", lib), fmt.Sprintf("finality-%d", lib)
-	case holder.Alive && s.Lease.Open() && holder.Report.Withheld != "":
+	case holder.Alive && s.Lease.Open() && holder.Report.Withheld != "" && holder.Report.Withheld != unexplained:
 		return "nodeos has paused itself: " + holder.Report.Withheld, fmt.Sprintf("withheld-%d", s.Lease.Epoch)
 	}
 	return "", ""

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -19,57 +20,110 @@ type Finalizer interface {
 	Activate(ctx context.Context, key string) error
 }
 
-// ErrActive is returned by Activate if the key is already active.
-var ErrActive = errors.New("the finalizer key is active already")
+// Errors of Activate.
+var (
+	ErrActive       = errors.New("the finalizer key is active already")
+	ErrUnregistered = errors.New("the chain has no such finalizer key of ours: register it with regfinkey")
+)
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is away, the holder
-// activates its own key: its node runs, and as the only holder it is the only sender. While the active key votes nothing
-// is sent, so production can move as often as needed.
+// activates the key of a living member, preferably its own. While the active key votes nothing is sent, so production can
+// move as often as needed. A member that stops on purpose does not leave this to the holder alone (finalizer_pass.go).
 const (
 	awayPatience = 10 * time.Second // for a member that disappeared without notice: about the time of a restart
 	illPatience  = time.Minute      // for a member that looks healthy although its votes do not count
 	takesEffect  = 30 * time.Second // from the transaction to the new policy: a few seconds while the chain's finality works
+	requestTime  = 5 * time.Second  // for the requests of one attempt or check
 )
 
 // finalizerInput is the input of planFinalizer.
 type finalizerInput struct {
-	holds  bool // this process has the lease and may produce
-	node   NodeView
-	silent time.Duration // how long our finalizer has not voted while others did; 0: it votes
-	member string        // owner of the active key; "" if unknown
-	peer   health.Peer   // that member's last report
+	holds   bool // this process has the lease and may produce
+	node    NodeView
+	silent  time.Duration // how long our finalizer has not voted while others did; 0: it votes
+	member  string        // owner of the active key; "" if unknown
+	peer    health.Peer   // that member's last report
+	removed bool          // that member is no longer one
 }
 
-// planFinalizer returns the key to activate, "" for none, and the reason.
-func planFinalizer(in finalizerInput) (key, reason string) {
-	v := in.node.Votes
+// planFinalizer returns why another key should become the active one; "" if none should.
+func planFinalizer(in finalizerInput) string {
+	v, r := in.node.Votes, in.peer.Report
+	whose := "member " + in.member + ", whose key is active, "
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
-		return "", ""
-	case v.Key == "" || v.Next != "" || len(in.node.Finalizers) == 0: // no registered key, another key is pending, or no key on this node
-		return "", ""
-	case slices.Contains(in.node.Finalizers, v.Key):
-		return "", ""
-	}
-	mine := in.node.Finalizers[0]
-	switch {
-	case in.member != "" && in.peer.Report.Leaving: // its key cannot vote until it is back
-		return mine, "member " + in.member + ", whose key is active, stops"
-	case in.silent >= awayPatience && in.member != "" && (!in.peer.Alive || in.peer.Report.Node != "running"):
-		return mine, "member " + in.member + ", whose key is active, is away"
+		return ""
+	case v.Key == "" || v.Next != "": // we are not a finalizer, or another key is pending
+		return ""
+	case in.removed:
+		return whose + "was removed"
+	// The key of a member that has left may still vote: detach gives it back to a plain nodeos.
+	case (r.Leaving || r.Finality.Stopping) && (in.peer.Alive || in.silent > 0) && !slices.Contains(in.node.Finalizers, v.Key):
+		return whose + "stops"
+	case in.silent >= awayPatience && in.member != "" && (!in.peer.Alive || r.Node != "running"):
+		return whose + "is away"
 	case in.silent >= illPatience:
-		return mine, "the active key does not vote"
+		return "the active key does not vote"
 	}
-	return "", ""
+	return ""
+}
+
+// successors returns the keys that could vote instead of a member's, best first: those of every other member whose node
+// follows the chain and is going to stay, unless the chain is known to refuse them.
+func (m *Manager) successors(s *fsm.State, from string, head chain.Slot) []string {
+	peers := m.cluster.Peers()
+	unregistered := m.unregistered(peers)
+	var keys []string
+	for _, c := range Rank(s, peers, m.now(), false) {
+		p := peers[c.ID]
+		stays := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
+		if c.ID != from && stays && p.Report.Node == "running" && p.Report.Head.Slot+chain.WindowSlots >= head {
+			keys = append(keys, s.Members[c.ID].Finalizers...)
+		}
+	}
+	return slices.DeleteFunc(keys, unregistered.Has)
+}
+
+// errNoSuccessor is why no key is activated if successors returns none.
+var errNoSuccessor = errors.New("no other member has a running node and a registered finalizer key")
+
+// activate sends actfinkey for the first of the keys that the chain knows, and returns that key.
+func (m *Manager) activate(ctx context.Context, keys []string, reason string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	s, _ := m.cluster.View()
+	err := errNoSuccessor
+	for _, key := range keys {
+		if owner := ownerOf(s, key); owner == m.id {
+			m.log.Info("making the finalizer key of this member the active one", logkey.Reason, reason, "key", key)
+		} else {
+			m.log.Info("making the finalizer key of another member the active one",
+				logkey.Peer, owner, logkey.Reason, reason, "key", key)
+		}
+		if err = m.finalizer.Activate(ctx, key); err == nil || errors.Is(err, ErrActive) {
+			return key, nil
+		}
+		m.log.Warn("the finalizer key was not made the active one", logkey.Err, err, "key", key)
+		if !errors.Is(err, ErrUnregistered) {
+			m.ballots.setup.doubt("")
+			break
+		}
+		m.ballots.setup.doubt(key)
+	}
+	return "", err
 }
 
 // finalizerController keeps one of our finalizer keys voting. It blocks only for its own transaction, and no other
 // controller depends on it.
 type finalizerController struct {
 	*Manager
-	tries int       // consecutive attempts without effect
-	next  time.Time // earliest time of the next attempt
-	sent  string    // the key of the last attempt, while it is not active
+	tries   int       // consecutive attempts that did not bring our vote back
+	next    time.Time // earliest time of the next attempt
+	sent    string    // the key of the last attempt, while it is not active
+	failed  []string  // keys that were active without voting since our last vote
+	repairs int       // finalizerSetup.repairs at the last attempt
+
+	key, owner string // the active key and its member, remembered beyond that member's removal
 }
 
 func (*finalizerController) Name() string { return "finalizer" }
@@ -80,43 +134,66 @@ func retryAfter(tries int) time.Duration {
 	return min(takesEffect<<min(tries-1, 10), time.Hour)
 }
 
-// Reconcile activates the key that planFinalizer returns.
+// Reconcile activates another key if planFinalizer has a reason.
 func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, n := c.now(), c.node.View()
 	again := c.untilSlot(c.slotNow() + 1)
-	if active := n.Votes.Key; active != "" && slices.Contains(n.Finalizers, active) {
-		if c.sent == active {
-			c.log.Info("the finalizer key of this member is active", "key", active)
-		}
-		c.sent, c.tries, c.next = "", 0, time.Time{}
-		c.ballots.troubled("")
-		return again, nil
-	}
-	in := finalizerInput{holds: c.maySign(s.Lease, c.gate.View()) && c.slotNow() <= s.Lease.Last, node: n, silent: c.silent(now)}
-	in.member = ownerOf(s, n.Votes.Key)
-	in.peer = c.cluster.Peers()[in.member]
-	key, reason := planFinalizer(in)
-	if in.silent == 0 && key == "" { // another member's key votes
-		c.sent, c.tries = "", 0
+	c.follow(s, n)
+	_, member := s.Members[c.owner]
+	reason := planFinalizer(finalizerInput{
+		holds: c.maySign(s.Lease, c.gate.View()) && c.slotNow() <= s.Lease.Last && !nearFork(s, n),
+		node:  n, silent: c.silent(now), member: c.owner, peer: c.cluster.Peers()[c.owner], removed: c.owner != "" && !member,
+	})
+	if reason == "" && !n.ownLate(c.slotNow()) { // the next outage starts afresh
+		c.sent, c.tries, c.next, c.failed = "", 0, time.Time{}, nil
 		c.ballots.troubled("")
 	}
-	if key == "" || now.Before(c.next) {
+	if repairs := c.ballots.setup.repaired(); repairs != c.repairs {
+		c.repairs, c.tries, c.next = repairs, 0, time.Time{}
+	}
+	if reason == "" || now.Before(c.next) {
 		return again, nil
 	}
-	if c.sent == key {
-		c.ballots.troubled("the transaction was taken, and the policy did not change")
+	keys := c.successors(s, c.owner, n.Head.Slot)
+	if len(keys) == 0 { // no pause: a member may return at any moment
+		c.ballots.troubled(errNoSuccessor.Error())
+		return again, nil
 	}
+	if !slices.Contains(c.failed, c.key) {
+		c.failed = append(c.failed, c.key)
+	}
+	slices.SortStableFunc(keys, func(a, b string) int { return slices.Index(c.failed, a) - slices.Index(c.failed, b) })
 	c.tries++
-	c.next, c.sent = now.Add(retryAfter(c.tries)), key
-	c.log.Info("making the finalizer key of this member the active one", logkey.Reason, reason, "key", key, "try", c.tries)
-	try, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if err := c.finalizer.Activate(try, key); err != nil && !errors.Is(err, ErrActive) {
-		c.sent = ""
+	c.next = now.Add(retryAfter(c.tries))
+	sent, err := c.activate(ctx, keys, reason)
+	switch {
+	case err != nil:
 		c.ballots.troubled(err.Error())
-		c.log.Warn("the finalizer key was not made the active one", logkey.Err, err, "next", c.next)
+	case sent == c.sent:
+		c.ballots.troubled("the transaction was accepted, but the policy did not change")
+	default:
+		c.ballots.troubled("")
 	}
+	c.sent = sent
 	return again, nil
+}
+
+// follow notes the active key and its owner.
+func (c *finalizerController) follow(s *fsm.State, n NodeView) {
+	active := n.Votes.Key
+	_, member := s.Members[c.owner]
+	if owner := ownerOf(s, active); owner != "" || active != c.key || member {
+		c.key, c.owner = active, owner
+	}
+	if active == "" || active != c.sent {
+		return
+	}
+	c.sent = ""
+	if c.owner == c.id {
+		c.log.Info("the finalizer key of this member is active", "key", active)
+	} else {
+		c.log.Info("the finalizer key of another member is active", logkey.Peer, c.owner, "key", active)
+	}
 }
 
 // silent returns how long our finalizer has not voted.

@@ -3,141 +3,303 @@ package control
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
 func TestPlanFinalizer(t *testing.T) {
-	away := health.Peer{Report: health.Report{Node: "running"}}
-	well := health.Peer{Alive: true, Report: health.Report{Node: "running"}}
-	leaving := health.Peer{Alive: true, Report: health.Report{Node: "running", Leaving: true}}
-	restarting := health.Peer{Alive: true, Report: health.Report{Node: "starting"}}
-	node := func(active string, keys ...string) NodeView {
-		return NodeView{State: "running", Healthy: true, Finalizers: keys, Votes: Votes{Key: active, HasOthers: true}}
-	}
-	coming := node("theirs", "mine")
-	coming.Votes.Next = "mine"
-	sick := node("theirs", "mine")
-	sick.Healthy = false
+	report := func(alive bool, r health.Report) health.Peer { return health.Peer{Alive: alive, Report: r} }
+	away := report(false, health.Report{Node: "running"})
+	well := report(true, health.Report{Node: "running"})
+	leaving := report(true, health.Report{Node: "running", Leaving: true})
+	left := report(false, leaving.Report)
+	stopping := report(true, health.Report{Node: "running", Finality: health.Finality{Stopping: true}})
+	restarting := report(true, health.Report{Node: "starting"})
+	type change = func(*finalizerInput)
 	for _, c := range []struct {
-		name string
-		in   finalizerInput
-		want string
+		name   string
+		peer   health.Peer
+		silent time.Duration
+		change change
+		want   bool
 	}{
-		{"the active key votes, whoever holds", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: well}, ""},
-		{"its member is told to stop", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: leaving}, "mine"},
-		{"a standby leaves it to the holder", finalizerInput{node: node("theirs", "mine"), member: "b", peer: leaving}, ""},
-		{"its member is away, perhaps for a restart", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: away, silent: 9 * time.Second}, ""},
-		{"its member is away", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: away, silent: 10 * time.Second}, "mine"},
-		{"its node is", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: restarting, silent: 10 * time.Second}, "mine"},
-		{"its member seems well, a vote may be late", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: well, silent: 59 * time.Second}, ""},
-		{"its votes do not count", finalizerInput{holds: true, node: node("theirs", "mine"), member: "b", peer: well, silent: time.Minute}, "mine"},
-		{"the key of no member votes", finalizerInput{holds: true, node: node("foreign", "mine")}, ""},
-		{"the key of no member does not", finalizerInput{holds: true, node: node("foreign", "mine"), silent: time.Minute}, "mine"},
-		{"ours is the active one", finalizerInput{holds: true, node: node("mine", "mine"), member: "a", peer: leaving, silent: time.Hour}, ""},
-		{"another key comes", finalizerInput{holds: true, node: coming, member: "b", peer: leaving}, ""},
-		{"we are no finalizer", finalizerInput{holds: true, node: node("", "mine"), silent: time.Hour}, ""},
-		{"there is no key here", finalizerInput{holds: true, node: node("theirs"), member: "b", peer: leaving}, ""},
-		{"our own node is sick", finalizerInput{holds: true, node: sick, member: "b", peer: leaving}, ""},
+		{"the active key votes", well, 0, nil, false},
+		{"its manager stops", leaving, 0, nil, true},
+		{"its node is about to be restarted", stopping, 0, nil, true},
+		{"its member has left", left, time.Second, nil, true},
+		{"its member has left, and a plain nodeos votes with it", left, 0, nil, false},
+		{"its member was removed", health.Peer{}, 0, func(in *finalizerInput) { in.removed = true }, true},
+		{"a standby leaves it to the holder", leaving, 0, func(in *finalizerInput) { in.holds = false }, false},
+		{"its member is away, perhaps for a restart", away, 9 * time.Second, nil, false},
+		{"its member is away", away, 10 * time.Second, nil, true},
+		{"its node is", restarting, 10 * time.Second, nil, true},
+		{"its member seems well, a vote may be late", well, 59 * time.Second, nil, false},
+		{"its votes do not count", well, time.Minute, nil, true},
+		{"the key of no member votes", health.Peer{}, 0, func(in *finalizerInput) { in.member = "" }, false},
+		{"the key of no member does not", health.Peer{}, time.Minute, func(in *finalizerInput) { in.member = "" }, true},
+		{"we stop, and pass the key on ourselves", leaving, 0, func(in *finalizerInput) { in.node.Votes.Key = "mine" }, false},
+		{"our own votes do not count", well, time.Minute, func(in *finalizerInput) { in.node.Votes.Key = "mine" }, true},
+		{"another key comes", leaving, 0, func(in *finalizerInput) { in.node.Votes.Next = "mine" }, false},
+		{"we are no finalizer", away, time.Hour, func(in *finalizerInput) { in.node.Votes.Key = "" }, false},
+		{"there is no key here", leaving, 0, func(in *finalizerInput) { in.node.Finalizers = nil }, true},
+		{"our own node is sick", leaving, 0, func(in *finalizerInput) { in.node.Healthy = false }, false},
 	} {
-		if got, reason := planFinalizer(c.in); got != c.want || (got == "") != (reason == "") {
-			t.Errorf("%s: %q %q, want %q", c.name, got, reason, c.want)
+		in := finalizerInput{holds: true, member: "b", peer: c.peer, silent: c.silent, node: NodeView{
+			State: "running", Healthy: true, Finalizers: []string{"mine"}, Votes: Votes{Key: "theirs", HasOthers: true},
+		}}
+		if c.change != nil {
+			c.change(&in)
+		}
+		if reason := planFinalizer(in); (reason != "") != c.want {
+			t.Errorf("%s: %q, want a switch: %v", c.name, reason, c.want)
 		}
 	}
 }
 
-// contract simulates the system contract's actfinkey.
+// contract simulates the system contract's finalizer keys.
 type contract struct {
-	refuses error
-	sent    []time.Duration // since the first transaction
-	from    time.Time
-	now     func() time.Time
+	registered []string
+	active     string
+	problem    string // refuses every transaction
+	unreadable error  // of a check
+	sent       []string
+	checks     int
 }
 
-func (c *contract) Activate(context.Context, string) error {
-	if c.from.IsZero() {
-		c.from = c.now()
+func (c *contract) Account() string { return "bp" }
+
+func (c *contract) Rehearse(_ context.Context, key string) error {
+	switch {
+	case c.problem != "":
+		return errors.New(c.problem)
+	case !slices.Contains(c.registered, key):
+		return ErrUnregistered
+	case key == c.active:
+		return ErrActive
 	}
-	c.sent = append(c.sent, c.now().Sub(c.from))
-	return c.refuses
+	return nil
 }
 
-// TestFinalizerKeyFollows runs three members through the death of the one with the active key. The holder sends one
-// transaction and none while that takes effect. Refused transactions are retried at growing intervals, and the error is
-// reported.
-func TestFinalizerKeyFollows(t *testing.T) {
+func (c *contract) Activate(ctx context.Context, key string) error {
+	c.sent = append(c.sent, key)
+	err := c.Rehearse(ctx, key)
+	if err == nil {
+		c.active = key
+	}
+	return err
+}
+
+func (c *contract) Check(_ context.Context, keys []string) ([]string, string, error) {
+	c.checks++
+	known := func(key string) bool { return slices.Contains(c.registered, key) }
+	return slices.DeleteFunc(slices.Clone(keys), known), c.problem, c.unreadable
+}
+
+// electorate is member a, the holder, of three with the keys key-a, key-b and key-c. key-b is the active one.
+type electorate struct {
+	*machine
+	t           *testing.T
+	contract    *contract
+	controllers []Controller
+	mute        []string // keys whose votes do not count
+}
+
+func newElectorate(t *testing.T) *electorate {
+	t.Helper()
 	s, peers := world()
-	for id, key := range map[string]string{"a": "key-a", "b": "key-b", "c": "key-c"} {
-		m := s.Members[id]
-		m.Finalizers = []string{key}
-		s.Members[id] = m
+	s.Lease.Last = 1 << 20
+	k := &contract{registered: []string{"key-a", "key-b", "key-c"}, active: "key-b"}
+	e := &electorate{machine: newMachine(t, newGroup(s, peers), "a", incA), t: t, contract: k}
+	e.finalizer, e.node.view = k, voting(0, 0, 0)
+	e.node.view.Votes.Key = k.active
+	for id := range s.Members {
+		e.setKeys(id, "key-"+id)
 	}
-	g := newGroup(s, peers)
-	g.Set(func(s *fsm.State) { s.Lease.Last = 1 << 20 })
-	dead := peers["b"]
-	dead.Alive = false
-	peers["b"] = dead
-	type sender struct {
-		m *machine
-		c *finalizerController
-		k *contract
+	e.controllers = []Controller{&finalizerCheckController{Manager: e.Manager, checker: k}, &finalizerController{Manager: e.Manager}}
+	return e
+}
+
+func (e *electorate) setKeys(id string, keys ...string) {
+	m := e.group.State.Members[id]
+	m.Finalizers = keys
+	e.group.State.Members[id] = m
+	if id == e.id {
+		e.node.view.Finalizers = keys
 	}
-	var senders []sender
-	for id, inc := range map[string]string{"a": incA, "c": incC} {
-		m := newMachine(t, g, id, inc)
-		k := &contract{now: m.now}
-		m.finalizer = k
-		m.node.view = voting(0, 0, 0)
-		m.node.view.Votes.Key, m.node.view.Finalizers = "key-b", []string{"key-" + id}
-		senders = append(senders, sender{m, &finalizerController{Manager: m.Manager}, k})
-	}
-	run := func(slots int, active string) {
-		for range slots {
-			for _, x := range senders {
-				x.m.slot++
-				v := &x.m.node.view.Votes
-				v.Key, v.Others = active, x.m.slot-1
-				if active != "key-b" {
-					v.Own = x.m.slot - 1
-				}
-				x.m.finality(x.m.node.View()) // as the report does
-				x.m.reconcile(t, x.c)
-			}
+}
+
+func (e *electorate) peer(id string, change func(*health.Peer)) {
+	p := e.group.Reports[id]
+	change(&p)
+	e.group.Reports[id] = p
+}
+
+func (e *electorate) kill(id string) {
+	e.peer(id, func(p *health.Peer) { p.Alive = false })
+	e.mute = append(e.mute, "key-"+id)
+}
+
+// run lets time pass; an accepted key is active from the next slot on.
+func (e *electorate) run(d time.Duration) {
+	for range d / (chain.SlotMillis * time.Millisecond) {
+		e.slot++
+		n := &e.node.view
+		n.Head.Slot, n.Votes.Key, n.Votes.Others = e.slot, e.contract.active, e.slot-1
+		if !slices.Contains(e.mute, n.Votes.Key) {
+			n.Votes.Own = e.slot - 1
+		}
+		for id := range e.group.Reports {
+			e.peer(id, func(p *health.Peer) { p.Seen, p.Report.Head = e.now(), n.Head })
+		}
+		e.reported()
+		for _, c := range e.controllers {
+			e.reconcile(e.t, c)
 		}
 	}
-	holder, standby := senders[0], senders[1]
-	if holder.m.id != "a" {
-		holder, standby = standby, holder
-	}
-	run(18, "key-b")
-	if len(holder.k.sent) != 0 {
-		t.Fatal("it did not wait for a restart")
-	}
-	run(10, "key-b")
-	if len(holder.k.sent) != 1 {
-		t.Fatalf("sent %d times", len(holder.k.sent))
-	}
-	run(200, "key-a")
-	if len(holder.k.sent) != 1 || len(standby.k.sent) != 0 {
-		t.Fatalf("sent %d times by the holder, %d by a standby", len(holder.k.sent), len(standby.k.sent))
-	}
+}
 
-	holder.k.refuses, holder.k.sent, holder.k.from = errors.New("the key was not registered"), nil, time.Time{}
-	for _, x := range senders {
-		x.m.node.view.Votes.Own = 0
+func (e *electorate) reported() health.Finality { return e.finality(e.node.View()) }
+
+func (e *electorate) wantSent(keys ...string) {
+	e.t.Helper()
+	if !slices.Equal(e.contract.sent, keys) {
+		e.t.Fatalf("actfinkey was sent for %q, want %q", e.contract.sent, keys)
 	}
-	run(2*3600, "key-b") // an hour
-	if n := len(holder.k.sent); n < 5 || n > 8 {
-		t.Errorf("refused, it tried at %v", holder.k.sent)
+}
+
+func TestHolderActivatesItsKeyOnce(t *testing.T) {
+	e := newElectorate(t)
+	e.run(time.Minute)
+	e.kill("b")
+	e.run(9 * time.Second)
+	e.wantSent()
+	e.run(5 * time.Minute)
+	e.wantSent("key-a")
+}
+
+func TestAnyRegisteredKeyIsChosen(t *testing.T) {
+	t.Run("known from the check", func(t *testing.T) {
+		e := newElectorate(t)
+		e.contract.registered = []string{"key-b", "key-c"}
+		e.kill("b")
+		e.run(15 * time.Second)
+		e.wantSent("key-c")
+	})
+	t.Run("deleted since the check", func(t *testing.T) {
+		e := newElectorate(t)
+		e.run(time.Minute)
+		e.contract.registered = []string{"key-b", "key-c"}
+		e.kill("b")
+		e.run(15 * time.Second)
+		e.wantSent("key-a", "key-c")
+		if !e.reported().Unregistered.Has("key-a") {
+			t.Error("the refused key is not reported")
+		}
+	})
+	t.Run("the first key is another account's", func(t *testing.T) {
+		e := newElectorate(t)
+		e.setKeys("a", "other", "key-a")
+		e.kill("b")
+		e.run(15 * time.Second)
+		e.wantSent("key-a")
+	})
+	t.Run("the holder's does not vote either", func(t *testing.T) {
+		e := newElectorate(t)
+		e.mute = []string{"key-a", "key-b"}
+		e.run(10 * time.Minute)
+		e.wantSent("key-a", "key-c")
+	})
+	t.Run("none until regfinkey", func(t *testing.T) {
+		e := newElectorate(t)
+		e.contract.registered = []string{"key-b"}
+		e.kill("b")
+		e.run(time.Hour)
+		e.wantSent()
+		if got := e.reported().Trouble; got != errNoSuccessor.Error() {
+			t.Errorf("the reported reason is %q", got)
+		}
+		e.contract.registered = []string{"key-b", "key-c"}
+		e.run(recheckEvery + time.Second)
+		e.wantSent("key-c")
+	})
+}
+
+func TestKeyOfARemovedMemberIsReplaced(t *testing.T) {
+	e := newElectorate(t)
+	e.run(time.Second)
+	e.group.Set(func(s *fsm.State) { delete(s.Members, "b") })
+	e.run(time.Minute)
+	e.wantSent("key-a")
+}
+
+func TestRetryPauseIsReset(t *testing.T) {
+	refusedForAnHour := func(t *testing.T) *electorate {
+		t.Helper()
+		e := newElectorate(t)
+		e.contract.problem = "no CPU"
+		e.kill("b")
+		e.run(time.Hour)
+		if n, f := len(e.contract.sent), e.reported(); n < 5 || n > 8 || f.Problem != "no CPU" || f.Silent < 3500 {
+			t.Fatalf("%d attempts; reported: %+v", n, f)
+		}
+		e.contract.sent = nil
+		return e
 	}
-	if f := holder.m.finality(holder.m.node.View()); f.Trouble != "the key was not registered" || f.Silent < 3500 || f.Key != "key-b" {
-		t.Errorf("told: %+v", f)
+	t.Run("by a repair", func(t *testing.T) {
+		e := refusedForAnHour(t)
+		e.contract.problem = ""
+		e.run(recheckEvery + time.Second)
+		e.wantSent("key-a")
+	})
+	t.Run("when the key votes again", func(t *testing.T) {
+		e := refusedForAnHour(t)
+		e.mute = nil
+		e.run(time.Second)
+		e.kill("b")
+		e.run(15 * time.Second)
+		e.wantSent("key-a")
+	})
+}
+
+func TestSetupIsCheckedBeforeItIsNeeded(t *testing.T) {
+	e := newElectorate(t)
+	want := func(result, problem string) {
+		t.Helper()
+		if f := e.reported(); f.Check != result || f.Problem != problem || f.Account != "bp" {
+			t.Fatalf("reported %+v, want %q %q", f, result, problem)
+		}
 	}
-	run(2, "key-a")
-	if f := holder.m.finality(holder.m.node.View()); f.Trouble != "" || f.Silent != 0 {
-		t.Errorf("it votes again: %+v", f)
+	want("", "")
+	e.run(59 * time.Minute)
+	if want(health.CheckPassed, ""); e.contract.checks != 1 {
+		t.Errorf("%d checks in the first hour", e.contract.checks)
 	}
+	e.contract.problem = "not linked"
+	e.run(2 * time.Minute)
+	want(health.CheckFailed, "not linked")
+
+	e.contract.unreadable = errors.New("timeout")
+	e.run(time.Minute)
+	want(health.CheckFailed, "not linked")
+	e.contract.problem, e.contract.unreadable = "", nil
+	e.run(recheckEvery)
+	want(health.CheckPassed, "")
+
+	e.setKeys("c", "new")
+	e.run(checkRetry + time.Second)
+	if !e.reported().Unregistered.Has("new") {
+		t.Error("a replaced key was not checked at once")
+	}
+	e.contract.unreadable = errors.New("timeout")
+	e.run(time.Minute)
+	want(health.CheckUnknown, "timeout")
+	e.node.view.State = "stopped"
+	e.run(time.Minute)
+	want(health.CheckUnknown, errNotFollowing.Error())
+	e.wantSent()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"roundtable/cluster/control"
@@ -18,42 +19,49 @@ import (
 // finalizer sends actfinkey with the permission in [finalizer]. Its key stays in this process.
 type finalizer struct {
 	client *node.Client
-	by     tx.Permission
-	key    *k1.PrivateKey
+	cfg    config.Finalizer
+	key    atomic.Pointer[k1.PrivateKey]
 }
+
+var _ control.FinalizerChecker = (*finalizer)(nil)
 
 // OpenFinalizer reads the key; it returns nil if none is configured.
 func OpenFinalizer(c config.Finalizer, client *node.Client) (control.Finalizer, error) {
 	if c.KeyFile == "" {
 		return nil, nil
 	}
-	keys, err := gate.ReadKeys(c.KeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("manager: finalizer.key_file: %w", err)
+	f := &finalizer{client: client, cfg: c}
+	if err := f.readKey(); err != nil {
+		return nil, fmt.Errorf("manager: %w", err)
 	}
-	if len(keys) != 1 {
-		return nil, fmt.Errorf("manager: finalizer.key_file: %s has %d keys (hint: put only the key of %s@%s there)", c.KeyFile, len(keys), c.Account, c.Permission)
-	}
-	return &finalizer{client, tx.Permission{Actor: tx.Name(c.Account), Name: tx.Name(c.Permission)}, keys[0]}, nil
+	return f, nil
 }
 
-// actLifetime lets a transaction expire before the next one is signed, so that two are never valid at once.
+// readKey reads the key file. After an error the former key stays in use.
+func (f *finalizer) readKey() error {
+	keys, err := gate.ReadKeys(f.cfg.KeyFile)
+	if err != nil {
+		return fmt.Errorf("finalizer.key_file: %w", err)
+	}
+	if len(keys) != 1 {
+		return fmt.Errorf("finalizer.key_file: %s has %d keys (hint: put only the key of %s there)",
+			f.cfg.KeyFile, len(keys), f.permission())
+	}
+	f.key.Store(keys[0])
+	return nil
+}
+
+func (f *finalizer) permission() string { return f.cfg.Account + "@" + f.cfg.Permission }
+
+// Account returns finalizer.account.
+func (f *finalizer) Account() string { return f.cfg.Account }
+
+// actLifetime is short, so that a delayed transaction cannot undo a later decision.
 const actLifetime = 20 * time.Second
 
 // Activate sends one transaction.
 func (f *finalizer) Activate(ctx context.Context, key string) error {
-	info, err := f.client.Info(ctx)
-	if err != nil {
-		return err
-	}
-	var data tx.Packer
-	data.Name(f.by.Actor)
-	data.String(key)
-	packed, err := data.Bytes()
-	if err != nil {
-		return err
-	}
-	signed, err := tx.Sign(info, actLifetime, f.key, tx.Action{Account: "eosio", Name: "actfinkey", Auth: []tx.Permission{f.by}, Data: packed})
+	signed, err := f.sign(ctx, key)
 	if err != nil {
 		return err
 	}
@@ -61,29 +69,94 @@ func (f *finalizer) Activate(ctx context.Context, key string) error {
 	return f.explain(err)
 }
 
-// refusals are errors of the chain that an operator can resolve: a part of the text, and its meaning. %s is the permission.
-var refusals = []struct{ text, means string }{
-	{"not registered", "the chain has no such finalizer key of ours: register it with regfinkey"},
-	{"irrelevant authority", "%s is not linked to eosio::actfinkey: cleos set action permission"},
-	{"does not have signatures", "finalizer.key_file has not the key of %s"},
-	{"Failed to retrieve permission", "the chain has no permission %s"},
-	{"CPU time", "the account of %s has too little CPU"},
-	{"net usage", "the account of %s has too little NET"},
-}
-
-// explain translates the chain's error for an operator, briefly, because it is part of a report.
-func (f *finalizer) explain(err error) error {
-	var refused *node.APIError
-	if !errors.As(err, &refused) {
+// Rehearse lets the node execute that transaction without effect.
+func (f *finalizer) Rehearse(ctx context.Context, key string) error {
+	signed, err := f.sign(ctx, key)
+	if err != nil {
 		return err
 	}
-	if strings.Contains(refused.Message, "already active") {
+	return f.explain(f.client.ComputeTransaction(ctx, signed))
+}
+
+func (f *finalizer) sign(ctx context.Context, key string) (node.Transaction, error) {
+	info, err := f.client.Info(ctx)
+	if err != nil {
+		return node.Transaction{}, err
+	}
+	by := tx.Permission{Actor: tx.Name(f.cfg.Account), Name: tx.Name(f.cfg.Permission)}
+	var data tx.Packer
+	data.Name(by.Actor)
+	data.String(key)
+	packed, err := data.Bytes()
+	if err != nil {
+		return node.Transaction{}, err
+	}
+	action := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{by}, Data: packed}
+	return tx.Sign(info, actLifetime, f.key.Load(), action)
+}
+
+// systemAccount has the system contract.
+const systemAccount = "eosio"
+
+// setupError is a refusal that lasts until an operator acts. Its text is brief, because it is part of a report.
+type setupError string
+
+func (e setupError) Error() string { return string(e) }
+
+// What an operator has to correct. %s is the permission.
+const (
+	notLinked    = "%s is not linked to eosio::actfinkey: cleos set action permission"
+	wrongKey     = "finalizer.key_file does not have the key of %s"
+	noPermission = "the chain has no permission %s"
+	noAccount    = "the chain has no account for %s"
+	noCPU        = "the account of %s has too little CPU"
+	noNET        = "the account of %s has too little NET"
+)
+
+// refusals maps a part of the chain's error to its meaning.
+var refusals = []struct{ text, means string }{
+	{"irrelevant authority", notLinked},
+	{"does not have signatures", wrongKey},
+	{"non-existent permission", noPermission},
+	{"authorizing actor", noAccount},
+	{"account cpu limit", noCPU},
+	{"leeway_deadline_exception", noCPU},
+	{"greylist_cpu_usage_exceeded", noCPU},
+	{"tx_net_usage_exceeded", noNET},
+	{"greylist_net_usage_exceeded", noNET},
+}
+
+func (f *finalizer) problem(means string) setupError {
+	return setupError(fmt.Sprintf(means, f.permission()))
+}
+
+// explain translates the chain's error for an operator.
+func (f *finalizer) explain(err error) error {
+	refused, ok := errors.AsType[*node.APIError](err)
+	if !ok {
+		return err
+	}
+	text := refused.Name + " " + refused.Message
+	switch {
+	case strings.Contains(text, "already active"), errors.Is(err, node.ErrDuplicateTransaction):
 		return control.ErrActive
+	case strings.Contains(text, "not registered"):
+		return control.ErrUnregistered
 	}
 	for _, r := range refusals {
-		if strings.Contains(refused.Message, r.text) {
-			return errors.New(strings.ReplaceAll(r.means, "%s", string(f.by.Actor)+"@"+string(f.by.Name)))
+		if strings.Contains(text, r.text) {
+			return f.problem(r.means)
 		}
 	}
-	return fmt.Errorf("the chain refuses actfinkey: %s", refused.Message)
+	text = "the chain refuses actfinkey: " + strings.TrimPrefix(refused.Message, "assertion failure with message: ")
+	if strings.HasPrefix(refused.Name, "eosio_assert") || strings.HasSuffix(refused.Name, "list_exception") {
+		return setupError(text) // by the contract, or by the node's black and white lists
+	}
+	return errors.New(text)
+}
+
+// ReadVotes asks the node for the finalizers' votes; those in View may be some seconds old.
+func (n *Node) ReadVotes(ctx context.Context) (control.Votes, error) {
+	v, err := n.Monitor.ReadVotes(ctx)
+	return control.Votes(v), err
 }

@@ -74,7 +74,10 @@ func TestActivate(t *testing.T) {
 		"assertion failure with message: finalizer key was not registered: PUB_BLS_x":                                    "register it with regfinkey",
 		"assertion failure with message: finalizer has not registered any finalizer keys":                                "register it with regfinkey",
 		`action declares irrelevant authority '{"actor":"alice","permission":"finkey"}'; minimum authority is x`:         "alice@finkey is not linked",
-		`transaction declares authority '{"actor":"alice","permission":"finkey"}', but does not have signatures for it.`: "has not the key of alice@finkey",
+		`transaction declares authority '{"actor":"alice","permission":"finkey"}', but does not have signatures for it.`: "does not have the key of alice@finkey",
+
+		"action's authorizations include a non-existent permission: x":               "no permission alice@finkey",
+		"billed CPU time (180 us) is greater than ... reached account cpu limit 0us": "too little CPU",
 		"something else": "refuses actfinkey: something else",
 	} {
 		refusal = text

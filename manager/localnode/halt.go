@@ -15,7 +15,12 @@ type halt struct {
 	asked atomic.Uint64 // index of the entry that began the maintenance; 0: the node runs during a maintenance
 	held  atomic.Bool   // no process may start
 	wake  chan struct{}
+
+	before func(context.Context)
 }
+
+// BeforeHalt sets what is done before the node is stopped for a maintenance. Call it before FollowMaintenance.
+func (n *Node) BeforeHalt(f func(context.Context)) { n.halt.before = f }
 
 // Halt stops the node for the maintenance that an entry of the log began, as soon as production does not need it. It does not wait. The node
 // starts again when the maintenance ends, or with the manager.
@@ -35,17 +40,24 @@ type Duty struct {
 
 // FollowMaintenance stops and starts the node for Halt until ctx ends. view returns a channel that is closed at the next change.
 func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan struct{})) error {
-	for {
+	for prepared := false; ; {
 		asked := n.halt.asked.Load() // before the state, which has that entry then
 		duty, changed := view()
 		switch {
 		case asked == 0:
 		case !duty.Maintenance:
+			prepared = false
 			if n.halt.asked.CompareAndSwap(asked, 0) && n.halt.held.Swap(false) {
 				n.log.Info("the maintenance is over: starting the node")
 				n.OrderStart()
 			}
-		case !n.halt.held.Load() && !duty.Needed:
+		case n.halt.held.Load() || duty.Needed:
+			prepared = false
+		case !prepared && n.halt.before != nil:
+			prepared = true
+			n.halt.before(ctx)
+			continue // it took time, so the duty may have changed
+		default:
 			n.log.Info("stopping the node for a maintenance")
 			n.halt.held.Store(true)
 			n.orderStop()

@@ -1,0 +1,192 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// FinalizerChecker is a Finalizer that can tell, without changing the chain, whether Activate would succeed.
+type FinalizerChecker interface {
+	Finalizer
+	// Account returns the producer whose keys it activates.
+	Account() string
+	// Check returns those of the keys that are not registered for the account, and what else would make Activate fail.
+	// An error means that it could not tell.
+	Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error)
+	// Rehearse returns what Activate would.
+	Rehearse(ctx context.Context, key string) error
+}
+
+const (
+	checkEvery   = time.Hour        // while all is well
+	recheckEvery = 15 * time.Second // while something is wrong, so that a repair is soon noticed
+	checkRetry   = 3 * time.Second  // after a check without a result
+	checkOverdue = 30 * time.Second // from then on the result is unknown
+	currentHead  = 6                // slots: a node with an older head may not have the chain's present state
+)
+
+// finalizerSetup is what this member knows about its [finalizer] section. Safe for concurrent use.
+type finalizerSetup struct {
+	mu           sync.Mutex
+	result       string // health.CheckPassed and so on; "": none yet
+	problem      string
+	unregistered health.KeySet
+	doubted      bool // the chain has refused a transaction since the last check
+	repairs      int  // counts the checks that found less wrong than the one before
+}
+
+// doubt asks for a check, since the chain refused actfinkey. key is the one that it does not know, if that was the reason.
+func (f *finalizerSetup) doubt(key string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.doubted = true
+	if key != "" {
+		f.unregistered = f.unregistered.With(key)
+	}
+}
+
+// takeDoubt reports whether doubt was called since the last call.
+func (f *finalizerSetup) takeDoubt() (doubted bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	doubted, f.doubted = f.doubted, false
+	return doubted
+}
+
+func (f *finalizerSetup) repaired() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.repairs
+}
+
+// checked records the result of a check.
+func (f *finalizerSetup) checked(problem string, unregistered health.KeySet) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if problem == "" && (f.result == health.CheckFailed || len(unregistered) < len(f.unregistered)) {
+		f.repairs++
+	}
+	f.result, f.problem, f.unregistered = health.CheckPassed, problem, unregistered
+	if problem != "" {
+		f.result = health.CheckFailed
+	}
+}
+
+// unchecked records that a check is overdue. A failure stands until a check has seen its end.
+func (f *finalizerSetup) unchecked(why error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.result != health.CheckFailed {
+		f.result, f.problem = health.CheckUnknown, why.Error()
+	}
+}
+
+// read returns the part of a report that is about the setup.
+func (f *finalizerSetup) read() health.Finality {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return health.Finality{Check: f.result, Problem: cut(f.problem, 120), Unregistered: f.unregistered}
+}
+
+// unregistered returns the keys that the chain refuses, according to this member or, if it cannot tell, the others.
+func (m *Manager) unregistered(peers map[string]health.Peer) health.KeySet {
+	own := m.ballots.setup.read()
+	if own.Check == health.CheckPassed {
+		return own.Unregistered
+	}
+	for id, p := range peers {
+		if p.Alive && id != m.id {
+			own.Unregistered += p.Report.Finality.Unregistered
+		}
+	}
+	return own.Unregistered
+}
+
+// finalizerCheckController checks [finalizer] against the chain before it is needed: at the start, every hour, when the
+// members' keys change, and after a refusal.
+type finalizerCheckController struct {
+	*Manager
+	checker FinalizerChecker
+	keys    []string  // those of the last attempt
+	due     time.Time // when a new result is wanted
+	retry   time.Time // earliest time of the next attempt
+	logged  string
+}
+
+func (*finalizerCheckController) Name() string { return "finalizer check" }
+
+// Why a check cannot begin.
+var (
+	errNotFollowing = errors.New("its node does not follow the chain")
+	errNoRecord     = errors.New("the cluster does not have its finalizer keys yet")
+)
+
+// Reconcile makes a check if one is due.
+func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	now, n := c.now(), c.node.View()
+	var keys []string
+	for _, id := range s.MemberIDs() {
+		keys = append(keys, s.Members[id].Finalizers...)
+	}
+	if changed := c.ballots.setup.takeDoubt() || !slices.Equal(keys, c.keys); c.due.IsZero() || changed && now.Before(c.due) {
+		c.due = now
+	}
+	c.keys = keys
+	if now.Before(c.due) || now.Before(c.retry) {
+		return 0, nil
+	}
+	var err error
+	switch {
+	case n.State != "running" || n.Head.Slot+currentHead < c.slotNow():
+		err = errNotFollowing
+	case !slices.Equal(s.Members[c.id].Finalizers, n.Finalizers):
+		err = errNoRecord
+	default:
+		c.retry = now.Add(checkRetry)
+		err = c.check(ctx, s, now)
+	}
+	if err != nil && now.Sub(c.due) >= checkOverdue {
+		c.ballots.setup.unchecked(err)
+	}
+	return 0, nil
+}
+
+// check asks the chain, and records the result if there is one.
+func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	keys, problem, err := c.checker.Check(ctx, c.keys)
+	if err != nil {
+		return err
+	}
+	var unregistered health.KeySet
+	for _, key := range keys {
+		unregistered = unregistered.With(key)
+	}
+	c.ballots.setup.checked(problem, unregistered)
+	for _, id := range s.MemberIDs() {
+		own := s.Members[id].Finalizers
+		if problem == "" && len(own) > 0 && !slices.ContainsFunc(own, func(key string) bool { return !unregistered.Has(key) }) {
+			problem = "member " + id + " has no registered finalizer key"
+		}
+	}
+	c.due = now.Add(checkEvery)
+	if problem != "" {
+		c.due = now.Add(recheckEvery)
+	}
+	if problem != c.logged {
+		if c.logged = problem; problem != "" {
+			c.log.Warn("the check of [finalizer] failed", logkey.Reason, problem)
+		} else {
+			c.log.Info("the check of [finalizer] passed")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// A new finalizer policy takes effect only through finality, and finality may need the vote of the key that it replaces.
+// So the active key must move before its node stops: afterwards it may be too late.
+
+const (
+	// PassKeyTime bounds PassKey. A new key normally takes about three seconds to become active.
+	PassKeyTime = 10 * time.Second
+
+	passLook    = 200 * time.Millisecond // between two looks at the policy
+	passResend  = 4 * time.Second        // after an accepted transaction without effect
+	passRetry   = time.Second            // after a refused one
+	passRefused = 3                      // refusals after which this member sends no more
+	// passStands is how long finality must have stood still for waiting to be pointless: more than one missed window.
+	passStands = 8 * time.Second
+)
+
+// voteReader is a Node that can read the votes on demand; those in its view may be some seconds old.
+type voteReader interface {
+	ReadVotes(context.Context) (Votes, error)
+}
+
+// Why a key is not passed on.
+var (
+	errNoSender = errors.New("no [finalizer] section permits actfinkey")
+	errStands   = errors.New("no block becomes final, and a new key needs that")
+	errTooSlow  = errors.New("no other key became active in time")
+)
+
+// PassKey moves the active finalizer key away from a member whose node is about to stop, normally this one. It returns
+// when another member's key is irreversibly active, at once if the key is elsewhere or cannot move, and after PassKeyTime
+// at the latest. A failure is only logged, since it must not prevent the stop.
+func (m *Manager) PassKey(ctx context.Context, from string) {
+	if m.node == nil {
+		return
+	}
+	s, _ := m.cluster.View()
+	n := m.node.View()
+	p := &keyPass{Manager: m, from: from, keys: s.Members[from].Finalizers}
+	if from == m.id {
+		p.keys = n.Finalizers
+	}
+	if len(p.keys) == 0 || n.State != "running" || !n.Savanna || nearFork(s, n) {
+		return
+	}
+	if from == m.id {
+		m.ballots.passing.Add(1)
+		defer m.ballots.passing.Add(-1)
+		m.cluster.Publish(m.report(s))
+	}
+	ctx, cancel := context.WithTimeout(ctx, PassKeyTime)
+	defer cancel()
+	began := time.Now()
+	if err := p.run(ctx); err != nil {
+		m.log.Warn("the active finalizer key stays with a node that stops", logkey.Peer, from, logkey.Reason, err,
+			"hint", "the chain lacks our vote until that node is back or another key is active")
+	} else if p.needed {
+		m.log.Info("the active finalizer key was passed on", logkey.Peer, from, "after", time.Since(began).Round(time.Millisecond))
+	}
+}
+
+// nearFork reports whether a hard fork is about to stop the chain and all nodes at once.
+func nearFork(s *fsm.State, n NodeView) bool {
+	const blocks = uint32(PassKeyTime / (chain.SlotMillis * time.Millisecond))
+	o, ok := s.HardFork()
+	return ok && n.Head.Num+blocks >= o.Roll.Upgrade.AtBlock
+}
+
+// keyPass is one run of PassKey.
+type keyPass struct {
+	*Manager
+	from string
+	keys []string // of that member
+
+	needed  bool      // one of them was seen in a policy
+	sent    string    // the key of the last accepted transaction
+	next    time.Time // earliest time of the next one
+	refused int
+	err     error // the last refusal
+}
+
+func (p *keyPass) run(ctx context.Context) error {
+	v := p.votes(ctx)
+	if v.Key == "" && v.Next == "" {
+		return nil // we are not a finalizer
+	}
+	if !p.uses(v) && !p.proposed(ctx) {
+		return nil
+	}
+	if p.stopping.Load() {
+		Sleep(ctx, heardTime) // the others may be stopping, too
+	}
+	var final uint32 // a block in which the policy no longer has the member's key
+	for ; ctx.Err() == nil; Sleep(ctx, passLook) {
+		v, n := p.votes(ctx), p.node.View()
+		switch {
+		case p.uses(v):
+			p.needed, final = true, 0
+		case p.needed && final == 0:
+			final = n.Head.Num + 1 // the view may be a block behind
+		}
+		switch {
+		case final != 0 && n.LIB >= final:
+			return nil
+		case n.State != "running" || p.now().Sub(n.FinalAt) >= passStands:
+			return errStands
+		case p.uses(v) && (v.Next == "" || slices.Contains(p.keys, v.Next)):
+			if err := p.send(ctx, n); err != nil {
+				return err
+			}
+		}
+	}
+	if final != 0 {
+		return nil
+	}
+	return errors.Join(errTooSlow, p.err)
+}
+
+// uses reports whether the active or the pending policy has one of the member's keys.
+func (p *keyPass) uses(v Votes) bool {
+	return slices.Contains(p.keys, v.Key) || slices.Contains(p.keys, v.Next)
+}
+
+// proposed reports whether the contract has just activated one of the member's keys, which no policy shows yet.
+func (p *keyPass) proposed(ctx context.Context) bool {
+	checker, ok := p.finalizer.(FinalizerChecker)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return ok && slices.ContainsFunc(p.keys, func(key string) bool { return errors.Is(checker.Rehearse(ctx, key), ErrActive) })
+}
+
+// votes returns the newest votes that can be had.
+func (p *keyPass) votes(ctx context.Context) Votes {
+	if reader, ok := p.node.(voteReader); ok {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if v, err := reader.ReadVotes(ctx); err == nil {
+			return v
+		}
+	}
+	return p.node.View().Votes
+}
+
+// send activates a successor's key when that is due. An error means that nobody is going to.
+func (p *keyPass) send(ctx context.Context, n NodeView) error {
+	s, _ := p.cluster.View()
+	keys := p.successors(s, p.from, n.Head.Slot)
+	if len(keys) == 0 {
+		return errNoSuccessor
+	}
+	if p.finalizer == nil || p.refused >= passRefused {
+		// The holder sends it when this member's report says that its node stops.
+		holder := p.cluster.Peers()[s.Lease.Holder]
+		able := s.Lease.Open() && s.Lease.Holder != p.id && holder.Alive && holder.Report.Finality.Check == health.CheckPassed
+		if able && p.from == p.id {
+			return nil
+		}
+		return cmp.Or(p.err, errNoSender)
+	}
+	switch stays := slices.Contains(keys, p.sent); {
+	case p.now().Before(p.next) && (stays || p.sent == ""):
+		return nil
+	case stays:
+		keys = []string{p.sent}
+	}
+	p.sent, p.err = p.activate(ctx, keys, "member "+p.from+", whose key is active, stops")
+	p.next = p.now().Add(passResend)
+	if p.err != nil {
+		p.refused++
+		p.next = p.now().Add(passRetry)
+	}
+	return nil
+}
