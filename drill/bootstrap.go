@@ -26,8 +26,8 @@ const bootstrapTime = 60 * time.Second
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
 // bootstrap gives the chain of the sandbox its finalizers and producers. It asks the rest's node, which produces alone until then.
-func (s *Sandbox) bootstrap(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, bootstrapTime)
+func (s *Sandbox) bootstrap(parent context.Context) error {
+	ctx, cancel := context.WithTimeout(parent, bootstrapTime)
 	defer cancel()
 	first, others, err := s.features(ctx)
 	if err != nil {
@@ -56,7 +56,7 @@ func (s *Sandbox) bootstrap(ctx context.Context) error {
 	if err := Poll(ctx, 100*time.Millisecond, s.active("PREACTIVATE_FEATURE")); err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
-	for _, step := range []struct {
+	steps := []struct {
 		name    string
 		actions []tx.Action
 		done    func(context.Context) error
@@ -64,7 +64,11 @@ func (s *Sandbox) bootstrap(ctx context.Context) error {
 		{"protocol features", begin, s.active("SAVANNA")},
 		{"finalizers", finality, s.finalized},
 		{"producers", []tx.Action{producers}, s.scheduled(s.Schedule())},
-	} {
+	}
+	if s.opts.Contracts != "" {
+		steps = steps[:1]
+	}
+	for _, step := range steps {
 		// Not more often than once a block: nodeos shuts out accounts whose transactions fail. On a busy machine they run out of time.
 		err := Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error { return s.push(ctx, s.rest.Member, step.actions...) })
 		if err == nil {
@@ -73,6 +77,9 @@ func (s *Sandbox) bootstrap(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("drill: bootstrap: %s: %w", step.name, err)
 		}
+	}
+	if s.opts.Contracts != "" {
+		return s.bootSystemContract(parent)
 	}
 	return nil
 }

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
 )
 
-// finalizerKey is a BLS12-381 key with which a node votes for blocks, in the forms that nodeos reads. A chain for trying things out has
-// no use for a proof of possession.
+// finalizerKey is a BLS12-381 key with which a node votes for blocks, in the forms that nodeos reads.
 type finalizerKey struct {
 	secret string // PVT_BLS_...
 	public string // PUB_BLS_...
+	proof  string // SIG_BLS_...: the proof of possession that regfinkey asks for
 	point  []byte // the public key as set_finalizers takes it: x and y, 48 bytes each, little endian
 }
 
@@ -37,11 +37,22 @@ func finalizerKeyOf(scalar *bls12381.Scalar) (finalizerKey, error) {
 	slices.Reverse(secret)
 	var g bls12381.G1
 	g.ScalarMult(scalar, bls12381.G1Generator())
-	point := g.Bytes() // x and y, big endian
+	point := littleEndian(g.Bytes())
+	var hash, proof bls12381.G2
+	hash.Hash(point, []byte("BLS_POP_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_"))
+	proof.ScalarMult(scalar, &hash)
+	return finalizerKey{
+		secret: "PVT_BLS_" + summed(secret), public: "PUB_BLS_" + summed(point), point: point,
+		proof: "SIG_BLS_" + summed(littleEndian(proof.Bytes())),
+	}, nil
+}
+
+// littleEndian reverses the two big-endian coordinates of a point, in place.
+func littleEndian(point []byte) []byte {
 	half := len(point) / 2
 	slices.Reverse(point[:half])
 	slices.Reverse(point[half:])
-	return finalizerKey{secret: "PVT_BLS_" + summed(secret), public: "PUB_BLS_" + summed(point), point: point}, nil
+	return point
 }
 
 // summed is base64 of the data and the first 4 bytes of its RIPEMD-160.

@@ -95,6 +95,9 @@ func (s *Sandbox) Schedule() []string {
 	if s.rest != nil {
 		list = append(list, s.rest.names...)
 	}
+	if s.opts.Contracts != "" {
+		slices.Sort(list) // as the system contract does
+	}
 	return list
 }
 

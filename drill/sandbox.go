@@ -40,6 +40,10 @@ type Options struct {
 	Producers  int           // on the chain: 1 (default), or more of which one is ours and a node of the sandbox has the others
 	Savanna    bool          // the chain has instant finality, by votes; always so with several producers, or a wire, on a real nodeos
 	Outside    bool          // a node that is no member produces for the account, run by its operator's scripts; needs Secure and Producers
+
+	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a folder of its name.
+	// The chain then runs those. It needs a real nodeos and several Producers.
+	Contracts string
 }
 
 // Sandbox is a whole cluster on this machine, loopback only: managers as processes of their own, each with its node.
@@ -142,6 +146,9 @@ func NewSandbox(o Options) (*Sandbox, error) {
 
 // chooseChain settles what kind of chain it is.
 func (s *Sandbox) chooseChain() error {
+	if s.opts.Contracts != "" && (s.simulated() || s.opts.Producers < 2) {
+		return errors.New("drill: the system contract needs a real nodeos and several producers")
+	}
 	if s.simulated() {
 		return nil
 	}

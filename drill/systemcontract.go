@@ -1,0 +1,266 @@
+package drill
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"roundtable/node/k1"
+	"roundtable/node/tx"
+)
+
+// With Options.Contracts the chain runs the system contract of public chains instead of the sandbox's own: producers are
+// registered and elected, and a block is final only with the votes of more than two thirds of them.
+
+const (
+	tokenAccount = "eosio.token"
+	voterAccount = "voter"
+
+	// The token is SYS, with four decimals. The contract elects producers once 150 million are staked and have voted.
+	tokenSymbol = 4 | 'S'<<8 | 'Y'<<16 | 'S'<<24
+	tokenSupply = 1_000_000_000
+	voterStake  = 100_000_000 // for CPU, and again for NET
+
+	// systemBootTime bounds the bootstrap. The contract holds an election once a minute.
+	systemBootTime = 5 * time.Minute
+)
+
+// systemAccounts are those that the system contract expects.
+var systemAccounts = []tx.Name{
+	tokenAccount, "eosio.bpay", "eosio.vpay", "eosio.saving", "eosio.names", "eosio.ram", "eosio.ramfee", "eosio.stake",
+	"eosio.rex", "eosio.fees", "eosio.reserv",
+}
+
+// batch collects the actions of one transaction, and the first error.
+type batch struct {
+	actions []tx.Action
+	err     error
+}
+
+// call adds an action, authorized by the active permission of an account.
+func (s *batch) call(contract, action, by tx.Name, arguments func(*tx.Packer)) *batch {
+	var p tx.Packer
+	arguments(&p)
+	data, err := p.Bytes()
+	auth := []tx.Permission{{Actor: by, Name: "active"}}
+	return s.add(err, tx.Action{Account: contract, Name: action, Auth: auth, Data: data})
+}
+
+func (s *batch) add(err error, actions ...tx.Action) *batch {
+	s.actions, s.err = append(s.actions, actions...), errors.Join(s.err, err)
+	return s
+}
+
+// deploy adds the code and the ABI of a compiled contract: DIR/NAME/NAME.wasm and .abi.
+func (s *batch) deploy(account tx.Name, dir, name string) *batch {
+	code, err1 := os.ReadFile(filepath.Join(dir, name, name+".wasm"))
+	abi, err2 := packABI(filepath.Join(dir, name, name+".abi"))
+	return s.add(errors.Join(err1, err2)).call(systemAccount, "setcode", account, func(p *tx.Packer) {
+		p.Name(account)
+		p.Uint16(0) // type and version of the virtual machine
+		p.Blob(code)
+	}).call(systemAccount, "setabi", account, func(p *tx.Packer) {
+		p.Name(account)
+		p.Blob(abi)
+	})
+}
+
+func packTokens(p *tx.Packer, whole uint64) {
+	p.Uint64(whole * 10_000)
+	p.Uint64(tokenSymbol)
+}
+
+// bootSystemContract deploys the contracts, elects the producers and switches to instant finality. The switch needs our
+// producer's blocks and votes, so it completes only after the members have started.
+func (s *Sandbox) bootSystemContract(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, systemBootTime)
+	defer cancel()
+	accounts := new(batch)
+	for _, name := range append([]tx.Name{voterAccount}, systemAccounts...) {
+		account, err := newAccount(name, s.genesisKey().Public())
+		accounts.add(err, account)
+	}
+	type step struct {
+		name string
+		*batch
+	}
+	steps := []step{
+		{"accounts", accounts},
+		{"token contract", new(batch).deploy(tokenAccount, s.opts.Contracts, "eosio.token")},
+		{"tokens", issueTokens()},
+		{"system contract", new(batch).deploy(systemAccount, s.opts.Contracts, "eosio.system")},
+		{"stake", stakeTokens()},
+		{"election", s.election()},
+	}
+	for _, m := range s.finalizers() { // the first key that an account registers is its active one
+		steps = append(steps, step{"finalizer key of " + m.ID, registerFinalizer(finalizer{s.Producer, m.finalizer})})
+	}
+	for _, f := range s.rest.finalizers[:len(s.rest.names)] {
+		steps = append(steps, step{"finalizer key of " + f.description, registerFinalizer(f)})
+	}
+	permission, err := s.permitActivation()
+	steps = append(steps, step{"permission", new(batch).add(err, permission...)},
+		step{"instant finality", new(batch).call(systemAccount, "switchtosvnn", systemAccount, func(*tx.Packer) {})})
+	for _, step := range steps {
+		err := step.err
+		if err == nil {
+			err = s.Transact(ctx, step.actions...)
+		}
+		if err != nil {
+			return fmt.Errorf("drill: bootstrap: %s: %w", step.name, err)
+		}
+	}
+	return nil
+}
+
+func issueTokens() *batch {
+	return new(batch).call(tokenAccount, "create", tokenAccount, func(p *tx.Packer) {
+		p.Name(systemAccount)
+		packTokens(p, 10*tokenSupply) // the rest is for the producers' pay
+	}).call(tokenAccount, "issue", systemAccount, func(p *tx.Packer) {
+		p.Name(systemAccount)
+		packTokens(p, tokenSupply)
+		p.String("")
+	})
+}
+
+// stakeTokens initializes the system contract and gives the voter its weight.
+func stakeTokens() *batch {
+	return new(batch).call(systemAccount, "init", systemAccount, func(p *tx.Packer) {
+		p.Len(0) // the version
+		p.Uint64(tokenSymbol)
+	}).call(systemAccount, "buyram", systemAccount, func(p *tx.Packer) {
+		p.Name(systemAccount)
+		p.Name(voterAccount)
+		packTokens(p, 1000)
+	}).call(systemAccount, "delegatebw", systemAccount, func(p *tx.Packer) {
+		p.Name(systemAccount)
+		p.Name(voterAccount)
+		packTokens(p, voterStake)
+		packTokens(p, voterStake)
+		p.Uint8(1) // the stake becomes the voter's own
+	})
+}
+
+// election registers the producers and votes for all of them.
+func (s *Sandbox) election() *batch {
+	election := new(batch)
+	for _, name := range s.Schedule() {
+		registerProducer(election, tx.Name(name), s.keyOf(name))
+	}
+	return election.call(systemAccount, "voteproducer", voterAccount, func(p *tx.Packer) {
+		p.Name(voterAccount)
+		p.Uint64(0) // no proxy
+		p.Len(len(s.Schedule()))
+		for _, name := range s.Schedule() {
+			p.Name(tx.Name(name))
+		}
+	})
+}
+
+func registerProducer(s *batch, name tx.Name, key k1.PublicKey) *batch {
+	return s.call(systemAccount, "regproducer", name, func(p *tx.Packer) {
+		p.Name(name)
+		p.Key(key)
+		p.String("") // URL
+		p.Uint16(0)  // location
+	})
+}
+
+func registerFinalizer(f finalizer) *batch {
+	return new(batch).call(systemAccount, "regfinkey", tx.Name(f.description), func(p *tx.Packer) {
+		p.Name(tx.Name(f.description))
+		p.String(f.key.public)
+		p.String(f.key.proof)
+	})
+}
+
+// RegisterProducer sends regproducer with another signing key for our producer. It needs Options.Contracts.
+func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error {
+	register := registerProducer(new(batch), tx.Name(s.Producer), key)
+	if register.err != nil {
+		return register.err
+	}
+	return s.Transact(ctx, register.actions...)
+}
+
+// Transact sends a transaction to the rest of a real chain until it is accepted or ctx ends: on a busy machine
+// transactions run out of time. It is signed with the key that controls every account.
+func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
+	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error { return s.push(ctx, s.rest.Member, actions...) })
+}
+
+// packABI reads an ABI in JSON and returns it as setabi takes it, without its Ricardian texts and result types.
+func packABI(file string) ([]byte, error) {
+	var abi struct {
+		Version string
+		Types   []struct {
+			Name string `json:"new_type_name"`
+			Type string
+		}
+		Structs []struct {
+			Name, Base string
+			Fields     []struct{ Name, Type string }
+		}
+		Actions []struct{ Name, Type string }
+		Tables  []struct {
+			Name, Type string
+			Index      string `json:"index_type"`
+		}
+		Variants []struct {
+			Name  string
+			Types []string
+		}
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &abi); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	var p tx.Packer
+	p.String(abi.Version)
+	p.Len(len(abi.Types))
+	for _, t := range abi.Types {
+		p.String(t.Name)
+		p.String(t.Type)
+	}
+	p.Len(len(abi.Structs))
+	for _, s := range abi.Structs {
+		p.String(s.Name)
+		p.String(s.Base)
+		p.Len(len(s.Fields))
+		for _, f := range s.Fields {
+			p.String(f.Name)
+			p.String(f.Type)
+		}
+	}
+	p.Len(len(abi.Actions))
+	for _, a := range abi.Actions {
+		p.Name(tx.Name(a.Name))
+		p.String(a.Type)
+		p.String("") // Ricardian contract
+	}
+	p.Len(len(abi.Tables))
+	for _, t := range abi.Tables {
+		p.Name(tx.Name(t.Name))
+		p.String(t.Index)
+		p.Raw([]byte{0, 0}) // no key names, no key types
+		p.String(t.Type)
+	}
+	p.Raw([]byte{0, 0, 0}) // no Ricardian clauses, error messages or extensions
+	p.Len(len(abi.Variants))
+	for _, v := range abi.Variants {
+		p.String(v.Name)
+		p.Len(len(v.Types))
+		for _, t := range v.Types {
+			p.String(t)
+		}
+	}
+	return p.Bytes()
+}
