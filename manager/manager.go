@@ -19,6 +19,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -89,6 +90,15 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 		m.log.Error("this process must not go on", "err", err)
 		return fmt.Errorf("%w: %w", errFatal, err)
 	}
+}
+
+// problems returns what is wrong with this member's configuration, for its reports.
+func (m *manager) problems() health.Problems {
+	p := health.ConfigInvalid.If(m.reload.invalid.Load()) | health.BackupFileMissing.If(m.reload.lacking.Load())
+	if m.local != nil {
+		p |= m.local.update.Problems()
+	}
+	return p
 }
 
 var errFatal = errors.New("manager: fatal")
@@ -184,7 +194,7 @@ func (m *manager) open(ctx context.Context) error {
 		conf.Hold = holdFile(os.Getenv(EnvHold))
 	}
 	m.announcer = m.newAnnouncer()
-	conf.Told, conf.ConfigOK = m.announcer.Told, m.reload.ok.Load
+	conf.Told, conf.ConfigOK, conf.Problems = m.announcer.Told, m.reload.ok.Load, m.problems
 	conf.First = fsm.Cluster{Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots)}
 	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
 	if !c.Manager.Witness {
