@@ -46,6 +46,9 @@ const (
 	notScheduled    code = "not_scheduled"
 	slotsMissed     code = "slots_missed"
 	slotsUncounted  code = "slots_not_counted"
+	keyMissing      code = "signing_key_missing"
+	keyRetained     code = "signing_key_retained"
+	keyFileProblem  code = "key_file_problem"
 	weakFence       code = "weak_fence"
 	certificateEnds code = "certificate_ends"
 	configFailed    code = "configuration_failed"
@@ -103,6 +106,9 @@ var kinds = map[code]kind{
 	notScheduled:    {Warning, 0, "troubleshooting.md#missed-slots", "roundtable round"},
 	slotsMissed:     {Warning, 0, "troubleshooting.md#missed-slots", "roundtable round"},
 	slotsUncounted:  {Warning, 0, "monitoring.md#alert-slotsnotcounted", "roundtable round"},
+	keyMissing:      {Warning, 0, "security.md#producer-key", ""},
+	keyRetained:     {Warning, 0, "security.md#producer-key", ""},
+	keyFileProblem:  {Warning, 0, "security.md#producer-key", ""},
 	weakFence:       {Warning, 0, "troubleshooting.md#replace-a-member", ""},
 	certificateEnds: {Warning, 0, "security.md#certificates", ""},
 	configFailed:    {Warning, 0, "operate.md#change-nodeos-configuration", "roundtable history --kind operation"},

@@ -1207,6 +1207,32 @@ components:
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
         backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
+        signing: {$ref: "#/components/schemas/Signing"}
+    Signing:
+      type: object
+      description: The block signing keys that the chain wants for your producers, and the members that have them.
+      required: [known, keys]
+      properties:
+        known: {type: boolean, description: "False while no node can tell what the chain wants; an empty `wanted_by` then means nothing"}
+        keys: {type: array, items: {$ref: "#/components/schemas/SigningKey"}}
+        last_refusal: {$ref: "#/components/schemas/GateRefusal"}
+    SigningKey:
+      type: object
+      required: [key, wanted_by, ready, members]
+      properties:
+        key: {type: string, description: "Public key; abbreviated with `...` if the responding member knows it only from the others"}
+        wanted_by: {type: array, items: {type: string}, description: "Any of `active`, `pending`, `proposed` (schedules) and `registered` (with the system contract)"}
+        ready: {type: boolean, description: Every member with a node can sign with it}
+        members: {type: object, additionalProperties: {type: string}, description: "By member: `ready`, `retained`, `needs_restart`, `missing` or `unknown`"}
+    GateRefusal:
+      type: object
+      description: The newest signature that a member's gate refused within the last hour.
+      required: [member, reason, detail, at]
+      properties:
+        member: {type: string}
+        reason: {type: string, description: "Such as `signer_error`"}
+        detail: {type: string}
+        at: {type: string}
     Lease:
       type: object
       description: "Only the holder's node may sign slots `first` through `last`."
@@ -1354,6 +1380,9 @@ components:
         | `members_without_vote` | warning | members that should vote do not |
         | `removed_member_runs` | warning | a removed member is still running |
         | `not_scheduled` | warning | a producer left the schedule; info if unscheduled for the past day |
+        | `signing_key_missing` | warning | a member cannot sign with a key that the chain will want; critical if none can and it is in a schedule |
+        | `signing_key_retained` | warning | a key was removed from a key file, and is kept while the chain may need it |
+        | `key_file_problem` | warning | a key file cannot be reloaded, or the copy of a retained key cannot be saved |
         | `slots_missed` | warning | in the last hour; critical above 24 in ten minutes, info after 15 minutes without a miss |
         | `slots_not_counted` | warning | a window has passed, and neither the cluster nor this member could count it |
         | `weak_fence` | warning | a member has no signing gate |

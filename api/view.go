@@ -30,6 +30,8 @@ type Overview struct {
 	Operations  []Operation `json:"operations"` // those running
 
 	Backups []BackupStanding `json:"backups"` // by repository and kind
+
+	Signing *Signing `json:"signing,omitempty"` // absent in the answer of an older manager
 }
 
 // The severities of an alert.

@@ -46,7 +46,7 @@ var siblings = map[string][]string{
 	"attach":                     {"chain", "durable", "textfile", "node", "node/gate", "node/k1", "node/options", "node/running"},
 	"drill/replay":               {"fsm"},
 	// The packages for updates and backups do not know each other: manager connects them.
-	"manager/localnode":  {"chain", "clock", "config", "logkey", "cluster/control", "node", "node/options", "node/gate", "node/k1", "node/tx"},
+	"manager/localnode":  {"chain", "durable", "cluster/health", "clock", "config", "logkey", "cluster/control", "node", "node/options", "node/gate", "node/k1", "node/tx"},
 	"manager/nodeupdate": {"chain", "clock", "config", "logkey", "notify", "durable", "textfile", "watch", "kube", "fsm", "cluster/control/operations", "manager/localnode", "node", "node/versions"},
 	"manager/announce":   {"config", "logkey", "meter", "fsm", "api", "cluster/health", "node"},
 	"manager/nodebackup": {"chain", "config", "logkey", "durable", "download", "inflate", "fsm", "cluster/control/operations", "manager/localnode", "node", "backup", "backup/store", "backup/worker"},

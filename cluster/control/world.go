@@ -71,6 +71,8 @@ type NodeView struct {
 	Unseen    chain.Slot
 	Connected []string // connected peers, configured or not; nil: unknown
 	Behind    uint32   // blocks that its p2p peers have and it does not
+
+	Signing health.Signing // its keys and its gate's last refusal, for reports
 }
 
 // Votes shows how our finalizer and the others vote, according to the node's chain.

@@ -55,6 +55,8 @@ type Report struct {
 
 	Watch Watch `json:"wd,omitzero"`
 
+	Signing Signing `json:"sk,omitzero"`
+
 	// ConfigOK is set if its config.toml is valid and the files that it names are usable.
 	ConfigOK bool     `json:"ok,omitempty"`
 	Problems Problems `json:"pr,omitempty"`

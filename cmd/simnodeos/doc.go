@@ -9,7 +9,8 @@
 //	                           the signature is there and before the block is sent; node is the agent-name
 //	--sim-schedule N|A,B,...   1 to 21 producers: 1 is "eosio", N > 1 is prodaaaa, prodbbbb, ...; or names. The same on all nodes
 //	--sim-schedule-file FILE   changes of the schedule, read every 50 ms: lines "SLOT A,B,...", in force from that slot on, which must not have
-//	                           come yet. The same file on all nodes
+//	                           come yet. B=PUB[+PUB] changes a producer's keys. A change is pending for a round. The same file on all nodes
+//	--sim-start-line FORM      the log line that announces a block: leap5 (without the slot) or none
 //	--sim-keys NAME=PUB[+PUB]  block signing keys of one producer, any one suffices (default: the genesis key); repeatable; the same on all nodes
 //	--sim-lib-lag N            with one producer: irreversible is head - N, not head - 1. One producer alone makes its own blocks
 //	                           irreversible at once: cut off, it would part from the others for good

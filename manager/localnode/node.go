@@ -42,6 +42,7 @@ type Node struct {
 	passed chan chain.Block // the newest head that the node did not apply, for identify
 	open   atomic.Int64     // the newest start of the process after which it listened for peers
 
+	signing signingKeys
 	halt    halt
 	program atomic.Pointer[node.Program] // of the last start
 
@@ -146,6 +147,7 @@ func (n *Node) Supervise(s Start) (err error) {
 		OnBlock: func(info node.BlockInfo) {
 			b := info.Block()
 			n.saw(b)
+			n.Gate.Applied(b.Slot)
 			if err := n.Gate.Confirm(b, info.Signature); err != nil {
 				n.Mismatch(b, info.Producer, err.Error())
 			} else {

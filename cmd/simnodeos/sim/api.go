@@ -62,7 +62,7 @@ func (n *Node) endpoints() map[string]handler {
 	set("/v1/chain/get_block_header", requiredParams, onMain(n.getBlockHeader))
 	set("/v1/chain/get_block_header_state", requiredParams, onMain(n.getBlockHeaderState))
 	set("/v1/chain/get_producer_schedule", noParams, onMain(func([]byte) response {
-		return ok200(`{"active":` + n.chain.sched.json(n.chain.head.block.Slot) + `,"pending":{"version":0,"producers":[]},"proposed":null}`)
+		return ok200(`{"active":` + n.chain.sched.json(n.chain.head.block.Slot) + `,"pending":` + n.chain.sched.pendingJSON(n.chain.head.block.Slot) + `,"proposed":null}`)
 	}))
 	set("/v1/chain/get_finalizer_info", noParams, onMain(n.finalizerInfo))
 	set("/v1/chain/get_producers", requiredParams, onMain(n.getProducers))
