@@ -183,6 +183,7 @@ func TestFollow(t *testing.T) {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	f.on("GET /cluster/operations", []any{doneOperation()})
+	f.on("GET /cluster/config", api.ClusterConfig{Rollout: &api.Rollout{State: "applied"}})
 	if code, out, _ := command("operations", "-f", "--server", f.URL); code != exitDone || out != "no operation is under way\n" {
 		t.Errorf("exit %d: %s", code, out)
 	}

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"roundtable/api"
@@ -110,7 +112,7 @@ func (a *app) followRollout(ctx context.Context, list []api.Operation) (followed
 	switch r := c.Rollout; {
 	case r == nil:
 		return false, nil
-	case r.Discarded != "" && endsWithRollout(list):
+	case endsWith(list, r.Discarded):
 		return true, a.rolloutFailure(ctx, r.Discarded, overlayRestored)
 	case r.State == operations.RolloutApplied:
 		return false, nil
@@ -125,13 +127,15 @@ func (a *app) followRollout(ctx context.Context, list []api.Operation) (followed
 	return false, nil // no node needed a restart
 }
 
-// endsWithRollout reports whether the newest operation is a rollout, not counting the handoffs within operations.
-func endsWithRollout(list []api.Operation) bool {
-	var newest api.Operation
-	for _, o := range list {
-		if o.Parent == "" && (len(o.ID) > len(newest.ID) || len(o.ID) == len(newest.ID) && o.ID > newest.ID) {
-			newest = o
-		}
+// endsWith reports whether a failed rollout is the newest operation, apart from its handoffs and from the rollout that
+// brings the members it had finished back to the previous overlay.
+func endsWith(list []api.Operation, id string) bool {
+	i := slices.IndexFunc(list, func(o api.Operation) bool { return o.ID == id })
+	if i < 0 {
+		return false
 	}
-	return newest.Kind == fsm.KindRollout
+	later := slices.DeleteFunc(slices.Clone(list), func(o api.Operation) bool {
+		return o.Parent != "" || cmp.Or(cmp.Compare(len(o.ID), len(id)), cmp.Compare(o.ID, id)) <= 0
+	})
+	return len(later) == 0 || len(later) == 1 && later[0].Kind == fsm.KindRollout && len(list[i].Done) > 0
 }

@@ -109,9 +109,10 @@ func (r *Runner) linkForUpgrade(path string, order operations.UpgradeSnapshot) (
 		return "", err
 	}
 	var stale []string
-	for _, name := range names(dir) {
-		if !order.Existing && name != filepath.Base(link) {
-			stale = append(stale, filepath.Join(dir, name))
+	files, _ := os.ReadDir(dir) // what cannot be listed stays
+	for _, f := range files {
+		if ours, _ := filepath.Match("snapshot-*.bin", f.Name()); ours && !order.Existing && f.Name() != filepath.Base(link) {
+			stale = append(stale, filepath.Join(dir, f.Name()))
 		}
 	}
 	others := slices.DeleteFunc(r.upgradeFolders(), func(other string) bool {

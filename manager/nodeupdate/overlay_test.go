@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
+	"roundtable/test/noderig"
 )
 
 // TestCheckOverlay: valid lines pass; invalid ones and those without effect are refused with the reason.
@@ -27,5 +28,21 @@ func TestCheckOverlay(t *testing.T) {
 		if !errors.As(err, &r) || r.Rule != fsm.ErrConfig.Rule || !strings.Contains(r.Message, want) || strings.Contains(r.Message, "PVT_") || strings.Contains(r.Message, "5Jx") {
 			t.Errorf("%q: %v, want %q", lines, err, want)
 		}
+	}
+}
+
+// TestRejectedOverlayIsNotReported: a member that cannot build its configuration must not look as if it had the overlay.
+func TestRejectedOverlayIsNotReported(t *testing.T) {
+	r := newRig(t)
+	h := noderig.Must[*Updater](t)(r.openHome())
+	s := clusterSays("max-clients = 7\n", "")
+	h.follow(s)
+	r.Template("no setting\n")
+	if h.checkDisk(); h.View().Overlaid != 0 {
+		t.Errorf("with a broken template: %+v", h.View())
+	}
+	r.Template("")
+	if h.checkDisk(); h.View().Overlaid != s.Cluster.Overlaid || h.View().Offers == "" {
+		t.Errorf("with a good one: %+v", h.View())
 	}
 }

@@ -21,6 +21,8 @@ const (
 	deafVersion   = "v4-deaf"   // runs, but never receives a block
 	noVersion     = "v5-absent" // cannot be staged
 	unevenVersion = "v6-not-m1" // exits at once on one of the members
+	otherFormat   = "v7-format" // cannot read the others' state, nor they its
+	otherUneven   = "v8-format-not-m1"
 )
 
 // badConfig is a configuration with which no version starts.
@@ -33,6 +35,12 @@ type homeDisk struct {
 	config  string // the node's configuration
 	offers  string // the configuration on disk
 	staged  map[string]bool
+
+	// Formats of the state (rolling_snapshot_test.go).
+
+	formatted bool     // the state has otherFormat's format
+	snapshots []uint32 // blocks of the snapshots taken for upgrades
+	diskFull  bool     // no snapshot can be taken
 
 	// Left by operations on backups (vault_test.go).
 
@@ -200,7 +208,7 @@ func (h *home) boot() bool {
 	runs, conf := h.runs, h.config
 	h.mu.Unlock()
 	h.disk.mu.Lock()
-	dirty := h.disk.dirty
+	dirty := h.disk.dirty || !h.disk.load(runs)
 	h.disk.mu.Unlock()
 	if dirty || runs == brokenVersion || conf == badConfig || strings.HasSuffix(runs, "-not-"+h.node.id) {
 		return false

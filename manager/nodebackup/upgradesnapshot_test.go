@@ -1,0 +1,79 @@
+package nodebackup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/cluster/control/operations"
+	"roundtable/test/noderig"
+)
+
+// TestUpgradeAndWayBack: a version that cannot read the state starts from the snapshot taken before the switch. That
+// snapshot outlasts the retention, and brings the old version back when it can read none of the newer ones.
+func TestUpgradeAndWayBack(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	r.updater.KeepSnapshot = r.runner.KeepForUpgrade
+	r.VersionFolder("v2.0.0", `exec "`+r.Bin+`" --sim-version v2.0.0 --sim-build other "$@"`, "")
+	r.head(5)
+	ctx := t.Context()
+	if what, err := r.updater.SnapshotBefore(ctx, "v2.0.0"); err != nil || !strings.Contains(what, "kept for the way back") {
+		t.Fatal(what, err)
+	}
+	if err := r.updater.Become(ctx, "v2.0.0", "", quiet); err != nil {
+		t.Fatal(err)
+	}
+	r.Produce()
+	for range r.Cfg.Node.SnapshotKeep + 1 {
+		noderig.Must[string](t)(r.updater.SnapshotBefore(ctx, "genesis"))
+	}
+	kept := noderig.Must[[]string](t)(filepath.Glob(filepath.Join(r.runner.upgradeFolder(), "*", "*")))
+	if len(kept) != 2 || filepath.Base(filepath.Dir(kept[0])) != "genesis" {
+		t.Fatalf("kept are %q, want one of each version", kept)
+	}
+	for _, f := range r.runner.localSnapshots() {
+		if filepath.Base(f.Path) == filepath.Base(kept[0]) {
+			t.Fatal("the retention has not reached the first snapshot")
+		}
+		if err := os.WriteFile(f.Path, []byte("a format of the future"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := noderig.Must[[]uint32](t)(r.blockNums())
+	if err := r.updater.Become(ctx, "genesis", "", quiet); err != nil {
+		t.Fatal(err, r.Said())
+	}
+	if after := noderig.Must[[]uint32](t)(r.blockNums()); after[0] != before[0] || after[1] < before[1] {
+		t.Errorf("it had the blocks %v, and has %v", before, after)
+	}
+}
+
+// blockNums returns the first and the last block of the node's log.
+func (r *rig) blockNums() ([]uint32, error) {
+	c, err := r.runner.holds()
+	return []uint32{c.First, c.Last}, err
+}
+
+// TestUpgradeSnapshotsExpire with their versions, but never those of the two versions of a switch.
+func TestUpgradeSnapshotsExpire(t *testing.T) {
+	r := newRig(t)
+	r.Cfg.Upgrade.Keep = 1
+	runner := r.filed()
+	file := r.File("snapshot-1.bin", "state")
+	for i, step := range []struct{ from, to, left string }{
+		{"a", "b", "a"}, {"b", "c", "a b"}, {"c", "a", "a b c"}, {"a", "d", "a c"},
+	} {
+		link := noderig.Must[string](t)(runner.linkForUpgrade(file, operations.UpgradeSnapshot{From: step.from, To: step.to}))
+		at := time.Unix(int64(i), 0)
+		if err := os.Chtimes(filepath.Dir(link), at, at); err != nil {
+			t.Fatal(err)
+		}
+		if got := names(runner.upgradeFolder()); !slices.Equal(got, strings.Fields(step.left)) {
+			t.Errorf("from %s to %s: %q are left, want %s", step.from, step.to, got, step.left)
+		}
+	}
+}
