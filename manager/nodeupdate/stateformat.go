@@ -90,15 +90,16 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, er
 // trialFolder creates an empty folder for a trial, and removes those that this member left behind when it was killed.
 func (u *Updater) trialFolder() (string, error) {
 	c := u.Config()
+	scratch := cmp.Or(c.Backup.Scratch, c.Manager.Home)
 	prefix := fmt.Sprintf("roundtable-format-%d-%s@", os.Getuid(), c.Manager.ID)
-	stale, _ := filepath.Glob(filepath.Join(c.Backup.Scratch, prefix+"*")) // with a bad pattern they stay
+	stale, _ := filepath.Glob(filepath.Join(scratch, prefix+"*")) // with a bad pattern they stay
 	for _, dir := range stale {
 		u.dropTrial(dir)
 	}
-	if err := os.MkdirAll(c.Backup.Scratch, 0o755); err != nil {
+	if err := os.MkdirAll(scratch, 0o755); err != nil {
 		return "", err
 	}
-	return os.MkdirTemp(c.Backup.Scratch, prefix)
+	return os.MkdirTemp(scratch, prefix)
 }
 
 func (u *Updater) dropTrial(dir string) {
