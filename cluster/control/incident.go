@@ -100,7 +100,7 @@ func (*incidentController) Name() string { return "incidents" }
 
 // Reconcile proposes at most one line.
 func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now, why := c.now(), c.Withheld()
+	now, why := c.now(), c.refusedSlot()
 	leader, _ := c.cluster.Leader()
 	c.incidents.see(leader, now)
 	switch {
