@@ -152,6 +152,8 @@ func azureRefusal(err error) (verdict, bool) {
 		return verdict{code: Credentials}, strings.Contains(err.Error(), "DefaultAzureCredential")
 	case failed.RawResponse == nil && azureOffline.MatchString(failed.Error()):
 		return verdict{code: Unreachable, temporary: true}, true
+	case failed.RawResponse == nil && interrupted.MatchString(failed.Error()):
+		return verdict{code: Lost, temporary: true}, true
 	case failed.RawResponse == nil:
 		return verdict{code: Credentials}, true
 	}

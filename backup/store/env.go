@@ -1,8 +1,6 @@
 package store
 
 import (
-	"bufio"
-	"bytes"
 	"errors"
 	"io"
 	"io/fs"
@@ -21,9 +19,8 @@ const maxEnv = 64 << 10
 // envNames are the variables that a credentials file may contain: those of the clouds' libraries.
 var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_CERT)_[A-Z0-9_]+$`)
 
-// ReadEnv reads a credentials file for Options.Env, one NAME=value per line. Empty lines and lines that begin with # are ignored; "export "
-// before the name and quotes around the value are allowed. The file must belong to the process's user or root and be readable only by its
-// owner. Errors never contain a value.
+// ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and export.
+// The file must belong to the process's user or root and be readable only by its owner. Errors never contain a value.
 func ReadEnv(path string) ([]string, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe must not block
 	if err != nil {
@@ -56,41 +53,6 @@ func ReadEnv(path string) ([]string, error) {
 		return nil, problem(BadEnv, err, "%s, line %d", path, line)
 	}
 	return env, nil
-}
-
-// parseEnv parses the text for ReadEnv. For an error it returns the line number.
-func parseEnv(data []byte) (env []string, line int, err error) {
-	if len(data) > maxEnv {
-		return nil, 1, errors.New("it is too long for a file of credentials")
-	}
-	lines := bufio.NewScanner(bytes.NewReader(data))
-	lines.Buffer(nil, maxEnv+1)
-	for lines.Scan() {
-		line++
-		text := strings.TrimSpace(lines.Text())
-		if text == "" || strings.HasPrefix(text, "#") {
-			continue
-		}
-		name, value, ok := strings.Cut(strings.TrimPrefix(text, "export "), "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if !ok {
-			return nil, line, errors.New("it is not NAME=value")
-		}
-		if !envNames.MatchString(name) {
-			return nil, line, errors.New("the name is none that a cloud's library knows: AWS_..., GOOGLE_..., AZURE_..., STORAGE_EMULATOR_HOST, SSL_CERT_FILE")
-		}
-		if n := len(value); n >= 2 && (value[0] == '"' || value[0] == '\'') {
-			if value[n-1] != value[0] {
-				return nil, line, errors.New("the quote does not end")
-			}
-			value = value[1 : n-1]
-		}
-		if strings.ContainsRune(value, 0) {
-			return nil, line, errors.New("there is a zero byte in it")
-		}
-		env = append(env, name+"="+value)
-	}
-	return env, line, lines.Err()
 }
 
 // environment looks up variables: those of the list, otherwise the process's own. The list stays here: the process's environment is also that of

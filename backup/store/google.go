@@ -85,6 +85,9 @@ func (e *tokenError) know() verdict {
 		}
 		return v
 	}
+	if interrupted.MatchString(e.Error()) {
+		return verdict{code: Lost, temporary: true}
+	}
 	switch found := tokenStatus.FindStringSubmatch(e.Error()); {
 	case found == nil:
 	case found[1] == "":

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -17,6 +18,9 @@ import (
 
 // Maximum difference between the clocks: S3 and Azure refuse requests after 15 min, Google after 5 to 10.
 const maxSkew = 4 * time.Minute
+
+// interrupted matches errors whose types net/http does not export: a reset HTTP/2 stream, a GOAWAY, a closed connection.
+var interrupted = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
 
 // network interprets errors below HTTP; ok is false for others.
 func network(err error) (v verdict, ok bool) {
@@ -39,7 +43,7 @@ func network(err error) (v verdict, ok bool) {
 		return verdict{code: Lost, temporary: true}, true
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
 		return verdict{code: Stalled, temporary: true}, true
-	case strings.Contains(err.Error(), "server closed idle connection"), strings.Contains(err.Error(), "http2: "):
+	case interrupted.MatchString(err.Error()):
 		return verdict{code: Lost, temporary: true}, true
 	}
 	return verdict{}, false

@@ -1,0 +1,175 @@
+package store
+
+import (
+	"errors"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// A credentials file is read as a shell reads assignments, but nothing in it is ever run. Beyond that, blanks around
+// the = are allowed, and ; & | < > ( ) within a value are text: connection strings and signatures are full of them.
+
+var (
+	// skipped is what may stand before or between assignments.
+	skipped = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
+	// assigned is a name with its =, if it has one.
+	assigned = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[ \t]*(=)|[ \t;\n]|$)`)
+	// nextStatement follows a value.
+	nextStatement = regexp.MustCompile(`^(?:$|[\n#;]|[A-Za-z_]\w*=)`)
+	// separator is a semicolon that ends a value.
+	separator = regexp.MustCompile(`^;(?:$|[ \t\n]|export\b|(?:AWS|AZURE|GOOGLE)_\w+=)`)
+	variable  = regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
+)
+
+// The errors of a credentials file. None contains its text.
+var (
+	errNoAssignment = errors.New("it is not NAME=value")
+	errEnvName      = errors.New("the name is none that a cloud's library knows: " +
+		"AWS_..., GOOGLE_..., AZURE_..., STORAGE_EMULATOR_HOST, SSL_CERT_FILE")
+	errOpenQuote = errors.New("the quote does not end")
+	errBlank     = errors.New("the value goes on after a blank: put it in quotes, or begin a comment with #")
+	errExpansion = errors.New("only $NAME and ${NAME} are expanded, and no command is run: " +
+		"write the value itself, in single quotes")
+	errUnset = errors.New("the value names a variable that is not set: if the $ is part of it, put it in single quotes")
+)
+
+// envParser reads a credentials file.
+type envParser struct {
+	rest string
+	env  []string
+}
+
+// parseEnv parses the text for ReadEnv. For an error it returns the line number.
+func parseEnv(data []byte) (env []string, line int, err error) {
+	if len(data) > maxEnv {
+		return nil, 1, errors.New("it is too long for a file of credentials")
+	}
+	// Editors and web pages bring other line ends, and no-break spaces.
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "").Replace(string(data))
+	p := envParser{rest: text}
+	for p.rest != "" {
+		if err := p.statement(); err != nil {
+			return nil, 1 + strings.Count(text[:len(text)-len(p.rest)], "\n"), err
+		}
+	}
+	return p.env, 0, nil
+}
+
+// take consumes a prefix if it is there.
+func (p *envParser) take(prefix string) (found bool) {
+	p.rest, found = strings.CutPrefix(p.rest, prefix)
+	return found
+}
+
+func (p *envParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
+
+// statement reads one assignment, or something that has no effect.
+func (p *envParser) statement() error {
+	if skip := skipped.FindString(p.rest); p.take("\n") || skip != "" && p.take(skip) {
+		return nil
+	}
+	m := assigned.FindStringSubmatch(p.rest)
+	switch {
+	case m == nil, m[2] == "" && p.lookUp(m[1]) == nil:
+		return errNoAssignment
+	case !envNames.MatchString(m[1]):
+		return errEnvName
+	case m[2] == "": // export NAME
+		p.take(m[1])
+		return nil
+	}
+	p.take(m[0])
+	var value string
+	var err error
+	before := len(p.rest)
+	if p.skipBlanks(); len(p.rest) == before || !strings.HasPrefix(p.rest, "#") {
+		if value, err = p.value(); err != nil {
+			return err
+		}
+	}
+	if p.skipBlanks(); !nextStatement.MatchString(p.rest) && !strings.HasPrefix(p.rest, "\\\n") {
+		return errBlank
+	}
+	if strings.ContainsAny(value, "\x00\n") || len(value) > maxEnv {
+		return errors.New("the value is no credential: it is too long, or has a zero byte or a line break")
+	}
+	p.env = append(p.env, m[1]+"="+value)
+	return nil
+}
+
+// value reads one word.
+func (p *envParser) value() (string, error) {
+	var b strings.Builder
+	if home := p.lookUp("HOME"); home != nil && p.take("~/") {
+		b.WriteString(*home + "/")
+	}
+	for quote := byte(0); b.Len() <= maxEnv; {
+		if p.rest == "" || p.rest[0] == '\n' {
+			if quote != 0 {
+				return "", errOpenQuote
+			}
+			break
+		}
+		c, length := p.rest[0], 1
+		switch {
+		case c == quote:
+			quote = 0
+		case quote == '\'':
+			b.WriteByte(c)
+		case quote == 0 && (c == ' ' || c == '\t' || c == ';' && separator.MatchString(p.rest)):
+			return b.String(), nil
+		case quote == 0 && (c == '\'' || c == '"'):
+			quote = c
+		case c == '\\' && len(p.rest) > 1 && (quote == 0 || strings.IndexByte("$`\"\\\n", p.rest[1]) >= 0):
+			if length = 2; p.rest[1] != '\n' {
+				b.WriteByte(p.rest[1])
+			}
+		case c == '$' || c == '`':
+			text, err := p.expand(quote != 0)
+			if err != nil {
+				return "", err
+			}
+			b.WriteString(text)
+			length = 0
+		default:
+			b.WriteByte(c)
+		}
+		p.rest = p.rest[length:]
+	}
+	return b.String(), nil
+}
+
+// expand reads what begins with a dollar sign or a backquote.
+func (p *envParser) expand(quoted bool) (string, error) {
+	if m := variable.FindStringSubmatch(p.rest); m != nil {
+		value := p.lookUp(m[1] + m[2])
+		if value == nil { // a shell would silently drop that part of a secret
+			return "", errUnset
+		}
+		p.take(m[0])
+		return *value, nil
+	}
+	special := "{([0123456789@*#?-$!"
+	if !quoted {
+		special += `'"`
+	}
+	if !p.take("$") || p.rest != "" && strings.IndexByte(special, p.rest[0]) >= 0 {
+		return "", errExpansion
+	}
+	return "$", nil
+}
+
+// lookUp returns a variable of an earlier line or of the process, nil if it is not set.
+func (p *envParser) lookUp(name string) *string {
+	value, set := os.LookupEnv(name)
+	for _, pair := range p.env {
+		if v, found := strings.CutPrefix(pair, name+"="); found {
+			value, set = v, true
+		}
+	}
+	if !set {
+		return nil
+	}
+	return &value
+}
