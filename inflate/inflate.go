@@ -6,6 +6,7 @@ package inflate
 import (
 	"bufio"
 	"bytes"
+	"compress/bzip2"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -23,13 +24,14 @@ var ErrMemory = errors.New("unpacking it takes too much memory")
 
 // Formats of files.
 const (
-	Gzip = "gzip"
-	Zstd = "zstd"
-	XZ   = "xz"
-	Tar  = "tar"
+	Gzip  = "gzip"
+	Zstd  = "zstd"
+	XZ    = "xz"
+	Bzip2 = "bzip2"
+	Tar   = "tar"
 )
 
-// Head is how many of a file's first bytes Format looks at.
+// Head is how many of a file's first bytes Format needs; for a .tar of the v7 format it needs 512.
 const Head = 262
 
 // Format finds a file's format by its first bytes; "" for anything else.
@@ -43,7 +45,9 @@ func Format(head []byte) string {
 		return Zstd
 	case bytes.HasPrefix(head, []byte{0xfd, '7', 'z', 'X', 'Z', 0}):
 		return XZ
-	case len(head) >= Head && bytes.Equal(head[257:Head], []byte("ustar")):
+	case len(head) >= 10 && string(head[:3]) == "BZh" && string(head[4:10]) == "1AY&SY":
+		return Bzip2
+	case isTar(head):
 		return Tar
 	}
 	return ""
@@ -70,7 +74,11 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	var plain io.Reader
 	switch Format(head) {
 	case Gzip:
-		plain, err = gzip.NewReader(in)
+		var z *gzip.Reader
+		z, err = gzip.NewReader(in)
+		plain = &members{z: z, in: in}
+	case Bzip2:
+		plain = bzip2.NewReader(in)
 	case Zstd:
 		var z *zstd.Decoder
 		if z, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(uint64(memory))); err == nil {
@@ -87,6 +95,36 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	}
 	r.Reader = bufio.NewReaderSize(limited{plain, memory}, 64<<10)
 	return r, nil
+}
+
+// members reads all members of a gzip file. Like gzip itself it accepts zeros after them, with which tar fills a record.
+type members struct {
+	z  *gzip.Reader
+	in *bufio.Reader
+}
+
+// Read implements io.Reader.
+func (m *members) Read(p []byte) (int, error) {
+	for {
+		m.z.Multistream(false)
+		n, err := m.z.Read(p)
+		if !errors.Is(err, io.EOF) {
+			return n, err
+		}
+		if n > 0 {
+			return n, nil
+		}
+		next, err := m.in.Peek(1)
+		for ; err == nil && next[0] == 0; next, err = m.in.Peek(1) {
+			_, _ = m.in.Discard(1) // it was peeked
+		}
+		if err == nil {
+			err = m.z.Reset(m.in)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
 }
 
 // limited names the limit in the errors of a decompressor.
