@@ -77,6 +77,10 @@ func joinEnds(log, index *os.File) (change string, err error) {
 		end = at
 	}
 
+	if len(missing) == 8*tailBlocks {
+		return "", nil // the log is whole, and its index is of an earlier time or another log
+	}
+
 	// The last block is incomplete: truncate the log to the end of the block before it.
 	for n := entries - 1; n >= max(1, entries-tailBlocks); n-- {
 		begin, err := position(index, 8*(n+1))
@@ -89,6 +93,9 @@ func joinEnds(log, index *os.File) (change string, err error) {
 		}
 		if at, err := position(log, begin); begin > size || err != nil || at != before {
 			continue
+		}
+		if size-begin > maxBlock {
+			return "", nil // more than an interrupted append leaves
 		}
 		if err := errors.Join(log.Truncate(begin), log.Sync(), index.Truncate(8*n), index.Sync()); err != nil {
 			return "", err

@@ -40,6 +40,8 @@ type Settings struct {
 	Socket       string   // the gate's unix socket, absolute
 	SignerMillis int      // keosd-provider-timeout; 0 = 400. nodeos' default of 5 loses blocks (fact 43); a negative value would hang it
 
+	SendsTransactions bool // the manager sends transactions through this node: [finalizer]
+
 	Extra []Setting // further settings, which replace the template's values for the same keys
 }
 
@@ -213,6 +215,11 @@ func (s Settings) check(template []Setting) error {
 	if err := checkHTTP("http-server-address", s.HTTP); err != nil {
 		return err
 	}
+	if s.SendsTransactions {
+		if err := checkAcceptsTransactions(slices.Concat(template, s.Extra), s.Args); err != nil {
+			return err
+		}
+	}
 	if s.SignerMillis < 0 || s.SignerMillis > 500 {
 		return &ConfigError{Key: "keosd-provider-timeout", Text: fmt.Sprintf("%d ms", s.SignerMillis),
 			Hint: "1 to 500; without a limit a hanging signer hangs nodeos' main thread"}
@@ -250,6 +257,12 @@ func (s Settings) check(template []Setting) error {
 			if len(s.Producers) > 0 && !mayProduce(t) {
 				return &ConfigError{Key: t.Key, Text: t.Value + " is not for a producer: nodeos does not start with it", Hint: "remove the line, or use it on a node without node.producers"}
 			}
+		case "snapshot", "genesis-json", "genesis-timestamp":
+			return &ConfigError{Key: t.Key, Text: "nodeos does not take it in a config.ini",
+				Hint: "remove the line; [bootstrap] in config.toml names what a node begins with"}
+		case "replay-blockchain", "hard-replay-blockchain", "truncate-at-block", "delete-all-blocks", "delete-state-history":
+			return &ConfigError{Key: t.Key, Text: "it is meant for one start, and nodeos does not take it in a config.ini",
+				Hint: "remove the line"}
 		case "logconf":
 			return &ConfigError{Key: t.Key, Text: "the manager owns logging.json: the gate reads nodeos' slot lines from it", Hint: "give additions in the logging template"}
 		}

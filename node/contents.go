@@ -19,6 +19,7 @@ type Contents struct {
 	Log         bool           // blocks.log
 	Index       bool           // blocks.index; nodeos does not start without it (fact 18)
 	First, Last uint32         // blocks in blocks.log and its retained strides; 0, 0: none or unknown
+	Unindexed   bool           // blocks.log may contain blocks that First and Last do not include
 	Pruned      bool           // block-log-retain-blocks: the start of the log is gone
 	Memory      bool           // state/shared_memory.bin
 	ChainHead   bool           // state/chain_head.dat
@@ -26,6 +27,8 @@ type Contents struct {
 	Snapshots   []SnapshotFile // finished snapshots, by block
 	Leftovers   []string       // paths of snapshots whose block never became irreversible (fact 22)
 	Safety      bool           // finalizers/ is not empty
+
+	closedByLeap bool // Leap writes no chain_head.dat
 }
 
 // SnapshotFile is a chain snapshot on disk.
@@ -37,11 +40,11 @@ type SnapshotFile struct {
 }
 
 // Empty reports whether there is neither a state nor a block: a plain start would begin a chain from its genesis.
-func (c Contents) Empty() bool { return !c.Memory && c.Last == 0 }
+func (c Contents) Empty() bool { return !c.Memory && c.Last == 0 && !c.Unindexed }
 
 // Clean reports whether the state has the files that only a clean stop writes and each start deletes (fact 16). It is false while nodeos runs
 // and after it was killed.
-func (c Contents) Clean() bool { return c.Memory && c.ChainHead && c.ForkDB }
+func (c Contents) Clean() bool { return c.Memory && (c.ChainHead || c.closedByLeap) && c.ForkDB }
 
 // Replayable reports whether the blocks alone are sufficient: from the first one, with their index (facts 18, 19).
 func (c Contents) Replayable() bool {
@@ -64,6 +67,7 @@ func (l Layout) Holds() (Contents, error) {
 	}
 	c.Log, c.Index, c.Memory = there(l.log()), there(l.index()), there(l.memory())
 	c.ChainHead, c.ForkDB = there(l.chainHead()), there(l.forkDB())
+	c.Unindexed, c.closedByLeap = c.Log && unindexed(l.log()), c.Memory && closedByLeap(l.memory())
 
 	strides, err := l.strides()
 	errs = append(errs, err)
@@ -191,7 +195,7 @@ func readLogHead(path string) (logHead, error) {
 	if version == 1 {
 		first = 1
 	}
-	index, err := os.Stat(strings.TrimSuffix(path, ".log") + ".index")
+	index, err := os.Stat(indexOf(path))
 	if err != nil || index.Size() < 8 {
 		return h, nil
 	}

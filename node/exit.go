@@ -45,6 +45,7 @@ const (
 	CauseStopTimeout    Cause = "stop_timeout"    // SIGTERM had no effect in time; killed
 	CauseCannotStart    Cause = "cannot_start"    // no process was created
 	CauseVotesLost      Cause = "votes_lost"      // the same, because the record of the node's votes is not the one that it had
+	CauseNoChain        Cause = "no_chain"        // the same, because nodeos would begin its default chain
 	CauseUnknown        Cause = "unknown"
 )
 
@@ -92,7 +93,7 @@ func (e Exit) String() string {
 // AtStart reports whether the start itself failed, before the node was up: no process was created, or nodeos refused to start. Code 254 alone
 // is not enough: nodeos exits with it for any exception, even after days.
 func (e Exit) AtStart() bool {
-	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Code == 254 && !e.up
+	return e.Cause == CauseCannotStart || e.Cause == CauseVotesLost || e.Cause == CauseNoChain || e.Code == 254 && !e.up
 }
 
 // Dirty reports that nodeos found its database dirty: exit code 2 with the matching message, while no other process had the data open. A
@@ -121,7 +122,7 @@ var hints = map[Cause]string{
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
 	CauseReplayRequired: "start with --replay-blockchain, or restore a chain snapshot",
 	CauseReplayRefused:  "blocks.log does not begin at block 1: restore a chain snapshot",
-	CauseBadSnapshot:    "the snapshot is missing or damaged, or the state is not empty",
+	CauseBadSnapshot:    "the snapshot is missing, damaged, or of a version that this nodeos cannot read: use another one",
 	CauseGenesis:        "remove --genesis-json, or give this chain's genesis file",
 	CauseSafetyFile:     "finalizers/safety.dat is damaged; never copy one from another machine, ask before removing it",
 	CauseKilled:         "if nobody sent SIGKILL, look for the kernel's OOM killer in dmesg",
@@ -130,6 +131,7 @@ var hints = map[Cause]string{
 	CauseStartTimeout:   "shared_memory.bin may be truncated: start with --replay-blockchain, or raise the start timeout",
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
+	CauseNoChain:        "name a chain snapshot or the chain's genesis in [bootstrap] of config.toml, or copy blocks and state in",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
 }
 
@@ -161,6 +163,7 @@ var exitMarks = []struct {
 	{254, "`chain_head.dat` seems to be corrupted", CauseCorruptState},
 	{254, "does not match chainbase revision", CauseCorruptState},
 	{254, "Failed to read DB header", CauseCorruptState},
+	{254, "database_header_object in read only database", CauseCorruptState}, // left by a failed first start
 	{254, "Replay required.", CauseReplayRequired},
 	{254, "No existing chain_head.dat file", CauseReplayRequired},
 	{254, "Fork database file", CauseReplayRequired}, // ... has an unexpected magic number
@@ -168,6 +171,8 @@ var exitMarks = []struct {
 	{254, "Version 2 of fork_database", CauseReplayRequired},
 	{254, "Cannot load snapshot", CauseBadSnapshot},
 	{254, "snapshot_exception", CauseBadSnapshot},
+	{254, "snapshot_validation_exception", CauseBadSnapshot},
+	{254, "Unsupported version of chain snapshot", CauseBadSnapshot},
 	{254, "Snapshot can only be used to initialize an empty database", CauseBadSnapshot},
 	{254, "block_log_", CauseCorruptBlocks},
 	{254, "unlinkable_block_exception", CauseCorruptBlocks},

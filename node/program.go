@@ -12,6 +12,10 @@ type Program struct {
 	Args     []string  // after --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
 	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4) and ROUNDTABLE_* are removed
 	Sidecars []Sidecar // started and stopped with nodeos
+
+	// Launch, if set, replaces Args for this start. It is called after Config.Prepare, when the layout is final and no
+	// other process uses the data. An error counts as one of Prepare.
+	Launch func(l Layout, args []string) ([]string, error)
 }
 
 // Sidecar is a process that belongs to a version of nodeos.

@@ -129,7 +129,16 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child, drained chan 
 	if change, err := layout.JoinBlockLog(); err != nil || change != "" {
 		s.log.Warn("blocks.log and blocks.index did not agree", "change", change, "err", err)
 	}
-	cmd := exec.Command(s.program.Path, s.args(p)...) //nolint:noctx // it is ended by the SIGTERM ladder, never by a context's SIGKILL
+	if s.program.Launch != nil {
+		if s.program.Args, err = s.program.Launch(layout, s.program.Args); err != nil {
+			return nil, nil, err
+		}
+	}
+	args, err := layout.spareStrangers(s.args(p))
+	if err != nil {
+		return nil, nil, err
+	}
+	cmd := exec.Command(s.program.Path, args...) //nolint:noctx // it is ended by the SIGTERM ladder, never by a context's SIGKILL
 	cmd.Env = environment(s.program.Env)
 
 	var ours, theirs []*os.File // the read ends, and the ends for the child
@@ -389,6 +398,9 @@ func CheckArgs(args []string) error {
 		}
 		name, _, _ = strings.Cut(name, "=")
 		for _, owned := range ownedArgs {
+			if owned == "delete-all-blocks" && strings.HasPrefix(owned, name) {
+				return fmt.Errorf("node: argument --%s is refused: %w", name, deletesBlocks{})
+			}
 			if strings.HasPrefix(owned, name) {
 				return fmt.Errorf("node: argument --%s is refused: %w", name, ErrOwned)
 			}
@@ -399,6 +411,14 @@ func CheckArgs(args []string) error {
 
 // ErrOwned means that only the manager may set an option.
 var ErrOwned = errors.New("the manager sets this itself; use the config template or the manager's own settings")
+
+// deletesBlocks is the ErrOwned of --delete-all-blocks.
+type deletesBlocks struct{}
+
+func (deletesBlocks) Unwrap() error { return ErrOwned }
+func (deletesBlocks) Error() string {
+	return "it would delete the chain at every start; to begin anew, name a chain snapshot in [bootstrap]"
+}
 
 var errSticky = errors.New("nodeos may read several short options in it; write --name=value")
 

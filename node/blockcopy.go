@@ -1,0 +1,137 @@
+package node
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// maxLogHeader bounds a block log without blocks: the largest part of its header is a genesis.
+const maxLogHeader = 4 << 10
+
+// maxBlock is far more than the size of any chain's blocks.
+const maxBlock = 4 << 20
+
+func indexOf(log string) string { return strings.TrimSuffix(log, ".log") + ".index" }
+
+// unindexed reports whether a block log may contain blocks that its header and its index do not account for.
+func unindexed(path string) bool {
+	log, err := os.Open(path)
+	if err != nil {
+		return true
+	}
+	defer func() { _ = log.Close() }()
+	info, err := log.Stat()
+	if err != nil || info.Size() == 0 {
+		return err != nil
+	}
+	head, err := readLogHead(path)
+	if err != nil {
+		return true
+	}
+	end := info.Size()
+	if head.pruned {
+		end -= 4 // the number of blocks
+	}
+	last, err := position(log, end)
+	if err != nil {
+		return true
+	}
+	if head.last == 0 { // every block is followed by its position, and a header is not
+		return end > maxLogHeader || last > 0 && last < end
+	}
+	index, err := os.Open(indexOf(path))
+	if err != nil {
+		return true
+	}
+	defer func() { _ = index.Close() }()
+	size, err := index.Stat()
+	if err != nil {
+		return true
+	}
+	indexed, err := position(index, size.Size())
+	return err != nil || indexed != last || last <= 0 || end-last > maxBlock
+}
+
+// Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks: this layout
+// has the same blocks, or the log has at most one, or it is pruned, which declares its blocks expendable. If only its
+// newest blocks are missing here, soon is true: the node is about to get them from its peers.
+func (l Layout) Supersedes(log string) (now, soon bool) {
+	if unindexed(log) {
+		return false, false
+	}
+	head, _ := readLogHead(log) // an empty file has no header
+	if head.pruned || head.first == head.last {
+		return true, false
+	}
+	c, err := l.Holds()
+	if err != nil || c.Last == 0 || c.First > head.first {
+		return false, false
+	}
+	if c.Last < head.last {
+		return false, true
+	}
+	// A block names its predecessor, so logs that agree on one block agree on all before it.
+	theirs := readBlock(log, head.last)
+	for _, own := range l.logFiles() {
+		if theirs != nil && !sameFile(own, log) && bytes.Equal(readBlock(own, head.last), theirs) {
+			return true, false
+		}
+	}
+	return false, false
+}
+
+// logFiles lists blocks.log and the retained strides.
+func (l Layout) logFiles() []string {
+	all := []string{l.log()}
+	strides, _ := l.strides() // a stride that is not listed proves nothing
+	for _, s := range strides {
+		all = append(all, filepath.Join(l.Retained, s.name+".log"))
+	}
+	return all
+}
+
+func sameFile(a, b string) bool {
+	one, err1 := os.Stat(a)
+	other, err2 := os.Stat(b)
+	return err1 == nil && err2 == nil && os.SameFile(one, other)
+}
+
+// readBlock returns a block as an unpruned log stores it, nil if that fails.
+func readBlock(path string, num uint32) []byte {
+	head, err := readLogHead(path)
+	if err != nil || head.pruned || num < head.first || num > head.last {
+		return nil
+	}
+	log, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = log.Close() }()
+	index, err := os.Open(indexOf(path))
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = index.Close() }()
+	entry := 8 * int64(num-head.first+1)
+	begin, err := position(index, entry)
+	info, serr := log.Stat()
+	if err != nil || serr != nil {
+		return nil
+	}
+	end := info.Size()
+	if num < head.last {
+		if end, err = position(index, entry+8); err != nil {
+			return nil
+		}
+	}
+	if begin <= 0 || end <= begin || end-begin <= 8 || end-begin > maxBlock {
+		return nil
+	}
+	block := make([]byte, end-begin-8) // without its position
+	if _, err := log.ReadAt(block, begin); err != nil {
+		return nil
+	}
+	return block
+}

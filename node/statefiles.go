@@ -1,0 +1,64 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// IsStateFile reports whether a name is one of the files that nodeos keeps in its state directory. They can be rebuilt
+// from a chain snapshot or from the blocks.
+func IsStateFile(name string) bool {
+	return slices.Contains([]string{
+		"shared_memory.bin", "shared_memory.meta", "chain_head.dat", "code_cache.bin", "fork_db.dat",
+	}, name)
+}
+
+// closedByLeap reports whether Leap wrote a state and cleared its dirty flag. The file begins with the name of its
+// format in eight bytes, CHAINB01 in Spring, followed by the flag.
+func closedByLeap(memory string) bool {
+	f, err := os.Open(memory)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	var head [9]byte
+	_, err = io.ReadFull(f, head[:])
+	return err == nil && strings.HasPrefix(string(head[:]), "EOSIODB") && head[8] == 0
+}
+
+const hardReplayFlag = "--hard-replay-blockchain"
+
+// spareStrangers returns the arguments for a start. Before a replay nodeos empties its state directory, whatever is in
+// it. If that is more than the state, the state is removed here instead, which makes a plain start replay the blocks.
+func (l Layout) spareStrangers(args []string) ([]string, error) {
+	if !slices.Contains(args, replayFlag) && !slices.Contains(args, hardReplayFlag) {
+		return args, nil
+	}
+	names, err := list(l.State)
+	if err != nil {
+		return nil, err
+	}
+	stranger := slices.IndexFunc(names, func(name string) bool {
+		info, err := os.Lstat(filepath.Join(l.State, name))
+		empty := err == nil && info.Mode().IsRegular() && info.Size() == 0
+		return !empty && !IsStateFile(name) && name != "lost+found"
+	})
+	switch {
+	case stranger < 0:
+		return args, nil
+	case slices.Contains(args, hardReplayFlag):
+		return nil, fmt.Errorf("%s would delete %s: move that out of the state directory",
+			hardReplayFlag, filepath.Join(l.State, names[stranger]))
+	}
+	for _, name := range names {
+		if IsStateFile(name) {
+			err = errors.Join(err, os.Remove(filepath.Join(l.State, name)))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == replayFlag }), err
+}
