@@ -2,6 +2,7 @@ package manager
 
 import (
 	"context"
+	"strings"
 
 	"roundtable/api"
 	"roundtable/cluster/control"
@@ -27,6 +28,19 @@ func (m *manager) status() api.Local {
 	}
 	return l
 }
+
+// seen is what the watchdog sees, and the data that the node has set aside.
+func (m *manager) seen() health.Watch {
+	w, k := m.watchdog.Seen(), m.local.backup.Kept()
+	w.Kept = health.Kept{Folders: k.Folders, Dir: k.Dir, What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
+	if extra := len(k.Dir) - maxKeptDir; extra > 0 { // the end tells the folders apart
+		w.Kept.Dir = "..." + strings.ToValidUTF8(k.Dir[extra+len("..."):], "")
+	}
+	return w
+}
+
+// maxKeptDir bounds a path in a report, in bytes.
+const maxKeptDir = 120
 
 // newWatchdog creates the local node's watchdog, which runs once the cluster and the operations are there.
 func (m *manager) newWatchdog() *watchdog.Watchdog {

@@ -13,11 +13,10 @@ import (
 	"strings"
 
 	"roundtable/config"
-	"roundtable/inflate"
 )
 
 const (
-	archiveMemory  = 1 << 30   // the node is not running yet, and its state wants far more: zstd --long=30 is accepted
+	archiveMemory  = 1 << 31   // the node is not running yet, and its state wants far more: zstd --long=31 is accepted
 	archiveEntries = 1_000_000 // maximum number of entries in an archive
 	archiveBlock   = 64 << 10  // blocks of zeros become holes
 	entrySize      = 4 << 10   // what an empty file takes on the disk
@@ -57,11 +56,17 @@ func (r *Runner) unpack(ctx context.Context, b config.Bootstrap, side string) (s
 
 // untar extracts below root; os.Root refuses paths that escape it. take is asked before anything is written.
 func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int64) error) error {
-	plain, err := inflate.Open(r, archiveMemory)
+	plain, err := decompress(r)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
+	if bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
+		return errors.New("it is a chain snapshot (hint: name it in bootstrap.snapshot)")
+	}
+	if err := misfit(plain.head); err != nil {
+		return err
+	}
 	t := tar.NewReader(plain)
 	for n := 0; ; n++ {
 		h, err := t.Next()
@@ -81,6 +86,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 			return fmt.Errorf("%.200q in it leads out of it (hint: do not use this archive, and find out where it comes from)", h.Name)
 		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // facts 38 and 39
 			continue
+		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS' attributes
+			continue
 		}
 		if err := take(entrySize); err != nil {
 			return err
@@ -88,7 +95,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		switch h.Typeflag {
 		case tar.TypeDir:
 			err = root.MkdirAll(name, 0o755)
-		case tar.TypeReg, tar.TypeGNUSparse:
+		case tar.TypeReg, tar.TypeGNUSparse, tar.TypeCont:
 			err = unpackFile(ctx, t, root, name, take)
 		default:
 			err = fmt.Errorf("%.200q in it is neither a file nor a folder (hint: make the archive without links)", h.Name)
@@ -101,7 +108,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 
 // atEnd reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
 func atEnd(r io.Reader) error {
-	switch _, err := io.CopyN(io.Discard, r, 1<<20); {
+	const largestRecord = 64 << 20 // tar --blocking-factor
+	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
 	case err == nil:
 		return errors.New("it goes on after its end")
 	case !errors.Is(err, io.EOF):

@@ -78,8 +78,8 @@ func named(b config.Bootstrap) string {
 	return ""
 }
 
-// WantsBootstrap reports whether the node must wait for its bootstrap data, and blocks its start in that case. It is called before the node's
-// supervisor exists.
+// WantsBootstrap reports whether the node must wait for its bootstrap data, and blocks its start in that case. It does not need the node's
+// supervisor.
 func (r *Runner) WantsBootstrap() bool {
 	c := r.cfg()
 	b := c.Bootstrap
@@ -100,6 +100,30 @@ func (r *Runner) WantsBootstrap() bool {
 	}
 	r.blockStart("what it is to begin with is not there yet")
 	return true
+}
+
+// serveBootstraps performs the bootstrap that the node waits for, and later ones while the node is held back for lack of a
+// chain: [bootstrap] may be written meanwhile, or the repository may get its first chain snapshot.
+func (r *Runner) serveBootstraps(ctx context.Context) {
+	tick := time.NewTicker(r.pause)
+	defer tick.Stop()
+	var tried config.Bootstrap
+	var triedAt time.Time
+	for wanted := r.startBlocked(); ; {
+		if wanted {
+			tried = r.cfg().Bootstrap
+			r.bootstrap(ctx)
+			triedAt = r.now()
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		st, b := r.node.Supervisor.Status(), r.cfg().Bootstrap
+		held := st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
+		wanted = held && (b != tried || r.now().Sub(triedAt) > bootMost) && r.WantsBootstrap()
+	}
 }
 
 // bootstrap puts the first data in place and starts the node. It retries until that works, because the configuration may be corrected or the network
@@ -220,7 +244,7 @@ func (r *Runner) boot(ctx context.Context) error {
 		}
 		return begin("bootstrap.genesis, and there is nothing else", "", "", b.Genesis)
 	}
-	r.log.Info("the node begins without data: nothing of what the configuration says applies")
+	r.log.Info("the node has no data: nothing of what [bootstrap] says applies")
 	return nil
 }
 
@@ -336,9 +360,9 @@ func (r *Runner) script(ctx context.Context, script, side string) (string, error
 	return dir, err
 }
 
-// rootOf finds the folder with a chain in extracted data: the top folder or its only subfolder.
+// rootOf finds the folder with a chain in extracted data: the top folder, or the first in a line of only subfolders.
 func rootOf(side string) (string, error) {
-	for _, dir := range append([]string{side}, inIt(side)...) {
+	for dir := side; ; {
 		c, err := node.Holds(dir)
 		if err != nil {
 			return "", fmt.Errorf("manager: %w", err)
@@ -346,16 +370,10 @@ func rootOf(side string) (string, error) {
 		if !c.Empty() {
 			return dir, nil
 		}
+		below := names(dir)
+		if len(below) != 1 {
+			return "", errors.New("manager: there is no chain in it (hint: it must have the folder blocks, or state, at its top)")
+		}
+		dir = filepath.Join(dir, below[0])
 	}
-	return "", errors.New("manager: there is no chain in it (hint: it must have the folder blocks, or state, at its top)")
-}
-
-func inIt(dir string) (list []string) {
-	for _, name := range names(dir) {
-		list = append(list, filepath.Join(dir, name))
-	}
-	if len(list) != 1 {
-		return nil
-	}
-	return list
 }

@@ -118,7 +118,7 @@ func TestBootstrap(t *testing.T) {
 		}
 		r.End()
 		r.Cfg.Bootstrap = config.Bootstrap{Genesis: filepath.Join(first.Cfg.Manager.Home, "genesis.json")}
-		r.Cfg.Node.Args = withoutGenesis(r.Cfg.Node.Args)
+		r.Cfg.Node.Args, _ = splitOneOffs(r.Cfg.Node.Args)
 		if got := r.begins(); got.ChainID != data.ChainID {
 			t.Errorf("%+v", got)
 		}

@@ -82,7 +82,7 @@ func (r *Runner) try(ctx context.Context, t operations.BackupTask, say func(perc
 		return "", err
 	}
 	if snapshot != "" {
-		program.Args = withoutGenesis(program.Args)
+		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis beside it
 	}
 	bounded, cancel := context.WithTimeout(ctx, r.cfg().Backup.TrialLimit.D())
 	defer cancel()

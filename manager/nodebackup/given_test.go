@@ -265,7 +265,7 @@ func TestPublishedSnapshots(t *testing.T) {
 		"nothing":         {nil, "empty"},
 		"a wrong CRC":     {flipped(gz(in)), "checksum"},
 		"two of them":     {gz(append(bytes.Clone(in[:len(in)-1024]), in...)), "more than one"},
-		"not this format": {gz(tarOf(t, "README", want)), "no .bin"},
+		"not this format": {gz(tarOf(t, "README", []byte("text"))), "no .bin"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := fetcher(t, 1<<30)

@@ -1,11 +1,9 @@
 package nodebackup
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -28,21 +26,21 @@ func (r *Runner) chainSnapshot(ctx context.Context, b config.Bootstrap) (string,
 			return "", err
 		}
 		defer in.Close()
-		plain, err := inflate.Open(in, inflate.Memory)
+		plain, err := decompress(in)
 		if err != nil {
 			return "", err
 		}
 		defer plain.Close()
-		head, err := plain.Peek(inflate.Head)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return "", fmt.Errorf("it cannot be read: %w", err)
-		}
-		isTar := inflate.Format(head) == inflate.Tar
-		switch {
-		case len(bytes.TrimSpace(head)) == 0 || bytes.HasPrefix(bytes.TrimSpace(head), []byte("<")):
-			return "", errors.New("it is a web page, or empty (hint: name the file itself)")
-		case !in.fetched && !plain.Packed && !isTar:
-			return b.Snapshot, nil
+		if inflate.Format(plain.head) == "" {
+			if err := misfit(plain.head); err != nil {
+				return "", err
+			}
+			if strings.HasSuffix(shown(b.Snapshot), ".br") && !bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
+				return "", errors.New("it seems to be packed with brotli (hint: unpack it and name the result)") // no magic
+			}
+			if !in.fetched && !plain.Packed {
+				return b.Snapshot, nil
+			}
 		}
 		to := r.bootSnapshot()
 		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
@@ -52,42 +50,12 @@ func (r *Runner) chainSnapshot(ctx context.Context, b config.Bootstrap) (string,
 		if err != nil {
 			return "", err
 		}
-		if isTar {
-			err = onlySnapshot(plain, func(one io.Reader) error { return r.place(ctx, one, to, d.take) })
-		} else {
-			err = r.place(ctx, plain, to, d.take)
-		}
+		err = plain.unwrap(maxLayers, func(one io.Reader) error { return r.place(ctx, one, to, d.take) })
 		if err != nil {
 			_ = os.Remove(to) // what follows it in the .tar may be wrong
 		}
 		return to, err
 	})
-}
-
-// onlySnapshot finds the one chain snapshot in a .tar.
-func onlySnapshot(r io.Reader, use func(io.Reader) error) error {
-	t := tar.NewReader(r)
-	for found := ""; ; {
-		h, err := t.Next()
-		switch {
-		case errors.Is(err, io.EOF) && found == "":
-			return errors.New("there is no .bin in it")
-		case errors.Is(err, io.EOF):
-			return atEnd(r)
-		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
-			return fmt.Errorf("it cannot be read: %w", err)
-		case filepath.Base(h.Name) == "shared_memory.bin":
-			return errors.New("it is a copy of a node's data folder (hint: name it in bootstrap.archive)")
-		case h.Typeflag != tar.TypeReg || !strings.HasSuffix(h.Name, ".bin") || strings.HasPrefix(filepath.Base(h.Name), "."):
-			continue
-		case found != "":
-			return fmt.Errorf("there is more than one chain snapshot in it: %.200q and %.200q", found, h.Name)
-		}
-		found = h.Name
-		if err := use(t); err != nil {
-			return err
-		}
-	}
 }
 
 // place writes a file under a temporary name and renames it when it is complete.
@@ -104,16 +72,4 @@ func (r *Runner) place(ctx context.Context, from io.Reader, to string, take func
 		return errors.Join(err, os.Remove(part))
 	}
 	return nil
-}
-
-// readable reports whether nodeos can read a chain snapshot as it is.
-func readable(path string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	head := make([]byte, inflate.Head)
-	n, _ := io.ReadFull(f, head)
-	return inflate.Format(head[:n]) == ""
 }

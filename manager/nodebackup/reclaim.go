@@ -31,7 +31,7 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	return removed, err
 }
 
-// ReclaimAside removes the node's former data on a folder's disk before its time.
+// ReclaimAside removes the node's former data on a folder's disk before its time, except what may exist nowhere else.
 func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
 	for _, folder := range r.asides() {
 		if !node.SameDisk(dir, folder) {
@@ -42,11 +42,11 @@ func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
 				continue
 			}
 			path := filepath.Join(folder, name)
-			if failed := os.RemoveAll(path); failed != nil {
-				err = errors.Join(err, failed)
-				continue
+			before := len(filesIn(path))
+			err = errors.Join(err, r.prune(path, false))
+			if len(filesIn(path)) < before {
+				removed += " " + path
 			}
-			removed += " " + path
 		}
 	}
 	if removed != "" {

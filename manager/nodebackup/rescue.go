@@ -23,6 +23,7 @@ const (
 	suffixDirty  = "dirty"  // a state that no nodeos can load: removed once the node is up without it
 	suffixState  = "state"  // a state that another version may load
 	suffixBlocks = "blocks" // a block log that did not fit: never removed
+	suffixFound  = "found"  // files that were in the way of a start
 )
 
 // unloadable are the exit causes that a different state may cure. Port, configuration and memory errors are not among them.
@@ -33,9 +34,12 @@ var unloadable = []node.Cause{
 // spoiled are the causes of a failed start from a chain snapshot that another snapshot may cure.
 var spoiled = append([]node.Cause{node.CauseBadSnapshot, node.CauseCorruptBlocks, node.CauseSIGSEGV}, unloadable...)
 
-// unversioned reports a state left by an incomplete first start, which no later start can load (fact 56).
-func unversioned(e node.Exit) bool {
-	return slices.ContainsFunc(append(e.Lines, e.Detail), func(line string) bool { return strings.Contains(line, "state database version pre-dates versioning") })
+// unfinished reports a state left by an incomplete first start, which no later start can load (fact 56).
+func unfinished(e node.Exit) bool {
+	return slices.ContainsFunc(append([]string{e.Detail}, e.Lines...), func(line string) bool {
+		return strings.Contains(line, "state database version pre-dates versioning") ||
+			strings.Contains(line, "database_header_object in read only database")
+	})
 }
 
 // Rescue is called by the supervisor and replaces data that nodeos cannot load.
@@ -46,9 +50,15 @@ func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) {
 		return false, "" // a restore or a bootstrap is in progress
 	}
 	var err error
-	if r.swap == nil {
+	switch {
+	case r.swap == nil:
 		again, wait, err = r.beginRescue(exit)
-	} else if !r.swap.Up && slices.Contains(spoiled, exit.Cause) {
+	case r.swap.Up:
+	case r.swap.Snapshot == "" && unfinished(exit): // the rescue's own start failed, too
+		if err = r.settleLocked(); err == nil {
+			again, wait, err = r.beginRescue(exit)
+		}
+	case slices.Contains(spoiled, exit.Cause):
 		again, err = r.nextRescue(exit)
 	}
 	if err != nil {
@@ -60,7 +70,7 @@ func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) {
 
 // beginRescue replaces a state if there is something to rebuild it from. The caller holds r.mu.
 func (r *Runner) beginRescue(exit node.Exit) (again bool, wait string, err error) {
-	fresh := unversioned(exit)
+	fresh := unfinished(exit)
 	if !fresh && !slices.Contains(unloadable, exit.Cause) || exit.Cause == node.CauseStartTimeout && !exit.Suspect {
 		return false, "", nil
 	}
@@ -75,6 +85,7 @@ func (r *Runner) beginRescue(exit node.Exit) (again bool, wait string, err error
 		if wait = r.stateRoom(); wait != "" {
 			return false, wait, nil
 		}
+	case fresh && c.Unindexed: // nodeos will say what the block log lacks
 	case fresh && c.Last <= 1: // a chain without blocks
 		next.Only, next.Backup = []string{"state", "blocks"}, "nothing: its first start failed"
 	case fresh && c.Replayable():
@@ -86,15 +97,7 @@ func (r *Runner) beginRescue(exit node.Exit) (again bool, wait string, err error
 	if exit.Dirty() || fresh {
 		suffix = suffixDirty
 	}
-	return true, "", r.replaceState(next, suffix)
-}
-
-// replaceState begins a rescue's swap. The caller holds r.mu.
-func (r *Runner) replaceState(next swap, suffix string) error {
-	if dir := r.nodeLayout().State; dir != r.data("state") {
-		next.fixAt("state", dir) // state-dir
-	}
-	return r.exchange(next, suffix)
+	return true, "", r.exchange(next, suffix)
 }
 
 // nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail. The caller holds r.mu.
@@ -144,10 +147,6 @@ func (r *Runner) withoutLog(exit node.Exit, tried []string) (again bool, err err
 	text := fmt.Sprintf("the node's block log cannot be used (%s): it begins anew with %s, and its former data is kept in %s", exit.String(), shots[0].Path, r.data(asideFolder))
 	r.alarm("blocks", r.cfg().Manager.ID, text)
 	next := swap{Rescue: true, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}
-	if dir := r.nodeLayout(); dir.State != r.data("state") || dir.Blocks != r.data("blocks") {
-		next.fixAt("state", dir.State)
-		next.fixAt("blocks", dir.Blocks)
-	}
 	return true, r.exchange(next, suffixBlocks)
 }
 
@@ -164,7 +163,7 @@ func (r *Runner) putBackLocked() error {
 // remakeState rebuilds a missing state if there are blocks, such as after the reboot of a machine that kept it in memory. nodeos would refuse to
 // start or replay all blocks. The caller holds r.mu.
 func (r *Runner) remakeState() error {
-	if r.swap != nil || r.startsFrom("--snapshot") {
+	if r.swap != nil {
 		return nil
 	}
 	c, err := r.holds()
@@ -176,12 +175,7 @@ func (r *Runner) remakeState() error {
 		return nil
 	}
 	r.log.Warn("the node has blocks but no state: it is made anew", "from", shots[0].Path)
-	return r.replaceState(swap{Rescue: true, Only: []string{"state"}, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}, suffixDirty)
-}
-
-// startsFrom reports whether the node's own arguments contain an option.
-func (r *Runner) startsFrom(option string) bool {
-	return slices.ContainsFunc(r.cfg().Node.Args, func(a string) bool { return a == option || strings.HasPrefix(a, option+"=") })
+	return r.exchange(swap{Rescue: true, Only: []string{"state"}, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}, suffixDirty)
 }
 
 // nodeLayout is the location of the node's files according to the configuration of its last start.
@@ -213,17 +207,17 @@ func (r *Runner) Restorable() bool {
 	return err == nil && len(r.usable(c)) > 0
 }
 
-// snapshots are all local chain snapshots that have not failed, newest first: Roundtable's, the operator's, and the one configured for the bootstrap.
+// snapshots are all local chain snapshots that have not failed, newest first: Roundtable's, the operator's, and those in the configuration.
 func (r *Runner) snapshots() []node.SnapshotFile {
 	layout := r.nodeLayout()
 	var all []node.SnapshotFile
-	for _, dir := range []string{r.localFolder(), layout.Snapshots} {
+	for _, dir := range append([]string{r.localFolder(), layout.Snapshots}, r.upgradeFolders()...) {
 		layout.Snapshots = dir
 		if c, err := layout.Holds(); err == nil {
 			all = append(all, c.Snapshots...)
 		}
 	}
-	for _, file := range []string{r.bootSnapshot(), r.cfg().Bootstrap.Snapshot} {
+	for _, file := range []string{r.bootSnapshot(), r.cfg().Bootstrap.Snapshot, r.given} {
 		if info, err := os.Stat(file); err == nil && filepath.IsAbs(file) && info.Mode().IsRegular() && readable(file) {
 			all = append(all, node.SnapshotFile{Path: file, Size: info.Size()})
 		}

@@ -132,8 +132,10 @@ func TestRescueOfAStateInMemory(t *testing.T) {
 	r := fromSnapshot(t, func(r *rig) { elsewhere(r.T, filepath.Join(r.Cfg.Node.DataDir, "state"), true) })
 	last := r.lies().Last
 	r.End()
-	if err := removeIn(noderig.Must[string](t)(filepath.EvalSymlinks(filepath.Join(r.Cfg.Node.DataDir, "state")))); err != nil {
-		t.Fatal(err)
+	for _, file := range noderig.Must[[]string](t)(filepath.Glob(filepath.Join(r.Cfg.Node.DataDir, "state", "*"))) {
+		if err := os.RemoveAll(file); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if got := r.begins(); got.HeadNum < last {
 		t.Errorf("#%d, its log had #%d", got.HeadNum, last)

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 
 	"roundtable/backup"
@@ -14,6 +15,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 )
@@ -148,7 +150,12 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 		return errors.Join(err, r.start(ctx))
 	}
 	say(10, "moving the node's data aside")
-	if err := r.swapData(t.Operation, t.Backup, side, snapshot, ""); err != nil {
+	if t.Auto && snapshot != "" && r.joinsLog(j.Meta.Head) {
+		err = r.swapOnlyState(t.Operation, t.Backup, side, snapshot)
+	} else {
+		err = r.swapData(t.Operation, t.Backup, side, snapshot, "")
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("manager: the node keeps its data: %w", err), r.start(ctx))
 	}
 	r.log.Info("the node's data was replaced", "backup", t.Backup, "head", j.Meta.Head)
@@ -178,7 +185,12 @@ func (r *Runner) stillDown(ctx context.Context) error {
 
 func (r *Runner) startSwapped(ctx context.Context, say func(percent int, text string)) error {
 	say(20, "starting the node")
-	if err := r.start(ctx); err != nil {
+	err := r.start(ctx)
+	if s, ok := r.unsettled(); err != nil && ctx.Err() == nil && ok && len(s.Only) > 0 && !s.Up {
+		r.log.Warn("the backup does not start with the node's block log: it is tried alone", logkey.Err, err)
+		err = r.startWithoutLog(ctx, s)
+	}
+	if err != nil {
 		return err
 	}
 	if err := r.wasUp(); err != nil {
@@ -186,6 +198,35 @@ func (r *Runner) startSwapped(ctx context.Context, say func(percent int, text st
 	}
 	say(100, "the node answers")
 	return nil
+}
+
+// joinsLog reports whether the node's block log can continue a chain snapshot of a block. Its blocks and its state
+// history then stay in place.
+func (r *Runner) joinsLog(num uint32) bool {
+	c, err := r.holds()
+	return err == nil && !c.Unindexed && c.Last != 0 && num <= c.Last && num+1 >= c.First
+}
+
+// swapOnlyState is swapData for a chain snapshot that replaces the state alone.
+func (r *Runner) swapOnlyState(operation uint64, id, side, snapshot string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := swap{Operation: operation, Backup: id, Side: side, Snapshot: snapshot, Only: []string{"state"}}
+	return r.exchange(next, strconv.FormatUint(operation, 10))
+}
+
+// startWithoutLog turns a swap of the state into one of all data, and starts the node.
+func (r *Runner) startWithoutLog(ctx context.Context, s swap) error {
+	if err := r.stopFor(ctx); err != nil {
+		return err
+	}
+	if err := r.putBack(); err != nil {
+		return err
+	}
+	if err := r.swapData(s.Operation, s.Backup, s.Side, s.Snapshot, ""); err != nil {
+		return err
+	}
+	return r.start(ctx)
 }
 
 // stopFor stops the node, cleanly or not, and makes sure that no process has its data open.

@@ -21,11 +21,12 @@ func (r *Runner) Run(ctx context.Context) {
 	defer all.Wait()
 	all.Go(func() { r.dropAsides(ctx) })
 	all.Go(func() { r.makeSnapshots(ctx) })
-	if r.startBlocked() {
-		all.Go(func() { r.bootstrap(ctx) })
-	} else if err := os.RemoveAll(r.data(sideFolder, fetchFolder)); err != nil { // of a bootstrap that is not wanted any more
-		r.log.Warn("a download is still there", logkey.Err, err)
+	if !r.startBlocked() { // the download of a bootstrap that is not wanted any more
+		if err := os.RemoveAll(r.data(sideFolder, fetchFolder)); err != nil {
+			r.log.Warn("a download is still there", logkey.Err, err)
+		}
 	}
+	all.Go(func() { r.serveBootstraps(ctx) })
 	r.follow(ctx)
 }
 
@@ -37,6 +38,9 @@ func (r *Runner) dropAsides(ctx context.Context) {
 		next := r.dropAside(ctx)
 		if next <= 0 || next > asideLook {
 			next = asideLook
+		}
+		if r.Kept().Folders > 0 {
+			next = min(next, keptLook)
 		}
 		again := time.NewTimer(next)
 		select {
@@ -91,6 +95,7 @@ func (r *Runner) note(ctx context.Context, st node.Status) {
 			r.dirty.Store(new(dirtyState))
 		}
 		r.settleBoot(ctx)
+		r.forgetReplays()
 	case st.LastExit != nil && st.LastExit.Dirty() && d.reason == "":
 		r.dirty.Store(&dirtyState{reason: st.LastExit.String(), since: r.now()})
 	}

@@ -58,7 +58,12 @@ type Runner struct {
 
 	boots bootstraps // of the bootstrap's goroutine alone
 
-	useless []string // chain snapshots that failed here, under mu
+	useless     []string // chain snapshots that failed here, under mu
+	uselessFor  string   // the program that could not load them, under mu
+	given       string   // the chain snapshot in the program's own arguments, under mu
+	replayOrder string   // the replay that those arguments order, under mu
+
+	kept atomic.Pointer[Kept]
 
 	orphans map[string]bool // images already reported as unreleasable; only for Forget and operations, under mu
 
@@ -75,6 +80,7 @@ func Open(n *localnode.Node, u Updater, alarm func(name, subject, text string), 
 	r := &Runner{node: n, updater: u, alarm: alarm, now: now, log: log, step: func(string) {}, runJob: runWorker, free: freeBytes, pause: bootPause, rename: os.Rename, sync: durable.Sync, wake: make(chan struct{}, 1)}
 	r.orphans = map[string]bool{}
 	r.dirty.Store(new(dirtyState))
+	r.kept.Store(new(Kept))
 	if err := r.readSwap(); err != nil {
 		return nil, err
 	}

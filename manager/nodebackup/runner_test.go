@@ -147,8 +147,13 @@ func TestBackupsAndRestores(t *testing.T) {
 	next.Backup.KeepOld = 0
 	r.updater.Configure(&next)
 	r.runner.dropAside(t.Context())
-	if left, _ := filepath.Glob(r.runner.data(asideFolder, "*")); len(left) != 0 {
-		t.Errorf("aside: %q", left)
+	for _, f := range filesIn(r.runner.data(asideFolder)) { // the node began anew, without their first blocks
+		if !blockFile.MatchString(filepath.Base(f.path)) {
+			t.Errorf("%s is still aside", f.rel)
+		}
+	}
+	if kept := r.runner.Kept(); kept.Folders != 2 || kept.What != "blocks" {
+		t.Errorf("kept: %+v", kept)
 	}
 }
 

@@ -252,7 +252,7 @@ func (r *Runner) expireSnapshots(keep int) {
 	}
 }
 
-// keepSnapshot moves a chain snapshot to the local ones and removes those of another chain. It does nothing if the snapshot is on another file
+// keepSnapshot moves a chain snapshot to the local ones and sets those of another chain aside. It does nothing if the snapshot is on another file
 // system.
 func (r *Runner) keepSnapshot(ctx context.Context, path string) error {
 	if !strings.HasPrefix(filepath.Base(path), "snapshot-") {
@@ -264,7 +264,22 @@ func (r *Runner) keepSnapshot(ctx context.Context, path string) error {
 	}
 	dir := r.localFolder()
 	if known, err := os.ReadFile(filepath.Join(dir, chainFile)); err != nil || string(known) != info.ChainID {
-		if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, chainFile), []byte(info.ChainID), 0o600)); err != nil {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return fmt.Errorf("manager: %w", err)
+		}
+		var foreign []string
+		if exists(r.upgradeFolder()) {
+			foreign = append(foreign, filepath.Base(r.upgradeFolder()))
+		}
+		for _, f := range r.localSnapshots() {
+			if filepath.Base(f.Path) != filepath.Base(path) {
+				foreign = append(foreign, filepath.Base(f.Path))
+			}
+		}
+		if err := r.setAside(dir, foreign, filepath.Join(dir, asideWithin, r.asideName(suffixFound))); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, chainFile), []byte(info.ChainID), 0o600); err != nil {
 			return fmt.Errorf("manager: %w", err)
 		}
 	}

@@ -1,7 +1,6 @@
 package nodebackup
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,12 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"roundtable/durable"
 	"roundtable/logkey"
-	"roundtable/node"
 )
 
 // swap is a replacement of the node's data that is in progress or not settled. There is at most one. It is stored in HOME/backup/swap.json, which is
@@ -44,6 +40,7 @@ type swap struct {
 	Emptied []string          `json:"emptied,omitempty"` // those in Fixed that hold no former data
 	Rescue  bool              `json:"rescue,omitempty"`  // replaces data that nodeos cannot load (rescue.go)
 	Tried   []string          `json:"tried,omitempty"`   // chain snapshots with which a rescue failed
+	Spared  []string          `json:"spared,omitempty"`  // paths that stay in place even if they are in a replaced folder
 }
 
 // names are the entries of the data folder that the swap replaces.
@@ -72,6 +69,9 @@ const (
 	asideFolder = "aside"   // replaced data
 	imageFolder = "image"   // the image from which a backup is stored while the node runs again
 )
+
+// discardedFolder, in a swap's folder aside, takes the new data when the former data returns.
+const discardedFolder = "discarded"
 
 const asideTime = "20060102T150405Z"
 
@@ -170,13 +170,13 @@ func (r *Runner) exchange(next swap, suffix string) (err error) {
 		return fmt.Errorf("manager: the node's data was replaced by %s, which is not settled yet", r.swap.Backup)
 	}
 	s := &next
-	s.State, s.Aside = swapMoving, r.data(asideFolder, r.now().UTC().Format(asideTime)+"-"+suffix)
+	s.State, s.Aside = swapMoving, r.data(asideFolder, r.asideName(suffix))
+	r.locate(s)
 	for _, name := range s.names() {
-		s.fix(name, r.data(name))
 		if s.Fixed[name] != "" || exists(r.data(name)) {
 			s.Old = append(s.Old, name)
 		}
-		if s.Snapshot == "" && s.Side != "" && exists(filepath.Join(s.Side, name)) {
+		if s.bringsData() && exists(filepath.Join(s.Side, name)) {
 			s.New = append(s.New, name)
 		}
 	}
@@ -229,7 +229,7 @@ func (r *Runner) moveBack() error {
 	if s == nil || s.State == swapIn {
 		return nil
 	}
-	discard := filepath.Join(s.Aside, "discarded")
+	discard := filepath.Join(s.Aside, discardedFolder)
 	for _, name := range s.names() {
 		if s.Fixed[name] != "" {
 			if err := r.restock(name); err != nil {
@@ -246,7 +246,10 @@ func (r *Runner) moveBack() error {
 			to := filepath.Join(s.Side, name)
 			if s.State == swapBack || !came || exists(to) {
 				to = filepath.Join(discard, name)
-				if err := errors.Join(os.MkdirAll(discard, 0o755), os.RemoveAll(to)); err != nil {
+				for exists(to) { // of an earlier attempt
+					to += "+"
+				}
+				if err := os.MkdirAll(discard, 0o755); err != nil {
 					return fmt.Errorf("manager: %w", err)
 				}
 			}
@@ -263,9 +266,13 @@ func (r *Runner) moveBack() error {
 	if err := r.writeSwap(nil, "all is back"); err != nil {
 		return err
 	}
-	if err := errors.Join(os.RemoveAll(discard), os.Remove(s.Aside)); err != nil { // the folder itself only if empty
-		r.log.Warn("what was thrown away is still there", "folder", s.Aside, logkey.Err, err)
+	for _, name := range names(discard) {
+		if err := r.prune(filepath.Join(discard, name), s.reproducible(name)); err != nil {
+			r.log.Warn("what was thrown away is still there", "folder", s.Aside, logkey.Err, err)
+		}
 	}
+	_, _ = os.Remove(discard), os.Remove(s.Aside) // only if empty
+	r.poke()
 	return nil
 }
 
@@ -287,71 +294,6 @@ func (r *Runner) finishSwapLocked() error {
 	}
 	r.log.Warn("the node's former data was put back: its replacement was not finished", "backup", s.Backup)
 	return nil
-}
-
-// Program returns what the supervisor starts: the updater's choice, with the arguments that newly placed data needs at its first start.
-func (r *Runner) Program(ctx context.Context) (node.Program, error) {
-	p, err := r.updater.Program(ctx)
-	if err != nil {
-		return p, err
-	}
-	first, err := r.launchArgs()
-	if len(first) > 0 {
-		p.Args = slices.Concat(withoutGenesis(p.Args), first)
-	}
-	return p, err
-}
-
-// withoutGenesis removes the genesis from the arguments: nodeos refuses one together with a chain snapshot, which contains it (chain_plugin's
-// source), and one that is given twice.
-func withoutGenesis(args []string) (out []string) {
-	for i := 0; i < len(args); i++ {
-		switch name, _, joined := strings.Cut(args[i], "="); {
-		case name != "--genesis-json" && name != "--genesis-timestamp":
-			out = append(out, args[i])
-		case !joined:
-			i++ // its value
-		}
-	}
-	return out
-}
-
-// launchArgs returns the arguments that the current data needs at the node's next start, or an error if the node must not start. A node that begins
-// with a chain snapshot starts over from it until it has been up, and also later, until the swap is settled, if it was killed: a plain start would be
-// refused, and its blocks are not sufficient for a replay (fact 19). Leftovers of the previous start are removed.
-func (r *Runner) launchArgs() ([]string, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.blocked != "" {
-		return nil, fmt.Errorf("manager: the node is not started: %s", r.blocked)
-	}
-	if err := r.finishSwapLocked(); err != nil {
-		return nil, err
-	}
-	if err := r.remakeState(); err != nil {
-		return nil, err
-	}
-	s := r.swap
-	switch {
-	case s == nil || s.State != swapIn, s.Snapshot == "" && s.Up:
-		return nil, nil
-	case s.Genesis != "":
-		if c, err := r.holds(); err == nil && c.Last <= 1 { // a failed first start leaves a state that no later start can load (fact 56)
-			if err := r.clearAway(); err != nil {
-				return nil, err
-			}
-		}
-		return []string{"--genesis-json", s.Genesis}, nil
-	case s.Snapshot == "":
-		return nil, nil
-	}
-	if c, err := r.holds(); s.Up && (err != nil || c.Clean()) {
-		return nil, nil
-	}
-	if err := r.clearAway(); err != nil {
-		return nil, err
-	}
-	return []string{"--snapshot", s.Snapshot}, nil
 }
 
 // wasUp records that the node is up with its new data.
@@ -381,6 +323,11 @@ func (r *Runner) unsettled() (swap, bool) {
 func (r *Runner) settle() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return r.settleLocked()
+}
+
+// settleLocked is settle for a caller that holds r.mu.
+func (r *Runner) settleLocked() error {
 	if err := r.finishSwapLocked(); err != nil {
 		return err
 	}
@@ -426,56 +373,4 @@ func (r *Runner) putBack() error {
 func within(path, folder string) bool {
 	rel, err := filepath.Rel(folder, path)
 	return err == nil && rel != "." && filepath.IsLocal(rel)
-}
-
-// clearAway removes what an unfinished start left in place of the new data. The caller holds r.mu.
-func (r *Runner) clearAway() error {
-	for _, name := range r.swap.names() {
-		var err error
-		if dir := r.swap.Fixed[name]; dir != "" {
-			err = removeIn(dir)
-		} else {
-			err = os.RemoveAll(r.data(name))
-		}
-		if err != nil {
-			return fmt.Errorf("manager: what an unfinished start left: %w", err)
-		}
-	}
-	return nil
-}
-
-// droppable returns since when a folder aside has been there; false if it is not Roundtable's or still needed.
-func (r *Runner) droppable(name string) (at time.Time, ok bool) {
-	at, err := time.Parse(asideTime, name[:min(len(asideTime), len(name))])
-	s, unsettled := r.unsettled()
-	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name) && !strings.HasSuffix(name, suffixBlocks)
-}
-
-// dropAside removes expired folders aside and returns the time until the next check; 0 means never.
-func (r *Runner) dropAside(ctx context.Context) time.Duration {
-	var next time.Duration
-	for _, folder := range r.asides() {
-		for _, name := range names(folder) {
-			path := filepath.Join(folder, name)
-			at, ok := r.droppable(name)
-			if !ok || ctx.Err() != nil {
-				continue
-			}
-			keep := r.cfg().Backup.KeepOld.D()
-			if strings.HasSuffix(name, suffixDirty) {
-				keep = 0 // nodeos cannot load it, and the node is up without it
-			}
-			if left := keep - r.now().Sub(at); left > 0 {
-				if next == 0 || left < next {
-					next = left
-				}
-				continue
-			}
-			r.log.Info("the node's former data is dropped", "folder", path, "kept", keep)
-			if err := os.RemoveAll(path); err != nil {
-				r.log.Warn("the node's former data is still there", "folder", path, logkey.Err, err)
-			}
-		}
-	}
-	return next
 }

@@ -28,14 +28,52 @@ import (
 // asideWithin is the subfolder for former data in a folder that stays. nodeos and backups ignore it.
 const asideWithin = ".aside"
 
-// fix records a folder that no rename can replace.
-func (s *swap) fix(name, path string) {
-	if s.Fixed[name] != "" || !stays(path) {
-		return
+// locate records which of a swap's folders no rename can replace, and what must not move with them. Folders that options
+// put elsewhere count unless data comes in, which needs the default layout.
+func (r *Runner) locate(s *swap) {
+	l := r.nodeLayout()
+	for _, path := range []string{
+		l.Finalizers, l.Snapshots, l.Blocks, l.State, r.cfg().Node.ConfigDir, s.Snapshot, s.Genesis,
+		r.data(asideFolder), r.data(sideFolder), r.data(imageFolder), r.data(node.LockName),
+	} {
+		if path != "" {
+			s.Spared = append(s.Spared, resolved(path))
+		}
 	}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		s.fixAt(name, real)
+	for _, name := range s.names() {
+		dir := r.data(name)
+		if configured := map[string]string{"blocks": l.Blocks, "state": l.State}[name]; configured != "" && !s.bringsData() {
+			dir = configured
+		}
+		all, _ := contentsOf(dir) // the move reports an error
+		own, _ := s.contents(name, resolved(dir))
+		if dir != r.data(name) || stays(dir) || len(own) < len(all) {
+			s.fixAt(name, resolved(dir))
+		}
 	}
+}
+
+// bringsData reports whether folders are moved in. Otherwise nodeos makes them from a chain snapshot, a genesis or blocks.
+func (s *swap) bringsData() bool { return s.Side != "" && s.Snapshot == "" }
+
+// resolved is a path without links, if it exists.
+func resolved(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return path
+}
+
+// contents lists the entries of a folder that the swap replaces. Without new data that is only the state itself in the
+// state's folder.
+func (s *swap) contents(name, dir string) ([]string, error) {
+	list, err := contentsOf(dir)
+	onlyState := name == "state" && !s.bringsData()
+	return slices.DeleteFunc(list, func(entry string) bool {
+		path := filepath.Join(dir, entry)
+		return entry == "lost+found" || onlyState && !node.IsStateFile(entry) ||
+			slices.ContainsFunc(s.Spared, func(spared string) bool { return spared == path || within(spared, path) })
+	}), err
 }
 
 func (s *swap) fixAt(name, dir string) {
@@ -74,7 +112,7 @@ func (r *Runner) empty(name string) error {
 	if err := errors.Join(os.MkdirAll(aside, 0o755), r.sync(filepath.Dir(aside)), r.sync(dir)); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	list, err := contentsOf(dir)
+	list, err := r.swap.contents(name, dir)
 	if err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
@@ -113,7 +151,7 @@ func (r *Runner) restock(name string) error {
 	s := r.swap
 	dir, aside := s.Fixed[name], s.asideOf(name)
 	if slices.Contains(s.Emptied, name) {
-		list, err := contentsOf(dir)
+		list, err := s.contents(name, dir)
 		if err != nil {
 			return fmt.Errorf("manager: %w", err)
 		}
@@ -123,9 +161,10 @@ func (r *Runner) restock(name string) error {
 				if err := r.move(at, to); err != nil {
 					return err
 				}
-			} else if err := os.RemoveAll(at); err != nil {
-				return fmt.Errorf("manager: %w", err)
 			}
+		}
+		if err := r.clearAway(name); err != nil {
+			return err
 		}
 		next := *s
 		next.Emptied = slices.DeleteFunc(slices.Clone(next.Emptied), func(n string) bool { return n == name })
@@ -159,25 +198,4 @@ func contentsOf(dir string) (list []string, err error) {
 		}
 	}
 	return list, err
-}
-
-// removeIn removes the contents of a folder that stays.
-func removeIn(dir string) error {
-	list, err := contentsOf(dir)
-	for _, entry := range list {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, entry)))
-	}
-	return err
-}
-
-// asides are all folders that may hold data moved aside.
-func (r *Runner) asides() []string {
-	c := r.cfg().Node
-	all := []string{r.data(asideFolder)}
-	for _, dir := range []string{node.LayoutOf(c.ConfigDir, c.DataDir, c.Args).State, r.data("state"), r.data("blocks"), r.data("state-history")} {
-		if dir = filepath.Join(dir, asideWithin); !slices.Contains(all, dir) {
-			all = append(all, dir)
-		}
-	}
-	return all
 }

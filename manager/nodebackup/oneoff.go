@@ -1,0 +1,225 @@
+package nodebackup
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/durable"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// Some of nodeos' options are meant for one start, but node.args and run.toml apply to all. Each is passed on only
+// where it makes sense, and a replay only once.
+
+const (
+	optSnapshot   = "--snapshot"
+	optGenesis    = "--genesis-json"
+	optTimestamp  = "--genesis-timestamp"
+	optReplay     = "--replay-blockchain"
+	optHardReplay = "--hard-replay-blockchain"
+	optTruncate   = "--truncate-at-block"
+	optNoHistory  = "--delete-state-history"
+)
+
+// oneOffOptions are those options, with the shortest abbreviation that nodeos accepts.
+var oneOffOptions = []struct {
+	name, shortest string
+	takesValue     bool
+}{
+	{optSnapshot, optSnapshot, true},
+	{optGenesis, "--genesis-j", true},
+	{optTimestamp, "--genesis-t", true},
+	{optReplay, "--rep", false},
+	{optHardReplay, "--ha", false},
+	{optTruncate, "--trun", true},
+	{optNoHistory, "--delete-s", false},
+	{"--print-genesis-json", "--print-g", false},
+	{"--print-build-info", "--print-b", false},
+	{"--extract-genesis-json", "--extract-g", true},
+	{"--extract-build-info", "--extract-b", true},
+}
+
+// oneOff is such an option under its full name.
+type oneOff struct{ name, value string }
+
+type oneOffs []oneOff
+
+// splitOneOffs separates the options for one start from the other arguments.
+func splitOneOffs(args []string) (plain []string, once oneOffs) {
+next:
+	for i := 0; i < len(args); i++ {
+		name, value, joined := strings.Cut(args[i], "=")
+		for _, o := range oneOffOptions {
+			if !strings.HasPrefix(o.name, name) || !strings.HasPrefix(name, o.shortest) {
+				continue
+			}
+			if o.takesValue && !joined && i+1 < len(args) && !strings.HasPrefix(args[i+1], "--") {
+				i++
+				value = args[i]
+			}
+			if !o.takesValue && joined {
+				break // nodeos refuses it
+			}
+			once = append(once, oneOff{o.name, value})
+			continue next
+		}
+		plain = append(plain, args[i])
+	}
+	return plain, once
+}
+
+func (all oneOffs) has(name string) bool {
+	return slices.ContainsFunc(all, func(o oneOff) bool { return o.name == name })
+}
+
+// path returns the file that an option names, "" without the option.
+func (all oneOffs) path(name string) string {
+	for _, o := range all {
+		if path, err := filepath.Abs(strings.Trim(o.value, `"`)); o.name == name && o.value != "" && err == nil {
+			return path
+		}
+	}
+	return ""
+}
+
+func (all oneOffs) args() (args []string) {
+	for _, o := range all {
+		if args = append(args, o.name); o.value != "" {
+			args = append(args, o.value)
+		}
+	}
+	return args
+}
+
+// replay is the part of the options that orders a replay.
+func (all oneOffs) replay() oneOffs {
+	return slices.DeleteFunc(slices.Clone(all), func(o oneOff) bool {
+		return o.name != optReplay && o.name != optHardReplay && o.name != optTruncate
+	})
+}
+
+// situation is what decides whether an option for one start applies.
+type situation struct {
+	data            node.Contents
+	replayed        bool // the replay that the options order was begun before
+	snapshotMissing bool // the file is gone
+	genesisMissing  bool
+}
+
+// obstacle returns why an option is left out, "" if it is passed on.
+func (all oneOffs) obstacle(name string, s situation) string {
+	loads := all.has(optSnapshot) && !s.snapshotMissing
+	switch name {
+	case optReplay, optHardReplay:
+		switch {
+		case s.replayed:
+			return "it has run once; remove it"
+		case !loads && !s.data.Replayable() && (name == optReplay || !s.data.Unindexed):
+			return "the blocks for a replay are not all there"
+		}
+	case optTruncate:
+		if !all.has(optHardReplay) || all.obstacle(optHardReplay, s) != "" {
+			return "it belongs to a hard replay"
+		}
+	case optSnapshot:
+		replays := all.has(optReplay) && all.obstacle(optReplay, s) == "" ||
+			all.has(optHardReplay) && all.obstacle(optHardReplay, s) == ""
+		if s.data.Memory && (!replays || !loads) {
+			return "the node has a state; to replace that, name the file in [bootstrap]"
+		}
+	case optGenesis, optTimestamp: // an unchanged genesis stays, so that nodeos refuses another chain's data
+		switch {
+		case all.has(optSnapshot) && all.obstacle(optSnapshot, s) == "":
+			return "the chain snapshot contains the genesis"
+		case (s.data.Last > 0 || s.data.Clean()) && (s.genesisMissing || all.has(optTimestamp)):
+			return "the chain has begun"
+		}
+	case optNoHistory:
+		return "no backup holds the state history; delete its folder yourself"
+	default:
+		return "nodeos would exit at once"
+	}
+	return ""
+}
+
+// noteOneOffs remembers the options of the start that begins.
+func (r *Runner) noteOneOffs(all oneOffs) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.given, r.replayOrder = all.path(optSnapshot), strings.Join(all.replay().args(), " ")
+}
+
+// applicable returns the options that apply to this start, and records a replay before it begins.
+func (r *Runner) applicable(all oneOffs, c node.Contents) (passed oneOffs, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := situation{data: c, snapshotMissing: !exists(all.path(optSnapshot)), genesisMissing: !exists(all.path(optGenesis))}
+	if r.replayOrder != "" {
+		done, err := r.readReplays()
+		if err != nil {
+			return nil, err
+		}
+		if s.replayed = slices.Contains(done, r.replayOrder); !s.replayed {
+			if err := r.writeReplays(append(done, r.replayOrder)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, o := range all {
+		if why := all.obstacle(o.name, s); why != "" {
+			r.log.Warn("an option for one start is left out", "option", o.name, logkey.Reason, why)
+			continue
+		}
+		passed = append(passed, o)
+	}
+	if replay := passed.replay(); len(replay) > 0 {
+		r.log.Warn("the node's arguments order a replay: it runs this once", "args", strings.Join(replay.args(), " "))
+	}
+	return passed, nil
+}
+
+// forgetReplays lets the orders that the running node no longer has apply again when they come back.
+func (r *Runner) forgetReplays() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	done, err := r.readReplays()
+	left := slices.DeleteFunc(slices.Clone(done), func(order string) bool { return order != r.replayOrder })
+	if err == nil && len(left) < len(done) {
+		err = r.writeReplays(left)
+	}
+	if err != nil {
+		r.log.Warn("the record of replays is not up to date", logkey.Err, err)
+	}
+}
+
+// replaysPath lists the replays that were ordered by arguments and begun.
+func (r *Runner) replaysPath() string { return r.dir("replays.json") }
+
+func (r *Runner) readReplays() (done []string, err error) {
+	text, err := os.ReadFile(r.replaysPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &done)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("manager: %s: %w (hint: remove it and the replay option in node.args)", r.replaysPath(), err)
+	}
+	return done, nil
+}
+
+func (r *Runner) writeReplays(done []string) error {
+	text, _ := json.Marshal(done) // cannot fail
+	if err := durable.Write(r.replaysPath(), append(text, '\n')); err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+package nodebackup
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"strings"
+	"unicode"
+
+	"roundtable/inflate"
+)
+
+// What a file is follows from its content. Names only help to choose among the entries of a .tar.
+
+const (
+	snapshotMagic = "\x50\x05\x51\x30"
+	headSize      = 512 // enough to recognize every format
+	maxLayers     = 4   // of compression and tar around a snapshot
+)
+
+var errNoSnapshot = errors.New("there is no .bin in it, and no other chain snapshot")
+
+// opened is a file without its compression.
+type opened struct {
+	*inflate.Reader
+	head []byte
+}
+
+// decompress removes one layer of compression, if there is one.
+func decompress(r io.Reader) (opened, error) {
+	plain, err := inflate.Open(r, archiveMemory)
+	if err != nil {
+		return opened{}, err
+	}
+	head, err := plain.Peek(headSize)
+	if err != nil && !errors.Is(err, io.EOF) {
+		plain.Close()
+		return opened{}, fmt.Errorf("it cannot be read: %w", err)
+	}
+	return opened{plain, bytes.Clone(head)}, nil
+}
+
+// misfit says what a file is that can be neither a chain snapshot nor a .tar; nil if it may be one.
+func misfit(head []byte) error {
+	if format := inflate.Foreign(head); format != "" {
+		return fmt.Errorf("it is packed with %s, which is not supported "+
+			"(hint: unpack it and name the result; zstd, gzip, xz, bzip2 and tar are read directly)", format)
+	}
+	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
+	binary := bytes.ContainsFunc(text, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
+	switch {
+	case binary:
+	case len(text) == 0 || text[0] == '<':
+		return errors.New("it is a web page (HTML or XML), or empty (hint: name the file itself)")
+	case bytes.HasPrefix(text, []byte("version https://git-lfs")):
+		return errors.New("it is a Git LFS pointer (hint: name the file itself)")
+	case len(head) < headSize:
+		return errors.New("it is a short text, such as a server's error message (hint: look at it, and name the file itself)")
+	}
+	return nil
+}
+
+// unwrap passes the chain snapshot in a file to use. It may call use again with a better candidate.
+func (f opened) unwrap(layers int, use func(io.Reader) error) error {
+	switch format := inflate.Format(f.head); {
+	case format == "":
+		if err := misfit(f.head); err != nil {
+			return err
+		}
+		return use(f)
+	case layers == 0:
+		return errors.New("it is packed too many times (hint: unpack it and name the result)")
+	case format == inflate.Tar:
+		return onlySnapshot(f, func(entry opened) error { return entry.unwrap(layers-1, use) })
+	}
+	inner, err := decompress(f)
+	if err != nil {
+		return err
+	}
+	defer inner.Close()
+	return inner.unwrap(layers-1, use)
+}
+
+// onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like one.
+func onlySnapshot(r io.Reader, use func(opened) error) error {
+	var sure, named []string
+	failed := errNoSnapshot // the result for the best entry so far
+	for t := tar.NewReader(r); ; {
+		h, err := t.Next()
+		switch {
+		case errors.Is(err, io.EOF) && len(sure) == 0 && len(named) > 1:
+			return severalSnapshots(named)
+		case errors.Is(err, io.EOF) && failed != nil:
+			return failed
+		case errors.Is(err, io.EOF):
+			return atEnd(r)
+		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
+			return fmt.Errorf("it cannot be read: %w", err)
+		case path.Base(h.Name) == "shared_memory.bin":
+			return errors.New("it is a copy of a node's data folder (hint: name it in bootstrap.archive)")
+		case !regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
+			continue
+		}
+		looksLike := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
+		entry, err := decompress(t)
+		if err != nil {
+			return fmt.Errorf("%.200q in it: %w", h.Name, err)
+		}
+		switch {
+		case bytes.HasPrefix(entry.head, []byte(snapshotMagic)):
+			if sure = append(sure, h.Name); len(sure) == 1 {
+				failed = use(entry)
+			}
+		case looksLike && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.head) != ""):
+			if named = append(named, h.Name); len(sure) == 0 && len(named) == 1 {
+				failed = use(entry)
+			}
+		}
+		entry.Close()
+		switch {
+		case len(sure) > 1:
+			return severalSnapshots(sure)
+		case len(sure) == 1 && failed != nil:
+			return failed
+		}
+	}
+}
+
+func severalSnapshots(names []string) error {
+	return fmt.Errorf("there is more than one chain snapshot in it: %.200q and %.200q", names[0], names[1])
+}
+
+// regular reports whether an entry of a .tar is a file with content.
+func regular(h *tar.Header) bool {
+	return h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont
+}
+
+// readable reports whether nodeos can read a chain snapshot as it is.
+func readable(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	head := make([]byte, headSize)
+	n, _ := io.ReadFull(f, head)
+	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
+}
