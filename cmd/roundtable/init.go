@@ -75,6 +75,9 @@ func (a *app) initCommand() *cobra.Command {
 			if err := l.check(); err != nil {
 				return err
 			}
+			if err := a.checkNodeos(cmd.Context(), l); err != nil {
+				return err
+			}
 			switch {
 			case l.dir != "":
 				return a.layOutAll(l)
@@ -277,6 +280,11 @@ func (a *app) nextSteps(m member) {
 		a.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").", filepath.Join(m.home, "keys"))
 	} else if m.keyFile != "" {
 		a.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
+	}
+	if !m.witness {
+		a.printf("  Give the node its chain: name a chain snapshot or the genesis in [bootstrap] of %s,",
+			filepath.Join(m.home, "config.toml"))
+		a.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
 	}
 	if !m.witness && len(m.peers) == 0 {
 		a.printf("  Name the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))

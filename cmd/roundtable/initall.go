@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"roundtable/drill"
@@ -78,6 +79,9 @@ func (a *app) layOutAll(l layout) error {
 	shown()
 	if l.keyFile == "" && !l.demoChain {
 		a.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")
+	}
+	if !l.demoChain && slices.ContainsFunc(missing, func(m member) bool { return !m.witness }) {
+		a.printf("Next: give each node its chain: name a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
 	return nil
 }
