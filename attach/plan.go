@@ -1,21 +1,22 @@
 package attach
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"roundtable/durable"
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/options"
 	"roundtable/node/running"
 	"roundtable/textfile"
@@ -49,11 +50,27 @@ type Plan struct {
 	Public    string // public_api.listen; "": nobody else was served
 	Schedule  []string
 	Logging   []byte
-	record    *Record
-	service   map[string]string
-	address   string // of the old node's API
-	version   string
-	paused    bool
+
+	PublicSettings PublicSettings    // for Public
+	Env            map[string]string // node.env; the values may be secret
+
+	record  *Record
+	service map[string]string // files by path below /etc; nil: systemd does not run the manager
+	unit    service           // what they are made from
+
+	api        api
+	info       node.Info
+	evidence   evidence
+	verdict    verdict
+	role       string          // Options.Role
+	registered []node.Producer // the system contract's entries, for accounts outside the schedule
+	logged     []byte          // the end of the old node's log, while it is searched
+
+	config     []byte            // the old config.ini
+	features   map[string][]byte // the files in its protocol-features-dir
+	keys       []string          // the public keys of the manager's signer
+	finalizers []string          // the node's public BLS keys
+	checked    []string          // what the trial runs showed, for the plan
 }
 
 // Find returns the node that is meant.
@@ -88,105 +105,205 @@ func (o Options) Find(s *System) (*running.Node, error) {
 	return nil, &Problem{"no nodeos runs here that no manager has", "start it first: its process shows how it is configured. For a new node there is: roundtable init"}
 }
 
-// Look makes the plan. It changes nothing.
+// Look makes the plan and checks everything that can be known while the old node runs. It changes nothing: nodeos'
+// trial runs use a temporary folder.
 func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
-	n, err := o.Find(s)
+	p, err := draft(ctx, s, o)
 	if err != nil {
 		return nil, err
 	}
-	if n.Managed {
-		return nil, &Problem{fmt.Sprintf("nodeos, pid %d, belongs to a roundtable manager already", n.PID), ""}
+	if err := node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()}); err != nil {
+		return nil, &Problem{Text: err.Error()}
 	}
-	if n.Engine == "kubernetes" {
-		return nil, &Problem{"nodeos runs in a pod", "the manager belongs into the pod as well: deploy/kubernetes"}
+	if err := p.rehearse(ctx, s); err != nil {
+		return nil, err
 	}
-	p := &Plan{Node: *n}
-	var box *container
-	if n.Container != "" {
-		if box, err = s.inspect(ctx, n); err != nil {
-			return nil, err
-		}
+	return p, nil
+}
+
+// draft makes the plan without the trial runs.
+func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
+	n, err := o.Find(s)
+	switch {
+	case err != nil:
+		return nil, err
+	case n.Managed:
+		return nil, &Problem{Text: fmt.Sprintf("nodeos, pid %d, already belongs to a roundtable manager", n.PID)}
+	case n.Engine == "kubernetes":
+		return nil, &Problem{"nodeos runs in a pod", "the manager belongs in the pod as well: deploy/kubernetes"}
+	}
+	box, err := s.containerOf(ctx, n)
+	if err != nil {
+		return nil, err
 	}
 	who, err := owner(n, box, o.StartCommand, o.StopCommand)
 	if err != nil {
 		return nil, err
 	}
-	if n.DataDir == "" {
-		return nil, &Problem{"nodeos' data is inside of the container, not in a volume", "data there ends with the container: move it to a volume first"}
-	}
-	if err := p.addresses(ctx, box); err != nil {
+	p := &Plan{Node: *n, Program: cmp.Or(o.Program, n.Program), Settings: &Settings{}, api: endpoints(n, box), role: o.Role}
+	where, err := p.readFiles()
+	if err != nil {
 		return nil, err
 	}
-	keys := p.ask(ctx)
-	if err := p.configuration(keys); err != nil {
-		return nil, err
-	}
-	if err := p.accounts(o); err != nil {
-		return nil, err
-	}
-	if err := p.program(ctx, o); err != nil {
-		return nil, err
-	}
-	p.record = &Record{
-		Version: 1, Began: time.Now().UTC().Format(time.RFC3339), Member: o.Member, Home: o.Home, Founded: o.Cluster != "",
-		PID: n.PID, Config: n.ConfigFile, Data: n.DataDir, Owner: who,
-		Manager: Manager{Start: o.ManagerStart, Stop: o.ManagerStop, UID: n.UID, GID: n.GID},
-	}
-	if len(n.All("producer-name")) > 0 && len(p.Settings.Public)+len(p.Settings.Keosd) > 0 {
-		p.record.Produced, p.record.Paused = !p.paused, p.paused && !on(n.Get("pause-on-startup"), false)
-	}
-	if p.record.Produced && p.Schedule == nil {
-		return nil, &Problem{"nodeos' API does not say when its window ends" + at(p.address), "it needs eosio::chain_api_plugin and an address that this host reaches"}
-	}
-	if o.ManagerStart == "" {
-		v := service{home: o.Home, uid: n.UID, gid: n.GID, writes: folders(n), reads: []string{p.Program}}
-		p.service = v.files()
-		for _, name := range slices.Sorted(maps.Keys(p.service)) {
-			p.record.Files = append(p.record.Files, filepath.Join(s.Etc, name))
+	p.observe(ctx, s)
+	p.environment(o.ManagerStart != "")
+	for _, step := range []func() error{
+		func() error { return p.checkProgram(ctx) },
+		func() error { return p.convert(ctx, where) },
+		func() error { return p.addresses(ctx, box) },
+		p.checkTemplate,
+		func() error { return p.decide(o) },
+		func() error { return p.signer(ctx, o.KeyFile) },
+		func() error { return p.planService(ctx, s, o, where) },
+	} {
+		if err := step(); err != nil {
+			return nil, err
 		}
 	}
+	p.publicAPI()
+	p.notePeers(ctx)
+	p.noteUnitCommands(ctx, s, who.Unit)
+	p.fillRecord(s, o, who)
 	return p, nil
 }
 
-// data are the options that place a part of nodeos' data.
-var data = []string{"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "finalizers-dir", "snapshots-dir", "state-history-dir", "trace-dir"}
-
-// folders are those that nodeos writes to: the data directory, and parts of it that are elsewhere by an option or a link.
-func folders(n *running.Node) []string {
-	paths := []string{n.DataDir}
-	for _, key := range data {
-		if path, err := options.Path(n.Get(key)); err == nil {
-			if filepath.IsAbs(path) {
-				path = n.OnHost(path)
-			} else {
-				path = filepath.Join(n.DataDir, path)
-			}
-			paths = append(paths, path)
-		}
+// containerOf returns the container that a node runs in, nil if there is none.
+func (s *System) containerOf(ctx context.Context, n *running.Node) (box *container, err error) {
+	if n.Container != "" {
+		box, err = s.inspect(ctx, n)
 	}
-	entries, _ := os.ReadDir(n.DataDir)
-	for _, e := range entries {
-		paths = append(paths, filepath.Join(n.DataDir, e.Name()))
-	}
-	var all []string
-	for _, path := range paths {
-		if real, err := filepath.EvalSymlinks(path); err == nil {
-			path = real
-		}
-		if !slices.ContainsFunc(all, func(dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }) {
-			all = append(all, path)
-		}
-	}
-	return all
+	return box, err
 }
 
-func at(address string) string {
-	if address == "" {
-		return ""
+// readFiles reads config.ini and finds the node's folders on this host.
+func (p *Plan) readFiles() (where places, err error) {
+	n := &p.Node
+	config, data := n.Dirs()
+	switch _, statErr := os.Stat(aside(n.ConfigFile)); {
+	case n.DataDir == "":
+		return where, notOnHost("the data directory", data)
+	case n.ConfigFile == "":
+		return where, notOnHost("config.ini", config)
+	case statErr == nil:
+		return where, &Problem{
+			n.ConfigFile + " was set aside by an attach that was interrupted, or another home has this node",
+			"undo that first: roundtable detach --home DIR",
+		}
 	}
-	return " (" + address + ")"
+	if p.config, err = textfile.Read(n.ConfigFile); err != nil {
+		return where, err
+	}
+	return locate(n)
 }
 
+// convert turns the old configuration into the manager's.
+func (p *Plan) convert(ctx context.Context, where places) error {
+	help, _ := p.ask(ctx, "--help") // without it, the trial run refuses what is misread
+	c := converter{node: &p.Node, wanted: p.wantedKeys(), moved: where.moved, usage: parseUsage(help), s: p.Settings}
+	if err := c.convert(string(p.config)); err != nil {
+		return err
+	}
+	p.readLogging()
+	return p.readFeatures()
+}
+
+// checkTemplate refuses what the manager would refuse later, when the old node has stopped.
+func (p *Plan) checkTemplate() error {
+	built, err := node.Build(node.Settings{
+		Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P,
+		Producers: []string{"any"}, Keys: []string{"any"}, Socket: "/gate.sock",
+	})
+	var c *node.ConfigError
+	if errors.As(err, &c) {
+		return &Problem{"nodeos' configuration cannot stay as it is: " + c.Key + ": " + c.Text, c.Hint}
+	}
+	p.finalizers = built.BLSKeys
+	return err
+}
+
+// decide settles what the cluster signs for, and whether the old node is the one that produces.
+func (p *Plan) decide(o Options) (err error) {
+	for _, name := range slices.Concat(p.evidence.accounts, o.Producers) {
+		if !slices.Contains(p.Producers, name) {
+			p.Producers = append(p.Producers, name)
+		}
+	}
+	if o.Cluster != "" && len(p.Producers) == 0 {
+		return &Problem{
+			"nodeos' configuration names no producer", "name the account that the cluster is to sign for: --producers ACCOUNT",
+		}
+	}
+	p.evidence.keys = p.ownKeys()
+	p.evidence.matchRegistrations(p.registered)
+	if p.verdict, err = p.evidence.judge().settle(o.Role); err != nil {
+		return err
+	}
+	return p.checkAccounts(p.Producers)
+}
+
+// planService plans the manager's unit, or notes what the operator's own command has to provide.
+func (p *Plan) planService(ctx context.Context, s *System, o Options, where places) error {
+	n, old := &p.Node, s.Proc.Tuning(p.Node.PID)
+	t := tuner{settings: p.Settings, systemd: o.ManagerStart == ""}
+	if t.systemd {
+		t.tune(old, serviceTuning(s.Proc.Tuning(1)))
+	} else {
+		t.tune(old, s.Proc.Tuning(os.Getpid()))
+	}
+	t.logFile(old)
+	p.unit = service{
+		home: o.Home, uid: n.UID, gid: n.GID, proc: s.Proc, privileged: p.privileged(), tuning: t.directives,
+		writes: where.writes, renames: where.renames, reads: append([]string{p.Program}, p.Settings.reads...),
+	}
+	for _, socket := range p.Settings.sockets {
+		p.unit.writes = append(p.unit.writes, filepath.Dir(socket))
+	}
+	for _, group := range old.Groups {
+		if group != n.GID && (!t.systemd || s.known(ctx, "group", group)) {
+			p.unit.groups = append(p.unit.groups, group)
+		} else if group != n.GID {
+			p.Settings.drop("the supplementary group %d, which this host does not have", group)
+		}
+	}
+	if !t.systemd {
+		return nil
+	}
+	if old.Capabilities&^(1<<unix.CAP_NET_BIND_SERVICE) != 0 {
+		p.Settings.drop("capabilities that the old node has (mask %#x), except those that its files and ports need", old.Capabilities)
+	}
+	if slices.Contains(p.unit.writable(), "/") {
+		p.Settings.change("the service's file system is not read-only: nodeos moves files between folders that only share /")
+	}
+	p.service = p.unit.files()
+	return s.checkUser(ctx, n.UID, n.GID)
+}
+
+// fillRecord fills in what the steps and the way back need.
+func (p *Plan) fillRecord(s *System, o Options, who Owner) {
+	n, e := &p.Node, &p.evidence
+	produced := p.verdict.produces == yes
+	// A standby must not start unpaused when it is given back, unless it is known to have run that way.
+	paused := !produced && len(e.accounts) > 0 && (e.paused == yes || e.paused == unknown)
+	p.record = &Record{
+		Version: 1, Began: time.Now().UTC().Format(time.RFC3339), Member: o.Member, Home: o.Home, Founded: o.Cluster != "",
+		Produced: produced, Paused: paused && !e.startsPaused, Resumed: produced && e.startsPaused,
+		PID: n.PID, Process: n.Process(), Dir: n.OnHost(n.Dir), Config: n.ConfigFile, Data: n.DataDir, Owner: who,
+		Accounts: e.accounts, Keys: e.keys, ChainID: p.info.ChainID, OneStart: oneStart(n),
+		ChainAPI: p.api.chain, ProducerAPI: p.api.producer, ResumeAPI: p.api.resume,
+		Manager: Manager{Start: o.ManagerStart, Stop: o.ManagerStop, UID: n.UID, GID: n.GID},
+	}
+	if !n.Has("producer_api_plugin") {
+		p.record.ProducerAPI, p.record.ResumeAPI = Endpoint{}, Endpoint{}
+	}
+	if e.schedules == nil {
+		p.record.ChainAPI = Endpoint{}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.service)) {
+		p.record.Files = append(p.record.Files, filepath.Join(s.Etc, name))
+	}
+}
+
+// on reads the value of a switch, which is empty if the option is not given.
 func on(value string, otherwise bool) bool {
 	if value == "" {
 		return otherwise
@@ -197,246 +314,62 @@ func on(value string, otherwise bool) bool {
 
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
 
-// addresses settles where the node listens. Its own API has no authentication and can pause production: only loopback may reach it.
-func (p *Plan) addresses(ctx context.Context, box *container) error {
-	n := &p.Node
-	listen := "127.0.0.1:8888"
-	if given := n.All("http-server-address"); len(given) > 0 {
-		listen = given[len(given)-1]
+// recheck refuses a plan whose evidence no longer holds. The prompt and the wait for a gap can take any time, and a
+// failover by hand may happen meanwhile.
+func (p *Plan) recheck(ctx context.Context) error {
+	stale := func(what string) error {
+		return &Problem{what + " since the plan was made", "run the command again for a new plan"}
 	}
-	p.address = n.HTTP()
-	host, port, err := net.SplitHostPort(listen)
-	if err != nil { // off, or one address for each category
-		host, port = "127.0.0.1", "8888"
+	if text, err := textfile.Read(p.Node.ConfigFile); err != nil || !bytes.Equal(text, p.config) {
+		return stale(p.Node.ConfigFile + " has changed")
 	}
-	if n.Isolated && box != nil {
-		for _, network := range box.NetworkSettings.Networks {
-			if network.IPAddress != "" && !loopback(host) {
-				p.address = net.JoinHostPort(network.IPAddress, port)
-			}
+	if paused, _ := p.askPaused(ctx); p.evidence.paused != unknown && paused != p.evidence.paused {
+		return stale("nodeos was paused, resumed or stopped")
+	}
+	if p.evidence.schedules == nil {
+		return nil
+	}
+	c, err := p.api.chain.dial()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	schedules, err := c.Schedule(ctx)
+	if err != nil {
+		return stale("nodeos' chain API has stopped answering")
+	}
+	now := p.evidence
+	now.schedules = &schedules
+	with, without := p.evidence.scheduled()
+	if nowWith, nowWithout := now.scheduled(); (nowWith > 0) != (with > 0) || (nowWithout > 0) != (without > 0) {
+		return stale("the schedule's entry for " + strings.Join(now.accounts, ", ") + " has changed")
+	}
+	return nil
+}
+
+// writeFiles writes what the home takes over from the old node.
+func (p *Plan) writeFiles() error {
+	home := p.record.Home
+	files := map[string][]byte{Template: []byte(p.Settings.Template), "keys": []byte(p.Settings.Keys), "logging.json": p.Logging}
+	for name, text := range p.features {
+		files[filepath.Join("node", "config", featuresDir, name)] = text
+	}
+	return writeAll(home, files)
+}
+
+// writeAll writes the files that have content below a folder.
+func writeAll(dir string, files map[string][]byte) error {
+	for name, text := range files {
+		if len(text) == 0 {
+			continue
 		}
-		host, port = outside(box, port, "127.0.0.1", port)
-	}
-	p.HTTP = net.JoinHostPort("127.0.0.1", port)
-	if !loopback(host) {
-		p.Public = net.JoinHostPort(host, port)
-		if p.HTTP, err = free(ctx, port); err != nil {
+		file := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			return err
+		}
+		if err := durable.Write(file, text); err != nil {
 			return err
 		}
 	}
-	p.P2P = "0.0.0.0:9876"
-	for _, e := range slices.Backward(n.All("p2p-listen-endpoint")) {
-		host, rest, _ := strings.Cut(e, ":")
-		if strings.HasPrefix(e, "[") {
-			host, rest, _ = strings.Cut(e[1:], "]:")
-		}
-		port, _, _ := strings.Cut(rest, ":")
-		if p.P2P = net.JoinHostPort(host, port); port == "" {
-			p.P2P = "127.0.0.1:9876" // it was off
-		}
-	}
-	if n.Isolated && box != nil {
-		host, port, _ := net.SplitHostPort(p.P2P)
-		p.P2P = net.JoinHostPort(outside(box, port, host, port))
-	}
 	return nil
-}
-
-// outside is where the host listens for a port of a container.
-func outside(box *container, port, otherHost, otherPort string) (string, string) {
-	published := box.NetworkSettings.Ports[port+"/tcp"]
-	if len(published) == 0 {
-		return otherHost, otherPort
-	}
-	host := published[0].HostIP
-	if host == "" {
-		host = "0.0.0.0"
-	}
-	return host, published[0].HostPort
-}
-
-func loopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
-// free finds a loopback port after one that is taken.
-func free(ctx context.Context, taken string) (string, error) {
-	first, _ := strconv.Atoi(taken)
-	const tries = 100
-	for port := first + 1; port <= min(first+tries, 65535); port++ {
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr); err == nil {
-			return addr, l.Close()
-		}
-	}
-	return "", fmt.Errorf("attach: no free port after %s for nodeos' API", taken)
-}
-
-// askTime is for each question to the old node.
-const askTime = 3 * time.Second
-
-// ask learns from the node itself whether it produces, and returns the keys that sign its blocks.
-func (p *Plan) ask(ctx context.Context) (keys []string) {
-	p.paused = on(p.Node.Get("pause-on-startup"), false)
-	if p.address == "" {
-		return nil
-	}
-	c, err := node.NewClient(node.ClientConfig{Addr: p.address, Host: p.Node.Host(), Timeout: askTime})
-	if err != nil {
-		return nil
-	}
-	defer c.Close()
-	if info, err := c.Info(ctx); err == nil {
-		p.version = info.Version
-	}
-	if paused, err := c.Paused(ctx); err == nil {
-		p.paused = paused
-	}
-	if s, err := c.Schedule(ctx); err == nil {
-		for _, one := range s.Active.Producers {
-			p.Schedule = append(p.Schedule, one.Name)
-			if p.round().ours(one.Name) {
-				for _, key := range one.Keys {
-					if k, err := k1.ParsePublic(key); err == nil {
-						keys = append(keys, k.String())
-					}
-				}
-			}
-		}
-	}
-	return keys
-}
-
-// configuration reads config.ini and what goes with it.
-func (p *Plan) configuration(keys []string) error {
-	n := &p.Node
-	file := n.ConfigFile
-	if file == "" { // in the image
-		return &Problem{"nodeos' config.ini is inside of the container, not in a volume", "put it into a folder of the host that the container has as a volume"}
-	}
-	if _, err := os.Stat(aside(file)); err == nil {
-		return &Problem{file + " is set aside by an attach that was interrupted, or another home has this node", "undo that first: roundtable detach --home DIR"}
-	}
-	text, err := textfile.Read(file)
-	if err != nil {
-		return err
-	}
-	if p.Settings, err = settings(n, string(text), keys); err != nil {
-		return err
-	}
-	logging := filepath.Join(filepath.Dir(file), "logging.json")
-	if text, err := textfile.Read(logging); err == nil {
-		if _, err := node.BuildLogging(text); err != nil {
-			p.Settings.change("logging.json: left out, Roundtable cannot use it (%v)", err)
-		} else {
-			p.Logging = text
-		}
-	}
-	features := filepath.Join(filepath.Dir(file), "protocol_features")
-	if _, err := os.Stat(features); err == nil && n.Get("protocol-features-dir") == "" {
-		p.Settings.Template += fmt.Sprintf("protocol-features-dir = \"%s\"\n", features)
-	}
-	return p.check()
-}
-
-func (s *Settings) change(format string, args ...any) {
-	s.Changes = append(s.Changes, fmt.Sprintf(format, args...))
-}
-
-// check refuses what the manager would refuse later, when the old node is stopped.
-func (p *Plan) check() error {
-	_, err := node.Build(node.Settings{
-		Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P, Producers: []string{"any"}, Keys: []string{"any"}, Socket: "/gate.sock",
-	})
-	var c *node.ConfigError
-	if errors.As(err, &c) {
-		return &Problem{"nodeos' configuration cannot stay as it is: " + c.Key + ": " + c.Text, c.Hint}
-	}
-	return err
-}
-
-// accounts settles what the cluster signs for and with which keys.
-func (p *Plan) accounts(o Options) error {
-	for _, name := range slices.Concat(p.Node.All("producer-name"), o.Producers) {
-		if !slices.Contains(p.Producers, name) {
-			p.Producers = append(p.Producers, name)
-		}
-	}
-	if o.Cluster != "" && len(p.Producers) == 0 {
-		return &Problem{"nodeos' configuration names no producer", "name the account that the cluster is to sign for: --producers ACCOUNT"}
-	}
-	if p.Settings.Keys == "" && p.Settings.Keosd == "" && o.KeyFile == "" {
-		return &Problem{"nodeos' configuration has no key for blocks", "give the producer's private key in a file, mode 0600: --key-file FILE"}
-	}
-	return nil
-}
-
-// program finds nodeos on this host, in the version that wrote the state.
-func (p *Plan) program(ctx context.Context, o Options) error {
-	p.Program = p.Node.Program
-	if o.Program != "" {
-		p.Program = o.Program
-	}
-	got, err := node.ReadVersion(ctx, p.Program)
-	if err != nil {
-		text := fmt.Sprintf("%s does not run on this host: %v", p.Program, err)
-		if p.Node.Container != "" {
-			text = "nodeos is only in the container: the manager starts it on this host"
-		}
-		return &Problem{text, strings.TrimSpace("install nodeos " + p.version + " here, and name it if it is elsewhere: --nodeos PATH")}
-	}
-	if want := strings.TrimPrefix(p.version, "v"); want != "" && !strings.HasPrefix(strings.TrimPrefix(got.String(), "v"), want) {
-		return &Problem{fmt.Sprintf("%s is version %s, and the node that runs is %s", p.Program, got, p.version), "the state is only certain to be read by the version that wrote it: install that one, or restart the old node with this one first"}
-	}
-	return nil
-}
-
-// Lines are the plan for people: a fact each.
-func (p *Plan) Lines() []string {
-	n, r := &p.Node, p.record
-	var all []string
-	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
-	does := "does not produce"
-	if r.Produced {
-		does = "produces for " + strings.Join(n.All("producer-name"), ", ")
-	}
-	add("nodeos, pid %d, user %s, %s", n.PID, userName(n.UID), does)
-	add("its data stays in %s", n.DataDir)
-	if n.Edited {
-		add("%s was changed after nodeos started: the changes take effect now", n.ConfigFile)
-	}
-	add("made: %s, the manager's home", r.Home)
-	for _, f := range r.Files {
-		add("made: %s", f)
-	}
-	for _, c := range p.Settings.Changes {
-		add("changed: %s", c)
-	}
-	if p.Public != "" {
-		add("changed: %s is served by Roundtable's public API, nodeos itself listens on %s", p.Public, p.HTTP)
-	}
-	if r.Manager.Start == "" {
-		add("started: roundtable.service, as user %s, also at boot", userName(n.UID))
-	} else {
-		add("started: `%s`", r.Manager.Start)
-	}
-	gap := p.round().gap()
-	switch {
-	case !r.Produced:
-		add("stopped: %s", r.Owner)
-	case gap == 0:
-		add("stopped: %s; every slot is ours, so those until nodeos is back are missed unless another member takes over", r.Owner)
-	default:
-		add("stopped: %s, when our window ends; the next one begins %s later", r.Owner, gap)
-	}
-	add("set aside: %s, so that nothing starts the old node again; roundtable detach puts it back", n.ConfigFile)
-	return all
-}
-
-func userName(uid int) string {
-	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
-		return u.Username
-	}
-	return strconv.Itoa(uid)
 }

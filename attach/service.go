@@ -8,73 +8,267 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
+	"unicode"
+	"unicode/utf8"
 
 	"roundtable/durable"
+	"roundtable/node/running"
 )
 
 // standardHome is the home in the unit of the package.
 const standardHome = "/var/lib/roundtable"
 
-// service is what the unit roundtable.service needs so that its nodeos can use the data where it is: the old node's user and folders.
+// directive is a line of a unit's [Service] section. Its value is quoted, but its % signs are not yet escaped.
+type directive struct{ key, value string }
+
+// service is what roundtable.service needs so that its nodeos can use the data where it is: the old node's user,
+// folders and tuning.
 type service struct {
-	home     string
-	uid, gid int
-	writes   []string // folders with data
-	reads    []string // further files that must be visible
+	home       string
+	uid, gid   int
+	groups     []int       // supplementary
+	writes     []string    // folders
+	renames    [][2]string // folders that nodeos moves files between
+	reads      []string    // further files that must be visible
+	privileged bool        // it listens on a port below 1024
+	tuning     []directive
+	proc       running.Proc
 }
+
+// writable returns the folders to open for writing, without links. systemd makes each one a mount of its own, and a
+// file cannot be renamed from one mount to another, so folders that exchange files get their common parent instead.
+func (v service) writable() []string {
+	var all []string
+	for _, dir := range v.writes {
+		all = append(all, resolved(dir))
+	}
+	for _, pair := range v.renames {
+		parent, other := resolved(pair[0]), resolved(pair[1])
+		point, _ := v.proc.Mount(parent)
+		if otherPoint, _ := v.proc.Mount(other); otherPoint != point {
+			continue
+		}
+		for !within(other, parent) {
+			parent = filepath.Dir(parent)
+		}
+		all = append(all, parent)
+	}
+	return v.outermost(all)
+}
+
+// outermost leaves out the folders that lie within another one on the same mount.
+func (v service) outermost(dirs []string) (kept []string) {
+	for _, dir := range dirs {
+		point, _ := v.proc.Mount(dir)
+		covers := func(other string) bool {
+			return other != dir && within(dir, other) && (point == "" || within(other, point))
+		}
+		if !slices.Contains(kept, dir) && !slices.ContainsFunc(dirs, covers) {
+			kept = append(kept, dir)
+		}
+	}
+	return kept
+}
+
+// directives are the additions to the unit's [Service] section, without its command.
+func (v service) directives() []directive {
+	// With RemoveIPC, each stop would delete the user's files in /dev/shm, where some keep the state.
+	all := []directive{{"User", strconv.Itoa(v.uid)}, {"Group", strconv.Itoa(v.gid)}, {"RemoveIPC", "no"}}
+	for _, group := range v.groups {
+		all = append(all, directive{"SupplementaryGroups", strconv.Itoa(group)})
+	}
+	all = append(all, v.sandbox()...)
+	var capabilities []string
+	if v.uid == 0 && (slices.ContainsFunc(v.writes, foreign) || slices.ContainsFunc(v.paths(), behindForeign)) {
+		capabilities = append(capabilities, "CAP_DAC_OVERRIDE")
+	}
+	if v.privileged {
+		capabilities = append(capabilities, "CAP_NET_BIND_SERVICE")
+		all = append(all, directive{"AmbientCapabilities", "CAP_NET_BIND_SERVICE"})
+	}
+	if len(capabilities) > 0 {
+		all = append(all, directive{"CapabilityBoundingSet", strings.Join(capabilities, " ")})
+	}
+	return append(all, v.tuning...)
+}
+
+// paths are all that the service must see, each as written and with its links followed.
+func (v service) paths() (all []string) {
+	for _, path := range slices.Concat([]string{v.home}, v.writes, v.reads) {
+		all = append(all, path, resolved(path))
+	}
+	return all
+}
+
+// sandbox opens the unit's sandbox as far as the node's files need it.
+func (v service) sandbox() (all []directive) {
+	homes := []string{"/home", "/root", "/run/user"}
+	uses := func(dirs ...string) bool {
+		return slices.ContainsFunc(v.paths(), func(path string) bool {
+			return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
+		})
+	}
+	if uses("/tmp", "/var/tmp") {
+		all = append(all, directive{"PrivateTmp", "no"})
+	}
+	writable := v.writable()
+	if slices.Contains(writable, "/") {
+		return append(all, directive{"ProtectSystem", "no"}, directive{"ProtectHome", "no"})
+	}
+	switch {
+	case slices.ContainsFunc(writable, func(dir string) bool { return slices.Contains(homes, dir) }):
+		all = append(all, directive{"ProtectHome", "no"})
+	case uses(homes...):
+		all = append(all, directive{"ProtectHome", "read-only"})
+	}
+	if v.home != standardHome {
+		writable = append([]string{resolved(v.home)}, writable...)
+	}
+	for _, dir := range writable {
+		// The dash lets the manager start, and vote, while the folder is missing.
+		all = append(all, directive{"ReadWritePaths", quoted("-" + dir)})
+	}
+	return all
+}
+
+// volatile returns the data folders that a reboot removes.
+func (v service) volatile() (all []string) {
+	for _, dir := range v.writable() {
+		_, inMemory := v.proc.Mount(dir)
+		if info, err := os.Stat(dir); err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || within(dir, "/tmp")) {
+			all = append(all, dir)
+		}
+	}
+	return all
+}
+
+// The files that attach adds, by path below /etc.
+const (
+	dropInFile   = "systemd/system/roundtable.service.d/attached.conf"
+	tmpfilesFile = "tmpfiles.d/roundtable-attached.conf"
+)
 
 // files are the unit's additions, by path below /etc.
 func (v service) files() map[string]string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "# roundtable attach: nodeos' data stays where it was and keeps its owner.\n[Service]\nUser=%d\nGroup=%d\n", v.uid, v.gid)
+	var unit, tmpfiles strings.Builder
+	unit.WriteString("# roundtable attach: nodeos' data stays where it was and keeps its owner.\n")
+	if mounts := v.mountUnits(); len(mounts) > 0 {
+		fmt.Fprintf(&unit, "[Unit]\nAfter=%s\n", strings.Join(mounts, " "))
+	}
+	unit.WriteString("[Service]\n")
 	if v.home != standardHome {
-		fmt.Fprintf(&b, "ExecStart=\nExecStart=/usr/bin/roundtable run --home %s\n", quoted(v.home))
-		v.writes = append([]string{v.home}, v.writes...)
+		fmt.Fprintf(&unit, "ExecStart=\nExecStart=/usr/bin/roundtable run --home %s\n", strings.ReplaceAll(quoted(v.home), "$", "$$"))
 	}
-	for _, dir := range v.writes {
-		fmt.Fprintf(&b, "ReadWritePaths=%s\n", quoted(dir))
+	for _, d := range v.directives() {
+		fmt.Fprintf(&unit, "%s=%s\n", d.key, d.value)
 	}
-	below := func(dirs ...string) bool {
-		return slices.ContainsFunc(slices.Concat(v.writes, v.reads), func(path string) bool {
-			return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path, dir+"/") })
-		})
+	fmt.Fprintf(&tmpfiles, "# roundtable attach: the home belongs to nodeos' user.\nz %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
+	for _, dir := range v.volatile() {
+		if info, err := os.Stat(dir); err == nil {
+			uid, gid := ownerOf(info)
+			fmt.Fprintf(&tmpfiles, "d %s %04o %d %d -\n", quoted(dir), info.Mode().Perm(), uid, gid)
+		}
 	}
-	if below("/home", "/root", "/run/user") {
-		b.WriteString("ProtectHome=read-only\n")
-	}
-	if below("/tmp", "/var/tmp") {
-		b.WriteString("PrivateTmp=no\n")
-	}
-	if v.uid == 0 && slices.ContainsFunc(v.writes, foreign) {
-		b.WriteString("CapabilityBoundingSet=CAP_DAC_OVERRIDE\n")
-	}
-	return map[string]string{
-		"systemd/system/roundtable.service.d/attached.conf": b.String(),
-		"tmpfiles.d/roundtable-attached.conf":               fmt.Sprintf("# roundtable attach: the home belongs to nodeos' user.\nz %s 0700 %d %d -\n", v.home, v.uid, v.gid),
-	}
+	escaped := strings.NewReplacer("%", "%%").Replace
+	return map[string]string{dropInFile: escaped(unit.String()), tmpfilesFile: escaped(tmpfiles.String())}
 }
 
-// quoted writes a path for a unit, where % and spaces mean something.
+// mountUnits names the mounts that hold the data. One that came up after the service would stay hidden or read-only.
+func (v service) mountUnits() (units []string) {
+	for _, dir := range v.writable() {
+		point, _ := v.proc.Mount(dir)
+		if point == "" || point == "/" {
+			continue
+		}
+		var name strings.Builder
+		for i, c := range []byte(point[1:]) { // as systemd-escape --path does
+			switch {
+			case c == '/':
+				name.WriteByte('-')
+			case c < utf8.RuneSelf && (unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c))), c == '_', c == ':', c == '.' && i > 0:
+				name.WriteByte(c)
+			default:
+				fmt.Fprintf(&name, `\x%02x`, c)
+			}
+		}
+		if unit := name.String() + ".mount"; !slices.Contains(units, unit) {
+			units = append(units, unit)
+		}
+	}
+	return units
+}
+
+// quoted writes a path as one word of a unit or a tmpfiles line.
 func quoted(path string) string {
-	path = strings.ReplaceAll(path, "%", "%%")
-	if strings.ContainsAny(path, " \t\"'") {
-		return `"` + strings.ReplaceAll(path, `"`, `\"`) + `"`
+	if strings.ContainsAny(path, " \t\"'\\") {
+		return quotedPath(path)
 	}
 	return path
 }
 
-// foreign reports whether root needs more than its name to write into a folder.
+func ownerOf(info fs.FileInfo) (uid, gid uint32) {
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return s.Uid, s.Gid
+	}
+	return 0, 0
+}
+
+// foreign reports whether a folder has files of other users, which root can only write with CAP_DAC_OVERRIDE.
 func foreign(dir string) bool {
 	found := false
-	_ = durable.Walk(dir, func(_ string, info fs.FileInfo) error {
-		if s, ok := info.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
-			found = true
-		}
+	_ = durable.Walk(resolved(dir), func(_ string, info fs.FileInfo) error {
+		uid, _ := ownerOf(info)
+		found = found || uid != 0
 		return nil
 	})
 	return found
+}
+
+// behindForeign reports whether a path is, or lies below, another user's private file or folder.
+func behindForeign(path string) bool {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if info, err := os.Stat(path); err == nil && info.Mode()&0o005 != 0o005 {
+			if uid, _ := ownerOf(info); uid != 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkUser refuses a user or a group that systemd could not start the service with.
+func (s *System) checkUser(ctx context.Context, uid, gid int) error {
+	const firstDynamic, lastDynamic = 61184, 65519
+	switch {
+	case uid >= firstDynamic && uid <= lastDynamic:
+		return &Problem{
+			fmt.Sprintf("nodeos runs as the dynamic user %d, which ends with its unit", uid),
+			"give the unit a permanent User= and restart it first",
+		}
+	case !s.known(ctx, "group", gid):
+		return &Problem{
+			fmt.Sprintf("nodeos runs with group %d, which this host does not have, so systemd could not start the manager", gid),
+			fmt.Sprintf("add it: groupadd --gid %d nodeos", gid),
+		}
+	case !s.known(ctx, "passwd", uid):
+		return &Problem{
+			fmt.Sprintf("nodeos runs as user %d, which this host does not have, so systemd could not start the manager", uid),
+			fmt.Sprintf("add it: useradd --system --uid %d --gid %d nodeos", uid, gid),
+		}
+	}
+	return nil
+}
+
+// known asks getent, which also finds the users and groups of a directory service.
+func (s *System) known(ctx context.Context, database string, id int) bool {
+	if id == 0 {
+		return true
+	}
+	_, err := s.Run(ctx, "getent", database, strconv.Itoa(id))
+	return err == nil
 }
 
 // install writes the unit's additions.

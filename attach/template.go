@@ -2,7 +2,7 @@ package attach
 
 import (
 	"fmt"
-	"path/filepath"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,18 +12,26 @@ import (
 	"roundtable/node/running"
 )
 
-// first are options that only held for the start that they were given for: later they would destroy or replace data, or are refused.
-var first = []string{
-	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "replay-blockchain", "hard-replay-blockchain", "truncate-at-block",
-	"extract-genesis-json", "print-genesis-json", "extract-build-info", "print-build-info",
+// oneStartOptions only hold for the start that they were given for: later they would destroy or replace data, end the
+// node, or be refused.
+var oneStartOptions = []string{
+	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
+	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block",
 }
 
-// always are options that nodeos takes on the command line only.
-var always = []string{"force-all-checks", "terminate-at-block"}
+// oneStart returns the names of a node's options that are meant for one start.
+func oneStart(n *running.Node) (names []string) {
+	for _, s := range n.Settings {
+		if slices.Contains(oneStartOptions, s.Key) && !slices.Contains(names, s.Key) {
+			names = append(names, s.Key)
+		}
+	}
+	return names
+}
 
 // replaced are the options that the manager sets itself, with where their values go.
 var replaced = map[string]string{
-	"http-server-address": "node.http in config.toml", "producer-name": "cluster.producers", "pause-on-startup": "set by Roundtable",
+	"producer-name": "cluster.producers", "pause-on-startup": "set by Roundtable",
 	"keosd-provider-timeout": "set by Roundtable",
 }
 
@@ -35,52 +43,74 @@ type Settings struct {
 	Public   []string // the public keys of Keys
 	Keosd    string   // for signer.url
 	Changes  []string // what is different, without secrets
+
+	dropped []string // what is not carried over, without secrets
+	remote  []string // the public keys that the old node asks Keosd to sign with
+	reads   []string // files that the node must be able to read
+	sockets []string // that it creates
 }
 
-// settings turns config.ini and the command line into the lines of a template. Comments stay, without the keys in them. ours are the keys that
-// sign blocks on the chain, nil if that is not known.
-func settings(n *running.Node, text string, ours []string) (*Settings, error) {
-	c := &converter{node: n, ours: ours, s: &Settings{}}
-	given := running.Arguments(n.Args)
+func (s *Settings) change(format string, args ...any) { note(&s.Changes, format, args...) }
+
+func (s *Settings) drop(format string, args ...any) { note(&s.dropped, format, args...) }
+
+func note(lines *[]string, format string, args ...any) {
+	if text := node.Mask(fmt.Sprintf(format, args...)); !slices.Contains(*lines, text) {
+		*lines = append(*lines, text)
+	}
+}
+
+// converter turns config.ini and the command line into the lines of a template.
+type converter struct {
+	node   *running.Node
+	wanted []string          // the keys that sign blocks on the chain; nil if they are unknown
+	moved  map[string]string // see places
+	usage  usage
+	lines  []string
+	s      *Settings
+}
+
+// convert converts the text of config.ini. Comments stay, without the keys in them.
+func (c *converter) convert(text string) error {
+	given := running.Arguments(c.node.Args)
+	for i, g := range given {
+		given[i].Key = running.FullName(g.Key, slices.Collect(maps.Keys(c.usage)))
+	}
+	overridden := func(key string) bool {
+		return !running.Composes(key) && slices.ContainsFunc(given, func(g options.Setting) bool { return g.Key == key })
+	}
 	for line := range strings.SplitSeq(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n") {
 		one, err := options.Parse(line)
-		if err != nil {
-			return nil, fmt.Errorf("%s: a line is no `key = value`", n.ConfigFile)
-		}
 		switch {
+		case err != nil:
+			return fmt.Errorf("%s: a line is not `key = value`", c.node.ConfigFile)
 		case len(one) == 0:
 			c.lines = append(c.lines, node.Mask(line))
-		case !running.Composes(one[0].Key) && slices.ContainsFunc(given, func(g options.Setting) bool { return g.Key == one[0].Key }):
-			c.change("%s: the command line has another value", one[0].Key)
+		case overridden(one[0].Key):
+			c.s.change("%s: the command line has another value", one[0].Key)
 		default:
 			if err := c.take(one[0], line); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
 	for _, g := range given {
 		if err := c.argument(g); err != nil {
-			return nil, err
+			return err
 		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.moved)) {
+		c.lines = append(c.lines, key+" = "+quotedPath(c.moved[key]))
+		c.s.change("%s: %s, where this host has that folder", key, c.moved[key])
 	}
 	c.s.Template = strings.Join(c.lines, "\n") + "\n"
 	if c.s.Keys != "" && c.s.Keosd != "" {
-		return nil, &Problem{"config.ini has a private key for blocks and a keosd", "Roundtable signs with one of them: remove the signature-provider lines that are not used"}
+		return &Problem{
+			"config.ini has a private key for blocks and a keosd",
+			"Roundtable signs with one of them: remove the signature-provider lines that are not used",
+		}
 	}
-	return c.s, nil
-}
-
-type converter struct {
-	node  *running.Node
-	ours  []string
-	lines []string
-	s     *Settings
-}
-
-func (c *converter) change(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(c.s.Changes, text) {
-		c.s.Changes = append(c.s.Changes, text)
-	}
+	return nil
 }
 
 // argument takes an option of the command line.
@@ -88,39 +118,44 @@ func (c *converter) argument(g options.Setting) error {
 	switch {
 	case slices.Contains([]string{"config-dir", "data-dir", "config", "logconf"}, g.Key):
 		return nil
-	case slices.Contains(first, g.Key):
-		c.change("--%s: left out, it was for one start", g.Key)
+	case strings.Contains(g.Value, "#") && !slices.Contains(oneStartOptions, g.Key): // it would start a comment
+		c.s.Args = append(c.s.Args, "--"+g.Key+"="+g.Value)
 		return nil
-	case slices.Contains(always, g.Key):
-		c.s.Args = append(c.s.Args, strings.TrimSuffix("--"+g.Key+"="+g.Value, "="))
+	case g.Key == "force-all-checks": // config.ini cannot have it
+		c.s.Args = append(c.s.Args, "--"+g.Key)
 		return nil
-	case g.Value == "":
+	case g.Value == "" && !c.usage[g.Key]:
 		g.Value = "true"
 	}
-	return c.take(g, g.Key+" = "+g.Value)
+	return c.take(g, strings.TrimSpace(g.Key+" = "+g.Value))
 }
 
 // take takes a setting; line is how it is written.
 func (c *converter) take(s options.Setting, line string) error {
 	switch {
+	case slices.Contains(oneStartOptions, s.Key):
+		c.s.drop("--%s: it was for one start", s.Key)
+		return nil
 	case s.Key == "signature-provider":
 		return c.provider(s.Value, line)
 	case s.Key == "private-key": // of EOSIO 1.x: ["PUBLIC","PRIVATE"]
 		f := strings.Split(strings.Trim(s.Value, `[] `), ",")
 		return c.key(strings.Trim(f[len(f)-1], `" `))
-	case replaced[s.Key] != "":
-		if s.Key != "http-server-address" { // Plan tells where it goes
-			c.change("%s: %s", s.Key, replaced[s.Key])
-		}
+	case s.Key == "http-server-address", s.Key == "protocol-features-dir", c.moved[s.Key] != "": // noted elsewhere
 		return nil
-	case options.IsPath(s.Key):
-		path, err := options.Path(s.Value)
-		if at := c.node.OnHost(path); err == nil && filepath.IsAbs(path) && at != path {
-			if at == "" {
-				return &Problem{fmt.Sprintf("%s %s is inside of the container, not in a volume", s.Key, path), "data there ends with the container: move it to a volume first"}
-			}
-			line = fmt.Sprintf(`%s = "%s"`, s.Key, at)
-			c.change("%s: %s, the same folder outside of the container", s.Key, at)
+	case replaced[s.Key] != "":
+		c.s.change("%s: %s", s.Key, replaced[s.Key])
+		return nil
+	}
+	if prefix, path, list := c.file(s); path != "" {
+		_, data := c.node.Dirs()
+		at := c.node.OnHost(under(data, path))
+		if at == "" {
+			return notOnHost(s.Key, path)
+		}
+		if *list = append(*list, at); at != under(c.node.DataDir, path) {
+			line = s.Key + " = " + prefix + at
+			c.s.change("%s: %s, where this host has that file", s.Key, at)
 		}
 	}
 	if before, comment, found := strings.Cut(line, "#"); found {
@@ -128,6 +163,23 @@ func (c *converter) take(s options.Setting, line string) error {
 	}
 	c.lines = append(c.lines, line)
 	return nil
+}
+
+// file returns the path in a setting that names a socket or a file to read, the text before it, and the list that it
+// belongs in. A relative path starts at the data directory.
+func (c *converter) file(s options.Setting) (prefix, path string, list *[]string) {
+	switch s.Key {
+	case "unix-socket-path", "state-history-unix-socket-path":
+		return "", s.Value, &c.s.sockets
+	case "http-category-address":
+		if category, address, _ := strings.Cut(s.Value, ","); running.IsSocket(address) {
+			return category + ",", address, &c.s.sockets
+		}
+	case "trace-rpc-abi":
+		account, abi, _ := strings.Cut(s.Value, "=")
+		return account + "=", abi, &c.s.reads
+	}
+	return "", "", nil
 }
 
 // provider takes a signature-provider. Its errors have no part of the value: it may be a key in the wrong place.
@@ -139,9 +191,7 @@ func (c *converter) provider(value, line string) error {
 		c.lines = append(c.lines, withoutComment(line))
 		return nil
 	case found && kind == "KEOSD":
-		c.s.Keosd = strings.TrimSuffix(secret, "/v1/wallet/sign_digest")
-		c.change("signature-provider of %s: signer.url in config.toml, the same keosd", public)
-		return nil
+		return c.keosd(public, secret)
 	case found && kind == "KEY":
 		if c.peers(public) {
 			c.lines = append(c.lines, withoutComment(line))
@@ -152,6 +202,24 @@ func (c *converter) provider(value, line string) error {
 	return &Problem{"a signature-provider of config.ini is none that Roundtable knows", "it takes PUBLIC=KEY:PRIVATE and PUBLIC=KEOSD:URL"}
 }
 
+// keosd takes a key that a keosd signs with.
+func (c *converter) keosd(public, url string) error {
+	url = strings.TrimSuffix(url, "/v1/wallet/sign_digest")
+	if socket, isSocket := strings.CutPrefix(url, "unix://"); isSocket {
+		at := c.node.OnHost(under(c.node.Dir, socket))
+		if at == "" {
+			return notOnHost("keosd's socket", socket)
+		}
+		url, c.s.reads = "unix://"+at, append(c.s.reads, at)
+	}
+	if c.s.Keosd != "" && c.s.Keosd != url {
+		return &Problem{"config.ini names more than one keosd", "Roundtable signs with one: import all keys into it"}
+	}
+	c.s.Keosd, c.s.remote = url, append(c.s.remote, canonical(public))
+	c.s.change("signature-provider of %s: signer.url in config.toml, the same keosd", public)
+	return nil
+}
+
 func withoutComment(line string) string {
 	line, _, _ = strings.Cut(line, "#")
 	return strings.TrimSpace(line)
@@ -160,7 +228,8 @@ func withoutComment(line string) string {
 // peers reports a key that only identifies the node to other producers' nodes (p2p-bp-gossip-endpoint).
 func (c *converter) peers(public string) bool {
 	key, err := k1.ParsePublic(public)
-	return err == nil && len(c.node.All("p2p-bp-gossip-endpoint")) > 0 && len(c.ours) > 0 && !slices.Contains(c.ours, key.String())
+	gossips := len(c.node.All("p2p-bp-gossip-endpoint")) > 0
+	return err == nil && gossips && len(c.wanted) > 0 && !slices.Contains(c.wanted, key.String())
 }
 
 // key moves a private key to the key file.
@@ -169,13 +238,18 @@ func (c *converter) key(secret string) error {
 	if err != nil {
 		return &Problem{"a private key in config.ini is no K1 key", "Roundtable signs blocks with K1 keys; for others use a keosd: signer.kind in config.toml"}
 	}
-	public := key.Public().String()
-	if !slices.Contains(c.s.Public, public) {
-		c.s.Public = append(c.s.Public, public)
-		c.s.Keys += key.Export() + "\n"
-	}
-	c.change("private key of %s: moves to the manager's key file", public)
+	c.s.change("private key of %s: moves to the manager's key file", c.s.addKey(key))
 	return nil
+}
+
+// addKey adds a key to the key file and returns its public key.
+func (s *Settings) addKey(key *k1.PrivateKey) string {
+	public := key.Public().String()
+	if !slices.Contains(s.Public, public) {
+		s.Public = append(s.Public, public)
+		s.Keys += key.Export() + "\n"
+	}
+	return public
 }
 
 // Problem is why a node cannot be attached, with what to do.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"path/filepath"
 	"slices"
@@ -142,6 +143,11 @@ func (m member) renderNode(p func(format string, args ...any)) {
 	p("p2p = %q", m.p2p)
 	p("# Nodes to connect to: the other members' and some of the network's.")
 	p("peers = %s", tomlList(m.peers))
+	if m.attached != nil {
+		for _, name := range slices.Sorted(maps.Keys(m.attached.Env)) {
+			p("env.%q = %q", name, m.attached.Env[name])
+		}
+	}
 	p("")
 	p("[signer]")
 	p("# The producer's private key is here and nowhere else: never in nodeos' configuration. One key on a line, mode 0600.")
@@ -158,6 +164,7 @@ func (m member) renderNode(p func(format string, args ...any)) {
 		p("# Where everybody reads the chain, as before. nodeos itself listens on loopback only.")
 		p("[public_api]")
 		p("listen = %q", m.attached.Public)
+		renderPublic(p, m.attached.PublicSettings)
 		p("")
 	}
 	p("# The chain snapshot that the node starts from. A file is used once, so this may stay.")
@@ -172,6 +179,20 @@ func (m member) renderNode(p func(format string, args ...any)) {
 	p("# asset = \"antelope-spring_{version}_{arch}.deb\"")
 	p("# hook = \"before-upgrade\"     # run before this member's node is stopped for an upgrade; where it fails, nothing is stopped")
 	p("# rollout = \"manual\"         # a changed config_template waits for: roundtable rollout; \"auto\" does it automatically")
+}
+
+// renderPublic writes the settings that an attached node's public port had.
+func renderPublic(p func(format string, args ...any), s attach.PublicSettings) {
+	p("allow_origin = %q", s.AllowOrigin)
+	p("allow_headers = %q", s.AllowHeaders)
+	p("allow_credentials = %t", s.AllowCredentials)
+	p("max_age = %q", s.MaxAge)
+	if s.MaxBody > 0 {
+		p(`max_body = "%d"`, s.MaxBody)
+	}
+	if len(s.Paths) > 0 {
+		p("paths = %s", tomlList(s.Paths))
+	}
 }
 
 // tomlList writes a list of texts.

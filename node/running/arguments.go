@@ -15,8 +15,28 @@ var short = map[byte]string{
 // switches take no value on the command line.
 var switches = []string{"enable-stale-production", "pause-on-startup", "help", "version"}
 
-// abbreviated are options of which nodeos accepts the beginning, from the dash on: before it others begin so, too.
-var abbreviated = []string{"data-dir", "config-dir"}
+// interpreted are the options that Roundtable looks for. nodeos accepts any unambiguous beginning of an option, such as
+// --hard-replay, so an argument that it has accepted can only be the beginning of one of them.
+var interpreted = []string{
+	"data-dir", "config", "config-dir", "logconf", "plugin", "producer-name", "signature-provider", "pause-on-startup",
+	"http-server-address", "http-category-address", "unix-socket-path", "p2p-listen-endpoint", "p2p-bp-gossip-endpoint",
+	"access-control-allow-origin", "access-control-allow-headers", "access-control-allow-credentials",
+	"access-control-max-age", "max-body-size",
+	"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "finalizers-dir", "snapshots-dir", "trace-dir",
+	"protocol-features-dir", "state-history-dir", "state-history-retained-dir", "state-history-archive-dir",
+	"state-history-unix-socket-path", "state-history-endpoint", "trace-rpc-abi",
+	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
+	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block", "force-all-checks",
+}
+
+// FullName returns the option among names that an argument abbreviates, or the argument's own name.
+func FullName(key string, names []string) string {
+	longer := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, key) })
+	if len(longer) != 1 {
+		return key
+	}
+	return longer[0]
+}
 
 // composing are the options whose values add up over the command line and config.ini; with all others the command line wins.
 var composing = []string{
@@ -53,11 +73,7 @@ func Arguments(args []string) []options.Setting {
 		default:
 			continue
 		}
-		for _, name := range abbreviated {
-			if strings.Contains(key, "-") && strings.HasPrefix(name, key) {
-				key = name
-			}
-		}
+		key = FullName(key, interpreted)
 		all = append(all, options.Setting{Key: key, Value: value})
 		open, valued = key, joined
 	}

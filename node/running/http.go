@@ -12,7 +12,8 @@ import (
 // Has reports whether a plugin is loaded, such as producer_api_plugin. One that another plugin needs is loaded without being named.
 func (n *Node) Has(plugin string) bool {
 	return slices.ContainsFunc(n.All("plugin"), func(value string) bool {
-		return slices.ContainsFunc(strings.Fields(value), func(p string) bool { return p == "eosio::"+plugin })
+		names := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })
+		return slices.Contains(names, "eosio::"+plugin)
 	})
 }
 
@@ -56,7 +57,7 @@ const lookupTime = 3 * time.Second
 // socket is returned as "unix:///path/on/this/host".
 func (n *Node) Listeners(category string) (all []string) {
 	socket := func(name string) {
-		if file := n.file(name); file != "" && n.DataDir != "" {
+		if file := n.file(name); file != "" {
 			all = append(all, "unix://"+file)
 		}
 	}
@@ -100,7 +101,7 @@ func (n *Node) address(category string) string {
 // file is where this process finds a file that is named relative to the data directory.
 func (n *Node) file(name string) string {
 	if !filepath.IsAbs(name) {
-		return filepath.Join(n.DataDir, name)
+		name = filepath.Join(n.data, name)
 	}
 	return n.OnHost(name)
 }

@@ -47,6 +47,17 @@ func mountsIn(file string) (all []mount) {
 	return all
 }
 
+// Mount returns the mount point of the file system that holds a path of this host, and whether that file system is kept
+// in memory. The point is "" if the mounts cannot be read.
+func (p Proc) Mount(path string) (point string, volatile bool) {
+	for _, m := range mountsIn(filepath.Join(string(p), "self", "mountinfo")) {
+		if _, inside := within(path, m.at); inside && len(m.at) >= len(point) {
+			point, volatile = m.at, m.kind == "tmpfs" || m.kind == "ramfs" || m.kind == "hugetlbfs"
+		}
+	}
+	return point, volatile
+}
+
 // within returns the path below a folder.
 func within(path, dir string) (rest string, inside bool) {
 	if path == dir || dir == "/" {

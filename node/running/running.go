@@ -40,12 +40,26 @@ type Node struct {
 	Edited     bool // config.ini was changed after the start
 
 	mounted mapping
+	root    string // leads to the process' own view of the files; "" if that is ours
+	config  string // its config directory, as it sees it
+	data    string // its data directory, as it sees it
 	start   uint64 // clock ticks since boot
 	boot    string
 }
 
 // OnHost is where this host has a file of the process; "" if it is in a container's own layer.
 func (n *Node) OnHost(path string) string { return n.mounted.onHost(path) }
+
+// Dirs returns the config directory and the data directory as the process sees them, as arguments for OnHost and Readable.
+func (n *Node) Dirs() (config, data string) { return n.config, n.data }
+
+// Readable returns a path at which a file of the process can be read while it runs, also from a container's own layer.
+func (n *Node) Readable(path string) string {
+	if at := n.OnHost(path); at != "" {
+		return at
+	}
+	return filepath.Join(n.root, path)
+}
 
 // Proc is the directory of the process file system.
 type Proc string
@@ -269,13 +283,14 @@ func (p Proc) configured(n *Node) error {
 		}
 		return standard
 	}
-	config := under(place("config-dir", filepath.Join(base, "config")), firstOf(last(given, "config"), "config.ini"))
-	data := place("data-dir", filepath.Join(base, "data"))
+	n.config, n.data = place("config-dir", filepath.Join(base, "config")), place("data-dir", filepath.Join(base, "data"))
+	config := under(n.config, firstOf(last(given, "config"), "config.ini"))
 	readable := config
 	if n.mounted != nil {
-		readable = p.path(n.PID, filepath.Join("root", config))
+		n.root = p.path(n.PID, "root")
+		readable = filepath.Join(n.root, config)
 	}
-	n.ConfigFile, n.DataDir = n.OnHost(config), n.OnHost(data)
+	n.ConfigFile, n.DataDir = n.OnHost(config), n.OnHost(n.data)
 	text, err := textfile.Read(readable)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("running: %s: %w (hint: run this as root)", config, fs.ErrPermission)

@@ -1,0 +1,182 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/node/running"
+)
+
+// api is where this host reaches the parts of a node's API.
+type api struct{ chain, producer, resume Endpoint }
+
+// endpoints finds the API of a node; box is nil outside a container.
+func endpoints(n *running.Node, box *container) api {
+	find := func(category string) Endpoint {
+		if address := n.Endpoint(category); address != "" || box == nil {
+			return Endpoint{Address: address}
+		}
+		for _, listener := range n.Listeners(category) {
+			host, port, err := net.SplitHostPort(listener)
+			for _, network := range box.NetworkSettings.Networks {
+				if err == nil && network.IPAddress != "" && !loopback(host) {
+					return Endpoint{Address: net.JoinHostPort(network.IPAddress, port)}
+				}
+			}
+			if outerHost, outerPort := outside(box, port, "", ""); outerPort != "" { // a rootless container has no address
+				if ip := net.ParseIP(outerHost); ip != nil && ip.IsUnspecified() {
+					outerHost = "127.0.0.1"
+				}
+				return Endpoint{Address: net.JoinHostPort(outerHost, outerPort)}
+			}
+		}
+		return Endpoint{}
+	}
+	return api{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
+}
+
+// endpoints finds the API of a node, such as the old one after its restart.
+func (s *System) endpoints(ctx context.Context, n *running.Node) (api, error) {
+	box, err := s.containerOf(ctx, n)
+	return endpoints(n, box), err
+}
+
+// nodeos' default ports.
+const httpPort, p2pPort = 8888, 9876
+
+// addresses settles where the new node listens. Its API has no authentication and can pause production, so it stays on
+// loopback, and the public API takes over any other address.
+func (p *Plan) addresses(ctx context.Context, box *container) (err error) {
+	n := &p.Node
+	if !n.Isolated {
+		box = nil
+	}
+	if err := p.httpAddress(ctx, box); err != nil {
+		return err
+	}
+	listeners := n.All("p2p-listen-endpoint")
+	if len(listeners) == 0 {
+		listeners = []string{"0.0.0.0:" + strconv.Itoa(p2pPort)}
+	}
+	for _, listener := range listeners {
+		host, port, suffix := splitListener(listener)
+		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // the members exchange blocks here
+			continue
+		}
+		if box != nil {
+			host, port = outside(box, port, host, port)
+		}
+		p.P2P = net.JoinHostPort(host, port)
+		return nil
+	}
+	p.P2P, err = p.free(ctx, p2pPort)
+	p.Settings.change("p2p-listen-endpoint: nodeos also listens on %s, node.p2p in config.toml", p.P2P)
+	return err
+}
+
+func (p *Plan) httpAddress(ctx context.Context, box *container) (err error) {
+	listen := "127.0.0.1:" + strconv.Itoa(httpPort)
+	if given := p.Node.All("http-server-address"); len(given) > 0 {
+		listen = given[len(given)-1]
+	}
+	host, port, malformed := net.SplitHostPort(listen)
+	if malformed == nil && box != nil {
+		host, port = outside(box, port, "", "")
+	}
+	number, _ := strconv.Atoi(port)
+	switch {
+	case number == 0: // off, by category, or only inside a container
+		p.HTTP, err = p.free(ctx, httpPort)
+		p.Settings.change("nodeos also serves its whole API on %s, for the manager", p.HTTP)
+	case !loopback(host):
+		p.Public = net.JoinHostPort(host, port)
+		p.HTTP, err = p.free(ctx, number+1)
+	case host == "localhost": // nodeos refuses that name in a request's Host header
+		p.HTTP = net.JoinHostPort("127.0.0.1", port)
+	default:
+		p.HTTP = net.JoinHostPort(host, port)
+	}
+	var added []string
+	for _, name := range []string{"producer", "net"} {
+		if !p.Node.Has(name + "_api_plugin") {
+			added = append(added, "/v1/"+name+"/")
+		}
+	}
+	if number != 0 && p.Public == "" && len(added) > 0 {
+		p.Settings.change("%s also serves %s, for the manager: a proxy must not let the public in there",
+			p.HTTP, strings.Join(added, " and "))
+	}
+	return err
+}
+
+// splitListener splits a p2p-listen-endpoint, host:port[:trx|:blk][:rate]. The suffix starts with its colon.
+func splitListener(listener string) (host, port, suffix string) {
+	host, rest, _ := strings.Cut(listener, ":")
+	if strings.HasPrefix(listener, "[") {
+		host, rest, _ = strings.Cut(listener[1:], "]:")
+	}
+	port, _, _ = strings.Cut(rest, ":")
+	return host, port, rest[len(port):]
+}
+
+// outside is where the host listens for a port of a container, or the other address if the port is not published.
+func outside(box *container, port, otherHost, otherPort string) (string, string) {
+	published := box.NetworkSettings.Ports[port+"/tcp"]
+	if len(published) == 0 {
+		return otherHost, otherPort
+	}
+	host := published[0].HostIP
+	if host == "" {
+		host = "0.0.0.0"
+	}
+	return host, published[0].HostPort
+}
+
+func loopback(host string) bool {
+	ip := net.ParseIP(host)
+	return host == "localhost" || ip != nil && ip.IsLoopback()
+}
+
+// ports are those that the old node's configuration listens on, besides its http-server-address.
+func (p *Plan) ports() (all []int) {
+	n := &p.Node
+	for _, address := range slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint")) {
+		_, port, _ := splitListener(address[strings.IndexByte(address, ',')+1:])
+		if number, err := strconv.Atoi(port); err == nil {
+			all = append(all, number)
+		}
+	}
+	return all
+}
+
+// free returns the first loopback address from a port on that nothing listens on, and that the node does not claim.
+func (p *Plan) free(ctx context.Context, first int) (string, error) {
+	const tries, lastPort = 100, 65535
+	first = min(first, lastPort-tries)
+	for port := first; port < first+tries; port++ {
+		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+		if slices.Contains(p.ports(), port) || address == p.HTTP {
+			continue
+		}
+		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", address); err == nil {
+			return address, l.Close()
+		}
+	}
+	return "", fmt.Errorf("attach: no free port from %d on", first)
+}
+
+// privileged reports whether the new node or the public API listens on a port below 1024.
+func (p *Plan) privileged() bool {
+	ports := p.ports()
+	for _, address := range []string{p.HTTP, p.P2P, p.Public} {
+		_, port, _ := net.SplitHostPort(address)
+		number, _ := strconv.Atoi(port)
+		ports = append(ports, number)
+	}
+	const firstUnprivileged = 1024
+	return slices.ContainsFunc(ports, func(port int) bool { return port > 0 && port < firstUnprivileged })
+}

@@ -1,0 +1,176 @@
+package attach
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/node"
+	"roundtable/node/running"
+)
+
+const (
+	askTime  = 3 * time.Second  // for each request to the old node
+	lateHead = 10 * time.Second // beyond a round, before the old node counts as out of sync
+	logTail  = 16 << 20         // bytes of its log that are searched
+)
+
+func (e Endpoint) dial() (*node.Client, error) {
+	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: askTime})
+}
+
+// observe collects the evidence of who produces, except for the node's keys.
+func (p *Plan) observe(ctx context.Context, s *System) {
+	n, e := &p.Node, &p.evidence
+	e.accounts, e.edited = n.All("producer-name"), n.Edited
+	e.startsPaused = len(n.All("pause-on-startup")) > 0 && on(n.Get("pause-on-startup"), true)
+	e.paused, e.silence = p.askPaused(ctx)
+	round, err := p.askChain(ctx, s)
+	if err != nil && e.silence == "" {
+		e.silence = err.Error()
+	}
+	e.logsBlocks = producedSince(p.log(ctx, s), time.Now().Add(-round-lateHead))
+	p.logged = nil
+}
+
+// askPaused returns the old node's pause flag, or why it is unknown.
+func (p *Plan) askPaused(ctx context.Context) (paused answer, silence string) {
+	n := &p.Node
+	if p.api.producer.Address != "" {
+		c, err := p.api.producer.dial()
+		if err == nil {
+			defer c.Close()
+			var is bool
+			if is, err = c.Paused(ctx); err == nil {
+				return answerOf(is), ""
+			}
+		}
+		silence = fmt.Sprintf(" at %s (%v)", p.api.producer.Address, err)
+	}
+	switch {
+	case n.Has("producer_api_plugin") && len(n.Listeners("producer_ro"))+len(n.Listeners("producer_rw")) > 0:
+		return unknown, "it can be paused through its producer API, whose producer_ro calls do not answer" + silence
+	case n.Edited:
+		return unknown, "its config.ini was changed after it started, and it has no producer API to ask"
+	}
+	return answerOf(p.evidence.startsPaused), "" // nothing can have changed the flag
+}
+
+// askChain reads the schedules and the last block of the node's accounts, and returns the length of a round.
+func (p *Plan) askChain(ctx context.Context, s *System) (round time.Duration, err error) {
+	const window, usualProducers = chain.WindowSlots * chain.SlotMillis * time.Millisecond, 21
+	e, round := &p.evidence, usualProducers*window
+	silent := func(err error) error {
+		return fmt.Errorf("its chain API does not answer at %s (%w)", p.api.chain.Address, err)
+	}
+	if p.api.chain.Address == "" {
+		return round, &Problem{Text: "it has no chain API that this host can reach, so the schedule is unknown"}
+	}
+	c, err := p.api.chain.dial()
+	if err != nil {
+		return round, silent(err)
+	}
+	defer c.Close()
+	if p.info, err = c.Info(ctx); err != nil {
+		return round, silent(err)
+	}
+	schedules, err := c.Schedule(ctx)
+	if err != nil {
+		return round, silent(err)
+	}
+	e.schedules, p.Schedule = &schedules, schedules.Active.Names()
+	round = time.Duration(len(p.Schedule)) * window
+	e.current = time.Since(p.info.HeadTime.Time) < round+lateHead
+	if finalizers, err := c.FinalizerInfo(ctx); err == nil {
+		e.savanna = finalizers.Active != nil
+	}
+	if len(entries(e.schedules, e.accounts)) == 0 {
+		p.registered = registrations(ctx, c, e.accounts)
+		return round, nil
+	}
+	var block node.BlockInfo
+	if block, e.signed = lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window)); e.signed == yes {
+		e.signedHere = origin(p.log(ctx, s), block)
+	}
+	return round, nil
+}
+
+// lastBlock looks for a block of the accounts that is not older than since.
+func lastBlock(ctx context.Context, c *node.Client, head uint32, accounts []string, since time.Time) (node.BlockInfo, answer) {
+	const stride = chain.WindowSlots / 3 // hits every window that is at least a third full
+	for num := int64(head); num > 1; num -= stride {
+		switch block, err := c.BlockInfo(ctx, uint32(num)); {
+		case err != nil:
+			return block, unknown
+		case block.Time.Before(since):
+			return block, no
+		case slices.Contains(accounts, block.Producer):
+			return block, yes
+		}
+	}
+	return node.BlockInfo{}, no
+}
+
+// registrations returns the accounts' entries in the system contract's table of producers; nil unless it has them all.
+func registrations(ctx context.Context, c *node.Client, accounts []string) (all []node.Producer) {
+	for _, account := range accounts {
+		registered, found, err := c.Registration(ctx, account)
+		if err != nil || !found {
+			return nil
+		}
+		all = append(all, registered)
+	}
+	return all
+}
+
+// log returns the end of the old node's log, from its file or from the journal; it is empty if the log goes elsewhere.
+func (p *Plan) log(ctx context.Context, s *System) []byte {
+	if p.logged == nil {
+		p.logged = readLog(ctx, s, &p.Node)
+	}
+	return p.logged
+}
+
+func readLog(ctx context.Context, s *System, n *running.Node) []byte {
+	if tail := s.Proc.LogTail(n.PID, logTail); tail != nil || n.Unit == "" {
+		return tail
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	out, _ := s.Run(ctx, "journalctl", "--boot", "--since=-5min", "--output=cat", "--no-pager", "_PID="+strconv.Itoa(n.PID))
+	return []byte(out)
+}
+
+// origin reports whether a node's log says that it produced a block (yes) or received it (no).
+func origin(log []byte, block node.BlockInfo) answer {
+	const from, to = 8, 24 // the digits of the id that nodeos logs
+	if len(block.ID) < to {
+		return unknown
+	}
+	named := fmt.Sprintf(" block %s... #%d ", block.ID[from:to], block.Num)
+	switch {
+	case bytes.Contains(log, []byte("Produced"+named)):
+		return yes
+	case bytes.Contains(log, []byte("Received"+named)):
+		return no
+	}
+	return unknown
+}
+
+// producedSince reports whether the last block that a log shows as produced is younger than since.
+func producedSince(log []byte, since time.Time) bool {
+	start := bytes.LastIndex(log, []byte("Produced block "))
+	if start < 0 {
+		return false
+	}
+	line, _, _ := bytes.Cut(log[start:], []byte("\n"))
+	_, rest, _ := strings.Cut(string(line), " @ ")
+	stamp, _, _ := strings.Cut(rest, " ")
+	at, err := time.Parse("2006-01-02T15:04:05.000", stamp)
+	return err == nil && at.After(since)
+}

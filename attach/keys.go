@@ -1,0 +1,169 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"roundtable/node"
+	"roundtable/node/gate"
+	"roundtable/node/k1"
+)
+
+// developmentKey is the key that nodeos signs with if it has no signature-provider.
+const developmentKey = "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
+
+// canonical returns a K1 public key in one spelling, and any other key as it is.
+func canonical(key string) string {
+	if k, err := k1.ParsePublic(key); err == nil {
+		return k.String()
+	}
+	return key
+}
+
+// ownKeys are the public keys that the old node signs blocks with.
+func (p *Plan) ownKeys() []string {
+	if len(p.Node.All("signature-provider"))+len(p.Node.All("private-key")) == 0 {
+		return []string{developmentKey}
+	}
+	return slices.Concat(p.Settings.Public, p.Settings.remote)
+}
+
+// wantedKeys are the keys that the chain has for the node's accounts.
+func (p *Plan) wantedKeys() (keys []string) {
+	producers := slices.Clone(p.registered)
+	for _, e := range entries(p.evidence.schedules, p.evidence.accounts) {
+		producers = append(producers, e.Producer)
+	}
+	for _, producer := range producers {
+		for _, key := range producer.Keys {
+			keys = append(keys, canonical(key))
+		}
+	}
+	return keys
+}
+
+// signer settles which keys the manager will sign with: the old node's, and those of --key-file.
+func (p *Plan) signer(ctx context.Context, keyFile string) error {
+	s := p.Settings
+	if keyFile != "" {
+		if err := s.addKeyFile(keyFile); err != nil {
+			return err
+		}
+	}
+	p.keys = s.Public
+	if s.Keosd != "" {
+		keosd, err := gate.NewKeosdSigner(ctx, s.Keosd, askTime)
+		if err != nil {
+			return &Problem{
+				"the manager could not sign with the node's keosd: " + err.Error(),
+				"start keosd and unlock its wallet, or pass the producer's private key: --key-file FILE",
+			}
+		}
+		p.keys = keosd.Keys()
+	}
+	if len(p.keys) == 0 {
+		return &Problem{"nodeos' configuration has no key for blocks", keyFileHint}
+	}
+	return p.checkKeys(p.Producers)
+}
+
+const keyFileHint = "pass the producer's private key in a file with mode 0600: --key-file FILE"
+
+func (s *Settings) addKeyFile(file string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return &Problem{"--key-file: " + err.Error(), keyFileHint}
+	}
+	defer clear(text)
+	keys, err := gate.ParseKeys(text)
+	if err != nil {
+		return &Problem{fmt.Sprintf("--key-file %s: %v", file, err), "write one private key on each line"}
+	}
+	for _, key := range keys {
+		s.change("private key of %s: copied from %s to the manager's key file", s.addKey(key), file)
+	}
+	if s.Keosd != "" {
+		s.Keosd = ""
+		s.drop("keosd: the manager signs with the keys of --key-file instead")
+	}
+	return nil
+}
+
+// checkKeys refuses a signer that has no key for an account in the active, the pending or the proposed schedule.
+func (p *Plan) checkKeys(accounts []string) error {
+	for _, e := range entries(p.evidence.schedules, accounts) {
+		if !hasKey(e.Producer, p.keys) {
+			return &Problem{
+				fmt.Sprintf("the %s schedule wants %s to sign with %s, but this member would only have %s",
+					e.schedule, e.Name, strings.Join(e.Keys, " or "), strings.Join(p.keys, ", ")),
+				keyFileHint,
+			}
+		}
+	}
+	for _, r := range p.registered {
+		if !hasKey(r, p.keys) {
+			return &Problem{
+				fmt.Sprintf("%s is registered to sign with %s, which this member would not have", r.Name, strings.Join(r.Keys, " or ")),
+				keyFileHint,
+			}
+		}
+	}
+	return nil
+}
+
+// verify compares the plan with the cluster that the member is in by now. The old node still runs.
+func (p *Plan) verify(now State) error {
+	for _, member := range slices.Sorted(maps.Keys(now.Finalizers)) {
+		for _, key := range now.Finalizers[member] {
+			if slices.Contains(p.finalizers, strings.TrimRight(key, "=")) {
+				return &Problem{
+					fmt.Sprintf("the finalizer key %s is also the key of %s, and a paused node still votes", key, member),
+					"give each node its own BLS key, restart the one that you changed, and attach again",
+				}
+			}
+		}
+	}
+	if len(now.Ours) == 0 {
+		return nil
+	}
+	if err := p.checkAccounts(now.Ours); err != nil {
+		return err
+	}
+	return p.checkKeys(now.Ours)
+}
+
+// checkAccounts refuses a takeover for other accounts than those that the old node signs for.
+func (p *Plan) checkAccounts(cluster []string) error {
+	own := p.evidence.accounts
+	if p.verdict.produces != yes {
+		return nil
+	}
+	for _, account := range own {
+		if !slices.Contains(cluster, account) {
+			return &Problem{
+				fmt.Sprintf("this nodeos produces for %s, but the cluster only signs for %s", account, strings.Join(cluster, ", ")),
+				"add the account to the cluster's producers first: roundtable config set",
+			}
+		}
+	}
+	for _, e := range entries(p.evidence.schedules, cluster) {
+		if !slices.Contains(own, e.Name) && p.role != roleProducer {
+			return &Problem{
+				fmt.Sprintf("the cluster would also take over %s, which this nodeos does not produce for", e.Name),
+				"stop the node that signs for it, if there is one, and pass --role producer",
+			}
+		}
+	}
+	return nil
+}
+
+// matchRegistrations notes whether the old node has the registered key of each of its accounts.
+func (e *evidence) matchRegistrations(registered []node.Producer) {
+	if len(registered) > 0 {
+		e.registered = answerOf(!slices.ContainsFunc(registered, func(r node.Producer) bool { return !hasKey(r, e.keys) }))
+	}
+}

@@ -1,0 +1,93 @@
+package attach
+
+import (
+	"fmt"
+	"os/user"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Lines are the plan for people, one fact each.
+func (p *Plan) Lines() []string {
+	n, r := &p.Node, p.record
+	var all []string
+	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	add("nodeos, pid %d, user %s, %s", n.PID, userName(n.UID), p.describeRole())
+	add("its data stays in %s", n.DataDir)
+	if n.Edited {
+		add("%s was changed after nodeos started: the changes take effect now", n.ConfigFile)
+	}
+	all = append(all, p.describeKeys())
+	all = append(all, p.checked...)
+	add("made: %s, the manager's home", r.Home)
+	for _, f := range r.Files {
+		add("made: %s", f)
+	}
+	for _, c := range p.Settings.Changes {
+		add("changed: %s", c)
+	}
+	for _, d := range p.Settings.dropped {
+		add("not carried over: %s", d)
+	}
+	if r.Manager.Start == "" {
+		add("started: roundtable.service, as user %s, also at boot", userName(n.UID))
+	} else {
+		add("started: `%s`", r.Manager.Start)
+	}
+	add("stopped: %s%s", r.Owner, p.describeStop())
+	add("set aside: %s, so that nothing starts the old node again; roundtable detach puts it back", n.ConfigFile)
+	if r.Founded && !r.Produced {
+		add("the cluster signs nothing until you attach the producing node or run: roundtable takeover")
+	}
+	return all
+}
+
+func (p *Plan) inSchedule() bool { return slices.ContainsFunc(p.Schedule, p.round().ours) }
+
+func (p *Plan) describeRole() string {
+	accounts, v := strings.Join(p.evidence.accounts, ", "), p.verdict
+	switch {
+	case v.produces != yes:
+		return "does not produce: " + v.why
+	case p.evidence.schedules != nil && !p.inSchedule():
+		return "would sign for " + accounts + ", which is not in the active schedule"
+	case v.why != "":
+		return "produces for " + accounts + " (" + v.why + ")"
+	}
+	return "produces for " + accounts
+}
+
+func (p *Plan) describeKeys() string {
+	switch {
+	case p.evidence.schedules == nil:
+		return "not checked: the keys, because the schedule is unknown"
+	case len(p.registered) > 0:
+		return "checked: this member will have the keys that are registered on the chain"
+	case len(entries(p.evidence.schedules, p.Producers)) == 0:
+		return "not checked: the keys, because the schedule has no account to compare them with"
+	}
+	return "checked: this member will have the keys that the schedule wants"
+}
+
+func (p *Plan) describeStop() string {
+	switch gap := p.round().gap(); {
+	case !p.record.Produced:
+		return ""
+	case p.evidence.schedules == nil:
+		return ", at once; its windows are unknown, so slots may be missed"
+	case !p.inSchedule():
+		return ", at once; none of the slots is ours"
+	case gap == 0:
+		return "; every slot is ours, so those until nodeos is back are missed unless another member takes over"
+	default:
+		return fmt.Sprintf(", when our window ends; the next one begins %s later", gap)
+	}
+}
+
+func userName(uid int) string {
+	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
+		return u.Username
+	}
+	return strconv.Itoa(uid)
+}

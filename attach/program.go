@@ -1,0 +1,67 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"roundtable/node"
+)
+
+// ask runs nodeos with an option that only prints something.
+func (p *Plan) ask(ctx context.Context, option string) (string, error) {
+	const limit = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, p.Program, option)
+	cmd.Env, cmd.WaitDelay = p.environ(), time.Second
+	out, err := cmd.Output()
+	return string(out), err
+}
+
+// checkProgram finds nodeos on this host, in the version that wrote the state.
+func (p *Plan) checkProgram(ctx context.Context) error {
+	if found, err := exec.LookPath(p.Program); err == nil { // the service has another PATH and another working directory
+		if p.Program, err = filepath.Abs(found); err != nil {
+			return err
+		}
+	}
+	var got node.Version
+	out, err := p.ask(ctx, "--full-version")
+	if err == nil {
+		got, err = node.ParseVersion(out)
+	}
+	if err != nil {
+		text := fmt.Sprintf("%s does not run on this host: %v", p.Program, err)
+		if p.Node.Container != "" {
+			text = "nodeos is only in the container, and the manager starts it on this host"
+		}
+		name := strings.TrimSpace("nodeos " + p.info.Version)
+		return &Problem{text, "install " + name + " here, and name it if it is elsewhere: --nodeos PATH"}
+	}
+	if want, err := node.ParseVersion(p.info.Version); err == nil && want.Compare(got) != 0 {
+		return &Problem{
+			fmt.Sprintf("%s is version %s, but the running node is %s", p.Program, got, p.info.Version),
+			"only the version that wrote the state is sure to read it: install that one, or first restart the old node with this one",
+		}
+	}
+	return nil
+}
+
+// usage maps the options of a nodeos to whether they take a value.
+type usage map[string]bool
+
+var usageLine = regexp.MustCompile(`(?m)^  (?:-\w \[ )?--([\w-]+)(?: \])?( arg\b| runtime\b)?`)
+
+// parseUsage reads the output of --help.
+func parseUsage(help string) usage {
+	u := usage{}
+	for _, m := range usageLine.FindAllStringSubmatch(help, -1) {
+		u[m[1]] = m[2] != ""
+	}
+	return u
+}

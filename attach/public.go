@@ -1,0 +1,67 @@
+package attach
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// PublicSettings are the settings of the old node's public port, for the section [public_api].
+type PublicSettings struct {
+	AllowOrigin      string // "": no CORS headers
+	AllowHeaders     string
+	AllowCredentials bool
+	MaxAge           time.Duration
+	MaxBody          uint64   // in bytes; 0: the default
+	Paths            []string // besides the standard ones
+}
+
+// publicAPI carries the settings of the old node's public port over, and notes what that port no longer offers.
+func (p *Plan) publicAPI() {
+	if p.Public == "" {
+		return
+	}
+	n, s := &p.Node, p.Settings
+	const credentials = "access-control-allow-credentials"
+	public := PublicSettings{
+		AllowOrigin:      n.Get("access-control-allow-origin"),
+		AllowHeaders:     n.Get("access-control-allow-headers"),
+		AllowCredentials: len(n.All(credentials)) > 0 && on(n.Get(credentials), true),
+	}
+	public.MaxBody, _ = strconv.ParseUint(n.Get("max-body-size"), 10, 32)
+	if age := n.Get("access-control-max-age"); age != "" {
+		seconds, err := strconv.ParseUint(age, 10, 31)
+		if public.MaxAge = time.Duration(seconds) * time.Second; err != nil || seconds == 0 {
+			public.MaxAge = 0
+			s.drop("access-control-max-age = %s: the public API only sends a positive number of seconds", age)
+		}
+	}
+	if n.Has("trace_api_plugin") {
+		public.Paths = []string{"/v1/trace_api/get_block", "/v1/trace_api/get_transaction_trace"}
+	}
+	p.PublicSettings = public
+	s.change("%s is served by Roundtable's public API, with the same limit on bodies and CORS origin (%s); nodeos listens on %s",
+		p.Public, cmp.Or(public.AllowOrigin, "none"), p.HTTP)
+
+	var closed []string
+	if n.Has("chain_api_plugin") {
+		closed = append(closed, "/v1/chain/push_block")
+	} else {
+		s.change("%s also serves /v1/chain/", p.Public)
+	}
+	for _, plugin := range []struct{ name, path string }{
+		{"producer_api", "producer"}, {"net_api", "net"}, {"db_size_api", "db_size"}, {"prometheus", "prometheus"},
+		{"test_control_api", "test_control"}, {"history_api", "history"}, {"login", "login"},
+	} {
+		if n.Has(plugin.name + "_plugin") {
+			closed = append(closed, "/v1/"+plugin.path+"/")
+		}
+	}
+	if len(closed) > 0 {
+		s.drop("%s no longer serves %s; they stay at %s", p.Public, strings.Join(closed, ", "), p.HTTP)
+	}
+	if on(n.Get("http-validate-host"), true) {
+		s.drop("http-validate-host: %s accepts any Host header", p.Public)
+	}
+}

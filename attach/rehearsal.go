@@ -1,0 +1,256 @@
+package attach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"roundtable/node"
+)
+
+// rehearsalTime limits a rehearsal, which takes a second or two on an idle machine.
+const rehearsalTime = 90 * time.Second
+
+// rehearse lets nodeos itself check the generated configuration. It starts on an empty chain in a temporary folder, as
+// the user and in the sandbox that the manager will have, and is stopped as soon as its API answers. The live folders
+// are only tested for access.
+func (p *Plan) rehearse(ctx context.Context, s *System) error {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	defer cancel()
+	sandbox, err := p.sandbox(ctx, s)
+	if err != nil {
+		return err
+	}
+	dir, err := p.scratch()
+	if err != nil {
+		return fmt.Errorf("attach: trial run of nodeos: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	address, err := p.prepareRehearsal(ctx, dir)
+	if err != nil {
+		return fmt.Errorf("attach: trial run of nodeos: %w", err)
+	}
+	cmd, stop := p.rehearsalCommand(ctx, s, dir, sandbox)
+	where := "as user " + userName(p.Node.UID)
+	if sandbox != nil {
+		where += " in the sandbox of roundtable.service"
+	}
+	if output, err := untilAnswer(ctx, cmd, stop, address); err != nil {
+		return &Problem{
+			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v):\n%s", where, err, complaint(output)),
+			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
+		}
+	}
+	p.checked = append(p.checked, "checked: nodeos starts with the new configuration "+where+", and works with the signing gate")
+	if p.service != nil && sandbox == nil {
+		p.checked = append(p.checked, "not checked: the sandbox of roundtable.service, because systemd does not show that unit")
+	}
+	return nil
+}
+
+// bootedBySystemd exists while systemd runs the machine.
+const bootedBySystemd = "/run/systemd/system"
+
+// sandbox returns the directives that the manager's processes will run with; nil without systemd.
+func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
+	if _, err := os.Stat(bootedBySystemd); p.service == nil || errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	unit, err := s.Run(ctx, "systemctl", "cat", "roundtable.service")
+	if err != nil {
+		return nil, &Problem{
+			"systemd has no usable roundtable.service: " + err.Error(),
+			"install the package, or name your own commands: --manager-start CMD --manager-stop CMD",
+		}
+	}
+	if installed := executionDirectives(unit); len(installed) > 0 {
+		return append(installed, p.unit.directives()...), nil
+	}
+	return nil, nil
+}
+
+// executionDirectives returns the directives of a unit that shape its processes' view of the machine. Those that
+// create, clean or start something are left out.
+func executionDirectives(unit string) (all []directive) {
+	shapes := []string{
+		"Protect", "Private", "Restrict", "SystemCall", "Limit", "Capability", "Ambient", "NoNewPrivileges", "LockPersonality",
+		"MemoryDeny", "UMask", "KeyringMode", "ReadOnlyPaths", "ReadWritePaths", "InaccessiblePaths", "NoExecPaths", "ExecPaths",
+		"Bind", "TemporaryFileSystem", "IPAddress", "Environment", "SupplementaryGroups", "ProcSubset",
+	}
+	section := ""
+	for line := range strings.Lines(strings.ReplaceAll(unit, "\\\n", " ")) {
+		key, value, _ := strings.Cut(line, "=")
+		if key = strings.TrimSpace(key); strings.HasPrefix(key, "[") {
+			section = key
+		}
+		if section == "[Service]" && slices.ContainsFunc(shapes, func(prefix string) bool { return strings.HasPrefix(key, prefix) }) {
+			all = append(all, directive{key, strings.ReplaceAll(strings.TrimSpace(value), "%%", "%")})
+		}
+	}
+	return all
+}
+
+// scratch makes the rehearsal's folder beside the home, because /tmp may be hidden from the service or mounted noexec.
+func (p *Plan) scratch() (string, error) {
+	const pattern = ".roundtable-trial-"
+	parent := filepath.Dir(p.unit.home)
+	for _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(parent) {
+		parent = filepath.Dir(parent)
+	}
+	dir, err := os.MkdirTemp(parent, pattern)
+	if err != nil {
+		return os.MkdirTemp("", pattern)
+	}
+	return dir, nil
+}
+
+// prepareRehearsal writes the configuration and the start script, and returns the address of the API.
+func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string, err error) {
+	config, address, err := p.rehearsalConfig(ctx, dir)
+	if err != nil {
+		return "", err
+	}
+	files := map[string][]byte{"config/config.ini": config, "start": []byte(p.rehearsalScript(dir))}
+	for name, text := range p.features {
+		files[filepath.Join("config", featuresDir, name)] = text
+	}
+	if err := os.MkdirAll(filepath.Join(dir, "config", featuresDir), 0o700); err != nil {
+		return "", err
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
+			return "", err
+		}
+	}
+	if os.Geteuid() != 0 {
+		return address, nil
+	}
+	var paths []string
+	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { paths = append(paths, path); return err })
+	for _, path := range slices.Backward(paths) { // the folder last: until then, the user cannot swap anything in it
+		err = errors.Join(err, os.Lchown(path, p.Node.UID, p.Node.GID))
+	}
+	return address, err
+}
+
+// rehearsalScript tests the access to the live files and becomes nodeos.
+func (p *Plan) rehearsalScript(dir string) string {
+	word := func(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+	var b strings.Builder
+	test := func(flag, verb string, paths []string) {
+		for _, path := range paths {
+			if _, err := os.Stat(path); err == nil {
+				fmt.Fprintf(&b, "test %s %s || { echo %s; exit 1; }\n", flag, word(path), word("error: cannot "+verb+" "+path))
+			}
+		}
+	}
+	test("-w", "write to", p.unit.writes)
+	test("-r", "read", p.unit.reads)
+	for name, value := range p.Env {
+		fmt.Fprintf(&b, "export %s\n", word(name+"="+value))
+	}
+	b.WriteString("exec")
+	command := []string{p.Program, "--config-dir", filepath.Join(dir, "config"), "--data-dir", filepath.Join(dir, "data")}
+	for _, arg := range p.Settings.Args {
+		if name, _, _ := strings.Cut(arg[2:], "="); !leadsOutside(name) {
+			command = append(command, arg)
+		}
+	}
+	for _, arg := range command {
+		b.WriteString(" " + word(arg))
+	}
+	return b.String() + "\n"
+}
+
+// rehearsalCommand returns the command that runs the start script, and a function that ends what it has started.
+func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sandbox []directive) (*exec.Cmd, func()) {
+	ctx = context.WithoutCancel(ctx) // stop ends it
+	script := filepath.Join(dir, "start")
+	if sandbox == nil {
+		cmd := exec.CommandContext(ctx, "/bin/sh", script)
+		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+		if os.Geteuid() == 0 && p.Node.UID != 0 {
+			user := &syscall.Credential{Uid: uint32(p.Node.UID), Gid: uint32(p.Node.GID)}
+			for _, group := range p.unit.groups {
+				user.Groups = append(user.Groups, uint32(group))
+			}
+			cmd.SysProcAttr.Credential = user
+		}
+		return cmd, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	}
+	unit := strings.TrimPrefix(filepath.Base(dir), ".") + ".service"
+	args := []string{"--quiet", "--wait", "--pipe", "--collect", "--unit=" + unit}
+	for _, d := range append(sandbox,
+		directive{"ReadWritePaths", quoted(dir)}, directive{"KillSignal", "SIGKILL"},
+		directive{"RuntimeMaxSec", fmt.Sprint(rehearsalTime.Seconds())}, // in case this process dies
+	) {
+		args = append(args, "--property="+d.key+"="+d.value)
+	}
+	cmd := exec.CommandContext(ctx, "systemd-run", append(args, "/bin/sh", strings.ReplaceAll(script, "$", "$$"))...)
+	return cmd, func() {
+		if _, err := s.Run(ctx, "systemctl", "stop", unit); err != nil {
+			_ = cmd.Process.Kill()
+		}
+	}
+}
+
+// untilAnswer runs a nodeos until its main thread answers at an address, and then stops it.
+func untilAnswer(ctx context.Context, cmd *exec.Cmd, stop func(), address string) (output string, err error) {
+	client, err := Endpoint{Address: address}.dial()
+	if err != nil {
+		return "", err
+	}
+	defer client.Close()
+	var out strings.Builder
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &out, time.Second
+	if err := cmd.Start(); err != nil {
+		return "", err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	tick := time.NewTicker(poll)
+	defer tick.Stop()
+	for {
+		select {
+		case err := <-ended:
+			return out.String(), cmp.Or(err, errors.New("it exited"))
+		case <-ctx.Done():
+			stop()
+			<-ended
+			return out.String(), fmt.Errorf("its API did not answer: %w", ctx.Err())
+		case <-tick.C:
+			if _, err := client.Paused(ctx); err == nil {
+				stop()
+				<-ended
+				return "", nil
+			}
+		}
+	}
+}
+
+// complaint returns the lines of nodeos' output that say why it failed, without keys.
+func complaint(output string) string {
+	const most, width = 6, 300
+	var lines []string
+	for line := range strings.Lines(output) {
+		routine := slices.ContainsFunc([]string{"info ", "debug ", "<6>", "<7>"}, func(level string) bool {
+			return strings.HasPrefix(line, level)
+		})
+		if line = strings.TrimSpace(node.Mask(line)); line != "" && !routine {
+			lines = append(lines, "  "+strings.ToValidUTF8(line[:min(len(line), width)], ""))
+		}
+	}
+	if first := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "  error") }); first >= 0 {
+		return strings.Join(lines[first:min(len(lines), first+most)], "\n")
+	}
+	return strings.Join(lines[max(0, len(lines)-most):], "\n")
+}

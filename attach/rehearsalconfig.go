@@ -1,0 +1,124 @@
+package attach
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/node"
+	"roundtable/node/options"
+)
+
+// rehearsalConfig returns the config.ini that the manager would generate, with every folder, port and peer replaced,
+// and the address of its API.
+func (p *Plan) rehearsalConfig(ctx context.Context, dir string) (config []byte, address string, err error) {
+	ports := &sparePorts{}
+	defer ports.release()
+	address = ports.take(ctx)
+	template, err := node.ParseINI(p.Settings.Template)
+	if err != nil {
+		return nil, "", err
+	}
+	var kept []node.Setting
+	for _, s := range template {
+		if s, keep := p.isolate(s, dir, address, func() string { return ports.take(ctx) }); keep {
+			kept = append(kept, s)
+		}
+	}
+	// The size of the state would be allocated, and the temporary folder's disk does not matter.
+	extra := []node.Setting{{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}}
+	for key, small := range map[string]string{"chain-state-db-size-mb": "128", "chain-state-db-guard-size-mb": "8"} {
+		i := slices.IndexFunc(template, func(s node.Setting) bool { return s.Key == key })
+		if i < 0 || number(template[i].Value) {
+			extra = append(extra, node.Setting{Key: key, Value: small})
+		}
+	}
+	if p.Node.Has("state_history_plugin") { // it has a default port
+		extra = append(extra, node.Setting{Key: "state-history-endpoint", Value: ports.take(ctx)})
+	}
+	text, err := options.Format(kept)
+	if err != nil {
+		return nil, "", err
+	}
+	producers := p.Producers
+	if len(producers) == 0 { // the cluster that it joins will name them
+		producers = []string{"eosio"}
+	}
+	built, err := node.Build(node.Settings{
+		Template: string(text), HTTP: address, P2P: ports.take(ctx), Extra: extra,
+		Producers: producers, Keys: p.keys, Socket: "/nonexistent/gate.sock", // it stays paused
+	})
+	if ports.err != nil {
+		return nil, "", ports.err
+	}
+	return built.Text, address, err
+}
+
+func number(text string) bool {
+	_, err := strconv.ParseUint(text, 10, 64)
+	return err == nil
+}
+
+// leadsOutside reports whether an option names a folder, a socket, a port or a peer. It goes by the name's ending, so
+// that the options of other builds are covered too.
+func leadsOutside(key string) bool {
+	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
+	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
+}
+
+// isolate changes a setting so that a nodeos with it touches nothing of the live node's and contacts nobody. An option
+// stays wherever it can, so that nodeos still refuses a name that it does not know.
+func (p *Plan) isolate(s node.Setting, dir, api string, port func() string) (isolated node.Setting, keep bool) {
+	switch s.Key {
+	case "p2p-peer-address", "p2p-auto-bp-peer", "p2p-bp-gossip-endpoint", "p2p-server-address", "checkpoint",
+		"unix-socket-path", "state-history-unix-socket-path":
+		return s, false
+	case "http-category-address":
+		category, _, _ := strings.Cut(s.Value, ",")
+		s.Value = category + "," + api
+		return s, true
+	case "p2p-listen-endpoint":
+		_, _, suffix := splitListener(s.Value)
+		s.Value = port() + suffix
+		return s, true
+	case "trace-rpc-abi":
+		account, abi, _ := strings.Cut(s.Value, "=")
+		s.Value = account + "=" + under(p.Node.DataDir, abi)
+		return s, true
+	}
+	switch {
+	case !leadsOutside(s.Key) || s.Value == "" || s.Value == `""`:
+	case strings.HasSuffix(s.Key, "-dir"), strings.HasSuffix(s.Key, "-path"):
+		s.Value = quotedPath(filepath.Join(dir, "data", s.Key))
+	default:
+		s.Value = port()
+	}
+	return s, true
+}
+
+// sparePorts hands out loopback addresses. They stay taken until release, so that none is handed out twice.
+type sparePorts struct {
+	held []net.Listener
+	err  error // the first one
+}
+
+func (s *sparePorts) take(ctx context.Context) string {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		if s.err == nil {
+			s.err = err
+		}
+		return "127.0.0.1:0"
+	}
+	s.held = append(s.held, l)
+	return l.Addr().String()
+}
+
+func (s *sparePorts) release() {
+	for _, l := range s.held {
+		_ = l.Close()
+	}
+}

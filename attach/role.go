@@ -1,0 +1,182 @@
+package attach
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/node"
+)
+
+// The values of Options.Role.
+const (
+	roleProducer = "producer"
+	roleStandby  = "standby"
+)
+
+// answer is an observation that may be missing.
+type answer int
+
+const (
+	unknown answer = iota
+	no
+	yes
+)
+
+func answerOf(is bool) answer {
+	if is {
+		return yes
+	}
+	return no
+}
+
+// evidence is what was observed of the old node.
+type evidence struct {
+	accounts     []string // its producer-name values
+	keys         []string // the public keys in its configuration
+	edited       bool     // config.ini was changed after the start, so accounts and keys may not be those in use
+	startsPaused bool     // pause-on-startup
+	paused       answer
+	schedules    *node.Schedules // nil: its chain API did not answer
+	current      bool            // its head block is at most a round old
+	savanna      bool            // nodeos pauses itself when votes are missing
+	signed       answer          // the chain has a block of its accounts from the last round
+	signedHere   answer          // by its log, it produced that block; no: it received it
+	logsBlocks   bool            // its log has a block that it produced within the last round, for whatever account
+	registered   answer          // outside the schedule: the system contract has one of its keys for the account
+	silence      string          // why the schedules or the pause flag are unknown
+}
+
+// verdict says whether the old node is the one that signs for its accounts.
+type verdict struct {
+	produces answer
+	why      string
+	harmless bool // although it is unknown: none of its accounts has a slot
+}
+
+// judge decides whether the old node is the producer. Both mistakes are costly: the cluster takes over from a producer,
+// beside whoever really signs, and it stays silent after a standby.
+func (e evidence) judge() verdict {
+	switch {
+	case len(e.accounts) == 0 && e.logsBlocks:
+		return verdict{why: "its log shows that it produces, but its config.ini no longer names a producer"}
+	case len(e.accounts) == 0:
+		return verdict{produces: no, why: "it has no producer-name"}
+	case e.paused == unknown:
+		return verdict{why: e.silence}
+	case e.paused == yes && e.mayHavePausedItself():
+		return verdict{why: "it is paused, but no other node signs for it: nodeos may have paused itself for missing votes"}
+	case e.paused == yes:
+		return verdict{produces: no, why: "it is paused"}
+	case e.schedules == nil:
+		return verdict{why: e.silence}
+	}
+	with, without := e.scheduled()
+	switch {
+	case with+without == 0:
+		return e.outsideSchedule()
+	case with > 0 && without > 0:
+		return verdict{why: "its keys match only some of its entries in the active, pending and proposed schedules"}
+	case e.signedHere == yes:
+		return verdict{produces: yes}
+	case e.edited:
+		return verdict{why: "its config.ini was changed after it started, so the keys in use are unknown"}
+	case !e.current:
+		return verdict{why: "it is not in sync with the chain"}
+	case with == 0:
+		return verdict{produces: no, why: "the schedule has none of its keys"}
+	case e.signedHere == no:
+		return verdict{why: "it has the key and is not paused, but another node signed the account's last block"}
+	}
+	return verdict{produces: yes}
+}
+
+// outsideSchedule judges an unpaused node whose accounts have no slots: it is the producer if it would sign once elected.
+func (e evidence) outsideSchedule() verdict {
+	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
+	switch {
+	case e.edited || !e.current || e.registered == unknown:
+		return verdict{why: absent + ", and its registered key could not be compared", harmless: true}
+	case e.registered == no:
+		return verdict{produces: no, why: absent + ", and is registered with another key"}
+	}
+	return verdict{produces: yes}
+}
+
+// mayHavePausedItself reports whether a paused node may be the producer, which continues when votes return.
+func (e evidence) mayHavePausedItself() bool {
+	with, _ := e.scheduled()
+	return e.savanna && with > 0 && (e.signed == no || e.signedHere == yes)
+}
+
+// scheduled counts the entries of the node's accounts in all schedules: those with one of its keys, and the others.
+func (e evidence) scheduled() (with, without int) {
+	for _, entry := range entries(e.schedules, e.accounts) {
+		if hasKey(entry.Producer, e.keys) {
+			with++
+		} else {
+			without++
+		}
+	}
+	return with, without
+}
+
+// settle applies --role to a verdict. The flag replaces missing evidence, but never overrules any.
+func (v verdict) settle(role string) (verdict, error) {
+	said := answerOf(role == roleProducer)
+	switch {
+	case role != "" && role != roleProducer && role != roleStandby:
+		return v, &Problem{fmt.Sprintf("--role %q is not a role", role), "pass --role producer or --role standby"}
+	case role == "" && v.produces == unknown && !v.harmless:
+		return v, &Problem{
+			"cannot tell whether this nodeos is the one that produces: " + v.why,
+			"fix that, or pass --role producer if no other node signs for the account, or --role standby if one does",
+		}
+	case role == "":
+		return v, nil
+	case v.produces == unknown:
+		return verdict{produces: said, why: "--role " + role}, nil
+	case v.produces == no && said == yes:
+		return v, &Problem{
+			"--role producer contradicts the node: " + v.why,
+			"leave --role out; once no other node signs, start production with: roundtable takeover",
+		}
+	case v.produces == yes && said == no:
+		return v, &Problem{
+			"--role standby contradicts the node: it has the account's key and is not paused",
+			"leave --role out, or pause the node first",
+		}
+	}
+	return v, nil
+}
+
+// entry is an account in one of the chain's schedules.
+type entry struct {
+	node.Producer
+	schedule string // active, pending or proposed
+}
+
+func entries(s *node.Schedules, accounts []string) (all []entry) {
+	if s == nil {
+		return nil
+	}
+	add := func(name string, schedule node.Schedule) {
+		for _, producer := range schedule.Producers {
+			if slices.Contains(accounts, producer.Name) {
+				all = append(all, entry{producer, name})
+			}
+		}
+	}
+	add("active", s.Active)
+	add("pending", s.Pending)
+	if s.Proposed != nil {
+		add("proposed", *s.Proposed)
+	}
+	return all
+}
+
+// hasKey reports whether the keys can sign for a producer. SignableWith alone would assume keys that it cannot compare.
+func hasKey(producer node.Producer, keys []string) bool {
+	listed := slices.ContainsFunc(producer.Keys, func(key string) bool { return slices.Contains(keys, canonical(key)) })
+	return listed && producer.SignableWith(keys)
+}

@@ -1,0 +1,231 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/node/running"
+)
+
+// tuner compares the old node's tuning with what the new one would inherit. It carries a difference over as a directive
+// of the unit, or notes that it is lost.
+type tuner struct {
+	settings   *Settings
+	systemd    bool // runs the manager
+	directives []directive
+}
+
+// carry keeps a setting if systemd runs the manager. Otherwise only the operator's command could.
+func (t *tuner) carry(what string, directives ...directive) {
+	if !t.systemd {
+		t.settings.drop("%s; set it in --manager-start if nodeos needs it", what)
+		return
+	}
+	t.directives = append(t.directives, directives...)
+	t.settings.change("%s: now in roundtable.service, for the manager too", what)
+}
+
+// serviceLimits are the resource limits of roundtable.service, by their names in /proc. Those with a directive are
+// carried over if the old node's is higher.
+var serviceLimits = []struct{ name, value, directive string }{
+	{"stack size", "8388608", "LimitSTACK"},
+	{"open files", "1048576", "LimitNOFILE"},
+	{"locked memory", unlimited, "LimitMEMLOCK"},
+	{"nice priority", "0", "LimitNICE"},
+	{"core file size", "0", ""}, // a core would contain keys
+	{"realtime priority", "0", ""},
+	{"address space", unlimited, ""},
+	{"data size", unlimited, ""},
+	{"file size", unlimited, ""},
+	{"cpu time", unlimited, ""},
+}
+
+const unlimited = "unlimited"
+
+// serviceTuning is what a process of roundtable.service gets, given the tuning of PID 1.
+func serviceTuning(init running.Tuning) running.Tuning {
+	t := running.Tuning{CPUs: init.CPUs, Umask: "0077", Limits: map[string]string{}}
+	for _, limit := range serviceLimits {
+		t.Limits[limit.name] = limit.value
+	}
+	return t
+}
+
+// tune compares the old node's tuning with what the new node would have without help.
+func (t *tuner) tune(old, base running.Tuning) {
+	drop := t.settings.drop
+	switch what := "CPU affinity " + old.CPUs; {
+	case old.CPUs == "" || old.CPUs == base.CPUs:
+	case !strings.ContainsAny(old.CPUs, ",-"):
+		drop("%s: the manager would have to share that one CPU with nodeos", what)
+	default:
+		t.carry(what, directive{"CPUAffinity", old.CPUs})
+	}
+	if what := fmt.Sprintf("nice value %d", old.Nice); old.Nice < base.Nice {
+		t.carry(what, directive{"Nice", strconv.Itoa(old.Nice)})
+	} else if old.Nice > base.Nice {
+		drop("%s", what)
+	}
+	if old.OOMScore != base.OOMScore && t.systemd && old.OOMScore > -serviceOOMShield {
+		drop("OOM score adjustment %d: the service has %d", old.OOMScore, -serviceOOMShield)
+	} else if score := strconv.Itoa(old.OOMScore); old.OOMScore != base.OOMScore {
+		t.carry("OOM score adjustment "+score, directive{"OOMScoreAdjust", score})
+	}
+	if old.Umask != "" && old.Umask != base.Umask {
+		drop("umask %s: new files, such as snapshots, are made with %s", old.Umask, base.Umask)
+	}
+	for _, other := range []struct{ what, old, base string }{
+		{"CPU scheduling policy", old.Scheduler, base.Scheduler},
+		{"I/O priority", old.IOPriority, base.IOPriority},
+		{"NUMA policy", old.NUMA, base.NUMA},
+	} {
+		if other.old != "" && other.old != other.base {
+			drop("%s %s", other.what, other.old)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(old.Quotas)) {
+		if old.Quotas[name] != base.Quotas[name] {
+			drop("control group limit %s = %s", name, old.Quotas[name])
+		}
+	}
+	t.limits(old.Limits, base.Limits)
+}
+
+// serviceOOMShield is the negated OOMScoreAdjust of roundtable.service.
+const serviceOOMShield = 500
+
+func (t *tuner) limits(old, base map[string]string) {
+	for _, limit := range serviceLimits {
+		value := old[limit.name]
+		what := fmt.Sprintf("resource limit on %s, %s", limit.name, value)
+		switch {
+		case value == "" || value == base[limit.name]:
+		case limit.directive == "":
+			t.settings.drop("%s", what)
+		case amount(value) > amount(base[limit.name]):
+			t.carry(what, directive{limit.directive, strings.Replace(value, unlimited, "infinity", 1)})
+		}
+	}
+}
+
+func amount(limit string) uint64 {
+	if n, err := strconv.ParseUint(limit, 10, 64); err == nil {
+		return n
+	}
+	return ^uint64(0)
+}
+
+// Environment variables, by their prefixes.
+var (
+	// runtimeVariables configure the libraries that nodeos runs with.
+	runtimeVariables = []string{
+		"LD_", "GLIBC_TUNABLES=", "MALLOC_", "TCMALLOC_", "MIMALLOC_", "HUGETLB_", "OPENSSL_", "SSL_CERT_", "TZ=",
+	}
+	// sessionVariables describe a login or a service manager, and are not worth a line in the plan.
+	sessionVariables = []string{
+		"_=", "COLORTERM=", "DBUS_", "DISPLAY=", "EDITOR=", "HOME=", "HOSTNAME=", "INVOCATION_ID=", "JOURNAL_STREAM=", "LANG=",
+		"LANGUAGE=", "LC_", "LESS", "LOGNAME=", "LS_COLORS=", "MAIL=", "MEMORY_PRESSURE_", "MOTD_SHOWN=", "NOTIFY_SOCKET=",
+		"OLDPWD=", "PATH=", "PWD=", "SHELL=", "SHLVL=", "SSH_", "STY=", "SUDO_", "SYSTEMD_", "TERM", "TMUX", "USER=",
+		"WINDOW=", "XDG_",
+	}
+)
+
+// environment keeps the variables that affect nodeos and names the others, never with their values. With inherits, the
+// manager gets this process' environment. The variables of a container refer to its own libraries.
+func (p *Plan) environment(inherits bool) {
+	var inherited, lost []string
+	if inherits {
+		inherited = os.Environ()
+	}
+	for _, variable := range p.Node.Env {
+		name, value, _ := strings.Cut(variable, "=")
+		prefixed := func(prefix string) bool { return strings.HasPrefix(variable, prefix) }
+		switch {
+		case slices.ContainsFunc(runtimeVariables, prefixed) && p.Node.Container == "":
+			if p.Env == nil {
+				p.Env = map[string]string{}
+			}
+			p.Env[name] = p.libraries(name, value)
+		case name != "" && !slices.ContainsFunc(sessionVariables, prefixed) && !slices.Contains(inherited, variable):
+			lost = append(lost, name)
+		}
+	}
+	if len(p.Env) > 0 {
+		p.Settings.change("environment variables %s: node.env in config.toml", strings.Join(slices.Sorted(maps.Keys(p.Env)), ", "))
+	}
+	if slices.Sort(lost); len(lost) > 0 {
+		p.Settings.drop("environment variables %s; add those that nodeos needs to node.env", strings.Join(lost, ", "))
+	}
+}
+
+// libraries makes the paths in a variable of the dynamic linker absolute, and notes that the service must see them.
+func (p *Plan) libraries(name, value string) string {
+	if name != "LD_LIBRARY_PATH" && name != "LD_PRELOAD" {
+		return value
+	}
+	paths := strings.FieldsFunc(value, func(r rune) bool { return r == ':' || r == ' ' && name == "LD_PRELOAD" })
+	for i, path := range paths {
+		searched := name == "LD_PRELOAD" && !strings.Contains(path, "/")
+		if !searched && !strings.HasPrefix(path, "$") {
+			paths[i] = under(p.Node.Dir, path)
+			p.Settings.reads = append(p.Settings.reads, paths[i])
+		}
+	}
+	return strings.Join(paths, ":")
+}
+
+// environ is the environment of the new node, for a trial run.
+func (p *Plan) environ() []string {
+	env := os.Environ()
+	for _, name := range slices.Sorted(maps.Keys(p.Env)) {
+		env = append(env, name+"="+p.Env[name])
+	}
+	return env
+}
+
+// logFile notes that a log file stops growing.
+func (t *tuner) logFile(old running.Tuning) {
+	if filepath.IsAbs(old.Log) && !within(old.Log, "/dev") {
+		t.settings.drop("the log file %s: nodeos' lines are now part of the manager's log", old.Log)
+	}
+}
+
+// noteUnitCommands notes the commands that the old unit runs around nodeos, such as one that mounts a tmpfs.
+func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
+	if unit == "" {
+		return
+	}
+	out, _ := s.Run(ctx, "systemctl", "show", "--property=ExecStartPre,ExecStartPost,ExecStop,ExecStopPost,OnFailure", unit)
+	for line := range strings.Lines(out) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		if value != "" && (strings.HasPrefix(name, "Exec") || name == "OnFailure") {
+			p.Settings.drop("%s= of %s; add it with: systemctl edit roundtable", name, unit)
+		}
+	}
+}
+
+// notePeers notes the peers that were added through the API, which no configuration has.
+func (p *Plan) notePeers(ctx context.Context) {
+	address := p.Node.Endpoint("net_ro")
+	if address == "" || !p.Node.Has("net_api_plugin") {
+		return
+	}
+	c, err := Endpoint{Address: address}.dial()
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	connections, _ := c.Connections(ctx)
+	for _, connection := range connections {
+		// With gossip, nodeos finds peers by itself.
+		if !strings.Contains(p.Settings.Template, connection.Peer) && len(p.Node.All("p2p-bp-gossip-endpoint")) == 0 {
+			p.Settings.drop("the peer %s, which was added through the API; add it to node.peers", connection.Peer)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package running
+
+import (
+	"bufio"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.
+type Tuning struct {
+	CPUs         string // those that it may run on, such as 0-3,8
+	Nice         int
+	Scheduler    string            // batch, idle, fifo or rr; "" for the default
+	IOPriority   string            // such as best-effort/2; "" for the default
+	NUMA         string            // its memory policy, such as bind:0; "" for the default
+	OOMScore     int               // oom_score_adj
+	Umask        string            // such as 0022
+	Groups       []int             // supplementary
+	Capabilities uint64            // effective
+	Limits       map[string]string // soft limits by their names in /proc, such as "stack size"
+	Quotas       map[string]string // limits of its control group by file, such as memory.max
+	Log          string            // where its standard error goes: a path, or such as socket:[123]
+}
+
+// Tuning reads the tuning of a process.
+func (p Proc) Tuning(pid int) Tuning {
+	read := func(name string) string {
+		b, _ := os.ReadFile(p.path(pid, name))
+		return strings.TrimSpace(string(b))
+	}
+	s, _ := p.stat(pid)
+	t := Tuning{
+		Nice: s.nice, NUMA: p.numaPolicy(pid), Limits: limits(read("limits")), Quotas: p.quotas(pid), Log: p.link(pid, "fd/2"),
+		Scheduler: map[int]string{unix.SCHED_FIFO: "fifo", unix.SCHED_RR: "rr", unix.SCHED_BATCH: "batch", unix.SCHED_IDLE: "idle"}[s.policy],
+	}
+	t.OOMScore, _ = strconv.Atoi(read("oom_score_adj"))
+	if p == "/proc" {
+		t.IOPriority = ioPriority(pid)
+	}
+	for line := range strings.Lines(read("status")) {
+		name, value, _ := strings.Cut(line, ":")
+		switch value = strings.TrimSpace(value); name {
+		case "Cpus_allowed_list":
+			t.CPUs = value
+		case "Umask":
+			t.Umask = value
+		case "CapEff":
+			t.Capabilities, _ = strconv.ParseUint(value, 16, 64)
+		case "Groups":
+			for group := range strings.FieldsSeq(value) {
+				if id, err := strconv.Atoi(group); err == nil {
+					t.Groups = append(t.Groups, id)
+				}
+			}
+		}
+	}
+	return t
+}
+
+// limits parses /proc/PID/limits, whose columns have fixed widths.
+func limits(table string) map[string]string {
+	const nameWidth = 26
+	all := map[string]string{}
+	for line := range strings.Lines(table) {
+		if len(line) <= nameWidth {
+			continue
+		}
+		name, isLimit := strings.CutPrefix(strings.TrimSpace(line[:nameWidth]), "Max ")
+		if values := strings.Fields(line[nameWidth:]); isLimit && len(values) > 0 {
+			all[name] = values[0]
+		}
+	}
+	return all
+}
+
+// numaPolicy reads only the first mapping: for each one, the kernel walks all of its pages.
+func (p Proc) numaPolicy(pid int) string {
+	f, err := os.Open(p.path(pid, "numa_maps"))
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = f.Close() }()
+	const enough = 48
+	start, _ := bufio.NewReaderSize(f, enough).Peek(enough)
+	if fields := strings.Fields(string(start)); len(fields) > 1 && fields[1] != "default" {
+		return fields[1]
+	}
+	return ""
+}
+
+func ioPriority(pid int) string {
+	const whoProcess, classShift = 1, 13
+	value, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, whoProcess, uintptr(pid), 0)
+	class := map[uintptr]string{1: "realtime", 2: "best-effort", 3: "idle"}[value>>classShift]
+	if errno != 0 || class == "" {
+		return ""
+	}
+	return class + "/" + strconv.Itoa(int(value&(1<<classShift-1)))
+}
+
+// quotas reads the limits of a process' own control group, in the unified hierarchy.
+func (p Proc) quotas(pid int) map[string]string {
+	dir := filepath.Join(filepath.Dir(string(p)), "sys/fs/cgroup", p.group(p.path(pid, "cgroup")))
+	all := map[string]string{}
+	for _, name := range []string{"cpu.max", "cpu.weight", "io.max", "memory.high", "memory.max", "memory.swap.max"} {
+		b, _ := os.ReadFile(filepath.Join(dir, name))
+		value := strings.Join(strings.Fields(string(b)), " ")
+		if value != "" && !strings.HasPrefix(value, "max") && (name != "cpu.weight" || value != "100") {
+			all[name] = value
+		}
+	}
+	return all
+}
+
+// LogTail returns up to the last limit bytes of a process' standard error; nil unless that is a regular file.
+func (p Proc) LogTail(pid int, limit int64) []byte {
+	file := p.path(pid, "fd/2")
+	info, err := os.Stat(file) // before it is opened: reading from a pipe would take its data away
+	if err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = f.Close() }()
+	tail := make([]byte, min(limit, info.Size()))
+	n, _ := f.ReadAt(tail, info.Size()-int64(len(tail)))
+	return tail[:n]
+}
