@@ -1964,6 +1964,7 @@ components:
       additionalProperties: false
       minProperties: 1
       properties:
+        chain_id: {type: string, nullable: true, description: "Binds the cluster to another chain, which a member's node must be on"}
         producers: {type: array, items: {type: string}, nullable: true, description: The full list of your producers}
         slots: {type: integer, format: int64, minimum: 0, nullable: true, description: "1 to 14, and longer than the worst election"}
         overlay: {type: string, maxLength: 8192, nullable: true, description: "config.ini lines, excluding keys and settings that Roundtable manages; empty: none"}

@@ -204,6 +204,7 @@ func (m *Manager) Run(ctx context.Context) {
 		wg.Wait()
 		return
 	}
+	start(&chainController{m})
 	start(&permitController{m})
 	start(&productionController{Manager: m}, m.node.Changed, m.gate.Changed)
 	start(&extendController{m}, m.gate.Changed)
