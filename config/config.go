@@ -104,7 +104,7 @@ type Signer struct {
 	Timeout Duration `toml:"timeout" change:"manager"`  // time limit per signature; a slower remote signer counts as down; nodeos itself waits 400 ms
 }
 
-// Finalizer lets the cluster activate the holder's finalizer key (actfinkey) when the member with the active key is down.
+// Finalizer lets the cluster activate another member's finalizer key (actfinkey) when the node with the active key stops or is down.
 type Finalizer struct {
 	Account    string `toml:"account" change:"manager"`    // owner of the finalizer keys; default: the sole account in cluster.producers
 	Permission string `toml:"permission" change:"manager"` // account permission linked only to eosio::actfinkey

@@ -219,6 +219,7 @@ func (m *manager) open(ctx context.Context) error {
 	if m.local != nil {
 		m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
 		m.local.StopDelay = m.stopDelay
+		m.local.BeforeHalt(m.passOwnKey)
 		m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + afterNodeStop }, func(ctx context.Context) error {
 			defer m.local.Close()
 			return m.local.Run(ctx, m.local.backup.Run, m.local.update.FollowMap)
@@ -248,6 +249,8 @@ func (m *manager) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	keyBeforeLease, keyAfterLease := m.passKey()
+	m.stack.push("finalizer key", control.PassKeyTime, keyAfterLease)
 	m.stack.push("lease", closeLease, m.control.StepAside) // the API is still up and shows the progress
 	m.stack.push("readiness", time.Second, func(context.Context) error {
 		stopping()
@@ -260,6 +263,7 @@ func (m *manager) open(ctx context.Context) error {
 	m.stack.pushBound("stop delay", func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }, func(ctx context.Context) error {
 		return m.leave(ctx, stopping)
 	})
+	m.stack.push("finalizer key of the last producer", control.PassKeyTime, keyBeforeLease)
 	return nil
 }
 
@@ -270,10 +274,13 @@ func (m *manager) operationsConfig(c control.Config) operations.Config {
 		StepLimit: m.cfg.Backup.StepLimit.D(), Now: c.Now, Log: c.Log, Hold: c.Hold,
 	}
 	if m.local != nil {
-		conf.Updater, conf.Backups = m.local.update, m.local.backup
+		conf.Updater, conf.Backups, conf.BeforeStop = m.local.update, m.local.backup, m.passOwnKey
 	}
 	return conf
 }
+
+// passOwnKey moves the active finalizer key away from this member, whose node is about to stop.
+func (m *manager) passOwnKey(ctx context.Context) { m.control.PassKey(ctx, m.cfg.Manager.ID) }
 
 // lead runs the leader's tasks.
 func (m *manager) lead(ctx context.Context, since time.Time) {
@@ -369,7 +376,7 @@ func (m *manager) openAPI(listener net.Listener) (stopping func(), err error) {
 	}
 	if m.local != nil {
 		conf.Local, conf.ResetFinalizer = m.status, m.local.update.ResetFinalizer
-		conf.Halt, conf.Command = m.local.Halt, m.local.Command
+		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
 	}
 	server, err := api.New(conf)
 	if err != nil {

@@ -215,6 +215,9 @@ func (m *Manager) Run(ctx context.Context) {
 	if m.finalizer != nil {
 		start(&finalizerController{Manager: m})
 	}
+	if checker, ok := m.finalizer.(FinalizerChecker); ok {
+		start(&finalizerCheckController{Manager: m, checker: checker})
+	}
 	start(&reportController{Manager: m}, m.node.Changed)
 	start(m.watch)
 	wg.Wait()

@@ -40,7 +40,8 @@
 //	--sim-finalizer            vote for each block, as far as finalizers/safety.dat shows it
 //	--sim-finalizers FILE      under --sim-savanna: only votes make blocks irreversible. Lines "NAME PUB_BLS_...", read all the time, the same
 //	                           file for all nodes: a transaction with actfinkey puts another key into it. A node with a signature-provider
-//	                           for such a key votes; one that misses votes pauses itself (production-pause-vote-timeout-ms)
+//	                           for such a key votes; one that misses votes pauses itself (production-pause-vote-timeout-ms).
+//	                           Lines that begin with + are the system contract's state: see sim/finkeys.go
 //	--sim-exit-at-start CODE   end at once; 254 as for a wrong option, 1 and 2 as for a full and a dirty state database
 //	--sim-exit-after D         end D after HTTP came up, as for an exception: exit code 254, the state is written
 //	--sim-never-sync           answer, but take no block from peers

@@ -144,6 +144,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	n.Tune(c)
 	n.Monitor = node.NewMonitor(node.MonitorConfig{
 		Client: n.Client, Watch: n.Supervisor.Watch, Producers: c.Node.Producers, Log: log, Now: n.now, Back: lookBack, MaxGap: lookBack,
+		Finalizer: c.Finalizer.Account,
 		OnBlock: func(info node.BlockInfo) {
 			b := info.Block()
 			n.saw(b)

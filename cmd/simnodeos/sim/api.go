@@ -69,6 +69,7 @@ func (n *Node) endpoints() map[string]handler {
 	set("/v1/chain/get_account", requiredParams, onMain(n.getAccount))
 	set("/v1/chain/get_activated_protocol_features", optionalParams, onMain(n.activatedFeatures))
 	set("/v1/chain/get_table_rows", requiredParams, onMain(n.getTableRows))
+	set("/v1/chain/compute_transaction", requiredParams, onMain(n.computeTransaction))
 	set("/v1/chain/send_transaction2", requiredParams, onMain(n.sendTransaction))
 
 	p := func(fn func()) func([]byte) response {
@@ -261,6 +262,6 @@ func (n *Node) getAccount(body []byte) response {
 	h := n.chain.head
 	required := strings.TrimSuffix(strings.TrimPrefix(auth.json(), "[0,"), "}]") + `,"accounts":[],"waits":[]}`
 	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,"permissions":[`+
-		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}]}`,
-		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", required, required))
+		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}%s]}`,
+		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", required, required, n.chain.finalizers.permissionsJSON(q.Name)))
 }
