@@ -62,6 +62,7 @@ func (s *Server) getConfig(*http.Request) (answer, error) { return answer{body: 
 
 // configRequest is the body of PATCH /cluster/config.
 type configRequest struct {
+	ChainID   *string   `json:"chain_id"`
 	Producers *[]string `json:"producers"`
 	Slots     *uint64   `json:"slots"`
 	Overlay   *string   `json:"overlay"`
@@ -79,7 +80,9 @@ func (s *Server) patchConfig(r *http.Request) (answer, error) {
 	if err := s.checkOverlay(body.Overlay); err != nil {
 		return answer{}, err
 	}
-	index, err := s.propose(r, body, fsm.PatchCluster{Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay, TakeOver: body.TakeOver})
+	index, err := s.propose(r, body, fsm.PatchCluster{
+		ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay, TakeOver: body.TakeOver,
+	})
 	return answer{body: ConfigSet{index, s.config()}}, err
 }
 

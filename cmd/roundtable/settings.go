@@ -111,6 +111,7 @@ func (a *app) configSetCommand() *cobra.Command {
 
   producers   the producer accounts that the cluster signs for, separated by commas
   slots       how far past the current slot the lease reaches: more slots survive a longer election, and are lost when a holder dies
+  chain_id    binds the cluster to another chain, if it was first started with the wrong data; a member's node must be on it
   --overlay   lines of config.ini for every node, which override its own template; a rollout applies them, one node after another
   --take-over after a rollout the member whose node was restarted last takes production over
 
@@ -208,7 +209,9 @@ func settingsBody(args []string) (map[string]any, error) {
 			return nil, usagef("roundtable config set --take-over, or --take-over=false", "take_over is a flag")
 		case key == "maintenance":
 			return nil, usagef("roundtable maintenance on|off does", "config set does not change maintenance")
-		case key == "cluster" || key == "chain_id":
+		case key == "chain_id":
+			body[key] = strings.ToLower(value)
+		case key == "cluster":
 			return nil, usagef("they are the cluster's identity", "%s cannot be changed", key)
 		default:
 			return nil, unknownSetting(key)
