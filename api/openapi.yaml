@@ -1014,7 +1014,7 @@ paths:
         - name: role
           in: path
           required: true
-          schema: {type: string, enum: [live, ready, synced, holder, standby, leader, public]}
+          schema: {type: string, enum: [live, ready, synced, holder, standby, leader, public, yielded]}
       responses:
         "200": {description: The check passed, content: {text/plain: {schema: {type: string}}}}
         "503": {description: The check failed; the body gives the reason, content: {text/plain: {schema: {type: string}}}}
@@ -1321,6 +1321,7 @@ components:
         api: {type: string, description: URL}
         raft: {type: string}
         p2p: {type: string}
+        finalizer_keys: {type: array, items: {type: string}, description: Public BLS keys of its node}
         joined: {type: string}
         started: {type: string}
         home: {$ref: "#/components/schemas/Home"}

@@ -134,9 +134,12 @@ type Member struct {
 	API           string  `json:"api"`
 	Raft          string  `json:"raft"`
 	P2P           string  `json:"p2p"`
-	Joined        string  `json:"joined"`
-	Started       string  `json:"started"`
-	Home          *Home   `json:"home,omitempty"` // of its node; absent until it reports one
+
+	FinalizerKeys []string `json:"finalizer_keys,omitempty"` // public BLS keys of its node
+
+	Joined  string `json:"joined"`
+	Started string `json:"started"`
+	Home    *Home  `json:"home,omitempty"` // of its node; absent until it reports one
 }
 
 // Home is what a member's node should run, and what the member reports that it runs. Configurations are named by their hashes.
