@@ -214,6 +214,7 @@ func (v sight) alerts() []Alert {
 	v.finalityAlarms(say)
 	v.memberAlarms(say)
 	v.watchdogAlarms(say)
+	v.keptAlarms(say)
 	v.roundAlarms(say)
 	v.backupAlarms(say)
 	list := []Alert{}

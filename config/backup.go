@@ -44,7 +44,7 @@ type Backup struct {
 // Repository is one repository, named the same on all members. Backups that no keep rule covers expire; without rules, all are kept.
 type Repository struct {
 	URL     string `toml:"url"`      // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
-	EnvFile string `toml:"env_file"` // [credentials](#backup-credentials) as NAME=value lines, mode 0600
+	EnvFile string `toml:"env_file"` // [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
 	// age identities to encrypt and decrypt with (`roundtable backup keygen`), mode 0600, the same on all members; default: not encrypted
 	EncryptionKeyFile string   `toml:"encryption_key_file"`
 	Recipients        []string `toml:"recipients"`   // extra age recipients, such as an offline key; must be post-quantum if encryption_key_file is

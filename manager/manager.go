@@ -208,7 +208,7 @@ func (m *manager) open(ctx context.Context) error {
 		}
 		check = m.local.Gate.CheckClocks // also seals the gate
 		m.watchdog = m.newWatchdog()
-		conf.Watch = m.watchdog.Seen
+		conf.Watch = m.seen
 	} else {
 		record.Fence = ""
 	}
