@@ -117,6 +117,7 @@ func (n *Node) Settings() node.Settings {
 	return node.Settings{
 		HTTP: c.Node.HTTP, P2P: c.Node.P2P, AgentName: c.Manager.ID, Producers: c.Node.Producers,
 		Fence: node.FenceGate, Keys: n.providedKeys(), Socket: c.Socket(), SignerMillis: signerMillis,
+		SendsTransactions: c.Finalizer.KeyFile != "",
 	}
 }
 
