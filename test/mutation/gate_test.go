@@ -112,7 +112,7 @@ var gateMutants = []mutant{
 	},
 	{
 		name: "node: other loggers share stdout", guard: packetTrust, file: "node/logging.go",
-		edits: []string{`Level: "info", Enabled: true, Appenders: []string{"stderr"}})`, `Level: "info", Enabled: true, Appenders: []string{"stdout"}})`},
+		edits: []string{`Level: "info", Enabled: new(true), Appenders: []string{"stderr"}})`, `Level: "info", Enabled: new(true), Appenders: []string{"stdout"}})`},
 		pkg:   "node", by: []string{"TestBuildLogging"},
 		world: "p2p text comes into the pipe that the gate trusts; only the packet rule is left between a stranger and a forged slot",
 	},

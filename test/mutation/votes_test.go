@@ -1,0 +1,59 @@
+package mutation_test
+
+const (
+	tokenNoVote  = "a token gives nobody a vote"
+	votePause    = "a pause for the others' votes is respected"
+	recordOfVote = "no finalizer starts without its record of votes"
+)
+
+// The guards around votes: those of members in raft, and those of finalizers on the chain.
+var _ = register(
+	mutant{
+		name: "leader: appends what an unconfirmed member forwards", guard: tokenNoVote, file: "cluster/forward.go",
+		edits: []string{"state.MayPropose(from, cmd)", `state.MayPropose("", cmd)`},
+		pkg:   "cluster", by: []string{"TestVirtualUnconfirmed"},
+		world: "a member that was invited with a stolen token gives itself a vote",
+	},
+	mutant{
+		name: "api: a token confirms a member", guard: tokenNoVote, file: "api/members.go",
+		edits: []string{"*body.Voter && !callOf(r).who.OnHost", "false && !callOf(r).who.OnHost"},
+		pkg:   "api", by: []string{"TestInvitedWithAToken"},
+		world: "as above, with the same token",
+	},
+	mutant{
+		name: "leader: grants to an unconfirmed member", guard: tokenNoVote, file: "cluster/control/fitness.go",
+		edits: []string{"case s.Unconfirmed(id):", "case false:"},
+		pkg:   "cluster/control", by: []string{"TestUnconfirmedMemberIsUnfit"},
+		world: "a member that nobody confirmed gets the lease, and is trusted while it holds it",
+	},
+	mutant{
+		name: "recover: an unconfirmed member may come back", guard: tokenNoVote, file: "fsm/recover.go",
+		edits: []string{"if s.Unconfirmed(id) {", "if false {"},
+		pkg:   "fsm", by: []string{"TestUnconfirmedAfterARecovery"},
+		world: "it joins the recovered cluster as a voter",
+	},
+	mutant{
+		name: "holder: resumes although nobody else votes", guard: votePause, file: "cluster/control/awake.go",
+		edits: []string{"case refused && !n.Refused.Others:", "case refused:"},
+		pkg:   "cluster/control", by: []string{"TestPlanAwake"},
+		world: "a holder that is cut off keeps signing blocks that are lost",
+	},
+	mutant{
+		name: "holder: prevents the pause without the others' votes", guard: votePause, file: "cluster/control/awake.go",
+		edits: []string{"n.ownLate(in.now) && n.othersVote(in.now) &&", "n.ownLate(in.now) &&"},
+		pkg:   "cluster/control", by: []string{"TestPlanAwake"},
+		world: "as above: nodeos never gets to pause itself",
+	},
+	mutant{
+		name: "votes: an older record is accepted", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
+		edits: []string{"!old.Unread && last[key] >= old.Slot {", "!old.Unread && last[key] > 0 {"},
+		pkg:   "manager/nodeupdate", by: []string{"TestVotes"},
+		world: "a node that was restored from a disk image votes against itself",
+	},
+	mutant{
+		name: "votes: the node starts anyway", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
+		edits: []string{"reason, _ := u.votes.lost(layout, keys)\n", "reason := \"\"\n"},
+		pkg:   "manager/nodeupdate", by: []string{"TestANodeWithoutItsVotes"},
+		world: "a node without safety.dat makes a new one, and may vote against itself",
+	},
+)
