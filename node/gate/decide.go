@@ -176,6 +176,7 @@ func (g *Gate) refusal(reason, detail string, q request) Refusal {
 		}
 	}
 	g.count.refused.Add(reason, 1)
+	g.refusals.note(r)
 	log := g.cfg.Log.Debug
 	if g.count.lastReason != reason {
 		log = g.cfg.Log.Warn

@@ -96,6 +96,7 @@ type Gate struct {
 	changed     notify.Value[struct{}]
 	listener    *net.UnixListener
 	count       counters
+	refusals    refusals
 	jumps       *clock.Jumps
 	jumped      time.Duration // the first jump detected; never reset
 }

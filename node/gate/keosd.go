@@ -8,12 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"roundtable/node/k1"
@@ -27,6 +29,15 @@ const (
 
 // ErrKeosd is wrapped by every error about reaching a keosd.
 var ErrKeosd = errors.New("keosd")
+
+// ErrSignerUnavailable is wrapped by an error that is certain to repeat until somebody acts: a locked wallet, a missing key,
+// a keosd that is not running. A timeout is not one of them.
+var ErrSignerUnavailable = errors.New("the signer is unavailable")
+
+// unavailableError marks an error as ErrSignerUnavailable and keeps its text.
+type unavailableError struct{ error }
+
+func (e unavailableError) Unwrap() []error { return []error{e.error, ErrSignerUnavailable} }
 
 // KeosdSigner forwards requests to a keosd, or to any server with its wallet protocol. It is safe for concurrent use.
 type KeosdSigner struct {
@@ -97,7 +108,8 @@ func (s *KeosdSigner) Refresh(ctx context.Context) error {
 		}
 	}
 	if len(names) == 0 {
-		return fmt.Errorf("%w: %s: its unlocked wallets hold no K1 key; import the producer's (cleos wallet import) or unlock the wallet that has it", ErrKeosd, s.where)
+		return unavailableError{fmt.Errorf("%w: %s: its unlocked wallets hold no K1 key; import the producer's "+
+			"(cleos wallet import) or unlock the wallet that has it", ErrKeosd, s.where)}
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
@@ -161,7 +173,18 @@ func (s *KeosdSigner) unreached(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %s: no answer within %s; look at its load and its log: %w", ErrKeosd, s.where, s.timeout, err)
 	}
-	return fmt.Errorf("%w: %s: %w; start it, or correct signer.url", ErrKeosd, s.where, err)
+	remedy := "start it, or correct signer.url"
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		remedy = "give the manager's user write access to the socket, and access to its folder"
+	case errors.Is(err, fs.ErrNotExist):
+		remedy += "; the service cannot see /home, /root or /tmp"
+	}
+	err = fmt.Errorf("%w: %s: %w; %s", ErrKeosd, s.where, err, remedy)
+	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return unavailableError{err}
+	}
+	return err
 }
 
 // keosdRemedies are the next steps for keosd's errors by name (Spring's exceptions.hpp and wallet_manager.cpp).
@@ -178,7 +201,11 @@ func (s *KeosdSigner) refused(status int, answer []byte) error {
 	}
 	_ = json.Unmarshal(answer, &e) // other responses have no error name
 	if remedy := keosdRemedies[e.Error.Name]; remedy != "" {
-		return fmt.Errorf("%w: %s: %s; %s", ErrKeosd, s.where, e.Error.Name, remedy)
+		return unavailableError{fmt.Errorf("%w: %s: %s; %s", ErrKeosd, s.where, e.Error.Name, remedy)}
+	}
+	if status == http.StatusBadRequest && s.base == s.where { // over TCP keosd checks the Host header, and logs nothing
+		return fmt.Errorf("%w: %s: status 400; it accepts only its http-server-address as the host, so put that IP address "+
+			"into signer.url, or give keosd an http-alias", ErrKeosd, s.where)
 	}
 	return fmt.Errorf("%w: %s: status %d; look at its log, and whether it is a keosd with the wallet API", ErrKeosd, s.where, status)
 }

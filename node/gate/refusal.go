@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -45,6 +46,57 @@ type Refusal struct {
 
 // Error formats the refusal as it appears in nodeos' log.
 func (r Refusal) Error() string { return fmt.Sprintf("signing refused: %s: %s", r.Reason, r.Detail) }
+
+const (
+	// nodeos logs each refusal. Spring then waits for the next slot, but other builds ask again at once, hundreds of times a
+	// second. From the floodStart-th refusal in a slot on, each answer waits for floodPause.
+	floodStart = 4
+	floodPause = 200 * time.Millisecond
+	// causeLasts is how long refusals for lack of a lease count as the consequence of an earlier refusal of another kind.
+	causeLasts = time.Minute
+)
+
+// refusals is the gate's memory of recent refusals. The gate's lock protects it.
+type refusals struct {
+	last  Refusal
+	slot  chain.Slot // by the clock
+	count int        // in that slot
+}
+
+func (m *refusals) note(r Refusal) {
+	if slot := chain.SlotAt(r.At.UnixMilli()); slot != m.slot {
+		m.slot, m.count = slot, 0
+	}
+	m.count++
+	if r.Reason != ReasonBadRequest && (!r.forLease() || m.last.forLease() || r.At.Sub(m.last.At) > causeLasts) {
+		m.last = r
+	}
+}
+
+func (r Refusal) forLease() bool {
+	return r.Reason == ReasonNoLease || r.Reason == ReasonClosed || r.Reason == ReasonOutOfRange
+}
+
+// LastRefusal returns the last refusal of a block; it is zero if there was none. A refusal that made the holder release the
+// lease is not displaced by those that follow from the release.
+func (g *Gate) LastRefusal() Refusal {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.refusals.last
+}
+
+// slowFlood delays the answer to a nodeos that repeats refused requests without a pause.
+func (g *Gate) slowFlood(ctx context.Context) {
+	g.mu.Lock()
+	flood := g.refusals.count >= floodStart
+	g.mu.Unlock()
+	if flood {
+		select {
+		case <-time.After(floodPause):
+		case <-ctx.Done():
+		}
+	}
+}
 
 // body is the EOSIO error JSON: with status 500 nodeos logs its code, name, what and details[].message (fact 42). It must never contain a
 // signature: nodeos would use it regardless of the status (fact 41).

@@ -134,6 +134,7 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 	<-g.turn
 	var refused Refusal
 	if errors.As(err, &refused) {
+		g.slowFlood(ctx)
 		g.answer(c, response(http.StatusInternalServerError, refused.body()))
 	} else {
 		g.answer(c, response(http.StatusCreated, []byte(`"`+signature+`"`)))

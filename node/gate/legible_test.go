@@ -1,0 +1,93 @@
+package gate
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestLogProblem(t *testing.T) {
+	const slot = 1_700_000_000
+	line := func(method, message string) string {
+		return logged("debug", "nodeos", "producer_plugin.cpp", 1865, method, message)
+	}
+	leap := line("start_block", "Starting block #27 at 2026-12-26T05:39:26.276 producer eosio")
+	follow := func(g *Gate, blocks int) {
+		for range blocks {
+			g.Applied(g.clock())
+		}
+	}
+	for _, c := range []struct {
+		name string
+		run  func(g *Gate, n *fakeNode)
+		want string
+	}{
+		{"nothing seen yet", func(*Gate, *fakeNode) {}, ""},
+		{"Spring", func(_ *Gate, n *fakeNode) { n.announce(27, slot) }, ""},
+		{"Leap 5", func(_ *Gate, n *fakeNode) { n.say(leap) }, `unknown line "Starting block #27 at 2026`},
+		{"a readable line follows", func(_ *Gate, n *fakeNode) { n.say(leap, startLine(27, slot, "eosio")) }, ""},
+		{"another timer line", func(_ *Gate, n *fakeNode) {
+			n.say(line("operator()", "Produce block timer for #27"), startLine(27, slot, "eosio"))
+		}, `unknown line "Produce block timer`},
+		{"silent", func(g *Gate, _ *fakeNode) { follow(g, maxUnannounced) }, `without writing "Starting block"`},
+		{"silent for a moment", func(g *Gate, _ *fakeNode) { follow(g, maxUnannounced-1) }, ""},
+		{"speaks again", func(g *Gate, n *fakeNode) { follow(g, maxUnannounced); n.announce(27, slot) }, ""},
+		{"silent while it catches up", func(g *Gate, _ *fakeNode) {
+			for range 1000 {
+				g.Applied(g.clock() - 1000)
+			}
+		}, ""},
+		{"no timer line", func(g *Gate, n *fakeNode) {
+			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
+			for range maxBlindRequests {
+				n.say(startLine(27, slot, "eosio"))
+				n.ask("a")
+			}
+		}, "without announcing the block"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			g := newGate(t, nil)
+			c.run(g, openNode(t, g))
+			g.look(g.run)
+			if got := g.LogProblem(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			openNode(t, g)
+			if got := g.LogProblem(); got != "" {
+				t.Errorf("the next run of nodeos inherits %q", got)
+			}
+		})
+	}
+}
+
+func TestLastRefusalNamesTheCause(t *testing.T) {
+	var m refusals
+	began := time.Now()
+	for _, step := range []struct {
+		after        time.Duration
+		reason, want string
+	}{
+		{0, ReasonNoLease, ReasonNoLease},
+		{time.Second, ReasonSignerError, ReasonSignerError},
+		{2 * time.Second, ReasonClosed, ReasonSignerError},
+		{3 * time.Second, ReasonBadRequest, ReasonSignerError},
+		{2 * causeLasts, ReasonOutOfRange, ReasonOutOfRange},
+	} {
+		if m.note(Refusal{Reason: step.reason, At: began.Add(step.after)}); m.last.Reason != step.want {
+			t.Errorf("after %s: %s, want %s", step.reason, m.last.Reason, step.want)
+		}
+	}
+}
+
+func TestAFloodOfRefusalsIsSlowed(t *testing.T) {
+	now := time.Now()
+	g := newGate(t, func(c *Config) { c.Now = func() time.Time { return now } })
+	defer serveGate(t, g)()
+	request := nodeosRequest(g.cfg.Socket, digestOf("a"), g.cfg.Signer.Keys()[0])
+	for range floodStart + 1 {
+		exchange(t, g, request)
+	}
+	if took := time.Since(now); took < 2*floodPause {
+		t.Errorf("%d refusals in one slot took %s", floodStart+1, took)
+	}
+}
