@@ -2,7 +2,9 @@ package localnode
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,17 +13,17 @@ import (
 	"roundtable/node/gate"
 )
 
-const (
-	askSigner  = time.Second
-	signerGone = 3 // unanswered requests after which a signer counts as away; the holder's signatures show it earlier
-)
+// signerGone is the number of unanswered requests after which a signer counts as away. One definite refusal is enough.
+const signerGone = 3
 
 // remoteSigner follows a signer that is another process: it may be away or locked, and its keys may change. Its zero value is for a signer that
 // this process contains.
 type remoteSigner struct {
-	keosd  *gate.KeosdSigner
-	failed int // unanswered requests since the last answer
-	state  atomic.Pointer[signerState]
+	keosd *gate.KeosdSigner
+	state atomic.Pointer[signerState]
+
+	mu     sync.Mutex // serialises changes of the state
+	failed int        // unanswered requests since the last answer
 }
 
 // signerState is what is known of a remote signer.
@@ -34,7 +36,12 @@ type signerState struct {
 func (n *Node) openSigner(ctx context.Context) (gate.Signer, error) {
 	c := n.cfg.Signer
 	if c.Kind != "keosd" {
-		return gate.NewFileSigner(c.KeyFile)
+		f, err := openKeyFile(c.KeyFile, n.cfg.Manager.ID, n.log)
+		if err != nil {
+			return nil, err
+		}
+		n.signing.file = f
+		return f, nil
 	}
 	s, err := gate.OpenKeosd(c.URL, c.Timeout.D())
 	if err != nil {
@@ -42,46 +49,75 @@ func (n *Node) openSigner(ctx context.Context) (gate.Signer, error) {
 	}
 	n.remote.keosd = s
 	n.askSigner(ctx)
-	return s, nil
+	return watchedSigner{s, n}, nil
 }
 
-// followSigner asks a remote signer for its keys until ctx ends.
-func (n *Node) followSigner(ctx context.Context) {
-	if n.remote.keosd == nil {
-		return
+// watchedSigner makes the member unfit as soon as a remote signer says that it cannot sign. The gate reports the failure to
+// the controllers right afterwards, so the holder releases the lease in the same slot.
+type watchedSigner struct {
+	gate.Signer
+	node *Node
+}
+
+// Sign implements gate.Signer.
+func (s watchedSigner) Sign(ctx context.Context, digest [32]byte, key string) (string, error) {
+	signature, err := s.Signer.Sign(ctx, digest, key)
+	if errors.Is(err, gate.ErrSignerUnavailable) {
+		s.node.noteSigner(err)
 	}
-	timer := time.NewTimer(clock.NextTick(askSigner))
+	return signature, err
+}
+
+// followSigner follows the signer's keys until ctx ends.
+func (n *Node) followSigner(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if n.remote.keosd != nil { // on its own, so that a nodeos that hangs does not let the wallet lock
+		wg.Go(func() { everySecond(ctx, func() { n.askSigner(ctx) }) })
+	}
+	n.followKeys(ctx)
+}
+
+func everySecond(ctx context.Context, do func()) {
+	timer := time.NewTimer(clock.NextTick(time.Second))
 	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-			n.askSigner(ctx)
-			timer.Reset(clock.NextTick(askSigner))
+			do()
+			timer.Reset(clock.NextTick(time.Second))
 		}
 	}
 }
 
-// askSigner updates the state of the remote signer. One goroutine calls it at a time.
+// askSigner asks the remote signer for its keys. One goroutine calls it at a time.
 func (n *Node) askSigner(ctx context.Context) {
-	r := &n.remote
-	before, known := n.signerState(), r.keosd.Keys()
-	err := r.keosd.Refresh(ctx)
+	known := n.remote.keosd.Keys()
+	err := n.remote.keosd.Refresh(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	now := signerState{answered: true}
+	if keys := n.remote.keosd.Keys(); !slices.Equal(keys, known) {
+		n.log.Info("the signer's keys", "keys", keys)
+	}
+	n.noteSigner(err)
+}
+
+// noteSigner updates the state of the remote signer with the result of a request.
+func (n *Node) noteSigner(err error) {
+	r := &n.remote
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before, now := n.signerState(), signerState{answered: true}
 	if err != nil {
 		r.failed++
-		if now = before; !before.answered || r.failed >= signerGone {
+		if now = before; !before.answered || r.failed >= signerGone || errors.Is(err, gate.ErrSignerUnavailable) {
 			now.problem = "its signer cannot sign: " + err.Error()
 		}
 	} else {
 		r.failed = 0
-	}
-	if keys := r.keosd.Keys(); !slices.Equal(keys, known) {
-		n.log.Info("the signer's keys", "keys", keys)
 	}
 	if now == before {
 		return

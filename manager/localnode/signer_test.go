@@ -1,6 +1,7 @@
 package localnode
 
 import (
+	"context"
 	"crypto/rand"
 	"log/slog"
 	"strings"
@@ -13,8 +14,8 @@ import (
 	"roundtable/test/loopback"
 )
 
-// TestRemoteSigner: a signer that is away when the manager starts is waited for. Later one unanswered request does not make the member unfit,
-// a few do, and the first answer ends that.
+// TestRemoteSigner: a signer that is away when the manager starts is waited for. Later one timeout does not make the member unfit,
+// a few do, as does one definite refusal, and the first answer ends that.
 func TestRemoteSigner(t *testing.T) {
 	key, err := k1.Generate(rand.Reader)
 	if err != nil {
@@ -48,14 +49,30 @@ func TestRemoteSigner(t *testing.T) {
 	}
 	for range 2 {
 		k.Lock("bp")
-		for range signerGone - 1 {
-			n.askSigner(t.Context())
-			problem("")
-		}
 		n.askSigner(t.Context())
 		problem("cleos wallet unlock")
 		k.Unlock("bp")
 		n.askSigner(t.Context())
 		problem("")
+	}
+	for range signerGone - 1 {
+		n.noteSigner(context.DeadlineExceeded)
+		problem("")
+	}
+	n.noteSigner(context.DeadlineExceeded)
+	problem("deadline")
+	n.askSigner(t.Context())
+
+	for remedy, fail := range map[string]func(){"cleos wallet unlock": func() { k.Lock("bp") }, "start it": k.Stop} {
+		problem("")
+		fail()
+		if _, err := signer.Sign(t.Context(), [32]byte{1}, key.Public().String()); err == nil {
+			t.Fatal("it signed")
+		}
+		problem(remedy) // without waiting for the next poll
+		k.Stop()
+		k.Start()
+		k.Unlock("bp")
+		n.askSigner(t.Context())
 	}
 }

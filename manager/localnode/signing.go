@@ -1,4 +1,230 @@
 package localnode
 
-// signingKeys is what a member knows about its block signing keys.
-type signingKeys struct{}
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/node"
+)
+
+const (
+	// Limits of a report, which must fit into a packet.
+	reportedKeys = 5
+	keyIDLength  = 8
+	reportedText = 120
+	// refusalLasts is how long the gate's last refusal is reported: as long as the alert about missed slots lasts.
+	refusalLasts = time.Hour
+)
+
+// signingKeys is what a member knows about its block signing keys. A key passes three places: the signer holds it, nodeos
+// is started with a signature-provider for it, and the chain wants it.
+type signingKeys struct {
+	file     *keyFile                       // nil if the signer is another process
+	provided atomic.Pointer[[]string]       // the keys that nodeos was last started with; nil before that
+	report   atomic.Pointer[health.Signing] // nil before the first look
+
+	mu    sync.Mutex
+	added []string // keys that the signer has got since this process started, oldest first
+}
+
+// Provide records the keys for which the nodeos that is about to start has a signature-provider.
+func (n *Node) Provide(keys []string) { n.signing.provided.Store(&keys) }
+
+// AddedKeys are the public keys that the signer has got since this process started, including any that it has lost again.
+func (n *Node) AddedKeys() []string {
+	n.signing.mu.Lock()
+	defer n.signing.mu.Unlock()
+	return slices.Clone(n.signing.added)
+}
+
+// NeedsRestartToSign reports whether the active schedule wants a key that the signer has, but nodeos was not started with.
+func (n *Node) NeedsRestartToSign() bool {
+	v, _ := n.Monitor.View()
+	keys := n.keySet()
+	return v.Healthy && slices.ContainsFunc(n.ours(v.Schedule), func(p node.Producer) bool {
+		return p.SignableWith(keys.held) && !p.SignableWith(keys.usable())
+	})
+}
+
+// ours returns this member's producers in a schedule.
+func (n *Node) ours(s node.Schedule) (list []node.Producer) {
+	for _, p := range s.Producers {
+		if slices.Contains(n.cfg.Node.Producers, p.Name) {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// cannotSign returns why this member could not sign a block of the schedule, or "".
+func (n *Node) cannotSign(s node.Schedule) string {
+	if problem := n.Gate.LogProblem(); problem != "" {
+		return "the gate cannot read its nodeos' log: " + problem
+	}
+	keys := n.keySet()
+	for _, p := range n.ours(s) {
+		if why := keys.cannotSign(p); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// keySet is a snapshot of a member's public keys.
+type keySet struct {
+	held     []string // by the signer
+	retained []string // held, although they were removed from the key file
+	provided []string // to nodeos
+}
+
+func (n *Node) keySet() keySet {
+	s := keySet{held: n.keys}
+	if f := n.signing.file; f != nil {
+		ring := f.ring.Load()
+		s.held, s.retained = ring.held, ring.retained
+	} else if keys, remote := n.RemoteKeys(); remote {
+		s.held = keys
+	}
+	s.provided = s.held
+	if keys := n.signing.provided.Load(); keys != nil {
+		s.provided = *keys
+	}
+	return s
+}
+
+// usable returns the keys that both the signer and nodeos have.
+func (s keySet) usable() []string {
+	return slices.DeleteFunc(slices.Clone(s.held), func(key string) bool { return !slices.Contains(s.provided, key) })
+}
+
+// cannotSign returns why the keys do not give a valid block of the producer, or "".
+func (s keySet) cannotSign(p node.Producer) string {
+	switch {
+	case p.SignableWith(s.usable()):
+	case p.SignableWith(s.held):
+		return "its nodeos needs a restart to use the key that the chain has for " + p.Name
+	case len(p.Among(s.held)) == 0:
+		return "its signer holds no key that the chain has for " + p.Name
+	default:
+		return "its signer holds too few of the keys that the chain has for " + p.Name
+	}
+	// nodeos asks for every key of the authority that it has a provider for, and drops the block if one is refused.
+	for _, key := range p.Among(s.provided) {
+		if !slices.Contains(s.held, key) {
+			return fmt.Sprintf("its signer has lost the key %s, which the chain has for %s", key, p.Name)
+		}
+	}
+	return ""
+}
+
+func (s keySet) state(key string) health.KeyState {
+	switch {
+	case !slices.Contains(s.held, key):
+		return health.KeyMissing
+	case slices.Contains(s.retained, key):
+		return health.KeyRetained
+	case slices.Contains(s.provided, key):
+		return health.KeyReady
+	}
+	return health.KeyLoaded
+}
+
+// describe compares the keys with those that the chain wants. If there are too many for a report, unused keys are left out,
+// but those in added, which an operator may be waiting for, only last.
+func (s keySet) describe(wants chainKeys, added []string) health.Signing {
+	r := health.Signing{Known: wants.known}
+	for _, w := range wants.authorities {
+		if s.cannotSign(w.Producer) != "" {
+			r.Unmet |= w.stage
+		}
+	}
+	added = slices.DeleteFunc(slices.Clone(added), func(key string) bool { return !slices.Contains(s.held, key) })
+	slices.Reverse(added)
+	for _, key := range slices.Concat(wants.keys(), s.retained, added, s.held) {
+		switch {
+		case slices.ContainsFunc(r.Keys, func(k health.SigningKey) bool { return k.Public == key }):
+		case len(r.Keys) == reportedKeys:
+			r.More = true
+		default:
+			id := strings.TrimPrefix(key, "EOS")[:keyIDLength]
+			r.Keys = append(r.Keys, health.SigningKey{Public: key, ID: id, State: s.state(key), Wanted: wants.stages(key)})
+		}
+	}
+	return r
+}
+
+// followKeys follows the key file and the keys that the chain wants, until ctx ends.
+func (n *Node) followKeys(ctx context.Context) {
+	f := n.signing.file
+	var wants chainKeys
+	var asked time.Time
+	everySecond(ctx, func() {
+		fresh := false
+		ask := func() {
+			if !fresh {
+				wants, asked, fresh = n.askChain(ctx, wants), time.Now(), true
+			}
+		}
+		if f != nil {
+			f.reload(func(key string) bool {
+				ask() // a key is dropped only on an answer that is newer than the file
+				return wants.need(key, n.now())
+			})
+		}
+		if !wants.known || time.Since(asked) >= askChainEvery {
+			ask()
+		}
+		n.publishKeys(wants)
+	})
+	if f != nil { // the file may have been edited just before a restart
+		f.reload(anyKey)
+	}
+}
+
+func (n *Node) publishKeys(wants chainKeys) {
+	s, keys := &n.signing, n.keySet()
+	s.mu.Lock()
+	for _, key := range keys.held {
+		if !slices.Contains(n.keys, key) && !slices.Contains(s.added, key) {
+			s.added = append(s.added, key)
+		}
+	}
+	s.mu.Unlock()
+	r := keys.describe(wants, n.AddedKeys())
+	if v, _ := n.Monitor.View(); !v.Running { // a key is ready once nodeos has come up with it
+		for i, k := range r.Keys {
+			if k.State == health.KeyReady {
+				r.Keys[i].State = health.KeyLoaded
+			}
+		}
+	}
+	if s.file != nil {
+		r.Problem = shorten(s.file.ring.Load().problem)
+	}
+	s.report.Store(&r)
+}
+
+// signingReport is the member's report on its keys and its gate.
+func (n *Node) signingReport() (r health.Signing) {
+	if last := n.signing.report.Load(); last != nil {
+		r = *last
+	}
+	if last := n.Gate.LastRefusal(); n.now().Sub(last.At) < refusalLasts {
+		r.Refusal = health.Refusal{Reason: last.Reason, Detail: shorten(last.Detail), At: last.At.UnixMilli()}
+	}
+	return r
+}
+
+// shorten cuts the middle out of a long text: an error begins with its subject and ends with its remedy.
+func shorten(text string) string {
+	if len(text) <= reportedText {
+		return text
+	}
+	return strings.ToValidUTF8(text[:reportedText/3]+"..."+text[len(text)-2*reportedText/3:], "")
+}

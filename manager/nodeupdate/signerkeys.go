@@ -2,21 +2,26 @@ package nodeupdate
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 )
 
 // provided are the keys for which nodeos asks the gate, if the signer is another process: those of the former configuration and those that the
-// signer reports now. None is taken out, because a signer does not report the keys of a locked wallet, and a line too many does no harm. nil for
-// a signer whose keys do not change.
+// signer reports now. None is taken out, because a signer does not report the keys of a locked wallet, and a line too many does no harm. For a key
+// file they are the keys that were added since the manager started: the others are in roundtable's settings.
 func (u *Updater) provided(former configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
-	if !remote {
-		return nil
+	if remote {
+		keys = append(keys, former.Keys...)
+	} else {
+		keys = u.Node.AddedKeys()
 	}
-	keys = append(keys, former.Keys...)
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
@@ -26,7 +31,8 @@ func (c configuration) signs(settings []string) []string {
 	if len(c.Keys) > 0 && slices.Contains(settings, localnode.UnknownKey) {
 		return c.Keys
 	}
-	return settings
+	added := slices.DeleteFunc(slices.Clone(c.Keys), func(key string) bool { return slices.Contains(settings, key) })
+	return slices.Concat(settings, added)
 }
 
 // newKeys reports whether the signer has got a key since the last call. The configuration on disk then differs from the node's, and is rolled out.
@@ -38,9 +44,45 @@ func (u *Updater) newKeys() bool {
 	return !slices.Equal(before, u.provides)
 }
 
-// awaitKeys holds the node back until a signer that is another process has told its keys for the first time, and puts them into the adopted
-// configuration. The caller holds u.mu.
+// restartForKeys restarts a node that cannot sign until it is started with a key that the signer has got. A rollout would come
+// too late or never: it needs a member that produces meanwhile, and all of them may be in this state. Other changes of the
+// configuration still wait for their rollout.
+func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
+	c := u.Config()
+	if !u.Node.NeedsRestartToSign() || c.Upgrade.Rollout != config.RolloutAuto || s.Cluster.Maintenance ||
+		s.Members[c.Manager.ID].Maintenance || slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
+		return
+	}
+	if !u.Node.Changing.TryLock() {
+		return
+	}
+	defer u.Node.Changing.Unlock()
+	u.mu.Lock()
+	conf, adopted := u.adopted, u.configs.Adopted
+	conf.Keys = u.provided(conf)
+	hash, err := u.configs.put(conf)
+	u.mu.Unlock()
+	if err == nil && hash != adopted {
+		u.Log.Info("restarting the node, which cannot sign without the signer's new key", "config", hash)
+		err = u.become(ctx, "", hash, func(int, string) {})
+	}
+	if err != nil && ctx.Err() == nil {
+		u.Log.Warn("cannot restart the node with the signer's new key", logkey.Err, err)
+	}
+}
+
+// awaitKeys settles the keys of the node that is about to start, and tells them to the local node. The caller holds u.mu.
 func (u *Updater) awaitKeys() error {
+	if err := u.adoptFirstKeys(); err != nil {
+		return err
+	}
+	u.Node.Provide(u.adopted.signs(u.Settings.Keys))
+	return nil
+}
+
+// adoptFirstKeys holds the node back until a signer that is another process has told its keys for the first time, and puts them into the adopted
+// configuration. The caller holds u.mu.
+func (u *Updater) adoptFirstKeys() error {
 	if _, remote := u.Node.RemoteKeys(); !remote || len(u.adopted.Keys) > 0 {
 		return nil
 	}

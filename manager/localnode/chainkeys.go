@@ -1,0 +1,120 @@
+package localnode
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/logkey"
+	"roundtable/node"
+	"roundtable/node/k1"
+)
+
+const (
+	askChainEvery = 3 * time.Second
+	// currentHead is the greatest age of a head whose state is taken for the chain's. It allows for a few missed windows.
+	currentHead = 30 * time.Second
+)
+
+// chainKeys are the signing keys that the chain wants for this member's producers.
+type chainKeys struct {
+	known       bool
+	authorities []authority // the active ones first
+	// lingering has each key that was seen registered, and until when that may have consequences. Under Savanna nodeos shows
+	// a proposed schedule only when it becomes pending, up to a round later, and the registration may have changed by then.
+	lingering map[string]time.Time
+}
+
+// authority is a producer's keys at one stage.
+type authority struct {
+	node.Producer
+	stage health.Stages
+	keys  []string // the K1 keys, EOS...
+}
+
+func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
+	for _, p := range producers {
+		a := authority{Producer: p, stage: stage}
+		for _, text := range p.Keys {
+			if key, err := k1.ParsePublic(text); err == nil {
+				a.keys = append(a.keys, key.String())
+			}
+		}
+		c.authorities = append(c.authorities, a)
+	}
+}
+
+// keys lists the wanted keys, with repetitions.
+func (c chainKeys) keys() (keys []string) {
+	for _, a := range c.authorities {
+		keys = append(keys, a.keys...)
+	}
+	return keys
+}
+
+func (c chainKeys) stages(key string) (stages health.Stages) {
+	for _, a := range c.authorities {
+		if slices.Contains(a.keys, key) {
+			stages |= a.stage
+		}
+	}
+	return stages
+}
+
+// need reports whether a key must be kept, which it must while the chain's keys are unknown.
+func (c chainKeys) need(key string, now time.Time) bool {
+	return !c.known || c.stages(key) != 0 || now.Before(c.lingering[key])
+}
+
+// askChain asks the node which keys the chain wants. The result is unknown unless the node is up to date and answers.
+func (n *Node) askChain(ctx context.Context, before chainKeys) chainKeys {
+	unknown := chainKeys{lingering: before.lingering}
+	if v, _ := n.Monitor.View(); !v.Running || v.Syncing || v.Head.Slot == 0 || v.Lag(n.now()) > currentHead {
+		return unknown
+	}
+	c, err := n.readChainKeys(ctx, before)
+	if err != nil {
+		n.log.Debug("cannot read the chain's signing keys", logkey.Err, err)
+		return unknown
+	}
+	return c
+}
+
+// readChainKeys reads the registrations before the schedules: a key moves in that direction, so none slips through.
+func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	var registered []node.Producer
+	for _, name := range n.cfg.Node.Producers {
+		p, found, err := n.Client.Registration(ctx, name)
+		if err != nil {
+			return chainKeys{}, err
+		}
+		if found {
+			registered = append(registered, p)
+		}
+	}
+	s, err := n.Client.Schedule(ctx)
+	if err != nil {
+		return chainKeys{}, err
+	}
+	c := chainKeys{known: true, lingering: map[string]time.Time{}}
+	c.add(health.StageActive, n.ours(s.Active)...)
+	c.add(health.StagePending, n.ours(s.Pending)...)
+	if s.Proposed != nil {
+		c.add(health.StageProposed, n.ours(*s.Proposed)...)
+	}
+	c.add(health.StageRegistered, registered...)
+
+	maps.Copy(c.lingering, before.lingering)
+	round := time.Duration(len(s.Active.Producers)) * chain.WindowSlots * chain.SlotMillis * time.Millisecond
+	for _, key := range c.keys() {
+		if c.stages(key)&health.StageRegistered != 0 {
+			c.lingering[key] = n.now().Add(round + 2*askChainEvery)
+		}
+	}
+	return c, nil
+}

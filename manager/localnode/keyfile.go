@@ -1,0 +1,142 @@
+package localnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+
+	"roundtable/durable"
+	"roundtable/logkey"
+	"roundtable/node/gate"
+	"roundtable/node/k1"
+)
+
+// keyFile is a signer that follows signer.key_file. A key that is added to the file is taken at once. A key that is removed
+// is retained until the chain has shown that it is not needed, with a copy beside the file in case the manager restarts.
+//
+// One goroutine calls reload; all other methods are safe for concurrent use.
+type keyFile struct {
+	path string
+	copy string // of the retained keys
+	log  *slog.Logger
+	ring atomic.Pointer[keyRing]
+
+	copied     []string // public keys in the copy
+	unreadable bool     // the last reload could not read the file
+}
+
+// keyRing is the state of a keyFile. It is immutable once published.
+type keyRing struct {
+	private  map[string]*k1.PrivateKey // by public key
+	held     []string                  // public keys: those in the file, then the retained ones
+	retained []string
+	problem  string
+}
+
+// openKeyFile reads the key file, and the keys that an earlier process of the member retained.
+func openKeyFile(path, member string, log *slog.Logger) (*keyFile, error) {
+	f := &keyFile{path: path, copy: path + ".retained-" + member, log: log}
+	keys, err := gate.ReadKeys(path)
+	if err != nil {
+		return nil, err
+	}
+	retained, err := gate.ReadKeys(f.copy)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	before := new(keyRing).next(retained, nil)
+	f.copied = before.held
+	f.ring.Store(before.next(keys, anyKey))
+	return f, nil
+}
+
+// anyKey takes the place of the chain's answer while that is unknown.
+func anyKey(string) bool { return true }
+
+// next returns the ring with the keys of the file, and those of r that are still needed.
+func (r *keyRing) next(file []*k1.PrivateKey, needed func(public string) bool) *keyRing {
+	next := &keyRing{private: map[string]*k1.PrivateKey{}}
+	for _, key := range file {
+		if public := key.Public().String(); next.private[public] == nil {
+			next.private[public], next.held = key, append(next.held, public)
+		}
+	}
+	for _, public := range r.held {
+		if next.private[public] == nil && needed(public) {
+			next.private[public], next.held = r.private[public], append(next.held, public)
+			next.retained = append(next.retained, public)
+		}
+	}
+	return next
+}
+
+// reload reads the file again. needed is asked about each key that is no longer in it. An unusable file changes no key.
+func (f *keyFile) reload(needed func(public string) bool) {
+	before := f.ring.Load()
+	keys, err := gate.ReadKeys(f.path)
+	if err != nil && !f.unreadable { // an editor may be in the middle of writing it
+		f.unreadable = true
+		return
+	}
+	f.unreadable = err != nil
+	next := *before
+	if err == nil {
+		next = *before.next(keys, needed)
+		err = f.saveCopy(&next)
+	}
+	if err != nil {
+		next.problem = err.Error()
+	}
+	f.ring.Store(&next)
+
+	if !slices.Equal(next.held, before.held) {
+		f.log.Info("the signer's keys", "keys", next.held)
+	}
+	if len(next.retained) > 0 && !slices.Equal(next.retained, before.retained) {
+		f.log.Warn("keys removed from the key file stay in use until the chain no longer needs them", "keys", next.retained)
+	}
+	if err != nil && next.problem != before.problem {
+		f.log.Warn("problem with the key file; the keys in memory stay in use", logkey.Err, err)
+	}
+}
+
+// saveCopy makes the copy match the retained keys; without any there is no copy.
+func (f *keyFile) saveCopy(r *keyRing) error {
+	if slices.Equal(r.retained, f.copied) {
+		return nil
+	}
+	if len(r.retained) == 0 {
+		if err := os.Remove(f.copy); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("cannot delete the copy of a removed key: %w", err)
+		}
+		f.copied = nil
+		return nil
+	}
+	text := []byte("# Removed from the key file while the chain may need them. roundtable deletes this file when it does not.\n")
+	for _, public := range r.retained {
+		text = append(text, r.private[public].Export()+"\n"...)
+	}
+	defer clear(text)
+	if err := durable.Write(f.copy, text); err != nil {
+		return fmt.Errorf("a restart would lose the removed key, put it back: %w", err)
+	}
+	f.copied = r.retained
+	return nil
+}
+
+// Keys implements gate.Signer.
+func (f *keyFile) Keys() []string { return slices.Clone(f.ring.Load().held) }
+
+// Sign implements gate.Signer.
+func (f *keyFile) Sign(_ context.Context, digest [32]byte, public string) (string, error) {
+	key := f.ring.Load().private[public]
+	if key == nil {
+		return "", fmt.Errorf("%w: %s", gate.ErrUnknownKey, public)
+	}
+	return key.Sign(digest).String(), nil
+}
