@@ -212,6 +212,7 @@ func (v sight) alerts() []Alert {
 	v.promiseAlarms(say)
 	v.productionAlarms(say)
 	v.finalityAlarms(say)
+	v.signingAlarms(say)
 	v.memberAlarms(say)
 	v.watchdogAlarms(say)
 	v.keptAlarms(say)

@@ -1,6 +1,7 @@
 package localnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,9 +10,8 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/node"
-	"roundtable/node/options"
 	"roundtable/node/gate"
-	"roundtable/node/k1"
+	"roundtable/node/options"
 )
 
 // keptBlocks limits the number of remembered blocks: more than two rounds of 21 producers.
@@ -46,8 +46,9 @@ func (n *Node) View() control.NodeView {
 	if problem := n.SignerProblem(); problem != "" { // also the reason for a chain that stands still
 		out.Healthy, out.Reason = false, problem
 	}
-	if name := n.keyless(v.Schedule); name != "" && out.Healthy {
-		out.Healthy, out.Reason = false, "its signer holds no key that the chain has for "+name
+	out.Signing = n.signingReport()
+	if why := n.cannotSign(v.Schedule); why != "" && v.Running { // also the reason for a head that stands still
+		out.Healthy, out.Reason = false, cmp.Or(n.SignerProblem(), why)
 	}
 	if st.State != node.StateRunning {
 		out.Reason = "the node is " + StateText(st.State)
@@ -93,27 +94,6 @@ func StateText(s node.State) string {
 		return "waiting to be started again"
 	}
 	return string(s)
-}
-
-// keyless returns a producer of this member for whose blocks the signer has none of the required keys; "" if there is none.
-func (n *Node) keyless(s node.Schedule) string {
-	keys := n.heldKeys()
-	held := func(key string) bool {
-		if slices.Contains(keys, key) {
-			return true // avoids parsing, the most expensive part
-		}
-		want, err := k1.ParsePublic(key)
-		return err != nil || slices.ContainsFunc(keys, func(k string) bool { // a key in an unknown format proves nothing
-			have, err := k1.ParsePublic(k)
-			return err == nil && have == want
-		})
-	}
-	for _, p := range s.Producers {
-		if slices.Contains(n.cfg.Node.Producers, p.Name) && len(p.Keys) > 0 && !slices.ContainsFunc(p.Keys, held) {
-			return p.Name
-		}
-	}
-	return ""
 }
 
 // Changed is closed at the next change of the monitor's view, which includes the process; new blocks do not count.

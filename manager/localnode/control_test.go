@@ -1,12 +1,10 @@
 package localnode
 
 import (
-	"crypto/rand"
-	"roundtable/chain"
-	"roundtable/config"
-	"roundtable/node"
-	"roundtable/node/k1"
 	"testing"
+
+	"roundtable/chain"
+	"roundtable/node"
 )
 
 func TestBlocksOfTheNodeAreCounted(t *testing.T) {
@@ -47,29 +45,5 @@ func TestBlocksOfTheNodeAreCounted(t *testing.T) {
 	}
 	if len(n.blocks) > keptBlocks {
 		t.Errorf("%d blocks are kept", len(n.blocks))
-	}
-}
-
-// TestKeyless: a member whose signer has none of the keys that the chain requires for its producer can never sign.
-func TestKeyless(t *testing.T) {
-	const mine = "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
-	key, err := k1.Generate(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := key.Public().Modern()
-	c := config.Default()
-	c.Node.Producers = []string{"bp"}
-	n := &Node{cfg: c, keys: []string{mine}}
-	for want, s := range map[string][]node.Producer{
-		"":   {{Name: "bp", Keys: []string{other, mine}}, {Name: "else", Keys: []string{other}}},
-		"bp": {{Name: "else", Keys: []string{mine}}, {Name: "bp", Keys: []string{other}}},
-	} {
-		if got := n.keyless(node.Schedule{Producers: s}); got != want {
-			t.Errorf("%v: %q, not %q", s, got, want)
-		}
-	}
-	if got := n.keyless(node.Schedule{Producers: []node.Producer{{Name: "bp", Keys: []string{"PUB_R1_x"}}}}); got != "" {
-		t.Errorf("a key of a kind that is not understood: %q", got)
 	}
 }
