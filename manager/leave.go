@@ -51,7 +51,7 @@ func (m *manager) leave(ctx context.Context, stopping func()) error {
 func (m *manager) passKey() (before, after func(context.Context) error) {
 	var once sync.Once
 	after = func(ctx context.Context) error {
-		once.Do(func() { m.control.PassKey(ctx, m.cfg.Manager.ID) })
+		once.Do(func() { m.passOwnKey(ctx) })
 		return nil
 	}
 	before = func(ctx context.Context) error {

@@ -77,7 +77,7 @@ func (m *Manager) successors(s *fsm.State, from string, head chain.Slot) []strin
 	for _, c := range Rank(s, peers, m.now(), false) {
 		p := peers[c.ID]
 		stays := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
-		if c.ID != from && stays && p.Report.Node == "running" && p.Report.Head.Slot+chain.WindowSlots >= head {
+		if c.ID != from && stays && p.Report.Node == "running" && p.Report.Head.Slot+currentHead >= head {
 			keys = append(keys, s.Members[c.ID].Finalizers...)
 		}
 	}

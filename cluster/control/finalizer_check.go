@@ -117,7 +117,7 @@ type finalizerCheckController struct {
 	keys    []string  // those of the last attempt
 	due     time.Time // when a new result is wanted
 	retry   time.Time // earliest time of the next attempt
-	logged  string
+	logged  *string   // the problem in the log's last line about a check; nil: there is none
 }
 
 func (*finalizerCheckController) Name() string { return "finalizer check" }
@@ -181,8 +181,8 @@ func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now 
 	if problem != "" {
 		c.due = now.Add(recheckEvery)
 	}
-	if problem != c.logged {
-		if c.logged = problem; problem != "" {
+	if c.logged == nil || *c.logged != problem {
+		if c.logged = &problem; problem != "" {
 			c.log.Warn("the check of [finalizer] failed", logkey.Reason, problem)
 		} else {
 			c.log.Info("the check of [finalizer] passed")
