@@ -53,8 +53,8 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 			t.Errorf("the private key stands in %v", found)
 		}
 		if t.Failed() {
-			if _, _, text := machine().since(began); text != "" {
-				t.Logf("the machine stood still for %s", text)
+			if total := machine().since(began); total > 0 {
+				t.Logf("the machine stood still for %s", total)
 			}
 			t.Logf("logs and ledgers are left in %s; the last lines of the managers:\n%s", dir, b.lastLines())
 			return
