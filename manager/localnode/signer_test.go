@@ -63,7 +63,7 @@ func TestRemoteSigner(t *testing.T) {
 	problem("deadline")
 	n.askSigner(t.Context())
 
-	for remedy, fail := range map[string]func(){"cleos wallet unlock": func() { k.Lock("bp") }, "start it": k.Stop} {
+	for remedy, fail := range map[string]func(){"unlock the wallet": func() { k.Lock("bp") }, "start it": k.Stop} {
 		problem("")
 		fail()
 		if _, err := signer.Sign(t.Context(), [32]byte{1}, key.Public().String()); err == nil {

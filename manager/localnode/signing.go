@@ -67,6 +67,9 @@ func (n *Node) cannotSign(s node.Schedule) string {
 	if problem := n.Gate.LogProblem(); problem != "" {
 		return "the gate cannot read its nodeos' log: " + problem
 	}
+	if v, _ := n.Monitor.View(); v.Syncing { // its schedule is of the past
+		return ""
+	}
 	keys := n.keySet()
 	for _, p := range n.ours(s) {
 		if why := keys.cannotSign(p); why != "" {

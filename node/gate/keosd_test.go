@@ -3,6 +3,8 @@ package gate
 import (
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -142,5 +144,14 @@ func BenchmarkKeosdSign(b *testing.B) {
 			}
 			benchmarkSign(b, s)
 		})
+	}
+}
+
+// TestKeosdRefusesTheHost: keosd answers 400 to a Host that is not its own address, and logs nothing.
+func TestKeosdRefusesTheHost(t *testing.T) {
+	k := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) }))
+	defer k.Close()
+	if _, err := NewKeosdSigner(t.Context(), k.URL, time.Minute); err == nil || !strings.Contains(err.Error(), "http-alias") {
+		t.Error(err)
 	}
 }
