@@ -59,6 +59,9 @@ func TestKeysInKeosd(t *testing.T) {
 	signers[holder.ID].Stop()
 	b.Seen(holder.ID+" still produces", func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != holder.ID })
 	fit(holder, "start it, or correct signer.url")
+	if log := box.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
+		t.Errorf("%s kept the lease after its signer had refused", holder.ID)
+	}
 	signers[holder.ID].Start()
 	signers[holder.ID].Unlock("bp")
 	b.Whole()

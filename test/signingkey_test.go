@@ -108,6 +108,17 @@ func TestTheDocumentedChangeOfTheSigningKey(t *testing.T) {
 	})
 }
 
+func TestTheDocumentedChangeOfTheSigningKeyOnTheSystemContract(t *testing.T) {
+	c := newKeyChange(systemChain(t))
+	c.followTheManual(func() {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := c.RegisterProducer(ctx, c.next.Public()); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
 // TestAKeyThatIsRemovedTooEarly: the members keep signing with it, also after a restart, and drop it when the chain does.
 func TestAKeyThatIsRemovedTooEarly(t *testing.T) {
 	t.Parallel()

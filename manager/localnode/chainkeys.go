@@ -103,6 +103,10 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	}
 	c := chainKeys{known: true, lingering: map[string]time.Time{}}
 	c.add(health.StageActive, n.ours(s.Active)...)
+	if v, _ := n.Monitor.View(); v.ScheduleKnown && v.Schedule.Version != s.Active.Version {
+		c.add(health.StageActive, n.ours(v.Schedule)...) // the member's fitness is judged by that one until it is refreshed
+		n.Monitor.Poke()
+	}
 	c.add(health.StagePending, n.ours(s.Pending)...)
 	if s.Proposed != nil {
 		c.add(health.StageProposed, n.ours(*s.Proposed)...)
