@@ -28,7 +28,7 @@ systemctl start nodeos`)
 	m.run(read(t, "install.md", "## The package").take("", 0))
 	before := m.run("sha256sum /etc/nodeos/config.ini /etc/systemd/system/nodeos.service; stat -c '%U %a %Y' /etc/nodeos/config.ini; systemctl is-enabled nodeos")
 
-	m.until("nodeos answers", "roundtable attach --cluster prod --dry-run", "(?s)user eos, produces for mybp.*stopped: nodeos.service, when our window ends")
+	m.until("nodeos answers", "roundtable attach --cluster prod --dry-run", "(?s)user eos, produces for mybp.*in the sandbox of roundtable.service.*stopped: nodeos.service, when our window ends")
 	began := time.Now() // the restart above may have cost slots
 	m.run("roundtable attach --cluster prod --advertise old.example.org --yes")
 	m.until("the cluster produces", "roundtable status --check || true", "^ROUNDTABLE WARNING - there is only one member.*add two more$")
@@ -36,6 +36,13 @@ systemctl start nodeos`)
 	m.expect("systemctl start nodeos 2>&1 || true; systemctl is-active nodeos || true", "(?s)Assertion failed.*inactive")
 	m.expect("runuser -u eos -- nodeos --config-dir /etc/nodeos --data-dir /home/eos/data 2>&1 || true", "Unknown option 'managed-by-roundtable'")
 	m.until("a window is signed", "roundtable round --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
+
+	// Neither an upgrade nor an attempt to remove the package disturbs the running manager. The count of missed slots covers both.
+	manager := m.run("systemctl show -P MainPID roundtable")
+	m.run("dpkg --install /root/roundtable_*.deb")
+	m.expect("dpkg --purge roundtable 2>&1 || echo refused", "(?s)roundtable detach.*refused$")
+	m.expect("stat -c %U /var/lib/roundtable; systemctl show -P MainPID roundtable", "^eos\n"+manager+"$")
+	m.run("sleep 12") // a round
 
 	m.run("roundtable detach --yes")
 	m.expect("sha256sum /etc/nodeos/config.ini /etc/systemd/system/nodeos.service; stat -c '%U %a %Y' /etc/nodeos/config.ini; systemctl is-enabled nodeos", "^"+before+"$")
