@@ -100,7 +100,7 @@ func (c *fakeChain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 const fakeNodeos = `#!/bin/sh
 [ "$1" = --help ] || exec echo v1.2.2-04bdb089
-printf '  %s\n' '--chain-state-db-size-mb arg (=1024)  size' '--blocks-archive-dir arg  archive' '--contracts-console  print'
+printf '  %s\n' '--chain-state-db-size-mb arg (=1024)  size' '--p2p-listen-endpoint arg  address' '--contracts-console  print'
 `
 
 func newMachine(t *testing.T, config string, args ...string) *machine {

@@ -1,0 +1,115 @@
+package attach
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/node"
+	"roundtable/test/binaries"
+)
+
+// liveINI uses every kind of option that leads to the live node's files, ports and peers.
+const liveINI = producerINI + `p2p-listen-endpoint = 127.0.0.1:PORT:blk
+p2p-server-address = bp.invalid:9876
+p2p-peer-address = peer.invalid:9876
+p2p-auto-bp-peer = alpha,peer2.invalid:9876
+blocks-dir = DIR/live/blocks
+blocks-log-stride = 1000
+blocks-archive-dir = ../../live/archive
+state-dir = DIR/live/state
+finalizers-dir = DIR/live/finalizers
+snapshots-dir = DIR/live/snapshots
+unix-socket-path = DIR/live/api.sock
+plugin = eosio::state_history_plugin
+state-history-dir = DIR/live/history
+chain-state-db-size-mb = 1000000
+`
+
+func TestRehearsalTouchesNothingLive(t *testing.T) {
+	m := newMachine(t, liveINI+"future-dir = DIR/live/future\nfuture-endpoint = 127.0.0.1:PORT\n")
+	config, _, err := m.plan().rehearsalConfig(t.Context(), "/scratch")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.contains(string(config)+"\n", "!live", "!:PORT\n", "!:PORT:", "!.invalid", "!SECRET", "!1000000",
+		"pause-on-startup = true", "state-history-endpoint = 127.0.0.1:", "blocks-log-stride = 1000", "future-dir", ":blk")
+}
+
+func TestSandboxOfTheRehearsal(t *testing.T) {
+	unit, err := os.ReadFile("../deploy/systemd/roundtable.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprint(executionDirectives(string(unit) + "[Service]\nRemoveIPC=yes\nReadWritePaths=/a \\\n/100%%\n"))
+	// StateDirectory would change the home's owner, and RemoveIPC would delete the live state from /dev/shm.
+	newMachine(t, "").contains(got, "{ProtectHome yes}", "{ProtectSystem strict}", "{SystemCallFilter ~@privileged}", "/100%}",
+		"!StateDirectory", "!RemoveIPC", "!ExecStart", "!Restart", "!notify")
+}
+
+// TestLookRunsNodeos makes plans with the stand-in, or with the real nodeos that ROUNDTABLE_TEST_NODEOS names.
+func TestLookRunsNodeos(t *testing.T) {
+	sim := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
+	program := cmp.Or(os.Getenv("ROUNDTABLE_TEST_NODEOS"), sim)
+	for name, c := range map[string]struct{ config, wrapper, refusal string }{
+		"good":           {config: liveINI},
+		"unknown option": {config: producerINI + "chain-state-db-size = 1\n", refusal: "Unknown option 'chain-state-db-size'"},
+		"bad value":      {config: producerINI + "chain-state-db-size-mb = 64G\n", refusal: "chain-state-db-size-mb"},
+		"Leap": {
+			config: producerINI, wrapper: "exec " + sim + ` "$@" --sim-start-line leap5`, refusal: node.ErrGateUnsupported.Error(),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t, c.config)
+			m.runAsTester()
+			m.options.Program = program
+			if c.wrapper != "" {
+				m.options.Program = m.write("bin/wrapper", "#!/bin/sh\n"+c.wrapper+"\n")
+			}
+			p, err := Look(t.Context(), m.system, m.options)
+			var problem *Problem
+			switch {
+			case c.refusal == "" && err == nil:
+				m.contains(strings.Join(p.Lines(), "\n"), "checked: nodeos starts with the new configuration")
+			case c.refusal != "" && errors.As(err, &problem):
+				m.contains(problem.Text, c.refusal)
+			default:
+				t.Errorf("got %v, want the refusal %q", err, c.refusal)
+			}
+			for _, pattern := range []string{"live", ".roundtable-*", "home", "data/state"} {
+				if left, _ := filepath.Glob(filepath.Join(m.dir, pattern)); len(left) > 0 {
+					t.Errorf("the plan has made %q", left)
+				}
+			}
+		})
+	}
+}
+
+// runAsTester gives the node this test's user, and a manager that no systemd runs.
+func (m *machine) runAsTester() {
+	m.write("proc/41/status", fmt.Sprintf("Uid:\t%[1]d\t%[1]d\nGid:\t%[2]d\t%[2]d\n", os.Geteuid(), os.Getegid()))
+	m.options.Home, m.options.ManagerStart = filepath.Join(m.dir, "home"), "start"
+}
+
+// TestRehearsalHasTheNodesUser: what only root can write is found before the stop.
+func TestRehearsalHasTheNodesUser(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("skipped: only root can become another user")
+	}
+	m := newMachine(t, producerINI)
+	if err := errors.Join(os.Chmod(filepath.Dir(m.dir), 0o755), os.Chmod(m.dir, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	m.options.Home, m.options.ManagerStart = filepath.Join(m.dir, "home"), "start"
+	m.contains(fmt.Sprint(m.plan().rehearse(t.Context(), m.system)), "as user 4242", "cannot write to DIR/data")
+}
+
+func TestComplaintHasNoKey(t *testing.T) {
+	m := newMachine(t, "")
+	m.contains(complaint(m.concrete("info  starting\nerror Malformed signature provider: K1=KEY:SECRET\n")), "Malformed", "!SECRET", "!starting")
+}
