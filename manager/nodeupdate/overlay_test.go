@@ -11,6 +11,11 @@ import (
 
 // TestCheckOverlay: valid lines pass; invalid ones and those without effect are refused with the reason.
 func TestCheckOverlay(t *testing.T) {
+	for _, finalizer := range []bool{false, true} {
+		if err := OverlayCheck(finalizer)("api-accept-transactions = false"); (err != nil) != finalizer {
+			t.Errorf("no transactions, [finalizer] %v: %v", finalizer, err)
+		}
+	}
 	for _, good := range []string{"", "\n# a note\n", "max-clients = 9\nplugin = eosio::trace_api_plugin\np2p-peer-address = a:1\n", "read-mode = head # behind it", "http-category-address = chain_ro,0.0.0.0:8889", "\ufeffmax-clients = 9"} {
 		if err := CheckOverlay(good); err != nil {
 			t.Errorf("%q: %v", good, err)
