@@ -62,6 +62,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			if u.follow(s) || u.newKeys() {
 				settled.Reset(settleTime)
 			}
+			u.restartForKeys(ctx, s)
 			u.tidy(s)
 		case <-settled.C:
 			u.checkDisk()
