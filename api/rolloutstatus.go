@@ -2,6 +2,7 @@ package api
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"roundtable/cluster/control/operations"
@@ -37,7 +38,7 @@ func viewRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) Roll
 func (v sight) rolloutAlarms(say sayer) {
 	status := operations.StatusOfRollout(v.state, v.peers, v.now)
 	if o, ok := v.state.Operation(status.Discarded); ok {
-		d := say(configFailed, "the new overlay failed and was rolled back by rollout %d: %s", o.ID, o.Reason).
+		d := say(configFailed, "the new overlay failed and was rolled back by rollout %d: %s", o.ID, gist(o.Reason)).
 			about("overlay").since(o.Ended).hint("roundtable operations %d", o.ID)
 		if v.now.Sub(time.UnixMilli(o.Ended)) > day { // the nodes are well, and the change may have been given up
 			d.severity(Info)
@@ -45,9 +46,16 @@ func (v sight) rolloutAlarms(say sayer) {
 		return
 	}
 	if o, ok := v.state.Operation(status.Operation); ok && status.State == operations.RolloutFailed && !v.failedOnDisk() {
-		say(configFailed, "a node still waits for a rollout of its configuration: rollout %d %s%s", o.ID, o.Outcome, because(": ", o.Reason)).
+		say(configFailed, "a node still waits for a rollout of its configuration: rollout %d %s%s", o.ID, o.Outcome, because(": ", gist(o.Reason))).
 			about("rollout").since(o.Ended).hint("roundtable rollout --wait")
 	}
+}
+
+// gist is an operation's reason without its hint and the node's last lines, which the operation itself shows.
+func gist(reason string) string {
+	reason, _, _ = strings.Cut(reason, " (hint: ")
+	reason, _, _ = strings.Cut(reason, "; its last lines: ")
+	return strings.ReplaceAll(reason, ": manager: ", ": ")
 }
 
 // failedOnDisk reports whether a member still offers a configuration that failed there.

@@ -29,8 +29,10 @@ func (a *app) upgradeCommand() *cobra.Command {
 		Long: `Installs the version on every member (from HOME/versions/TAG, or as set in [upgrade] of
 config.toml), and then switches the nodes as restart --rolling does, at once or at a point of the
 chain. No node is stopped before all members have the version. A node that does not come back
-returns to its former version. Going back to an older version works the same way. Needs the operate
-role. Prints the operation's id and returns; --wait waits for it to finish.`,
+returns to its former version. If the new version may be unable to read a node's state, that member
+takes a chain snapshot before its switch and keeps it for the way back. Going back to an older
+version works the same way. Needs the operate role. Prints the operation's id and returns; --wait
+waits for it to finish.`,
 		Example: "roundtable upgrade v1.2.3 --wait\nroundtable upgrade v1.2.3 --at-block 412345678 --yes\nroundtable upgrade v1.2.3 --row eosio/eosio/global//nodeos=v1.2.3 --undo all\n" +
 			"roundtable upgrade v2.0.0 --at-block 412345678 --hard-fork",
 		ValidArgsFunction: a.completeVersions,
@@ -52,7 +54,7 @@ role. Prints the operation's id and returns; --wait waits for it to finish.`,
 	f.StringVar(&u.sha256, "sha256", "", "download checksum (default: read from the release's checksum file and shown)")
 	f.BoolVar(&u.hardFork, "hard-fork", false, "stop all nodes at the block, switch them together, then resume production")
 	f.StringVar(&u.undo, "undo", "", "what to roll back if a node fails: member (default), or all upgraded nodes too")
-	f.BoolVar(&u.snapshot, "snapshot", false, "take a chain snapshot before stopping any node")
+	f.BoolVar(&u.snapshot, "snapshot", false, "take chain snapshots even if the new version can read the state")
 	f.StringSliceVar(&u.members, "members", nil, "upgrade only `ID,ID` (default: all members with a node)")
 	u.flags(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("members", a.completeMember) // fails only without the flag
