@@ -1,7 +1,13 @@
-// Package attach gives a nodeos that somebody else runs to a roundtable manager, and back: what must change, in which order, and how each step
-// is undone. Read Plan for what is decided before anything changes, Attach and Detach for the steps. Record is what the way back needs.
+// Package attach moves a nodeos that somebody else runs into a cluster, and back. Look makes the Plan and changes
+// nothing. Steps carries it out and undoes it. Record is what the way back needs.
 //
-// Two things keep the old node from signing beside the cluster. Its config.ini is set aside, and one that nodeos refuses is put in its place:
-// no unit, timer or script can start it by accident (fact 11: it could also destroy the data). And the cluster grants no lease from before the
-// old node's last window until that process has ended.
+// There are two sides that could sign, the old node and the cluster, and two moves between them: tocluster.go and
+// toold.go. Attach is the first and falls back on the second; Detach is the reverse. A move starts from what it
+// observes, not from what an earlier run intended, so either can follow a run that was killed. These rules hold:
+//
+//   - The cluster takes over only when the old node's processes have ended and its config.ini has been replaced by one
+//     that nodeos refuses, so that no unit, timer or script can start it again.
+//   - An old node that can sign is started only after the cluster has yielded.
+//   - The result of an operator's command is never evidence. Processes, the use of the data and blocks are.
+//   - A move succeeds when a block of the right side was seen, or its node is ready and our window is far away.
 package attach

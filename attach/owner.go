@@ -12,23 +12,16 @@ import (
 	"roundtable/node/running"
 )
 
-// System is what attach uses of this machine.
-type System struct {
-	Run  func(ctx context.Context, program string, args ...string) (output string, err error)
-	Proc running.Proc
-	Etc  string // /etc
-}
-
-// ThisSystem is this machine.
-func ThisSystem(run func(ctx context.Context, program string, args ...string) (string, error)) *System {
-	return &System{Run: run, Proc: "/proc", Etc: "/etc"}
-}
-
-// shell runs a command line of the operator's.
-func (s *System) shell(ctx context.Context, line string) error {
+// shell runs a command line of the operator's in a folder; "" is the caller's.
+func (s *System) shell(ctx context.Context, dir, line string) error {
+	if dir != "" {
+		line = "cd " + shellQuoted(dir) + " || cd /; " + line
+	}
 	_, err := s.Run(ctx, "/bin/sh", "-c", line)
 	return err
 }
+
+func shellQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // Owner is what starts and stops the old node: a systemd unit, a container, or two commands.
 type Owner struct {
@@ -81,42 +74,6 @@ func (s *System) inspect(ctx context.Context, n *running.Node) (*container, erro
 	return &all[0], nil
 }
 
-// owner finds what started a node.
-func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
-	commands := "name the commands that start and stop it: --start-command CMD --stop-command CMD"
-	switch {
-	case start != "":
-		return Owner{Start: start, Stop: stop}, nil
-	case n.Unit != "":
-		return Owner{Unit: n.Unit}, nil
-	case c != nil && c.HostConfig.AutoRemove:
-		return Owner{}, &Problem{"the container " + c.Name + " is removed when it stops (--rm): it could not be started again", commands}
-	case c != nil:
-		policy := c.HostConfig.RestartPolicy
-		restart := policy.Name
-		if policy.MaximumRetryCount > 0 {
-			restart = fmt.Sprintf("%s:%d", restart, policy.MaximumRetryCount)
-		}
-		if restart == "" {
-			restart = "no"
-		}
-		return Owner{Container: n.Container, Name: strings.TrimPrefix(c.Name, "/"), Engine: n.Engine, Restart: restart}, nil
-	case n.UserUnit != "":
-		return Owner{}, &Problem{n.UserUnit + " belongs to a user's own systemd", "name the commands: --start-command 'systemctl --user --machine=USER@ start " + n.UserUnit + "', and the same with stop"}
-	}
-	for _, dir := range []string{n.Dir, filepath.Dir(n.ConfigFile), n.DataDir, filepath.Dir(n.DataDir)} {
-		scripts := []string{filepath.Join(dir, "start.sh"), filepath.Join(dir, "stop.sh")}
-		if _, err := os.Stat(scripts[0]); err != nil {
-			continue
-		}
-		if _, err := os.Stat(scripts[1]); err == nil {
-			commands = fmt.Sprintf("name the commands that do it, run by root; there are: --start-command 'runuser -u USER %s' --stop-command %s", scripts[0], scripts[1])
-			break
-		}
-	}
-	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was started by no unit and no container", n.PID), commands}
-}
-
 // dropIn keeps a unit from being started while the node is attached, by whatever starts it.
 func (s *System) dropIn(unit string) string {
 	return filepath.Join(s.Etc, "systemd/system", unit+".d", "roundtable-attached.conf")
@@ -127,26 +84,45 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 	o := r.Owner
 	switch {
 	case o.Unit != "":
-		if _, err := s.Run(ctx, "systemctl", "stop", o.Unit); err != nil {
+		if err := s.forbid(ctx, r); err != nil {
 			return err
 		}
-		return s.forbid(ctx, r)
+		_, err := s.Run(ctx, "systemctl", "stop", o.Unit)
+		return err
 	case o.Container != "":
-		if _, err := s.Run(ctx, o.Engine, "update", "--restart=no", o.Container); err != nil {
+		if err := s.setRestart(ctx, o, "no"); err != nil {
 			return err
 		}
 		_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // killed earlier, its database would be dirty
 		return err
 	case runs:
-		return s.shell(ctx, o.Stop)
+		return s.shell(ctx, r.Dir, o.Stop)
 	}
 	return nil
 }
 
-// forbid keeps a unit from starting, whatever wants to start it: the boot, a timer, another unit, a person.
+// setRestart sets a container's restart policy. One without a policy is left alone: older podmans cannot set any.
+func (s *System) setRestart(ctx context.Context, o Owner, policy string) error {
+	if o.Restart == "no" {
+		return nil
+	}
+	_, err := s.Run(ctx, o.Engine, "update", "--restart="+policy, o.Container)
+	return err
+}
+
+const unitGuard = `# roundtable attach: this node belongs to the manager in %s until roundtable detach.
+[Unit]
+AssertPathExists=!%s
+[Service]
+# A nodeos that is killed while it writes its state leaves a database that no node can use.
+TimeoutStopSec=1h
+`
+
+// forbid keeps a unit from starting, whatever wants to start it: the boot, a timer, another unit, a person. It also
+// gives nodeos time to stop.
 func (s *System) forbid(ctx context.Context, r *Record) error {
 	file := filepath.Join(r.Home, RecordName)
-	text := fmt.Sprintf("# roundtable attach: this node belongs to the manager in %s until roundtable detach.\n[Unit]\nAssertPathExists=!%s\n", r.Home, strings.ReplaceAll(file, "%", "%%"))
+	text := fmt.Sprintf(unitGuard, r.Home, strings.ReplaceAll(file, "%", "%%"))
 	if err := s.readable(s.dropIn(r.Owner.Unit), text); err != nil {
 		return err
 	}
@@ -159,21 +135,22 @@ func (s *System) start(ctx context.Context, r *Record, runs bool) error {
 	o := r.Owner
 	switch {
 	case o.Unit != "":
-		if err := s.allow(ctx, o.Unit); err != nil {
+		if err := s.allow(ctx, o.Unit); err != nil || runs {
 			return err
 		}
 		_, err := s.Run(ctx, "systemctl", "start", o.Unit)
 		return err
 	case o.Container != "":
-		if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {
-			return err
+		if !runs {
+			if _, err := s.Run(ctx, o.Engine, "start", o.Container); err != nil {
+				return err
+			}
 		}
-		_, err := s.Run(ctx, o.Engine, "update", "--restart="+o.Restart, o.Container)
-		return err
+		return s.setRestart(ctx, o, o.Restart)
 	case runs:
 		return nil
 	}
-	return s.shell(ctx, o.Start)
+	return s.shell(ctx, r.Dir, o.Start)
 }
 
 // allow lets a unit start again.

@@ -7,21 +7,20 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
-	"roundtable/node/options"
 	"roundtable/node/running"
-	"roundtable/textfile"
 )
 
 // RecordName is the file in the home that the way back needs.
 const RecordName = "attached.json"
 
-// Step is how far an attach or a detach has come. Each step is written down before it begins.
+// Step is how far an attach or a detach has come. Each step is written down before it begins. It does not tell who
+// signs: operators also start nodes and take production over by hand.
 type Step string
 
 // The steps of attach, then those of detach.
@@ -33,6 +32,7 @@ const (
 	Yielding  Step = "yielding"  // the cluster gives production away
 	Leaving   Step = "leaving"   // the cluster signs no more: the manager may stop
 	Returning Step = "returning" // it is stopped: the old node may start
+	Returned  Step = "returned"  // the old node was seen to work: the member may leave the cluster
 	Kept      Step = "kept"      // detached, and the old node stays stopped
 	Detached  Step = "detached"
 )
@@ -55,7 +55,7 @@ type Record struct {
 	Owner   Owner    `json:"owner"`
 	Manager Manager  `json:"manager"`
 	Files   []string `json:"files"`  // made outside of the home
-	Others  bool     `json:"others"` // other members stay in the cluster, and might be told to produce
+	Others  bool     `json:"others"` // the member has left a cluster that still has others, which might produce
 
 	// Earlier releases did not record the fields below: there, empty means unknown.
 
@@ -69,6 +69,17 @@ type Record struct {
 	ProducerAPI Endpoint        `json:"producer_api,omitzero"` // serves paused
 	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves resume
 	OneStart    []string        `json:"one_start,omitempty"`   // names of its options that were for one start, such as snapshot
+
+	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // those that attach found in the start line
+	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup
+	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
+
+	OldSeen  time.Time `json:"old_seen,omitzero"` // when the old node was last seen running
+	Launched time.Time `json:"launched,omitzero"` // since when its start command may have run
+	Peers    bool      `json:"peers,omitempty"`   // the cluster had other members at the last look
+	APIs     []string  `json:"apis,omitempty"`    // their URLs, after detach --keep-production
+	Found    []string  `json:"found,omitempty"`   // the entries that the home had before attach
+	Retired  string    `json:"retired,omitempty"` // the name under which the home is kept after detach
 }
 
 // Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.
@@ -83,6 +94,7 @@ type Manager struct {
 	Stop  string `json:"stop,omitempty"`
 	UID   int    `json:"uid"` // that it runs as
 	GID   int    `json:"gid"`
+	Dir   string `json:"dir,omitempty"` // where the command lines are run
 }
 
 // ReadRecord reads the record of a home; fs.ErrNotExist if it has none.
@@ -137,17 +149,6 @@ func asOwner(dir string, do func() error) error {
 	return as(int(owner.Uid), int(owner.Gid), do)
 }
 
-// makeHome makes the home's folder for the manager's user.
-func (r *Record) makeHome() error {
-	if err := os.MkdirAll(r.Home, 0o700); err != nil {
-		return err
-	}
-	if os.Geteuid() != 0 {
-		return nil
-	}
-	return os.Lchown(r.Home, r.Manager.UID, r.Manager.GID)
-}
-
 // Lock keeps a second attach or detach of the same home or data away, until it is released or the process ends.
 func Lock(dirs ...string) (release func(), err error) {
 	var held []*os.File
@@ -175,64 +176,4 @@ func Lock(dirs ...string) (release func(), err error) {
 		}
 	}
 	return release, nil
-}
-
-// aside is the name of the old config.ini while the node is attached.
-func aside(config string) string { return config + ".before-roundtable" }
-
-const guard = `# The data of this node belongs to the Roundtable manager in HOME.
-# Its own configuration is in ASIDE. "roundtable detach" puts it back.
-# nodeos refuses this file: a second node with the same key would sign the same slots, and destroy the data.
-managed-by-roundtable = HOME
-`
-
-// setAside replaces the old config.ini by one that nodeos refuses.
-func (r *Record) setAside() error {
-	if r.Config == "" {
-		return nil
-	}
-	return asOwner(filepath.Dir(r.Config), func() error {
-		if _, err := os.Lstat(aside(r.Config)); errors.Is(err, fs.ErrNotExist) {
-			if err := os.Rename(r.Config, aside(r.Config)); err != nil {
-				return err
-			}
-		}
-		return durable.Write(r.Config, []byte(strings.NewReplacer("HOME", r.Home, "ASIDE", aside(r.Config)).Replace(guard)))
-	})
-}
-
-// putBack puts the old config.ini back: the same file, with its owner, mode and time. One line is added where the node was paused: it would
-// produce as soon as it started.
-func (r *Record) putBack() error {
-	if r.Config == "" {
-		return nil
-	}
-	return asOwner(filepath.Dir(r.Config), func() error {
-		if _, err := os.Lstat(aside(r.Config)); errors.Is(err, fs.ErrNotExist) { // it is back
-			return nil
-		}
-		if r.Paused {
-			if err := pause(aside(r.Config)); err != nil {
-				return err
-			}
-		}
-		return errors.Join(os.Rename(aside(r.Config), r.Config), durable.Sync(filepath.Dir(r.Config)))
-	})
-}
-
-// pause lets a node start without producing.
-func pause(config string) error {
-	text, err := textfile.Read(config)
-	if err != nil {
-		return err
-	}
-	const key = "pause-on-startup"
-	var lines []string
-	for line := range strings.Lines(string(text)) {
-		if one, err := options.Parse(line); err != nil || len(one) == 0 || one[0].Key != key {
-			lines = append(lines, strings.TrimRight(line, "\r\n"))
-		}
-	}
-	lines = append(lines, key+" = true # it was paused when roundtable took it over", "")
-	return os.WriteFile(config, []byte(strings.Join(lines, "\n")), 0) // the file keeps its mode and its owner
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -19,11 +20,31 @@ func (l Layout) user() (pid int, used bool) {
 	return locker(l.memory())
 }
 
+// ReservationName is a file in the data directory. While a process holds a POSIX lock on it, a supervisor does not
+// start its node. attach uses this until the old node's stop command is over.
+const ReservationName = "roundtable.reserved"
+
+// reserved returns why the node must wait for a reservation of its data, nil if there is none.
+func (l Layout) reserved() *HeldError {
+	file := filepath.Join(l.Data, ReservationName)
+	why := func() string {
+		if _, held := locker(file); held {
+			return "roundtable attach is stopping the old nodeos"
+		}
+		return ""
+	}
+	text := why()
+	if text == "" {
+		return nil
+	}
+	return &HeldError{Cause: CauseInUse, Text: text, Why: why, Gone: func(ctx context.Context) { awaitUnlocked(ctx, file) }}
+}
+
 // inUse returns why the node must wait for another nodeos on its data, nil if there is none.
 func (l Layout) inUse() *HeldError {
 	pid, used := l.user()
 	if !used {
-		return nil
+		return l.reserved()
 	}
 	var ended atomic.Bool
 	return &HeldError{Cause: CauseInUse, Text: usedBy(pid), Why: func() string {
@@ -33,7 +54,7 @@ func (l Layout) inUse() *HeldError {
 		return usedBy(pid)
 	}, Gone: func(ctx context.Context) {
 		if pid <= 0 || awaitEnd(ctx, pid) != nil {
-			l.awaitUnlocked(ctx)
+			awaitUnlocked(ctx, l.memory())
 		}
 		ended.Store(ctx.Err() == nil)
 	}}
@@ -49,11 +70,11 @@ func usedBy(pid int) string {
 // lockLook is how often the lock of a process is checked that cannot be seen. To wait in the lock's queue would take it from the next nodeos.
 const lockLook = 50 * time.Millisecond
 
-// awaitUnlocked waits until no process has the state locked.
-func (l Layout) awaitUnlocked(ctx context.Context) {
+// awaitUnlocked waits until no process has a file locked.
+func awaitUnlocked(ctx context.Context, file string) {
 	look := time.NewTicker(lockLook)
 	defer look.Stop()
-	for held := true; held; _, held = locker(l.memory()) {
+	for held := true; held; _, held = locker(file) {
 		select {
 		case <-look.C:
 		case <-ctx.Done():

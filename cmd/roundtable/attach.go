@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +27,8 @@ func (a *app) attachCommand() *cobra.Command {
 		Short: "Add a running local nodeos to a cluster, keeping its data and production",
 		Long: `Moves a local nodeos into a cluster, whether systemd, a container or a script runs it. Shows the
 changes first. The data stays where it is. If the node produces, it is replaced in the gap after its
-window. Safe to rerun if interrupted; roundtable detach undoes it.`,
+window. Succeeds when the cluster has signed a block or, if our window is far away, is ready to.
+Otherwise it goes back to the old node. Safe to rerun if interrupted; roundtable detach undoes it.`,
 		Example: "roundtable attach --cluster prod --dry-run\nroundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -42,7 +43,8 @@ window. Safe to rerun if interrupted; roundtable detach undoes it.`,
 	f.StringVar(&o.Unit, "unit", "", "`NAME` of nodeos' systemd unit (default: the only local nodeos)")
 	f.IntVar(&o.PID, "pid", 0, "`PID` of nodeos")
 	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` to start nodeos without a unit or container")
-	f.StringVar(&o.StopCommand, "stop-command", "", "`COMMAND` to stop nodeos and wait until it exits")
+	f.StringVar(&o.StopCommand, "stop-command", "", "`COMMAND` to stop nodeos; both run in nodeos' working directory")
+	f.StringVar(&o.Role, "role", "", "the node's `ROLE`, producer or standby, if attach cannot observe it")
 	f.StringVar(&l.cluster, "cluster", "", "create cluster `NAME` with this node")
 	f.StringVar(&l.join, "join", "", "join `STRING` from roundtable members add, - for stdin")
 	f.StringVar(&l.id, "id", "m1", "with --cluster: permanent member `ID`")
@@ -66,13 +68,19 @@ func (a *app) attach(ctx context.Context, l layout, o attach.Options, dry bool) 
 		return err
 	}
 	l.home, o.Home, o.Cluster, o.Producers, o.Program, o.KeyFile = home, home, l.cluster, l.producers, l.nodeos, l.keyFile
-	steps := a.steps(home)
+	steps, done := a.steps(home)
+	defer done()
 	if r, err := attach.ReadRecord(home); err == nil && r.Step != attach.Preparing {
 		if dry {
 			a.printf("An attach was interrupted at the step %q; without --dry-run it goes on.", r.Step)
 			return nil
 		}
-		return a.alone(func() error { return steps.Resume(ctx, r) }, home, r.Data)
+		return exclusively(ctx, steps, func(ctx context.Context) error {
+			if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before the lock
+				return err
+			}
+			return steps.Resume(ctx, r)
+		}, home, r.Data)
 	} else if errors.Is(err, fs.ErrNotExist) {
 		if err := untouched(home); err != nil {
 			return err
@@ -107,15 +115,9 @@ func (a *app) attach(ctx context.Context, l layout, o attach.Options, dry bool) 
 	if err := a.confirm("attach nodeos", func() (string, error) { return text + "\nGo on?", nil }); err != nil {
 		return err
 	}
-	if l.keyFile != "" { // the manager runs as another user
-		text, err := os.ReadFile(l.keyFile)
-		if err != nil {
-			return err
-		}
-		plan.Settings.Keys, l.keyFile = string(text), ""
-	}
+	l.keyFile = "" // the plan has its keys: the manager runs as another user
 	l.attached, l.http, l.p2p, l.nodeos, l.nodeArgs, l.producers = plan, plan.HTTP, plan.P2P, plan.Program, plan.Settings.Args, plan.Producers
-	err = a.alone(func() error {
+	err = exclusively(ctx, steps, func(ctx context.Context) error {
 		return steps.Attach(ctx, plan, func() error {
 			if l.join != "" {
 				return a.joinCluster(ctx, l)
@@ -136,8 +138,8 @@ func checkAttach(l *layout, o *attach.Options) error {
 		return usagef("--cluster NAME founds one with this node, --join - joins one: roundtable member add", "name either --cluster or --join")
 	case (o.StartCommand == "") != (o.StopCommand == ""), (o.ManagerStart == "") != (o.ManagerStop == ""):
 		return usagef("the way back needs both", "a command that starts and one that stops go together")
-	case o.Unit != "" && (o.PID != 0 || o.StartCommand != ""):
-		return usagef("the unit starts and stops it", "--unit goes without --pid and --start-command")
+	case o.Unit != "" && o.StartCommand != "":
+		return usagef("the unit starts and stops it", "--unit goes without --start-command")
 	case o.ManagerStart == "" && os.Geteuid() != 0:
 		return usagef("run it as root: sudo roundtable attach ...", "only root can change services")
 	}
@@ -160,14 +162,16 @@ func checkAttach(l *layout, o *attach.Options) error {
 	return nil
 }
 
-// alone runs steps that a second attach or detach must not mix with.
-func (a *app) alone(do func() error, dirs ...string) error {
+// exclusively runs steps that neither a second attach or detach nor a signal may disturb.
+func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Context) error, dirs ...string) error {
 	release, err := attach.Lock(dirs...)
 	if err != nil {
 		return err
 	}
 	defer release()
-	return do()
+	ctx, stop := surviveSignals(ctx, steps.Say)
+	defer stop()
+	return do(ctx)
 }
 
 // explain gives an error its hint.
@@ -183,27 +187,15 @@ func explain(err error) error {
 	return err
 }
 
-// steps works on this machine, with the manager of a home.
-func (a *app) steps(home string) *attach.Steps {
-	return &attach.Steps{
-		System: attach.ThisSystem(execute), Cluster: &localMember{a: a, home: home}, Now: a.now,
-		Say: func(format string, args ...any) { a.err.line("%s", fmt.Sprintf(format, args...)) },
+// steps works on this machine, with the manager of a home. Call done at the end.
+func (a *app) steps(home string) (steps *attach.Steps, done func()) {
+	var mu sync.Mutex // a signal is answered at any time
+	say := func(format string, args ...any) {
+		mu.Lock()
+		defer mu.Unlock()
+		a.err.line("%s", fmt.Sprintf(format, args...))
 	}
-}
-
-// execute runs a program. Its output goes to a file: what it leaves running may keep that open.
-func execute(ctx context.Context, program string, args ...string) (string, error) {
-	out, err := os.CreateTemp("", "roundtable-*")
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = out.Close(); _ = os.Remove(out.Name()) }()
-	c := exec.CommandContext(ctx, program, args...)
-	c.Stdout, c.Stderr = out, out
-	failed := c.Run()
-	text, err := os.ReadFile(out.Name())
-	if failed != nil {
-		return "", fmt.Errorf("%s %s: %w\n%s", program, strings.Join(args, " "), failed, strings.TrimSpace(string(text)))
-	}
-	return string(text), err
+	r := new(runner)
+	steps = &attach.Steps{System: attach.ThisSystem(r.run), Cluster: &localMember{a: a, home: home}, Now: a.now, Say: say}
+	return steps, func() { r.close(say) }
 }

@@ -1,23 +1,29 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"roundtable/api"
 	"roundtable/attach"
+	"roundtable/chain"
+	"roundtable/config"
 )
 
 // localMember is the manager of a home on this machine, and no other member.
 type localMember struct {
 	a    *app
 	home string
+	node attach.Endpoint // of its nodeos, once that is known
 }
 
 func (m *localMember) ask(ctx context.Context, method, path string, body, v any) error {
@@ -41,17 +47,71 @@ func (m *localMember) State(ctx context.Context) (attach.State, error) {
 	if err := m.ask(ctx, http.MethodGet, "/cluster", nil, &o); err != nil {
 		return attach.State{}, err
 	}
-	s := attach.State{Members: len(o.Members), Round: attach.Round{Schedule: o.Round.Schedule, Ours: o.Producers}}
-	for _, one := range o.Members {
-		if one.Fit {
-			s.Fit = one.ID
+	s := stateOf(o)
+	s.NodeAPI = m.nodeAPI()
+	return s, nil
+}
+
+// nodeAPI is the address of the member's nodeos; none if config.toml cannot be read.
+func (m *localMember) nodeAPI() attach.Endpoint {
+	if m.node.Address != "" {
+		return m.node
+	}
+	file := filepath.Join(m.home, "config.toml")
+	if text, err := os.ReadFile(file); err == nil {
+		if c, err := config.Parse(file, text, nil, nil); err == nil {
+			m.node.Address = cmp.Or(c.Node.HTTP, config.Default().Node.HTTP)
 		}
 	}
-	if i := slices.IndexFunc(o.Members, func(one api.Member) bool { return one.ID == o.Member }); i >= 0 {
-		me := o.Members[i]
-		s.Voter, s.Node, s.Ready, s.Reason = me.Suffrage == "voter", me.Node, me.Fit, me.Reason
+	return m.node
+}
+
+// stateOf picks from an overview what attach and detach need.
+func stateOf(o api.Overview) attach.State {
+	s := attach.State{
+		Members: len(o.Members), Round: attach.Round{Schedule: o.Round.Schedule, Ours: o.Producers},
+		Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSigned(o.Round)},
 	}
-	return s, nil
+	if l := o.Lease; l.Epoch > 0 && !l.Released && l.SlotsLeft >= 0 {
+		s.Lease.Holder = l.Holder
+	}
+	if y := o.Lease.Yielded; y != nil {
+		s.Lease.Yielded = y.From
+	}
+	voters, otherVotes := 0, 0
+	for _, one := range o.Members {
+		if one.Fit {
+			s.Fit, s.Lease.Fit = one.ID, s.Lease.Fit || one.ID == s.Lease.Holder
+		}
+		votes := one.Suffrage == "voter"
+		if votes {
+			voters++
+		}
+		if one.ID == o.Member {
+			s.Voter, s.Node, s.Ready, s.Reason = votes, one.Node, one.Fit, one.Reason
+			continue
+		}
+		if votes && one.Alive {
+			otherVotes++
+		}
+		s.APIs, s.Finalizers[one.ID] = append(s.APIs, one.API), one.FinalizerKeys
+	}
+	s.Needed = s.Voter && len(o.Members) > 1 && otherVotes <= voters/2
+	return s
+}
+
+// newestSigned returns the newest slot that a member is known to have signed, or 0.
+func newestSigned(r api.Round) (newest chain.Slot) {
+	windows := slices.Clone(r.Windows)
+	if r.Current != nil {
+		windows = append(windows, *r.Current)
+	}
+	for _, w := range windows {
+		if i := strings.LastIndexByte(w.Slots, 's'); i >= 0 {
+			newest = max(newest, w.First+chain.Slot(i))
+		}
+	}
+	return newest
 }
 
 // Yield gives production to a node outside of the cluster.
@@ -80,8 +140,8 @@ func (m *localMember) HandOver(ctx context.Context) error {
 	return err
 }
 
-// removeTime is for a member's own removal: production waits for what comes after it.
-const removeTime = 2 * time.Second
+// removeTime is for one attempt at a member's own removal.
+const removeTime = 5 * time.Second
 
 // Remove takes this member out of the cluster. The answer to the request may never come, since the others no longer speak to a member that is
 // removed; then its own state shows it. A refusal is tried again: the end of its lease may not be known yet.

@@ -1,0 +1,289 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/node/options"
+)
+
+// Back describes the way back.
+func (r *Record) Back(keep bool) string {
+	switch {
+	case r.Step == Preparing:
+		return fmt.Sprintf("%s keeps its node. The manager is stopped, its home is kept under another name.", r.Owner)
+	case keep:
+		return fmt.Sprintf("%s leaves the cluster, which goes on to produce. %s stays stopped.", r.Member, r.Owner)
+	case r.Others:
+		return fmt.Sprintf("%s starts with its old configuration. If it can sign, the cluster must have yielded.", r.Owner)
+	case r.Produced:
+		return fmt.Sprintf("The cluster stops producing after our window. %s is stopped, "+
+			"%s starts with its old configuration and produces.", r.Member, r.Owner)
+	}
+	return fmt.Sprintf("%s leaves the cluster and is stopped. %s starts with its old configuration. "+
+		"If the chain wants its key by now and it is not paused, the cluster yields to it.", r.Member, r.Owner)
+}
+
+// Detach gives the node back as it was, and returns where the home is now. If the old node does not work, production
+// returns to the cluster. With keep the other members go on to produce, and the old node stays stopped. A run that was
+// interrupted is finished.
+func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
+	m := s.newMove(r, "detach")
+	old, err := m.oldNodes()
+	switch {
+	case err != nil:
+	case r.Step == Detached && r.retired():
+		return "", &Problem{r.Home + " was detached already", ""}
+	case r.Step == Detached, r.Step == Kept && keep:
+		m.oldWorks = true
+		home, err = m.cleanUp(ctx, r.Step)
+	case len(old) > 0 && r.Step == Preparing:
+		m.oldWorks = true
+		home, err = m.withdraw(ctx)
+	case keep && len(old) > 0:
+		err = &Problem{"the old node runs, so it cannot stay stopped", "leave --keep-production out, or attach it again"}
+	case keep:
+		home, err = m.keepProduction(ctx)
+	default:
+		home, err = m.detach(ctx, len(old) > 0)
+	}
+	if err != nil {
+		return "", m.failed(ctx, err, "see: roundtable status; then repeat the command")
+	}
+	return home, nil
+}
+
+// withdraw undoes an attach that has left the old node running.
+func (m *move) withdraw(ctx context.Context) (string, error) {
+	ctx = context.WithoutCancel(ctx)
+	if now, _ := m.state(ctx); m.signs && now.holder() != "" {
+		if err := m.yield(ctx, startTime); err != nil {
+			return "", err
+		}
+	}
+	m.Say("the old node runs, and is left as it is")
+	m.r.Peers = m.r.Peers || !m.r.Founded
+	return m.finish(ctx)
+}
+
+// detach checks what it can, and moves to the old node.
+func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
+	r := m.r
+	now, err := m.wake(ctx, !oldRuns)
+	if err == nil {
+		err = m.checkReturn(ctx, now, oldRuns)
+	}
+	if err == nil && now.holder() != "" && !oldRuns {
+		err = m.await(ctx, m.round)
+	}
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return "", err
+	}
+	ctx = context.WithoutCancel(ctx)
+	r.Produced = m.signs
+	if !m.signs {
+		r.Peers = r.Peers || now.Members != 1
+		if err := m.stepAside(ctx, now); err != nil {
+			return "", err
+		}
+	}
+	if err := m.toOld(ctx); err != nil {
+		if errors.Is(err, errNoYield) && (oldRuns || now.Members == 0) { // the cluster is out of reach
+			return "", err
+		}
+		return "", m.fallBack(ctx, err)
+	}
+	if err := r.write(Returned); err != nil {
+		return "", err
+	}
+	return m.finish(ctx)
+}
+
+// wake starts a stopped manager, which alone can tell what the cluster does. It returns the zero State if there is no
+// answer; then an old node that can sign will not be started.
+func (m *move) wake(ctx context.Context, withNode bool) (State, error) {
+	if _, err := m.state(ctx); err != nil {
+		if !m.canStartManager() || m.alone() || m.NoSigner {
+			return State{}, nil //nolint:nilerr // there is nobody to ask, or no need
+		}
+		if err := m.startManager(ctx); err != nil {
+			m.Say("%v", err)
+			return State{}, ctx.Err()
+		}
+	}
+	return m.awaitNode(ctx, withNode && m.starts > 0), ctx.Err()
+}
+
+// checkReturn decides whether the old node will sign, and refuses a return that is bound to fail.
+func (m *move) checkReturn(ctx context.Context, now State, oldRuns bool) error {
+	r := m.r
+	config, err := r.oldSettings()
+	if err != nil {
+		return err
+	}
+	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
+	schedules, unread := query(ctx, m.host, now.NodeAPI, nodeAPI.Schedule)
+	standing := compareKeys(schedules, accounts, keys)
+	// An earlier release recorded an unpaused node as the producer, so its standbys pause or have no key.
+	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
+	switch {
+	case oldRuns:
+		return nil
+	case r.Produced && len(standing.lacks) > 0 && len(keys) > 0:
+		return r.lacksKey(standing)
+	case r.Produced, passive:
+	case unread != nil || now.Members == 0:
+		m.Say("cannot read which key the chain wants: the old node will start paused")
+		r.Paused = true
+	case standing.matches:
+		m.Say("the chain wants the old node's key by now, and it is not paused: production goes to it")
+		m.signs = true
+	}
+	if err := m.checkOneStart(ctx); err != nil || !m.signs {
+		return err
+	}
+	known, err := m.checkOutsider(ctx, now)
+	if !known {
+		m.Say("production was yielded before, and the chain cannot be read here: no other node may be producing for us")
+	}
+	return err
+}
+
+func values(all []options.Setting, key string) (list []string) {
+	for _, s := range all {
+		if s.Key == key {
+			list = append(list, s.Value)
+		}
+	}
+	return list
+}
+
+// stepAside takes the member out of a cluster that goes on without it.
+func (m *move) stepAside(ctx context.Context, now State) error {
+	r := m.r
+	if now.holder() == r.Member && now.Members == 1 {
+		return &Problem{
+			r.Member + " is the only member and produces, and the old node would not sign",
+			"first give production to another node: roundtable yield",
+		}
+	}
+	if now.holder() == r.Member || now.Lease == nil && now.Members > 1 && m.signs {
+		m.Say("another member takes production over")
+		if err := m.until(ctx, startTime, "another member", func(ctx context.Context) (string, error) {
+			return "", m.Cluster.HandOver(ctx)
+		}); err != nil {
+			return err
+		}
+	}
+	if now.holder() != "" && (m.signs || now.holder() == r.Member) {
+		if err := m.proveOthers(ctx); err != nil {
+			return err
+		}
+	}
+	if now.Members == 0 && !r.Others && r.Peers {
+		m.Say("if %s is still a member, remove it on another one: roundtable members remove %s", r.Member, r.Member)
+	}
+	if now.Members <= 1 {
+		return nil
+	}
+	err := m.leaveCluster(ctx)
+	if err != nil && !now.Needed {
+		m.Say("%v", err)
+		return nil
+	}
+	return err // without this member the others would have no quorum
+}
+
+// proveOthers waits until another member is seen to produce.
+func (m *move) proveOthers(ctx context.Context) error {
+	p := proof{side: "the cluster", after: m.slot() + 1}
+	return m.until(ctx, nodeTime/3, "a block of another member", func(ctx context.Context) (string, error) {
+		now, err := m.state(ctx)
+		if err != nil {
+			return "", err
+		}
+		if now.holder() == m.r.Member {
+			p.after = m.slot() + 1
+			return m.r.Member + " holds the lease", nil
+		}
+		result, missing, err := p.judge(m.sightCluster(now))
+		if result != "" {
+			m.Say("%s", result)
+		}
+		return missing, err
+	})
+}
+
+// keepProduction takes the member out and leaves the old node stopped.
+func (m *move) keepProduction(ctx context.Context) (string, error) {
+	r := m.r
+	now, err := m.wake(ctx, false)
+	switch {
+	case err != nil:
+		return "", err
+	case r.Others: // an interrupted run has removed the member
+	case now.Members == 0:
+		return "", &Problem{"the manager does not answer", "it must run for this: roundtable status"}
+	case now.Members == 1:
+		return "", &Problem{"there is no other member that could keep production", "leave --keep-production out"}
+	case r.Step != Attached && m.signs && now.holder() == "" && now.Lease != nil:
+		return "", &Problem{"the cluster does not produce, so there is nothing to keep", "first finish the attach: repeat it"}
+	case now.holder() == "" && now.Lease != nil:
+		m.Say("no member holds the lease, and this command does not change that")
+	}
+	ctx = context.WithoutCancel(ctx)
+	if len(now.APIs) > 0 {
+		r.APIs = now.APIs
+	}
+	if err := m.stepAside(ctx, now); err != nil {
+		return "", err
+	}
+	if err := m.stopManager(ctx); err != nil {
+		return "", err
+	}
+	return m.cleanUp(ctx, Kept)
+}
+
+// finish removes the member once the old node works. Until then it was the way back, and only its own manager has the
+// right to remove it, so that is started once more. Its node does not start, because the data is in use.
+func (m *move) finish(ctx context.Context) (string, error) {
+	r := m.r
+	now, silent := m.state(ctx)
+	if silent != nil && r.Peers && m.canStartManager() && !m.NoSigner {
+		if silent = m.startManager(ctx); silent == nil {
+			now, silent = m.state(ctx)
+		}
+	}
+	switch {
+	case silent != nil && r.Peers && !r.Others && r.hasHome():
+		m.Say("if %s is still a member, remove it on another one: roundtable members remove %s", r.Member, r.Member)
+	case now.Members > 1:
+		if err := m.leaveCluster(ctx); err != nil && now.Needed && now.holder() != "" {
+			return "", err
+		} else if err != nil {
+			m.Say("%v", err)
+		}
+	}
+	if err := m.stopManager(ctx); err != nil {
+		return "", err
+	}
+	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
+		return "", errors.Join(errors.New("the old node has ended meanwhile"), err)
+	}
+	m.noteFinalizerKey()
+	return m.cleanUp(ctx, Detached)
+}
+
+// noteFinalizerKey warns that the old node may not vote: a stopping manager makes another member's key the active one.
+func (m *move) noteFinalizerKey() {
+	config, _ := m.r.oldSettings()
+	for _, provider := range values(config, "signature-provider") {
+		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") && m.r.Peers {
+			m.Say("another member may have the active finalizer key: before you stop that member, "+
+				"activate the old node's with the action actfinkey: %s", key)
+		}
+	}
+}

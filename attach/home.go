@@ -1,0 +1,136 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"roundtable/durable"
+)
+
+// moved is in the name of a home that was detached.
+const moved = ".detached-"
+
+// retired reports whether the home has been moved out of the way.
+func (r *Record) retired() bool { return strings.Contains(filepath.Base(r.Home), moved) }
+
+// makeHome creates the home's folder for the manager's user, and notes what it held before.
+func (r *Record) makeHome() error {
+	if err := os.MkdirAll(r.Home, 0o700); err != nil {
+		return err
+	}
+	if earlier, err := ReadRecord(r.Home); err == nil {
+		r.Found, r.Peers, r.Launched = earlier.Found, earlier.Peers, earlier.Launched
+	} else {
+		entries, err := os.ReadDir(r.Home)
+		if err != nil {
+			return err
+		}
+		r.Found = nil
+		for _, e := range entries {
+			r.Found = append(r.Found, e.Name())
+		}
+	}
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	info, err := os.Lstat(r.Home)
+	if err != nil {
+		return err
+	}
+	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 && info.Mode()&fs.ModeSymlink != 0 {
+		return os.Chown(r.Home, r.Manager.UID, r.Manager.GID) // another user's link could lead anywhere
+	}
+	return os.Lchown(r.Home, r.Manager.UID, r.Manager.GID)
+}
+
+// cleanUp removes what attach added to the system, and keeps the home where no manager looks for it.
+func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) {
+	ctx, r := context.WithoutCancel(ctx), m.r
+	if r.Retired == "" {
+		r.Retired = filepath.Base(r.Home) + moved + m.Now().UTC().Format("20060102-150405")
+	}
+	if err := r.write(last); err != nil {
+		return "", err
+	}
+	if !r.retired() { // otherwise the unit and the data may have a new manager
+		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
+			return "", err
+		}
+		standard := r.Home == standardHome && r.Manager.Start == ""
+		if err := r.retire(); err != nil {
+			return "", err
+		}
+		if standard {
+			_, _ = m.System.Run(ctx, "systemd-tmpfiles", "--create", "roundtable.conf") // an empty one, for a new member
+		}
+	}
+	if last == Kept { // what keeps the old node stopped names the home
+		if err = r.setAside(); r.Owner.Unit != "" {
+			err = errors.Join(err, m.System.forbid(ctx, r))
+		}
+	}
+	return r.Home, err
+}
+
+// retire renames the home. A mount point, a link, and a folder with other people's files stay where they are; then
+// the manager's files move into a subfolder.
+func (r *Record) retire() error {
+	entries, err := os.ReadDir(r.Home)
+	if err != nil {
+		return err
+	}
+	var ours []string
+	for _, e := range entries {
+		if e.Name() != RecordName && !r.belongsToOthers(e.Name()) {
+			ours = append(ours, e.Name())
+		}
+	}
+	ours = append(ours, RecordName) // last: until then a repeated detach finds the home
+	parent := filepath.Dir(r.Home)
+	if info, err := os.Lstat(r.Home); err == nil && info.IsDir() && len(ours) == len(entries) {
+		to := filepath.Join(parent, r.Retired)
+		if asOwner(parent, func() error { return os.Rename(r.Home, to) }) == nil {
+			r.Home = to
+			return durable.Sync(parent)
+		}
+	}
+	to := filepath.Join(r.Home, r.Retired)
+	return r.Manager.as(func() error {
+		if err := os.MkdirAll(to, 0o700); err != nil {
+			return err
+		}
+		for _, name := range ours {
+			if err := os.Rename(filepath.Join(r.Home, name), filepath.Join(to, name)); err != nil {
+				return err
+			}
+		}
+		from := r.Home
+		r.Home = to
+		return errors.Join(durable.Sync(to), durable.Sync(from))
+	})
+}
+
+// belongsToOthers reports whether an entry of the home is not the manager's: it was there before, it is an earlier
+// home, or the old node needs it.
+func (r *Record) belongsToOthers(name string) bool {
+	if name == "lost+found" || strings.Contains(name, moved) || slices.Contains(r.Found, name) {
+		return true
+	}
+	entry, err := filepath.EvalSymlinks(r.Home)
+	if err != nil {
+		entry = r.Home
+	}
+	entry = filepath.Join(entry, name)
+	return slices.ContainsFunc([]string{r.Data, r.Config}, func(path string) bool {
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			path = target
+		}
+		return path == entry || strings.HasPrefix(path, entry+"/")
+	})
+}

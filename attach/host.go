@@ -1,0 +1,116 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/node"
+	"roundtable/node/running"
+)
+
+// System is what attach uses of this machine.
+type System struct {
+	// Run runs a program. When ctx ends, it should kill the program and whatever that has left running.
+	Run  func(ctx context.Context, program string, args ...string) (output string, err error)
+	Proc running.Proc
+	Etc  string // /etc
+
+	model host // replaces the machine in tests
+}
+
+// ThisSystem is this machine.
+func ThisSystem(run func(ctx context.Context, program string, args ...string) (string, error)) *System {
+	return &System{Run: run, Proc: "/proc", Etc: "/etc"}
+}
+
+// host is how the steps observe processes and nodes.
+type host interface {
+	Find() (all []running.Node, hidden int, err error)
+	Using(dataDir string) ([]running.Node, error)
+	Alive(running.Process) (bool, error)
+	terminate(pid int) error
+	managerRuns(home string) (bool, error)
+	// reserve keeps a manager from starting its node on the data, until release or the end of this process.
+	reserve(dataDir string) (release func(), err error)
+	dial(Endpoint) (nodeAPI, error)
+}
+
+// nodeAPI is the part of node.Client that the steps use.
+type nodeAPI interface {
+	Info(ctx context.Context) (node.Info, error)
+	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
+	Schedule(ctx context.Context) (node.Schedules, error)
+	Paused(ctx context.Context) (bool, error)
+	Resume(ctx context.Context) error
+	Close()
+}
+
+func (s *System) machine() host {
+	if s.model != nil {
+		return s.model
+	}
+	return localHost{s.Proc}
+}
+
+type localHost struct{ running.Proc }
+
+func (localHost) terminate(pid int) error { return syscall.Kill(pid, syscall.SIGTERM) }
+
+func (localHost) dial(e Endpoint) (nodeAPI, error) { return e.dial() }
+
+// lockName is the file in a home that its manager has locked while it runs.
+const lockName = "manager.lock"
+
+func (localHost) managerRuns(home string) (bool, error) {
+	release, err := Lock(filepath.Join(home, lockName))
+	if _, held := errors.AsType[*Problem](err); held {
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+	release()
+	return false, nil
+}
+
+func (localHost) reserve(dataDir string) (release func(), err error) {
+	path := filepath.Join(dataDir, node.ReservationName)
+	var f *os.File
+	if err := asOwner(dataDir, func() (err error) {
+		f, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
+		return err
+	}); errors.Is(err, fs.ErrNotExist) { // no data, so no node either
+		return func() {}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	release = func() { _, _ = os.Remove(path), f.Close() }
+	lock := unix.Flock_t{Type: unix.F_WRLCK}
+	if err := errors.Join(f.Chmod(0o644), unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &lock)); err != nil {
+		release()
+		return nil, &fs.PathError{Op: "lock", Path: path, Err: err}
+	}
+	return release, nil
+}
+
+// errNoAPI is the answer of an endpoint that a node does not have.
+var errNoAPI = errors.New("the node has no such API")
+
+// query makes one call to a node.
+func query[T any](ctx context.Context, h host, e Endpoint, call func(nodeAPI, context.Context) (T, error)) (T, error) {
+	var none T
+	if e.Address == "" {
+		return none, errNoAPI
+	}
+	api, err := h.dial(e)
+	if err != nil {
+		return none, err
+	}
+	defer api.Close()
+	return call(api, ctx)
+}

@@ -1,0 +1,75 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// job is a start or stop command that runs while its effect is observed. It may hang, and its result may be wrong.
+type job struct {
+	kill  context.CancelFunc // ends the command and what it has left running
+	done  chan struct{}
+	err   error     // valid after done
+	ended time.Time // valid after done
+}
+
+// launch starts a job. Only its kill ends it, not ctx: a node must not die with the command that started it.
+func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *job {
+	ctx, kill := context.WithCancel(context.WithoutCancel(ctx))
+	j := &job{kill: kill, done: make(chan struct{})}
+	go func() {
+		defer close(j.done)
+		j.err = run(ctx)
+		j.ended = s.Now()
+	}()
+	return j
+}
+
+func (j *job) over() bool {
+	select {
+	case <-j.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// overFor reports whether the command ended at least that long ago.
+func (j *job) overFor(d time.Duration, now time.Time) bool { return j.over() && now.Sub(j.ended) >= d }
+
+// explain adds the command's error, if it has one, to an observed failure.
+func (j *job) explain(err error) error {
+	if j.over() {
+		return errors.Join(err, j.err)
+	}
+	return err
+}
+
+// settle gives a stop command that has had its effect some time to tidy up, and then kills it. Left running, one that
+// works by process name would wait for the next nodeos, or kill it.
+func (s *Steps) settle(j *job, grace time.Duration) {
+	defer j.kill()
+	select {
+	case <-j.done:
+		if j.err != nil {
+			s.Say("the stop command had its effect, but reported an error: %v", j.err)
+		}
+	case <-time.After(grace):
+		s.Say("the stop command had its effect, but did not return: ending it")
+		j.kill()
+		select {
+		case <-j.done:
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// grace is the time for settle. A script may use a part of the gap. systemctl and docker get longer, because killing
+// them would not end the work that they have asked for.
+func (m *move) grace(script bool) time.Duration {
+	if !script {
+		return time.Minute
+	}
+	return min(max(m.round.gap()/4, 2*time.Second), 10*time.Second)
+}

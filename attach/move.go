@@ -1,0 +1,155 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"roundtable/chain"
+)
+
+// Limits of the steps.
+const (
+	poll       = 100 * time.Millisecond
+	answerTime = 5 * time.Second  // for one answer of the manager
+	startTime  = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
+	nodeTime   = 15 * time.Minute // for a node to be ready
+	endTime    = 15 * time.Minute // for a node to end after it was told to
+)
+
+// move is one run of attach or detach, with what it has observed so far.
+type move struct {
+	*Steps
+	r       *Record
+	command string // attach or detach
+	host    host
+	round   Round
+	service map[string]string // additions to the manager's unit, if they are still to be installed
+
+	signs        bool // production is at stake: the old node signs when it runs
+	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
+	oldWorks     bool // the old node was seen to work, and was not stopped since
+	clusterWorks bool // the cluster was seen to produce or to be ready
+	warned       bool // the notes about the old node's start line have been printed
+	starts       int  // how often this run has started the manager
+	restarts     int  // how many of those starts replaced a manager that had gone away
+	start        *job // the old node's start command, if this run has run it
+}
+
+func (s *Steps) newMove(r *Record, command string) *move {
+	return &move{Steps: s, r: r, command: command, host: s.System.machine(), signs: r.Produced}
+}
+
+func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
+
+func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
+
+// state asks the manager.
+func (m *move) state(ctx context.Context) (State, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	now, err := m.Cluster.State(ctx)
+	if err != nil {
+		return State{}, err
+	}
+	if len(now.Schedule) > 0 {
+		m.round = now.Round
+	}
+	if now.holder() != "" {
+		m.yielded = false
+	}
+	return now, nil
+}
+
+// until polls look until nothing is missing. It gives up at once on a Problem; after other errors it goes on. A long
+// wait is explained to the operator.
+func (s *Steps) until(
+	ctx context.Context, limit time.Duration, what string, look func(context.Context) (missing string, err error),
+) error {
+	const firstNote, laterNotes = 10 * time.Second, time.Minute
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	tick := time.NewTicker(poll)
+	defer tick.Stop()
+	last, note := "no answer", s.Now().Add(firstNote)
+	for {
+		missing, err := look(limited)
+		if _, final := errors.AsType[*Problem](err); final || missing == "" && err == nil {
+			return err
+		}
+		if err != nil && limited.Err() == nil {
+			missing = err.Error()
+		}
+		if missing != "" {
+			last = missing
+		}
+		if s.Now().After(note) {
+			s.Say("waiting for %s: %s", what, last)
+			note = s.Now().Add(laterNotes)
+		}
+		select {
+		case <-limited.Done():
+			if ctx.Err() != nil {
+				return fmt.Errorf("interrupted while waiting for %s: %w", what, ctx.Err())
+			}
+			return fmt.Errorf("waited %s for %s: %s: %w", limit, what, last, limited.Err())
+		case <-tick.C:
+		}
+	}
+}
+
+// standstill is a failure after which the opposite move would do no good.
+type standstill struct{ error }
+
+func (s *standstill) Unwrap() error { return s.error }
+
+// The ways in which the report of a failure begins.
+const (
+	onlyOld       = "Only the old node can sign now"
+	onlyCluster   = "Only the cluster can sign now"
+	both          = "BOTH the old node and the cluster can sign now"
+	nobody        = "NOBODY can sign now"
+	signerUnknown = "It is unknown whether anybody signs now"
+	notAtStake    = "The old node is no producer, so production stays where it was"
+)
+
+// failed adds to an error which side can sign. A Problem's own hint comes before the general one.
+func (m *move) failed(ctx context.Context, err error, hint string) error {
+	if p, ok := errors.AsType[*Problem](err); ok && p.Hint != "" {
+		hint = p.Hint
+	}
+	return &Stopped{err, m.whoSigns(context.WithoutCancel(ctx)), hint}
+}
+
+// whoSigns looks at both sides.
+func (m *move) whoSigns(ctx context.Context) string {
+	now, silent := m.state(ctx)
+	old, err := m.oldNodes()
+	holder := now.holder()
+	switch runs := len(old) > 0; {
+	case err != nil:
+		return fmt.Sprintf("%s: cannot look at this host's processes (%v).", signerUnknown, err)
+	case !m.signs && runs:
+		return fmt.Sprintf("%s. It runs as %s.", notAtStake, processList(old))
+	case !m.signs:
+		return notAtStake + ". It is stopped."
+	case runs && holder != "":
+		return fmt.Sprintf("%s: stop %s at once, or run roundtable yield.", both, processList(old))
+	case runs && m.oldWorks:
+		return fmt.Sprintf("%s: it runs as %s.", onlyOld, processList(old))
+	case runs:
+		return fmt.Sprintf("%s: the old node runs as %s, but was not seen to work.", signerUnknown, processList(old))
+	case holder != "":
+		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyCluster, holder)
+	case m.yielded || silent == nil && now.Lease != nil:
+		return nobody + ": the old node is stopped, and no member holds the lease."
+	}
+	return signerUnknown + ": the old node is stopped, and this host's manager does not answer. Ask another member."
+}
+
+// clock formats the time of a slot.
+func clock(slot chain.Slot) string {
+	return strings.TrimSuffix(time.UnixMilli(slot.UnixMilli()).UTC().Format("15:04:05.0"), ".0") + " UTC"
+}

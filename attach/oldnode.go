@@ -1,0 +1,195 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/node"
+	"roundtable/node/k1"
+	"roundtable/node/options"
+	"roundtable/node/running"
+	"roundtable/textfile"
+)
+
+// oldNodes returns the processes of the old side: the recorded one, whatever else uses the data without a manager,
+// and strays. After an error nothing may be concluded from the list.
+func (m *move) oldNodes() ([]running.Node, error) {
+	r := m.r
+	all, err := m.host.Using(r.Data)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(n running.Node) bool { return n.Managed })
+	listed := func(pid int) bool { return slices.ContainsFunc(all, func(n running.Node) bool { return n.PID == pid }) }
+	if r.Process.Start != 0 && !listed(r.Process.PID) { // without a start time, the pid may be anybody's by now
+		alive, err := m.host.Alive(r.Process)
+		if err != nil {
+			return nil, err
+		} else if alive {
+			all = append(all, running.Node{PID: r.Process.PID, DataDir: r.Data})
+		}
+	}
+	if r.Launched.IsZero() {
+		return all, nil
+	}
+	others, _, err := m.host.Find()
+	for _, n := range others {
+		if r.stray(&n) && !listed(n.PID) {
+			n.DataDir = strayData + n.DataDir
+			all = append(all, n)
+		}
+	}
+	return all, err
+}
+
+// strayData precedes the DataDir of a stray in the result of oldNodes.
+const strayData = "other data: "
+
+// stray reports whether a node looks like the result of the old node's start command, although it runs on other data.
+// That happens to scripts that depend on their folder or environment. It may sign all the same.
+func (r *Record) stray(n *running.Node) bool {
+	const precision = 2 * time.Second // of a process' start time
+	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
+		return false
+	}
+	return n.ConfigFile == r.Config && r.Config != "" ||
+		overlap(n.All("producer-name"), r.Accounts) && overlap(signingKeys(n.Settings), r.Keys) && !startsPaused(n.Settings)
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
+}
+
+// untouched reports whether attach has not stopped the old node, and it still runs.
+func (m *move) untouched() bool {
+	if m.r.Step != Preparing {
+		return false
+	}
+	old, err := m.oldNodes()
+	return err != nil || len(old) > 0
+}
+
+func processList(nodes []running.Node) string {
+	var all []string
+	for _, n := range nodes {
+		switch {
+		case n.PID <= 0:
+			all = append(all, "a process in another container")
+		case strings.HasPrefix(n.DataDir, strayData):
+			all = append(all, fmt.Sprintf("pid %d (%s)", n.PID, n.DataDir))
+		default:
+			all = append(all, fmt.Sprintf("pid %d", n.PID))
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+// oldServes reports whether the old node still does its work. nodeos closes its API as soon as it is told to stop,
+// long before it has written its state. head carries the head's number from one call to the next.
+func (m *move) oldServes(ctx context.Context, head *uint32) bool {
+	const limit = 500 * time.Millisecond // the end of the process must not go unnoticed for long
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if _, err := query(ctx, m.host, m.r.ProducerAPI, nodeAPI.Paused); err == nil {
+		return true
+	}
+	if m.r.Relayed { // by now the manager's public API may answer on that port
+		return false
+	}
+	info, err := query(ctx, m.host, m.r.ChainAPI, nodeAPI.Info)
+	before := *head
+	*head = info.HeadNum
+	return err == nil && before != 0 && info.HeadNum > before
+}
+
+// oldSettings reads the config.ini that the old node would start with. The operator may have edited it since attach.
+func (r *Record) oldSettings() ([]options.Setting, error) {
+	if r.Config == "" {
+		return nil, nil
+	}
+	file := aside(r.Config)
+	text, err := textfile.Read(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		file = r.Config
+		text, err = textfile.Read(file)
+	}
+	if errors.Is(err, fs.ErrNotExist) { // nodeos runs without one
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	all, err := options.Parse(string(text))
+	if err != nil { // its text may quote a key
+		return nil, &Problem{file + " has a line that is no `key = value`", "correct it: nodeos would not start"}
+	}
+	return all, nil
+}
+
+// startsPaused reports whether settings contain pause-on-startup.
+func startsPaused(all []options.Setting) (paused bool) {
+	for _, s := range all {
+		if s.Key == "pause-on-startup" {
+			paused, _ = options.Bool(s.Value)
+			paused = paused || s.Value == ""
+		}
+	}
+	return paused
+}
+
+// signingKeys returns the public keys of the block signature providers among settings.
+func signingKeys(all []options.Setting) (keys []string) {
+	for _, s := range all {
+		public, _, _ := strings.Cut(s.Value, "=")
+		if s.Key == "signature-provider" && !strings.HasPrefix(public, "PUB_BLS_") {
+			keys = append(keys, canonicalKey(strings.TrimSpace(public)))
+		}
+	}
+	return keys
+}
+
+// canonicalKey returns one spelling for the two that a K1 key has.
+func canonicalKey(public string) string {
+	if key, err := k1.ParsePublic(public); err == nil {
+		return key.String()
+	}
+	return public
+}
+
+// standing is how a node's keys compare with what the active, pending and proposed schedules want for its accounts.
+type standing struct {
+	scheduled bool     // one of the accounts is in a schedule
+	matches   bool     // one of the keys is wanted
+	complete  bool     // the keys certainly reach every threshold
+	lacks     []string // the keys of an authority of which the node has none
+}
+
+func compareKeys(s node.Schedules, accounts, keys []string) standing {
+	producers := slices.Concat(s.Active.Producers, s.Pending.Producers)
+	if s.Proposed != nil {
+		producers = append(producers, s.Proposed.Producers...)
+	}
+	result := standing{complete: true}
+	for _, p := range producers {
+		if !slices.Contains(accounts, p.Name) {
+			continue
+		}
+		have := 0
+		for _, key := range p.Keys {
+			if slices.Contains(keys, canonicalKey(key)) {
+				have++
+			}
+		}
+		result.scheduled, result.matches = true, result.matches || have > 0
+		// The weights are unknown, but each is at least 1.
+		result.complete = result.complete && have > 0 && (have == len(p.Keys) || have >= int(p.Threshold))
+		if have == 0 {
+			result.lacks = p.Keys
+		}
+	}
+	return result
+}

@@ -1,0 +1,136 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/node"
+)
+
+const (
+	// farAway is the distance to our next window from which a ready node is proof enough.
+	farAway = 30 * time.Second
+	// steadyTime is how long a node must stay ready for that.
+	steadyTime = 2 * time.Second
+	// lateSlots is how long a block may take to show.
+	lateSlots = 4
+	// patience is the least time that a ready side gets for its first block.
+	patience = 15 * time.Second
+)
+
+// sighting is one look at the side that is to produce.
+type sighting struct {
+	now      time.Time
+	round    Round
+	signed   chain.Slot // of the newest block that it has signed
+	missing  string     // why it is not ready; "": nothing is known against it
+	verified bool       // everything that production needs was checked, so it may be called ready without a block
+}
+
+// proof decides when a side has been seen to produce.
+type proof struct {
+	side  string     // for messages
+	after chain.Slot // blocks up to this slot may be the other side's
+	ready time.Time  // since when nothing has been missing
+}
+
+// judge returns either the result for the operator, or what is still missing, or a Problem if the side has let a
+// window of ours go by.
+func (p *proof) judge(s sighting) (result, missing string, err error) {
+	if s.signed > p.after {
+		return fmt.Sprintf("%s produces: it signed the block of %s", p.side, clock(s.signed)), "", nil
+	}
+	if s.missing != "" {
+		p.ready = time.Time{}
+		return "", s.missing, nil
+	}
+	if p.ready.IsZero() {
+		p.ready = s.now
+	}
+	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.ready)
+	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-lateSlots)
+	if unsigned >= chain.WindowSlots && waited >= patience {
+		return "", "", &Problem{fmt.Sprintf("%s signed none of our last %d slots", p.side, unsigned), ""}
+	}
+	next, scheduled := (now - lateSlots).Next(s.round.Schedule, s.round.ours)
+	switch {
+	case waited < steadyTime:
+		return "", "no block of ours yet", nil
+	case !scheduled:
+		return p.side + " is ready, but has signed no block yet: no account of ours is in the active schedule", "", nil
+	case s.verified && unsigned == 0 && time.UnixMilli(next.UnixMilli()).Sub(s.now) > farAway:
+		return fmt.Sprintf("%s is ready, but has signed no block yet: our next window begins at %s", p.side, clock(next)), "", nil
+	}
+	return "", "no block of ours yet; the next one is due at " + clock(max(next, now+1)), nil
+}
+
+// count returns how many slots of a range are ours.
+func (r Round) count(from, to chain.Slot) (n int) {
+	for slot := from; slot <= to && len(r.Schedule) > 0; slot++ {
+		if r.ours(r.Schedule[slot.Owner(len(r.Schedule))]) {
+			n++
+		}
+	}
+	return n
+}
+
+// checkOutsider refuses to go on if a third node produces for the account: an operator may have resumed a standby
+// while neither side signed. The old node must not be running. known is false if the chain could not be read.
+func (m *move) checkOutsider(ctx context.Context, now State) (known bool, err error) {
+	if now.Lease == nil || now.Lease.Yielded == 0 {
+		return true, nil // the cluster looks out for other producers itself
+	}
+	since := now.Lease.Yielded - 1
+	if !m.r.OldSeen.IsZero() {
+		since = max(since, chain.SlotAt(m.r.OldSeen.UnixMilli())+chain.WindowSlots)
+	}
+	if m.round.count(max(since+1, m.slot()-m.round.slots()), m.slot()) == 0 && len(m.round.Schedule) > 0 {
+		return true, nil
+	}
+	block, known := m.newestOfOurs(ctx, now.NodeAPI, since)
+	if block == 0 {
+		return known, nil
+	}
+	// The old node may have signed that one, and been stopped since. Our next window tells.
+	m.Say("a node outside of the cluster signed the block of %s: watching our next window", clock(block))
+	since = max(block.WindowLast(), m.slot())
+	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTime
+	return true, m.until(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
+		info, err := query(ctx, m.host, now.NodeAPI, nodeAPI.Info)
+		switch head := info.Head().Slot; {
+		case err != nil:
+			return "", err
+		case head > since && m.round.ours(info.HeadProducer):
+			return "", &Problem{
+				fmt.Sprintf("another node produces for %s: it signed the block of %s", info.HeadProducer, clock(head)),
+				"stop or pause that node, then repeat the command",
+			}
+		case m.round.count(since+1, m.slot()-lateSlots) < chain.WindowSlots/2:
+			return "it has not begun yet", nil
+		}
+		return "", nil
+	})
+}
+
+// slots is the length of a round and one window more.
+func (r Round) slots() chain.Slot { return chain.Slot(len(r.Schedule)+1) * chain.WindowSlots }
+
+// newestOfOurs returns the slot of our newest block that is after since and within the last round, or 0.
+func (m *move) newestOfOurs(ctx context.Context, e Endpoint, since chain.Slot) (slot chain.Slot, known bool) {
+	since = max(since, m.slot()-m.round.slots())
+	slot, err := query(ctx, m.host, e, func(api nodeAPI, ctx context.Context) (chain.Slot, error) {
+		info, err := api.Info(ctx)
+		for num := info.HeadNum; err == nil && num > max(info.Earliest, 1); num-- {
+			var b node.BlockInfo
+			if b, err = api.BlockInfo(ctx, num); err != nil || b.Block().Slot <= since {
+				break
+			} else if m.round.ours(b.Producer) {
+				return b.Block().Slot, nil
+			}
+		}
+		return 0, err
+	})
+	return slot, err == nil && len(m.round.Schedule) > 0
+}

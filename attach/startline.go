@@ -1,0 +1,130 @@
+package attach
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// riskyOption is an option of nodeos that does harm when a start line repeats it.
+type riskyOption struct {
+	name     string
+	pattern  *regexp.Regexp // nodeos accepts abbreviations
+	destroys bool           // it deletes data; the others make the start fail or take long
+}
+
+var riskyOptions = []riskyOption{
+	{"delete-all-blocks", regexp.MustCompile(`--delete-a`), true},
+	{"delete-state-history", regexp.MustCompile(`--delete-s`), true},
+	{"truncate-at-block", regexp.MustCompile(`--trunc`), true},
+	{"hard-replay-blockchain", regexp.MustCompile(`--hard`), false},
+	{"replay-blockchain", regexp.MustCompile(`--replay`), false},
+	{"snapshot", regexp.MustCompile(`--snapshot(?:[^-\w]|$)`), false},
+}
+
+// mentions maps the names of risky options to where a start line has them.
+type mentions map[string]string
+
+func (m mentions) names() []string { return slices.Sorted(maps.Keys(m)) }
+
+// checkOneStart refuses to start the old node if an option that was meant for one start would take effect again.
+func (m *move) checkOneStart(ctx context.Context) error {
+	r := m.r
+	found := m.System.oneStartOptions(ctx, r)
+	for _, o := range riskyOptions {
+		where, mentioned := found[o.name]
+		used := slices.Contains(r.OneStart, o.name)
+		var problem string
+		switch {
+		case mentioned && (used || r.Process.PID == 0): // earlier releases did not record what was used
+			problem = fmt.Sprintf("the old node would be started with --%s again: it is in %s", o.name, where)
+		case used && o.destroys && !slices.Contains(r.OneStartInFiles, o.name):
+			problem = fmt.Sprintf("the old node ran with --%s, and attach could not find where that came from", o.name)
+		case mentioned && m.start == nil && !m.warned:
+			m.Say("note: %s mentions --%s, which the old node did not run with", where, o.name)
+		}
+		if problem != "" && !m.AllowOneStart {
+			return &Problem{problem, "remove the option from the start line; " +
+				"if it will not be used again: roundtable detach --allow-one-start-options"}
+		}
+	}
+	m.warned = true
+	return nil
+}
+
+// oneStartOptions searches the old node's start line, and the scripts and environment files that it names.
+func (s *System) oneStartOptions(ctx context.Context, r *Record) mentions {
+	line, name := r.Owner.Start, "the start command"
+	switch o := r.Owner; { // without an answer nothing is found, which checkOneStart does not take for "none"
+	case o.Unit != "":
+		line, _ = s.Run(ctx, "systemctl", "show", "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles", o.Unit)
+		name = o.Unit
+	case o.Container != "":
+		line, _ = s.Run(ctx, o.Engine, "inspect", "--format", "{{json .Args}} {{json .Config.Env}}", o.Container)
+		name = o.String()
+	}
+	found, visited := mentions{}, map[string]bool{}
+	var search func(name, text string, dirs []string, depth int)
+	search = func(name, text string, dirs []string, depth int) {
+		text = shellComment.ReplaceAllString(text, "")
+		for _, o := range riskyOptions {
+			if found[o.name] == "" && o.pattern.MatchString(text) {
+				found[o.name] = name
+			}
+		}
+		const deepest = 3
+		if depth == deepest {
+			return
+		}
+		for _, word := range pathWord.FindAllString(text, -1) {
+			for _, file := range candidates(word, dirs) {
+				if script, ok := readScript(file); ok && !visited[file] {
+					visited[file] = true
+					search(file, script, []string{filepath.Dir(file), r.Dir}, depth+1)
+				}
+			}
+		}
+	}
+	search(name, line, []string{r.Dir}, 0)
+	return found
+}
+
+var (
+	shellComment = regexp.MustCompile(`(?m)(^|\s)#.*$`)
+	pathWord     = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
+)
+
+// candidates returns the files that a word may name. One that looks absolute may follow a variable, as in $DIR/env.
+func candidates(word string, dirs []string) (files []string) {
+	if filepath.IsAbs(word) {
+		files = append(files, word)
+	}
+	for _, dir := range dirs {
+		if dir != "" {
+			files = append(files, filepath.Join(dir, word))
+		}
+	}
+	return files
+}
+
+// readScript reads a file that could be a script or a list of variables. Logs are not: nodeos prints its arguments.
+func readScript(file string) (text string, ok bool) {
+	const largest = 64 << 10
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.Size() > largest {
+		return "", false
+	}
+	b, err := os.ReadFile(file)
+	if err != nil || bytes.IndexByte(b, 0) >= 0 || nodeosLog.Match(b) || strings.HasSuffix(file, ".log") {
+		return "", false
+	}
+	return string(b), true
+}
+
+var nodeosLog = regexp.MustCompile(`(?m)^\S*(info|warn|error|debug) +\d{4}-\d\d-\d\dT`)

@@ -1,0 +1,312 @@
+package attach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/node/running"
+)
+
+const (
+	// lingerTime is how long the old node's forks may outlive it before they are told to end.
+	lingerTime = 5 * time.Second
+	// quietTime is how long a process must use the data before it counts: a nodeos that refuses to start is gone sooner.
+	quietTime = time.Second
+	// stuckTime is how long a running node may be unfit for one and the same reason.
+	stuckTime = time.Minute
+)
+
+// toCluster stops the old node and, if that produced, lets the cluster take over. As a last resort it makes do with
+// another member's node; otherwise this member's must be ready too.
+func (m *move) toCluster(ctx context.Context, lastResort bool) error {
+	if err := m.stopOld(ctx); err != nil {
+		return err
+	}
+	if err := m.r.write(Taking); err != nil {
+		return err
+	}
+	if err := m.startManager(ctx); err != nil {
+		return err
+	}
+	t := &takeover{move: m, lastResort: lastResort}
+	if err := m.until(ctx, nodeTime, "the cluster", t.step); err != nil {
+		if m.clusterWorks && !t.broken { // its node is merely slow
+			return &standstill{err}
+		}
+		return err
+	}
+	if !m.signs {
+		m.Say("the node of %s is ready to produce; it signs nothing until it gets the lease", m.r.Member)
+		if m.r.Founded && t.last.holder() == "" {
+			m.Say("production stays with the node outside of the cluster that has it, until roundtable takeover")
+		}
+	}
+	if lastResort && !t.last.Ready && m.command == "attach" {
+		return nil // not attached yet: a repeated attach looks at this member's node again
+	}
+	m.r.Launched = time.Time{}
+	if err := m.r.write(Attached); err != nil {
+		return &standstill{err}
+	}
+	return nil
+}
+
+// stopOld returns when no process of the old node is left, and nothing can start it again.
+func (m *move) stopOld(ctx context.Context) error {
+	r := m.r
+	old, err := m.oldNodes()
+	if err != nil {
+		return err
+	}
+	if len(old) > 0 && (m.start == nil || m.oldWorks) {
+		r.OldSeen = m.Now()
+	}
+	if err := r.write(Stopping); err != nil {
+		return err
+	}
+	// The manager's node must not start before the stop command is over: that may take any nodeos for the old one.
+	release, err := m.host.reserve(r.Data)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := r.setAside(); err != nil {
+		return err
+	}
+	runs := len(old) > 0 || m.start != nil
+	if runs {
+		m.Say("stopping %s", r.Owner)
+	}
+	m.oldWorks = false
+	e := &ending{move: m, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
+		return m.System.stop(ctx, r, runs)
+	})}
+	for _, n := range old {
+		e.first = append(e.first, n.Process())
+	}
+	if err := m.until(ctx, endTime, "the old node's end", e.step); err != nil {
+		defer e.stop.kill()
+		if errors.Is(err, context.DeadlineExceeded) { // it can be neither replaced nor started
+			err = &standstill{err}
+		}
+		return e.stop.explain(err)
+	}
+	if len(old) > 0 {
+		m.Say("it has ended after %s", m.since(e.began).Round(time.Millisecond))
+	}
+	if m.start != nil {
+		m.start.kill() // it may be about to start another one
+		m.start = nil
+	}
+	m.settle(e.stop, m.grace(r.Owner.Stop != ""))
+	return nil
+}
+
+// ending follows the old node from the start of its stop command.
+type ending struct {
+	*move
+	stop     *job
+	began    time.Time
+	first    []running.Process // the processes at that time
+	orphaned time.Time         // when they had all ended, and others were left
+	signaled bool              // those others were told to end
+	head     uint32
+}
+
+func (e *ending) step(ctx context.Context) (missing string, err error) {
+	old, err := e.oldNodes()
+	if err != nil {
+		return "", err
+	}
+	alive := false
+	for _, p := range e.first {
+		if p.PID <= 0 {
+			continue
+		}
+		is, err := e.host.Alive(p)
+		if err != nil {
+			return "", err
+		}
+		if alive = alive || is; is && !slices.ContainsFunc(old, func(n running.Node) bool { return n.PID == p.PID }) {
+			old = append(old, running.Node{PID: p.PID})
+		}
+	}
+	if len(old) == 0 {
+		return "", nil
+	}
+	if (e.since(e.began) > obeyTime || e.stop.overFor(appearTime, e.Now())) && e.oldServes(ctx, &e.head) {
+		return "", &Problem{
+			fmt.Sprintf("%s did not stop the old node: it still works as %s", e.r.Owner, processList(old)),
+			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
+		}
+	}
+	if !alive {
+		e.endOrphans(old)
+	}
+	return processList(old) + " still uses the data", nil
+}
+
+// endOrphans sends SIGTERM to forks that have outlived the old node. No stop script knows of them.
+func (e *ending) endOrphans(left []running.Node) {
+	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < lingerTime {
+		return
+	}
+	e.signaled = true
+	for _, n := range left {
+		if n.PID > 0 && len(n.Args) > 0 && n.Started.Before(e.began) {
+			e.Say("pid %d has outlived the old node: sending it SIGTERM", n.PID)
+			if err := e.host.terminate(n.PID); err != nil {
+				e.Say("that failed: %v", err)
+			}
+		}
+	}
+}
+
+// takeover follows the cluster from the old node's end until it is seen to work.
+type takeover struct {
+	*move
+	lastResort bool
+	last       State
+	broken     bool      // this host will not get a working node under the manager
+	oldSince   time.Time // since when an old node has been running again
+	ownSince   time.Time // since when the manager's node has had the data to itself
+	reason     string    // why this member is unfit
+	reasonAt   time.Time // since when
+	proof      *proof    // nil before the cluster has taken over
+}
+
+func (t *takeover) step(ctx context.Context) (missing string, err error) {
+	defer func() {
+		_, t.broken = errors.AsType[*Problem](err)
+	}()
+	if missing, err := t.checkOld(); missing != "" || err != nil {
+		return missing, err
+	}
+	now, err := t.liveState(ctx)
+	if err != nil {
+		return "", err
+	}
+	t.last = now
+	if now.Node == "failed" && !t.lastResort {
+		return "", &Problem{"nodeos does not start under the manager: " + now.Reason, ""}
+	}
+	if t.signs && !t.clusterWorks {
+		if missing, err = t.produce(ctx, now); err != nil {
+			missing = err.Error()
+		}
+		if _, final := errors.AsType[*Problem](err); final {
+			return "", err
+		}
+	}
+	if missing == "" && !now.Ready && !t.lastResort {
+		missing = "this member's node is not ready: " + now.Reason
+	}
+	// A node that loads or replays may take long. One that runs and stays unfit for one reason will not get better.
+	if missing != t.reason || now.Node != "running" && now.Node != "failed" {
+		t.reason, t.reasonAt = missing, t.Now()
+	}
+	if missing != "" && t.since(t.reasonAt) > stuckTime && (t.proof == nil || t.proof.ready.IsZero() || t.clusterWorks) {
+		return "", &Problem{missing, ""}
+	}
+	return missing, nil
+}
+
+// checkOld makes sure that the old node stays stopped.
+func (t *takeover) checkOld() (missing string, err error) {
+	const hint = "stop the supervisor or timer that starts it, or name commands that do: --stop-command, --start-command"
+	old, err := t.oldNodes()
+	if err != nil {
+		return "", err
+	}
+	if guarded, err := t.r.guarded(); err != nil {
+		return "", err
+	} else if !guarded && !t.lastResort {
+		return "", &Problem{"something has rewritten " + t.r.Config + ", so the old node can be started again", hint}
+	}
+	if len(old) == 0 {
+		t.oldSince = time.Time{}
+		return "", nil
+	}
+	if t.oldSince = cmp.Or(t.oldSince, t.Now()); t.since(t.oldSince) > quietTime {
+		t.clusterWorks = false // no time to wait for a gap
+		return "", &Problem{"the old node was started again: " + processList(old), hint}
+	}
+	return processList(old) + " uses the data", nil
+}
+
+// produce takes production over as soon as that is safe, and then waits for the proof.
+func (t *takeover) produce(ctx context.Context, now State) (missing string, err error) {
+	if now.holder() == "" && (t.proof == nil || now.Lease != nil && now.Lease.Yielded != 0) {
+		if missing, err := t.mayTakeOver(now); missing != "" || err != nil {
+			return missing, err
+		}
+		t.yielded = false // also if the answer is lost
+		if err := t.Cluster.TakeOver(ctx); err != nil {
+			return "", err
+		}
+	}
+	if t.proof == nil {
+		t.proof = &proof{side: "the cluster", after: t.slot()}
+	}
+	result, missing, err := t.proof.judge(t.sightCluster(now))
+	if result != "" {
+		t.Say("%s", result)
+		t.clusterWorks = true
+	}
+	return missing, err
+}
+
+// mayTakeOver waits until the manager's node has the data. From then on no old node can start on it.
+func (t *takeover) mayTakeOver(now State) (missing string, err error) {
+	if !t.lastResort && now.Node != "running" {
+		runs, err := t.managedRuns()
+		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !runs {
+			t.ownSince = time.Time{}
+		}
+		if !runs || t.since(t.ownSince) < quietTime {
+			return "this member's node has not started: " + now.Reason, err
+		}
+	}
+	if now.Fit == "" {
+		return "no member is fit to produce: " + now.Reason, nil
+	}
+	return "", nil
+}
+
+// sightCluster turns the manager's answer into a sighting.
+func (m *move) sightCluster(now State) sighting {
+	s := sighting{now: m.Now(), round: m.round, verified: true}
+	switch l := now.Lease; {
+	case l == nil: // blocks are not reported, so a fit member is all that can be seen
+		s.round = Round{}
+		if now.Fit == "" {
+			s.missing = "no member is fit to produce"
+		}
+		return s
+	case now.holder() == "":
+		s.missing = "no member holds the lease"
+	case len(m.round.Schedule) == 0:
+		s.missing = "the schedule is not known yet"
+	default:
+		s.verified = l.Fit
+	}
+	s.signed = now.Lease.Signed
+	return s
+}
+
+// fallBack gives production to the cluster after the old node has failed to take it.
+func (m *move) fallBack(ctx context.Context, reason error) error {
+	if !m.signs || !m.canStartManager() {
+		return reason
+	}
+	m.Say("that failed, going back to the cluster: %v", reason)
+	m.clusterWorks = false
+	if err := m.toCluster(ctx, true); err != nil {
+		return errors.Join(reason, fmt.Errorf("the cluster did not take over either: %w", err))
+	}
+	return reason
+}

@@ -1,0 +1,106 @@
+package attach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"roundtable/node"
+)
+
+// toOld stops the manager, starts the old node, and returns when that is seen to work.
+func (m *move) toOld(ctx context.Context) error {
+	r := m.r
+	if m.signs {
+		if err := m.ensureYield(ctx); err != nil {
+			return err
+		}
+	}
+	if r.Step != Kept {
+		if err := r.write(Leaving); err != nil {
+			return err
+		}
+	}
+	if err := m.stopManager(ctx); err != nil {
+		return err
+	}
+	r.Launched = cmp.Or(r.Launched, m.Now())
+	if err := r.write(Returning); err != nil {
+		return err
+	}
+	if err := errors.Join(r.putBack(), r.dropDataLock()); err != nil {
+		return err
+	}
+	c := &comeback{move: m, proof: proof{side: "the old node", after: m.slot() + 1}}
+	limit := nodeTime
+	if m.signs && r.Peers && !r.Others {
+		limit /= 3 // another member could be producing meanwhile
+	}
+	err := m.until(ctx, limit, "the old node", c.step)
+	if c.mustStop {
+		return errors.Join(err, m.stopOld(ctx))
+	}
+	if err != nil && m.start != nil {
+		return m.start.explain(err)
+	}
+	m.oldWorks = err == nil
+	return err
+}
+
+// ensureYield returns when it is certain that the cluster will not sign beside the old node. A record cannot tell:
+// since it was written, an operator may have run roundtable takeover on any member.
+func (m *move) ensureYield(ctx context.Context) error {
+	r := m.r
+	_, silent := m.state(ctx)
+	if silent != nil && m.alone() {
+		return nil
+	}
+	limit := startTime
+	if m.yielded || m.NoSigner {
+		if limit = answerTime; silent != nil {
+			return nil
+		}
+	}
+	if r.Step != Kept && !r.Others {
+		if err := r.write(Yielding); err != nil {
+			return err
+		}
+	}
+	if !m.yielded {
+		m.Say("the cluster gives production away")
+	}
+	err := m.yield(ctx, limit)
+	if err == nil || m.yielded {
+		return nil
+	}
+	if now, _ := m.state(ctx); m.NoSigner && now.holder() == "" {
+		return nil
+	}
+	return errors.Join(errNoYield, err)
+}
+
+var errNoYield = &Problem{
+	"the old node must not start, because the cluster may still sign",
+	"run roundtable yield on another member, or stop all of them; then: roundtable detach --confirm-no-signer",
+}
+
+// alone reports whether there is no cluster that could sign: it had no other member, and this one is stopped.
+func (m *move) alone() bool {
+	r := m.r
+	if runs, err := m.host.managerRuns(r.Home); runs || err != nil {
+		return false
+	}
+	return !r.Peers && !r.Others && slices.Contains([]Step{Leaving, Returning, Returned, Kept}, r.Step)
+}
+
+// dropDataLock removes the stopped manager's lock file from the data directory.
+func (r *Record) dropDataLock() error {
+	if err := os.Remove(filepath.Join(r.Data, node.LockName)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+)
+
+// runner runs the programs of attach and detach. Each gets a session of its own, so that neither Ctrl-C nor a dropped
+// SSH connection reaches it or the node that it starts. Its output goes to a file, which that node may keep open.
+type runner struct {
+	mu   sync.Mutex
+	open map[string]string // output files that are still in use, with their command lines
+}
+
+// run waits for a program. When ctx ends, the program is killed with whatever it has left running.
+func (r *runner) run(ctx context.Context, program string, args ...string) (string, error) {
+	line := program + " " + strings.Join(args, " ")
+	out, err := os.CreateTemp("", "roundtable-*.log")
+	if err != nil {
+		return "", err
+	}
+	defer out.Close()
+	r.note(out.Name(), line)
+	c := exec.CommandContext(ctx, program, args...)
+	c.Stdout, c.Stderr, c.SysProcAttr = out, out, &syscall.SysProcAttr{Setsid: true}
+	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
+	failed := c.Run()
+	text, err := os.ReadFile(out.Name())
+	forget := func() {
+		r.note(out.Name(), "")
+		_ = os.Remove(out.Name())
+	}
+	if c.Process != nil && syscall.Kill(-c.Process.Pid, 0) == nil {
+		context.AfterFunc(ctx, func() { _ = c.Cancel(); forget() })
+	} else {
+		forget()
+	}
+	if failed != nil {
+		return "", fmt.Errorf("%s: %w\n%s", line, failed, lastLines(string(text)))
+	}
+	return string(text), err
+}
+
+func (r *runner) note(file, line string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open == nil {
+		r.open = map[string]string{}
+	}
+	if r.open[file] = line; line == "" {
+		delete(r.open, file)
+	}
+}
+
+// close deletes the output files that have stayed empty, and names the others: a node may be logging to them.
+func (r *runner) close(say func(format string, args ...any)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for file, line := range r.open {
+		if info, err := os.Stat(file); err == nil && info.Size() > 0 {
+			say("the output of `%s` goes to %s", line, file)
+		} else {
+			_ = os.Remove(file)
+		}
+	}
+}
+
+func lastLines(text string) string {
+	const most = 10
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-most):], "\n")
+}
+
+// surviveSignals turns the signals of a terminal, a dropped session and a closed pipe into the end of a context, so
+// that the steps decide where they can stop. It catches them instead of ignoring them, which children would inherit.
+func surviveSignals(ctx context.Context, say func(format string, args ...any)) (context.Context, func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})
+	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGTSTP)
+	signal.Notify(pipes, syscall.SIGPIPE) // nobody reads any more, which is no reason to stop
+	go func() {
+		for {
+			select {
+			case s := <-signals:
+				cancel()
+				say("%s: stopping as soon as one side can sign; a move that has begun is finished first", s)
+			case <-done:
+				return
+			}
+		}
+	}()
+	return ctx, func() {
+		signal.Stop(signals)
+		signal.Stop(pipes)
+		close(done)
+		cancel()
+	}
+}
