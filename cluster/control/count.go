@@ -2,13 +2,201 @@ package control
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/fsm"
 )
 
-type countController struct{ *Manager }
+const (
+	// countEvery is the interval of the controller's runs, in slots.
+	countEvery = 2
+	// turnTime is how long each member leaves an entry to the one before it, so that usually only one proposes it.
+	turnTime = time.Second
+)
+
+// countController keeps this member's own count, and corrects the state's: it counts windows again when they are
+// irreversible, and supplies what the holder could not count. It runs on every member with a node, since the holder may
+// be dead or on a fork that loses.
+type countController struct {
+	*Manager
+	slot      chain.Slot          // of the last run that had nothing to propose
+	waiting   time.Time           // since when there is something to propose; zero: there is nothing
+	corrected map[chain.Slot]bool // windows that this process has corrected, for a state that cannot mark them as final
+}
 
 func (*countController) Name() string { return "count" }
 
-func (*countController) Reconcile(context.Context, *fsm.State) (time.Duration, error) { return 0, nil }
+// Reconcile updates the own count and proposes at most one entry.
+func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	now := c.slotNow()
+	again := c.untilSlot(now + countEvery - now%countEvery)
+	if now/countEvery == c.slot/countEvery {
+		return again, nil
+	}
+	c.slot = now
+	node := c.node.View()
+	if s.Cluster.Name == "" || node.State != "running" || len(node.Schedule) == 0 ||
+		s.Cluster.ChainID != "" && node.ChainID != s.Cluster.ChainID {
+		return again, nil
+	}
+	local := localChain{head: node.Head.Slot, owner: c.ownerOf(node, now), signed: c.node.Signed}
+	if c.awaitsFinality(s) || now%chain.WindowSlots < countEvery { // the holder also checks the final counts
+		local.final = c.finalSlot(ctx, node)
+	}
+	c.tally.update(s, local, c.now())
+	entry := c.plan(s, local, now)
+	if leader, _ := c.cluster.Leader(); entry == nil || leader == "" || s.Unconfirmed(c.id) {
+		c.waiting = time.Time{}
+		return again, nil
+	}
+	if c.waiting.IsZero() {
+		c.waiting = c.now()
+	}
+	if c.now().Sub(c.waiting) < c.turn(s) {
+		return again, nil
+	}
+	if err := Propose(ctx, c.cluster, entry, ""); err != nil {
+		c.waiting = time.Time{}
+		if Refused(err) { // another member was quicker
+			return again, nil
+		}
+		return again, err
+	}
+	if put, ok := entry.(fsm.PutWindow); ok {
+		c.noteCorrected(s, put.Window.First)
+	}
+	c.slot = 0 // there may be more
+	return again, nil
+}
+
+// awaitsFinality reports whether a window has yet to be counted again.
+func (c *countController) awaitsFinality(s *fsm.State) bool {
+	own := c.tally.count.Windows
+	return len(own) > 0 && own[len(own)-1].First >= c.tally.final ||
+		slices.ContainsFunc(s.Round.Windows, func(w fsm.Window) bool { return !s.Round.IsFinal(w.First) })
+}
+
+// turn returns how long this member waits before it proposes an entry.
+func (c *countController) turn(s *fsm.State) time.Duration {
+	if c.Holds(s.Lease) {
+		return 0
+	}
+	return time.Duration(slices.Index(s.MemberIDs(), c.id)+2) * turnTime
+}
+
+// finalSlot returns the slot of the node's last irreversible block; 0 if it is unknown, or if the blocks that the node has
+// reported so far may still be those of another fork.
+func (c *countController) finalSlot(ctx context.Context, node NodeView) chain.Slot {
+	if node.LIB == 0 {
+		return 0
+	}
+	if node.LIB == node.Head.Num && c.sights.has(node.Head) {
+		return node.Head.Slot
+	}
+	ctx, cancel := context.WithTimeout(ctx, chain.SlotMillis*time.Millisecond)
+	defer cancel()
+	b, ok, err := c.node.Block(ctx, node.LIB)
+	if err != nil || !ok || !c.sights.has(b) {
+		return 0
+	}
+	return b.Slot
+}
+
+// has reports whether the node has reported a block.
+func (k *sightings) has(b chain.Block) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.blocks[b.Slot].block == b
+}
+
+// ownerOf returns a function for the producer of a slot. Old slots are counted only after the chain has stood still, so
+// the node's schedule applies to them; searching for their neighboring blocks would take too long.
+func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot) (string, bool) {
+	return func(slot chain.Slot) (string, bool) {
+		if slot+keptSlots < now {
+			return node.Schedule[slot.Owner(len(node.Schedule))], true
+		}
+		return c.sights.owner(slot)
+	}
+}
+
+// plan returns the entry that the state lacks; nil for none.
+func (c *countController) plan(s *fsm.State, local localChain, now chain.Slot) fsm.Command {
+	if entry := planRecount(s, local, c.Holds(s.Lease), c.corrected); entry != nil {
+		return entry
+	}
+	if fill, ok := c.tally.planFill(s); ok {
+		return fill
+	}
+	if next, ok := s.NextToCount(0); ok && next >= oldestCountable(now) {
+		if i := slices.IndexFunc(c.tally.count.Windows, func(w fsm.Window) bool { return w.First == next }); i >= 0 {
+			return fsm.PutWindow{Window: c.tally.count.Windows[i]}
+		}
+	}
+	return nil
+}
+
+func (c *countController) noteCorrected(s *fsm.State, first chain.Slot) {
+	if _, stored := s.Round.Counted(first); !stored {
+		return // it was a first count
+	}
+	if c.corrected == nil {
+		c.corrected = map[chain.Slot]bool{}
+	}
+	maps.DeleteFunc(c.corrected, func(old chain.Slot, _ bool) bool { return old < s.Round.Windows[0].First })
+	c.corrected[first] = true
+}
+
+// planRecount returns the entry for the oldest stored window that is irreversible here and not final in the state; nil for
+// none. Only the holder overrules a final count: a chain with a single producer can have two irreversible forks, and the
+// holder's is the one that goes on. While a member is too old for final counts, each member corrects a window at most once.
+func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slot]bool) fsm.Command {
+	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
+	for _, w := range s.Round.Windows {
+		final := s.Round.IsFinal(w.First)
+		if w.First.WindowLast() > c.final || (final || corrected[w.First] && !canSettle) && !holds {
+			continue
+		}
+		switch again, ok := recount(w, c.signed); {
+		case !ok:
+		case canSettle && (!final || again != w):
+			return fsm.SettleWindow{Window: again}
+		case !final && again != w:
+			return fsm.PutWindow{Window: again}
+		}
+	}
+	return nil
+}
+
+// recount counts the same slots of a window again; false if the node does not know them all.
+func recount(w fsm.Window, signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
+	n, known := signed(w.First, w.First.WindowLast())
+	whole := w.Due == chain.WindowSlots
+	switch {
+	case !known, w.Slots == "" && !whole: // an old entry does not say which of the slots were ours
+		return w, false
+	case w.Slots == "", whole && n == w.Signed && (n == 0 || n == w.Due):
+		w.Signed, w.Missed = n, w.Due-n
+		return w, true
+	}
+	marks := []byte(w.Slots)
+	for i, mark := range marks {
+		slot := w.First + chain.Slot(i)
+		switch n, known := signed(slot, slot); {
+		case mark == '.':
+		case !known:
+			return w, false
+		case n > 0:
+			marks[i] = 's'
+		default:
+			marks[i] = 'm'
+		}
+	}
+	w.Slots = string(marks)
+	w.Signed, w.Missed = strings.Count(w.Slots, "s"), strings.Count(w.Slots, "m")
+	return w, w.Signed+w.Missed == w.Due
+}

@@ -31,6 +31,8 @@ const olderFor = 30 * time.Second
 // current returns the node's view, with the state's schedule if the node's is older.
 func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
+	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
+		node.Schedule, c.older = nil, time.Time{} // a node that is syncing, or has long been down, has a schedule of the past
 	case len(node.Schedule) == 0 || node.ScheduleVer >= s.Round.Version:
 		c.older = time.Time{}
 	case c.older.IsZero():
@@ -52,11 +54,15 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	node := c.node.View()
 	c.sights.noteSchedule(node)
+	w, counted := planWindow(s, now, c.sights.owner, c.node.Signed)
+	if gap, ok := planGap(s, now, w.First, c.sights.owner, c.node.Signed); ok {
+		return again, Propose(ctx, c.cluster, gap, "") // first, since the next entries would hide it
+	}
 	var errs error
 	if p, ok := planRound(s, c.current(s, node), now); ok {
 		errs = Propose(ctx, c.cluster, p, "")
 	}
-	if w, ok := planWindow(s, now, c.sights.owner, c.node.Signed); ok {
+	if counted {
 		errs = errors.Join(errs, Propose(ctx, c.cluster, fsm.PutWindow{Window: w}, ""))
 	}
 	return again, errs
@@ -106,14 +112,59 @@ func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bo
 	newest := (now - settleSlots).WindowFirst() - chain.WindowSlots
 	first := newest
 	if n := len(s.Round.Windows); n > 0 {
-		first = max(s.Round.Windows[n-1].First+chain.WindowSlots, newest-min(newest, (lateWindows-1)*chain.WindowSlots))
+		first = s.Round.Windows[n-1].First + chain.WindowSlots
+	} else if next, ok := s.NextToCount(0); ok {
+		first = min(first, next)
 	}
-	for ; first <= newest; first += chain.WindowSlots {
+	for first = max(first, oldestCountable(now)); first <= newest; first += chain.WindowSlots {
+		if first < s.Round.Skipped {
+			continue
+		}
 		if w, ok := account(s, first, owner, signed); ok {
 			return w, true
 		}
 	}
 	return fsm.Window{}, false
+}
+
+// oldestCountable returns the first slot of the oldest window that is still stored by itself.
+func oldestCountable(now chain.Slot) chain.Slot {
+	return (now - min(now, settleSlots+lateWindows*chain.WindowSlots)).WindowFirst()
+}
+
+// planGap returns the windows of ours that counting is about to skip: those that are too old, and those before the window
+// at next (0: none is ready) that the node does not remember.
+func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string, bool),
+	signed func(first, last chain.Slot) (int, bool),
+) (fsm.NoteGap, bool) {
+	first, expected := s.NextToCount(0)
+	if !expected || s.EntryVersion() < fsm.Needs(fsm.NoteGap{}) {
+		return fsm.NoteGap{}, false
+	}
+	end := oldestCountable(now)
+	for w := max(first, end); w < next; w += chain.WindowSlots {
+		if uncountable(s, w, owner, signed) {
+			end = w + chain.WindowSlots
+		}
+	}
+	if first >= end {
+		return fsm.NoteGap{}, false
+	}
+	if n := len(s.Round.Windows); s.Round.Skipped != 0 && (n == 0 || s.Round.Windows[n-1].First < s.Round.Skipped) {
+		first = s.Round.Skipped + 1 // the last gap goes on
+	}
+	return fsm.NoteGap{Gap: fsm.Gap{First: first, Last: end - 1}}, true
+}
+
+// uncountable reports whether a window is ours and the node does not know its blocks.
+func uncountable(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, bool),
+	signed func(first, last chain.Slot) (int, bool),
+) bool {
+	if name, known := owner(first); !known || !s.Cluster.Ours(name) {
+		return false
+	}
+	_, known := signed(first, first.WindowLast())
+	return !known
 }
 
 // account counts the slots of ours in a window, except those before the first lease that the state remembers, which were

@@ -1,8 +1,158 @@
 package control
 
-import "sync"
+import (
+	"slices"
+	"sync"
+	"time"
 
-// tally is this member's own count of the windows that the state lacks. Safe for concurrent use.
+	"roundtable/chain"
+	"roundtable/fsm"
+)
+
+const (
+	// tallySlots is how far back a member counts for itself, and the longest range of one fsm.FillGap: a day.
+	tallySlots = 24 * 60 * 60 * 1000 / chain.SlotMillis
+	// tallyAfter is how many slots after its end a member counts a window that the state lacks. The holder comes first.
+	tallyAfter = settleSlots + 2
+	// tallyStep bounds the windows that are counted at once, since a manager has one processor and must also sign.
+	tallyStep = 32
+	// tallyKept is how long a window is kept after the state has it, so that the next scrape of the metrics sees it.
+	tallyKept = 15 * time.Minute
+)
+
+// OwnCount is a member's own count of the windows of ours that the state lacked, as it does while there is no quorum.
+type OwnCount struct {
+	Windows []fsm.Window // oldest first; the state may have some of them by now
+	// No window is missing from slot From up to, but not including, slot Next.
+	From, Next chain.Slot
+}
+
+// OwnCount returns this member's own count. It does not wait for the node or the cluster.
+func (m *Manager) OwnCount() OwnCount { return m.tally.read() }
+
+// tally is this member's own count. One goroutine updates it; any may read it.
 type tally struct {
-	mu sync.Mutex
+	mu        sync.Mutex
+	published OwnCount // immutable
+
+	count  OwnCount
+	final  chain.Slot // the windows before this slot were counted when irreversible
+	needed time.Time  // when the state last lacked one of the windows
+}
+
+func (t *tally) read() OwnCount {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.published
+}
+
+// localChain is what the local node knows of its chain.
+type localChain struct {
+	head   chain.Slot
+	final  chain.Slot // of the last irreversible block; 0: unknown
+	owner  func(chain.Slot) (string, bool)
+	signed func(first, last chain.Slot) (int, bool)
+}
+
+// update counts the windows that the state lacks, and counts them again when they are irreversible. A window is counted
+// only once the chain has passed it: a node that is cut off cannot tell a missed slot from a block that it did not get.
+func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
+	now := chain.SlotAt(at.UnixMilli())
+	if t.count.Next == 0 {
+		first, ok := s.NextToCount(0)
+		if len(s.Round.Gaps) > 0 {
+			first, ok = s.Round.Gaps[0].First, true
+		}
+		if !ok {
+			return
+		}
+		first = min(max(first, now-min(now, tallySlots)), now).WindowFirst()
+		t.count.From, t.count.Next = first, first
+	}
+	t.advance(s, c, min(c.head, now-min(now, tallyAfter+1)))
+	t.recount(c)
+	t.prune(s, at)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.published = t.count
+}
+
+// advance counts the windows that end at or before a slot.
+func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
+	if _, following := c.signed(c.head, c.head); !following {
+		return // it may still learn of the older blocks
+	}
+	for counted := 0; counted < tallyStep && t.count.Next.WindowLast() <= last; t.count.Next += chain.WindowSlots {
+		first := t.count.Next
+		if !s.Round.Lacks(first) {
+			continue
+		}
+		switch w, ours := account(s, first, c.owner, c.signed); {
+		case ours:
+			t.count.Windows = append(t.count.Windows, w)
+			counted++
+		case uncountable(s, first, c.owner, c.signed):
+			t.count.From = first + chain.WindowSlots
+		}
+	}
+}
+
+// recount corrects the windows that have become irreversible.
+func (t *tally) recount(c localChain) {
+	counted := 0
+	for i, w := range t.count.Windows {
+		if w.First < t.final {
+			continue
+		}
+		if counted++; w.First.WindowLast() > c.final || counted > tallyStep {
+			return
+		}
+		if again, ok := recount(w, c.signed); ok && again != w {
+			t.count.Windows = slices.Clone(t.count.Windows)
+			t.count.Windows[i] = again
+		}
+		t.final = w.First + chain.WindowSlots
+	}
+}
+
+// prune forgets the windows when the state has had all of them for a while, and those that exceed a day's worth.
+func (t *tally) prune(s *fsm.State, now time.Time) {
+	list := t.count.Windows
+	if slices.ContainsFunc(list, func(w fsm.Window) bool { return s.Round.Lacks(w.First) }) {
+		t.needed = now
+	}
+	switch excess := len(list) - tallySlots/chain.WindowSlots; {
+	case now.Sub(t.needed) > tallyKept:
+		t.count.Windows = nil
+	case excess > 0:
+		t.count.Windows, t.count.From = list[excess:], max(t.count.From, list[excess].First)
+	}
+}
+
+// planFill returns this member's count of the oldest gap that it covers, as far as that is irreversible.
+func (t *tally) planFill(s *fsm.State) (fsm.FillGap, bool) {
+	for _, g := range s.Round.Gaps {
+		g.First = max(g.First, t.count.From)
+		g.Last = min(g.Last, g.First+tallySlots-1)
+		if g.First >= g.Last || g.Last >= t.count.Next {
+			continue
+		}
+		fill := fsm.FillGap{Gap: g}
+		for _, w := range t.count.Windows {
+			if !g.Contains(w.First) {
+				continue
+			}
+			if w.First >= t.final {
+				return fsm.FillGap{}, false
+			}
+			at := time.UnixMilli(w.First.UnixMilli()).Truncate(time.Hour).UnixMilli()
+			if n := len(fill.Hours); n == 0 || fill.Hours[n-1].At != at {
+				fill.Hours = append(fill.Hours, fsm.Hour{At: at})
+			}
+			h := &fill.Hours[len(fill.Hours)-1]
+			h.Due, h.Signed, h.Missed = h.Due+w.Due, h.Signed+w.Signed, h.Missed+w.Missed
+		}
+		return fill, true
+	}
+	return fsm.FillGap{}, false
 }

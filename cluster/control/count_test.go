@@ -1,0 +1,60 @@
+package control
+
+import (
+	"testing"
+
+	"roundtable/chain"
+	"roundtable/fsm"
+)
+
+func TestPlanRecount(t *testing.T) {
+	signed := fsm.Window{Producer: "bp", First: 120, Due: 10, Signed: 10, Slots: "..ssssssssss"}
+	missed := fsm.Window{Producer: "bp", First: 120, Due: 10, Missed: 10, Slots: "..mmmmmmmmmm"}
+	for name, tc := range map[string]struct {
+		version                      uint32
+		lib                          chain.Slot
+		forgot, final, holds, before bool // before: this process has corrected it once
+		want                         fsm.Command
+	}{
+		"irreversible":              {version: 6, lib: 131, want: fsm.SettleWindow{Window: missed}},
+		"still reversible":          {version: 6, lib: 130},
+		"the node does not know it": {version: 6, lib: 131, forgot: true},
+		"final already":             {version: 6, lib: 131, final: true},
+		"the holder overrules":      {version: 6, lib: 131, final: true, holds: true, want: fsm.SettleWindow{Window: missed}},
+		"with an old member":        {version: 5, lib: 131, want: fsm.PutWindow{Window: missed}},
+		"with an old member, again": {version: 5, lib: 131, before: true},
+	} {
+		s := fsm.New()
+		s.Members = map[string]fsm.Member{"a": {EntryVersion: tc.version}}
+		s.Round.Windows = []fsm.Window{signed}
+		if tc.final {
+			s.Round.Final = []chain.Slot{120}
+		}
+		local := localChain{final: tc.lib, signed: func(_, _ chain.Slot) (int, bool) { return 0, !tc.forgot }}
+		if got := planRecount(s, local, tc.holds, map[chain.Slot]bool{120: tc.before}); got != tc.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestPlanGap(t *testing.T) {
+	s := fsm.New()
+	s.Cluster.Producers, s.Lease = []string{"bp"}, fsm.Lease{Epoch: 1, First: 12}
+	s.Round = fsm.Round{Schedule: []string{"bp"}, Windows: []fsm.Window{{First: 108}}}
+	owner := func(chain.Slot) (string, bool) { return "bp", true }
+	for name, tc := range map[string]struct {
+		now, remembered chain.Slot
+		want            fsm.Gap
+	}{
+		"counting keeps up":       {now: 136},
+		"a short outage":          {now: 400},
+		"a long outage":           {now: 1204, want: fsm.Gap{First: 120, Last: 815}},
+		"the node has few blocks": {now: 400, remembered: 245, want: fsm.Gap{First: 120, Last: 251}},
+	} {
+		signed := func(first, _ chain.Slot) (int, bool) { return 0, first >= tc.remembered }
+		next, _ := planWindow(s, tc.now, owner, signed)
+		if got, _ := planGap(s, tc.now, next.First, owner, signed); got.Gap != tc.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

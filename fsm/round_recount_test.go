@@ -1,0 +1,49 @@
+package fsm
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"roundtable/chain"
+)
+
+func refuses(t *testing.T, s *State, commands ...Command) {
+	t.Helper()
+	for _, c := range commands {
+		if _, r := s.Apply(Entry{Index: s.Index + 1, Command: c}); !errors.Is(r.Err, ErrRound) {
+			t.Errorf("%T%+v: %v", c, c, r.Err)
+		}
+	}
+}
+
+func TestAFinalWindowReplacesTheFirstCount(t *testing.T) {
+	signed, missed := Window{"alice", 1200, 12, 12, 0, "ssssssssssss"}, Window{"alice", 1200, 12, 0, 12, "mmmmmmmmmmmm"}
+	refuses(t, born(t), SettleWindow{missed})
+	s := must(t, must(t, born(t), PutWindow{signed}), SettleWindow{missed})
+	if h := s.Round.Hours[0]; h.Due != 12 || h.Missed != 12 || !s.Round.IsFinal(1200) {
+		t.Errorf("%+v", s.Round)
+	}
+	refuses(t, s, PutWindow{signed}, SettleWindow{missed})
+	for i := range chain.Slot(2 * maxWindows) {
+		signed.First = 1212 + 12*i
+		s = must(t, must(t, s, PutWindow{signed}), SettleWindow{signed})
+	}
+	if len(s.Round.Final) != maxWindows {
+		t.Errorf("%d windows are marked as final", len(s.Round.Final))
+	}
+}
+
+func TestAGapIsFilledOnce(t *testing.T) {
+	s := must(t, born(t), PutWindow{Window{"alice", 1200, 12, 12, 0, ""}})
+	refuses(t, s, NoteGap{Gap{1200, 1211}}, NoteGap{Gap{1213, 1223}}, NoteGap{})
+	s = must(t, must(t, s, NoteGap{Gap{1212, 1235}}), NoteGap{Gap{1236, 1259}})
+	at := chain.Slot(1224).UnixMilli() / hour * hour
+	fill := FillGap{Gap{1224, 1235}, []Hour{{at, 12, 0, 12}}}
+	refuses(t, s, PutWindow{Window{"alice", 1224, 12, 12, 0, ""}}, FillGap{fill.Gap, []Hour{{at + hour, 12, 0, 12}}})
+	s = must(t, s, fill)
+	if !slices.Equal(s.Round.Gaps, []Gap{{1212, 1223}, {1236, 1259}}) || s.Round.Hours[0].Missed != 12 || s.Round.Lacks(1224) {
+		t.Errorf("%+v", s.Round)
+	}
+	refuses(t, s, fill, NoteGap{Gap{1224, 1235}})
+}
