@@ -15,10 +15,10 @@ import (
 	"unicode/utf8"
 )
 
-// decode reads a JSON body into v, which points to a struct. There must be an object, so that a request made by mistake
-// changes nothing; anything not known in it is named.
+// decode reads a JSON object into v, which points to a struct, and names anything unknown in it. An empty body counts as
+// an object without fields; the handler says which ones it needs.
 func decode(r *http.Request, v any) error {
-	if kind := r.Header.Get("Content-Type"); kind != "" {
+	if kind := r.Header.Get("Content-Type"); kind != "" && (r.ContentLength != 0 || fromBrowser(r)) {
 		if media, _, err := mime.ParseMediaType(kind); err != nil || media != "application/json" {
 			return &Error{Status: http.StatusUnsupportedMediaType, Code: "wrong_type", Message: fmt.Sprintf("the body's Content-Type is %.64q", kind), Hint: "send JSON, with Content-Type: application/json"}
 		}
@@ -35,7 +35,7 @@ func decode(r *http.Request, v any) error {
 	case !utf8.Valid(body):
 		return badInput("send JSON in UTF-8", "the body is not UTF-8")
 	case len(bytes.TrimSpace(body)) == 0:
-		return badInput("send a JSON object, {} at least; "+fieldsHint(v), "the body is empty")
+		return nil
 	case bytes.Equal(bytes.TrimSpace(body), []byte("null")):
 		return badInput("send a JSON object, {} at least; "+fieldsHint(v), "the body is null")
 	}
@@ -54,6 +54,14 @@ func decode(r *http.Request, v any) error {
 		return badInput("send one JSON object", "something follows the JSON object")
 	}
 	return onceEach(body, v)
+}
+
+// fromBrowser reports whether a request has a header that browsers add. curl and wget label even an empty body as a form,
+// but an empty form from a browser may be another site's.
+func fromBrowser(r *http.Request) bool {
+	return slices.ContainsFunc([]string{"Origin", "Sec-Fetch-Site", "Referer", "Cookie"}, func(name string) bool {
+		return r.Header.Get(name) != ""
+	})
 }
 
 // onceEach refuses what encoding/json lets pass: a field given twice, of which one would be ignored, and one written in

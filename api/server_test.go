@@ -103,7 +103,6 @@ func TestBadInput(t *testing.T) {
 		{name: "unknown role", method: "GET", path: "/health/happy", status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
 		{name: "health, almost", method: "GET", path: "/health/", status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
 		{name: "another check", method: "GET", path: "/healthcheck", status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
-		{name: "no body", method: "POST", path: "/cluster/handoff", status: 400, code: "bad_input", message: "the body is empty", hint: "{} at least; the fields are: to, when"},
 		{name: "null", method: "POST", path: "/cluster/handoff", body: " null\n", status: 400, code: "bad_input", message: "the body is null", hint: "{} at least"},
 		{name: "no JSON", method: "POST", path: "/cluster/handoff", body: "to=b", status: 400, code: "bad_input", message: "not the JSON object", hint: "to, when"},
 		{name: "not an object", method: "POST", path: "/cluster/handoff", body: `["b"]`, status: 400, code: "bad_input", message: "not the JSON object", hint: "to, when"},
@@ -369,6 +368,9 @@ func FuzzDecode(f *testing.F) {
 					t.Fatalf("%#v", err)
 				}
 				continue
+			}
+			if strings.TrimSpace(body) == "" {
+				continue // it counts as {}
 			}
 			var given map[string]json.RawMessage
 			if err := json.Unmarshal([]byte(body), &given); err != nil || given == nil {

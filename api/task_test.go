@@ -90,7 +90,6 @@ func TestBadTaskInput(t *testing.T) {
 		{"POST /cluster/backups/zz/restore", `{"member":"b"}`, `no such backup: "zz"`, "roundtable backup list"},
 		{"POST /cluster/backups/ID/verify", `{"trial":"yes"}`, `"trial" must be true or false`, "member, trial, limit, queue"},
 		{"POST /cluster/backups/sweep", `{"repository":"../x"}`, `"repository" cannot be`, ""},
-		{"POST /cluster/backups/scan", ``, "the body is empty", "repository, member"},
 		{"GET /cluster/backups?kind=both", ``, `"kind" must be data or snapshot`, "?kind=data"},
 		{"GET /cluster/backups?state=lost", ``, `"state" must be running`, "?state=done"},
 		{"GET /cluster/backups?id=x", ``, `unknown parameter "id"`, "kind, state, repository, member"},

@@ -1,0 +1,35 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"testing"
+)
+
+func TestAnEmptyBodyIsAnEmptyObject(t *testing.T) {
+	w := newWorld(t)
+	s := w.server(t)
+	srv := listen(t, s)
+	id := w.start(t)
+	w.handoff = func(context.Context, string, string, string) (uint64, error) { return id, nil }
+	const form = "application/x-www-form-urlencoded"
+	for name, tc := range map[string]struct {
+		path, body string
+		headers    []string
+		want       int
+	}{
+		"curl -X POST":        {"/cluster/handoff", "", nil, http.StatusAccepted},
+		"curl -d ''":          {"/cluster/handoff", "", []string{"Content-Type", form}, http.StatusAccepted},
+		"a form with data":    {"/cluster/handoff", "{}", []string{"Content-Type", form}, http.StatusUnsupportedMediaType},
+		"a browser's form":    {"/cluster/handoff", "", []string{"Content-Type", form, "Referer", "https://example.org/"}, http.StatusUnsupportedMediaType},
+		"another site":        {"/cluster/handoff", "", []string{"Sec-Fetch-Site", "cross-site"}, http.StatusForbidden},
+		"another origin":      {"/cluster/handoff", "", []string{"Origin", "https://example.org"}, http.StatusForbidden},
+		"a field is required": {"/cluster/restart", "", nil, http.StatusBadRequest},
+		"on or off":           {"/cluster/maintenance", "", nil, http.StatusBadRequest},
+	} {
+		s.clients.forget()
+		if got := ask(t, srv, http.MethodPost, tc.path, tc.body, nil, tc.headers...).StatusCode; got != tc.want {
+			t.Errorf("%s: status %d, want %d", name, got, tc.want)
+		}
+	}
+}
