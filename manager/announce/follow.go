@@ -151,7 +151,7 @@ func (f *follower) readAlerts(v sight) {
 		i.Alert, i.order = a, order
 	}
 	for key, i := range f.incidents {
-		if there[key] {
+		if there[key] || i.Gone.IsZero() && (i.Told || i.sent) && hidden(i.Alert, v.alerts) {
 			continue
 		}
 		if i.Gone.IsZero() {
@@ -284,5 +284,6 @@ func (f *follower) follows(i *incident) bool {
 
 // endless reports whether an alert has no end that is news: it tells of something past, and goes with time.
 func (i *incident) endless() bool {
-	return i.Alert.Code == "slots_missed" || strings.HasPrefix(i.Alert.Code, "alarm.")
+	lasting := i.Alert.Member != "" && i.Alert.Subject != "" // a problem that the member reports until it is fixed
+	return i.Alert.Code == "slots_missed" || strings.HasPrefix(i.Alert.Code, "alarm.") && !lasting
 }
