@@ -2,15 +2,10 @@ package api
 
 import (
 	"slices"
-	"strings"
 	"time"
 
-	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
-
-// Alarms older than this are left to the history.
-const recent = time.Hour
 
 // absence is how long a member may be away that stopped in order, as for a reboot, before it is missed.
 const absence = 10 * time.Minute
@@ -32,35 +27,6 @@ func (v sight) promiseAlarms(say sayer) {
 			say(gateSealed, "the gate of member %s is closed until it is restarted: %s", id, reason).of(id)
 		}
 	}
-}
-
-// pastAlarms are the newest alarms of the history, one of each kind about each subject.
-func (v sight) pastAlarms(say sayer) {
-	said := map[[2]string]bool{}
-	for _, e := range slices.Backward(v.state.History) {
-		which := [2]string{e.Kind, e.Subject}
-		if !pastAlarm(e) || said[which] || v.cleared(e) || v.now.UnixMilli()-e.At >= recent.Milliseconds() {
-			continue
-		}
-		said[which] = true
-		d := say(code(e.Kind), "%s at %s: %s %s", strings.ToUpper(strings.TrimPrefix(e.Kind, "alarm.")), stamp(e.At), e.Subject, e.Text).since(e.At)
-		if _, member := v.state.Members[e.Subject]; member {
-			d.of(e.Subject)
-		} else {
-			d.about(e.Subject)
-		}
-	}
-}
-
-// cleared reports whether an alarm is about a member's config.toml, and that member no longer reports the problem.
-func (v sight) cleared(e fsm.Event) bool {
-	p := v.peers[e.Subject]
-	return (!p.Alive || p.Report.ConfigOK) && (strings.HasPrefix(e.Text, health.ConfigRefused) || strings.HasPrefix(e.Text, health.BackupFilesMissing))
-}
-
-// pastAlarm reports whether a line of the history is an alarm that no other function here covers.
-func pastAlarm(e fsm.Event) bool {
-	return strings.HasPrefix(e.Kind, "alarm.") && e.Kind != "alarm.finality"
 }
 
 func (v sight) productionAlarms(say sayer) {
@@ -94,7 +60,8 @@ func (v sight) holderAlarms(say sayer) {
 	}
 	switch {
 	case p.Alive && p.Report.Withheld != "":
-		say(holderWithholds, "the node of the holder %s has paused itself: nodeos reports: %s; it resumes when the other finalizers vote again", l.Holder, p.Report.Withheld).of(l.Holder)
+		v.withheldAlarm(say, l.Holder, p.Report.Withheld)
+	case p.Report.Node != "running": // whether it is paused is unknown
 	case p.Alive && p.Report.Paused && v.slot() >= l.First: // a node stays paused until its lease begins
 		d := say(holderPaused, "production is paused on the node of the holder %s", l.Holder).of(l.Holder)
 		if _, moving := v.state.HandoffOf(l.Holder); moving {
@@ -108,6 +75,8 @@ func (v sight) noHolderAlarm(say sayer) {
 	switch l := v.state.Lease; {
 	case l.Epoch == 0:
 		say(noHolder, "no member may sign: there was no lease yet: %s", v.reason())
+	case l.Fenced(): // after a recovery it has no holder
+		say(noHolder, "no member may sign: %s", v.reason())
 	case l.Released: // a holder that stops in order gives it up, and the leader grants it within a slot or two
 		say(noHolder, "no member may sign: %s released the lease at slot %d: %s", l.Holder, l.Last, v.reason()).
 			since((l.Last + 1).UnixMilli()).planned(v.slot() < l.Last+moment && v.standby())

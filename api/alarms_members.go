@@ -16,7 +16,7 @@ func (v sight) memberAlarms(say sayer) {
 	planned := false // that one of them is not
 	missed := 0      // members that are away although nobody asked for it
 	for _, m := range members {
-		asked := v.planned(m.ID)
+		asked, r := v.planned(m.ID), v.peers[m.ID].Report
 		planned = planned || asked && m.Role == RoleStandby
 		switch {
 		case !m.Alive && m.Role == RoleHolder && v.silence() != "": // productionAlarms has it
@@ -35,12 +35,14 @@ func (v sight) memberAlarms(say sayer) {
 				say(memberUnfit, "member %s is not fit: %s", m.ID, m.Reason).of(m.ID).planned(asked)
 			case wanted && m.Role == RoleStandby && !m.Maintenance && !m.NoFailover:
 				say(memberUnfit, "standby %s is not fit: %s", m.ID, m.Reason).of(m.ID).planned(asked)
+			case wanted && m.Role == RoleStandby && !m.Maintenance && !r.Fit: // nofailover must not hide a broken node
+				say(memberUnfit, "standby %s is not fit: %s", m.ID, words(r.Reason)).of(m.ID).planned(asked)
 			}
 		}
 		standby = standby || m.Role == RoleStandby && m.Fit
 	}
 	if len(members) > 1 && !standby && v.held() {
-		say(noStandby, "no fit standby: if the holder fails, production stops").planned(planned)
+		v.standbyAlarm(say, planned)
 	}
 	switch majority := len(members)/2 + 1; {
 	case v.leader == "" || alive == len(members) || alive > majority:

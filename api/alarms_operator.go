@@ -20,6 +20,7 @@ func (v sight) roundAlarms(say sayer) {
 		}
 	}
 	v.missedAlarm(say)
+	v.uncountedAlarm(say)
 	for _, id := range v.state.MemberIDs() {
 		if v.state.Members[id].Fence == "pause" {
 			say(weakFence, "member %s fences by pausing its node, which is weaker than the gate", id).of(id)
@@ -44,7 +45,7 @@ const (
 func (v sight) missedAlarm(say sayer) {
 	var due, missed, lately int
 	var first, last int64
-	for _, w := range v.state.Round.Windows {
+	for _, w := range v.windows() {
 		at := w.First.UnixMilli()
 		age := v.now.UnixMilli() - at
 		if age >= recent.Milliseconds() {
@@ -62,7 +63,7 @@ func (v sight) missedAlarm(say sayer) {
 	if missed == 0 {
 		return
 	}
-	d := say(slotsMissed, "%d of the last %d slots were missed", missed, due).sinceAbout(first)
+	d := say(slotsMissed, "%d of the last %d slots were missed%s", missed, due, v.refusalNote()).sinceAbout(first)
 	switch {
 	case lately > manySlots:
 		d.severity(Critical)
@@ -89,20 +90,7 @@ func (v sight) operatorAlarms(say sayer) {
 	for _, id := range v.state.MemberIDs() {
 		v.configurationAlarm(say, id)
 	}
-	if v.state.Cluster.Maintenance {
-		say(maintenanceOn, "maintenance is on%s: the lease does not move automatically", until(v.state.Cluster.MaintenanceUntil)).
-			sinceAbout(v.lasting("cluster.set", v.state.Cluster.Name, "maintenance true")).planned(v.state.Cluster.MaintenanceUntil != 0)
-	}
-	for _, id := range v.state.MemberIDs() {
-		if m := v.state.Members[id]; m.Maintenance {
-			say(maintenanceOn, "member %s is in maintenance%s: only a planned handoff moves the lease there", id, until(m.Until)).of(id).
-				sinceAbout(v.lasting("member.set", id, "maintenance true")).planned(m.Until != 0).hint("roundtable maintenance off --member %s", id)
-		}
-		if v.state.Members[id].Paused {
-			say(maintenanceOn, "member %s is paused: only a planned handoff moves the lease there", id).of(id).about("production").
-				sinceAbout(v.lasting("member.set", id, "paused true")).hint("POST /v1/safely_resume_production to the member that is to produce")
-		}
-	}
+	v.maintenanceAlarms(say)
 }
 
 // until says when something ends automatically, if it does.

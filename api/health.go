@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"net/http"
 	"strings"
+
+	"roundtable/chain"
+	"roundtable/cluster/control"
 )
 
 // healthRoles are the checks of GET /health/:role.
-var healthRoles = []string{"live", "ready", "synced", "holder", "standby", "leader", "public"}
+var healthRoles = []string{"live", "ready", "synced", "holder", "standby", "leader", "public", "yielded"}
 
 // getHealth answers 200 or 503, with the reason in one line of text. It takes no token and waits for nothing.
 func (s *Server) getHealth(r *http.Request) (answer, error) {
@@ -45,6 +48,7 @@ func noHealth() *Error {
 //	standby  it does not hold the lease, could be given it, and is not about to stop
 //	leader   it leads the raft group
 //	public   its own node answers the public API
+//	yielded  it knows the leader, production is with a node outside of the cluster, and no member signs any more
 func (s *Server) health(role string) (why string, known bool) {
 	switch {
 	case role == "live":
@@ -72,6 +76,8 @@ func (s *Server) health(role string) (why string, known bool) {
 	switch {
 	case role == "leader":
 		return no(v.leading, "this member does not lead")
+	case role == "yielded":
+		return no(v.leader != "" && v.state.Yielded != nil && !v.held(), "the cluster is not known to have yielded")
 	case !member:
 		_, known := map[string]bool{"ready": true, "synced": true, "holder": true, "standby": true}[role]
 		return "this manager has not joined the cluster yet", known
@@ -84,7 +90,10 @@ func (s *Server) health(role string) (why string, known bool) {
 		return no(own.Witness || m.Node == "running", words("the node is "+m.Node))
 	case "synced":
 		if !report.Fit {
-			return "the node is not healthy: " + words(report.Reason), true
+			return "the node is not healthy: " + words(cmp.Or(report.Reason, "nothing is known of it yet")), true
+		}
+		if v.staleAndAlone(report.Head) {
+			return "the head is old, and there is no other node to compare it with", true
 		}
 		return no(m.Lag <= syncedLag, "the head is behind")
 	case "holder":
@@ -96,6 +105,13 @@ func (s *Server) health(role string) (why string, known bool) {
 		return no(m.Fit, "not fit: "+m.Reason)
 	}
 	return "", false
+}
+
+// staleAndAlone reports whether the local node has had no block for more than a round while no other member's node can be
+// seen. Its head is then the best one known, which says nothing.
+func (v sight) staleAndAlone(head chain.Block) bool {
+	round := chain.Slot(len(v.state.Round.Schedule)+1) * chain.WindowSlots
+	return len(v.state.Round.Schedule) > 1 && head.Slot+round < v.slot() && control.OthersHead(v.state, v.peers, v.self) == 0
 }
 
 // syncedLag is how many slots behind the best head still counts as synced; as for candidates (cluster/control/fitness.go).

@@ -18,6 +18,7 @@ type incident struct {
 	at       int64
 	missed   int
 	windows  int    // of a line for missed slots alone
+	filled   bool   // it includes a range with an unknown number of windows
 	lost     string // the holder that a failover replaced
 	costly   bool   // no incident unless slots were missed
 }
@@ -46,7 +47,7 @@ func incidents(history []fsm.Event, now int64) []Event {
 		case i.missed == 0:
 		case i.Text == "":
 			i.Text = slots(i.missed) + " missed"
-			if i.windows > 1 {
+			if i.windows > 1 && !i.filled {
 				i.Text += fmt.Sprintf(" in %d windows", i.windows)
 			}
 		default:
@@ -133,19 +134,22 @@ func joinLost(list []*incident) []*incident {
 // addMissed adds the slots that were missed to the incidents that explain them, and those that none explains as incidents of their own.
 func addMissed(list []*incident, history []fsm.Event) []*incident {
 	var alone *incident
-	var ended int64                 // its last window
-	counted := map[chain.Slot]int{} // a window is told again when more of its slots turn out to be missed
+	var ended int64 // its last window
+	newest, told := map[chain.Slot]int{}, map[chain.Slot]bool{}
+	for _, e := range history { // a window has another line for each correction
+		if first, _, missed, ok := missedIn(e); ok {
+			newest[first] = missed
+		}
+	}
 	for _, e := range history {
-		var missed, due int
-		var first chain.Slot
-		if n, _ := fmt.Sscanf(e.Text, "%d of %d slots in the window from slot %d", &missed, &due, &first); e.Kind != "round.missed" || n != 3 {
+		first, last, _, ok := missedIn(e)
+		if !ok || told[first] || newest[first] == 0 {
 			continue
 		}
-		more := missed - counted[first]
-		counted[first] = missed
-		begin, end := first.UnixMilli(), (first + chain.WindowSlots).UnixMilli()
+		told[first] = true
+		begin, end := first.UnixMilli(), (last + 1).UnixMilli()
 		if cause := causeOf(list, begin, end); cause != nil {
-			cause.missed += more
+			cause.missed += newest[first]
 			continue
 		}
 		if alone == nil || begin-ended > series.Milliseconds() {
@@ -153,13 +157,27 @@ func addMissed(list []*incident, history []fsm.Event) []*incident {
 			alone.Text, alone.Since = "", stamp(begin)
 			list = append(list, alone)
 		}
-		if ended != end {
-			alone.windows++
-		}
-		alone.missed += more
-		alone.Index, alone.At, alone.Until, ended = e.Index, stamp(e.At), stamp(end), end
+		alone.windows++
+		alone.filled = alone.filled || e.Kind == "round.filled"
+		alone.missed += newest[first]
+		alone.Index, alone.At, ended = e.Index, stamp(e.At), max(ended, end)
+		alone.Since, alone.Until = min(alone.Since, stamp(begin)), stamp(ended)
 	}
 	return list
+}
+
+// missedIn reads a line of the history about missed slots: the range, and how many were missed in it.
+func missedIn(e fsm.Event) (first, last chain.Slot, missed int, ok bool) {
+	var due int
+	switch e.Kind {
+	case "round.missed", "round.corrected":
+		_, err := fmt.Sscanf(e.Text, "%d of %d slots in the window from slot %d", &missed, &due, &first)
+		return first, first + chain.WindowSlots - 1, missed, err == nil
+	case "round.filled":
+		_, err := fmt.Sscanf(e.Text, "%d of %d slots were missed from slot %d to %d", &missed, &due, &first, &last)
+		return first, last, missed, err == nil
+	}
+	return 0, 0, 0, false
 }
 
 // causeOf is the incident during which a window passed; rather one that is an incident in any case.

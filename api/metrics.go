@@ -124,8 +124,15 @@ func (c *collector) raft(v sight, out sample) {
 	out.spread(famApply, r.Apply)
 }
 
+var (
+	famFailoverOff = gauge("failover_off", "1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded.")
+	famConfigOK    = gauge("member_config_ok",
+		"0 while a member's configuration is invalid; absent if unknown. Run roundtable config check on its host.", "id")
+)
+
 func (c *collector) members(v sight, out sample) {
 	out.mark(famMaintenance, v.state.Cluster.Maintenance)
+	out.mark(famFailoverOff, v.failoverOff())
 	for _, m := range v.members() {
 		out.mark(famHolder, m.Role == RoleHolder, m.ID)
 		out.mark(famUp, m.Alive, m.ID)
@@ -137,7 +144,12 @@ func (c *collector) members(v sight, out sample) {
 		if m.NodeVersion != "" {
 			out.put(famNodeInfo, 1, m.ID, m.NodeVersion)
 		}
-		out.put(famOffset, float64(m.ClockOffsetMs)/1000, m.ID)
+		if m.Alive {
+			out.put(famOffset, float64(m.ClockOffsetMs)/1000, m.ID)
+		}
+		if ok, known := v.configOK(m.ID); known {
+			out.mark(famConfigOK, ok, m.ID)
+		}
 	}
 }
 

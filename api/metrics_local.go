@@ -55,11 +55,18 @@ func (n *LocalNode) collect(v sight, out sample) {
 	for _, s := range NodeStates {
 		out.mark(famNodeState, s == n.State, s)
 	}
-	out.put(famNodeHead, float64(n.Head.Num))
-	out.put(famNodeLIB, float64(n.LIB))
-	out.put(famNodeLag, float64(v.lag(n.Head)))
-	out.put(famNodePeers, float64(n.Peers))
-	out.mark(famNodePaused, n.Paused)
+	if n.Head.Num > 0 { // what is unknown is left out
+		out.put(famNodeHead, float64(n.Head.Num))
+		out.put(famNodeLIB, float64(n.LIB))
+		out.put(famNodeLag, float64(v.lag(n.Head)))
+		out.put(famHeadNumber, float64(n.Head.Num))
+		out.put(famHeadDrift, drift(v.now, n.Head))
+	}
+	if running {
+		out.put(famNodePeers, float64(n.Peers))
+		out.put(famOldPeers, float64(n.Peers))
+		out.mark(famNodePaused, n.Paused)
+	}
 	out.count(famNodeStarts, n.Starts)
 	out.count(famNodeRestarts, n.Restarts)
 	for level, lines := range n.Lines {
@@ -68,11 +75,10 @@ func (n *LocalNode) collect(v sight, out sample) {
 	out.count(famLogUnknown, n.Unknown)
 	out.count(famLogDropped, n.Dropped)
 
-	out.put(famHeadNumber, float64(n.Head.Num))
-	out.put(famHeadDrift, drift(v.now, n.Head))
-	out.put(famOldPeers, float64(n.Peers))
 	out.mark(famProducing, running && !n.Paused)
-	n.DB.collect(out)
+	if n.DB.Size > 0 {
+		n.DB.collect(out)
+	}
 	for _, d := range n.Disks {
 		out.put(famNodeDisk, float64(d.Size), d.Dir, "size")
 		out.put(famNodeDisk, float64(d.Left), d.Dir, "left")

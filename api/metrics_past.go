@@ -14,15 +14,14 @@ import (
 type past struct {
 	since int64 // Unix ms
 
-	mu                  sync.Mutex // of scrapes that come at once
-	counted             chain.Slot // first slot of the newest window that was counted
-	due, signed, missed uint64
-	line                uint64 // index of the newest line of the history that was counted
-	changes             map[string]uint64
-	alarms              uint64
-	ended               map[uint64]bool // operations counted, as far as the state remembers them
-	outcomes            map[[2]string]uint64
-	took                map[string]float64 // seconds by kind
+	mu       sync.Mutex // of scrapes that come at once
+	slots    slotCounters
+	line     uint64 // index of the newest line of the history that was counted
+	changes  map[string]uint64
+	alarms   uint64
+	ended    map[uint64]bool // operations counted, as far as the state remembers them
+	outcomes map[[2]string]uint64
+	took     map[string]float64 // seconds by kind
 }
 
 // operationKinds and operationOutcomes are there from the beginning, at 0: what appears with its first event has no rate.
@@ -34,7 +33,7 @@ var (
 
 func newPast(since time.Time) *past {
 	p := &past{
-		since: since.UnixMilli(), counted: chain.SlotAt(since.UnixMilli()), ended: map[uint64]bool{},
+		since: since.UnixMilli(), slots: slotCounters{after: chain.SlotAt(since.UnixMilli())}, ended: map[uint64]bool{},
 		changes: map[string]uint64{}, outcomes: map[[2]string]uint64{}, took: map[string]float64{},
 	}
 	for _, kind := range leaseChangeKinds {
@@ -52,10 +51,7 @@ func (p *past) collect(v sight, out sample) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := v.state
-	p.windows(s)
-	out.count(famDue, p.due)
-	out.count(famSigned, p.signed)
-	out.count(famMissed, p.missed)
+	p.slots.collect(v, out)
 	p.history(s)
 	for kind, n := range p.changes {
 		out.count(famChanges, n, kind)
@@ -63,17 +59,6 @@ func (p *past) collect(v sight, out sample) {
 	out.count(famAlarms, p.alarms)
 	p.operations(v, out)
 	out.count(famOldBackups, p.succeeded())
-}
-
-// windows leaves the newest one for the next time: it may be counted again by its holder.
-func (p *past) windows(s *fsm.State) {
-	list := s.Round.Windows
-	for _, w := range list[:max(len(list)-1, 0)] {
-		if w.First > p.counted {
-			p.counted = w.First
-			p.due, p.signed, p.missed = p.due+uint64(w.Due), p.signed+uint64(w.Signed), p.missed+uint64(w.Missed)
-		}
-	}
 }
 
 // operations counts those that ended, and has the progress of the oldest running one of each kind.

@@ -88,8 +88,8 @@ func TestMetrics(t *testing.T) {
 	scraped(t, srv, "roundtable_gate_sealed 1", "roundtable_raft_voters_alive 2", "ready 0", "roundtable_raft_leader_known 0", "roundtable_raft_leader 0")
 }
 
-// TestMetricsOfWhatEnded adds up windows and operations that end later, each once; the newest window waits for its
-// successor.
+// TestMetricsOfWhatEnded adds up windows and operations that end later, each once. Signed slots wait until their
+// window is final.
 func TestMetricsOfWhatEnded(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
@@ -99,7 +99,8 @@ func TestMetricsOfWhatEnded(t *testing.T) {
 	w.apply(t, fsm.FinishOperation{ID: id, Step: fsm.StepValidate, Outcome: fsm.Failed, Reason: "x"})
 	first := slotNow.WindowFirst() + 12
 	w.apply(t, fsm.PutWindow{Window: fsm.Window{Producer: "alice", First: first, Due: 12, Signed: 11, Missed: 1}})
-	scraped(t, srv, "roundtable_slots_due_total 0", `roundtable_operations_total{kind="handoff",outcome="failed"} 1`, `roundtable_operation_seconds_count{kind="handoff"} 1`)
+	scraped(t, srv, "roundtable_slots_missed_total 1", "roundtable_slots_signed_total 0", `roundtable_operations_total{kind="handoff",outcome="failed"} 1`, `roundtable_operation_seconds_count{kind="handoff"} 1`)
+	w.apply(t, fsm.SettleWindow{Window: fsm.Window{Producer: "alice", First: first, Due: 12, Signed: 11, Missed: 1}})
 	w.apply(t, fsm.PutWindow{Window: fsm.Window{Producer: "alice", First: first + 12, Due: 12, Signed: 12}})
 	for range 2 {
 		scraped(t, srv, "roundtable_slots_due_total 12", "roundtable_slots_signed_total 11", "roundtable_slots_missed_total 1", `roundtable_operations_total{kind="handoff",outcome="failed"} 1`)

@@ -38,6 +38,7 @@ type sight struct {
 	slots       func(first chain.Slot) string             // of a window of ours, as the local node's chain has them
 	borrow      func(api string, first chain.Slot) string // the same, as another member's has them; "" until that has answered
 	began       *beginnings
+	own         control.OwnCount
 }
 
 // look is all that there is to see, with the raft group's servers.
@@ -57,8 +58,12 @@ func (s *Server) glance() sight {
 		candidates[i].Reason = words(candidates[i].Reason)
 	}
 	metrics := s.cfg.Cluster.Metrics()
+	var own control.OwnCount
+	if c, ok := s.cfg.Control.(ownCounter); ok {
+		own = c.OwnCount()
+	}
 	return sight{
-		elections: metrics.Recent, heartbeat: metrics.Heartbeat, minSlots: s.cfg.MinSlots,
+		elections: metrics.Recent, heartbeat: metrics.Heartbeat, minSlots: s.cfg.MinSlots, own: own,
 		self: s.cfg.Self, now: s.cfg.Now(), up: s.cfg.Now().Sub(s.started), state: state, peers: s.cfg.Cluster.Peers(), leader: leader, term: metrics.Term,
 		leading: s.cfg.Cluster.IsLeader(), candidates: candidates, leaseReason: s.cfg.Control.LeaseReason(), operation: s.operation, doubled: s.cfg.Control.Doubled(),
 		certificate: ends, problem: problem, owner: s.cfg.Control.Owner, slots: s.cfg.Control.Marks, borrow: s.lent.slots, began: &s.began,
@@ -78,6 +83,7 @@ func (v sight) overview() Overview {
 		Cluster: s.Cluster.Name, ChainID: s.Cluster.ChainID, Producers: append([]string{}, s.Cluster.Producers...), Maintenance: s.Cluster.Maintenance, Until: stamp(s.Cluster.MaintenanceUntil),
 		Member: v.self, At: stamp(v.now.UnixMilli()), Index: s.Index, Alarms: lines(alerts), Alerts: alerts, Leader: v.leader, Term: v.term,
 		Lease: v.lease(), Round: v.round(), Members: v.members(), Operations: []Operation{}, Backups: v.backups(),
+		Signing: v.signing(),
 	}
 	for _, op := range s.RunningOperations() {
 		o.Operations = append(o.Operations, v.operation(s, op, v.now.UnixMilli()))
@@ -131,8 +137,12 @@ func (v sight) reason() string {
 		return control.Away(v.state)
 	case control.Elsewhere(v.state, v.peers, v.slot()) != "":
 		return control.Elsewhere(v.state, v.peers, v.slot())
+	case v.leader == "" && len(v.servers) > 0 && !v.quorate():
+		return "no leader is known that could grant it; if the other members still reach each other, one of them may be signing"
 	case v.leader == "":
 		return "no leader is known that could grant it"
+	case control.Fence(v.state, v.peers, v.slot()) != "":
+		return control.Fence(v.state, v.peers, v.slot())
 	case slices.ContainsFunc(v.candidates, func(c control.Candidate) bool { return c.Fit }):
 		return "the leader is about to grant it"
 	case len(v.candidates) == 0:
@@ -215,7 +225,8 @@ func (v sight) member(id string) Member {
 		Head: Block{r.Head.Num, r.Head.Slot, r.Head.ID}, LIB: r.LIB, Peers: r.Peers, Paused: r.Paused, ClockOffsetMs: r.OffsetMs,
 		RTTMs: float64(p.RTT.Microseconds()) / 1000, Sealed: r.Sealed, Stalled: r.Stalled, Doubled: r.Doubled,
 		Priority: m.Priority, NoFailover: m.NoFailover, Maintenance: m.Maintenance, Until: stamp(m.Until), Fence: m.Fence, Version: m.Version, NodeVersion: m.Node,
-		EntryVersion: m.EntryVersion, API: m.API, Raft: m.Raft, P2P: m.P2P, Joined: stamp(m.Joined), Started: stamp(m.Started),
+		FinalizerKeys: m.Finalizers,
+		EntryVersion:  m.EntryVersion, API: m.API, Raft: m.Raft, P2P: m.P2P, Joined: stamp(m.Joined), Started: stamp(m.Started),
 	}
 	if !p.Seen.IsZero() {
 		view.SeenSeconds = max(0, float64(v.now.Sub(p.Seen).Milliseconds())/1000)

@@ -106,8 +106,9 @@ func TestAlarms(t *testing.T) {
 				})
 			}
 			w.peer("c", func(p *health.Peer) { p.Report.Node = "starting" })
-		}, []string{"warning finalizer_silent: our finalizer has not voted for 40 s: the active key PUB_BLS_" + strings.Repeat("c", 80) + " is that of member c, whose node is starting; this costs no slot, " +
-			"but the chain lacks our vote; the cluster could not make another key active: no CPU; that of member a can be made the active one"}},
+		}, []string{"warning finalizer_silent: our finalizer has not voted for 40 s, and the cluster could not make another key active: no CPU; " +
+			"the active key PUB_BLS_" + strings.Repeat("c", 20) + "... is that of member c, whose node is starting; this costs no slot, " +
+			"but the chain lacks our vote; that of member a can be made the active one"}},
 		{"it is restarted", func(_ *testing.T, w *world) {
 			for _, id := range []string{"a", "b", "c"} {
 				w.peer(id, func(p *health.Peer) { p.Report.Finality = health.Finality{Key: "PUB_BLS_x", Silent: 9} })
@@ -154,7 +155,7 @@ func TestAlarms(t *testing.T) {
 			c := w.state.Cluster
 			c.Maintenance = true
 			w.apply(t, fsm.SetCluster{Cluster: c})
-		}, []string{"warning weak_fence: member b fences by pausing", "info maintenance: maintenance is on"}},
+		}, []string{"warning weak_fence: member b fences by pausing", "warning maintenance: maintenance is on"}},
 		{"a vote taken", func(t *testing.T, w *world) {
 			yes := true
 			w.voteless = []string{"b", "c"}

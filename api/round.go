@@ -16,6 +16,9 @@ const (
 	month = 30 * day
 )
 
+// shownWindows bounds the windows in an answer: as many as the state stores. The own count may have more.
+const shownWindows = 32
+
 // round is the production round by this member's clock.
 func (v sight) round() Round {
 	r, _ := v.roundAndHours()
@@ -32,13 +35,16 @@ func (v sight) roundAndHours() (Round, []fsm.Hour) {
 	for _, p := range s.Cluster.Producers {
 		view.Producers = append(view.Producers, v.producer(p))
 	}
-	for _, w := range slices.Backward(r.Windows) {
-		view.Windows = append(view.Windows, Window{Producer: w.Producer, First: w.First, FirstAt: slotAt(w.First), Due: w.Due, Signed: w.Signed, Missed: w.Missed, Slots: w.Slots})
+	for _, w := range slices.Backward(v.windows()) {
 		view.Due, view.Signed, view.Missed = view.Due+w.Due, view.Signed+w.Signed, view.Missed+w.Missed
+		if view.Windows = append(view.Windows, v.window(w)); len(view.Windows) == shownWindows {
+			break
+		}
 	}
+	view.Uncounted = v.uncounted()
 	view.Now, view.Next = v.turns()
 	view.Current = v.current()
-	all := hours(r)
+	all := hours(r, v.ownWindows()...)
 	view.Day, view.Week, view.Month = v.total(all, day), v.total(all, week), v.total(all, month)
 	return view, all
 }
@@ -53,16 +59,19 @@ func (v sight) wholeRound() Round {
 }
 
 // producer is the standing of one of ours. The state knows where it is in the schedule: whether a member may sign for it is
-// in the lease.
+// in the lease. The last known schedule counts while no node can be asked.
 func (v sight) producer(name string) ProducerRound {
-	p, ok := v.state.Round.Producers[name]
+	r := v.state.Round
+	p, ok := r.Producers[name]
 	switch {
 	case !ok:
+		p.State = fsm.Unknown
+	case v.leader == "" && !v.held(): // nobody updates the state
 		p.State = fsm.Unknown
 	case p.State == fsm.ProducingNow && !v.held():
 		p.State = fsm.NotProducing
 	}
-	return ProducerRound{name, p.State, p.InSchedule}
+	return ProducerRound{name, p.State, slices.Contains(r.Schedule, name)}
 }
 
 // turns are the window that runs and our next one.
@@ -119,7 +128,7 @@ func (v sight) current() *Window {
 	first := v.slot().WindowFirst()
 	if !v.turn(first).Ours {
 		first -= chain.WindowSlots
-		counted := slices.ContainsFunc(v.state.Round.Windows, func(w fsm.Window) bool { return w.First == first })
+		counted := slices.ContainsFunc(v.windows(), func(w fsm.Window) bool { return w.First == first })
 		if counted || !v.turn(first).Ours {
 			return nil
 		}
@@ -155,19 +164,23 @@ func (v sight) total(hours []fsm.Hour, back time.Duration) (t Total) {
 }
 
 // hours are the totals by hour, oldest first. Members of an older version do not keep them: then, and for the hour in which
-// the last one was upgraded, the windows that are remembered know more.
-func hours(r fsm.Round) []fsm.Hour {
+// the last one was upgraded, the windows that are remembered know more. own are windows that the state lacks.
+func hours(r fsm.Round, own ...fsm.Window) []fsm.Hour {
 	by := map[int64]fsm.Hour{}
-	for _, w := range r.Windows {
-		at := time.UnixMilli(w.First.UnixMilli()).Truncate(time.Hour).UnixMilli()
-		h := by[at]
-		by[at] = fsm.Hour{At: at, Due: h.Due + w.Due, Signed: h.Signed + w.Signed, Missed: h.Missed + w.Missed}
+	add := func(windows []fsm.Window) {
+		for _, w := range windows {
+			at := time.UnixMilli(w.First.UnixMilli()).Truncate(time.Hour).UnixMilli()
+			h := by[at]
+			by[at] = fsm.Hour{At: at, Due: h.Due + w.Due, Signed: h.Signed + w.Signed, Missed: h.Missed + w.Missed}
+		}
 	}
+	add(r.Windows)
 	for _, h := range r.Hours {
 		if h.Due >= by[h.At].Due {
 			by[h.At] = h
 		}
 	}
+	add(own)
 	list := make([]fsm.Hour, 0, len(by))
 	for _, h := range by {
 		list = append(list, h)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -53,13 +54,16 @@ With --for it ends automatically, even across elections and restarts. Turning it
 			return a.change(cmd.Context(), http.MethodPost, "/cluster/maintenance", body, &v, func(w *printer) {
 				switch {
 				case v.Member == "" && v.On:
-					w.line("maintenance is on%s: production does not move automatically, not even when the holder dies", until(v.Until))
-				case v.Member == "":
-					w.line("maintenance is off")
+					w.line(clusterMaintenance, until(v.Until))
 				case v.On:
 					w.line("maintenance is on for %s%s: production does not move there automatically", v.Member, until(v.Until))
+				case v.Member == "":
+					w.line("maintenance is off for the cluster")
 				default:
 					w.line("maintenance is off for %s", v.Member)
+				}
+				if !v.On {
+					a.printRemaining(cmd.Context(), w)
 				}
 			})
 		},
@@ -79,15 +83,35 @@ func until(t string) string {
 	return " until " + moment(t)
 }
 
+const clusterMaintenance = "maintenance is on%s: automatic failover is OFF, even if the holder dies"
+
 func printMaintenance(w *printer, o api.Overview) {
 	if o.Maintenance {
-		w.line("maintenance is on%s: production does not move automatically, not even when the holder dies", until(o.Until))
+		w.line(clusterMaintenance, until(o.Until))
 	} else {
 		w.line("maintenance is off: production moves to a fit standby when the holder is lost")
 	}
 	for _, m := range o.Members {
 		if m.Maintenance {
 			w.line("%s is in maintenance%s: production does not move there automatically", m.ID, until(m.Until))
+		}
+	}
+}
+
+// printRemaining names the maintenance that is still on after one was ended.
+func (a *app) printRemaining(ctx context.Context, w *printer) {
+	var o api.Overview
+	if _, err := a.call(ctx, http.MethodGet, "/cluster", nil, &o); err != nil {
+		w.line("whether other maintenance remains is unknown (%v); see: roundtable maintenance", err)
+		return
+	}
+	if o.Maintenance {
+		w.line("the cluster is still in maintenance%s, so automatic failover is OFF; to end that: roundtable maintenance off",
+			until(o.Until))
+	}
+	for _, m := range o.Members {
+		if m.Maintenance {
+			w.line("%s is still in maintenance%s; to end that: roundtable maintenance off %[1]s", m.ID, until(m.Until))
 		}
 	}
 }

@@ -23,16 +23,43 @@ func printMembers(w *printer, list []api.Member, alerts []api.Alert) {
 		} else if !m.Fit && m.Alive && m.Reason != "" && !slices.ContainsFunc(alerts, func(a api.Alert) bool { return strings.Contains(a.Text, m.Reason) }) {
 			notes = append(notes, m.ID+" is not fit: "+m.Reason)
 		}
-		var lag any = m.Lag
-		if m.Head.Num == 0 {
-			lag = "-"
-		}
-		rows = append(rows, []any{memberID(m), role(m), nodeState(m), m.Head.Num, lag, m.Peers, fmt.Sprintf("%+d ms", m.ClockOffsetMs), fits})
+		head, lag, peers, clock := measures(m)
+		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits})
 	}
 	w.table([]string{"member", "role", "node", "head", "lag", "peers", "clock", "fit"}, rows)
 	for _, n := range notes {
 		w.para(red("").ink, "", n)
 	}
+}
+
+// measures returns a member's figures: "?" for what is unknown, and "-" for what a witness does not have.
+func measures(m api.Member) (head, lag, peers, clock any) {
+	head, lag, peers, clock = "?", "?", "?", "?"
+	if m.Alive {
+		clock = fmt.Sprintf("%+d ms", m.ClockOffsetMs)
+	}
+	switch {
+	case m.Role == api.RoleWitness:
+		head, lag, peers = "-", "-", "-"
+	case hasHead(m):
+		head, lag, peers = m.Head.Num, m.Lag, m.Peers
+	}
+	return head, lag, peers, clock
+}
+
+// hasHead reports whether a member's node is known to run and has answered.
+func hasHead(m api.Member) bool { return m.Alive && m.Node == "running" && m.Head.Num > 0 }
+
+// headLine describes a node's place on the chain.
+func headLine(m api.Member) string {
+	switch {
+	case hasHead(m):
+		return fmt.Sprintf("block %d, %s behind the best; irreversible up to %d; %s",
+			m.Head.Num, count(int(m.Lag), "slot"), m.LIB, count(m.Peers, "peer")) //nolint:gosec // a lag is small
+	case m.Head.Num > 0:
+		return fmt.Sprintf("unknown; last seen at block %d", m.Head.Num)
+	}
+	return "unknown"
 }
 
 // printHomes shows what the members run, and what an operator set on them.
@@ -79,9 +106,11 @@ func (a *app) printMember(w *printer, m api.Member) {
 	line("fit", fit(m))
 	if m.Role != api.RoleWitness {
 		line("node", nodeState(m))
-		line("head", fmt.Sprintf("block %d, %s behind the best; irreversible up to %d; %s", m.Head.Num, count(int(m.Lag), "slot"), m.LIB, count(m.Peers, "peer"))) //nolint:gosec // a lag is small
+		line("head", headLine(m))
 	}
-	line("clock", fmt.Sprintf("%+d ms", m.ClockOffsetMs))
+	if m.Alive {
+		line("clock", fmt.Sprintf("%+d ms", m.ClockOffsetMs))
+	}
 	line("set", settings(m))
 	line("vote", map[string]any{"voter": "yes", "nonvoter": yellow("no"), "none": yellow("no: it is not in the raft group")}[m.Suffrage])
 	line("version", m.Version)
@@ -127,7 +156,7 @@ func nodeState(m api.Member) any {
 		return red("waiting")
 	case m.Node == "failed":
 		return red(m.Node)
-	case m.Paused && m.Node == "running":
+	case m.Paused && hasHead(m):
 		return "paused"
 	}
 	return m.Node

@@ -17,7 +17,10 @@ func (a *app) roundCommand() *cobra.Command {
 	cmd := a.asks(&cobra.Command{
 		Use: "round", Short: "Show your producer's next window and misses by slot, hour and day", Args: only("show"),
 		Long: `Shows when our next window is and who signs now, what was missed, and our last windows slot by slot:
-# is a signed slot, ! a missed one, . one that is still to come or not known.`,
+# is a signed slot, ! a missed one, . one that is still to come or not known.
+
+A window is "not final" until it has been counted again on the irreversible chain. Without a quorum
+the member shows its "own count", or since when nothing was counted.`,
 		Example: "roundtable round\nroundtable round --hours\nroundtable round --hours --since 3d\nroundtable round --days",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if hours && days || from != "" && !hours && !days {
@@ -39,6 +42,10 @@ func (a *app) roundCommand() *cobra.Command {
 					printTotals(p, "day", "2006-01-02", w.from, r.Hours)
 				default:
 					printRound(p, r)
+					return
+				}
+				for _, u := range r.Uncounted {
+					p.line("%s", yellow(uncountedText(u)))
 				}
 			})
 		},
@@ -88,14 +95,57 @@ func ours(r api.Round, producer string) string {
 	return "ours"
 }
 
-// missedLine is what was missed lately, and in which hours where they are known.
+// missedLine is what was missed lately, and what was not counted.
 func missedLine(r api.Round) string {
+	since, gaps := "", ""
+	for _, u := range r.Uncounted {
+		switch {
+		case u.Until == "":
+			since = uncountedText(u)
+		case gaps == "" && withinDay(u.Until, r.WindowFirstAt):
+			gaps = "; " + uncountedText(u)
+		case withinDay(u.Until, r.WindowFirstAt):
+			gaps = strings.TrimSuffix(gaps, " and earlier") + " and earlier"
+		}
+	}
+	switch counted := countedText(r); {
+	case counted == "" && since == "" && gaps == "":
+		return "no window of ours has been counted yet"
+	case counted == "":
+		return strings.TrimPrefix(since+gaps, "; ")
+	case since != "":
+		return since + "; before that, " + counted + gaps
+	default:
+		return counted + gaps
+	}
+}
+
+// uncountedText describes a period that the totals leave out.
+func uncountedText(u api.Uncounted) string {
+	if u.Until == "" {
+		return "not counted since " + moment(u.Since)
+	}
+	return "not counted from " + moment(u.Since) + " to " + moment(u.Until)
+}
+
+// withinDay reports whether a time is less than a day before another.
+func withinDay(then, now string) bool {
+	a, err := time.Parse(time.RFC3339, then)
+	b, err2 := time.Parse(time.RFC3339, now)
+	return err != nil || err2 != nil || b.Sub(a) < 24*time.Hour
+}
+
+// countedText is the total of the last day, or of the last windows; "" if none was counted.
+func countedText(r api.Round) string {
 	total, when := r.Day, "in the last 24 h"
 	if total.Due == 0 {
 		total, when = api.Total{Due: r.Due, Missed: r.Missed}, fmt.Sprintf("in the last %s", count(len(r.Windows), "window"))
 	}
 	if total.Due == 0 {
-		return "no window of ours has ended yet"
+		return ""
+	}
+	if len(r.Windows) > 0 && r.Windows[0].CountedBy != "" {
+		when += ", by " + r.Windows[0].CountedBy + "'s own count"
 	}
 	return totalText(total) + " " + when
 }
@@ -117,18 +167,26 @@ func printRound(w *printer, r api.Round) {
 		w.para("", "signer    ", outside(r.Yielded))
 	}
 	ink := ""
-	if r.Day.Missed > 0 {
+	switch {
+	case r.Day.Missed > 0:
 		ink = red("").ink
+	case len(r.Uncounted) > 0 && withinDay(r.Uncounted[0].Until, r.WindowFirstAt):
+		ink = yellow("").ink
 	}
 	w.para(ink, "missed    ", missedLine(r)+missedHours(r.Hours))
 	if r.Week.Due > r.Day.Due {
 		w.para("", "          ", totalText(r.Week)+" in 7 days, "+totalText(r.Month)+" in 30 days")
 	}
+	for _, u := range r.Uncounted {
+		if !withinDay(u.Until, r.WindowFirstAt) {
+			w.para("", "          ", uncountedText(u))
+		}
+	}
 	if len(r.Schedule) > 0 {
 		w.para("", "schedule  ", fmt.Sprintf("version %d: %s", r.Version, strings.Join(r.Schedule, ", ")))
 	}
 	for _, p := range r.Producers {
-		if len(r.Schedule) > 0 && !p.InSchedule {
+		if len(r.Schedule) > 0 && !slices.Contains(r.Schedule, p.Producer) {
 			w.para(yellow("").ink, "          ", p.Producer+" is not in the schedule")
 		}
 	}
@@ -139,7 +197,7 @@ func printRound(w *printer, r api.Round) {
 		list = append([]api.Window{*r.Current}, list...)
 	}
 	for _, x := range list[:min(len(list), shownWindows)] {
-		rows = append(rows, []any{moment(x.FirstAt), x.Producer, slotsText(x), fmt.Sprintf("%d of %d", x.Signed, x.Due), missedInk(x.Missed)})
+		rows = append(rows, []any{moment(x.FirstAt), x.Producer, slotsText(x), signedText(x), missedInk(x.Missed)})
 	}
 	w.table([]string{"our window", "producer", "slots", "signed", "missed"}, rows)
 }
@@ -160,6 +218,20 @@ func missedHours(hours []api.Total) string {
 		list = append(list[:shown], "...")
 	}
 	return " (from " + strings.Join(list, ", ") + ")"
+}
+
+// signedText is a window's result, and how far it can be relied on.
+func signedText(x api.Window) string {
+	text := fmt.Sprintf("%d of %d", x.Signed, x.Due)
+	switch {
+	case x.Signed+x.Missed == 0: // a current window of which no slot is known
+		return fmt.Sprintf("? of %d", x.Due)
+	case x.CountedBy != "":
+		return text + " (own count)"
+	case x.Provisional:
+		return text + " (not final)"
+	}
+	return text
 }
 
 // slotsText draws a window, slot by slot.
@@ -198,7 +270,7 @@ func printTotals(w *printer, unit, layout string, from time.Time, hours []api.To
 		last.Due, last.Signed, last.Missed = last.Due+t.Due, last.Signed+t.Signed, last.Missed+t.Missed
 	}
 	if len(list) == 0 {
-		w.line("no window of ours ended in that time")
+		w.line("no window of ours was counted in that time")
 		return
 	}
 	rows := [][]any{}

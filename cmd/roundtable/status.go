@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -66,18 +67,27 @@ With --output json it prints the alerts: code, severity, member, since, text, hi
 func printStatus(w *printer, o api.Overview, alerts []api.Alert) {
 	printAlerts(w, alerts)
 	w.line("")
-	w.para("", "signer    ", signer(o.Lease, o.At))
+	w.para("", "signer    ", signerLine(o))
 	w.para("", "round     ", roundLine(o.Round))
 	w.para("", "missed    ", missedLine(o.Round))
+	printSigning(w, o)
 	for _, b := range o.Backups {
 		w.para("", "backup    ", standingLine(b))
 	}
 	for _, op := range o.Operations {
 		w.para("33", "running   ", operationLine(op))
 	}
-	w.para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", dash(o.Cluster), dash(strings.Join(o.Producers, ", ")), dash(o.Leader), dash(o.Member), clockUTC(o.At)))
+	w.para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", dash(o.Cluster), dash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), dash(o.Member), clockUTC(o.At)))
 	w.line("")
 	printMembers(w, o.Members, alerts)
+}
+
+// signerLine is signer, except that a member without a leader cannot know what has happened since the last lease it saw.
+func signerLine(o api.Overview) string {
+	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
+		return "unknown without a quorum; " + l.Holder + " had the lease until " + clockUTC(l.LastAt)
+	}
+	return signer(o.Lease, o.At)
 }
 
 // signer is who may sign, and for how long it has; why nobody may is in the alerts.

@@ -42,12 +42,14 @@ func (a *app) watch(ctx context.Context) error {
 		a.out.width = columns(a.stdout) // it may have been resized
 		page := &strings.Builder{}
 		w := &printer{Writer: page, colour: a.out.colour, width: a.out.width}
-		if err != nil {
-			w.para(red("").ink, "!   ", fmt.Sprintf("this is %s old: %v", age(a.now().Sub(seen)), err))
+		alerts := a.alerts(*last)
+		if err != nil { // as an alert, so that the old answer does not say "ok"
+			stale := api.Alert{Severity: api.Critical, Text: fmt.Sprintf("this is %s old: %v", age(a.now().Sub(seen)), err)}
+			alerts = append([]api.Alert{stale}, alerts...)
 		} else if said != "" {
 			w.para(yellow("").ink, "", said)
 		}
-		printStatus(w, *last, a.alerts(*last))
+		printStatus(w, *last, alerts)
 		if a.out.width > 0 {
 			fmt.Fprint(a.out, "\x1b[H\x1b[2J") // to the top of an empty screen
 		}

@@ -44,6 +44,14 @@ groups:
           summary: '{{ $labels.cluster }} missed slots'
           description: '{{ $value | printf "%.0f" }} slots were missed in 10 minutes. A failover usually costs 4 or 5. roundtable history shows what happened.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-slotsmissed
+      - alert: SlotsNotCounted
+        expr: min by (cluster) (roundtable_slots_uncounted_seconds) > 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: 'Nobody counts the slots of {{ $labels.cluster }}'
+          description: 'No member has counted them for {{ $value | humanizeDuration }}, so the number of missed slots is unknown. roundtable status shows whether the quorum or the nodes are lost.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-slotsnotcounted
       - alert: LeaseFlapping
         expr: max by (cluster) (sum by (cluster, instance) (increase(roundtable_lease_changes_total{kind=~"grant|transfer"}[10m]))) > 6.5
         labels: {severity: warning}
@@ -59,6 +67,13 @@ groups:
           summary: '{{ $labels.cluster }} has no fit standby'
           description: 'If the holder fails now, production stops. roundtable status has the reason for each standby.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nofitstandby
+      - alert: FailoverOff
+        expr: max by (cluster) (roundtable_failover_off or roundtable_maintenance) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: 'Automatic failover of {{ $labels.cluster }} is OFF'
+          description: 'The cluster is in maintenance, or every standby is excluded. If the holder fails, production stops until you act. roundtable status names the setting.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-failoveroff
       - alert: MaintenanceForgotten
         expr: max by (cluster) (roundtable_maintenance) == 1 or max by (cluster, id) (roundtable_member_maintenance) == 1
         for: 2h
@@ -238,6 +253,14 @@ groups:
           summary: 'The members of {{ $labels.cluster }} run different versions'
           description: 'Their nodeos or Roundtable versions have differed for over a day: an upgrade is incomplete, or a member was rolled back. roundtable members lists the versions.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-versionsdiffer
+      - alert: ConfigurationInvalid
+        expr: min by (cluster, id) (roundtable_member_config_ok) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The configuration of {{ $labels.id }} of {{ $labels.cluster }} is invalid'
+          description: 'The member keeps its previous configuration, but may not come back after a restart. roundtable status and roundtable config check name the problem.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-configurationinvalid
       - alert: ConfigurationWaits
         expr: max by (cluster, id) (roundtable_member_config_waits) == 1
         for: 1h

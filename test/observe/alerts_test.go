@@ -21,25 +21,26 @@ import (
 
 // undrilled are the alerts that no drill can cause, with the reason; TestAlertRules covers them.
 var undrilled = map[string]string{
-	"StateDatabaseFull":  "simnodeos has no state",
-	"DiskFull":           "it takes five minutes",
-	"FinalityStands":     "it takes three minutes",
-	"CertificateExpires": "certificates last for months",
-	"OperationFailed":    "the members here have one version and one configuration",
-	"OperationLong":      "it takes an hour",
-	"VersionsDiffer":     "the same nodeos everywhere",
-	"ConfigurationWaits": "nothing is changed here",
-	"VerifyOld":          "it takes two weeks",
-	"PlanMissed":         "it takes an hour",
-	"CatalogueFull":      "it takes hundreds of backups",
+	"StateDatabaseFull":    "simnodeos has no state",
+	"DiskFull":             "it takes five minutes",
+	"FinalityStands":       "it takes three minutes",
+	"CertificateExpires":   "certificates last for months",
+	"OperationFailed":      "the members here have one version and one configuration",
+	"OperationLong":        "it takes an hour",
+	"VersionsDiffer":       "the same nodeos everywhere",
+	"ConfigurationWaits":   "nothing is changed here",
+	"ConfigurationInvalid": "nothing is changed here",
+	"VerifyOld":            "it takes two weeks",
+	"PlanMissed":           "it takes an hour",
+	"CatalogueFull":        "it takes hundreds of backups",
 }
 
 // The alerts that each drill causes; any other alert is a failure, unless the drill itself allows it.
 var (
-	nuisances = []string{"GateRefusals", "GateSlow", "MaintenanceForgotten", "LeaseFlapping", "LeaderFlapping", "UnknownNodeosLines", "APIRefusals", "BackupFailed", "BackupDamaged", "BackupOld"}
+	nuisances = []string{"GateRefusals", "GateSlow", "FailoverOff", "MaintenanceForgotten", "LeaseFlapping", "LeaderFlapping", "UnknownNodeosLines", "APIRefusals", "BackupFailed", "BackupDamaged", "BackupOld"}
 	oneDown   = []string{"ManagerCrashLoop", "ScrapeDown", "MemberDown", "NoQuorumMargin"}
 	noStandby = []string{"NoFitStandby"}
-	twoDown   = []string{"NoLeader", "NobodySigns"}
+	twoDown   = []string{"NoLeader", "NobodySigns", "SlotsNotCounted"}
 	twoBack   = []string{"SlotsMissed"}
 	nodeOff   = []string{"NodeCrashLoop", "NodeDown"}
 	nodeStuck = []string{"NodeBehind"}

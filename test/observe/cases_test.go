@@ -316,8 +316,24 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
-		name: "maintenance of the cluster", step: "1m", quiet: "1h55m", end: "2h20m", fires: []string{"MaintenanceForgotten/warning"},
-		turn: func(s series) { s.each("roundtable_maintenance", "", "0x11 1"+forever) },
+		name: "maintenance of the cluster", step: "1m", quiet: "10m", end: "2h20m",
+		fires: []string{"FailoverOff/warning", "MaintenanceForgotten/warning"},
+		turn:  func(s series) { s.each("roundtable_maintenance", "", "0x11 1"+forever) }, // older members have only this
+	},
+	{
+		name: "failover is switched off", quiet: "55s", end: "1m", fires: []string{"FailoverOff/warning"},
+		turn: func(s series) { s.each("roundtable_failover_off", "", "0x11 1"+forever) },
+	},
+	{
+		name: "an invalid configuration", step: "1m", quiet: "10m", end: "5h", fires: []string{"ConfigurationInvalid/warning"},
+		turn: func(s series) { s.each("roundtable_member_config_ok", `id="m3"`, "1x11 0"+forever) },
+	},
+	{
+		name: "first one member cannot count, then none", quiet: "2m", end: "4m", fires: []string{"SlotsNotCounted/warning"},
+		turn: func(s series) {
+			s.each("roundtable_slots_uncounted_seconds", "", "0x30 12+5"+forever)
+			s.one("m1", "roundtable_slots_uncounted_seconds", "", "12+5"+forever)
+		},
 	},
 	{
 		name: "maintenance of a member", step: "1m", quiet: "1h55m", end: "2h20m", fires: []string{"MaintenanceForgotten/warning"},

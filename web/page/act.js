@@ -4,6 +4,7 @@ import {ask, change} from './ask.js'
 import {producers, signs} from './verdict.js'
 
 let role = ''
+let asked = 0 // counts the questions, so that a late result of an earlier one is ignored
 
 export const mayAct = () => role === 'operate' || role === 'admin'
 export const setRole = r => { role = r ?? '' }
@@ -11,7 +12,8 @@ export const busy = () => $('dialog').open
 
 // question opens the dialog; act does the work when it is confirmed, and returns what came of it.
 function question(text, consequence, button, act, choices = []) {
-  const dialog = $('dialog'), yes = $('yes')
+  const dialog = $('dialog'), yes = $('yes'), mine = ++asked
+  const say = outcome => { if (mine === asked) put($('outcome'), outcome) }
   put($('question'), text)
   put($('consequence'), consequence)
   put($('outcome'), '')
@@ -25,10 +27,11 @@ function question(text, consequence, button, act, choices = []) {
     put($('no'), 'Close')
     put($('outcome'), 'Asked the cluster ...')
     try {
-      put($('outcome'), await act(text => put($('outcome'), text)))
+      say(await act(say))
     } catch (refusal) {
-      put($('outcome'), `Not done: ${refusal.message}${refusal.hint ? `. ${refusal.hint}` : ''}`)
+      say(`Not done: ${refusal.message}${refusal.hint ? `. ${refusal.hint}` : ''}`)
     }
+    if (mine !== asked) return
     yes.hidden = true
     $('no').focus()
   }
@@ -90,12 +93,27 @@ export function askMaintenance(o) {
     })
     return
   }
-  const [where, member] = choice('For', [['', `the whole cluster ${o.cluster}`], ...o.members.filter(m => m.role !== 'witness').map(m => [m.id, m.id])])
+  const cluster = '*' // no member has this ID
+  const members = o.members.filter(m => m.role !== 'witness').map(m => [m.id, m.id])
+  const [where, member] = choice('For', [['', 'choose ...'], ...members, [cluster, `the whole cluster ${o.cluster}`]])
   const [how, length] = choice('How long', Object.entries(spans))
-  question(`Switch maintenance on?`, 'Production does not move there automatically, not even when the member that signs is lost. A handoff still works.', 'Switch on', async () => {
-    const body = {on: true, member: member.value}
+  const consequence = () => {
+    if (!member.value) return 'Choose a member, or the whole cluster. For the whole cluster, automatic failover will be OFF.'
+    const other = o.members.some(m => m.role === 'standby' && m.id !== member.value && !m.nofailover)
+    if (member.value !== cluster && (other || member.value === signs(o))) {
+      return `Production will not move to ${member.value} automatically. A handoff still works.`
+    }
+    return 'Automatic failover will be OFF: if the member that signs is lost, production stops until you act.'
+  }
+  question('Switch maintenance on?', consequence(), 'Switch on', async () => {
+    const body = {on: true, member: member.value === cluster ? '' : member.value}
     if (length.value) body.for = length.value
     await change('POST', 'cluster/maintenance', body)
-    return `Maintenance is on for ${member.value || 'the whole cluster'} ${spans[length.value]}.`
+    return `Maintenance is on for ${body.member || 'the whole cluster'} ${spans[length.value]}.`
   }, [where, how])
+  member.onchange = () => {
+    put($('consequence'), consequence())
+    $('yes').disabled = !member.value
+  }
+  member.onchange()
 }

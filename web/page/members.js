@@ -69,8 +69,11 @@ export function show(o) {
   put($('backups'), backups(o.backups))
 }
 
+// A node that does not run has no head and no peers to show.
+const answers = m => m.node === 'running' && m.head.num > 0
+
 const measures = m => ({
-  head: count(m.head.num), behind: m.head.num ? count(m.lag) : '–', peers: m.peers,
+  ...answers(m) ? {head: count(m.head.num), behind: count(m.lag), peers: m.peers} : {head: '?', behind: '?', peers: '?'},
   clock: `${m.clock_offset_ms < 0 ? '−' : '+'}${Math.abs(m.clock_offset_ms)} ms`, nodeos: m.node_version || m.home?.runs_tag || '–'
 })
 
@@ -98,7 +101,7 @@ function build() {
 }
 
 function backups(list = []) {
-  if (!list.length) return 'No backups are configured.'
+  if (!list.length) return 'No backups yet.'
   return 'Backups: ' + list.map(b => {
     const made = b.age_seconds < 0 ? 'none yet' : `${age(b.age_seconds * 1000)} ago`
     const verified = b.verified ? `, verified ${age(now() - Date.parse(b.verified))} ago` : ''

@@ -38,7 +38,7 @@ export function judge(o, silent, why) {
   const alerts = o.alerts ?? []
   const worst = alerts.find(a => a.severity === 'critical') ?? alerts.find(a => a.severity === 'warning')
   const round = o.round
-  const absent = round.schedule.length > 0 && round.producers.length > 0 && !round.producers.some(p => p.in_schedule)
+  const absent = round.schedule.length > 0 && round.producers.length > 0 && !round.producers.some(p => round.schedule.includes(p.producer))
   if (!worst && !signer) return {tone: 'critical', headline: 'No member may sign.', detail: sentence(o.lease.reason), title: `▲ no member may sign · ${who}`, rest: alerts}
   const turn = soon(round)
   if (worst) {
@@ -57,6 +57,9 @@ export function judge(o, silent, why) {
 export function soon(round) {
   const {now: turn, next, current} = round
   if (turn?.ours) {
+    if (turn.slot > 6 && !/[sm]/.test(current?.slots ?? '')) {
+      return {label: 'signed', short: '?/12', text: 'Our window runs, but this member sees none of its blocks.', big: '?/12', ours: true}
+    }
     const signed = current ? (current.slots ?? '').split('s').length - 1 : 0
     return {label: 'signed', short: `${signed}/12`, text: `Our window runs: ${signed} of 12 signed so far.`, big: `${signed}/12`, ours: true}
   }
