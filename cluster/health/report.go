@@ -14,7 +14,7 @@ import (
 	"roundtable/chain"
 )
 
-// Report is a member's report about itself. It travels in UDP packets, so its encoding must stay below about 1,200 bytes.
+// Report is a member's report about itself. It travels in UDP packets, so it must stay small: see Shortened.
 type Report struct {
 	Member      string      `json:"m"`
 	Incarnation string      `json:"i"`

@@ -1,0 +1,30 @@
+package health
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// maxEncoded is the size of a report that fits into one UDP packet with gossip's own fields and encryption. Some
+// networks drop fragments, and a member whose reports are lost counts as dead just when it has much to tell.
+const maxEncoded = 1200
+
+// Shortened returns the report with its explanations cut as far as needed to fit into one packet. No explanation is
+// removed altogether, and no other field changes.
+func (r Report) Shortened() Report {
+	texts := []*string{
+		&r.Reason, &r.Sealed, &r.Withheld, &r.Unsure, &r.Finality.Trouble, &r.Finality.Problem, &r.Signing.Problem,
+		&r.Signing.Refusal.Detail,
+	}
+	for _, limit := range []int{240, 160, 120, 80, 40} {
+		if encoded, err := json.Marshal(r); err != nil || len(encoded) <= maxEncoded {
+			break
+		}
+		for _, text := range texts {
+			if len(*text) > limit {
+				*text = strings.ToValidUTF8((*text)[:limit-3], "") + "..."
+			}
+		}
+	}
+	return r
+}
