@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -47,6 +48,9 @@ type Node struct {
 
 // Main runs the double as a process and returns its exit code.
 func Main(args []string) int {
+	if name := os.Getenv(helperName); name != "" {
+		return runHelper(name)
+	}
 	opts, argErr := parseArgs(builtIn(args))
 	Version = cmp.Or(opts.get("sim-version"), Version)
 	c, err := clockOf(opts)
@@ -82,6 +86,12 @@ func (n *Node) run(argErr error) int {
 			return 0
 		}
 		argErr = o.readConfig()
+	}
+	if argErr == nil {
+		var helper io.Closer
+		if helper, argErr = forkHelper(monitor); argErr == nil {
+			defer helper.Close()
+		}
 	}
 	if argErr == nil {
 		argErr = o.check()
