@@ -362,7 +362,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 func (m *manager) openAPI(listener net.Listener) (stopping func(), err error) {
 	conf := api.Config{
 		Self: m.cfg.Manager.ID, Version: m.opts.Version, Cluster: m.cluster, Control: m.control, Operations: m.operations, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
-		Client: m.client(), Sandbox: m.cfg.Sandbox, Overlay: nodeupdate.CheckOverlay, Notified: m.announcer.Counts, Public: m.publicMetrics,
+		Client: m.client(), Sandbox: m.cfg.Sandbox, Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""), Notified: m.announcer.Counts, Public: m.publicMetrics,
 		MinSlots: func(h time.Duration) int {
 			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
 		},
