@@ -135,7 +135,7 @@ func TestBadRollingInput(t *testing.T) {
 		{"/cluster/upgrade", `{"tag":"v1","row":{"code":"a","rows":1}}`, `unknown field "rows"`, ""},
 		{"/cluster/upgrade", `{"tag":"v1","feature":"` + strings.Repeat("x", 600) + `"}`, "600 bytes", "short"},
 		{"/cluster/upgrade", `{"tag":"v1","feature":"a\nb"}`, "control characters", "short"},
-		{"/cluster/upgrade", `{"tag":"v1","hard_fork":true,"at_block":5,"snapshot":true}`, `no "snapshot"`, "before"},
+		{"/cluster/upgrade", `{"tag":"v1","hard_fork":true,"at_block":5,"snapshot":true}`, `no "snapshot"`, "by itself"},
 		{"/cluster/upgrade", `{"tag":"v1","members":["b","zz"]}`, "no such member", "roundtable members"},
 		{"/cluster/upgrade", `{"tag":"v1","members":["b","b"]}`, `"b" is named twice`, "once"},
 		{"/cluster/upgrade", `{"tag":"v1","members":"b"}`, `"members" must be a list, not a string`, ""},
