@@ -105,7 +105,7 @@ printf '  %s\n' '--chain-state-db-size-mb arg (=1024)  size' '--p2p-listen-endpo
 
 func newMachine(t *testing.T, config string, args ...string) *machine {
 	t.Helper()
-	m := &machine{t: t, dir: resolved(t.TempDir()), answers: map[string]string{"systemctl show": "MainPID=41\n"}}
+	m := &machine{t: t, dir: resolved(t.TempDir()), answers: map[string]string{"systemctl show --property=MainPID": "MainPID=41\n"}}
 	for i := range m.keys {
 		key, err := k1.Generate(rand.Reader)
 		if err != nil {

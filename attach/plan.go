@@ -136,7 +136,7 @@ func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	who, err := owner(n, box, o.StartCommand, o.StopCommand)
+	who, err := s.owner(ctx, n, box, o)
 	if err != nil {
 		return nil, err
 	}
@@ -151,10 +151,11 @@ func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
 		func() error { return p.checkProgram(ctx) },
 		func() error { return p.convert(ctx, where) },
 		func() error { return p.addresses(ctx, box) },
-		p.checkTemplate,
+		func() error { return p.checkTemplate(o.Home) },
 		func() error { return p.decide(o) },
 		func() error { return p.signer(ctx, o.KeyFile) },
 		func() error { return p.planService(ctx, s, o, where) },
+		func() error { return s.checkLasting(ctx, who.Unit, p.unit.writes) },
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -208,10 +209,10 @@ func (p *Plan) convert(ctx context.Context, where places) error {
 }
 
 // checkTemplate refuses what the manager would refuse later, when the old node has stopped.
-func (p *Plan) checkTemplate() error {
+func (p *Plan) checkTemplate(home string) error {
 	built, err := node.Build(node.Settings{
 		Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P,
-		Producers: []string{"any"}, Keys: []string{"any"}, Socket: "/gate.sock",
+		Producers: []string{"any"}, Keys: []string{"any"}, Socket: filepath.Join(home, "gate.sock"),
 	})
 	var c *node.ConfigError
 	if errors.As(err, &c) {

@@ -24,7 +24,10 @@ func (m *machine) golden() string {
 		text = strings.ReplaceAll(text, p.HTTP, "127.0.0.1:FREE")
 	}
 	// These depend on where the temporary folder is.
-	return m.symbolic(strings.NewReplacer("PrivateTmp=no\n", "", "ProtectHome=read-only\n", "").Replace(text))
+	for _, lines := range []string{"PrivateTmp=no\nReadWritePaths=/tmp /var/tmp\n", "ProtectHome=read-only\n"} {
+		text = strings.Replace(text, lines, "", 1)
+	}
+	return m.symbolic(text)
 }
 
 func testdata(t *testing.T, name string) string {

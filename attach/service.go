@@ -111,12 +111,12 @@ func (v service) sandbox() (all []directive) {
 			return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
 		})
 	}
-	if uses("/tmp", "/var/tmp") {
-		all = append(all, directive{"PrivateTmp", "no"})
-	}
 	writable := v.writable()
 	if slices.Contains(writable, "/") {
-		return append(all, directive{"ProtectSystem", "no"}, directive{"ProtectHome", "no"})
+		return []directive{{"ProtectSystem", "no"}, {"ProtectHome", "no"}, {"PrivateTmp", "no"}}
+	}
+	if uses("/tmp", "/var/tmp") { // the shared ones are read-only, and the manager needs temporary files too
+		all = append(all, directive{"PrivateTmp", "no"}, directive{"ReadWritePaths", "/tmp /var/tmp"})
 	}
 	switch {
 	case slices.ContainsFunc(writable, func(dir string) bool { return slices.Contains(homes, dir) }):
@@ -237,6 +237,30 @@ func behindForeign(path string) bool {
 		}
 	}
 	return false
+}
+
+// checkLasting refuses folders that systemd deletes when the old unit stops.
+func (s *System) checkLasting(ctx context.Context, unit string, dirs []string) error {
+	if unit == "" {
+		return nil
+	}
+	out, _ := s.Run(ctx, "systemctl", "show", "--property=RuntimeDirectory,RuntimeDirectoryPreserve", unit)
+	var runtime []string
+	for line := range strings.Lines(out) {
+		if names, found := strings.CutPrefix(line, "RuntimeDirectory="); found && !strings.Contains(out, "Preserve=yes") {
+			runtime = strings.Fields(names)
+		}
+	}
+	for _, dir := range dirs {
+		inRuntime := func(name string) bool { return within(resolved(dir), filepath.Join("/run", name)) }
+		switch gone := fmt.Sprintf("systemd deletes %s when %s stops, but nodeos uses it", dir, unit); {
+		case slices.ContainsFunc(runtime, inRuntime):
+			return &Problem{gone, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; that needs no restart"}
+		case strings.Contains(dir, "/systemd-private-"):
+			return &Problem{gone, "the unit has PrivateTmp=yes: give nodeos a path outside /tmp first"}
+		}
+	}
+	return nil
 }
 
 // checkUser refuses a user or a group that systemd could not start the service with.

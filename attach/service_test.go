@@ -59,7 +59,7 @@ func TestRenamesStayOnOneMount(t *testing.T) {
 		m.unitHas("ReadWritePaths=-DIR/data\n", "ReadWritePaths=-DIR/old\n", "-old.mount")
 	}
 	m := newMachine(t, producerINI+"blocks-archive-dir = /nonexistent/archive\n")
-	m.unitHas("ProtectSystem=no", "!ReadWritePaths")
+	m.unitHas("ProtectSystem=no", "!ReadWritePaths=-")
 	m.says("file system is not read-only")
 }
 
@@ -82,8 +82,8 @@ func TestStateInMemorySurvivesStopsAndReboots(t *testing.T) {
 func TestHiddenFoldersAreOpened(t *testing.T) {
 	for path, want := range map[string]string{
 		"/home/bp/eosio-wallet/keosd.sock": "ProtectHome=read-only", "/root/bin/nodeos": "ProtectHome=read-only",
-		"/run/user/1000/keosd.sock": "ProtectHome=read-only", "/tmp/keosd.sock": "PrivateTmp=no", "/var/tmp/abi.json": "PrivateTmp=no",
-		"/homework/nodeos": "",
+		"/run/user/1000/keosd.sock": "ProtectHome=read-only", "/homework/nodeos": "",
+		"/tmp/keosd.sock": "PrivateTmp=no ReadWritePaths=/tmp /var/tmp", "/var/tmp/abi.json": "PrivateTmp=no ReadWritePaths=/tmp /var/tmp",
 	} {
 		var got []string
 		for _, d := range (service{home: standardHome, reads: []string{path}}).sandbox() {
@@ -97,6 +97,24 @@ func TestHiddenFoldersAreOpened(t *testing.T) {
 		"trace-rpc-abi = eosio=/var/tmp/eosio.abi\n")
 	m.passKeyFile()
 	m.contains(strings.Join(m.plan().unit.reads, " "), "/home/bp/keosd.sock", "/var/tmp/eosio.abi", "DIR/bin/nodeos")
+}
+
+// TestFoldersThatEndWithTheOldUnit: systemd deletes them when that unit stops, just before the new node needs them.
+func TestFoldersThatEndWithTheOldUnit(t *testing.T) {
+	const show = "systemctl show --property=RuntimeDirectory"
+	m := newMachine(t, producerINI+"unix-socket-path = /run/nodeos-test/api.sock\n")
+	m.answers[show] = "RuntimeDirectory=other nodeos-test\nRuntimeDirectoryPreserve=no\n"
+	m.refuses("/run/nodeos-test", "RuntimeDirectoryPreserve=yes")
+	m.answers[show] = "RuntimeDirectory=other nodeos-test\nRuntimeDirectoryPreserve=yes\n"
+	m.unitHas("ReadWritePaths=-/run/nodeos-test\n")
+	m.configure(producerINI + "state-dir = /tmp/systemd-private-0f-nodeos.service-x/tmp/state\n")
+	m.refuses("PrivateTmp")
+}
+
+func TestHomeMustSuitTheGate(t *testing.T) {
+	m := newMachine(t, producerINI)
+	m.options.Home = "/" + strings.Repeat("x", node.MaxSocketPath)
+	m.refuses("unix socket")
 }
 
 func TestUserMustExist(t *testing.T) {
@@ -178,7 +196,7 @@ func TestTuningIsKeptOrNamed(t *testing.T) {
 	m.write("proc/41/numa_maps", "55d0 bind:1 file=/usr/bin/nodeos\n")
 	m.write("proc/41/environ", "MALLOC_ARENA_MAX=hush\x00LD_PRELOAD=lib/je.so\x00AWS_TOKEN=hush\x00HOME=/home/bp\x00")
 	m.write("sys/fs/cgroup/system.slice/nodeos.service/memory.max", "64000000000\n")
-	m.answers["systemctl show"] += "ExecStartPre={ path=/bin/mount ; argv[]=hush }\nExecStop=\n"
+	m.answers["systemctl show --property=ExecStartPre"] = "ExecStartPre={ path=/bin/mount ; argv[]=hush }\nExecStop=\n"
 	m.logs("")
 	named := []string{
 		"CPU affinity 2-3", "nice value -5", "stack size, 65536000", "address space, 9000000", "NUMA policy bind:1", "policy fifo",
