@@ -27,6 +27,8 @@ type votes struct {
 
 	mu   sync.Mutex
 	keys map[string]voted // never changed, only replaced
+
+	atStart map[string]voted // keys when the node was last started
 }
 
 // voted is what is known of a key.
@@ -149,13 +151,22 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// unread notes that nodeos did not find the record of these keys, of which there is one.
+// starting is called before each start of the node.
+func (v *votes) starting() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.atStart = v.keys
+}
+
+// unread notes that nodeos did not find the record of these keys, of which there was one when it started. A key that has first
+// voted since then does not count: nodeos' message may be handled late.
 func (v *votes) unread(keys []string) (known bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	next := maps.Clone(v.keys)
 	for _, key := range keys {
-		if old, ok := next[key]; ok && !old.Allow {
+		_, before := v.atStart[key]
+		if old, ok := next[key]; ok && before && !old.Allow {
 			known, old.Unread = true, true
 			next[key] = old
 		}
@@ -200,6 +211,7 @@ func (u *Updater) checkVotes(keys []string) error {
 	reason, _ := u.votes.lost(layout, keys)
 	if reason == "" {
 		u.votesLost = ""
+		defer u.votes.starting()
 		if err := u.votes.note(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // which nodeos refuses, too
 			return err
 		}

@@ -195,6 +195,9 @@ func TestNodeosFindsNoRecord(t *testing.T) {
 	r.Up()
 	<-r.home.unrecorded // a new key
 	r.votes(key)
+	if known, err := r.home.votes.unread([]string{key}); known || err != nil {
+		t.Errorf("nodeos' message about a new key counts when it is handled after the first vote: %v", err)
+	}
 	r.Pipeline.Line("stderr", []byte("info  2026-11-21T01:30:12.958 nodeos    finalizer.cpp:320             load_finalizer_safet ] finalizer safety persistence file /x does not exist (which is expected on the first use of a BLS finalizer key)"))
 	if len(r.home.unrecorded) > 0 {
 		t.Error("a forged line is believed")
