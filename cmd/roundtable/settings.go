@@ -23,7 +23,7 @@ func (a *app) configCommand() *cobra.Command {
 		Long: `Settings that all members share. A member's own settings are in its config.toml.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.configGetCommand(), a.configSetCommand())
+	cmd.AddCommand(a.configGetCommand(), a.configSetCommand(), a.configCheckCommand())
 	return cmd
 }
 
