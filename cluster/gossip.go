@@ -226,7 +226,7 @@ func (g *gossip) sendBeat() {
 	now := g.cfg.Now()
 	g.mu.Lock()
 	if g.report != nil {
-		r := *g.report
+		r := g.report.Shortened()
 		r.At = now.UnixMilli() // peers compare their clocks with this
 		b.Report, g.report = &r, nil
 	}
