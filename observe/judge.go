@@ -50,7 +50,7 @@ func (w *Watcher) judge(v *node.View, now time.Time) []api.Alert {
 	} else if paused && len(inSchedule) > 0 {
 		say(api.Info, "production_paused", "", "its production is paused: another node signs for %s", strings.Join(inSchedule, ", "))
 	}
-	if v.ScheduleKnown && len(inSchedule) < len(w.cfg.Producers) {
+	if v.ScheduleKnown && lag <= headOld && len(inSchedule) < len(w.cfg.Producers) { // an old head has an old schedule
 		absent := slices.DeleteFunc(slices.Clone(w.cfg.Producers), func(p string) bool { return slices.Contains(schedule, p) })
 		say(api.Warning, "not_scheduled", "has it enough votes, and is it registered with a key?", "%s is not in the schedule", strings.Join(absent, ", "))
 	}

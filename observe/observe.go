@@ -218,7 +218,9 @@ func (w *Watcher) Metrics() api.ObservedNode {
 		n.DB = &api.LocalDB{Size: s.DB.Size, Used: s.DB.Used, Free: s.DB.Free, Reclaimable: s.DB.Reclaimable}
 	}
 	if len(w.cfg.Producers) > 0 {
-		n.Account = &api.Total{Due: s.Round.Due, Signed: s.Round.Signed, Missed: s.Round.Missed}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		n.Account = new(w.counted.counters)
 	}
 	return n
 }

@@ -1,0 +1,43 @@
+package observe
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"roundtable/api"
+	"roundtable/chain"
+	"roundtable/node"
+)
+
+func TestAForkAndAGapShowInTheCount(t *testing.T) {
+	var b blocks
+	var a account
+	ours := []string{"mybp"} // its windows begin at 1200, 1236 ...
+	v := &node.View{Running: true, LIB: 1}
+	for _, name := range schedule {
+		v.Schedule.Producers = append(v.Schedule.Producers, node.Producer{Name: name})
+	}
+	receive := func(num uint32, from, to chain.Slot) api.Round {
+		for slot := from; slot <= to; slot, num = slot+1, num+1 {
+			b.add(node.BlockInfo{Num: num, Time: node.Time{Time: time.UnixMilli(slot.UnixMilli())}})
+		}
+		a.count(&b, v, ours, to)
+		return a.round(&b, v, ours, time.UnixMilli(to.UnixMilli()))
+	}
+	if r := receive(1, 1199, 1216); r.Signed != 12 || !r.Windows[0].Provisional || a.counters.Signed != 0 {
+		t.Errorf("on its own fork: %+v, counters %+v", r, a.counters)
+	}
+	v.LIB = 5
+	r := receive(2, 1212, 1230)
+	if r.Signed != 0 || r.Missed != 12 || r.Windows[0].Provisional || a.counters != (api.Total{Due: 12, Missed: 12}) {
+		t.Errorf("after the switch: %+v, counters %+v", r, a.counters)
+	}
+	r = a.round(&b, v, ours, time.UnixMilli(chain.Slot(1290).UnixMilli()))
+	if !slices.Equal(r.Uncounted, []api.Uncounted{{Since: slotAt(1236)}}) {
+		t.Errorf("without new blocks: %+v", r.Uncounted)
+	}
+	if r := receive(500, 1800, 1801); !slices.Equal(r.Uncounted, []api.Uncounted{{Since: slotAt(1236), Until: slotAt(1800)}}) {
+		t.Errorf("after blocks that were not read: %+v", r.Uncounted)
+	}
+}
