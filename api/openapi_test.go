@@ -107,6 +107,7 @@ func TestDescribedShapes(t *testing.T) {
 		"Step": Step{}, "Event": Event{}, "Gap": Gap{}, "RaftStatus": cluster.RaftStatus{}, "RaftPeer": cluster.RaftPeer{},
 		"Snapshot": cluster.Snapshot{}, "RaftAll": RaftAll{}, "Version": Version{}, "HandoffRequest": handoffRequest{}, "Started": Started{},
 		"Home": Home{}, "Part": Part{}, "TableRow": TableRow{}, "RestartRequest": restartRequest{}, "UpgradeRequest": upgradeRequest{}, "RolloutRequest": rolloutRequest{},
+		"Signing": Signing{}, "SigningKey": SigningKey{}, "GateRefusal": GateRefusal{}, "Rollout": Rollout{},
 		"YieldRequest": yieldRequest{}, "YieldedTo": YieldedTo{}, "Yielded": Yielded{},
 		"TakeoverRequest": takeoverRequest{}, "TakenOver": TakenOver{}, "MaintenanceRequest": maintenanceRequest{}, "MaintenanceSet": MaintenanceSet{}, "TransferRequest": transferRequest{},
 		"LeaderMoved": LeaderMoved{}, "ClusterConfig": ClusterConfig{}, "ConfigRequest": configRequest{}, "ConfigSet": ConfigSet{},

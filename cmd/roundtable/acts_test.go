@@ -89,6 +89,7 @@ func TestActs(t *testing.T) {
 	s.run("members promote d --timeout 0s")
 
 	f.on("POST /cluster/maintenance", api.MaintenanceSet{Index: 82, On: true}, api.MaintenanceSet{Index: 83}, api.MaintenanceSet{Index: 84, On: true, Member: "d"}, api.MaintenanceSet{Index: 85, Member: "d"})
+	f.on("GET /cluster", api.Overview{Members: []api.Member{{ID: "d", Maintenance: true}}}, api.Overview{Maintenance: true})
 	s.run("maintenance on")
 	s.run("maintenance off")
 	s.run("maintenance on --member d")

@@ -197,7 +197,11 @@ func printRound(w *printer, r api.Round) {
 		list = append([]api.Window{*r.Current}, list...)
 	}
 	for _, x := range list[:min(len(list), shownWindows)] {
-		rows = append(rows, []any{moment(x.FirstAt), x.Producer, slotsText(x), signedText(x), missedInk(x.Missed)})
+		missed := missedInk(x.Missed)
+		if x.Signed+x.Missed == 0 {
+			missed = "?"
+		}
+		rows = append(rows, []any{moment(x.FirstAt), x.Producer, slotsText(x), signedText(x), missed})
 	}
 	w.table([]string{"our window", "producer", "slots", "signed", "missed"}, rows)
 }

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestConfigCheck(t *testing.T) {
+	const witness = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +
+		"api = \"127.0.0.1:9080\"\nraft = \"127.0.0.1:9070\"\ngossip = \"127.0.0.1:9060\"\n"
+	for name, tc := range map[string]struct{ text, problem string }{
+		"valid":          {witness, ""},
+		"a typo":         {witness + "log_levle = \"info\"\n", "did you mean manager.log_level?"},
+		"no TOML":        {witness + "[", "must be TOML"},
+		"a missing file": {witness + "[backup]\npre_hook = \"gone\"\n", "backup.pre_hook"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			home := t.TempDir()
+			file := filepath.Join(home, "config.toml")
+			if err := os.WriteFile(file, []byte(tc.text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			valid := tc.problem == ""
+			code, out, errs := command("config", "check", "--home", home)
+			if (code == exitDone) != valid || strings.Contains(out, "is valid") != valid || !strings.Contains(errs, tc.problem) {
+				t.Errorf("exit %d: %s%s", code, out, errs)
+			}
+			var verdict configVerdict
+			_, out, _ = command("config", "check", file, "--output", "json")
+			if err := json.Unmarshal([]byte(out), &verdict); err != nil || verdict.OK != valid || (len(verdict.Problems) == 0) != valid {
+				t.Errorf("%v: %s", err, out)
+			}
+		})
+	}
+}
