@@ -149,14 +149,6 @@ func (n *Node) RemoteKeys() (keys []string, remote bool) {
 	return n.remote.keosd.Keys(), true
 }
 
-// heldKeys are the signer's public keys.
-func (n *Node) heldKeys() []string {
-	if keys, remote := n.RemoteKeys(); remote {
-		return keys
-	}
-	return n.keys
-}
-
 // UnknownKey stands for the keys of a remote signer in Settings, so that a configuration can be checked before they are known.
 const UnknownKey = "-"
 

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -8,9 +9,9 @@ import (
 )
 
 const (
-	// maxUnannounced is how many new blocks nodeos may apply without starting one. Paused or not, it starts a block after
-	// each that it applies (fact 57).
-	maxUnannounced = 8
+	// maxSilence is for how many slots nodeos may apply new blocks without starting one. Paused or not, it starts a block
+	// after those that it applies (fact 57). Blocks are not counted, because a window of full ones arrives at once.
+	maxSilence = 8
 	// newBlockAge is the age in slots up to which a block counts as new. A node that is catching up starts no blocks.
 	newBlockAge = 4
 	// maxBlindRequests is how many requests in a row may come without an announcement. One is lost to a garbled line at times.
@@ -22,17 +23,19 @@ const (
 // legibility is the evidence of one run of nodeos that the gate cannot follow its log. Each piece lasts until the log shows
 // the opposite, or nodeos restarts.
 type legibility struct {
-	start       string // what is wrong with the newest `Starting block` line
-	timer       string // the same for `Produce block timer`
-	unannounced int    // new blocks applied since the last `Starting block` line
-	blind       int    // requests in a row that no announcement belonged to
+	start string // what is wrong with the newest `Starting block` line
+	timer string // the same for `Produce block timer`
+	blind int    // requests in a row that no announcement belonged to
+
+	// When, by the clock, nodeos applied the first and the last new block that no `Starting block` line followed.
+	silentFrom, silentTo chain.Slot
 }
 
 // read takes note of a trusted line.
 func (l *legibility) read(line logLine) {
 	switch {
 	case line.kind == lineStart:
-		l.start, l.unannounced = "", 0
+		l.start, l.silentFrom, l.silentTo = "", 0, 0
 	case line.kind == lineTimer:
 		l.timer = ""
 	case line.thread != "":
@@ -60,7 +63,7 @@ func (l *legibility) problem() string {
 		return l.timer
 	case l.blind >= maxBlindRequests:
 		return "it asks for signatures without announcing the block"
-	case l.unannounced >= maxUnannounced:
+	case l.silentTo-l.silentFrom >= maxSilence:
 		return `it follows the chain without writing "Starting block" lines`
 	}
 	return ""
@@ -70,9 +73,12 @@ func (l *legibility) problem() string {
 func (g *Gate) Applied(slot chain.Slot) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.run != nil && slot+newBlockAge >= g.clock() {
-		g.run.log.unannounced++
+	r, now := g.run, g.clock()
+	if r == nil || slot+newBlockAge < now || slot < r.block.slot { // an old block, or its successor has been announced
+		return
 	}
+	r.log.silentFrom = cmp.Or(r.log.silentFrom, now)
+	r.log.silentTo = max(now, r.log.silentFrom)
 }
 
 // LogProblem returns why the gate cannot take slots from the log of the running nodeos, and so cannot sign for it. It returns

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"roundtable/chain"
 )
 
 func TestLogProblem(t *testing.T) {
@@ -12,8 +14,10 @@ func TestLogProblem(t *testing.T) {
 		return logged("debug", "nodeos", "producer_plugin.cpp", 1865, method, message)
 	}
 	leap := line("start_block", "Starting block #27 at 2026-12-26T05:39:26.276 producer eosio")
-	follow := func(g *Gate, blocks int) {
-		for range blocks {
+	var now time.Time
+	follow := func(g *Gate, slots int) {
+		for range slots + 1 {
+			now = now.Add(chain.SlotMillis * time.Millisecond)
 			g.Applied(g.clock())
 		}
 	}
@@ -29,13 +33,25 @@ func TestLogProblem(t *testing.T) {
 		{"another timer line", func(_ *Gate, n *fakeNode) {
 			n.say(line("operator()", "Produce block timer for #27"), startLine(27, slot, "eosio"))
 		}, `unknown line "Produce block timer`},
-		{"silent", func(g *Gate, _ *fakeNode) { follow(g, maxUnannounced) }, `without writing "Starting block"`},
-		{"silent for a moment", func(g *Gate, _ *fakeNode) { follow(g, maxUnannounced-1) }, ""},
-		{"speaks again", func(g *Gate, n *fakeNode) { follow(g, maxUnannounced); n.announce(27, slot) }, ""},
+		{"silent", func(g *Gate, _ *fakeNode) { follow(g, maxSilence) }, `without writing "Starting block"`},
+		{"silent for a moment", func(g *Gate, _ *fakeNode) { follow(g, maxSilence-1) }, ""},
+		{"speaks again", func(g *Gate, n *fakeNode) { follow(g, maxSilence); n.announce(27, slot) }, ""},
 		{"silent while it catches up", func(g *Gate, _ *fakeNode) {
-			for range 1000 {
+			for range 100 {
+				now = now.Add(time.Second)
 				g.Applied(g.clock() - 1000)
 			}
+		}, ""},
+		{"windows of full blocks, read after their lines", func(g *Gate, n *fakeNode) {
+			for range 2 {
+				n.say(startLine(27, g.clock()+chain.WindowSlots, "eosio"))
+				g.look(g.run)
+				for i := range chain.Slot(chain.WindowSlots) {
+					g.Applied(g.clock() + i)
+				}
+				now = now.Add(6 * time.Second)
+			}
+			g.Applied(g.clock())
 		}, ""},
 		{"no timer line", func(g *Gate, n *fakeNode) {
 			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
@@ -46,7 +62,8 @@ func TestLogProblem(t *testing.T) {
 		}, "without announcing the block"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			g := newGate(t, nil)
+			now = time.UnixMilli(chain.Slot(slot).UnixMilli())
+			g := newGate(t, func(c *Config) { c.Now = func() time.Time { return now } })
 			c.run(g, openNode(t, g))
 			g.look(g.run)
 			if got := g.LogProblem(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
