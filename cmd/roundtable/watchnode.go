@@ -292,6 +292,9 @@ func nodeLine(s observe.Status) string {
 
 // sinceWatch is what was missed since the watch began.
 func sinceWatch(r api.Round) string {
+	if len(r.Uncounted) > 0 {
+		return totalText(api.Total{Due: r.Due, Missed: r.Missed}) + " that were counted; " + uncountedText(r.Uncounted[0])
+	}
 	if r.Due == 0 {
 		return "not known yet: no window has ended since the watch began"
 	}
@@ -317,7 +320,9 @@ func printNode(w *printer, s observe.Status) {
 	if s.Paused != nil {
 		w.para("", "producing ", map[bool]string{true: "paused", false: "not paused"}[*s.Paused])
 	}
-	if f := s.Finalizer; f != nil {
+	if f := s.Finalizer; f != nil && f.Votes && f.LastAt == "" {
+		w.para("", "votes     ", "unknown: none seen yet")
+	} else if f != nil {
 		w.para("", "votes     ", fmt.Sprintf("%s, with the key %s...; last for a block of %s", map[bool]string{true: "yes", false: "no"}[f.Votes], f.Key[:min(len(f.Key), 16)], clockUTC(f.LastAt)))
 	}
 	if d := s.DB; d != nil {
