@@ -122,7 +122,7 @@ func (p *Plan) verify(now State) error {
 			if slices.Contains(p.finalizers, strings.TrimRight(key, "=")) {
 				return &Problem{
 					fmt.Sprintf("the finalizer key %s is also the key of %s, and a paused node still votes", key, member),
-					"give each node its own BLS key, restart the one that you changed, and attach again",
+					"give each node its own BLS key, restart the one that you changed, and attach again with a new join string",
 				}
 			}
 		}
