@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"roundtable/fsm"
@@ -80,12 +81,25 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if _, err := conf.build(u.Settings, v); err != nil { // finds errors before the node is stopped
 		return "", err
 	}
-	u.tried.Store(nil) // the version's files may have been replaced
-	note, err := u.checkGate(ctx, v)
+	note, err := u.try(ctx, v)
 	if err != nil {
 		return "", err
 	}
 	return note + stagedText(s), nil
+}
+
+// try runs both trials of a version at once, because the block of a hard fork may be near. It returns checkGate's result.
+func (u *Updater) try(ctx context.Context, v version) (note string, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	u.tried.Store(nil) // the version's files may have been replaced
+	var formats sync.WaitGroup
+	formats.Go(func() { u.fitOf(ctx, v.Tag) })
+	if note, err = u.checkGate(ctx, v); err != nil {
+		cancel()
+	}
+	formats.Wait()
+	return note, err
 }
 
 // checkGate refuses a version for which the gate could not sign. A version that does not start in the trial may need the
