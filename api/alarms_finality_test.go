@@ -27,8 +27,9 @@ func TestFinalizerAlerts(t *testing.T) {
 		never  string
 	}{
 		{name: "passed", report: func(_ string, f *health.Finality) { f.Check = health.CheckPassed }},
-		{name: "failed everywhere", report: func(_ string, f *health.Finality) { f.Check, f.Problem = health.CheckFailed, "no CPU" },
-			want: []string{"finalizer_setup : the cluster cannot switch the finalizer key: no CPU (seen by a, b, c)"}},
+		{name: "failed everywhere", report: func(_ string, f *health.Finality) {
+			f.Check, f.Problem = health.CheckFailed, "no CPU"
+		}, want: []string{"finalizer_setup : the cluster cannot switch the finalizer key: no CPU (seen by a, b, c)"}},
 		{name: "unknown", report: func(id string, f *health.Finality) {
 			if id == "b" {
 				f.Check, f.Problem = health.CheckUnknown, "timeout"

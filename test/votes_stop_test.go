@@ -3,6 +3,7 @@ package test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -106,6 +107,14 @@ func TestPlannedStopsKeepFinality(t *testing.T) {
 	}
 	b.restartVoter()
 	b.finalAgain()
+
+	m := b.voter()
+	other := b.Other(m.ID)
+	b.holds(other)
+	b.act(other, http.MethodDelete, "/cluster/members/"+m.ID, "")
+	if b.voter() == m {
+		t.Errorf("%s was removed, and its key is still the active one", m.ID)
+	}
 }
 
 // finalAgain waits until the rest of the chain has made its present head final.

@@ -68,7 +68,8 @@ func (m *Manager) PassKey(ctx context.Context, from string) {
 		m.log.Warn("the active finalizer key stays with a node that stops", logkey.Peer, from, logkey.Reason, err,
 			"hint", "the chain lacks our vote until that node is back or another key is active")
 	} else if p.needed {
-		m.log.Info("the active finalizer key was passed on", logkey.Peer, from, "after", time.Since(began).Round(time.Millisecond))
+		took := time.Since(began).Round(time.Millisecond)
+		m.log.Info("the active finalizer key was passed on", logkey.Peer, from, "after", took)
 	}
 }
 

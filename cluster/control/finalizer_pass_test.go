@@ -74,7 +74,10 @@ func TestPassKey(t *testing.T) {
 				}
 			}
 		}, sent: []string{"key-b", "key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
-		{name: "all stop", setup: func(e *electorate, _ *policyChain) { e.peer("b", leaves); e.peer("c", leaves) }, active: "key-a"},
+		{name: "all stop", setup: func(e *electorate, _ *policyChain) {
+			e.peer("b", leaves)
+			e.peer("c", leaves)
+		}, active: "key-a"},
 		{name: "no [finalizer] anywhere", setup: func(e *electorate, _ *policyChain) { e.finalizer = nil }, active: "key-a"},
 		{name: "only the holder has [finalizer]", setup: func(e *electorate, p *policyChain) {
 			e.finalizer, e.group.State.Lease.Holder = nil, "b"

@@ -102,7 +102,8 @@ func TestCheckFinalizer(t *testing.T) {
 		{name: "all is well"},
 		{name: "no table", change: func(c *finkeyChain, _ string) { c.noTable = true }},
 		{name: "delegated", change: func(c *finkeyChain, _ string) {
-			c.accounts["alice"] = permission("finkey", 1, `"accounts":[{"permission":{"actor":"bob","permission":"ops"},"weight":1}]`)
+			const bob = `"accounts":[{"permission":{"actor":"bob","permission":"ops"},"weight":1}]`
+			c.accounts["alice"] = permission("finkey", 1, bob)
 			c.accounts["bob"] = permission("ops", 1, ours)
 		}},
 		{name: "no account", problem: "no account", change: func(c *finkeyChain, _ string) { c.accounts = nil }},
@@ -117,11 +118,13 @@ func TestCheckFinalizer(t *testing.T) {
 			_ = os.WriteFile(file, []byte(other.Export()), 0o600)
 		}},
 		{name: "no key file", problem: "finalizer.key_file", change: func(_ *finkeyChain, file string) { _ = os.Remove(file) }},
-		{name: "no action", problem: "no action actfinkey", change: func(c *finkeyChain, _ string) { c.noTable, c.noAction = true, true }},
-		{name: "no link", problem: "not linked", change: refuse("irrelevant_auth_exception", "action declares irrelevant authority")},
+		{name: "no action", problem: "no action actfinkey", change: func(c *finkeyChain, _ string) {
+			c.noTable, c.noAction = true, true
+		}},
+		{name: "no link", problem: "not linked", change: refuse("irrelevant_auth_exception", "irrelevant authority")},
 		{name: "no CPU", problem: "too little CPU", change: refuse("tx_cpu_usage_exceeded", "reached account cpu limit")},
 		{name: "no NET", problem: "too little NET", change: refuse("tx_net_usage_exceeded", "net usage is too high")},
-		{name: "an assertion", problem: "refuses actfinkey: closed (7)", change: refuse("eosio_assert_message_exception", "closed")},
+		{name: "assertion", problem: "actfinkey: closed (7)", change: refuse("eosio_assert_message_exception", "closed")},
 		{name: "a busy node", unknown: "too long", change: refuse("tx_cpu_usage_exceeded", "executing for too long")},
 	} {
 		t.Run(c.name, func(t *testing.T) {

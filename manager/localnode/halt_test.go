@@ -64,6 +64,8 @@ func TestMaintenanceStopsTheNode(t *testing.T) {
 	}
 	l := &log{changed: make(chan struct{}), asked: make(chan struct{}, 100)}
 	l.set(false, true)
+	before := make(chan node.State, 10)
+	n.BeforeHalt(func(context.Context) { before <- n.Supervisor.Status().State })
 	r.Beside = append(r.Beside, func(ctx context.Context) {
 		_ = n.FollowMaintenance(ctx, l.view)
 	})
@@ -91,6 +93,9 @@ func TestMaintenanceStopsTheNode(t *testing.T) {
 	}
 	l.set(true, false)
 	become(t, n, node.StateStopped)
+	if len(before) != 1 || <-before != node.StateRunning {
+		t.Error("BeforeHalt's function was not called once, while the node still ran")
+	}
 	if err := n.StartNode(t.Context()); err == nil || !strings.Contains(err.Error(), "in maintenance") {
 		t.Errorf("started during the maintenance: %v", err)
 	}
