@@ -144,7 +144,8 @@ func loopback(host string) bool {
 // ports are those that the old node's configuration listens on, besides its http-server-address.
 func (p *Plan) ports() (all []int) {
 	n := &p.Node
-	for _, address := range slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint")) {
+	addresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
+	for _, address := range addresses {
 		_, port, _ := splitListener(address[strings.IndexByte(address, ',')+1:])
 		if number, err := strconv.Atoi(port); err == nil {
 			all = append(all, number)

@@ -93,15 +93,17 @@ func (p *Plan) askChain(ctx context.Context, s *System) (round time.Duration, er
 		p.registered = registrations(ctx, c, e.accounts)
 		return round, nil
 	}
-	var block node.BlockInfo
-	if block, e.signed = lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window)); e.signed == yes {
+	block, signed := lastBlock(ctx, c, p.info.HeadNum, e.accounts, time.Now().Add(-round-window))
+	if e.signed = signed; signed == yes {
 		e.signedHere = origin(p.log(ctx, s), block)
 	}
 	return round, nil
 }
 
 // lastBlock looks for a block of the accounts that is not older than since.
-func lastBlock(ctx context.Context, c *node.Client, head uint32, accounts []string, since time.Time) (node.BlockInfo, answer) {
+func lastBlock(
+	ctx context.Context, c *node.Client, head uint32, accounts []string, since time.Time,
+) (node.BlockInfo, answer) {
 	const stride = chain.WindowSlots / 3 // hits every window that is at least a third full
 	for num := int64(head); num > 1; num -= stride {
 		switch block, err := c.BlockInfo(ctx, uint32(num)); {

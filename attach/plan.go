@@ -102,7 +102,10 @@ func (o Options) Find(s *System) (*running.Node, error) {
 	case unit != "":
 		return nil, &Problem{"no nodeos runs under " + unit, "start it first; for another one name its process: --pid PID"}
 	}
-	return nil, &Problem{"no nodeos runs here that no manager has", "start it first: its process shows how it is configured. For a new node there is: roundtable init"}
+	return nil, &Problem{
+		"no unmanaged nodeos runs here",
+		"start it first, or name its process: --pid PID. For a new node, use: roundtable init",
+	}
 }
 
 // Look makes the plan and checks everything that can be known while the old node runs. It changes nothing: nodeos'
@@ -270,7 +273,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, where plac
 		return nil
 	}
 	if old.Capabilities&^(1<<unix.CAP_NET_BIND_SERVICE) != 0 {
-		p.Settings.drop("capabilities that the old node has (mask %#x), except those that its files and ports need", old.Capabilities)
+		p.Settings.drop("capabilities (mask %#x), except those that its files and ports need", old.Capabilities)
 	}
 	if slices.Contains(p.unit.writable(), "/") {
 		p.Settings.change("the service's file system is not read-only: nodeos moves files between folders that only share /")
@@ -351,7 +354,9 @@ func (p *Plan) recheck(ctx context.Context) error {
 // writeFiles writes what the home takes over from the old node.
 func (p *Plan) writeFiles() error {
 	home := p.record.Home
-	files := map[string][]byte{Template: []byte(p.Settings.Template), "keys": []byte(p.Settings.Keys), "logging.json": p.Logging}
+	files := map[string][]byte{
+		Template: []byte(p.Settings.Template), "keys": []byte(p.Settings.Keys), "logging.json": p.Logging,
+	}
 	for name, text := range p.features {
 		files[filepath.Join("node", "config", featuresDir, name)] = text
 	}

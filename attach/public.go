@@ -41,7 +41,7 @@ func (p *Plan) publicAPI() {
 		public.Paths = []string{"/v1/trace_api/get_block", "/v1/trace_api/get_transaction_trace"}
 	}
 	p.PublicSettings = public
-	s.change("%s is served by Roundtable's public API, with the same limit on bodies and CORS origin (%s); nodeos listens on %s",
+	s.change("%s is served by Roundtable's public API, with the same CORS origin (%s); nodeos listens on %s",
 		p.Public, cmp.Or(public.AllowOrigin, "none"), p.HTTP)
 
 	var closed []string

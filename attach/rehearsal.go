@@ -50,9 +50,9 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
 		}
 	}
-	p.checked = append(p.checked, "checked: nodeos starts with the new configuration "+where+", and works with the signing gate")
+	note(&p.checked, "checked: nodeos starts with the new configuration %s, and works with the signing gate", where)
 	if p.service != nil && sandbox == nil {
-		p.checked = append(p.checked, "not checked: the sandbox of roundtable.service, because systemd does not show that unit")
+		note(&p.checked, "not checked: the sandbox of roundtable.service, because systemd does not show that unit")
 	}
 	return nil
 }
@@ -92,7 +92,8 @@ func executionDirectives(unit string) (all []directive) {
 		if key = strings.TrimSpace(key); strings.HasPrefix(key, "[") {
 			section = key
 		}
-		if section == "[Service]" && slices.ContainsFunc(shapes, func(prefix string) bool { return strings.HasPrefix(key, prefix) }) {
+		prefixed := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
+		if section == "[Service]" && slices.ContainsFunc(shapes, prefixed) {
 			all = append(all, directive{key, strings.ReplaceAll(strings.TrimSpace(value), "%%", "%")})
 		}
 	}

@@ -111,5 +111,6 @@ func TestRehearsalHasTheNodesUser(t *testing.T) {
 
 func TestComplaintHasNoKey(t *testing.T) {
 	m := newMachine(t, "")
-	m.contains(complaint(m.concrete("info  starting\nerror Malformed signature provider: K1=KEY:SECRET\n")), "Malformed", "!SECRET", "!starting")
+	output := m.concrete("info  starting\nerror Malformed signature provider: K1=KEY:SECRET\n")
+	m.contains(complaint(output), "Malformed", "!SECRET", "!starting")
 }

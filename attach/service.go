@@ -160,12 +160,14 @@ func (v service) files() map[string]string {
 	}
 	unit.WriteString("[Service]\n")
 	if v.home != standardHome {
-		fmt.Fprintf(&unit, "ExecStart=\nExecStart=/usr/bin/roundtable run --home %s\n", strings.ReplaceAll(quoted(v.home), "$", "$$"))
+		home := strings.ReplaceAll(quoted(v.home), "$", "$$")
+		fmt.Fprintf(&unit, "ExecStart=\nExecStart=/usr/bin/roundtable run --home %s\n", home)
 	}
 	for _, d := range v.directives() {
 		fmt.Fprintf(&unit, "%s=%s\n", d.key, d.value)
 	}
-	fmt.Fprintf(&tmpfiles, "# roundtable attach: the home belongs to nodeos' user.\nz %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
+	tmpfiles.WriteString("# roundtable attach: these folders belong to nodeos' user.\n")
+	fmt.Fprintf(&tmpfiles, "z %s 0700 %d %d -\n", quoted(v.home), v.uid, v.gid)
 	for _, dir := range v.volatile() {
 		if info, err := os.Stat(dir); err == nil {
 			uid, gid := ownerOf(info)

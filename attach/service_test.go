@@ -83,7 +83,8 @@ func TestHiddenFoldersAreOpened(t *testing.T) {
 	for path, want := range map[string]string{
 		"/home/bp/eosio-wallet/keosd.sock": "ProtectHome=read-only", "/root/bin/nodeos": "ProtectHome=read-only",
 		"/run/user/1000/keosd.sock": "ProtectHome=read-only", "/homework/nodeos": "",
-		"/tmp/keosd.sock": "PrivateTmp=no ReadWritePaths=/tmp /var/tmp", "/var/tmp/abi.json": "PrivateTmp=no ReadWritePaths=/tmp /var/tmp",
+		"/tmp/keosd.sock":   "PrivateTmp=no ReadWritePaths=/tmp /var/tmp",
+		"/var/tmp/abi.json": "PrivateTmp=no ReadWritePaths=/tmp /var/tmp",
 	} {
 		var got []string
 		for _, d := range (service{home: standardHome, reads: []string{path}}).sandbox() {
@@ -140,7 +141,8 @@ func TestVolumesWithinTheDataDirectory(t *testing.T) {
 	m.write("proc/41/mountinfo", volumes+m.concrete("5 3 8:1 DIR/fast/state /data/state rw - ext4 sda rw\n"))
 	m.link("data/snapshots", "/fast/snapshots")
 	m.contains(m.plan().Settings.Template,
-		`state-dir = "DIR/fast/state"`, `snapshots-dir = "DIR/fast/snapshots"`, "unix-socket-path = DIR/fast/api.sock", "!blocks-dir")
+		`state-dir = "DIR/fast/state"`, `snapshots-dir = "DIR/fast/snapshots"`,
+		"unix-socket-path = DIR/fast/api.sock", "!blocks-dir")
 	m.write("proc/41/mountinfo", volumes+"5 3 0:70 / /data/state rw - tmpfs tmpfs rw\n")
 	m.refuses("state-dir: /data/state exists only inside")
 }
@@ -161,7 +163,8 @@ func TestHomeNeedsNothingOfTheOldConfigDirectory(t *testing.T) {
 		if err := p.writeFiles(); err != nil {
 			t.Fatal(err)
 		}
-		for name, want := range map[string]string{"node/config/protocol_features/BUILTIN-SAVANNA.json": "mine", "logging.json": logging} {
+		files := map[string]string{"node/config/protocol_features/BUILTIN-SAVANNA.json": "mine", "logging.json": logging}
+		for name, want := range files {
 			if got, err := os.ReadFile(filepath.Join(m.options.Home, name)); string(got) != want {
 				t.Errorf("%s: %q, %v", name, got, err)
 			}
@@ -174,7 +177,8 @@ func TestOptionsForOneStartAreLeftOut(t *testing.T) {
 	m := newMachine(t, producerINI, "--hard-replay", "--delete-state-history", "--delete-all", "--terminate-at-block", "9",
 		"--genesis-json=#1.json", "--chain-state-db-size", "4096", "--p2p-listen-endpoint", "", "--contracts-console",
 		"--agent-name", "BP #1")
-	p := m.says("--hard-replay-blockchain: it was for one start", "--delete-state-history", "--delete-all-blocks", "--terminate-at-block")
+	p := m.says("--hard-replay-blockchain: it was for one start",
+		"--delete-state-history", "--delete-all-blocks", "--terminate-at-block")
 	m.contains(p.Settings.Template, "!replay", "!delete", "!terminate", "!genesis",
 		"chain-state-db-size-mb = 4096\n", "p2p-listen-endpoint =\n", "contracts-console = true\n")
 	if got := strings.Join(p.Settings.Args, " "); got != "--agent-name=BP #1" {
@@ -223,7 +227,8 @@ func TestAddressesAreKept(t *testing.T) {
 			{Key: "http-server-address", Value: listen},
 			{Key: "p2p-listen-endpoint", Value: "0.0.0.0:9875:trx"}, {Key: "p2p-listen-endpoint", Value: "[::]:876:blk:1MB/s"},
 		}
-		if err := p.addresses(t.Context(), nil); err != nil || p.HTTP != want || p.Public != "" || p.P2P != "[::]:876" || !p.privileged() {
+		err := p.addresses(t.Context(), nil)
+		if err != nil || p.HTTP != want || p.Public != "" || p.P2P != "[::]:876" || !p.privileged() {
 			t.Errorf("%s: HTTP at %s, p2p at %s: %v", listen, p.HTTP, p.P2P, err)
 		}
 	}
@@ -232,7 +237,8 @@ func TestAddressesAreKept(t *testing.T) {
 func TestPublicPortKeepsItsSettings(t *testing.T) {
 	public := strings.Replace(producerINI, "127.0.0.1", "0.0.0.0", 1)
 	m := newMachine(t, public)
-	if p := m.says("CORS origin (none)", "no longer serves /v1/chain/push_block, /v1/producer/;"); p.PublicSettings.AllowOrigin != "" {
+	p := m.says("CORS origin (none)", "no longer serves /v1/chain/push_block, /v1/producer/;")
+	if p.PublicSettings.AllowOrigin != "" {
 		t.Errorf("a port without CORS gets %+v", p.PublicSettings)
 	}
 	m.configure(public + `access-control-allow-origin = https://wallet.example.org
@@ -259,13 +265,15 @@ func TestSystemdAcceptsTheAdditions(t *testing.T) {
 	m.mounts("DIR/a-b xfs")
 	v := service{
 		home: standardHome, uid: 1, gid: 1, groups: []int{2}, privileged: true, proc: m.system.Proc,
-		writes: []string{m.dir + "/a-b/50% \"full\"", "/home/bp"}, tuning: []directive{{"CPUAffinity", "0-1,4"}, {"LimitSTACK", "infinity"}},
+		writes: []string{m.dir + "/a-b/50% \"full\"", "/home/bp"},
+		tuning: []directive{{"CPUAffinity", "0-1,4"}, {"LimitSTACK", "infinity"}},
 	}
 	unit := m.write("check.service", v.files()[dropInFile]+"ExecStart=/bin/true\n")
 	if err := os.Chmod(unit, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.CommandContext(t.Context(), analyze, "verify", "--man=no", unit).CombinedOutput(); err != nil || len(out) > 0 {
+	out, err := exec.CommandContext(t.Context(), analyze, "verify", "--man=no", unit).CombinedOutput()
+	if err != nil || len(out) > 0 {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -199,7 +199,10 @@ func (c *converter) provider(value, line string) error {
 		}
 		return c.key(secret)
 	}
-	return &Problem{"a signature-provider of config.ini is none that Roundtable knows", "it takes PUBLIC=KEY:PRIVATE and PUBLIC=KEOSD:URL"}
+	return &Problem{
+		"a signature-provider in config.ini has a form that Roundtable does not know",
+		"it takes PUBLIC=KEY:PRIVATE and PUBLIC=KEOSD:URL",
+	}
 }
 
 // keosd takes a key that a keosd signs with.
@@ -236,7 +239,7 @@ func (c *converter) peers(public string) bool {
 func (c *converter) key(secret string) error {
 	key, err := k1.ParsePrivate(secret)
 	if err != nil {
-		return &Problem{"a private key in config.ini is no K1 key", "Roundtable signs blocks with K1 keys; for others use a keosd: signer.kind in config.toml"}
+		return &Problem{"a private key in config.ini is not a K1 key", "Roundtable signs blocks with K1 keys"}
 	}
 	c.s.change("private key of %s: moves to the manager's key file", c.s.addKey(key))
 	return nil

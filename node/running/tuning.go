@@ -26,6 +26,10 @@ type Tuning struct {
 	Log          string            // where its standard error goes: a path, or such as socket:[123]
 }
 
+var schedulers = map[int]string{
+	unix.SCHED_FIFO: "fifo", unix.SCHED_RR: "rr", unix.SCHED_BATCH: "batch", unix.SCHED_IDLE: "idle",
+}
+
 // Tuning reads the tuning of a process.
 func (p Proc) Tuning(pid int) Tuning {
 	read := func(name string) string {
@@ -35,7 +39,7 @@ func (p Proc) Tuning(pid int) Tuning {
 	s, _ := p.stat(pid)
 	t := Tuning{
 		Nice: s.nice, NUMA: p.numaPolicy(pid), Limits: limits(read("limits")), Quotas: p.quotas(pid), Log: p.link(pid, "fd/2"),
-		Scheduler: map[int]string{unix.SCHED_FIFO: "fifo", unix.SCHED_RR: "rr", unix.SCHED_BATCH: "batch", unix.SCHED_IDLE: "idle"}[s.policy],
+		Scheduler: schedulers[s.policy],
 	}
 	t.OOMScore, _ = strconv.Atoi(read("oom_score_adj"))
 	if p == "/proc" {

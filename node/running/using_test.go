@@ -112,7 +112,8 @@ http-category-address = net_ro,[::1]:83
 `)
 	n := find(t, start(t, dir, "nodeos", "--config-dir=.", "--data-dir=data"))
 	for category, want := range map[string]string{
-		"chain_ro": "127.0.0.1:81", "producer_ro": "127.0.0.1:82", "producer_rw": "unix://" + dir + "/rw.sock", "net_ro": "[::1]:83", "net_rw": "",
+		"chain_ro": "127.0.0.1:81", "producer_ro": "127.0.0.1:82", "producer_rw": "unix://" + dir + "/rw.sock",
+		"net_ro": "[::1]:83", "net_rw": "",
 	} {
 		if got := n.Endpoint(category); got != want {
 			t.Errorf("%s: %q, want %q", category, got, want)
