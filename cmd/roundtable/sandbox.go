@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/drill"
+	"roundtable/node"
 )
 
 // sandboxCommand is `roundtable sandbox`.
@@ -33,6 +34,11 @@ kill at most 6.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
 			defer stop()
+			if o.Nodeos != "" { // any other fault of the program shows when it starts
+				if err := node.CheckGate(ctx, o.Nodeos); errors.Is(err, node.ErrGateUnsupported) {
+					return &failure{exitFailed, err.Error(), "name another program with --nodeos"}
+				}
+			}
 			keep := o.Dir != ""
 			o.Versions = true
 			s, err := drill.NewSandbox(o)
