@@ -46,10 +46,10 @@ var _ = register(
 		world: "the old group keeps running within reach of the survivor",
 	},
 	mutant{
-		name: "claim: believed without proof", guard: provenClaims, file: "cluster/claim.go",
-		edits: []string{"group, err := c.verify(c.ctx, cl)", "group, err := cl.group, error(nil)"},
-		pkg:   "cluster", by: []string{"TestGossipEndsNobody"},
-		world: "whoever has the gossip key, or a copy of a home, ends every manager",
+		name: "claim: believed although the member denies it", guard: provenClaims, file: "cluster/claim.go",
+		edits: []string{"ours := c.streams.groupID(); !supersedes(group, ours) {", "false {"},
+		pkg:   "cluster", by: []string{"TestWhatIsBelieved"},
+		world: "whoever has the gossip key ends every manager, in the name of a member that is still in the group",
 	},
 	mutant{
 		name: "transfer: to a member that is not ready", guard: noDeadEnd, file: "cluster/transfer.go",

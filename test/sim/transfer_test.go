@@ -27,14 +27,15 @@ func (w *world) transfersToHanging(hang string, after time.Duration) error {
 		time.Sleep(2 * time.Second)
 		for range 4 {
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-			_ = asked.TransferLeadership(ctx, target.id) // the first one may be in time
+			w.note("transfer to %s: %v", target.id, asked.TransferLeadership(ctx, target.id)) // the first one may be in time
 			cancel()
+			time.Sleep(time.Second)
 		}
 	})
 	w.later(2*time.Second+after, func() error { return w.begin(step{Kind: hang, Who: target.id, For: span(30 * time.Second)}) })
 	count, err := w.signersDuring(25 * time.Second)
-	if count[""] > 0 {
-		err = errors.Join(err, fmt.Errorf("%d slots were missed", count[""]))
+	if failed := holder.manager.Extensions().Failed; count[""] > 0 || failed > 2 { // two are a second without commits
+		err = errors.Join(err, fmt.Errorf("%d slots were missed, %d extensions failed", count[""], failed))
 	}
 	return errors.Join(err, w.rest(), w.settle())
 }
