@@ -15,7 +15,7 @@ func TestConfigCheck(t *testing.T) {
 		"valid":          {witness, ""},
 		"a typo":         {witness + "log_levle = \"info\"\n", "did you mean manager.log_level?"},
 		"no TOML":        {witness + "[", "must be TOML"},
-		"a missing file": {witness + "[backup]\npre_hook = \"gone\"\n", "backup.pre_hook"},
+		"a missing file": {witness + "[notify]\non_event = \"/gone\"\n", "notify.on_event"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			home := t.TempDir()
