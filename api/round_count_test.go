@@ -96,7 +96,8 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 		From: first, Next: first + 36, Windows: []fsm.Window{windowOf(first, 0), windowOf(first+12, 12), windowOf(first+24, 12)},
 	}
 	r := s.look().round()
-	if len(r.Uncounted) > 0 || r.Day.Missed != 24 || r.Windows[0].CountedBy != "a" || hasAlert(s, slotsUncounted) || !hasAlert(s, slotsMissed) {
+	if len(r.Uncounted) > 0 || r.Day.Missed != 24 || r.Windows[0].CountedBy != "a" ||
+		hasAlert(s, slotsUncounted) || !hasAlert(s, slotsMissed) {
 		t.Errorf("with an own count: %+v, %v", r, s.Alerts())
 	}
 	scraped(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24")
@@ -120,7 +121,8 @@ func TestAGapIsShownUntilItIsFilled(t *testing.T) {
 	}
 	w.apply(t, fsm.FillGap{Gap: gap, Hours: []fsm.Hour{{At: now.UnixMilli(), Due: 120, Missed: 120}}})
 	list := incidents(w.state.History, now.UnixMilli())
-	if r := s.look().round(); len(r.Uncounted) > 0 || r.Day.Missed != 120 || len(list) != 1 || !strings.HasSuffix(list[0].Text, "120 slots missed") {
+	r := s.look().round()
+	if len(r.Uncounted) > 0 || r.Day.Missed != 120 || len(list) != 1 || !strings.HasSuffix(list[0].Text, "120 slots missed") {
 		t.Errorf("%+v, %+v", r, list)
 	}
 }

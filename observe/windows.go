@@ -106,8 +106,10 @@ func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) 
 	}
 	if first := b.list[0].Block().Slot; a.next < first {
 		resumed := (first + chain.WindowSlots - 1).WindowFirst()
-		if own, ok := a.next.Next(schedule, func(p string) bool { return slices.Contains(ours, p) }); ok && a.next != 0 && own < resumed {
-			a.gaps = append([]api.Uncounted{{Since: slotAt(own), Until: slotAt(resumed)}}, a.gaps[:min(len(a.gaps), shown-1)]...)
+		own, ok := a.next.Next(schedule, func(p string) bool { return slices.Contains(ours, p) })
+		if ok && a.next != 0 && own < resumed {
+			gap := api.Uncounted{Since: slotAt(own), Until: slotAt(resumed)}
+			a.gaps = append([]api.Uncounted{gap}, a.gaps[:min(len(a.gaps), shown-1)]...)
 		}
 		a.next = resumed
 	}
