@@ -32,6 +32,7 @@ func (r *Record) Back(keep bool) string {
 // interrupted is finished.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
 	m := s.newMove(r, "detach")
+	m.sweep(ctx)
 	old, err := m.oldNodes()
 	switch {
 	case err != nil:
@@ -91,7 +92,7 @@ func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 		}
 	}
 	if err := m.toOld(ctx); err != nil {
-		if errors.Is(err, errNoYield) && (oldRuns || now.Members == 0) { // the cluster is out of reach
+		if !m.moving || errors.Is(err, errNoYield) && (oldRuns || now.Members == 0) { // nothing to take back
 			return "", err
 		}
 		return "", m.fallBack(ctx, err)
@@ -114,7 +115,7 @@ func (m *move) wake(ctx context.Context, withNode bool) (State, error) {
 			return State{}, ctx.Err()
 		}
 	}
-	return m.awaitNode(ctx, withNode && m.starts > 0), ctx.Err()
+	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTime), ctx.Err()
 }
 
 // checkReturn decides whether the old node will sign, and refuses a return that is bound to fail.

@@ -22,6 +22,7 @@ const (
 // startManager starts the manager unless it runs, and waits until it answers.
 func (m *move) startManager(ctx context.Context) error {
 	var start *job
+	tries := 0
 	err := m.until(ctx, startTime, "the manager's answer", func(ctx context.Context) (string, error) {
 		_, silent := m.state(ctx)
 		if silent == nil || start != nil && !start.overFor(appearTime, m.Now()) {
@@ -31,11 +32,11 @@ func (m *move) startManager(ctx context.Context) error {
 		case err != nil:
 			return "", err
 		case runs: // it is starting or stopping
-		case start != nil:
+		case start != nil && (start.err == nil || tries > 1): // a command that has failed gets a second try
 			return "", &Problem{"the manager does not run after it was started", "its log says why: journalctl -u roundtable"}
 		default:
 			m.Say("starting the manager")
-			m.starts++
+			m.starts, tries = m.starts+1, tries+1
 			start = m.launch(ctx, m.runManager)
 		}
 		return "", silent
@@ -91,13 +92,17 @@ func (r *Record) installed() bool {
 }
 
 // awaitNode gives the member's node some time to catch up, if it is wanted, and returns the manager's last answer.
-func (m *move) awaitNode(ctx context.Context, wanted bool) (now State) {
-	_ = m.until(ctx, time.Minute, "this member's node", func(ctx context.Context) (string, error) {
+func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) (now State) {
+	started := m.Now()
+	_ = m.until(ctx, limit, "this member's node", func(ctx context.Context) (string, error) {
 		next, err := m.state(ctx)
 		if err != nil {
 			return "", err
 		}
-		if now = next; !wanted || now.Ready || now.Node == "failed" || now.holder() != "" {
+		if now = next; now.Node != "running" {
+			started = m.Now()
+		}
+		if !wanted || now.Ready || now.Node == "failed" || now.holder() != "" || m.since(started) > stuckTime {
 			return "", nil
 		}
 		return "it is not ready: " + now.Reason, nil

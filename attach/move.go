@@ -28,14 +28,15 @@ type move struct {
 	round   Round
 	service map[string]string // additions to the manager's unit, if they are still to be installed
 
-	signs        bool // production is at stake: the old node signs when it runs
-	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
-	oldWorks     bool // the old node was seen to work, and was not stopped since
-	clusterWorks bool // the cluster was seen to produce or to be ready
-	warned       bool // the notes about the old node's start line have been printed
-	starts       int  // how often this run has started the manager
-	restarts     int  // how many of those starts replaced a manager that had gone away
-	start        *job // the old node's start command, if this run has run it
+	signs    bool // production is at stake: the old node signs when it runs
+	yielded  bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
+	oldWorks bool // the old node was seen to work, and was not stopped since
+	moving   bool // a move has begun, so giving up may leave nobody signing
+	urgent   bool // the cluster holds the lease, but must give it up without waiting for a gap
+	warned   bool // the notes about the old node's start line have been printed
+	starts   int  // how often this run has started the manager
+	restarts int  // how many of those starts replaced a manager that had gone away
+	start    *job // the old node's start command, if this run has run it
 }
 
 func (s *Steps) newMove(r *Record, command string) *move {
@@ -45,6 +46,21 @@ func (s *Steps) newMove(r *Record, command string) *move {
 func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
+
+// enter records a step. Only a move that has not begun fails for that: a full disk must not stop the way back.
+func (m *move) enter(step Step) error {
+	before := m.r.Step
+	err := m.r.write(step)
+	switch {
+	case err != nil && !m.moving:
+		m.r.Step = before
+		return err
+	case err != nil:
+		m.Say("going on, although the step could not be recorded: %v", err)
+	}
+	m.moving = true
+	return nil
+}
 
 // state asks the manager.
 func (m *move) state(ctx context.Context) (State, error) {

@@ -74,12 +74,13 @@ type Record struct {
 	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
 
-	OldSeen  time.Time `json:"old_seen,omitzero"` // when the old node was last seen running
-	Launched time.Time `json:"launched,omitzero"` // since when its start command may have run
-	Peers    bool      `json:"peers,omitempty"`   // the cluster had other members at the last look
-	APIs     []string  `json:"apis,omitempty"`    // their URLs, after detach --keep-production
-	Found    []string  `json:"found,omitempty"`   // the entries that the home had before attach
-	Retired  string    `json:"retired,omitempty"` // the name under which the home is kept after detach
+	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
+	Ending   running.Process `json:"ending,omitzero"`   // its process at that time
+	Launched time.Time       `json:"launched,omitzero"` // since when its start command may have run
+	Peers    bool            `json:"peers,omitempty"`   // the cluster had other members at the last look
+	APIs     []string        `json:"apis,omitempty"`    // their URLs, after detach --keep-production
+	Found    []string        `json:"found,omitempty"`   // the entries that the home had before attach
+	Retired  string          `json:"retired,omitempty"` // the name under which the home is kept after detach
 }
 
 // Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.

@@ -125,7 +125,8 @@ func (m *move) prepare(ctx context.Context, p *Plan, layOut func() error) error 
 	}); err != nil {
 		return err
 	}
-	if err := m.startManager(ctx); err != nil {
+	// Not interruptible: before the manager is stopped again, it must tell whether the others need its vote.
+	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
 	var now State
@@ -171,7 +172,8 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 		return &Problem{r.Home + " is being detached", "finish that first: roundtable detach"}
 	}
 	m := s.newMove(r, "attach")
-	if err := m.startManager(ctx); err != nil {
+	m.sweep(ctx)
+	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return m.giveBack(context.WithoutCancel(ctx), err)
 	}
 	if m.signs {
@@ -188,10 +190,10 @@ func (m *move) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	now := m.awaitNode(ctx, len(old) == 0)
+	now := m.awaitNode(ctx, len(old) == 0, nodeTime)
 	if len(old) == 0 {
 		known, err := m.checkOutsider(ctx, now)
-		if err == nil && !known && now.Node != "failed" {
+		if err = cmp.Or(err, ctx.Err()); err == nil && !known && now.Node != "failed" {
 			return &Problem{
 				"cannot tell whether another node has taken production over meanwhile: " + now.Reason,
 				"if none has: roundtable takeover; then repeat the command",
@@ -245,8 +247,9 @@ func (m *move) giveBack(ctx context.Context, reason error) error {
 
 // returnAfterFailure starts the old node again. If that fails too, another member may still be able to produce.
 func (m *move) returnAfterFailure(ctx context.Context, now State) error {
+	m.moving = true
 	err := m.checkOneStart(ctx)
-	if err == nil && m.clusterWorks && now.holder() != "" {
+	if err == nil && !m.urgent && now.holder() != "" {
 		err = m.await(ctx, m.round)
 	}
 	if err == nil {

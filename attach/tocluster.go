@@ -26,7 +26,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	if err := m.stopOld(ctx); err != nil {
 		return err
 	}
-	if err := m.r.write(Taking); err != nil {
+	if err := m.enter(Taking); err != nil {
 		return err
 	}
 	if err := m.startManager(ctx); err != nil {
@@ -34,12 +34,14 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	}
 	t := &takeover{move: m, lastResort: lastResort}
 	if err := m.until(ctx, nodeTime, "the cluster", t.step); err != nil {
-		if m.clusterWorks && !t.broken { // its node is merely slow
+		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow
 			return &standstill{err}
 		}
 		return err
 	}
-	if !m.signs {
+	if m.signs {
+		m.Say("%s", t.result)
+	} else {
 		m.Say("the node of %s is ready to produce; it signs nothing until it gets the lease", m.r.Member)
 		if m.r.Founded && t.last.holder() == "" {
 			m.Say("production stays with the node outside of the cluster that has it, until roundtable takeover")
@@ -63,17 +65,17 @@ func (m *move) stopOld(ctx context.Context) error {
 		return err
 	}
 	if len(old) > 0 && (m.start == nil || m.oldWorks) {
-		r.OldSeen = m.Now()
+		r.OldSeen, r.Ending = m.Now(), old[0].Process()
 	}
-	if err := r.write(Stopping); err != nil {
+	if err := m.enter(Stopping); err != nil {
 		return err
 	}
 	// The manager's node must not start before the stop command is over: that may take any nodeos for the old one.
-	release, err := m.host.reserve(r.Data)
-	if err != nil {
-		return err
+	if release, err := m.host.reserve(r.Data); err != nil {
+		m.Say("the manager's node may start before the stop command is over: %v", err)
+	} else {
+		defer release()
 	}
-	defer release()
 	if err := r.setAside(); err != nil {
 		return err
 	}
@@ -156,14 +158,38 @@ func (e *ending) endOrphans(left []running.Node) {
 		return
 	}
 	e.signaled = true
-	for _, n := range left {
-		if n.PID > 0 && len(n.Args) > 0 && n.Started.Before(e.began) {
-			e.Say("pid %d has outlived the old node: sending it SIGTERM", n.PID)
-			if err := e.host.terminate(n.PID); err != nil {
-				e.Say("that failed: %v", err)
+	e.terminateOlder(left, e.began)
+}
+
+// terminateOlder sends SIGTERM to the nodeos processes that began before a time, and returns how many there were.
+func (m *move) terminateOlder(nodes []running.Node, before time.Time) (count int) {
+	for _, n := range nodes {
+		if n.PID > 0 && len(n.Args) > 0 && n.Started.Before(before) {
+			count++
+			m.Say("pid %d has outlived the old node: sending it SIGTERM", n.PID)
+			if err := m.host.terminate(n.PID); err != nil {
+				m.Say("that failed: %v", err)
 			}
 		}
 	}
+	return count
+}
+
+// sweep ends the forks of an old node that an interrupted run has stopped. They would be taken for the node itself.
+func (m *move) sweep(ctx context.Context) {
+	if m.r.Ending.PID <= 0 {
+		return
+	}
+	if alive, err := m.host.Alive(m.r.Ending); alive || err != nil {
+		return
+	}
+	if old, err := m.oldNodes(); err != nil || m.terminateOlder(old, m.r.OldSeen) == 0 {
+		return
+	}
+	_ = m.until(ctx, lingerTime, "their end", func(context.Context) (string, error) { // the steps look again
+		old, err := m.oldNodes()
+		return processList(old), err
+	})
 }
 
 // takeover follows the cluster from the old node's end until it is seen to work.
@@ -171,7 +197,7 @@ type takeover struct {
 	*move
 	lastResort bool
 	last       State
-	broken     bool      // this host will not get a working node under the manager
+	result     string    // how the cluster was seen to work; "": it was not yet
 	oldSince   time.Time // since when an old node has been running again
 	ownSince   time.Time // since when the manager's node has had the data to itself
 	reason     string    // why this member is unfit
@@ -180,9 +206,6 @@ type takeover struct {
 }
 
 func (t *takeover) step(ctx context.Context) (missing string, err error) {
-	defer func() {
-		_, t.broken = errors.AsType[*Problem](err)
-	}()
 	if missing, err := t.checkOld(); missing != "" || err != nil {
 		return missing, err
 	}
@@ -194,11 +217,12 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if now.Node == "failed" && !t.lastResort {
 		return "", &Problem{"nodeos does not start under the manager: " + now.Reason, ""}
 	}
-	if t.signs && !t.clusterWorks {
+	if t.signs && t.result == "" {
 		if missing, err = t.produce(ctx, now); err != nil {
 			missing = err.Error()
 		}
 		if _, final := errors.AsType[*Problem](err); final {
+			t.urgent = true
 			return "", err
 		}
 	}
@@ -209,7 +233,7 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if missing != t.reason || now.Node != "running" && now.Node != "failed" {
 		t.reason, t.reasonAt = missing, t.Now()
 	}
-	if missing != "" && t.since(t.reasonAt) > stuckTime && (t.proof == nil || t.proof.ready.IsZero() || t.clusterWorks) {
+	if missing != "" && t.since(t.reasonAt) > stuckTime && (t.proof == nil || t.proof.ready.IsZero() || t.result != "") {
 		return "", &Problem{missing, ""}
 	}
 	return missing, nil
@@ -232,7 +256,7 @@ func (t *takeover) checkOld() (missing string, err error) {
 		return "", nil
 	}
 	if t.oldSince = cmp.Or(t.oldSince, t.Now()); t.since(t.oldSince) > quietTime {
-		t.clusterWorks = false // no time to wait for a gap
+		t.urgent = true
 		return "", &Problem{"the old node was started again: " + processList(old), hint}
 	}
 	return processList(old) + " uses the data", nil
@@ -252,11 +276,7 @@ func (t *takeover) produce(ctx context.Context, now State) (missing string, err 
 	if t.proof == nil {
 		t.proof = &proof{side: "the cluster", after: t.slot()}
 	}
-	result, missing, err := t.proof.judge(t.sightCluster(now))
-	if result != "" {
-		t.Say("%s", result)
-		t.clusterWorks = true
-	}
+	t.result, missing, err = t.proof.judge(t.sightCluster(now))
 	return missing, err
 }
 
@@ -304,7 +324,7 @@ func (m *move) fallBack(ctx context.Context, reason error) error {
 		return reason
 	}
 	m.Say("that failed, going back to the cluster: %v", reason)
-	m.clusterWorks = false
+	m.moving = true
 	if err := m.toCluster(ctx, true); err != nil {
 		return errors.Join(reason, fmt.Errorf("the cluster did not take over either: %w", err))
 	}

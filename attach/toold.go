@@ -21,7 +21,7 @@ func (m *move) toOld(ctx context.Context) error {
 		}
 	}
 	if r.Step != Kept {
-		if err := r.write(Leaving); err != nil {
+		if err := m.enter(Leaving); err != nil {
 			return err
 		}
 	}
@@ -29,7 +29,7 @@ func (m *move) toOld(ctx context.Context) error {
 		return err
 	}
 	r.Launched = cmp.Or(r.Launched, m.Now())
-	if err := r.write(Returning); err != nil {
+	if err := m.enter(Returning); err != nil {
 		return err
 	}
 	if err := errors.Join(r.putBack(), r.dropDataLock()); err != nil {
@@ -66,7 +66,7 @@ func (m *move) ensureYield(ctx context.Context) error {
 		}
 	}
 	if r.Step != Kept && !r.Others {
-		if err := r.write(Yielding); err != nil {
+		if err := m.enter(Yielding); err != nil {
 			return err
 		}
 	}

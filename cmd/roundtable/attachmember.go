@@ -84,7 +84,7 @@ func stateOf(o api.Overview) attach.State {
 			s.Fit, s.Lease.Fit = one.ID, s.Lease.Fit || one.ID == s.Lease.Holder
 		}
 		votes := one.Suffrage == "voter"
-		if votes {
+		if votes || one.ID == o.Member { // a new member is about to get its vote
 			voters++
 		}
 		if one.ID == o.Member {
@@ -96,7 +96,7 @@ func stateOf(o api.Overview) attach.State {
 		}
 		s.APIs, s.Finalizers[one.ID] = append(s.APIs, one.API), one.FinalizerKeys
 	}
-	s.Needed = s.Voter && len(o.Members) > 1 && otherVotes <= voters/2
+	s.Needed = s.Node != "" && len(o.Members) > 1 && otherVotes <= voters/2
 	return s
 }
 
