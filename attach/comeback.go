@@ -32,6 +32,7 @@ type comeback struct {
 
 func (c *comeback) step(ctx context.Context) (missing string, err error) {
 	r := c.r
+	c.sweep(ctx)
 	old, err := c.oldNodes()
 	if err != nil {
 		return "", err

@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,13 +75,10 @@ func (m *move) withdraw(ctx context.Context) (string, error) {
 func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 	r := m.r
 	now, err := m.wake(ctx, !oldRuns)
-	if err == nil {
-		err = m.checkReturn(ctx, now, oldRuns)
+	if err == nil && !oldRuns {
+		err = m.prepareReturn(ctx, now)
 	}
-	if err == nil && now.holder() != "" && !oldRuns {
-		err = m.await(ctx, m.round)
-	}
-	if err = errors.Join(err, ctx.Err()); err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return "", err
 	}
 	ctx = context.WithoutCancel(ctx)
@@ -118,8 +116,28 @@ func (m *move) wake(ctx context.Context, withNode bool) (State, error) {
 	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTime), ctx.Err()
 }
 
+// prepareReturn returns when it is time to start the old node, or with the reason why it must not start.
+func (m *move) prepareReturn(ctx context.Context, now State) error {
+	refusal := m.checkReturn(ctx, now)
+	if m.signs {
+		known, err := m.checkOutsider(ctx, now)
+		if err != nil {
+			return err
+		} else if !known {
+			m.Say("production was yielded before, and the chain cannot be read here: no other node may be producing for us")
+		}
+	}
+	switch {
+	case refusal != nil && now.Members > 0 && now.holder() == "" && m.r.Step != Attached:
+		return m.fallBack(context.WithoutCancel(ctx), refusal) // an interrupted run has left nobody signing
+	case refusal != nil || now.holder() == "":
+		return refusal
+	}
+	return m.await(ctx, m.round)
+}
+
 // checkReturn decides whether the old node will sign, and refuses a return that is bound to fail.
-func (m *move) checkReturn(ctx context.Context, now State, oldRuns bool) error {
+func (m *move) checkReturn(ctx context.Context, now State) error {
 	r := m.r
 	config, err := r.oldSettings()
 	if err != nil {
@@ -131,8 +149,6 @@ func (m *move) checkReturn(ctx context.Context, now State, oldRuns bool) error {
 	// An earlier release recorded an unpaused node as the producer, so its standbys pause or have no key.
 	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
 	switch {
-	case oldRuns:
-		return nil
 	case r.Produced && len(standing.lacks) > 0 && len(keys) > 0:
 		return r.lacksKey(standing)
 	case r.Produced, passive:
@@ -143,14 +159,7 @@ func (m *move) checkReturn(ctx context.Context, now State, oldRuns bool) error {
 		m.Say("the chain wants the old node's key by now, and it is not paused: production goes to it")
 		m.signs = true
 	}
-	if err := m.checkOneStart(ctx); err != nil || !m.signs {
-		return err
-	}
-	known, err := m.checkOutsider(ctx, now)
-	if !known {
-		m.Say("production was yielded before, and the chain cannot be read here: no other node may be producing for us")
-	}
-	return err
+	return m.checkOneStart(ctx)
 }
 
 func values(all []options.Setting, key string) (list []string) {

@@ -3,9 +3,11 @@ package attach
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -66,5 +68,104 @@ func TestScriptsAreNamed(t *testing.T) {
 	var p *Problem
 	if !errors.As(err, &p) || !strings.Contains(p.Hint, dir+"/stop.sh") {
 		t.Errorf("%+v", err)
+	}
+}
+
+// TestUnitMustBeTheNodesOwn: the unit of cron or of a supervisor encloses nodeos too, and must not be stopped.
+func TestUnitMustBeTheNodesOwn(t *testing.T) {
+	const nodeos, parent, grandparent = 41, 40, 39
+	for name, c := range map[string]struct {
+		programs [2]string // of the parent and the grandparent
+		main     int
+		named    string
+		want     bool
+	}{
+		"nodeos is the main process": {main: nodeos, want: true},
+		"a script is":                {programs: [2]string{"bash"}, main: parent, want: true},
+		"a script with runuser":      {programs: [2]string{"runuser", "dash"}, main: grandparent, want: true},
+		"cron":                       {programs: [2]string{"dash", "cron"}, main: grandparent},
+		"supervisord":                {programs: [2]string{"python3.11"}, main: parent},
+		"a script above supervisord": {programs: [2]string{"python3.11", "bash"}, main: grandparent},
+		"rc.local":                   {programs: [2]string{"bash"}},
+		"named by the operator":      {named: "bp", want: true},
+		"another one is named":       {main: nodeos, named: "other"},
+	} {
+		proc := t.TempDir()
+		for i, program := range []string{"nodeos", c.programs[0], c.programs[1]} {
+			dir := filepath.Join(proc, strconv.Itoa(nodeos-i))
+			stat := fmt.Sprintf("%d (x) S %d%s", nodeos-i, nodeos-i-1, strings.Repeat(" 0", 40))
+			if err := errors.Join(
+				os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "stat"), []byte(stat), 0o600),
+				os.Symlink("/usr/bin/"+program, filepath.Join(dir, "exe")),
+			); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := &System{Proc: running.Proc(proc), Run: func(context.Context, string, ...string) (string, error) {
+			return fmt.Sprintf("MainPID=%d\n", c.main), nil
+		}}
+		n := &running.Node{PID: nodeos, Placed: running.Placed{Unit: "bp.service"}}
+		if _, err := s.owner(t.Context(), n, nil, Options{Unit: c.named}); (err == nil) != c.want {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// TestUnitGetsTimeToStop: systemd must know the longer limit before the stop begins.
+func TestUnitGetsTimeToStop(t *testing.T) {
+	var loaded, atStop []byte
+	s := &System{Etc: t.TempDir()}
+	s.Run = func(_ context.Context, _ string, args ...string) (_ string, err error) {
+		if args[0] == "stop" {
+			atStop = loaded
+		} else {
+			loaded, err = os.ReadFile(s.dropIn("bp.service"))
+		}
+		return "", err
+	}
+	if err := s.stop(t.Context(), &Record{Owner: Owner{Unit: "bp.service"}}, true); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(atStop), "\nTimeoutStopSec=1h\n") {
+		t.Errorf("the unit was stopped with %q", atStop)
+	}
+}
+
+// TestOldPodman cannot change a restart policy. That matters only if the container has one.
+func TestOldPodman(t *testing.T) {
+	s := &System{Run: func(_ context.Context, _ string, args ...string) (string, error) {
+		if strings.HasPrefix(args[1], "--restart") {
+			return "", errors.New("unknown flag")
+		}
+		return "Options: --cpus", nil
+	}}
+	n, box := &running.Node{Placed: running.Placed{Container: "c0ffee", Engine: "podman"}}, &container{Name: "bp"}
+	who, err := s.owner(t.Context(), n, box, Options{})
+	r := &Record{Owner: who}
+	if err := errors.Join(err, s.stop(t.Context(), r, true), s.start(t.Context(), r, false)); err != nil {
+		t.Error(err)
+	}
+	box.HostConfig.RestartPolicy.Name = "always"
+	if _, err := s.owner(t.Context(), n, box, Options{}); err == nil {
+		t.Error("a container that cannot be kept stopped is accepted")
+	}
+}
+
+// TestRelativeCommands keep their meaning when they run in the node's folder.
+func TestRelativeCommands(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	if err := errors.Join(os.Mkdir("bp", 0o700), os.WriteFile("start.sh", nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for line, want := range map[string]string{
+		"./start.sh":                "DIR/start.sh",
+		"runuser -u bp sh start.sh": "runuser -u bp sh DIR/start.sh",
+		"cd bp && ./run.sh":         "cd DIR/bp && ./run.sh",
+		"supervisorctl start bp":    "supervisorctl start bp",
+	} {
+		if got := strings.ReplaceAll(anchored(line), dir, "DIR"); got != want {
+			t.Errorf("%s became %s", line, got)
+		}
 	}
 }

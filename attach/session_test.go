@@ -266,7 +266,9 @@ func (s *session) describe(p *proc) running.Node {
 func (s *session) Find() (all []running.Node, hidden int, err error) {
 	s.look(func() {
 		for _, p := range s.procs {
-			all = append(all, s.describe(p))
+			if !slices.Contains(s.procs, p.parent) { // a fork shows only without its parent
+				all = append(all, s.describe(p))
+			}
 		}
 	})
 	return all, 0, nil

@@ -82,7 +82,7 @@ func (s *System) oneStartOptions(ctx context.Context, r *Record) mentions {
 		if depth == deepest {
 			return
 		}
-		for _, word := range pathWord.FindAllString(text, -1) {
+		for _, word := range pathWord.FindAllString(shellVariable.ReplaceAllString(text, ""), -1) {
 			for _, file := range candidates(word, dirs) {
 				if script, ok := readScript(file); ok && !visited[file] {
 					visited[file] = true
@@ -96,8 +96,9 @@ func (s *System) oneStartOptions(ctx context.Context, r *Record) mentions {
 }
 
 var (
-	shellComment = regexp.MustCompile(`(?m)(^|\s)#.*$`)
-	pathWord     = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
+	shellComment  = regexp.MustCompile(`(?m)(^|\s)#.*$`)
+	shellVariable = regexp.MustCompile(`\$\{?\w+\}?`)
+	pathWord      = regexp.MustCompile(`[\w@+.-]*[/.][\w@+./-]+`)
 )
 
 // candidates returns the files that a word may name. One that looks absolute may follow a variable, as in $DIR/env.

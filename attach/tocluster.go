@@ -60,11 +60,12 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 // stopOld returns when no process of the old node is left, and nothing can start it again.
 func (m *move) stopOld(ctx context.Context) error {
 	r := m.r
+	m.sweep(ctx)
 	old, err := m.oldNodes()
 	if err != nil {
 		return err
 	}
-	if len(old) > 0 && (m.start == nil || m.oldWorks) {
+	if len(old) > 0 {
 		r.OldSeen, r.Ending = m.Now(), old[0].Process()
 	}
 	if err := m.enter(Stopping); err != nil {

@@ -49,6 +49,7 @@ type proc struct {
 	pid              int
 	data             string
 	managed, fork    bool
+	parent           *proc     // of a fork
 	started, up, end time.Time // end is zero until it is told to stop, or is bound to fail
 	refuses          bool      // it will not come up
 	paused           bool
@@ -202,7 +203,7 @@ func (w *world) terminate(p *proc, takes time.Duration) {
 	}
 	p.end = time.Now().Add(takes)
 	if w.Fork != "" && !p.managed && !p.fork {
-		fork := w.spawn(&proc{data: p.data, fork: true, settings: p.settings}, 0)
+		fork := w.spawn(&proc{data: p.data, fork: true, parent: p, settings: p.settings}, 0)
 		if fork.started = p.started; w.Fork == "briefly" {
 			fork.end = p.end.Add(2 * time.Second)
 		}

@@ -93,7 +93,7 @@ func (a *app) detach(ctx context.Context, o detachOptions) error {
 }
 
 // othersYielded asks the cluster that this member has left whether it has yielded. A former member has no credentials,
-// so it uses the health check. One member must confirm, and none may contradict.
+// so it uses the health check.
 func othersYielded(ctx context.Context, r *attach.Record) bool {
 	if !r.Others || len(r.APIs) == 0 {
 		return false
@@ -103,8 +103,12 @@ func othersYielded(ctx context.Context, r *attach.Record) bool {
 		return false
 	}
 	client.Timeout = readTime
-	confirmed := false
-	for _, url := range r.APIs {
+	return allYielded(ctx, client, r.APIs)
+}
+
+// allYielded reports whether one member confirms the yield, and none contradicts.
+func allYielded(ctx context.Context, client *http.Client, urls []string) (confirmed bool) {
+	for _, url := range urls {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/health/yielded", nil)
 		if err != nil {
 			continue

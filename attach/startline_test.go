@@ -1,0 +1,50 @@
+package attach
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"roundtable/node/running"
+)
+
+// TestOneStartOptionsNeverRunAgain finds them wherever a start script keeps them.
+func TestOneStartOptionsNeverRunAgain(t *testing.T) {
+	wipe, replay := []string{"delete-all-blocks"}, []string{"replay-blockchain"}
+	for name, c := range map[string]struct {
+		script, env     string
+		used, foundOnce []string
+		legacy, refused bool
+	}{
+		"in the script":           {script: "nodeos --delete-all-blocks", used: wipe, refused: true},
+		"abbreviated":             {script: "nodeos \\\n  --replay &", used: replay, refused: true},
+		"in a sourced file":       {script: ". $DIR/bp.env; nodeos $ARGS", env: "ARGS=--replay", used: replay, refused: true},
+		"of unknown origin":       {script: `nodeos "$@"`, used: wipe, refused: true},
+		"in an earlier release":   {script: "nodeos --snapshot=s.bin", legacy: true, refused: true},
+		"commented out since":     {script: "nodeos # --delete-all-blocks", used: wipe, foundOnce: wipe},
+		"harmless, given by hand": {script: `nodeos "$@"`, used: replay},
+		"in an unused branch":     {script: `[ "$1" = wipe ] && ARGS=--delete-all-blocks`},
+		"a similar option":        {script: "nodeos --snapshots-dir s", legacy: true},
+	} {
+		dir := t.TempDir()
+		if err := errors.Join(
+			os.WriteFile(filepath.Join(dir, "start.sh"), []byte(c.script), 0o600),
+			os.WriteFile(filepath.Join(dir, "bp.env"), []byte(c.env), 0o600),
+		); err != nil {
+			t.Fatal(err)
+		}
+		r := &Record{Dir: dir, Owner: Owner{Start: "sh ./start.sh"}, OneStart: c.used, OneStartInFiles: c.foundOnce}
+		if !c.legacy {
+			r.Process = running.Process{PID: 7}
+		}
+		s := &Steps{System: &System{}, Say: t.Logf}
+		if err := s.newMove(r, "detach").checkOneStart(t.Context()); (err != nil) != c.refused {
+			t.Errorf("%s: %v", name, err)
+		}
+		s.AllowOneStart = true
+		if err := s.newMove(r, "detach").checkOneStart(t.Context()); err != nil {
+			t.Errorf("%s, although allowed: %v", name, err)
+		}
+	}
+}

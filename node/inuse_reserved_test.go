@@ -1,0 +1,32 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// TestReservation: a node waits while its data is reserved, but not for a file that a killed attach has left.
+func TestReservation(t *testing.T) {
+	l := DefaultLayout(t.TempDir())
+	f, err := os.Create(filepath.Join(l.Data, ReservationName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
+		t.Fatal(err)
+	}
+	held := l.inUse()
+	if held == nil || held.Why() == "" {
+		t.Fatal("the node may start on reserved data")
+	}
+	if err := f.Close(); err != nil {
+		t.Fatal(err)
+	}
+	held.Gone(t.Context())
+	if why := held.Why(); why != "" || l.inUse() != nil {
+		t.Errorf("it still waits: %s", why)
+	}
+}

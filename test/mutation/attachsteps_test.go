@@ -1,0 +1,107 @@
+package mutation_test
+
+const (
+	oldNodeEnded = "no takeover while the old node runs"
+	yieldFirst   = "no old node starts before a yield"
+	goalSeen     = "attach and detach succeed only on evidence"
+	sparesTheOld = "attach and detach harm nothing of the operator's"
+)
+
+var _ = register(
+	mutant{
+		name: "attach: the stop command's return is the node's end", guard: oldNodeEnded, file: "attach/tocluster.go",
+		edits: []string{"if len(old) == 0 {\n\t\treturn \"\", nil\n\t}\n\tif (e.since", "if len(old) == 0 || e.stop.over() {\n\t\treturn \"\", nil\n\t}\n\tif (e.since"},
+		pkg:   "attach", by: []string{"TestThereAndBack", "TestAttachGoesBack"},
+		world: "a script that gives up or does nothing is believed",
+	},
+	mutant{
+		name: "attach: only the planned process counts", guard: oldNodeEnded, file: "attach/oldnode.go",
+		edits: []string{"bool { return n.Managed })", "bool { return n.Managed || n.PID != r.PID })"},
+		pkg:   "attach", by: []string{"TestThereAndBack"},
+		world: "a node that has restarted since the plan is never stopped",
+	},
+	mutant{
+		name: "attach: a third node is not looked for", guard: oldNodeEnded, file: "attach/proof.go",
+		edits: []string{"if block == 0 {", "if true {"},
+		pkg:   "attach", by: []string{"TestThirdNodeAfterAnInterruption"},
+		world: "a repeated attach signs beside the standby that the operator resumed in the meantime",
+	},
+	mutant{
+		name: "detach: a node on other data is overlooked", guard: oldNodeEnded, file: "attach/oldnode.go",
+		edits: []string{"if r.stray(&n) &&", "if false &&"},
+		pkg:   "attach", by: []string{"TestDetachGoesBack"},
+		world: "the failure is blamed on a node that did not start, while one with the key runs",
+	},
+	mutant{
+		name: "detach: the record says whether to yield", guard: yieldFirst, file: "attach/toold.go",
+		edits: []string{"if m.signs {\n\t\tif err := m.ensureYield", "if m.signs && r.Step != Stopping {\n\t\tif err := m.ensureYield"},
+		pkg:   "attach", by: []string{"TestDetachAfterTakeoverByHand"},
+		world: "after an interrupted attach and a takeover by hand, the old node signs beside the other members",
+	},
+	mutant{
+		name: "detach: a yield that failed is good enough", guard: yieldFirst, file: "attach/toold.go",
+		edits: []string{"if err == nil || m.yielded {", "if true {"},
+		pkg:   "attach", by: []string{"TestKeepProduction"},
+		world: "the old node of a member that has left signs beside the cluster",
+	},
+	mutant{
+		name: "detach: once a standby, always a standby", guard: yieldFirst, file: "attach/detach.go",
+		edits: []string{"case standing.matches:", "case false:"},
+		pkg:   "attach", by: []string{"TestSpareKeyBecameTheLiveOne"},
+		world: "a standby whose key the chain wants by now signs beside the cluster",
+	},
+	mutant{
+		name: "attach: a ready side is called producing", guard: goalSeen, file: "attach/proof.go",
+		edits: []string{"if s.signed > p.after {", "if s.missing == \"\" {"},
+		pkg:   "attach", by: []string{"TestAttachGoesBack", "TestFarWindow"},
+		world: "attach reports success although the gate refuses every block",
+	},
+	mutant{
+		name: "attach: this member's failed node is ignored", guard: goalSeen, file: "attach/run.go",
+		edits: []string{"m.toCluster(ctx, false)", "m.toCluster(ctx, true)"},
+		pkg:   "attach", by: []string{"TestAttachGoesBack"},
+		world: "attach succeeds and leaves its host without a node",
+	},
+	mutant{
+		name: "detach: a paused producer stays paused", guard: goalSeen, file: "attach/comeback.go",
+		edits: []string{"case paused && !c.resumed &&", "case false &&"},
+		pkg:   "attach", by: []string{"TestThereAndBack", "TestRecordOfTheFirstRelease"},
+		world: "a producer that was resumed by hand cannot be detached",
+	},
+	mutant{
+		name: "detach: the old key is not compared", guard: goalSeen, file: "attach/detach.go",
+		edits: []string{"case r.Produced && len(standing.lacks) > 0 &&", "case false &&"},
+		pkg:   "attach", by: []string{"TestRotatedKey"},
+		world: "the cluster yields to a node that cannot sign",
+	},
+	mutant{
+		name: "detach: no way back to the cluster", guard: goalSeen, file: "attach/detach.go",
+		edits: []string{"return \"\", m.fallBack(ctx, err)", "return \"\", err"},
+		pkg:   "attach", by: []string{"TestDetachGoesBack"},
+		world: "nobody produces after an old node that does not start",
+	},
+	mutant{
+		name: "attach: a signal ends the move halfway", guard: goalSeen, file: "attach/detach.go",
+		edits: []string{"ctx = context.WithoutCancel(ctx)\n\tr.Produced", "r.Produced"},
+		pkg:   "attach", by: []string{"TestMishapAtEveryStep"},
+		world: "a dropped SSH session leaves nobody producing",
+	},
+	mutant{
+		name: "detach: options for one start run again", guard: sparesTheOld, file: "attach/startline.go",
+		edits: []string{"if problem != \"\" && !m.AllowOneStart {", "if false {"},
+		pkg:   "attach", by: []string{"TestDetachGoesBack", "TestOneStartOptionsNeverRunAgain"},
+		world: "--delete-all-blocks in a start script deletes the chain",
+	},
+	mutant{
+		name: "attach: any enclosing unit is stopped", guard: sparesTheOld, file: "attach/findowner.go",
+		edits: []string{"err = s.checkUnit(ctx, n)", ""},
+		pkg:   "attach", by: []string{"TestUnitMustBeTheNodesOwn"},
+		world: "cron or supervisord is stopped, and kept from starting",
+	},
+	mutant{
+		name: "attach: the data is not reserved", guard: sparesTheOld, file: "node/inuse.go",
+		edits: []string{"return l.reserved()", "return nil"},
+		pkg:   "node", by: []string{"TestReservation"},
+		world: "a stop script that kills by name hits the manager's nodeos",
+	},
+)
