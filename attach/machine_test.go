@@ -46,6 +46,7 @@ type fakeChain struct {
 	paused, savanna           bool
 	active, pending, proposed string // mybp's key; "": it is not in that schedule
 	registered, wallet        string
+	version                   string
 	lastProducer              string // of all recent blocks
 	behind                    time.Duration
 }
@@ -76,7 +77,7 @@ func (c *fakeChain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	now := time.Now().Add(-c.behind).UTC().Format("2006-01-02T15:04:05.000")
 	switch filepath.Base(r.URL.Path) {
 	case "get_info":
-		fmt.Fprintf(w, `{"server_version_string":"v1.2.2","head_block_num":100,"head_block_time":%q}`, now)
+		fmt.Fprintf(w, `{"server_version_string":%q,"head_block_num":100,"head_block_time":%q}`, c.version, now)
 	case "get_block_info":
 		fmt.Fprintf(w, `{"block_num":100,"id":%q,"timestamp":%q,"producer":%q}`, headID, now, c.lastProducer)
 	case "get_producer_schedule":
@@ -113,7 +114,7 @@ func newMachine(t *testing.T, config string, args ...string) *machine {
 		}
 		m.keys[i] = key
 	}
-	m.chain = &fakeChain{active: m.key(0), wallet: m.key(0), lastProducer: "mybp"}
+	m.chain = &fakeChain{active: m.key(0), wallet: m.key(0), version: "v1.2.2", lastProducer: "mybp"}
 	api := httptest.NewServer(m.chain)
 	t.Cleanup(api.Close)
 	_, m.port, _ = net.SplitHostPort(api.Listener.Addr().String())

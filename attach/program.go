@@ -30,11 +30,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 			return err
 		}
 	}
-	var got node.Version
 	out, err := p.ask(ctx, "--full-version")
-	if err == nil {
-		got, err = node.ParseVersion(out)
-	}
 	if err != nil {
 		text := fmt.Sprintf("%s does not run on this host: %v", p.Program, err)
 		if p.Node.Container != "" {
@@ -43,13 +39,22 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 		name := strings.TrimSpace("nodeos " + p.info.Version)
 		return &Problem{text, "install " + name + " here, and name it if it is elsewhere: --nodeos PATH"}
 	}
-	if want, err := node.ParseVersion(p.info.Version); err == nil && want.Compare(got) != 0 {
+	if got := release(out); p.info.Version != "" && got != release(p.info.Version) {
 		return &Problem{
 			fmt.Sprintf("%s is version %s, but the running node is %s", p.Program, got, p.info.Version),
 			"only the version that wrote the state is sure to read it: install that one, or first restart the old node with this one",
 		}
 	}
 	return nil
+}
+
+// release returns a version without its commit. A nodeos built from a source archive reports "unknown".
+func release(version string) string {
+	if v, err := node.ParseVersion(version); err == nil {
+		return v.String()
+	}
+	line, _, _ := strings.Cut(strings.TrimSpace(version), "\n")
+	return line
 }
 
 // usage maps the options of a nodeos to whether they take a value.

@@ -116,7 +116,7 @@ func (p *Plan) scratch() (string, error) {
 
 // prepareRehearsal writes the configuration and the start script, and returns the address of the API.
 func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string, err error) {
-	config, address, err := p.rehearsalConfig(ctx, dir)
+	config, address, err := p.rehearsalConfig(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -159,7 +159,7 @@ func (p *Plan) rehearsalScript(dir string) string {
 	for name, value := range p.Env {
 		fmt.Fprintf(&b, "export %s\n", word(name+"="+value))
 	}
-	b.WriteString("exec")
+	fmt.Fprintf(&b, "cd %s && exec", word(dir))
 	command := []string{p.Program, "--config-dir", filepath.Join(dir, "config"), "--data-dir", filepath.Join(dir, "data")}
 	for _, arg := range p.Settings.Args {
 		if name, _, _ := strings.Cut(arg[2:], "="); !leadsOutside(name) {
@@ -178,7 +178,7 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 	script := filepath.Join(dir, "start")
 	if sandbox == nil {
 		cmd := exec.CommandContext(ctx, "/bin/sh", script)
-		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 		if os.Geteuid() == 0 && p.Node.UID != 0 {
 			user := &syscall.Credential{Uid: uint32(p.Node.UID), Gid: uint32(p.Node.GID)}
 			for _, group := range p.unit.groups {

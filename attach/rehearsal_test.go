@@ -32,7 +32,7 @@ chain-state-db-size-mb = 1000000
 
 func TestRehearsalTouchesNothingLive(t *testing.T) {
 	m := newMachine(t, liveINI+"future-dir = DIR/live/future\nfuture-endpoint = 127.0.0.1:PORT\n")
-	config, _, err := m.plan().rehearsalConfig(t.Context(), "/scratch")
+	config, _, err := m.plan().rehearsalConfig(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestLookRunsNodeos(t *testing.T) {
 			t.Parallel()
 			m := newMachine(t, c.config)
 			m.runAsTester()
-			m.options.Program = program
+			m.options.Program, m.chain.version = program, "" // whichever it is
 			if c.wrapper != "" {
 				m.options.Program = m.write("bin/wrapper", "#!/bin/sh\n"+c.wrapper+"\n")
 			}
@@ -107,6 +107,18 @@ func TestRehearsalHasTheNodesUser(t *testing.T) {
 	}
 	m.options.Home, m.options.ManagerStart = filepath.Join(m.dir, "home"), "start"
 	m.contains(fmt.Sprint(m.plan().rehearse(t.Context(), m.system)), "as user 4242", "cannot write to DIR/data")
+}
+
+func TestProgramHasTheNodesVersion(t *testing.T) {
+	m := newMachine(t, producerINI)
+	m.chain.version = "v1.2.20"
+	m.refuses("is version v1.2.2, but the running node is v1.2.20")
+	m.write("bin/nodeos", "#!/bin/sh\necho unknown\n")
+	m.refuses("is version unknown")
+	m.chain.change(func() { m.chain.version = "unknown" })
+	m.says("produces for mybp")
+	m.write("bin/nodeos", "#!/bin/sh\nexit 127\n")
+	m.refuses("does not run on this host", "--nodeos PATH")
 }
 
 func TestComplaintHasNoKey(t *testing.T) {

@@ -3,7 +3,6 @@ package attach
 import (
 	"context"
 	"net"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,7 @@ import (
 
 // rehearsalConfig returns the config.ini that the manager would generate, with every folder, port and peer replaced,
 // and the address of its API.
-func (p *Plan) rehearsalConfig(ctx context.Context, dir string) (config []byte, address string, err error) {
+func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address string, err error) {
 	ports := &sparePorts{}
 	defer ports.release()
 	address = ports.take(ctx)
@@ -24,7 +23,7 @@ func (p *Plan) rehearsalConfig(ctx context.Context, dir string) (config []byte, 
 	}
 	var kept []node.Setting
 	for _, s := range template {
-		if s, keep := p.isolate(s, dir, address, func() string { return ports.take(ctx) }); keep {
+		if s, keep := p.isolate(s, address, func() string { return ports.take(ctx) }); keep {
 			kept = append(kept, s)
 		}
 	}
@@ -71,7 +70,7 @@ func leadsOutside(key string) bool {
 
 // isolate changes a setting so that a nodeos with it touches nothing of the live node's and contacts nobody. An option
 // stays wherever it can, so that nodeos still refuses a name that it does not know.
-func (p *Plan) isolate(s node.Setting, dir, api string, port func() string) (isolated node.Setting, keep bool) {
+func (p *Plan) isolate(s node.Setting, api string, port func() string) (isolated node.Setting, keep bool) {
 	switch s.Key {
 	case "p2p-peer-address", "p2p-auto-bp-peer", "p2p-bp-gossip-endpoint", "p2p-server-address", "checkpoint",
 		"unix-socket-path", "state-history-unix-socket-path":
@@ -92,7 +91,7 @@ func (p *Plan) isolate(s node.Setting, dir, api string, port func() string) (iso
 	switch {
 	case !leadsOutside(s.Key) || s.Value == "" || s.Value == `""`:
 	case strings.HasSuffix(s.Key, "-dir"), strings.HasSuffix(s.Key, "-path"):
-		s.Value = quotedPath(filepath.Join(dir, "data", s.Key))
+		s.Value = "trial-" + s.Key // relative, because nodeos does not create an absolute snapshots-dir
 	default:
 		s.Value = port()
 	}

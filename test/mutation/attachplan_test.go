@@ -41,7 +41,7 @@ var _ = register(
 		"case slices.Contains(oneStartOptions, s.Key):", "case false:",
 		"TestOptionsForOneStartAreLeftOut", "the new node is configured to delete or replay the chain"),
 	planMutant("the trial run uses the live folders", beforeStop, "rehearsalconfig.go",
-		`s.Value = quotedPath(filepath.Join(dir, "data", s.Key))`, `_ = filepath.Join(dir)`,
+		`s.Value = "trial-" + s.Key`, `_ = s.Key`,
 		"TestRehearsalTouchesNothingLive", "a second nodeos opens the running node's state"),
 	planMutant("each folder is a mount of its own", beforeStop, "service.go", "all = append(all, parent)", "_ = parent",
 		"TestRenamesStayOnOneMount", "nodeos stops at its first stride, long after attach"),
