@@ -114,7 +114,7 @@ func (c *Cluster) open() error {
 	c.transport = &transport{
 		NetworkTransport: network, stop: c.streams.ctx.Done(), commits: map[raft.ServerID]*raft.AppendEntriesRequest{}, sending: map[raft.ServerID]bool{},
 		beats: map[raft.ServerID]time.Time{}, pace: clock.TickPeriod(tick, c.cfg.Heartbeat/3),
-		stored: map[raft.ServerID]position{}, election: c.cfg.Election,
+		election: c.cfg.Election,
 		self: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.cfg.ID), Addr: []byte(c.streams.advertise)}, filling: c.filling.Load,
 	}
 	if founds {

@@ -85,10 +85,13 @@ func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 // position is the newest entry that a follower has acknowledged, and the leader's term then.
 type position struct{ term, index uint64 }
 
-// noteStored records a follower's answer to a request with entries.
+// noteStored records that a follower has accepted a request.
 func (t *transport) noteStored(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.stored == nil {
+		t.stored = map[raft.ServerID]position{}
+	}
 	t.stored[id] = position{req.Term, req.PrevLogEntry + uint64(len(req.Entries))}
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"io"
+	"net"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func TestAppendRepeatedAfterSnapshot(t *testing.T) {
 		t.Cleanup(func() { network.CloseStreams(); check(network.Close()) })
 		return network
 	}
-	leader, network := &transport{NetworkTransport: listen(), stored: map[raft.ServerID]position{}}, listen()
+	leader, network := &transport{NetworkTransport: listen()}, listen()
 	conf, store := raft.DefaultConfig(), raft.NewInmemStore()
 	conf.LocalID, conf.LogOutput = "m2", io.Discard
 	follower, err := raft.NewRaft(conf, newMachine(100, func(err error) { t.Error(err) }), store, store, raft.NewInmemSnapshotStore(), network)
@@ -60,5 +61,24 @@ func TestAppendRepeatedAfterSnapshot(t *testing.T) {
 		if resp.Success != step.accepted || follower.LastIndex() != step.stored {
 			t.Errorf("%s: accepted %v, last index %d; want %v, %d", step.name, resp.Success, follower.LastIndex(), step.accepted, step.stored)
 		}
+	}
+}
+
+// TestTimeoutNowGivesUp: the last message of a transfer does not wait for the network's timeout if its target hangs.
+func TestTimeoutNowGivesUp(t *testing.T) {
+	hanging, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0") // never accepts
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hanging.Close()
+	network, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, 10*time.Second, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer network.Close()
+	leader := &transport{NetworkTransport: network, election: 10 * time.Millisecond}
+	err = leader.TimeoutNow("m2", raft.ServerAddress(hanging.Addr().String()), &raft.TimeoutNowRequest{}, &raft.TimeoutNowResponse{})
+	if err == nil || err.Error() != "no answer within 10ms" {
+		t.Errorf("got %v", err)
 	}
 }

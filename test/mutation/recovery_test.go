@@ -66,8 +66,8 @@ var _ = register(
 	mutant{
 		name: "transfer: waits for the target's last answer", guard: noDeadEnd, file: "cluster/transfer.go",
 		edits: []string{"time.NewTimer(t.election)", "time.NewTimer(time.Hour)"},
-		pkg:   "test/sim", by: []string{"TestTransferToAMemberThatHangs"},
-		world: "a target that hangs just after the ping blocks the log for longer than the lease lasts",
+		pkg:   "cluster", by: []string{"TestTimeoutNowGivesUp"},
+		world: "a target that hangs just after the ping blocks the log for 2 s, about as long as the lease lasts",
 	},
 	mutant{
 		name: "handoff grant: for another member", guard: epochCheck, file: "fsm/vacancy.go",
