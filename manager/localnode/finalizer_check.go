@@ -65,7 +65,10 @@ func (f *finalizer) registeredKeys(ctx context.Context) (map[string]bool, error)
 				Account string `json:"finalizer_name"`
 				Key     string `json:"finalizer_key"`
 			}
-			if json.Unmarshal(text, &row) != nil || row.Key == "" {
+			if err := json.Unmarshal(text, &row); err != nil {
+				return nil, fmt.Errorf("a row of the table finkeys: %w", err)
+			}
+			if row.Key == "" {
 				return nil, nil // another contract's table of that name
 			}
 			if row.Account == f.cfg.Account {
