@@ -82,7 +82,7 @@ func TestAwaitFreeByTheLock(t *testing.T) {
 	l := DefaultLayout(t.TempDir())
 	_, end := occupy(t, "locker", l.memory(), nil)
 	free := make(chan struct{})
-	go func() { defer close(free); l.awaitUnlocked(t.Context()) }()
+	go func() { defer close(free); awaitUnlocked(t.Context(), l.memory()) }()
 	select {
 	case <-free:
 		t.Fatal("the lock is held")
