@@ -45,10 +45,23 @@ func (w *Jumps) Look() time.Duration {
 	return jump
 }
 
-func readClocks() (wall, boot time.Duration) {
-	var w, b unix.Timespec
-	if unix.ClockGettime(unix.CLOCK_REALTIME, &w) != nil || unix.ClockGettime(unix.CLOCK_BOOTTIME, &b) != nil {
-		return 0, 0 // Linux has both clocks
+func readClocks() (wall, boot time.Duration) { return readTogether(readClock) }
+
+// maxReadTime is how long reading both clocks may take. A thread that is preempted in between would take its wait for a jump.
+const maxReadTime = 10 * time.Millisecond
+
+// readTogether reads both clocks at the same moment.
+func readTogether(read func(id int32) time.Duration) (wall, boot time.Duration) {
+	for {
+		boot, wall = read(unix.CLOCK_BOOTTIME), read(unix.CLOCK_REALTIME)
+		if read(unix.CLOCK_BOOTTIME)-boot <= maxReadTime {
+			return wall, boot
+		}
 	}
-	return time.Duration(w.Nano()), time.Duration(b.Nano())
+}
+
+func readClock(id int32) time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(id, &t) // Linux has both clocks
+	return time.Duration(t.Nano())
 }

@@ -47,3 +47,20 @@ func TestJumpsOfTheMachine(t *testing.T) {
 		t.Errorf("%v, not %v", got, shift)
 	}
 }
+
+// TestAWaitBetweenTheTwoClocksIsNoJump: on a busy machine the thread may be preempted before any of the reads.
+func TestAWaitBetweenTheTwoClocksIsNoJump(t *testing.T) {
+	for preempted := range 3 {
+		reads, now := 0, time.Duration(0)
+		wall, boot := readTogether(func(int32) time.Duration {
+			if reads == preempted {
+				now += time.Second
+			}
+			reads++
+			return now
+		})
+		if wall != boot {
+			t.Errorf("preempted before read %d: the clocks differ by %s", preempted, wall-boot)
+		}
+	}
+}
