@@ -34,7 +34,7 @@ type Node struct {
 	StopDelay  func() time.Duration // see node.Config; set before Run
 
 	cfg    *config.Config // as at startup
-	keys   []string       // the signer's public keys at the start: heldKeys
+	keys   []string       // the signer's public keys at the start; keySet has the current ones
 	remote remoteSigner
 	now    func() time.Time
 	log    *slog.Logger
