@@ -44,15 +44,15 @@ systemctl start nodeos`)
 	m.expect("stat -c %U /var/lib/roundtable; systemctl show -P MainPID roundtable", "^eos\n"+manager+"$")
 	m.run("sleep 12") // a round
 
-	m.run("roundtable detach --yes")
+	_, signed := n.missed(t) // detach returns in the middle of the old node's first window
+	m.expect("roundtable detach --yes 2>&1", "the old node produces: it signed the block")
 	m.expect("sha256sum /etc/nodeos/config.ini /etc/systemd/system/nodeos.service; stat -c '%U %a %Y' /etc/nodeos/config.ini; systemctl is-enabled nodeos", "^"+before+"$")
 	m.expect("systemctl is-active nodeos; systemctl is-active roundtable || true; systemctl is-enabled roundtable || true", "^active\ninactive\ndisabled$")
 	m.expect("ls /etc/systemd/system /etc/tmpfiles.d | grep -c roundtable || true; stat -c '%U %a' /var/lib/roundtable", "^0\nroundtable 700$")
-	_, signed := n.missed(t)
 	m.until("the old node produces", "journalctl -u nodeos -o cat --no-pager --since -15s | grep -c 'Produced block'", "^1[2-9]|[2-9][0-9]$")
 	missed, all := n.missed(t)
 	missed = slices.DeleteFunc(missed, func(at time.Time) bool { return at.Before(began) })
-	t.Logf("%d blocks of ours, %d of them after the way back", all, all-signed)
+	t.Logf("%d blocks of ours, %d of them since detach began", all, all-signed)
 	if len(missed) > 0 || all == signed {
 		t.Errorf("the chain misses our blocks of %v", missed)
 	}
