@@ -115,7 +115,7 @@ func (c *Cluster) open() error {
 		NetworkTransport: network, stop: c.streams.ctx.Done(), commits: map[raft.ServerID]*raft.AppendEntriesRequest{}, sending: map[raft.ServerID]bool{},
 		beats: map[raft.ServerID]time.Time{}, pace: clock.TickPeriod(tick, c.cfg.Heartbeat/3),
 		election: c.cfg.Election,
-		self: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.cfg.ID), Addr: []byte(c.streams.advertise)}, filling: c.filling.Load,
+		self:     raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.cfg.ID), Addr: []byte(c.streams.advertise)}, filling: c.filling.Load,
 	}
 	if founds {
 		if err := raft.BootstrapCluster(conf, logs, stable, c.stores.Snapshots, c.transport, c.soloConfiguration()); err != nil {
