@@ -147,6 +147,12 @@ func (c *comeback) sight(ctx context.Context, n *running.Node) (sighting, error)
 	s := sighting{now: c.Now(), round: Round{Schedule: schedules.Active.Names(), Ours: accounts}}
 	if s.round.ours(info.HeadProducer) {
 		s.signed = info.Head().Slot
+	} else if info.HeadNum > c.head+1 { // on a busy host, a whole window can pass between two looks
+		var known bool
+		c.round = s.round
+		if s.signed, known = c.newestOfOurs(ctx, c.api.chain, c.proof.after); !known {
+			return s, errors.New("cannot read its latest blocks")
+		}
 	}
 	standing := compareKeys(schedules, accounts, keys)
 	if standing.scheduled && !standing.matches && len(keys) > 0 {

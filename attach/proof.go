@@ -3,6 +3,7 @@ package attach
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"roundtable/chain"
@@ -33,6 +34,7 @@ type sighting struct {
 type proof struct {
 	side  string     // for messages
 	after chain.Slot // blocks up to this slot may be the other side's
+	late  bool       // the previous look already found a window gone by
 	ready time.Time  // since when nothing has been missing
 }
 
@@ -51,7 +53,9 @@ func (p *proof) judge(s sighting) (result, missing string, err error) {
 	}
 	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.ready)
 	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-lateSlots)
-	if unsigned >= chain.WindowSlots && waited >= patience {
+	// It takes two looks: on a busy host, the first may be older than its time says.
+	wasLate := p.late
+	if p.late = unsigned >= chain.WindowSlots && waited >= patience; p.late && wasLate {
 		return "", "", &Problem{fmt.Sprintf("%s signed none of our last %d slots", p.side, unsigned), ""}
 	}
 	next, scheduled := (now - lateSlots).Next(s.round.Schedule, s.round.ours)
@@ -98,17 +102,18 @@ func (m *move) checkOutsider(ctx context.Context, now State) (known bool, err er
 	since = max(block.WindowLast(), m.slot())
 	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTime
 	return true, m.until(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
-		info, err := query(ctx, m.host, now.NodeAPI, nodeAPI.Info)
-		switch head := info.Head().Slot; {
-		case err != nil:
-			return "", err
-		case head > since && m.round.ours(info.HeadProducer):
+		over := m.round.count(since+1, m.slot()-lateSlots) >= chain.WindowSlots/2
+		if m.round.count(since+1, m.slot()) == 0 {
+			return "it has not begun yet", nil
+		}
+		switch block, known := m.newestOfOurs(ctx, now.NodeAPI, since); {
+		case block != 0:
 			return "", &Problem{
-				fmt.Sprintf("another node produces for %s: it signed the block of %s", info.HeadProducer, clock(head)),
+				fmt.Sprintf("another node produces for %s: it signed the block of %s", strings.Join(m.round.Ours, ", "), clock(block)),
 				"stop or pause that node, then repeat the command",
 			}
-		case m.round.count(since+1, m.slot()-lateSlots) < chain.WindowSlots/2:
-			return "it has not begun yet", nil
+		case !known || !over:
+			return "no block of it was read yet", nil
 		}
 		return "", nil
 	})

@@ -282,6 +282,9 @@ func (s *session) Using(data string) ([]running.Node, error) {
 			_ = s.pass()
 		}
 	})
+	if s.Busy {
+		time.Sleep(9 * time.Second)
+	}
 	all, _, err := s.Find()
 	return slices.DeleteFunc(all, func(n running.Node) bool { return n.DataDir != data }), err
 }

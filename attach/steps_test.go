@@ -270,6 +270,16 @@ func TestNoSlotIsLost(t *testing.T) {
 	}
 }
 
+// TestBusyHost: blocks that came and went between two looks count too.
+func TestBusyHost(t *testing.T) {
+	for phase := time.Duration(0); phase < 18*time.Second; phase += 3 * time.Second {
+		model(t, setup{Busy: true, Producers: 6}, phase, func(w *world) {
+			w.expect(w.attach(mishap{}), true, "")
+			w.expect(w.detach(mishap{}), true, "")
+		})
+	}
+}
+
 // TestFarWindow: with 21 producers the commands do not wait for a block, and say so.
 func TestFarWindow(t *testing.T) {
 	model(t, setup{Producers: 21}, 0, func(w *world) {

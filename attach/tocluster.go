@@ -165,7 +165,7 @@ func (e *ending) endOrphans(left []running.Node) {
 // terminateOlder sends SIGTERM to the nodeos processes that began before a time, and returns how many there were.
 func (m *move) terminateOlder(nodes []running.Node, before time.Time) (count int) {
 	for _, n := range nodes {
-		if n.PID > 0 && len(n.Args) > 0 && n.Started.Before(before) {
+		if n.PID > 0 && len(n.Args) > 0 && !n.Started.After(before) {
 			count++
 			m.Say("pid %d has outlived the old node: sending it SIGTERM", n.PID)
 			if err := m.host.terminate(n.PID); err != nil {
@@ -199,7 +199,8 @@ type takeover struct {
 	lastResort bool
 	last       State
 	result     string    // how the cluster was seen to work; "": it was not yet
-	oldSince   time.Time // since when an old node has been running again
+	oldPID     int       // of an old node that runs again
+	oldSince   time.Time // since when
 	ownSince   time.Time // since when the manager's node has had the data to itself
 	reason     string    // why this member is unfit
 	reasonAt   time.Time // since when
@@ -256,7 +257,9 @@ func (t *takeover) checkOld() (missing string, err error) {
 		t.oldSince = time.Time{}
 		return "", nil
 	}
-	if t.oldSince = cmp.Or(t.oldSince, t.Now()); t.since(t.oldSince) > quietTime {
+	if old[0].PID != t.oldPID || t.oldSince.IsZero() {
+		t.oldPID, t.oldSince = old[0].PID, t.Now()
+	} else if t.since(t.oldSince) > quietTime {
 		t.urgent = true
 		return "", &Problem{"the old node was started again: " + processList(old), hint}
 	}

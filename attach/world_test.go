@@ -29,6 +29,7 @@ type setup struct {
 	Fork      string // a child outlives the old node: briefly, or until SIGTERM
 	Node      string // the manager's node: slow, fails, or mute (it looks fit and signs nothing)
 	Manager   string // what the manager's commands do wrong
+	Busy      bool   // each look at the processes takes longer than a window
 	Replaced  bool   // the old node restarts between the plan and the stop
 	Rotated   bool   // the chain wants another key after the attach
 	OneStart  string // an option for one start in the start line
@@ -101,7 +102,7 @@ func (w *world) logf(format string, args ...any) {
 // violate fails the test once, with the run's history.
 func (w *world) violate(format string, args ...any) {
 	if !w.t.Failed() {
-		recent := w.trace[max(0, len(w.trace)-40):]
+		recent := w.trace[max(0, len(w.trace)-60):]
 		w.t.Errorf("%s\n%+v\n%s", fmt.Sprintf(format, args...), w.setup, strings.Join(recent, "\n"))
 	}
 }
