@@ -222,8 +222,7 @@ func (p *rollPlan) working() decision {
 		}
 		return p.relieveHolder(p.planBy())
 	}
-	// The time that was added for a snapshot is of no use to a member that is gone. Only the deadline starts a full rollback.
-	if p.step.Name == fsm.StepSwitch && len(at) == 1 && p.takesSnapshot(at[0]) && !p.roll.Upgrade.UndoAll && p.silentFor(at[0], p.limit()) {
+	if p.step.Name == fsm.StepSwitch && len(at) == 1 && p.lostAtSnapshot(at[0]) {
 		return p.finish(fsm.Failed, fmt.Sprintf("%s has not been heard of for %s; to be put right when it comes back", at[0], p.limit()))
 	}
 	// No node is stopped yet, so do not wait for a member that is gone.
