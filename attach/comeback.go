@@ -32,8 +32,7 @@ type comeback struct {
 
 func (c *comeback) step(ctx context.Context) (missing string, err error) {
 	r := c.r
-	c.sweep(ctx)
-	old, err := c.oldNodes()
+	old, err := c.sweep(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -82,6 +81,7 @@ func (c *comeback) absent(ctx context.Context) (missing string, err error) {
 			return "", err
 		}
 		c.Say("starting the old node")
+		c.noStrays = false
 		c.launched, c.seen = c.Now(), time.Time{}
 		c.start = c.launch(ctx, func(ctx context.Context) error { return c.System.start(ctx, c.r, false) })
 	}

@@ -33,8 +33,7 @@ func (r *Record) Back(keep bool) string {
 // interrupted is finished.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
 	m := s.newMove(r, "detach")
-	m.sweep(ctx)
-	old, err := m.oldNodes()
+	old, err := m.sweep(ctx)
 	switch {
 	case err != nil:
 	case r.Step == Detached && r.retired():
@@ -264,7 +263,12 @@ func (m *move) finish(ctx context.Context) (string, error) {
 	now, silent := m.state(ctx)
 	if silent != nil && r.Peers && m.canStartManager() && !m.NoSigner {
 		if silent = m.startManager(ctx); silent == nil {
-			now, silent = m.state(ctx)
+			silent = m.until(ctx, obeyTime, "the member list", func(ctx context.Context) (_ string, err error) {
+				if now, err = m.state(ctx); err == nil && now.Members <= 1 {
+					return "the manager knows no other member yet", nil
+				}
+				return "", err
+			})
 		}
 	}
 	switch {

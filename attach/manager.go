@@ -181,7 +181,9 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 		if next != "" && now.holder() != "" {
 			m.Say("our next window begins at %s", next)
 		}
-		m.yielded, m.r.Peers = true, now.Members > 1
+		// Only now is the member list current: a manager that has just started is still reading its log.
+		now, _ = m.state(ctx)
+		m.yielded, m.r.Peers = true, now.Members != 1
 		return "", nil
 	})
 }

@@ -28,15 +28,16 @@ type move struct {
 	round   Round
 	service map[string]string // additions to the manager's unit, if they are still to be installed
 
-	signs    bool // production is at stake: the old node signs when it runs
-	yielded  bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
-	oldWorks bool // the old node was seen to work, and was not stopped since
-	moving   bool // a move has begun, so giving up may leave nobody signing
-	urgent   bool // the cluster holds the lease, but must give it up without waiting for a gap
-	warned   bool // the notes about the old node's start line have been printed
-	starts   int  // how often this run has started the manager
-	restarts int  // how many of those starts replaced a manager that had gone away
-	start    *job // the old node's start command, if this run has run it
+	signs        bool // production is at stake: the old node signs when it runs
+	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
+	oldWorks     bool // the old node was seen to work, and was not stopped since
+	moving       bool // a move has begun, so giving up may leave nobody signing
+	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
+	noStrays     bool // the start command has never run, so looking for its strays would only cost time
+	startChecked bool // the old node's start line has passed checkOneStart
+	starts       int  // how often this run has started the manager
+	restarts     int  // how many of those starts replaced a manager that had gone away
+	start        *job // the old node's start command, if this run has run it
 }
 
 func (s *Steps) newMove(r *Record, command string) *move {

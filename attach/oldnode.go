@@ -34,7 +34,7 @@ func (m *move) oldNodes() ([]running.Node, error) {
 			all = append(all, running.Node{PID: r.Process.PID, DataDir: r.Data})
 		}
 	}
-	if r.Launched.IsZero() {
+	if r.Launched.IsZero() || m.noStrays {
 		return all, nil
 	}
 	others, _, err := m.host.Find()

@@ -172,7 +172,6 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 		return &Problem{r.Home + " is being detached", "finish that first: roundtable detach"}
 	}
 	m := s.newMove(r, "attach")
-	m.sweep(ctx)
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return m.giveBack(context.WithoutCancel(ctx), err)
 	}
@@ -186,7 +185,7 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 
 // catchUp finds out who has produced since the interrupted run: the old node, the cluster, or a third node.
 func (m *move) catchUp(ctx context.Context) error {
-	old, err := m.oldNodes()
+	old, err := m.sweep(ctx)
 	if err != nil {
 		return err
 	}

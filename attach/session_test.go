@@ -392,6 +392,9 @@ func (s *session) State(ctx context.Context) (now State, err error) {
 		if s.member {
 			now.Members++
 		}
+		if time.Since(s.managerUp) < 300*time.Millisecond && s.yieldedAt != 0 && s.old() != nil { // it replays its log
+			now.Members = 1
+		}
 		switch own := s.own(); {
 		case s.attempts >= 3:
 			now.Node = "failed"

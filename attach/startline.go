@@ -35,6 +35,9 @@ func (m mentions) names() []string { return slices.Sorted(maps.Keys(m)) }
 
 // checkOneStart refuses to start the old node if an option that was meant for one start would take effect again.
 func (m *move) checkOneStart(ctx context.Context) error {
+	if m.startChecked {
+		return nil
+	}
 	r := m.r
 	found := m.System.oneStartOptions(ctx, r)
 	for _, o := range riskyOptions {
@@ -46,7 +49,7 @@ func (m *move) checkOneStart(ctx context.Context) error {
 			problem = fmt.Sprintf("the old node would be started with --%s again: it is in %s", o.name, where)
 		case used && o.destroys && !slices.Contains(r.OneStartInFiles, o.name):
 			problem = fmt.Sprintf("the old node ran with --%s, and attach could not find where that came from", o.name)
-		case mentioned && m.start == nil && !m.warned:
+		case mentioned:
 			m.Say("note: %s mentions --%s, which the old node did not run with", where, o.name)
 		}
 		if problem != "" && !m.AllowOneStart {
@@ -54,7 +57,7 @@ func (m *move) checkOneStart(ctx context.Context) error {
 				"if it will not be used again: roundtable detach --allow-one-start-options"}
 		}
 	}
-	m.warned = true
+	m.startChecked = true
 	return nil
 }
 

@@ -28,7 +28,7 @@ func (m *move) toOld(ctx context.Context) error {
 	if err := m.stopManager(ctx); err != nil {
 		return err
 	}
-	r.Launched = cmp.Or(r.Launched, m.Now())
+	r.Launched, m.noStrays = cmp.Or(r.Launched, m.Now()), r.Launched.IsZero()
 	if err := m.enter(Returning); err != nil {
 		return err
 	}

@@ -47,6 +47,9 @@ func (m *localMember) State(ctx context.Context) (attach.State, error) {
 	if err := m.ask(ctx, http.MethodGet, "/cluster", nil, &o); err != nil {
 		return attach.State{}, err
 	}
+	if len(o.Members) == 0 {
+		return attach.State{}, errors.New("the manager does not know its cluster yet")
+	}
 	s := stateOf(o)
 	s.NodeAPI = m.nodeAPI()
 	return s, nil

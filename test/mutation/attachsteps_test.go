@@ -9,7 +9,7 @@ const (
 
 var _ = register(
 	mutant{
-		name: "attach: the stop command's return is the node's end", guard: oldNodeEnded, file: "attach/tocluster.go",
+		name: "attach: the stop command's return is the node's end", guard: oldNodeEnded, file: "attach/stopold.go",
 		edits: []string{"if len(old) == 0 {\n\t\treturn \"\", nil\n\t}\n\tif (e.since", "if len(old) == 0 || e.stop.over() {\n\t\treturn \"\", nil\n\t}\n\tif (e.since"},
 		pkg:   "attach", by: []string{"TestThereAndBack", "TestAttachGoesBack"},
 		world: "a script that gives up or does nothing is believed",
