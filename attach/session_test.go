@@ -411,7 +411,7 @@ func (s *session) State(ctx context.Context) (now State, err error) {
 // request is a change to the cluster through this member.
 func (s *session) request(ctx context.Context, name string, f func() error) error {
 	return s.change(ctx, name, func() error {
-		if !s.managerAnswers() || !s.member {
+		if !s.managerAnswers() || !s.member || s.cutOff {
 			return errNoManager
 		}
 		return f()

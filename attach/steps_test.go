@@ -401,6 +401,15 @@ func TestThirdNodeAfterAnInterruption(t *testing.T) {
 	})
 }
 
+// TestNoStartWithoutAYield: this member is cut off, and the others go on signing.
+func TestNoStartWithoutAYield(t *testing.T) {
+	model(t, setup{}, 0, func(w *world) {
+		w.expect(w.attach(mishap{}), true, "")
+		w.do(func() { w.cutOff, w.holder = true, "m2" })
+		w.expect(w.detach(mishap{}), false, "the cluster may still sign")
+	})
+}
+
 // TestKeepProduction leaves the old node stopped, and starts it later only after a yield.
 func TestKeepProduction(t *testing.T) {
 	for _, s := range []setup{{}, {Unit: true, Fewer: 1}} {

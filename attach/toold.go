@@ -65,6 +65,9 @@ func (m *move) ensureYield(ctx context.Context) error {
 			return nil
 		}
 	}
+	if silent != nil && !m.canStartManager() {
+		return errNoYield
+	}
 	if r.Step != Kept && !r.Others {
 		if err := m.enter(Yielding); err != nil {
 			return err

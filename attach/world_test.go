@@ -83,6 +83,7 @@ type world struct {
 	managerUp, managerEnd time.Time // zero: no manager; not told to stop
 	attempts              int       // failed starts of its node
 	member, passive       bool      // m1 is in the cluster; it has handed production over
+	cutOff                bool      // its requests do not reach the others
 	invited               bool      // it joins when its manager starts
 	holder                string
 	yieldedAt             chain.Slot

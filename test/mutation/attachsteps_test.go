@@ -39,10 +39,16 @@ var _ = register(
 		world: "after an interrupted attach and a takeover by hand, the old node signs beside the other members",
 	},
 	mutant{
-		name: "detach: a yield that failed is good enough", guard: yieldFirst, file: "attach/toold.go",
-		edits: []string{"if err == nil || m.yielded {", "if true {"},
+		name: "detach: a member that has left needs no yield", guard: yieldFirst, file: "attach/toold.go",
+		edits: []string{"return errNoYield\n", "return nil\n"},
 		pkg:   "attach", by: []string{"TestKeepProduction"},
 		world: "the old node of a member that has left signs beside the cluster",
+	},
+	mutant{
+		name: "detach: a yield that failed is good enough", guard: yieldFirst, file: "attach/toold.go",
+		edits: []string{"if err == nil || m.yielded {", "if true {"},
+		pkg:   "attach", by: []string{"TestNoStartWithoutAYield"},
+		world: "a member that is cut off starts its old node while the others sign",
 	},
 	mutant{
 		name: "detach: once a standby, always a standby", guard: yieldFirst, file: "attach/detach.go",
