@@ -105,7 +105,7 @@ func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 func (m *move) wake(ctx context.Context, withNode bool) (State, error) {
 	if _, err := m.state(ctx); err != nil {
 		if !m.canStartManager() || m.alone() || m.NoSigner {
-			return State{}, nil //nolint:nilerr // there is nobody to ask, or no need
+			return State{}, nil // there is nobody to ask, or no need
 		}
 		if err := m.startManager(ctx); err != nil {
 			m.Say("%v", err)

@@ -62,7 +62,7 @@ func (m *move) ensureYield(ctx context.Context) error {
 	limit := startTime
 	if m.yielded || m.NoSigner {
 		if limit = answerTime; silent != nil {
-			return nil
+			return nil //nolint:nilerr // the yield is known, so the manager's silence does not matter
 		}
 	}
 	if silent != nil && !m.canStartManager() {
