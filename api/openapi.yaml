@@ -1208,6 +1208,7 @@ components:
         operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
         backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
         signing: {$ref: "#/components/schemas/Signing"}
+        finalizer_keys: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Public BLS keys of the nodes, by member"}
     Signing:
       type: object
       description: The block signing keys that the chain wants for your producers, and the members that have them.
@@ -1321,7 +1322,6 @@ components:
         api: {type: string, description: URL}
         raft: {type: string}
         p2p: {type: string}
-        finalizer_keys: {type: array, items: {type: string}, description: Public BLS keys of its node}
         joined: {type: string}
         started: {type: string}
         home: {$ref: "#/components/schemas/Home"}

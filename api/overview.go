@@ -83,7 +83,12 @@ func (v sight) overview() Overview {
 		Cluster: s.Cluster.Name, ChainID: s.Cluster.ChainID, Producers: append([]string{}, s.Cluster.Producers...), Maintenance: s.Cluster.Maintenance, Until: stamp(s.Cluster.MaintenanceUntil),
 		Member: v.self, At: stamp(v.now.UnixMilli()), Index: s.Index, Alarms: lines(alerts), Alerts: alerts, Leader: v.leader, Term: v.term,
 		Lease: v.lease(), Round: v.round(), Members: v.members(), Operations: []Operation{}, Backups: v.backups(),
-		Signing: v.signing(),
+		Signing: v.signing(), FinalizerKeys: map[string][]string{},
+	}
+	for id, m := range s.Members {
+		if len(m.Finalizers) > 0 {
+			o.FinalizerKeys[id] = m.Finalizers
+		}
 	}
 	for _, op := range s.RunningOperations() {
 		o.Operations = append(o.Operations, v.operation(s, op, v.now.UnixMilli()))
@@ -225,8 +230,7 @@ func (v sight) member(id string) Member {
 		Head: Block{r.Head.Num, r.Head.Slot, r.Head.ID}, LIB: r.LIB, Peers: r.Peers, Paused: r.Paused, ClockOffsetMs: r.OffsetMs,
 		RTTMs: float64(p.RTT.Microseconds()) / 1000, Sealed: r.Sealed, Stalled: r.Stalled, Doubled: r.Doubled,
 		Priority: m.Priority, NoFailover: m.NoFailover, Maintenance: m.Maintenance, Until: stamp(m.Until), Fence: m.Fence, Version: m.Version, NodeVersion: m.Node,
-		FinalizerKeys: m.Finalizers,
-		EntryVersion:  m.EntryVersion, API: m.API, Raft: m.Raft, P2P: m.P2P, Joined: stamp(m.Joined), Started: stamp(m.Started),
+		EntryVersion: m.EntryVersion, API: m.API, Raft: m.Raft, P2P: m.P2P, Joined: stamp(m.Joined), Started: stamp(m.Started),
 	}
 	if !p.Seen.IsZero() {
 		view.SeenSeconds = max(0, float64(v.now.Sub(p.Seen).Milliseconds())/1000)

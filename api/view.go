@@ -32,6 +32,8 @@ type Overview struct {
 	Backups []BackupStanding `json:"backups"` // by repository and kind
 
 	Signing *Signing `json:"signing,omitempty"` // absent in the answer of an older manager
+
+	FinalizerKeys map[string][]string `json:"finalizer_keys,omitempty"` // public BLS keys of the nodes, by member
 }
 
 // The severities of an alert.
@@ -134,12 +136,9 @@ type Member struct {
 	API           string  `json:"api"`
 	Raft          string  `json:"raft"`
 	P2P           string  `json:"p2p"`
-
-	FinalizerKeys []string `json:"finalizer_keys,omitempty"` // public BLS keys of its node
-
-	Joined  string `json:"joined"`
-	Started string `json:"started"`
-	Home    *Home  `json:"home,omitempty"` // of its node; absent until it reports one
+	Joined        string  `json:"joined"`
+	Started       string  `json:"started"`
+	Home          *Home   `json:"home,omitempty"` // of its node; absent until it reports one
 }
 
 // Home is what a member's node should run, and what the member reports that it runs. Configurations are named by their hashes.

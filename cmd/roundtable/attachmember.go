@@ -97,7 +97,7 @@ func stateOf(o api.Overview) attach.State {
 		if votes && one.Alive {
 			otherVotes++
 		}
-		s.APIs, s.Finalizers[one.ID] = append(s.APIs, one.API), one.FinalizerKeys
+		s.APIs, s.Finalizers[one.ID] = append(s.APIs, one.API), o.FinalizerKeys[one.ID]
 	}
 	s.Needed = s.Node != "" && len(o.Members) > 1 && otherVotes <= voters/2
 	return s

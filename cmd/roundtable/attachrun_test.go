@@ -54,11 +54,12 @@ func TestStateOfAnOverview(t *testing.T) {
 	o := api.Overview{
 		Member: "m1",
 		Members: []api.Member{
-			{ID: "m1", Node: "backoff", Suffrage: "voter", Alive: true, FinalizerKeys: []string{"own"}},
-			{ID: "m2", Suffrage: "voter", Alive: true, Fit: true, FinalizerKeys: []string{"other"}},
+			{ID: "m1", Node: "backoff", Suffrage: "voter", Alive: true},
+			{ID: "m2", Suffrage: "voter", Alive: true, Fit: true},
 			{ID: "m3", Suffrage: "voter", Alive: true},
 		},
-		Lease: api.Lease{Epoch: 3, Holder: "m2"},
+		FinalizerKeys: map[string][]string{"m1": {"own"}, "m2": {"other"}},
+		Lease:         api.Lease{Epoch: 3, Holder: "m2"},
 		Round: api.Round{
 			Windows: []api.Window{{First: 120, Slots: "sssm........"}},
 			Current: &api.Window{First: 156, Slots: "mm.........."},
