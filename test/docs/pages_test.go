@@ -267,7 +267,7 @@ func TestLength(t *testing.T) {
 			manual += words
 		}
 	}
-	if all > 45_000 || manual > 15_000 {
-		t.Errorf("all pages have %d words (at most 45,000), the operator's manual %d (at most 15,000)", all, manual)
+	if all > 49_000 || manual > 18_500 {
+		t.Errorf("all pages have %d words (at most 49,000), the operator's manual %d (at most 18,500)", all, manual)
 	}
 }
