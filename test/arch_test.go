@@ -47,7 +47,7 @@ var siblings = map[string][]string{
 	"drill/replay":               {"fsm"},
 	// The packages for updates and backups do not know each other: manager connects them.
 	"manager/localnode":  {"chain", "durable", "cluster/health", "clock", "config", "logkey", "cluster/control", "node", "node/options", "node/gate", "node/k1", "node/tx"},
-	"manager/nodeupdate": {"chain", "clock", "config", "logkey", "notify", "durable", "textfile", "watch", "kube", "fsm", "cluster/control/operations", "manager/localnode", "node", "node/versions"},
+	"manager/nodeupdate": {"chain", "clock", "config", "logkey", "notify", "durable", "textfile", "watch", "kube", "fsm", "cluster/health", "cluster/control/operations", "manager/localnode", "node", "node/versions"},
 	"manager/announce":   {"config", "logkey", "meter", "fsm", "api", "cluster/health", "node"},
 	"manager/nodebackup": {"chain", "config", "logkey", "durable", "download", "inflate", "fsm", "cluster/control/operations", "manager/localnode", "node", "backup", "backup/store", "backup/worker"},
 	"manager/watchdog":   {"chain", "logkey", "fsm", "cluster/health", "cluster/control", "cluster/control/operations", "manager/localnode", "node"},
@@ -58,7 +58,8 @@ var siblings = map[string][]string{
 }
 
 // only lists the folders that may use otherwise forbidden imports. Raft: cluster, the drills' reader of raft logs, the baseline that the
-// drills compare with, and the simulator. Processes: node, the drills, which start complete managers, config, which looks up programs, and packaging, which asks go for the modules.
+// drills compare with, and the simulator. Processes: node, attach, which tries nodeos as another user,
+// the drills, which start complete managers, config, which looks up programs, and packaging, which asks go for the modules.
 // Templates: tests only, because templates look up methods by name, so that the linker would keep every exported method of all libraries, a
 // quarter of the program.
 var only = []struct {
@@ -67,7 +68,7 @@ var only = []struct {
 	inTests  bool // whether the rule also applies to test files
 }{
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
-	{"os/exec", []string{"node", "drill", "cmd", "test", "config", "packaging"}, false},
+	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging"}, false},
 	{"github.com/labstack/echo", []string{"api", "cmd"}, false},
 	{"github.com/spf13/cobra", []string{"cmd"}, false},
 	{"text/template", []string{"test"}, false},

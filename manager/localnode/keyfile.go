@@ -117,7 +117,7 @@ func (f *keyFile) saveCopy(r *keyRing) error {
 		f.copied = nil
 		return nil
 	}
-	text := []byte("# Removed from the key file while the chain may need them. roundtable deletes this file when it does not.\n")
+	text := []byte("# Removed from the key file while the chain may need them. This file is deleted when it does not.\n")
 	for _, public := range r.retained {
 		text = append(text, r.private[public].Export()+"\n"...)
 	}

@@ -52,7 +52,7 @@ var _ = register(
 	},
 	mutant{
 		name: "votes: the node starts anyway", guard: recordOfVote, file: "manager/nodeupdate/votes.go",
-		edits: []string{"reason, _ := u.votes.lost(layout, keys)\n", "reason := \"\"\n"},
+		edits: []string{"reason, _ := u.votes.lost(layout, keys)\n\tif", "reason := \"\"\n\tif"},
 		pkg:   "manager/nodeupdate", by: []string{"TestANodeWithoutItsVotes"},
 		world: "a node without safety.dat makes a new one, and may vote against itself",
 	},
