@@ -216,14 +216,15 @@ func untilAnswer(ctx context.Context, cmd *exec.Cmd, stop func(), address string
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	var exit error
+	ended := make(chan struct{})
+	go func() { exit = cmd.Wait(); close(ended) }()
 	tick := time.NewTicker(poll)
 	defer tick.Stop()
 	for {
 		select {
-		case err := <-ended:
-			return out.String(), cmp.Or(err, errors.New("it exited"))
+		case <-ended:
+			return out.String(), cmp.Or(exit, errors.New("it exited"))
 		case <-ctx.Done():
 			stop()
 			<-ended

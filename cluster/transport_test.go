@@ -75,7 +75,7 @@ func TestTimeoutNowGivesUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer network.Close()
+	defer func() { _ = network.Close() }()
 	leader := &transport{NetworkTransport: network, election: 10 * time.Millisecond}
 	err = leader.TimeoutNow("m2", raft.ServerAddress(hanging.Addr().String()), &raft.TimeoutNowRequest{}, &raft.TimeoutNowResponse{})
 	if err == nil || err.Error() != "no answer within 10ms" {

@@ -61,10 +61,10 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 	if w.Missed < before.Missed {
 		s.note(e, "round.corrected", w.Producer, windowLine, w.Missed, w.Due, w.First)
 	}
-	final := slices.DeleteFunc(slices.Clone(s.Round.Final), func(first chain.Slot) bool {
+	s.Round.Final = slices.DeleteFunc(slices.Clone(s.Round.Final), func(first chain.Slot) bool {
 		return first == w.First || first < s.Round.Windows[0].First
 	})
-	s.Round.Final = append(final, w.First)
+	s.Round.Final = append(s.Round.Final, w.First)
 	return nil
 }
 

@@ -72,8 +72,8 @@ func tryGate(ctx context.Context, p Program) (problem string, err error) {
 	if err := g.Listen(); err != nil {
 		return "", err
 	}
-	served := make(chan error, 1)
-	go func() { served <- g.Serve(ctx) }()
+	served := make(chan struct{})
+	go func() { _ = g.Serve(ctx); close(served) }() // if it fails, no block is signed, and the check says so
 	defer func() { cancel(); <-served }()
 
 	stderr := filepath.Join(dir, "stderr")

@@ -13,7 +13,7 @@ func TestConfigCheck(t *testing.T) {
 		"api = \"127.0.0.1:9080\"\nraft = \"127.0.0.1:9070\"\ngossip = \"127.0.0.1:9060\"\n"
 	for name, tc := range map[string]struct{ text, problem string }{
 		"valid":          {witness, ""},
-		"a typo":         {witness + "log_levle = \"info\"\n", "did you mean manager.log_level?"},
+		"a typo":         {witness + "log_lvel = \"info\"\n", "did you mean manager.log_level?"},
 		"no TOML":        {witness + "[", "must be TOML"},
 		"a missing file": {witness + "[notify]\non_event = \"/gone\"\n", "notify.on_event"},
 	} {

@@ -73,7 +73,7 @@ func (r *Runner) launchArgs() ([]string, error) {
 	if s.Genesis != "" {
 		args := []string{"--genesis-json", s.Genesis}
 		if err != nil || c.Last > 1 || c.Unindexed {
-			return args, nil //nolint:nilerr // nodeos will say what is wrong
+			return args, nil // nodeos will say what is wrong
 		}
 		return args, r.startOver() // a failed first start leaves a state that no later start can load (fact 56)
 	}
