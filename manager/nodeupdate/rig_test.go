@@ -48,7 +48,8 @@ func newRig(t *testing.T) *rig {
 
 // options are those of an updater without a node.
 func (r *rig) options() Options {
-	return Options{Node: new(localnode.Node), Settings: rigSettings(r.Cfg), Restorable: func() bool { return false }, Alarm: r.Alarm, Now: time.Now, Log: r.Logger()}
+	idle := &localnode.Node{Monitor: node.NewMonitor(node.MonitorConfig{})}
+	return Options{Node: idle, Settings: rigSettings(r.Cfg), Restorable: func() bool { return false }, Alarm: r.Alarm, Now: time.Now, Log: r.Logger()}
 }
 
 // openHome opens the rig's home without a node.
