@@ -38,18 +38,24 @@ type booted struct {
 
 func (r *Runner) bootPath() string { return r.dir("bootstrap.json") }
 
-func (r *Runner) readBooted() (b booted, err error) {
-	text, err := os.ReadFile(r.bootPath())
+// readJSON reads a file into v, which stays as it is if there is no such file.
+func readJSON(path string, v any) error {
+	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return b, nil
+		return nil
 	}
 	if err == nil {
-		err = json.Unmarshal(text, &b)
+		err = json.Unmarshal(text, v)
 	}
 	if err != nil {
-		return b, fmt.Errorf("manager: %s: %w", r.bootPath(), err)
+		return fmt.Errorf("manager: %s: %w", path, err)
 	}
-	return b, nil
+	return nil
+}
+
+func (r *Runner) readBooted() (b booted, err error) {
+	err = readJSON(r.bootPath(), &b)
+	return b, err
 }
 
 // bootApplied records that the node came up with a source, so that it is not applied again.

@@ -2,10 +2,7 @@ package nodebackup
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -203,15 +200,8 @@ func (r *Runner) forgetReplays() {
 func (r *Runner) replaysPath() string { return r.dir("replays.json") }
 
 func (r *Runner) readReplays() (done []string, err error) {
-	text, err := os.ReadFile(r.replaysPath())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &done)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("manager: %s: %w (hint: remove it and the replay option in node.args)", r.replaysPath(), err)
+	if err := readJSON(r.replaysPath(), &done); err != nil {
+		return nil, fmt.Errorf("%w (hint: remove it and the replay option in node.args)", err)
 	}
 	return done, nil
 }
