@@ -14,6 +14,9 @@ import (
 	"roundtable/test/box"
 )
 
+// stageBlocks is enough time to stage a version on a busy machine: each member starts nodeos four times for its trials.
+const stageBlocks = 50
+
 // waits returns once an operation is staged and waits for the chain; no node may have been stopped by then.
 func (b *sandbox) waits(id string, nodes map[string]int) {
 	b.T.Helper()
@@ -78,7 +81,7 @@ func TestTheChainSaysWhen(t *testing.T) {
 	}
 	t.Run("a block", func(t *testing.T) {
 		b := b.in(t)
-		nodes, tag, at := b.Nodes(), b.otherVersion(), b.Head()+16
+		nodes, tag, at := b.Nodes(), b.otherVersion(), b.Head()+stageBlocks
 		id := b.Order("/cluster/upgrade", box.Fields{"tag": tag, "at_block": at, "limit": limit})
 		b.waits(id, nodes)
 		for b.Head() < at-2 {
@@ -112,7 +115,7 @@ func TestHardFork(t *testing.T) {
 	b := layOut(t, drill.Options{}).up()
 	tag := b.otherVersion()
 	b.Done("/cluster/upgrade", box.Fields{"tag": tag, "members": []string{b.Other(b.View().Holder()).ID}}, endTime)
-	at := b.Head() + 40
+	at := b.Head() + stageBlocks + 20 // later than that it is too late for a hard fork
 	o := b.End(b.Order("/cluster/upgrade", box.Fields{"tag": tag, "at_block": at, "hard_fork": true, "limit": limit}), 2*endTime)
 	if o.Outcome != "done" || len(o.Done) != len(b.Members) {
 		t.Fatalf("it is %s, through: %v: %s", o.Outcome, o.Done, box.Told(o))

@@ -122,7 +122,7 @@ var walks = []walk{
 		steps:   []step{work("roll back", 2), {2, handOver[:1], "plan roll back"}, work("roll back", 3)},
 	},
 	{
-		name: "hard fork", path: "/cluster/upgrade", body: upgrade(box.Fields{"at_block": 45, "hard_fork": true}),
+		name: "hard fork", path: "/cluster/upgrade", body: upgrade(box.Fields{"at_block": stageBlocks + 20, "hard_fork": true}),
 		steps: []step{at("arm", "after arm", "plan arm"), at("fork", "stop fork", "after fork"), at("plan resume")},
 	},
 }
