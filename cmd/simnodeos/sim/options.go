@@ -300,10 +300,7 @@ func (o *options) endpoints() []string {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	for i, e := range all {
-		host := strings.LastIndexByte(e, ']') + 1 // an IPv6 address has colons of its own
-		if parts := strings.Split(e[host:], ":"); len(parts) > 2 {
-			all[i] = e[:host] + parts[0] + ":" + parts[1]
-		}
+		all[i] = boost.HostPort(e)
 	}
 	return all
 }

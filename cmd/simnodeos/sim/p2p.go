@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	boost "roundtable/node/options"
 )
 
 // network is net_plugin: listening, connecting, and who is connected. Its goroutines put blocks into the fork database
@@ -133,7 +135,7 @@ func (n *network) dial(w *want) {
 	n.mu.Unlock()
 	go func() {
 		defer n.wg.Done()
-		c, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.ctx, "tcp", w.address)
+		c, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.ctx, "tcp", boost.HostPort(w.address))
 		n.mu.Lock()
 		w.busy = false
 		n.mu.Unlock()
