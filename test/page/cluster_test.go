@@ -151,13 +151,13 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	agree("back", func(o drill.Overview) bool {
-		alive := 0
+		fit := 0 // alerts keep changing until the restarted nodes have caught up
 		for _, m := range o.Members {
-			if m.Alive {
-				alive++
+			if m.Fit {
+				fit++
 			}
 		}
-		return o.Holder() != "" && alive == 3
+		return o.Holder() != "" && fit == 3
 	})
 	if list := b.complaints(); len(list) > 0 {
 		t.Errorf("the browser complains:\n%s", strings.Join(list, "\n"))
