@@ -97,6 +97,20 @@ func TestHandoffDuringMaintenance(t *testing.T) {
 	}
 }
 
+// TestHandoffAtTheEndOfAWindow: the new lease may begin with a last slot that is already over. The target is not to blame.
+func TestHandoffAtTheEndOfAWindow(t *testing.T) {
+	for position := chain.Slot(5); position < chain.WindowSlots; position++ {
+		t.Run(fmt.Sprint("slot ", position), func(t *testing.T) {
+			scenario(t, 3, func(w *world) error {
+				if err := w.untilPosition(position); err != nil {
+					return err
+				}
+				return w.handsOffInMaintenance(step{Kind: "stop"}, 1200*time.Millisecond, "now")
+			})
+		})
+	}
+}
+
 func (w *world) handsOffInMaintenance(fault step, delay time.Duration, when string) error {
 	ctx, holder, target := context.Background(), w.holder(), w.who("other")
 	if _, err := target.manager.Change(ctx, fsm.PatchCluster{Maintenance: new(true)}, ""); err != nil {
