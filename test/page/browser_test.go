@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ import (
 
 // browser is a headless Chromium, driven over the WebDriver protocol.
 type browser struct {
+	unread  []logLine // read from the console, but not yet by complaints
 	t       *testing.T
 	session string // URL
 }
@@ -137,7 +139,32 @@ func (b *browser) try(method, path string, body, v any) error {
 
 func (b *browser) open(url string) {
 	b.t.Helper()
-	b.call(http.MethodPost, "/url", map[string]string{"url": url}, nil)
+	// Chromium aborts its requests, also to loopback, whenever an address of the machine changes, as it does when another
+	// test starts a container. Only that cause makes the page load again.
+	const networkChanged = "ERR_NETWORK_CHANGED"
+	for range 10 {
+		err := b.try(http.MethodPost, "/url", map[string]string{"url": url}, nil)
+		if err != nil && !strings.Contains(err.Error(), networkChanged) {
+			b.t.Fatalf("the browser, /url: %v", err)
+		}
+		lines := b.readLog()
+		if err == nil && !slices.ContainsFunc(lines, func(l logLine) bool { return strings.Contains(l.Message, networkChanged) }) {
+			b.unread = append(b.unread, lines...)
+			return
+		}
+		b.t.Log("the network changed while the page was loading")
+	}
+	b.t.Fatal("the machine's network keeps changing")
+}
+
+// logLine is a message of the browser's console.
+type logLine struct{ Level, Message string }
+
+// readLog returns the console's messages since the last call.
+func (b *browser) readLog() (lines []logLine) {
+	b.t.Helper()
+	b.call(http.MethodPost, "/se/log", map[string]string{"type": "browser"}, &lines)
+	return lines
 }
 
 // eval runs the body of a function in the page.
@@ -219,8 +246,8 @@ func (b *browser) shot(whole bool) []byte {
 // complaints are the errors in the browser's console, since the last call.
 func (b *browser) complaints() (list []string) {
 	b.t.Helper()
-	var lines []struct{ Level, Message string }
-	b.call(http.MethodPost, "/se/log", map[string]string{"type": "browser"}, &lines)
+	lines := slices.Concat(b.unread, b.readLog())
+	b.unread = nil
 	for _, l := range lines {
 		if l.Level == "SEVERE" && !strings.Contains(l.Message, "Failed to load resource") { // an answer that is no 200 is the page's affair
 			list = append(list, l.Message)
