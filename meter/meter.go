@@ -1,4 +1,5 @@
 // Package meter counts latencies in buckets and events by name, without locks, so that a scrape cannot delay the lease.
+// It also formats durations and sizes for people.
 //
 // It is a leaf, shared by node, cluster and api, which therefore do not depend on a metrics library.
 package meter
