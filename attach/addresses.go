@@ -11,23 +11,23 @@ import (
 	"roundtable/node/running"
 )
 
-// api is where this host reaches the parts of a node's API.
-type api struct{ chain, producer, resume Endpoint }
+// apiEndpoints holds the addresses at which this host reaches the parts of a node's API.
+type apiEndpoints struct{ chain, producer, resume Endpoint }
 
-// endpoints finds the API of a node; box is nil outside a container.
-func endpoints(n *running.Node, box *container) api {
+// endpoints finds the API of a node; ctr is nil outside a container.
+func endpoints(n *running.Node, ctr *container) apiEndpoints {
 	find := func(category string) Endpoint {
-		if address := n.Endpoint(category); address != "" || box == nil {
+		if address := n.Endpoint(category); address != "" || ctr == nil {
 			return Endpoint{Address: address}
 		}
 		for _, listener := range n.Listeners(category) {
 			host, port, err := net.SplitHostPort(listener)
-			for _, network := range box.NetworkSettings.Networks {
-				if err == nil && network.IPAddress != "" && !loopback(host) {
+			for _, network := range ctr.NetworkSettings.Networks {
+				if err == nil && network.IPAddress != "" && !isLoopback(host) {
 					return Endpoint{Address: net.JoinHostPort(network.IPAddress, port)}
 				}
 			}
-			if outerHost, outerPort := outside(box, port, "", ""); outerPort != "" { // a rootless container has no address
+			if outerHost, outerPort := publishedAddress(ctr, port, "", ""); outerPort != "" { // a rootless container has no address
 				if ip := net.ParseIP(outerHost); ip != nil && ip.IsUnspecified() {
 					outerHost = "127.0.0.1"
 				}
@@ -36,26 +36,26 @@ func endpoints(n *running.Node, box *container) api {
 		}
 		return Endpoint{}
 	}
-	return api{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
+	return apiEndpoints{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
 }
 
 // endpoints finds the API of a node, such as the old one after its restart.
-func (s *System) endpoints(ctx context.Context, n *running.Node) (api, error) {
-	box, err := s.containerOf(ctx, n)
-	return endpoints(n, box), err
+func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, error) {
+	ctr, err := s.containerOf(ctx, n)
+	return endpoints(n, ctr), err
 }
 
 // nodeos' default ports.
 const httpPort, p2pPort = 8888, 9876
 
-// addresses settles where the new node listens. Its API has no authentication and can pause production, so it stays on
-// loopback, and the public API takes over any other address.
-func (p *Plan) addresses(ctx context.Context, box *container) (err error) {
+// chooseAddresses decides where the new node listens. Its API has no authentication and can pause production, so it
+// stays on loopback, and the public API takes over any other address.
+func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
 	if !n.Isolated {
-		box = nil
+		ctr = nil
 	}
-	if err := p.httpAddress(ctx, box); err != nil {
+	if err := p.chooseHTTPAddress(ctx, ctr); err != nil {
 		return err
 	}
 	listeners := n.All("p2p-listen-endpoint")
@@ -67,34 +67,34 @@ func (p *Plan) addresses(ctx context.Context, box *container) (err error) {
 		if port == "" || slices.Contains(strings.Split(suffix, ":"), "trx") { // the members exchange blocks here
 			continue
 		}
-		if box != nil {
-			host, port = outside(box, port, host, port)
+		if ctr != nil {
+			host, port = publishedAddress(ctr, port, host, port)
 		}
 		p.P2P = net.JoinHostPort(host, port)
 		return nil
 	}
-	p.P2P, err = p.free(ctx, p2pPort)
+	p.P2P, err = p.freeAddress(ctx, p2pPort)
 	p.Settings.change("p2p-listen-endpoint: nodeos also listens on %s, node.p2p in config.toml", p.P2P)
 	return err
 }
 
-func (p *Plan) httpAddress(ctx context.Context, box *container) (err error) {
+func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error) {
 	listen := "127.0.0.1:" + strconv.Itoa(httpPort)
 	if given := p.Node.All("http-server-address"); len(given) > 0 {
 		listen = given[len(given)-1]
 	}
 	host, port, malformed := net.SplitHostPort(listen)
-	if malformed == nil && box != nil {
-		host, port = outside(box, port, "", "")
+	if malformed == nil && ctr != nil {
+		host, port = publishedAddress(ctr, port, "", "")
 	}
 	number, _ := strconv.Atoi(port)
 	switch {
 	case number == 0: // off, by category, or only inside a container
-		p.HTTP, err = p.free(ctx, httpPort)
+		p.HTTP, err = p.freeAddress(ctx, httpPort)
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager", p.HTTP)
-	case !loopback(host):
+	case !isLoopback(host):
 		p.Public = net.JoinHostPort(host, port)
-		p.HTTP, err = p.free(ctx, number+1)
+		p.HTTP, err = p.freeAddress(ctx, number+1)
 	case host == "localhost": // nodeos refuses that name in a request's Host header
 		p.HTTP = net.JoinHostPort("127.0.0.1", port)
 	default:
@@ -107,7 +107,7 @@ func (p *Plan) httpAddress(ctx context.Context, box *container) (err error) {
 		}
 	}
 	if number != 0 && p.Public == "" && len(added) > 0 {
-		p.Settings.change("%s also serves %s, for the manager: a proxy must not let the public in there",
+		p.Settings.change("%s also serves %s, for the manager: a proxy must not expose these paths",
 			p.HTTP, strings.Join(added, " and "))
 	}
 	return err
@@ -123,11 +123,11 @@ func splitListener(listener string) (host, port, suffix string) {
 	return host, port, rest[len(port):]
 }
 
-// outside is where the host listens for a port of a container, or the other address if the port is not published.
-func outside(box *container, port, otherHost, otherPort string) (string, string) {
-	published := box.NetworkSettings.Ports[port+"/tcp"]
+// publishedAddress returns the host's address for a container's port, or the fallback if the port is not published.
+func publishedAddress(ctr *container, port, fallbackHost, fallbackPort string) (string, string) {
+	published := ctr.NetworkSettings.Ports[port+"/tcp"]
 	if len(published) == 0 {
-		return otherHost, otherPort
+		return fallbackHost, fallbackPort
 	}
 	host := published[0].HostIP
 	if host == "" {
@@ -136,16 +136,16 @@ func outside(box *container, port, otherHost, otherPort string) (string, string)
 	return host, published[0].HostPort
 }
 
-func loopback(host string) bool {
+func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// ports are those that the old node's configuration listens on, besides its http-server-address.
-func (p *Plan) ports() (all []int) {
+// configuredPorts returns the ports that the old node listens on, besides its http-server-address.
+func (p *Plan) configuredPorts() (all []int) {
 	n := &p.Node
-	addresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
-	for _, address := range addresses {
+	chooseAddresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
+	for _, address := range chooseAddresses {
 		_, port, _ := splitListener(address[strings.IndexByte(address, ',')+1:])
 		if number, err := strconv.Atoi(port); err == nil {
 			all = append(all, number)
@@ -154,25 +154,26 @@ func (p *Plan) ports() (all []int) {
 	return all
 }
 
-// free returns the first loopback address from a port on that nothing listens on, and that the node does not claim.
-func (p *Plan) free(ctx context.Context, first int) (string, error) {
+// freeAddress returns the first loopback address at or above a port that is neither in use nor in the node's
+// configuration.
+func (p *Plan) freeAddress(ctx context.Context, first int) (string, error) {
 	const tries, lastPort = 100, 65535
 	first = min(first, lastPort-tries)
 	for port := first; port < first+tries; port++ {
 		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		if slices.Contains(p.ports(), port) || address == p.HTTP {
+		if slices.Contains(p.configuredPorts(), port) || address == p.HTTP {
 			continue
 		}
 		if l, err := new(net.ListenConfig).Listen(ctx, "tcp", address); err == nil {
 			return address, l.Close()
 		}
 	}
-	return "", fmt.Errorf("attach: no free port from %d on", first)
+	return "", fmt.Errorf("attach: no free port at or above %d", first)
 }
 
 // privileged reports whether the new node or the public API listens on a port below 1024.
 func (p *Plan) privileged() bool {
-	ports := p.ports()
+	ports := p.configuredPorts()
 	for _, address := range []string{p.HTTP, p.P2P, p.Public} {
 		_, port, _ := net.SplitHostPort(address)
 		number, _ := strconv.Atoi(port)

@@ -11,13 +11,13 @@ import (
 	"roundtable/node/options"
 )
 
-// Back describes the way back.
+// Back describes what Detach will do, for the confirmation prompt. keep is Detach's argument.
 func (r *Record) Back(keep bool) string {
 	switch {
 	case r.Step == Preparing:
 		return fmt.Sprintf("%s keeps its node. The manager is stopped, its home is kept under another name.", r.Owner)
 	case keep:
-		return fmt.Sprintf("%s leaves the cluster, which goes on to produce. %s stays stopped.", r.Member, r.Owner)
+		return fmt.Sprintf("%s leaves the cluster, which continues to produce. %s stays stopped.", r.Member, r.Owner)
 	case r.Others:
 		return fmt.Sprintf("%s starts with its old configuration. If it can sign, the cluster must have yielded.", r.Owner)
 	case r.Produced:
@@ -28,12 +28,12 @@ func (r *Record) Back(keep bool) string {
 		"If the chain wants its key by now and it is not paused, the cluster yields to it.", r.Member, r.Owner)
 }
 
-// Detach gives the node back as it was, and returns where the home is now. If the old node does not work, production
-// returns to the cluster. With keep the other members go on to produce, and the old node stays stopped. A run that was
-// interrupted is finished.
+// Detach restores the node as it was, and returns where the home is now. If the old node does not work, production
+// returns to the cluster. With keep the other members continue to produce, and the old node stays stopped. A run that
+// was interrupted is finished.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
 	m := s.newMove(r, "detach")
-	old, err := m.sweep(ctx)
+	old, err := m.oldNodesWithoutOrphans(ctx)
 	switch {
 	case err != nil:
 	case r.Step == Detached && r.retired():
@@ -43,7 +43,7 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 		home, err = m.cleanUp(ctx, r.Step)
 	case len(old) > 0 && r.Step == Preparing:
 		m.oldWorks = true
-		home, err = m.withdraw(ctx)
+		home, err = m.undoPreparation(ctx)
 	case keep && len(old) > 0:
 		err = &Problem{"the old node runs, so it cannot stay stopped", "leave --keep-production out, or attach it again"}
 	case keep:
@@ -57,25 +57,25 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	return home, nil
 }
 
-// withdraw undoes an attach that has left the old node running.
-func (m *move) withdraw(ctx context.Context) (string, error) {
+// undoPreparation undoes an attach that has left the old node running.
+func (m *move) undoPreparation(ctx context.Context) (string, error) {
 	ctx = context.WithoutCancel(ctx)
-	if now, _ := m.state(ctx); m.signs && now.holder() != "" {
-		if err := m.yield(ctx, startTime); err != nil {
+	if state, _ := m.state(ctx); m.signs && state.holder() != "" {
+		if err := m.yield(ctx, startTimeout); err != nil {
 			return "", err
 		}
 	}
 	m.Say("the old node runs, and is left as it is")
 	m.r.Peers = m.r.Peers || !m.r.Founded
-	return m.finish(ctx)
+	return m.removeMember(ctx)
 }
 
-// detach checks what it can, and moves to the old node.
+// detach runs the preliminary checks and moves to the old node.
 func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 	r := m.r
-	now, err := m.wake(ctx, !oldRuns)
+	state, err := m.ensureManager(ctx, !oldRuns)
 	if err == nil && !oldRuns {
-		err = m.prepareReturn(ctx, now)
+		err = m.prepareReturn(ctx, state)
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return "", err
@@ -83,13 +83,13 @@ func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 	ctx = context.WithoutCancel(ctx)
 	r.Produced = m.signs
 	if !m.signs {
-		r.Peers = r.Peers || now.Members != 1
-		if err := m.stepAside(ctx, now); err != nil {
+		r.Peers = r.Peers || state.Members != 1
+		if err := m.handOverAndLeave(ctx, state); err != nil {
 			return "", err
 		}
 	}
 	if err := m.toOld(ctx); err != nil {
-		if !m.moving || errors.Is(err, errNoYield) && (oldRuns || now.Members == 0) { // nothing to take back
+		if !m.moving || errors.Is(err, errNoYield) && (oldRuns || state.Members == 0) { // nothing to undo
 			return "", err
 		}
 		return "", m.fallBack(ctx, err)
@@ -97,64 +97,64 @@ func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 	if err := r.write(Returned); err != nil {
 		return "", err
 	}
-	return m.finish(ctx)
+	return m.removeMember(ctx)
 }
 
-// wake starts a stopped manager, which alone can tell what the cluster does. It returns the zero State if there is no
-// answer; then an old node that can sign will not be started.
-func (m *move) wake(ctx context.Context, withNode bool) (State, error) {
+// ensureManager starts a stopped manager, which is the only source of the cluster's state. It returns the zero State if
+// there is no answer; then an old node that can sign will not be started.
+func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) {
 	if _, err := m.state(ctx); err != nil {
-		if !m.canStartManager() || m.alone() || m.NoSigner {
-			return State{}, nil // there is nobody to ask, or no need
+		if !m.canStartManager() || m.noMemberCanSign() || m.NoSigner {
+			return State{}, nil // the manager cannot start, or is not needed
 		}
 		if err := m.startManager(ctx); err != nil {
 			m.Say("%v", err)
 			return State{}, ctx.Err()
 		}
 	}
-	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTime), ctx.Err()
+	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTimeout), ctx.Err()
 }
 
 // prepareReturn returns when it is time to start the old node, or with the reason why it must not start.
-func (m *move) prepareReturn(ctx context.Context, now State) error {
-	refusal := m.checkReturn(ctx, now)
+func (m *move) prepareReturn(ctx context.Context, state State) error {
+	refusal := m.checkReturn(ctx, state)
 	if m.signs {
-		known, err := m.checkOutsider(ctx, now)
+		known, err := m.checkThirdNode(ctx, state)
 		if err != nil {
 			return err
 		} else if !known {
-			m.Say("production was yielded before, and the chain cannot be read here: no other node may be producing for us")
+			m.Say("production was yielded before, and the chain cannot be read here: make sure that no other node produces for the account")
 		}
 	}
 	switch {
-	case refusal != nil && now.Members > 0 && now.holder() == "" && m.r.Step != Attached:
-		return m.fallBack(context.WithoutCancel(ctx), refusal) // an interrupted run has left nobody signing
-	case refusal != nil || now.holder() == "":
+	case refusal != nil && state.Members > 0 && state.holder() == "" && m.r.Step != Attached:
+		return m.fallBack(context.WithoutCancel(ctx), refusal) // an interrupted run has left no signer
+	case refusal != nil || state.holder() == "":
 		return refusal
 	}
-	return m.await(ctx, m.round)
+	return m.awaitGap(ctx, m.round)
 }
 
 // checkReturn decides whether the old node will sign, and refuses a return that is bound to fail.
-func (m *move) checkReturn(ctx context.Context, now State) error {
+func (m *move) checkReturn(ctx context.Context, state State) error {
 	r := m.r
 	config, err := r.oldSettings()
 	if err != nil {
 		return err
 	}
 	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
-	schedules, unread := query(ctx, m.host, now.NodeAPI, nodeAPI.Schedule)
-	standing := compareKeys(schedules, accounts, keys)
+	schedules, scheduleErr := query(ctx, m.host, state.NodeAPI, nodeAPI.Schedule)
+	match := compareKeys(schedules, accounts, keys)
 	// An earlier release recorded an unpaused node as the producer, so its standbys pause or have no key.
 	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
 	switch {
-	case r.Produced && len(standing.lacks) > 0 && len(keys) > 0:
-		return r.lacksKey(standing)
+	case r.Produced && len(match.missingKeys) > 0 && len(keys) > 0:
+		return r.missingKeyError(match)
 	case r.Produced, passive:
-	case unread != nil || now.Members == 0:
+	case scheduleErr != nil || state.Members == 0:
 		m.Say("cannot read which key the chain wants: the old node will start paused")
 		r.Paused = true
-	case standing.matches:
+	case match.matches:
 		m.Say("the chain wants the old node's key by now, and it is not paused: production goes to it")
 		m.signs = true
 	}
@@ -170,55 +170,55 @@ func values(all []options.Setting, key string) (list []string) {
 	return list
 }
 
-// stepAside takes the member out of a cluster that goes on without it.
-func (m *move) stepAside(ctx context.Context, now State) error {
+// handOverAndLeave takes the member out of a cluster that continues without it.
+func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 	r := m.r
-	if now.holder() == r.Member && now.Members == 1 {
+	if state.holder() == r.Member && state.Members == 1 {
 		return &Problem{
 			r.Member + " is the only member and produces, and the old node would not sign",
 			"first give production to another node: roundtable yield",
 		}
 	}
-	if now.holder() == r.Member || now.Lease == nil && now.Members > 1 && m.signs {
-		m.Say("another member takes production over")
-		if err := m.until(ctx, startTime, "another member", func(ctx context.Context) (string, error) {
+	if state.holder() == r.Member || state.Lease == nil && state.Members > 1 && m.signs {
+		m.Say("another member takes over production")
+		if err := m.pollUntil(ctx, startTimeout, "another member", func(ctx context.Context) (string, error) {
 			return "", m.Cluster.HandOver(ctx)
 		}); err != nil {
 			return err
 		}
 	}
-	if now.holder() != "" && (m.signs || now.holder() == r.Member) {
-		if err := m.proveOthers(ctx); err != nil {
+	if state.holder() != "" && (m.signs || state.holder() == r.Member) {
+		if err := m.awaitOtherMember(ctx); err != nil {
 			return err
 		}
 	}
-	if now.Members == 0 && !r.Others && r.Peers {
+	if state.Members == 0 && !r.Others && r.Peers {
 		m.Say("if %s is still a member, remove it on another one: roundtable members remove %s", r.Member, r.Member)
 	}
-	if now.Members <= 1 {
+	if state.Members <= 1 {
 		return nil
 	}
 	err := m.leaveCluster(ctx)
-	if err != nil && !now.Needed {
+	if err != nil && !state.Needed {
 		m.Say("%v", err)
 		return nil
 	}
 	return err // without this member the others would have no quorum
 }
 
-// proveOthers waits until another member is seen to produce.
-func (m *move) proveOthers(ctx context.Context) error {
+// awaitOtherMember waits until another member is seen to produce.
+func (m *move) awaitOtherMember(ctx context.Context) error {
 	p := proof{side: "the cluster", after: m.slot() + 1}
-	return m.until(ctx, nodeTime/3, "a block of another member", func(ctx context.Context) (string, error) {
-		now, err := m.state(ctx)
+	return m.pollUntil(ctx, readyTimeout/3, "a block of another member", func(ctx context.Context) (string, error) {
+		state, err := m.state(ctx)
 		if err != nil {
 			return "", err
 		}
-		if now.holder() == m.r.Member {
+		if state.holder() == m.r.Member {
 			p.after = m.slot() + 1
 			return m.r.Member + " holds the lease", nil
 		}
-		result, missing, err := p.judge(m.sightCluster(now))
+		result, missing, err := p.evaluate(m.observeCluster(state))
 		if result != "" {
 			m.Say("%s", result)
 		}
@@ -229,25 +229,25 @@ func (m *move) proveOthers(ctx context.Context) error {
 // keepProduction takes the member out and leaves the old node stopped.
 func (m *move) keepProduction(ctx context.Context) (string, error) {
 	r := m.r
-	now, err := m.wake(ctx, false)
+	state, err := m.ensureManager(ctx, false)
 	switch {
 	case err != nil:
 		return "", err
 	case r.Others: // an interrupted run has removed the member
-	case now.Members == 0:
+	case state.Members == 0:
 		return "", &Problem{"the manager does not answer", "it must run for this: roundtable status"}
-	case now.Members == 1:
+	case state.Members == 1:
 		return "", &Problem{"there is no other member that could keep production", "leave --keep-production out"}
-	case r.Step != Attached && m.signs && now.holder() == "" && now.Lease != nil:
+	case r.Step != Attached && m.signs && state.holder() == "" && state.Lease != nil:
 		return "", &Problem{"the cluster does not produce, so there is nothing to keep", "first finish the attach: repeat it"}
-	case now.holder() == "" && now.Lease != nil:
+	case state.holder() == "" && state.Lease != nil:
 		m.Say("no member holds the lease, and this command does not change that")
 	}
 	ctx = context.WithoutCancel(ctx)
-	if len(now.APIs) > 0 {
-		r.APIs = now.APIs
+	if len(state.APIs) > 0 {
+		r.APIs = state.APIs
 	}
-	if err := m.stepAside(ctx, now); err != nil {
+	if err := m.handOverAndLeave(ctx, state); err != nil {
 		return "", err
 	}
 	if err := m.stopManager(ctx); err != nil {
@@ -256,15 +256,15 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 	return m.cleanUp(ctx, Kept)
 }
 
-// finish removes the member once the old node works. Until then it was the way back, and only its own manager has the
-// right to remove it, so that is started once more. Its node does not start, because the data is in use.
-func (m *move) finish(ctx context.Context) (string, error) {
+// removeMember removes the member once the old node works. Until then the member was the fallback. Only its own manager
+// may remove it, so the manager is started once more. Its node does not start, because the data is in use.
+func (m *move) removeMember(ctx context.Context) (string, error) {
 	r := m.r
-	now, silent := m.state(ctx)
-	if silent != nil && r.Peers && m.canStartManager() && !m.NoSigner {
-		if silent = m.startManager(ctx); silent == nil {
-			silent = m.until(ctx, obeyTime, "the member list", func(ctx context.Context) (_ string, err error) {
-				if now, err = m.state(ctx); err == nil && now.Members <= 1 {
+	state, stateErr := m.state(ctx)
+	if stateErr != nil && r.Peers && m.canStartManager() && !m.NoSigner {
+		if stateErr = m.startManager(ctx); stateErr == nil {
+			stateErr = m.pollUntil(ctx, stopTimeout, "the member list", func(ctx context.Context) (_ string, err error) {
+				if state, err = m.state(ctx); err == nil && state.Members <= 1 {
 					return "the manager knows no other member yet", nil
 				}
 				return "", err
@@ -272,10 +272,10 @@ func (m *move) finish(ctx context.Context) (string, error) {
 		}
 	}
 	switch {
-	case silent != nil && r.Peers && !r.Others && r.hasHome():
+	case stateErr != nil && r.Peers && !r.Others && r.hasHome():
 		m.Say("if %s is still a member, remove it on another one: roundtable members remove %s", r.Member, r.Member)
-	case now.Members > 1:
-		if err := m.leaveCluster(ctx); err != nil && now.Needed && now.holder() != "" {
+	case state.Members > 1:
+		if err := m.leaveCluster(ctx); err != nil && state.Needed && state.holder() != "" {
 			return "", err
 		} else if err != nil {
 			m.Say("%v", err)
@@ -285,7 +285,7 @@ func (m *move) finish(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
-		return "", errors.Join(errors.New("the old node has ended meanwhile"), err)
+		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
 	m.noteFinalizerKey()
 	return m.cleanUp(ctx, Detached)

@@ -1,5 +1,5 @@
-// Package attach moves a nodeos that somebody else runs into a cluster, and back. Look makes the Plan and changes
-// nothing. Steps carries it out and undoes it. Record is what the way back needs.
+// Package attach moves a nodeos that runs without Roundtable into a cluster, and back. Look makes the Plan and changes
+// nothing. Steps carries it out and undoes it. Record holds what Detach needs.
 //
 // There are two sides that could sign, the old node and the cluster, and two moves between them: tocluster.go and
 // toold.go. Attach is the first and falls back on the second; Detach is the reverse. A move starts from what it

@@ -15,31 +15,31 @@ import (
 )
 
 const (
-	askTime  = 3 * time.Second  // for each request to the old node
-	lateHead = 10 * time.Second // beyond a round, before the old node counts as out of sync
-	logTail  = 16 << 20         // bytes of its log that are searched
+	requestTimeout = 3 * time.Second  // for each request to the old node
+	maxHeadDelay   = 10 * time.Second // beyond a round, before the old node counts as out of sync
+	logTail        = 16 << 20         // bytes of its log that are searched
 )
 
 func (e Endpoint) dial() (*node.Client, error) {
-	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: askTime})
+	return node.NewClient(node.ClientConfig{Addr: e.Address, Host: e.Host, Timeout: requestTimeout})
 }
 
-// observe collects the evidence of who produces, except for the node's keys.
+// observe collects the evidence for the node's role, except for its keys.
 func (p *Plan) observe(ctx context.Context, s *System) {
 	n, e := &p.Node, &p.evidence
 	e.accounts, e.edited = n.All("producer-name"), n.Edited
-	e.startsPaused = len(n.All("pause-on-startup")) > 0 && on(n.Get("pause-on-startup"), true)
-	e.paused, e.silence = p.askPaused(ctx)
-	round, err := p.askChain(ctx, s)
-	if err != nil && e.silence == "" {
-		e.silence = err.Error()
+	e.startsPaused = len(n.All("pause-on-startup")) > 0 && parseSwitch(n.Get("pause-on-startup"), true)
+	e.paused, e.unknownReason = p.queryPaused(ctx)
+	round, err := p.queryChain(ctx, s)
+	if err != nil && e.unknownReason == "" {
+		e.unknownReason = err.Error()
 	}
-	e.logsBlocks = producedSince(p.log(ctx, s), time.Now().Add(-round-lateHead))
+	e.logsBlocks = producedSince(p.log(ctx, s), time.Now().Add(-round-maxHeadDelay))
 	p.logged = nil
 }
 
-// askPaused returns the old node's pause flag, or why it is unknown.
-func (p *Plan) askPaused(ctx context.Context) (paused answer, silence string) {
+// queryPaused returns the old node's pause flag, or why it is unknown.
+func (p *Plan) queryPaused(ctx context.Context) (paused answer, reason string) {
 	n := &p.Node
 	if p.api.producer.Address != "" {
 		c, err := p.api.producer.dial()
@@ -50,22 +50,22 @@ func (p *Plan) askPaused(ctx context.Context) (paused answer, silence string) {
 				return answerOf(is), ""
 			}
 		}
-		silence = fmt.Sprintf(" at %s (%v)", p.api.producer.Address, err)
+		reason = fmt.Sprintf(" at %s (%v)", p.api.producer.Address, err)
 	}
 	switch {
 	case n.Has("producer_api_plugin") && len(n.Listeners("producer_ro"))+len(n.Listeners("producer_rw")) > 0:
-		return unknown, "it can be paused through its producer API, whose producer_ro calls do not answer" + silence
+		return unknown, "it can be paused through its producer API, whose producer_ro calls do not answer" + reason
 	case n.Edited:
-		return unknown, "its config.ini was changed after it started, and it has no producer API to ask"
+		return unknown, "its config.ini was changed after it started, and it has no producer API"
 	}
 	return answerOf(p.evidence.startsPaused), "" // nothing can have changed the flag
 }
 
-// askChain reads the schedules and the last block of the node's accounts, and returns the length of a round.
-func (p *Plan) askChain(ctx context.Context, s *System) (round time.Duration, err error) {
+// queryChain reads the schedules and the last block of the node's accounts, and returns the length of a round.
+func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, err error) {
 	const window, usualProducers = chain.WindowSlots * chain.SlotMillis * time.Millisecond, 21
 	e, round := &p.evidence, usualProducers*window
-	silent := func(err error) error {
+	unreachable := func(err error) error {
 		return fmt.Errorf("its chain API does not answer at %s (%w)", p.api.chain.Address, err)
 	}
 	if p.api.chain.Address == "" {
@@ -73,19 +73,19 @@ func (p *Plan) askChain(ctx context.Context, s *System) (round time.Duration, er
 	}
 	c, err := p.api.chain.dial()
 	if err != nil {
-		return round, silent(err)
+		return round, unreachable(err)
 	}
 	defer c.Close()
 	if p.info, err = c.Info(ctx); err != nil {
-		return round, silent(err)
+		return round, unreachable(err)
 	}
 	schedules, err := c.Schedule(ctx)
 	if err != nil {
-		return round, silent(err)
+		return round, unreachable(err)
 	}
 	e.schedules, p.Schedule = &schedules, schedules.Active.Names()
 	round = time.Duration(len(p.Schedule)) * window
-	e.current = time.Since(p.info.HeadTime.Time) < round+lateHead
+	e.current = time.Since(p.info.HeadTime.Time) < round+maxHeadDelay
 	if finalizers, err := c.FinalizerInfo(ctx); err == nil {
 		e.savanna = finalizers.Active != nil
 	}
@@ -142,23 +142,23 @@ func readLog(ctx context.Context, s *System, n *running.Node) []byte {
 	if tail := s.Proc.LogTail(n.PID, logTail); tail != nil || n.Unit == "" {
 		return tail
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	out, _ := s.Run(ctx, "journalctl", "--boot", "--since=-5min", "--output=cat", "--no-pager", "_PID="+strconv.Itoa(n.PID))
 	return []byte(out)
 }
 
-// origin reports whether a node's log says that it produced a block (yes) or received it (no).
+// origin reports whether a node's log shows that it produced a block (yes) or received it (no).
 func origin(log []byte, block node.BlockInfo) answer {
 	const from, to = 8, 24 // the digits of the id that nodeos logs
 	if len(block.ID) < to {
 		return unknown
 	}
-	named := fmt.Sprintf(" block %s... #%d ", block.ID[from:to], block.Num)
+	blockName := fmt.Sprintf(" block %s... #%d ", block.ID[from:to], block.Num)
 	switch {
-	case bytes.Contains(log, []byte("Produced"+named)):
+	case bytes.Contains(log, []byte("Produced"+blockName)):
 		return yes
-	case bytes.Contains(log, []byte("Received"+named)):
+	case bytes.Contains(log, []byte("Received"+blockName)):
 		return no
 	}
 	return unknown

@@ -13,28 +13,28 @@ import (
 	"roundtable/node/running"
 )
 
-const nameCommands = "name the commands that start and stop it: --start-command CMD --stop-command CMD"
+const commandsHint = "name the commands that start and stop it: --start-command CMD --stop-command CMD"
 
 // owner finds what starts and stops a node, and checks that it can be used for that.
 func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Options) (Owner, error) {
-	who, err := owner(n, c, o.StartCommand, o.StopCommand)
+	nodeOwner, err := owner(n, c, o.StartCommand, o.StopCommand)
 	switch {
 	case err != nil:
 	case o.Unit != "" && n.Unit != o.Unit && n.Unit != o.Unit+".service":
 		err = &Problem{fmt.Sprintf("nodeos, pid %d, does not run under %s", n.PID, o.Unit), "leave --unit out"}
-	case who.Unit != "" && o.Unit == "":
+	case nodeOwner.Unit != "" && o.Unit == "":
 		err = s.checkUnit(ctx, n)
-	case who.Engine == "podman" && who.Restart != "no":
+	case nodeOwner.Engine == "podman" && nodeOwner.Restart != "no":
 		if help, _ := s.Run(ctx, "podman", "update", "--help"); !strings.Contains(help, "--restart") {
 			err = &Problem{
-				"this podman cannot switch off the restart policy of " + who.Name,
-				fmt.Sprintf("name the commands: --start-command 'podman start %s' --stop-command 'podman stop -t 600 %[1]s'", who.Name),
+				"this podman cannot switch off the restart policy of " + nodeOwner.Name,
+				fmt.Sprintf("name the commands: --start-command 'podman start %s' --stop-command 'podman stop -t 600 %[1]s'", nodeOwner.Name),
 			}
 		}
-	case who.Start != "":
-		who.Start, who.Stop = anchored(who.Start), anchored(who.Stop)
+	case nodeOwner.Start != "":
+		nodeOwner.Start, nodeOwner.Stop = withAbsolutePaths(nodeOwner.Start), withAbsolutePaths(nodeOwner.Stop)
 	}
-	return who, err
+	return nodeOwner, err
 }
 
 // checkUnit makes sure that a unit exists to run this node. A node that cron, sshd or a supervisor has started is in
@@ -45,8 +45,8 @@ func (s *System) checkUnit(ctx context.Context, n *running.Node) error {
 		out, _ := s.Run(ctx, "systemctl", "show", "--property=MainPID", n.Unit)
 		main, _ = strconv.Atoi(strings.TrimPrefix(strings.TrimSpace(out), "MainPID="))
 	}
-	const deepest = 8
-	for pid, depth := n.PID, 0; main > 0 && depth < deepest; depth++ {
+	const maxDepth = 8
+	for pid, depth := n.PID, 0; main > 0 && depth < maxDepth; depth++ {
 		if pid == main {
 			return nil
 		}
@@ -56,7 +56,7 @@ func (s *System) checkUnit(ctx context.Context, n *running.Node) error {
 	}
 	return &Problem{
 		fmt.Sprintf("nodeos, pid %d, runs inside %s, but is not known to be that unit's main process", n.PID, n.Unit),
-		nameCommands + "; or, if the unit runs nothing else: --unit " + n.Unit,
+		commandsHint + "; or, if the unit runs nothing else: --unit " + n.Unit,
 	}
 }
 
@@ -71,9 +71,9 @@ func (s *System) isWrapper(pid int) bool {
 // relativePath matches a word of a command line that can be a relative path, with what comes before it.
 var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
 
-// anchored makes the relative paths in a command line absolute: the operator means the present folder, but the line
-// will run in the node's.
-func anchored(line string) string {
+// withAbsolutePaths makes the relative paths in a command line absolute: the operator means the current folder, but the
+// line will run in the node's.
+func withAbsolutePaths(line string) string {
 	previous := ""
 	return relativePath.ReplaceAllStringFunc(line, func(match string) string {
 		word := strings.TrimSpace(match)
@@ -90,16 +90,18 @@ func anchored(line string) string {
 	})
 }
 
-// owner tells from a node's control group what started it.
+// owner determines from a node's control group what started it.
 func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
-	commands := nameCommands
+	hint := commandsHint
 	switch {
 	case start != "":
 		return Owner{Start: start, Stop: stop}, nil
 	case n.Unit != "":
 		return Owner{Unit: n.Unit}, nil
 	case c != nil && c.HostConfig.AutoRemove:
-		return Owner{}, &Problem{"the container " + c.Name + " is removed when it stops (--rm): it could not be started again", commands}
+		return Owner{}, &Problem{
+			"the container " + c.Name + " is removed when it stops (--rm): it could not be started again", hint,
+		}
 	case c != nil:
 		policy := c.HostConfig.RestartPolicy
 		restart := policy.Name
@@ -111,7 +113,11 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 		}
 		return Owner{Container: n.Container, Name: strings.TrimPrefix(c.Name, "/"), Engine: n.Engine, Restart: restart}, nil
 	case n.UserUnit != "":
-		return Owner{}, &Problem{n.UserUnit + " belongs to a user's own systemd", "name the commands: --start-command 'systemctl --user --machine=USER@ start " + n.UserUnit + "', and the same with stop"}
+		return Owner{}, &Problem{
+			n.UserUnit + " belongs to a user's own systemd",
+			"name the commands: --start-command 'systemctl --user --machine=USER@ start " + n.UserUnit +
+				"', and the same with stop",
+		}
 	}
 	for _, dir := range []string{n.Dir, filepath.Dir(n.ConfigFile), n.DataDir, filepath.Dir(n.DataDir)} {
 		scripts := []string{filepath.Join(dir, "start.sh"), filepath.Join(dir, "stop.sh")}
@@ -119,9 +125,10 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 			continue
 		}
 		if _, err := os.Stat(scripts[1]); err == nil {
-			commands = fmt.Sprintf("name the commands that do it, run by root; there are: --start-command 'runuser -u USER %s' --stop-command %s", scripts[0], scripts[1])
+			hint = fmt.Sprintf("name the commands that start and stop it, which run as root; for example: "+
+				"--start-command 'runuser -u USER %s' --stop-command %s", scripts[0], scripts[1])
 			break
 		}
 	}
-	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was started by no unit and no container", n.PID), commands}
+	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was started by no unit and no container", n.PID), hint}
 }

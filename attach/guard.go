@@ -12,17 +12,17 @@ import (
 	"roundtable/textfile"
 )
 
-// aside is the name of the old config.ini while the node is attached.
-func aside(config string) string { return config + ".before-roundtable" }
+// savedConfigPath returns the path of the old config.ini while the node is attached.
+func savedConfigPath(config string) string { return config + ".before-roundtable" }
 
-const guard = `# The data of this node belongs to the Roundtable manager in HOME.
+const guardText = `# The data of this node belongs to the Roundtable manager in HOME.
 # Its own configuration is in ASIDE. "roundtable detach" puts it back.
 # nodeos refuses this file: a second node with the same key would sign the same slots, and destroy the data.
 managed-by-roundtable = HOME
 `
 
-// setAside replaces the old config.ini by one that nodeos refuses.
-func (r *Record) setAside() error {
+// installGuard replaces the old config.ini by one that nodeos refuses.
+func (r *Record) installGuard() error {
 	if r.Config == "" {
 		return nil
 	}
@@ -30,9 +30,9 @@ func (r *Record) setAside() error {
 		if guarded, _ := r.guarded(); guarded {
 			return r.writeGuard() // it names the home, which may have moved
 		}
-		// A second name leaves no moment without a config.ini, in which nodeos would start with its defaults.
-		if err := os.Link(r.Config, aside(r.Config)); err != nil && !errors.Is(err, fs.ErrExist) {
-			if err := os.Rename(r.Config, aside(r.Config)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		// Link instead of rename: while there is no config.ini, nodeos would start with its defaults.
+		if err := os.Link(r.Config, savedConfigPath(r.Config)); err != nil && !errors.Is(err, fs.ErrExist) {
+			if err := os.Rename(r.Config, savedConfigPath(r.Config)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
 		}
@@ -41,11 +41,11 @@ func (r *Record) setAside() error {
 }
 
 func (r *Record) writeGuard() error {
-	text := strings.NewReplacer("HOME", r.Home, "ASIDE", aside(r.Config)).Replace(guard)
+	text := strings.NewReplacer("HOME", r.Home, "ASIDE", savedConfigPath(r.Config)).Replace(guardText)
 	return durable.Write(r.Config, []byte(text))
 }
 
-// guarded reports whether config.ini still is one that nodeos refuses.
+// guarded reports whether config.ini is still the guard file that nodeos refuses.
 func (r *Record) guarded() (bool, error) {
 	if r.Config == "" {
 		return true, nil
@@ -57,34 +57,34 @@ func (r *Record) guarded() (bool, error) {
 	return strings.Contains(string(text), "\nmanaged-by-roundtable = "), err
 }
 
-// putBack puts the old config.ini back: the same file, with its owner, mode and time.
+// restoreConfig restores the old config.ini: the same file, with its owner, mode and time.
 // One line is added if the node was paused: otherwise it would produce as soon as it started.
-func (r *Record) putBack() error {
+func (r *Record) restoreConfig() error {
 	if r.Config == "" {
 		return nil
 	}
 	return asOwner(filepath.Dir(r.Config), func() error {
-		if _, err := os.Lstat(aside(r.Config)); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(savedConfigPath(r.Config)); errors.Is(err, fs.ErrNotExist) {
 			if guarded, _ := r.guarded(); guarded {
-				return &Problem{aside(r.Config) + " is missing", "put the old node's configuration there"}
+				return &Problem{savedConfigPath(r.Config) + " is missing", "put the old node's configuration there"}
 			}
-			return nil // it is back
+			return nil // already restored
 		}
 		if r.Paused {
-			if err := pause(aside(r.Config)); err != nil {
+			if err := setPauseOnStartup(savedConfigPath(r.Config)); err != nil {
 				return err
 			}
 		}
-		if err := os.Rename(aside(r.Config), r.Config); err != nil {
+		if err := os.Rename(savedConfigPath(r.Config), r.Config); err != nil {
 			return err
 		}
-		_ = os.Remove(aside(r.Config)) // a rename between two names of one file keeps both
+		_ = os.Remove(savedConfigPath(r.Config)) // a rename between two names of one file keeps both
 		return durable.Sync(filepath.Dir(r.Config))
 	})
 }
 
-// pause lets a node start without producing.
-func pause(config string) error {
+// setPauseOnStartup sets pause-on-startup in a config.ini.
+func setPauseOnStartup(config string) error {
 	text, err := textfile.Read(config)
 	if err != nil {
 		return err

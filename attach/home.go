@@ -13,13 +13,13 @@ import (
 	"roundtable/durable"
 )
 
-// moved is in the name of a home that was detached.
-const moved = ".detached-"
+// detachedMarker is part of the name of a home that was detached.
+const detachedMarker = ".detached-"
 
-// retired reports whether the home has been moved out of the way.
-func (r *Record) retired() bool { return strings.Contains(filepath.Base(r.Home), moved) }
+// retired reports whether the home has been renamed by a detach.
+func (r *Record) retired() bool { return strings.Contains(filepath.Base(r.Home), detachedMarker) }
 
-// makeHome creates the home's folder for the manager's user, and notes what it held before.
+// makeHome creates the home's folder for the manager's user, and records what it already contains.
 func (r *Record) makeHome() error {
 	if err := os.MkdirAll(r.Home, 0o700); err != nil {
 		return err
@@ -49,11 +49,11 @@ func (r *Record) makeHome() error {
 	return os.Lchown(r.Home, r.Manager.UID, r.Manager.GID)
 }
 
-// cleanUp removes what attach added to the system, and keeps the home where no manager looks for it.
+// cleanUp removes what attach added to the system, and renames the home so that no manager uses it.
 func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) {
 	ctx, r := context.WithoutCancel(ctx), m.r
 	if r.Retired == "" {
-		r.Retired = filepath.Base(r.Home) + moved + m.Now().UTC().Format("20060102-150405")
+		r.Retired = filepath.Base(r.Home) + detachedMarker + m.Now().UTC().Format("20060102-150405")
 	}
 	if err := r.write(last); err != nil {
 		return "", err
@@ -70,15 +70,15 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 			_, _ = m.System.Run(ctx, "systemd-tmpfiles", "--create", "roundtable.conf") // an empty one, for a new member
 		}
 	}
-	if last == Kept { // what keeps the old node stopped names the home
-		if err = r.setAside(); r.Owner.Unit != "" {
-			err = errors.Join(err, m.System.forbid(ctx, r))
+	if last == Kept { // the guard file and the drop-in contain the home's path
+		if err = r.installGuard(); r.Owner.Unit != "" {
+			err = errors.Join(err, m.System.blockUnit(ctx, r))
 		}
 	}
 	return r.Home, err
 }
 
-// retire renames the home. A mount point, a link, and a folder with other people's files stay where they are; then
+// retire renames the home. A mount point, a link, and a folder with unrelated files stay where they are; then
 // the manager's files move into a subfolder.
 func (r *Record) retire() error {
 	entries, err := os.ReadDir(r.Home)
@@ -101,7 +101,7 @@ func (r *Record) retire() error {
 		}
 	}
 	to := filepath.Join(r.Home, r.Retired)
-	return r.Manager.as(func() error {
+	return r.Manager.asUser(func() error {
 		if err := os.MkdirAll(to, 0o700); err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func (r *Record) retire() error {
 // belongsToOthers reports whether an entry of the home is not the manager's: it was there before, it is an earlier
 // home, or the old node needs it.
 func (r *Record) belongsToOthers(name string) bool {
-	if name == "lost+found" || strings.Contains(name, moved) || slices.Contains(r.Found, name) {
+	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true
 	}
 	entry, err := filepath.EvalSymlinks(r.Home)

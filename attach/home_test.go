@@ -57,21 +57,21 @@ func TestConfigComesBackUnchanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, away := range map[string]func() error{
-		"twice":  func() error { return errors.Join(r.setAside(), r.setAside()) },
-		"killed": func() error { return os.Link(r.Config, aside(r.Config)) },
+		"twice":  func() error { return errors.Join(r.installGuard(), r.installGuard()) },
+		"killed": func() error { return os.Link(r.Config, savedConfigPath(r.Config)) },
 	} {
-		if err := errors.Join(away(), r.putBack(), r.putBack()); err != nil {
+		if err := errors.Join(away(), r.restoreConfig(), r.restoreConfig()); err != nil {
 			t.Fatal(err)
 		}
 		got, _ := os.ReadFile(r.Config)
-		if _, err := os.Stat(aside(r.Config)); err == nil || string(got) != text {
+		if _, err := os.Stat(savedConfigPath(r.Config)); err == nil || string(got) != text {
 			t.Errorf("%s: config.ini is %q, and its second name: %v", name, got, err)
 		}
 	}
-	if err := errors.Join(r.setAside(), os.Remove(aside(r.Config))); err != nil {
+	if err := errors.Join(r.installGuard(), os.Remove(savedConfigPath(r.Config))); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.putBack(); err == nil || !strings.Contains(err.Error(), "is missing") {
+	if err := r.restoreConfig(); err == nil || !strings.Contains(err.Error(), "is missing") {
 		t.Errorf("the guard is taken for the old configuration: %v", err)
 	}
 }

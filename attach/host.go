@@ -14,7 +14,7 @@ import (
 	"roundtable/node/running"
 )
 
-// System is what attach uses of this machine.
+// System is attach's access to the machine.
 type System struct {
 	// Run runs a program. When ctx ends, it should kill the program and whatever that has left running.
 	Run  func(ctx context.Context, program string, args ...string) (output string, err error)
@@ -24,7 +24,7 @@ type System struct {
 	model host // replaces the machine in tests
 }
 
-// ThisSystem is this machine.
+// ThisSystem returns the System of the local machine, with run as its Run.
 func ThisSystem(run func(ctx context.Context, program string, args ...string) (string, error)) *System {
 	return &System{Run: run, Proc: "/proc", Etc: "/etc"}
 }
@@ -98,7 +98,7 @@ func (localHost) reserve(dataDir string) (release func(), err error) {
 	return release, nil
 }
 
-// errNoAPI is the answer of an endpoint that a node does not have.
+// errNoAPI is returned for an endpoint that a node does not have.
 var errNoAPI = errors.New("the node has no such API")
 
 // query makes one call to a node.

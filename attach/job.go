@@ -46,17 +46,17 @@ func (j *job) explain(err error) error {
 	return err
 }
 
-// settle gives a stop command that has had its effect some time to tidy up, and then kills it. Left running, one that
-// works by process name would wait for the next nodeos, or kill it.
-func (s *Steps) settle(j *job, grace time.Duration) {
+// finishStop gives a stop command some time to clean up after its process has exited, and then kills it. Left running,
+// one that works by process name would wait for the next nodeos, or kill it.
+func (s *Steps) finishStop(j *job, grace time.Duration) {
 	defer j.kill()
 	select {
 	case <-j.done:
 		if j.err != nil {
-			s.Say("the stop command had its effect, but reported an error: %v", j.err)
+			s.Say("the stop command worked, but reported an error: %v", j.err)
 		}
 	case <-time.After(grace):
-		s.Say("the stop command had its effect, but did not return: ending it")
+		s.Say("the stop command worked, but did not return: killing it")
 		j.kill()
 		select {
 		case <-j.done:
@@ -65,8 +65,8 @@ func (s *Steps) settle(j *job, grace time.Duration) {
 	}
 }
 
-// grace is the time for settle. A script may use a part of the gap. systemctl and docker get longer, because killing
-// them would not end the work that they have asked for.
+// grace returns the time limit for finishStop. A script may use a part of the gap. systemctl and docker get longer,
+// because killing them would not end the work that they have requested.
 func (m *move) grace(script bool) time.Duration {
 	if !script {
 		return time.Minute

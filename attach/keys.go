@@ -16,8 +16,8 @@ import (
 // developmentKey is the key that nodeos signs with if it has no signature-provider.
 const developmentKey = "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
 
-// canonical returns a K1 public key in one spelling, and any other key as it is.
-func canonical(key string) string {
+// canonicalKey returns a K1 public key in one spelling, and any other key as it is.
+func canonicalKey(key string) string {
 	if k, err := k1.ParsePublic(key); err == nil {
 		return k.String()
 	}
@@ -40,14 +40,14 @@ func (p *Plan) wantedKeys() (keys []string) {
 	}
 	for _, producer := range producers {
 		for _, key := range producer.Keys {
-			keys = append(keys, canonical(key))
+			keys = append(keys, canonicalKey(key))
 		}
 	}
 	return keys
 }
 
-// signer settles which keys the manager will sign with: the old node's, and those of --key-file.
-func (p *Plan) signer(ctx context.Context, keyFile string) error {
+// chooseSigner decides which keys the manager will sign with: the old node's, and those of --key-file.
+func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 	s := p.Settings
 	if keyFile != "" {
 		if err := s.addKeyFile(keyFile); err != nil {
@@ -56,7 +56,7 @@ func (p *Plan) signer(ctx context.Context, keyFile string) error {
 	}
 	p.keys = s.Public
 	if s.Keosd != "" {
-		keosd, err := gate.NewKeosdSigner(ctx, s.Keosd, askTime)
+		keosd, err := gate.NewKeosdSigner(ctx, s.Keosd, requestTimeout)
 		if err != nil {
 			return &Problem{
 				"the manager could not sign with the node's keosd: " + err.Error(),
@@ -115,10 +115,10 @@ func (p *Plan) checkKeys(accounts []string) error {
 	return nil
 }
 
-// verify compares the plan with the cluster that the member is in by now. The old node still runs.
-func (p *Plan) verify(now State) error {
-	for _, member := range slices.Sorted(maps.Keys(now.Finalizers)) {
-		for _, key := range now.Finalizers[member] {
+// verify compares the plan with the cluster that the member has joined. The old node is still running.
+func (p *Plan) verify(state State) error {
+	for _, member := range slices.Sorted(maps.Keys(state.Finalizers)) {
+		for _, key := range state.Finalizers[member] {
 			if slices.Contains(p.finalizers, strings.TrimRight(key, "=")) {
 				return &Problem{
 					fmt.Sprintf("the finalizer key %s is also the key of %s, and a paused node still votes", key, member),
@@ -127,16 +127,16 @@ func (p *Plan) verify(now State) error {
 			}
 		}
 	}
-	if len(now.Ours) == 0 {
+	if len(state.Ours) == 0 {
 		return nil
 	}
-	if err := p.checkAccounts(now.Ours); err != nil {
+	if err := p.checkAccounts(state.Ours); err != nil {
 		return err
 	}
-	return p.checkKeys(now.Ours)
+	return p.checkKeys(state.Ours)
 }
 
-// checkAccounts refuses a takeover for other accounts than those that the old node signs for.
+// checkAccounts refuses a takeover for accounts other than those that the old node signs for.
 func (p *Plan) checkAccounts(cluster []string) error {
 	own := p.evidence.accounts
 	if p.verdict.produces != yes {

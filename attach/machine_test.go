@@ -28,7 +28,7 @@ plugin = eosio::chain_api_plugin
 plugin = eosio::producer_api_plugin
 `
 
-// machine is a made-up host on which one nodeos, pid 41, runs under nodeos.service.
+// machine is a fake host on which one nodeos, pid 41, runs under nodeos.service.
 type machine struct {
 	t       *testing.T
 	dir     string
@@ -198,10 +198,10 @@ func (m *machine) logs(text string) {
 	m.link("proc/41/fd/2", m.write("stderr.txt", text))
 }
 
-// draft returns the plan, or the refusal with its hint. Neither may show a private key.
-func (m *machine) draft() (p *Plan, refusal string) {
+// draftPlan returns the plan, or the refusal with its hint. Neither may show a private key.
+func (m *machine) draftPlan() (p *Plan, refusal string) {
 	m.t.Helper()
-	p, err := draft(m.t.Context(), m.system, m.options)
+	p, err := draftPlan(m.t.Context(), m.system, m.options)
 	var problem *Problem
 	var shown string
 	switch {
@@ -223,7 +223,7 @@ func (m *machine) draft() (p *Plan, refusal string) {
 // plan returns the plan, which must not be refused.
 func (m *machine) plan() *Plan {
 	m.t.Helper()
-	p, refusal := m.draft()
+	p, refusal := m.draftPlan()
 	if refusal != "" {
 		m.t.Fatalf("refused: %s", m.symbolic(refusal))
 	}
@@ -244,15 +244,15 @@ func (m *machine) contains(text string, wanted ...string) {
 // refuses fails the test unless the plan is refused with each wanted text.
 func (m *machine) refuses(wanted ...string) {
 	m.t.Helper()
-	p, refusal := m.draft()
+	p, refusal := m.draftPlan()
 	if refusal == "" {
 		m.t.Fatalf("not refused:\n%s", strings.Join(p.Lines(), "\n"))
 	}
 	m.contains(refusal, wanted...)
 }
 
-// says fails the test unless the plan has each wanted text.
-func (m *machine) says(wanted ...string) *Plan {
+// planHas fails the test unless the plan has each wanted text.
+func (m *machine) planHas(wanted ...string) *Plan {
 	m.t.Helper()
 	p := m.plan()
 	m.contains(strings.Join(p.Lines(), "\n"), wanted...)

@@ -13,33 +13,33 @@ import (
 )
 
 const (
-	// appearTime is how long a process may take to appear after the command that starts it has returned.
-	appearTime = 10 * time.Second
-	// obeyTime is how long a node or a manager may go on working after its stop command has begun.
-	obeyTime = 30 * time.Second
+	// appearTimeout is how long a process may take to appear after the command that starts it has returned.
+	appearTimeout = 10 * time.Second
+	// stopTimeout is how long a node or a manager may keep working after its stop command has begun.
+	stopTimeout = 30 * time.Second
 )
 
 // startManager starts the manager unless it runs, and waits until it answers.
 func (m *move) startManager(ctx context.Context) error {
 	var start *job
 	tries := 0
-	err := m.until(ctx, startTime, "the manager's answer", func(ctx context.Context) (string, error) {
-		_, silent := m.state(ctx)
-		if silent == nil || start != nil && !start.overFor(appearTime, m.Now()) {
-			return "", silent
+	err := m.pollUntil(ctx, startTimeout, "the manager's answer", func(ctx context.Context) (string, error) {
+		_, stateErr := m.state(ctx)
+		if stateErr == nil || start != nil && !start.overFor(appearTimeout, m.Now()) {
+			return "", stateErr
 		}
 		switch runs, err := m.host.managerRuns(m.r.Home); {
 		case err != nil:
 			return "", err
 		case runs: // it is starting or stopping
 		case start != nil && (start.err == nil || tries > 1): // a command that has failed gets a second try
-			return "", &Problem{"the manager does not run after it was started", "its log says why: journalctl -u roundtable"}
+			return "", &Problem{"the manager does not run after it was started", "see its log: journalctl -u roundtable"}
 		default:
 			m.Say("starting the manager")
 			m.starts, tries = m.starts+1, tries+1
 			start = m.launch(ctx, m.runManager)
 		}
-		return "", silent
+		return "", stateErr
 	})
 	if err != nil && start != nil {
 		return start.explain(err)
@@ -58,26 +58,26 @@ func (m *move) runManager(ctx context.Context) error {
 	return err
 }
 
-// liveState is state for a step that cannot do without the manager. It replaces one that has ended meanwhile.
+// liveState is state for a step that needs the manager. It restarts a manager that has exited.
 func (m *move) liveState(ctx context.Context) (State, error) {
-	const most = 2
-	now, silent := m.state(ctx)
-	if silent == nil {
-		return now, nil
+	const maxRestarts = 2
+	state, stateErr := m.state(ctx)
+	if stateErr == nil {
+		return state, nil
 	}
 	if runs, err := m.host.managerRuns(m.r.Home); runs || err != nil {
-		return now, silent
+		return state, stateErr
 	}
-	if m.restarts++; m.restarts > most || !m.canStartManager() {
-		return now, &Problem{"the manager has ended", "its log says why: journalctl -u roundtable"}
+	if m.restarts++; m.restarts > maxRestarts || !m.canStartManager() {
+		return state, &Problem{"the manager has ended", "see its log: journalctl -u roundtable"}
 	}
 	if err := m.startManager(ctx); err != nil {
-		return now, err
+		return state, err
 	}
 	return m.state(ctx)
 }
 
-// canStartManager reports whether the home still is that of a member.
+// canStartManager reports whether the home still belongs to a member.
 func (m *move) canStartManager() bool {
 	r := m.r
 	return r.hasHome() && !r.Others && r.Step != Kept && !r.retired() && (r.installed() || m.service != nil)
@@ -91,29 +91,29 @@ func (r *Record) installed() bool {
 	})
 }
 
-// awaitNode gives the member's node some time to catch up, if it is wanted, and returns the manager's last answer.
-func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) (now State) {
+// awaitNode returns the manager's last state. If wanted is set, it first gives the member's node time to catch up.
+func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) (state State) {
 	started := m.Now()
-	_ = m.until(ctx, limit, "this member's node", func(ctx context.Context) (string, error) {
+	_ = m.pollUntil(ctx, limit, "this member's node", func(ctx context.Context) (string, error) {
 		next, err := m.state(ctx)
 		if err != nil {
 			return "", err
 		}
-		if now = next; now.Node != "running" {
+		if state = next; state.Node != "running" {
 			started = m.Now()
 		}
-		if !wanted || now.Ready || now.Node == "failed" || now.holder() != "" || m.since(started) > stuckTime {
+		if !wanted || state.Ready || state.Node == "failed" || state.holder() != "" || m.since(started) > stuckTimeout {
 			return "", nil
 		}
-		return "it is not ready: " + now.Reason, nil
+		return "it is not ready: " + state.Reason, nil
 	})
-	return now
+	return state
 }
 
 // stopManager stops the manager and its node, and keeps them from starting at boot.
 func (m *move) stopManager(ctx context.Context) error {
 	script := m.r.Manager.Start != ""
-	switch left, err := m.managerLeft(); {
+	switch left, err := m.managerRemains(); {
 	case err != nil:
 		return err
 	case m.r.retired() && left != "":
@@ -132,11 +132,11 @@ func (m *move) stopManager(ctx context.Context) error {
 		_, err := m.System.Run(ctx, "systemctl", "disable", "--now", "roundtable.service")
 		return err
 	})
-	err := m.until(ctx, endTime, "the manager's end", func(ctx context.Context) (string, error) {
-		left, err := m.managerLeft()
-		if left != "" && m.since(began) > obeyTime {
-			if now, err := m.state(ctx); err == nil && now.Node != "stopping" && now.Node != "stopped" {
-				return "", &Problem{"the manager still works after its stop command", "check that command, and repeat this one"}
+	err := m.pollUntil(ctx, exitTimeout, "the manager to exit", func(ctx context.Context) (string, error) {
+		left, err := m.managerRemains()
+		if left != "" && m.since(began) > stopTimeout {
+			if state, err := m.state(ctx); err == nil && state.Node != "stopping" && state.Node != "stopped" {
+				return "", &Problem{"the manager still works after its stop command", "check the stop command, then try again"}
 			}
 		}
 		return left, err
@@ -145,13 +145,13 @@ func (m *move) stopManager(ctx context.Context) error {
 		defer stop.kill()
 		return stop.explain(err)
 	}
-	m.settle(stop, m.grace(script))
+	m.finishStop(stop, m.grace(script))
 	m.starts = 0
 	return nil
 }
 
-// managerLeft names what still runs of the manager and its node.
-func (m *move) managerLeft() (string, error) {
+// managerRemains reports whether the manager or its node is still running, as text; "" if neither is.
+func (m *move) managerRemains() (string, error) {
 	if runs, err := m.host.managerRuns(m.r.Home); runs || err != nil {
 		return "it still runs", err
 	}
@@ -169,8 +169,8 @@ func (m *move) managedRuns() (bool, error) {
 
 // yield returns when no member signs any more, and none will before a takeover.
 func (m *move) yield(ctx context.Context, limit time.Duration) error {
-	return m.until(ctx, limit, "the cluster to yield", func(ctx context.Context) (string, error) {
-		now, err := m.liveState(ctx)
+	return m.pollUntil(ctx, limit, "the cluster to yield", func(ctx context.Context) (string, error) {
+		state, err := m.liveState(ctx)
 		if err != nil {
 			return "", err
 		}
@@ -178,12 +178,12 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 		if err != nil {
 			return "", err
 		}
-		if next != "" && now.holder() != "" {
+		if next != "" && state.holder() != "" {
 			m.Say("our next window begins at %s", next)
 		}
 		// Only now is the member list current: a manager that has just started is still reading its log.
-		now, _ = m.state(ctx)
-		m.yielded, m.r.Peers = true, now.Members != 1
+		state, _ = m.state(ctx)
+		m.yielded, m.r.Peers = true, state.Members != 1
 		return "", nil
 	})
 }
@@ -197,13 +197,13 @@ func (m *move) leaveCluster(ctx context.Context) error {
 	if err := r.write(r.Step); err != nil {
 		return err
 	}
-	err := m.until(ctx, limit, "the member's removal", func(ctx context.Context) (string, error) {
+	err := m.pollUntil(ctx, limit, "the member's removal", func(ctx context.Context) (string, error) {
 		return "", m.Cluster.Remove(ctx)
 	})
 	if err == nil {
 		return nil
 	}
-	if now, _ := m.state(ctx); now.Voter { // still a member
+	if state, _ := m.state(ctx); state.Voter { // still a member
 		r.Others = false
 		err = errors.Join(err, r.write(r.Step))
 	}

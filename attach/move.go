@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/meter"
 )
 
 // Limits of the steps.
 const (
-	poll       = 100 * time.Millisecond
-	answerTime = 5 * time.Second  // for one answer of the manager
-	startTime  = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
-	nodeTime   = 15 * time.Minute // for a node to be ready
-	endTime    = 15 * time.Minute // for a node to end after it was told to
+	pollInterval = 100 * time.Millisecond
+	stateTimeout = 5 * time.Second  // for one answer of the manager
+	startTimeout = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
+	readyTimeout = 15 * time.Minute // for a node to be ready
+	exitTimeout  = 15 * time.Minute // for a node to end after its stop command
 )
 
 // move is one run of attach or detach, with what it has observed so far.
@@ -31,12 +32,12 @@ type move struct {
 	signs        bool // production is at stake: the old node signs when it runs
 	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
 	oldWorks     bool // the old node was seen to work, and was not stopped since
-	moving       bool // a move has begun, so giving up may leave nobody signing
+	moving       bool // a move has begun, so giving up may leave no signer
 	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
 	noStrays     bool // the start command has never run, so looking for its strays would only cost time
 	startChecked bool // the old node's start line has passed checkOneStart
 	starts       int  // how often this run has started the manager
-	restarts     int  // how many of those starts replaced a manager that had gone away
+	restarts     int  // how many of those starts replaced a manager that had exited
 	start        *job // the old node's start command, if this run has run it
 }
 
@@ -48,8 +49,8 @@ func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
 
-// enter records a step. Only a move that has not begun fails for that: a full disk must not stop the way back.
-func (m *move) enter(step Step) error {
+// recordStep records a step. Only a move that has not begun fails for that: a full disk must not prevent a rollback.
+func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
 	switch {
@@ -57,42 +58,42 @@ func (m *move) enter(step Step) error {
 		m.r.Step = before
 		return err
 	case err != nil:
-		m.Say("going on, although the step could not be recorded: %v", err)
+		m.Say("continuing, although the step could not be recorded: %v", err)
 	}
 	m.moving = true
 	return nil
 }
 
-// state asks the manager.
+// state queries the manager.
 func (m *move) state(ctx context.Context) (State, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	now, err := m.Cluster.State(ctx)
+	state, err := m.Cluster.State(ctx)
 	if err != nil {
 		return State{}, err
 	}
-	if len(now.Schedule) > 0 {
-		m.round = now.Round
+	if len(state.Schedule) > 0 {
+		m.round = state.Round
 	}
-	if now.holder() != "" {
+	if state.holder() != "" {
 		m.yielded = false
 	}
-	return now, nil
+	return state, nil
 }
 
-// until polls look until nothing is missing. It gives up at once on a Problem; after other errors it goes on. A long
-// wait is explained to the operator.
-func (s *Steps) until(
-	ctx context.Context, limit time.Duration, what string, look func(context.Context) (missing string, err error),
+// pollUntil calls check until nothing is missing. A Problem ends it at once; other errors are retried. A long wait is
+// explained to the operator.
+func (s *Steps) pollUntil(
+	ctx context.Context, limit time.Duration, what string, check func(context.Context) (missing string, err error),
 ) error {
 	const firstNote, laterNotes = 10 * time.Second, time.Minute
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(poll)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	last, note := "no answer", s.Now().Add(firstNote)
 	for {
-		missing, err := look(limited)
+		missing, err := check(limited)
 		if _, final := errors.AsType[*Problem](err); final || missing == "" && err == nil {
 			return err
 		}
@@ -111,18 +112,18 @@ func (s *Steps) until(
 			if ctx.Err() != nil {
 				return fmt.Errorf("interrupted while waiting for %s: %w", what, ctx.Err())
 			}
-			return fmt.Errorf("waited %s for %s: %s: %w", limit, what, last, limited.Err())
+			return fmt.Errorf("waited %s for %s: %s: %w", meter.FormatDuration(limit), what, last, limited.Err())
 		case <-tick.C:
 		}
 	}
 }
 
-// standstill is a failure after which the opposite move would do no good.
-type standstill struct{ error }
+// noRollbackError is a failure that the opposite move would not fix.
+type noRollbackError struct{ error }
 
-func (s *standstill) Unwrap() error { return s.error }
+func (s *noRollbackError) Unwrap() error { return s.error }
 
-// The ways in which the report of a failure begins.
+// The beginnings of Stopped.Now.
 const (
 	onlyOld       = "Only the old node can sign now"
 	onlyCluster   = "Only the cluster can sign now"
@@ -137,17 +138,17 @@ func (m *move) failed(ctx context.Context, err error, hint string) error {
 	if p, ok := errors.AsType[*Problem](err); ok && p.Hint != "" {
 		hint = p.Hint
 	}
-	return &Stopped{err, m.whoSigns(context.WithoutCancel(ctx)), hint}
+	return &Stopped{err, m.describeSigners(context.WithoutCancel(ctx)), hint}
 }
 
-// whoSigns looks at both sides.
-func (m *move) whoSigns(ctx context.Context) string {
-	now, silent := m.state(ctx)
+// describeSigners inspects both sides and describes which of them can sign.
+func (m *move) describeSigners(ctx context.Context) string {
+	state, stateErr := m.state(ctx)
 	old, err := m.oldNodes()
-	holder := now.holder()
+	holder := state.holder()
 	switch runs := len(old) > 0; {
 	case err != nil:
-		return fmt.Sprintf("%s: cannot look at this host's processes (%v).", signerUnknown, err)
+		return fmt.Sprintf("%s: cannot list this host's processes (%v).", signerUnknown, err)
 	case !m.signs && runs:
 		return fmt.Sprintf("%s. It runs as %s.", notAtStake, processList(old))
 	case !m.signs:
@@ -160,13 +161,13 @@ func (m *move) whoSigns(ctx context.Context) string {
 		return fmt.Sprintf("%s: the old node runs as %s, but was not seen to work.", signerUnknown, processList(old))
 	case holder != "":
 		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyCluster, holder)
-	case m.yielded || silent == nil && now.Lease != nil:
+	case m.yielded || stateErr == nil && state.Lease != nil:
 		return nobody + ": the old node is stopped, and no member holds the lease."
 	}
-	return signerUnknown + ": the old node is stopped, and this host's manager does not answer. Ask another member."
+	return signerUnknown + ": the old node is stopped, and this host's manager does not answer. Check on another member."
 }
 
-// clock formats the time of a slot.
-func clock(slot chain.Slot) string {
+// slotTime formats the time of a slot.
+func slotTime(slot chain.Slot) string {
 	return strings.TrimSuffix(time.UnixMilli(slot.UnixMilli()).UTC().Format("15:04:05.0"), ".0") + " UTC"
 }

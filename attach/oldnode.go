@@ -10,28 +10,37 @@ import (
 	"time"
 
 	"roundtable/node"
-	"roundtable/node/k1"
 	"roundtable/node/options"
 	"roundtable/node/running"
 	"roundtable/textfile"
 )
 
+// oldNode is a process of the old side.
+type oldNode struct {
+	running.Node
+	stray bool // see Record.stray
+}
+
 // oldNodes returns the processes of the old side: the recorded one, whatever else uses the data without a manager,
 // and strays. After an error nothing may be concluded from the list.
-func (m *move) oldNodes() ([]running.Node, error) {
+func (m *move) oldNodes() (all []oldNode, err error) {
 	r := m.r
-	all, err := m.host.Using(r.Data)
+	users, err := m.host.Using(r.Data)
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(n running.Node) bool { return n.Managed })
-	listed := func(pid int) bool { return slices.ContainsFunc(all, func(n running.Node) bool { return n.PID == pid }) }
-	if r.Process.Start != 0 && !listed(r.Process.PID) { // without a start time, the pid may be anybody's by now
+	for _, n := range users {
+		if !n.Managed {
+			all = append(all, oldNode{Node: n})
+		}
+	}
+	listed := func(pid int) bool { return slices.ContainsFunc(all, func(n oldNode) bool { return n.PID == pid }) }
+	if r.Process.Start != 0 && !listed(r.Process.PID) { // without a start time, the pid may have been reused
 		alive, err := m.host.Alive(r.Process)
 		if err != nil {
 			return nil, err
 		} else if alive {
-			all = append(all, running.Node{PID: r.Process.PID, DataDir: r.Data})
+			all = append(all, oldNode{Node: running.Node{PID: r.Process.PID, DataDir: r.Data}})
 		}
 	}
 	if r.Launched.IsZero() || m.noStrays {
@@ -40,18 +49,14 @@ func (m *move) oldNodes() ([]running.Node, error) {
 	others, _, err := m.host.Find()
 	for _, n := range others {
 		if r.stray(&n) && !listed(n.PID) {
-			n.DataDir = strayData + n.DataDir
-			all = append(all, n)
+			all = append(all, oldNode{Node: n, stray: true})
 		}
 	}
 	return all, err
 }
 
-// strayData precedes the DataDir of a stray in the result of oldNodes.
-const strayData = "other data: "
-
 // stray reports whether a node looks like the result of the old node's start command, although it runs on other data.
-// That happens to scripts that depend on their folder or environment. It may sign all the same.
+// That happens to scripts that depend on their folder or environment. It may still sign.
 func (r *Record) stray(n *running.Node) bool {
 	const precision = 2 * time.Second // of a process' start time
 	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
@@ -65,8 +70,8 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-// untouched reports whether attach has not stopped the old node, and it still runs.
-func (m *move) untouched() bool {
+// oldNodeUntouched reports whether attach has not stopped the old node, and it still runs.
+func (m *move) oldNodeUntouched() bool {
 	if m.r.Step != Preparing {
 		return false
 	}
@@ -74,14 +79,14 @@ func (m *move) untouched() bool {
 	return err != nil || len(old) > 0
 }
 
-func processList(nodes []running.Node) string {
+func processList(nodes []oldNode) string {
 	var all []string
 	for _, n := range nodes {
 		switch {
 		case n.PID <= 0:
 			all = append(all, "a process in another container")
-		case strings.HasPrefix(n.DataDir, strayData):
-			all = append(all, fmt.Sprintf("pid %d (%s)", n.PID, n.DataDir))
+		case n.stray:
+			all = append(all, fmt.Sprintf("pid %d (other data: %s)", n.PID, n.DataDir))
 		default:
 			all = append(all, fmt.Sprintf("pid %d", n.PID))
 		}
@@ -89,9 +94,9 @@ func processList(nodes []running.Node) string {
 	return strings.Join(all, ", ")
 }
 
-// oldServes reports whether the old node still does its work. nodeos closes its API as soon as it is told to stop,
-// long before it has written its state. head carries the head's number from one call to the next.
-func (m *move) oldServes(ctx context.Context, head *uint32) bool {
+// oldNodeServes reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
+// signal, long before it has written its state. head carries the head's number from one call to the next.
+func (m *move) oldNodeServes(ctx context.Context, head *uint32) bool {
 	const limit = 500 * time.Millisecond // the end of the process must not go unnoticed for long
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -112,7 +117,7 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 	if r.Config == "" {
 		return nil, nil
 	}
-	file := aside(r.Config)
+	file := savedConfigPath(r.Config)
 	text, err := textfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		file = r.Config
@@ -125,7 +130,7 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 	}
 	all, err := options.Parse(string(text))
 	if err != nil { // its text may quote a key
-		return nil, &Problem{file + " has a line that is no `key = value`", "correct it: nodeos would not start"}
+		return nil, &Problem{file + " has a line that is not `key = value`", "correct it: nodeos would not start"}
 	}
 	return all, nil
 }
@@ -152,32 +157,17 @@ func signingKeys(all []options.Setting) (keys []string) {
 	return keys
 }
 
-// canonicalKey returns one spelling for the two that a K1 key has.
-func canonicalKey(public string) string {
-	if key, err := k1.ParsePublic(public); err == nil {
-		return key.String()
-	}
-	return public
+// keyMatch compares a node's keys with those of its accounts in the active, pending and proposed schedules.
+type keyMatch struct {
+	scheduled   bool     // one of the accounts is in a schedule
+	matches     bool     // one of the keys is wanted
+	complete    bool     // the keys certainly reach every threshold
+	missingKeys []string // the keys of an authority of which the node has none
 }
 
-// standing is how a node's keys compare with what the active, pending and proposed schedules want for its accounts.
-type standing struct {
-	scheduled bool     // one of the accounts is in a schedule
-	matches   bool     // one of the keys is wanted
-	complete  bool     // the keys certainly reach every threshold
-	lacks     []string // the keys of an authority of which the node has none
-}
-
-func compareKeys(s node.Schedules, accounts, keys []string) standing {
-	producers := slices.Concat(s.Active.Producers, s.Pending.Producers)
-	if s.Proposed != nil {
-		producers = append(producers, s.Proposed.Producers...)
-	}
-	result := standing{complete: true}
-	for _, p := range producers {
-		if !slices.Contains(accounts, p.Name) {
-			continue
-		}
+func compareKeys(s node.Schedules, accounts, keys []string) keyMatch {
+	result := keyMatch{complete: true}
+	for _, p := range entries(&s, accounts) {
 		have := 0
 		for _, key := range p.Keys {
 			if slices.Contains(keys, canonicalKey(key)) {
@@ -188,7 +178,7 @@ func compareKeys(s node.Schedules, accounts, keys []string) standing {
 		// The weights are unknown, but each is at least 1.
 		result.complete = result.complete && have > 0 && (have == len(p.Keys) || have >= int(p.Threshold))
 		if have == 0 {
-			result.lacks = p.Keys
+			result.missingKeys = p.Keys
 		}
 	}
 	return result

@@ -12,7 +12,7 @@ import (
 	"roundtable/node/running"
 )
 
-// shell runs a command line of the operator's in a folder; "" is the caller's.
+// shell runs one of the operator's command lines in dir; "" is the current folder.
 func (s *System) shell(ctx context.Context, dir, line string) error {
 	if dir != "" {
 		line = "cd " + shellQuoted(dir) + " || cd /; " + line
@@ -34,7 +34,7 @@ type Owner struct {
 	Stop      string `json:"stop,omitempty"`
 }
 
-// String names it.
+// String names the owner for messages.
 func (o Owner) String() string {
 	switch {
 	case o.Unit != "":
@@ -61,7 +61,7 @@ type container struct {
 	}
 }
 
-// inspect asks the engine about a node's container.
+// inspect queries the engine for a node's container.
 func (s *System) inspect(ctx context.Context, n *running.Node) (*container, error) {
 	out, err := s.Run(ctx, n.Engine, "inspect", "--type", "container", n.Container)
 	if err != nil {
@@ -69,12 +69,12 @@ func (s *System) inspect(ctx context.Context, n *running.Node) (*container, erro
 	}
 	var all []container
 	if err := json.Unmarshal([]byte(out), &all); err != nil || len(all) != 1 {
-		return nil, fmt.Errorf("attach: the answer of %s inspect is not understood", n.Engine)
+		return nil, fmt.Errorf("attach: cannot parse the output of %s inspect", n.Engine)
 	}
 	return &all[0], nil
 }
 
-// dropIn keeps a unit from being started while the node is attached, by whatever starts it.
+// dropIn returns the path of the drop-in that keeps a unit from starting while the node is attached.
 func (s *System) dropIn(unit string) string {
 	return filepath.Join(s.Etc, "systemd/system", unit+".d", "roundtable-attached.conf")
 }
@@ -84,7 +84,7 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 	o := r.Owner
 	switch {
 	case o.Unit != "":
-		if err := s.forbid(ctx, r); err != nil {
+		if err := s.blockUnit(ctx, r); err != nil {
 			return err
 		}
 		_, err := s.Run(ctx, "systemctl", "stop", o.Unit)
@@ -118,24 +118,24 @@ AssertPathExists=!%s
 TimeoutStopSec=1h
 `
 
-// forbid keeps a unit from starting, whatever wants to start it: the boot, a timer, another unit, a person. It also
+// blockUnit keeps a unit from starting, whether at boot, by a timer, by another unit or by hand. It also
 // gives nodeos time to stop.
-func (s *System) forbid(ctx context.Context, r *Record) error {
+func (s *System) blockUnit(ctx context.Context, r *Record) error {
 	file := filepath.Join(r.Home, RecordName)
 	text := fmt.Sprintf(unitGuard, r.Home, strings.ReplaceAll(file, "%", "%%"))
-	if err := s.readable(s.dropIn(r.Owner.Unit), text); err != nil {
+	if err := s.writeWorldReadable(s.dropIn(r.Owner.Unit), text); err != nil {
 		return err
 	}
 	_, err := s.Run(ctx, "systemctl", "daemon-reload")
 	return err
 }
 
-// start gives the old node back to its owner and starts it, if it does not run.
+// start undoes stop's changes to the owner and starts the old node, unless it is running.
 func (s *System) start(ctx context.Context, r *Record, runs bool) error {
 	o := r.Owner
 	switch {
 	case o.Unit != "":
-		if err := s.allow(ctx, o.Unit); err != nil || runs {
+		if err := s.unblockUnit(ctx, o.Unit); err != nil || runs {
 			return err
 		}
 		_, err := s.Run(ctx, "systemctl", "start", o.Unit)
@@ -153,8 +153,8 @@ func (s *System) start(ctx context.Context, r *Record, runs bool) error {
 	return s.shell(ctx, r.Dir, o.Start)
 }
 
-// allow lets a unit start again.
-func (s *System) allow(ctx context.Context, unit string) error {
+// unblockUnit lets a unit start again.
+func (s *System) unblockUnit(ctx context.Context, unit string) error {
 	file := s.dropIn(unit)
 	if err := os.Remove(file); errors.Is(err, os.ErrNotExist) {
 		return nil

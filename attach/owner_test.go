@@ -25,21 +25,21 @@ func TestContainerIsStoppedAndStarted(t *testing.T) {
 		return inspected, nil
 	}}
 	n := &running.Node{Placed: running.Placed{Container: "c0ffee", Engine: "docker"}}
-	box, err := s.inspect(t.Context(), n)
+	ctr, err := s.inspect(t.Context(), n)
 	if err != nil {
 		t.Fatal(err)
 	}
-	who, err := owner(n, box, "", "")
-	if err != nil || who.String() != "docker container nodeos" {
-		t.Errorf("%s %v", who, err)
+	nodeOwner, err := owner(n, ctr, "", "")
+	if err != nil || nodeOwner.String() != "docker container nodeos" {
+		t.Errorf("%s %v", nodeOwner, err)
 	}
-	if host, port := outside(box, "8888", "127.0.0.1", "8888"); host != "0.0.0.0" || port != "80" {
+	if host, port := publishedAddress(ctr, "8888", "127.0.0.1", "8888"); host != "0.0.0.0" || port != "80" {
 		t.Errorf("its API is at %s:%s", host, port)
 	}
-	if host, port := outside(box, "9876", "0.0.0.0", "9876"); host != "0.0.0.0" || port != "9876" {
+	if host, port := publishedAddress(ctr, "9876", "0.0.0.0", "9876"); host != "0.0.0.0" || port != "9876" {
 		t.Errorf("its p2p port is at %s:%s", host, port)
 	}
-	r := &Record{Owner: who}
+	r := &Record{Owner: nodeOwner}
 	if err := errors.Join(s.stop(t.Context(), r, true), s.start(t.Context(), r, false)); err != nil {
 		t.Error(err)
 	}
@@ -50,8 +50,8 @@ func TestContainerIsStoppedAndStarted(t *testing.T) {
 	if !slices.Equal(lines, want) {
 		t.Errorf("%q", lines)
 	}
-	box.HostConfig.AutoRemove = true
-	if _, err := owner(n, box, "", ""); err == nil {
+	ctr.HostConfig.AutoRemove = true
+	if _, err := owner(n, ctr, "", ""); err == nil {
 		t.Error("a container that is removed when it stops is taken")
 	}
 }
@@ -139,14 +139,14 @@ func TestOldPodman(t *testing.T) {
 		}
 		return "Options: --cpus", nil
 	}}
-	n, box := &running.Node{Placed: running.Placed{Container: "c0ffee", Engine: "podman"}}, &container{Name: "bp"}
-	who, err := s.owner(t.Context(), n, box, Options{})
-	r := &Record{Owner: who}
+	n, ctr := &running.Node{Placed: running.Placed{Container: "c0ffee", Engine: "podman"}}, &container{Name: "bp"}
+	nodeOwner, err := s.owner(t.Context(), n, ctr, Options{})
+	r := &Record{Owner: nodeOwner}
 	if err := errors.Join(err, s.stop(t.Context(), r, true), s.start(t.Context(), r, false)); err != nil {
 		t.Error(err)
 	}
-	box.HostConfig.RestartPolicy.Name = "always"
-	if _, err := s.owner(t.Context(), n, box, Options{}); err == nil {
+	ctr.HostConfig.RestartPolicy.Name = "always"
+	if _, err := s.owner(t.Context(), n, ctr, Options{}); err == nil {
 		t.Error("a container that cannot be kept stopped is accepted")
 	}
 }
@@ -164,7 +164,7 @@ func TestRelativeCommands(t *testing.T) {
 		"cd bp && ./run.sh":         "cd DIR/bp && ./run.sh",
 		"supervisorctl start bp":    "supervisorctl start bp",
 	} {
-		if got := strings.ReplaceAll(anchored(line), dir, "DIR"); got != want {
+		if got := strings.ReplaceAll(withAbsolutePaths(line), dir, "DIR"); got != want {
 			t.Errorf("%s became %s", line, got)
 		}
 	}

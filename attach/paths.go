@@ -30,8 +30,8 @@ var dataFolders = []struct{ key, standard, base string }{
 	{"trace-dir", "traces", ""},
 }
 
-// places is where this host has the files of a node.
-type places struct {
+// dataLayout holds the locations of a node's files on this host.
+type dataLayout struct {
 	writes  []string          // folders
 	renames [][2]string       // pairs of folders that nodeos moves files between
 	moved   map[string]string // by option: folders that the option's old value does not lead to on this host
@@ -59,11 +59,11 @@ func resolved(path string) string {
 	return path
 }
 
-// locate finds the folders that a node writes to.
-func locate(n *running.Node) (places, error) {
+// locateData finds the folders that a node writes to.
+func locateData(n *running.Node) (dataLayout, error) {
 	_, data := n.Dirs()
 	inner, outer := map[string]string{"": data}, map[string]string{"": n.DataDir}
-	p := places{writes: []string{n.DataDir}, moved: map[string]string{}}
+	p := dataLayout{writes: []string{n.DataDir}, moved: map[string]string{}}
 	for _, f := range dataFolders {
 		path, err := options.Path(n.Get(f.key))
 		if err != nil {
@@ -140,8 +140,8 @@ func quotedPath(path string) string {
 // featuresDir is nodeos' default for protocol-features-dir, in its config directory.
 const featuresDir = "protocol_features"
 
-// readFeatures reads the files that say which protocol features the node accepts. They are copied, because nodeos also
-// writes there, and the old config directory may be hidden from the service.
+// readFeatures reads the files that define which protocol features the node accepts. They are copied, because nodeos
+// also writes there, and the old config directory may be hidden from the service.
 func (p *Plan) readFeatures() error {
 	config, _ := p.Node.Dirs()
 	dir, err := options.Path(p.Node.Get("protocol-features-dir"))

@@ -22,7 +22,7 @@ import (
 	"roundtable/textfile"
 )
 
-// Options are what the operator says.
+// Options are the operator's choices, from the command line.
 type Options struct {
 	Home         string
 	Member       string // its id; "": the invitation names it
@@ -34,7 +34,7 @@ type Options struct {
 	PID          int
 	StartCommand string
 	StopCommand  string
-	ManagerStart string // "": systemd has the manager
+	ManagerStart string // "": systemd runs the manager
 	ManagerStop  string
 	Role         string // "producer" or "standby", for a node whose role cannot be observed; "": observe it
 }
@@ -47,7 +47,7 @@ type Plan struct {
 	Program   string
 	HTTP      string // node.http
 	P2P       string // node.p2p
-	Public    string // public_api.listen; "": nobody else was served
+	Public    string // public_api.listen; "": the old node's API was not public
 	Schedule  []string
 	Logging   []byte
 
@@ -58,7 +58,7 @@ type Plan struct {
 	service map[string]string // files by path below /etc; nil: systemd does not run the manager
 	unit    service           // what they are made from
 
-	api        api
+	api        apiEndpoints
 	info       node.Info
 	evidence   evidence
 	verdict    verdict
@@ -73,7 +73,7 @@ type Plan struct {
 	checked    []string          // what the trial runs showed, for the plan
 }
 
-// Find returns the node that is meant.
+// Find returns the running node that the options select.
 func (o Options) Find(s *System) (*running.Node, error) {
 	if o.PID != 0 {
 		n, err := s.Proc.At(o.PID)
@@ -92,7 +92,7 @@ func (o Options) Find(s *System) (*running.Node, error) {
 	case len(all) == 1:
 		return &all[0], nil
 	case hidden > 0:
-		return nil, &Problem{"a nodeos of another user runs here, which this user may not look at", "run this as root"}
+		return nil, &Problem{"a nodeos of another user runs here, which this user may not inspect", "run this as root"}
 	case len(all) > 1:
 		var list []string
 		for _, n := range all {
@@ -111,7 +111,7 @@ func (o Options) Find(s *System) (*running.Node, error) {
 // Look makes the plan and checks everything that can be known while the old node runs. It changes nothing: nodeos'
 // trial runs use a temporary folder.
 func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
-	p, err := draft(ctx, s, o)
+	p, err := draftPlan(ctx, s, o)
 	if err != nil {
 		return nil, err
 	}
@@ -124,8 +124,8 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 	return p, nil
 }
 
-// draft makes the plan without the trial runs.
-func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
+// draftPlan makes the plan without the trial runs.
+func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	n, err := o.Find(s)
 	switch {
 	case err != nil:
@@ -135,16 +135,16 @@ func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
 	case n.Engine == "kubernetes":
 		return nil, &Problem{"nodeos runs in a pod", "the manager belongs in the pod as well: deploy/kubernetes"}
 	}
-	box, err := s.containerOf(ctx, n)
+	ctr, err := s.containerOf(ctx, n)
 	if err != nil {
 		return nil, err
 	}
-	who, err := s.owner(ctx, n, box, o)
+	nodeOwner, err := s.owner(ctx, n, ctr, o)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Node: *n, Program: cmp.Or(o.Program, n.Program), Settings: &Settings{}, api: endpoints(n, box), role: o.Role}
-	where, err := p.readFiles()
+	p := &Plan{Node: *n, Program: cmp.Or(o.Program, n.Program), Settings: &Settings{}, api: endpoints(n, ctr), role: o.Role}
+	layout, err := p.readFiles()
 	if err != nil {
 		return nil, err
 	}
@@ -152,13 +152,13 @@ func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
 	p.environment(o.ManagerStart != "")
 	for _, step := range []func() error{
 		func() error { return p.checkProgram(ctx) },
-		func() error { return p.convert(ctx, where) },
-		func() error { return p.addresses(ctx, box) },
+		func() error { return p.convert(ctx, layout) },
+		func() error { return p.chooseAddresses(ctx, ctr) },
 		func() error { return p.checkTemplate(o.Home) },
 		func() error { return p.decide(o) },
-		func() error { return p.signer(ctx, o.KeyFile) },
-		func() error { return p.planService(ctx, s, o, where) },
-		func() error { return s.checkLasting(ctx, who.Unit, p.unit.writes) },
+		func() error { return p.chooseSigner(ctx, o.KeyFile) },
+		func() error { return p.planService(ctx, s, o, layout) },
+		func() error { return s.checkPersistent(ctx, nodeOwner.Unit, p.unit.writes) },
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -166,44 +166,44 @@ func draft(ctx context.Context, s *System, o Options) (*Plan, error) {
 	}
 	p.publicAPI()
 	p.notePeers(ctx)
-	p.noteUnitCommands(ctx, s, who.Unit)
-	p.fillRecord(s, o, who)
+	p.noteUnitCommands(ctx, s, nodeOwner.Unit)
+	p.fillRecord(s, o, nodeOwner)
 	return p, nil
 }
 
 // containerOf returns the container that a node runs in, nil if there is none.
-func (s *System) containerOf(ctx context.Context, n *running.Node) (box *container, err error) {
+func (s *System) containerOf(ctx context.Context, n *running.Node) (ctr *container, err error) {
 	if n.Container != "" {
-		box, err = s.inspect(ctx, n)
+		ctr, err = s.inspect(ctx, n)
 	}
-	return box, err
+	return ctr, err
 }
 
 // readFiles reads config.ini and finds the node's folders on this host.
-func (p *Plan) readFiles() (where places, err error) {
+func (p *Plan) readFiles() (layout dataLayout, err error) {
 	n := &p.Node
 	config, data := n.Dirs()
-	switch _, statErr := os.Stat(aside(n.ConfigFile)); {
+	switch _, statErr := os.Stat(savedConfigPath(n.ConfigFile)); {
 	case n.DataDir == "":
-		return where, notOnHost("the data directory", data)
+		return layout, notOnHost("the data directory", data)
 	case n.ConfigFile == "":
-		return where, notOnHost("config.ini", config)
+		return layout, notOnHost("config.ini", config)
 	case statErr == nil:
-		return where, &Problem{
+		return layout, &Problem{
 			n.ConfigFile + " was set aside by an attach that was interrupted, or another home has this node",
 			"undo that first: roundtable detach --home DIR",
 		}
 	}
 	if p.config, err = textfile.Read(n.ConfigFile); err != nil {
-		return where, err
+		return layout, err
 	}
-	return locate(n)
+	return locateData(n)
 }
 
 // convert turns the old configuration into the manager's.
-func (p *Plan) convert(ctx context.Context, where places) error {
-	help, _ := p.ask(ctx, "--help") // without it, the trial run refuses what is misread
-	c := converter{node: &p.Node, wanted: p.wantedKeys(), moved: where.moved, usage: parseUsage(help), s: p.Settings}
+func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
+	help, _ := p.runNodeos(ctx, "--help") // without it, the trial run refuses what is misread
+	c := converter{node: &p.Node, wanted: p.wantedKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
 	if err := c.convert(string(p.config)); err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func (p *Plan) checkTemplate(home string) error {
 	return err
 }
 
-// decide settles what the cluster signs for, and whether the old node is the one that produces.
+// decide determines what the cluster signs for, and whether the old node is the one that produces.
 func (p *Plan) decide(o Options) (err error) {
 	for _, name := range slices.Concat(p.evidence.accounts, o.Producers) {
 		if !slices.Contains(p.Producers, name) {
@@ -239,14 +239,14 @@ func (p *Plan) decide(o Options) (err error) {
 	}
 	p.evidence.keys = p.ownKeys()
 	p.evidence.matchRegistrations(p.registered)
-	if p.verdict, err = p.evidence.judge().settle(o.Role); err != nil {
+	if p.verdict, err = p.evidence.evaluate().applyRole(o.Role); err != nil {
 		return err
 	}
 	return p.checkAccounts(p.Producers)
 }
 
 // planService plans the manager's unit, or notes what the operator's own command has to provide.
-func (p *Plan) planService(ctx context.Context, s *System, o Options, where places) error {
+func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dataLayout) error {
 	n, old := &p.Node, s.Proc.Tuning(p.Node.PID)
 	t := tuner{settings: p.Settings, systemd: o.ManagerStart == ""}
 	if t.systemd {
@@ -257,13 +257,13 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, where plac
 	t.logFile(old)
 	p.unit = service{
 		home: o.Home, uid: n.UID, gid: n.GID, proc: s.Proc, privileged: p.privileged(), tuning: t.directives,
-		writes: where.writes, renames: where.renames, reads: append([]string{p.Program}, p.Settings.reads...),
+		writes: layout.writes, renames: layout.renames, reads: append([]string{p.Program}, p.Settings.reads...),
 	}
 	for _, socket := range p.Settings.sockets {
 		p.unit.writes = append(p.unit.writes, filepath.Dir(socket))
 	}
 	for _, group := range old.Groups {
-		if group != n.GID && (!t.systemd || s.known(ctx, "group", group)) {
+		if group != n.GID && (!t.systemd || s.idExists(ctx, "group", group)) {
 			p.unit.groups = append(p.unit.groups, group)
 		} else if group != n.GID {
 			p.Settings.drop("the supplementary group %d, which this host does not have", group)
@@ -282,16 +282,16 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, where plac
 	return s.checkUser(ctx, n.UID, n.GID)
 }
 
-// fillRecord fills in what the steps and the way back need.
-func (p *Plan) fillRecord(s *System, o Options, who Owner) {
+// fillRecord fills in what the steps and Detach need.
+func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	n, e := &p.Node, &p.evidence
 	produced := p.verdict.produces == yes
-	// A standby must not start unpaused when it is given back, unless it is known to have run that way.
+	// A standby must not start unpaused after a detach, unless it is known to have run that way.
 	paused := !produced && len(e.accounts) > 0 && (e.paused == yes || e.paused == unknown)
 	p.record = &Record{
 		Version: 1, Began: time.Now().UTC().Format(time.RFC3339), Member: o.Member, Home: o.Home, Founded: o.Cluster != "",
 		Produced: produced, Paused: paused && !e.startsPaused, Resumed: produced && e.startsPaused,
-		PID: n.PID, Process: n.Process(), Dir: n.OnHost(n.Dir), Config: n.ConfigFile, Data: n.DataDir, Owner: who,
+		PID: n.PID, Process: n.Process(), Dir: n.OnHost(n.Dir), Config: n.ConfigFile, Data: n.DataDir, Owner: nodeOwner,
 		Accounts: e.accounts, Keys: e.keys, ChainID: p.info.ChainID, OneStart: oneStart(n),
 		ChainAPI: p.api.chain, ProducerAPI: p.api.producer, ResumeAPI: p.api.resume,
 		Manager: Manager{Start: o.ManagerStart, Stop: o.ManagerStop, UID: n.UID, GID: n.GID},
@@ -307,8 +307,8 @@ func (p *Plan) fillRecord(s *System, o Options, who Owner) {
 	}
 }
 
-// on reads the value of a switch, which is empty if the option is not given.
-func on(value string, otherwise bool) bool {
+// parseSwitch reads the value of a switch, which is empty if the option is not given.
+func parseSwitch(value string, otherwise bool) bool {
 	if value == "" {
 		return otherwise
 	}
@@ -319,7 +319,7 @@ func on(value string, otherwise bool) bool {
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
 
 // recheck refuses a plan whose evidence no longer holds. The prompt and the wait for a gap can take any time, and a
-// failover by hand may happen meanwhile.
+// failover by hand may happen in between.
 func (p *Plan) recheck(ctx context.Context) error {
 	stale := func(what string) error {
 		return &Problem{what + " since the plan was made", "run the command again for a new plan"}
@@ -327,7 +327,7 @@ func (p *Plan) recheck(ctx context.Context) error {
 	if text, err := textfile.Read(p.Node.ConfigFile); err != nil || !bytes.Equal(text, p.config) {
 		return stale(p.Node.ConfigFile + " has changed")
 	}
-	if paused, _ := p.askPaused(ctx); p.evidence.paused != unknown && paused != p.evidence.paused {
+	if paused, _ := p.queryPaused(ctx); p.evidence.paused != unknown && paused != p.evidence.paused {
 		return stale("nodeos was paused, resumed or stopped")
 	}
 	if p.evidence.schedules == nil {
@@ -351,7 +351,7 @@ func (p *Plan) recheck(ctx context.Context) error {
 	return nil
 }
 
-// writeFiles writes what the home takes over from the old node.
+// writeFiles copies the old node's configuration and keys into the home.
 func (p *Plan) writeFiles() error {
 	home := p.record.Home
 	files := map[string][]byte{

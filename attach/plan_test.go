@@ -14,7 +14,7 @@ var rewrite = flag.Bool("rewrite", false, "write the golden files anew, to be re
 // golden returns the plan with the template and the unit, or why there is no plan, in the terms of the golden files.
 func (m *machine) golden() string {
 	m.t.Helper()
-	p, refusal := m.draft()
+	p, refusal := m.draftPlan()
 	if refusal != "" {
 		return m.symbolic(refusal + "\n")
 	}

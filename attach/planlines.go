@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"roundtable/meter"
 )
 
-// Lines are the plan for people, one fact each.
+// Lines describes the plan for the operator, one fact per line.
 func (p *Plan) Lines() []string {
 	n, r := &p.Node, p.record
 	var all []string
@@ -81,7 +83,7 @@ func (p *Plan) describeStop() string {
 	case gap == 0:
 		return "; every slot is ours, so those until nodeos is back are missed unless another member takes over"
 	default:
-		return fmt.Sprintf(", when our window ends; the next one begins %s later", gap)
+		return fmt.Sprintf(", when our window ends; the next one begins %s later", meter.FormatDuration(gap))
 	}
 }
 

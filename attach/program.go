@@ -12,8 +12,8 @@ import (
 	"roundtable/node"
 )
 
-// ask runs nodeos with an option that only prints something.
-func (p *Plan) ask(ctx context.Context, option string) (string, error) {
+// runNodeos runs nodeos with an option that only prints something.
+func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 	const limit = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -30,7 +30,7 @@ func (p *Plan) checkProgram(ctx context.Context) error {
 			return err
 		}
 	}
-	out, err := p.ask(ctx, "--full-version")
+	out, err := p.runNodeos(ctx, "--full-version")
 	if err != nil {
 		text := fmt.Sprintf("%s does not run on this host: %v", p.Program, err)
 		if p.Node.Container != "" {

@@ -11,22 +11,22 @@ import (
 )
 
 const (
-	// farAway is the distance to our next window from which a ready node is proof enough.
-	farAway = 30 * time.Second
+	// farWindow is the distance to our next window from which a ready node is proof enough.
+	farWindow = 30 * time.Second
 	// steadyTime is how long a node must stay ready for that.
 	steadyTime = 2 * time.Second
-	// lateSlots is how long a block may take to show.
+	// lateSlots is how long a block may take to appear.
 	lateSlots = 4
-	// patience is the least time that a ready side gets for its first block.
-	patience = 15 * time.Second
+	// firstBlockGrace is the minimum time that a ready side gets for its first block.
+	firstBlockGrace = 15 * time.Second
 )
 
-// sighting is one look at the side that is to produce.
-type sighting struct {
+// observation is the result of one poll of the side that should produce.
+type observation struct {
 	now      time.Time
 	round    Round
 	signed   chain.Slot // of the newest block that it has signed
-	missing  string     // why it is not ready; "": nothing is known against it
+	missing  string     // why it is not ready; "": no known obstacle
 	verified bool       // everything that production needs was checked, so it may be called ready without a block
 }
 
@@ -34,15 +34,15 @@ type sighting struct {
 type proof struct {
 	side  string     // for messages
 	after chain.Slot // blocks up to this slot may be the other side's
-	late  bool       // the previous look already found a window gone by
+	late  bool       // the previous poll already found a missed window
 	ready time.Time  // since when nothing has been missing
 }
 
-// judge returns either the result for the operator, or what is still missing, or a Problem if the side has let a
-// window of ours go by.
-func (p *proof) judge(s sighting) (result, missing string, err error) {
+// evaluate returns either the result for the operator, or what is still missing, or a Problem if the side has missed
+// one of our windows.
+func (p *proof) evaluate(s observation) (result, missing string, err error) {
 	if s.signed > p.after {
-		return fmt.Sprintf("%s produces: it signed the block of %s", p.side, clock(s.signed)), "", nil
+		return fmt.Sprintf("%s produces: it signed the block of %s", p.side, slotTime(s.signed)), "", nil
 	}
 	if s.missing != "" {
 		p.ready = time.Time{}
@@ -53,9 +53,9 @@ func (p *proof) judge(s sighting) (result, missing string, err error) {
 	}
 	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.ready)
 	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-lateSlots)
-	// It takes two looks: on a busy host, the first may be older than its time says.
+	// Require two polls in a row: on a busy host, one observation may be older than its timestamp.
 	wasLate := p.late
-	if p.late = unsigned >= chain.WindowSlots && waited >= patience; p.late && wasLate {
+	if p.late = unsigned >= chain.WindowSlots && waited >= firstBlockGrace; p.late && wasLate {
 		return "", "", &Problem{fmt.Sprintf("%s signed none of our last %d slots", p.side, unsigned), ""}
 	}
 	next, scheduled := (now - lateSlots).Next(s.round.Schedule, s.round.ours)
@@ -64,10 +64,10 @@ func (p *proof) judge(s sighting) (result, missing string, err error) {
 		return "", "no block of ours yet", nil
 	case !scheduled:
 		return p.side + " is ready, but has signed no block yet: no account of ours is in the active schedule", "", nil
-	case s.verified && unsigned == 0 && time.UnixMilli(next.UnixMilli()).Sub(s.now) > farAway:
-		return fmt.Sprintf("%s is ready, but has signed no block yet: our next window begins at %s", p.side, clock(next)), "", nil
+	case s.verified && unsigned == 0 && time.UnixMilli(next.UnixMilli()).Sub(s.now) > farWindow:
+		return fmt.Sprintf("%s is ready, but has signed no block yet: our next window begins at %s", p.side, slotTime(next)), "", nil
 	}
-	return "", "no block of ours yet; the next one is due at " + clock(max(next, now+1)), nil
+	return "", "no block of ours yet; the next one is due at " + slotTime(max(next, now+1)), nil
 }
 
 // count returns how many slots of a range are ours.
@@ -80,40 +80,40 @@ func (r Round) count(from, to chain.Slot) (n int) {
 	return n
 }
 
-// checkOutsider refuses to go on if a third node produces for the account: an operator may have resumed a standby
+// checkThirdNode refuses to continue if a third node produces for the account: an operator may have resumed a standby
 // while neither side signed. The old node must not be running. known is false if the chain could not be read.
-func (m *move) checkOutsider(ctx context.Context, now State) (known bool, err error) {
-	if now.Lease == nil || now.Lease.Yielded == 0 {
-		return true, nil // the cluster looks out for other producers itself
+func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err error) {
+	if state.Lease == nil || state.Lease.Yielded == 0 {
+		return true, nil // the cluster detects other producers itself
 	}
-	since := now.Lease.Yielded - 1
+	since := state.Lease.Yielded - 1
 	if !m.r.OldSeen.IsZero() {
 		since = max(since, chain.SlotAt(m.r.OldSeen.UnixMilli())+chain.WindowSlots)
 	}
 	if m.round.count(max(since+1, m.slot()-m.round.slots()), m.slot()) == 0 && len(m.round.Schedule) > 0 {
 		return true, nil
 	}
-	block, known := m.newestOfOurs(ctx, now.NodeAPI, since)
+	block, known := m.latestOwnBlock(ctx, state.NodeAPI, since)
 	if block == 0 {
 		return known, nil
 	}
-	// The old node may have signed that one, and been stopped since. Our next window tells.
-	m.Say("a node outside of the cluster signed the block of %s: watching our next window", clock(block))
+	// The old node may have signed that one, and been stopped since. Our next window will show which.
+	m.Say("a node outside of the cluster signed the block of %s: watching our next window", slotTime(block))
 	since = max(block.WindowLast(), m.slot())
-	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTime
-	return true, m.until(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
+	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTimeout
+	return true, m.pollUntil(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
 		over := m.round.count(since+1, m.slot()-lateSlots) >= chain.WindowSlots/2
 		if m.round.count(since+1, m.slot()) == 0 {
 			return "it has not begun yet", nil
 		}
-		switch block, known := m.newestOfOurs(ctx, now.NodeAPI, since); {
+		switch block, known := m.latestOwnBlock(ctx, state.NodeAPI, since); {
 		case block != 0:
 			return "", &Problem{
-				fmt.Sprintf("another node produces for %s: it signed the block of %s", strings.Join(m.round.Ours, ", "), clock(block)),
+				fmt.Sprintf("another node produces for %s: it signed the block of %s", strings.Join(m.round.Ours, ", "), slotTime(block)),
 				"stop or pause that node, then repeat the command",
 			}
 		case !known || !over:
-			return "no block of it was read yet", nil
+			return "none of its blocks has been read yet", nil
 		}
 		return "", nil
 	})
@@ -122,8 +122,8 @@ func (m *move) checkOutsider(ctx context.Context, now State) (known bool, err er
 // slots is the length of a round and one window more.
 func (r Round) slots() chain.Slot { return chain.Slot(len(r.Schedule)+1) * chain.WindowSlots }
 
-// newestOfOurs returns the slot of our newest block that is after since and within the last round, or 0.
-func (m *move) newestOfOurs(ctx context.Context, e Endpoint, since chain.Slot) (slot chain.Slot, known bool) {
+// latestOwnBlock returns the slot of our newest block that is after since and within the last round, or 0.
+func (m *move) latestOwnBlock(ctx context.Context, e Endpoint, since chain.Slot) (slot chain.Slot, known bool) {
 	since = max(since, m.slot()-m.round.slots())
 	slot, err := query(ctx, m.host, e, func(api nodeAPI, ctx context.Context) (chain.Slot, error) {
 		info, err := api.Info(ctx)

@@ -27,7 +27,7 @@ func (p *Plan) publicAPI() {
 	public := PublicSettings{
 		AllowOrigin:      n.Get("access-control-allow-origin"),
 		AllowHeaders:     n.Get("access-control-allow-headers"),
-		AllowCredentials: len(n.All(credentials)) > 0 && on(n.Get(credentials), true),
+		AllowCredentials: len(n.All(credentials)) > 0 && parseSwitch(n.Get(credentials), true),
 	}
 	public.MaxBody, _ = strconv.ParseUint(n.Get("max-body-size"), 10, 32)
 	if age := n.Get("access-control-max-age"); age != "" {
@@ -61,7 +61,7 @@ func (p *Plan) publicAPI() {
 	if len(closed) > 0 {
 		s.drop("%s no longer serves %s; they stay at %s", p.Public, strings.Join(closed, ", "), p.HTTP)
 	}
-	if on(n.Get("http-validate-host"), true) {
+	if parseSwitch(n.Get("http-validate-host"), true) {
 		s.drop("http-validate-host: %s accepts any Host header", p.Public)
 	}
 }

@@ -16,21 +16,21 @@ import (
 	"roundtable/node/running"
 )
 
-// RecordName is the file in the home that the way back needs.
+// RecordName is the file in the home that Detach needs.
 const RecordName = "attached.json"
 
-// Step is how far an attach or a detach has come. Each step is written down before it begins. It does not tell who
-// signs: operators also start nodes and take production over by hand.
+// Step is the progress of an attach or a detach. Each step is recorded before it begins. It does not show which side
+// signs: operators also start nodes and take over production by hand.
 type Step string
 
 // The steps of attach, then those of detach.
 const (
 	Preparing Step = "preparing" // home, service, vote: the old node runs as before
 	Stopping  Step = "stopping"  // the old node is being stopped; the cluster grants no lease
-	Taking    Step = "taking"    // it has ended, and the cluster may have been told to produce
+	Taking    Step = "taking"    // it has ended, and the cluster may have taken over
 	Attached  Step = "attached"
-	Yielding  Step = "yielding"  // the cluster gives production away
-	Leaving   Step = "leaving"   // the cluster signs no more: the manager may stop
+	Yielding  Step = "yielding"  // the cluster is yielding production
+	Leaving   Step = "leaving"   // the cluster no longer signs: the manager may stop
 	Returning Step = "returning" // it is stopped: the old node may start
 	Returned  Step = "returned"  // the old node was seen to work: the member may leave the cluster
 	Kept      Step = "kept"      // detached, and the old node stays stopped
@@ -46,7 +46,7 @@ type Record struct {
 	Home     string `json:"home"`
 	Founded  bool   `json:"founded"`  // this member founded the cluster
 	Produced bool   `json:"produced"` // the old node signed for its account whenever that was scheduled
-	Paused   bool   `json:"paused"`   // it was paused by an order, which its next start would forget
+	Paused   bool   `json:"paused"`   // it was paused through its API, which a restart would undo
 
 	PID    int    `json:"pid"` // of the old node
 	Config string `json:"config"`
@@ -77,7 +77,7 @@ type Record struct {
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
 	Ending   running.Process `json:"ending,omitzero"`   // its process at that time
 	Launched time.Time       `json:"launched,omitzero"` // since when its start command may have run
-	Peers    bool            `json:"peers,omitempty"`   // the cluster had other members at the last look
+	Peers    bool            `json:"peers,omitempty"`   // the cluster had other members when last checked
 	APIs     []string        `json:"apis,omitempty"`    // their URLs, after detach --keep-production
 	Found    []string        `json:"found,omitempty"`   // the entries that the home had before attach
 	Retired  string          `json:"retired,omitempty"` // the name under which the home is kept after detach
@@ -86,12 +86,12 @@ type Record struct {
 // Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.
 type Endpoint struct {
 	Address string `json:"address"`        // HOST:PORT or unix:///PATH, as this host reaches it
-	Host    string `json:"host,omitempty"` // the Host header, if nodeos wants another one than Address
+	Host    string `json:"host,omitempty"` // the Host header, if it must differ from Address
 }
 
 // Manager is how this member's manager is started and stopped.
 type Manager struct {
-	Start string `json:"start,omitempty"` // command lines; empty: systemd has it
+	Start string `json:"start,omitempty"` // command lines; empty: systemd runs it
 	Stop  string `json:"stop,omitempty"`
 	UID   int    `json:"uid"` // that it runs as
 	GID   int    `json:"gid"`
@@ -106,7 +106,10 @@ func ReadRecord(home string) (*Record, error) {
 	}
 	var r Record
 	if err := json.Unmarshal(text, &r); err != nil || r.Version != 1 {
-		return nil, &Problem{filepath.Join(home, RecordName) + " is damaged, or of a later version", "put a copy back, or use the version of roundtable that wrote it"}
+		return nil, &Problem{
+			filepath.Join(home, RecordName) + " is damaged, or from a later version",
+			"restore a copy, or use the version of roundtable that wrote it",
+		}
 	}
 	r.Home = home // it may have been moved
 	return &r, nil
@@ -119,17 +122,17 @@ func (r *Record) write(step Step) error {
 	if err != nil {
 		return err
 	}
-	return r.Manager.as(func() error { return durable.Write(filepath.Join(r.Home, RecordName), append(text, '\n')) })
+	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), append(text, '\n')) })
 }
 
-// as does something as the manager's user, so that the files are its own; nobody else's folder is written to as root.
-func (m Manager) as(do func() error) error { return as(m.UID, m.GID, do) }
+// asUser runs do as the manager's user, so that it owns the files, and root never writes into another user's folder.
+func (m Manager) asUser(do func() error) error { return asUser(m.UID, m.GID, do) }
 
-func as(uid, gid int, do func() error) (err error) {
+func asUser(uid, gid int, do func() error) (err error) {
 	if os.Geteuid() != 0 || uid == 0 {
 		return do()
 	}
-	// For the whole process, and back.
+	// This affects the whole process.
 	if err := errors.Join(syscall.Setresgid(-1, gid, -1), syscall.Setresuid(-1, uid, -1)); err != nil {
 		return fmt.Errorf("attach: become user %d: %w", uid, err)
 	}
@@ -137,7 +140,7 @@ func as(uid, gid int, do func() error) (err error) {
 	return do()
 }
 
-// asOwner does something in a folder as the user that it belongs to.
+// asOwner runs do as the user that owns dir.
 func asOwner(dir string, do func() error) error {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -147,10 +150,10 @@ func asOwner(dir string, do func() error) error {
 	if !ok {
 		return do()
 	}
-	return as(int(owner.Uid), int(owner.Gid), do)
+	return asUser(int(owner.Uid), int(owner.Gid), do)
 }
 
-// Lock keeps a second attach or detach of the same home or data away, until it is released or the process ends.
+// Lock excludes a second attach or detach of the same home or data, until it is released or the process ends.
 func Lock(dirs ...string) (release func(), err error) {
 	var held []*os.File
 	release = func() {
@@ -169,7 +172,7 @@ func Lock(dirs ...string) (release func(), err error) {
 		}
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			release()
-			return nil, &Problem{"another roundtable attach or detach works on " + dir, "wait until it has ended"}
+			return nil, &Problem{"another roundtable attach or detach works on " + dir, "wait until it has finished"}
 		}
 		if err != nil {
 			release()

@@ -17,20 +17,20 @@ import (
 	"roundtable/node"
 )
 
-// rehearsalTime limits a rehearsal, which takes a second or two on an idle machine.
-const rehearsalTime = 90 * time.Second
+// rehearsalTimeout limits a rehearsal, which takes a second or two on an idle machine.
+const rehearsalTimeout = 90 * time.Second
 
 // rehearse lets nodeos itself check the generated configuration. It starts on an empty chain in a temporary folder, as
 // the user and in the sandbox that the manager will have, and is stopped as soon as its API answers. The live folders
 // are only tested for access.
 func (p *Plan) rehearse(ctx context.Context, s *System) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
 	sandbox, err := p.sandbox(ctx, s)
 	if err != nil {
 		return err
 	}
-	dir, err := p.scratch()
+	dir, err := p.makeRehearsalDir()
 	if err != nil {
 		return fmt.Errorf("attach: trial run of nodeos: %w", err)
 	}
@@ -44,9 +44,9 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	if sandbox != nil {
 		where += " in the sandbox of roundtable.service"
 	}
-	if output, err := untilAnswer(ctx, cmd, stop, address); err != nil {
+	if output, err := runUntilAPIAnswers(ctx, cmd, stop, address); err != nil {
 		return &Problem{
-			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v):\n%s", where, err, complaint(output)),
+			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v):\n%s", where, err, failureLines(output)),
 			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
 		}
 	}
@@ -81,7 +81,7 @@ func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
 // executionDirectives returns the directives of a unit that shape its processes' view of the machine. Those that
 // create, clean or start something are left out.
 func executionDirectives(unit string) (all []directive) {
-	shapes := []string{
+	prefixes := []string{
 		"Protect", "Private", "Restrict", "SystemCall", "Limit", "Capability", "Ambient", "NoNewPrivileges", "LockPersonality",
 		"MemoryDeny", "UMask", "KeyringMode", "ReadOnlyPaths", "ReadWritePaths", "InaccessiblePaths", "NoExecPaths", "ExecPaths",
 		"Bind", "TemporaryFileSystem", "IPAddress", "Environment", "SupplementaryGroups", "ProcSubset",
@@ -93,15 +93,16 @@ func executionDirectives(unit string) (all []directive) {
 			section = key
 		}
 		prefixed := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
-		if section == "[Service]" && slices.ContainsFunc(shapes, prefixed) {
+		if section == "[Service]" && slices.ContainsFunc(prefixes, prefixed) {
 			all = append(all, directive{key, strings.ReplaceAll(strings.TrimSpace(value), "%%", "%")})
 		}
 	}
 	return all
 }
 
-// scratch makes the rehearsal's folder beside the home, because /tmp may be hidden from the service or mounted noexec.
-func (p *Plan) scratch() (string, error) {
+// makeRehearsalDir makes the rehearsal's folder beside the home, because /tmp may be hidden from the service or mounted
+// noexec.
+func (p *Plan) makeRehearsalDir() (string, error) {
 	const pattern = ".roundtable-trial-"
 	parent := filepath.Dir(p.unit.home)
 	for _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(parent) {
@@ -143,31 +144,31 @@ func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string
 	return address, err
 }
 
-// rehearsalScript tests the access to the live files and becomes nodeos.
+// rehearsalScript tests access to the live files and then executes nodeos.
 func (p *Plan) rehearsalScript(dir string) string {
-	word := func(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 	var b strings.Builder
 	test := func(flag, verb string, paths []string) {
 		for _, path := range paths {
 			if _, err := os.Stat(path); err == nil {
-				fmt.Fprintf(&b, "test %s %s || { echo %s; exit 1; }\n", flag, word(path), word("error: cannot "+verb+" "+path))
+				fmt.Fprintf(&b, "test %s %s || { echo %s; exit 1; }\n",
+					flag, shellQuoted(path), shellQuoted("error: cannot "+verb+" "+path))
 			}
 		}
 	}
 	test("-w", "write to", p.unit.writes)
 	test("-r", "read", p.unit.reads)
 	for name, value := range p.Env {
-		fmt.Fprintf(&b, "export %s\n", word(name+"="+value))
+		fmt.Fprintf(&b, "export %s\n", shellQuoted(name+"="+value))
 	}
-	fmt.Fprintf(&b, "cd %s && exec", word(dir))
+	fmt.Fprintf(&b, "cd %s && exec", shellQuoted(dir))
 	command := []string{p.Program, "--config-dir", filepath.Join(dir, "config"), "--data-dir", filepath.Join(dir, "data")}
 	for _, arg := range p.Settings.Args {
-		if name, _, _ := strings.Cut(arg[2:], "="); !leadsOutside(name) {
+		if name, _, _ := strings.Cut(arg[2:], "="); !namesExternalResource(name) {
 			command = append(command, arg)
 		}
 	}
 	for _, arg := range command {
-		b.WriteString(" " + word(arg))
+		b.WriteString(" " + shellQuoted(arg))
 	}
 	return b.String() + "\n"
 }
@@ -192,7 +193,7 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 	args := []string{"--quiet", "--wait", "--pipe", "--collect", "--unit=" + unit}
 	for _, d := range append(sandbox,
 		directive{"ReadWritePaths", quoted(dir)}, directive{"KillSignal", "SIGKILL"},
-		directive{"RuntimeMaxSec", fmt.Sprint(rehearsalTime.Seconds())}, // in case this process dies
+		directive{"RuntimeMaxSec", fmt.Sprint(rehearsalTimeout.Seconds())}, // in case this process dies
 	) {
 		args = append(args, "--property="+d.key+"="+d.value)
 	}
@@ -204,8 +205,8 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 	}
 }
 
-// untilAnswer runs a nodeos until its main thread answers at an address, and then stops it.
-func untilAnswer(ctx context.Context, cmd *exec.Cmd, stop func(), address string) (output string, err error) {
+// runUntilAPIAnswers runs a nodeos until its main thread answers at an address, and then stops it.
+func runUntilAPIAnswers(ctx context.Context, cmd *exec.Cmd, stop func(), address string) (output string, err error) {
 	client, err := Endpoint{Address: address}.dial()
 	if err != nil {
 		return "", err
@@ -219,7 +220,7 @@ func untilAnswer(ctx context.Context, cmd *exec.Cmd, stop func(), address string
 	var exit error
 	ended := make(chan struct{})
 	go func() { exit = cmd.Wait(); close(ended) }()
-	tick := time.NewTicker(poll)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -239,9 +240,9 @@ func untilAnswer(ctx context.Context, cmd *exec.Cmd, stop func(), address string
 	}
 }
 
-// complaint returns the lines of nodeos' output that say why it failed, without keys.
-func complaint(output string) string {
-	const most, width = 6, 300
+// failureLines returns the lines of nodeos' output that explain why it failed, without keys.
+func failureLines(output string) string {
+	const maxLines, width = 6, 300
 	var lines []string
 	for line := range strings.Lines(output) {
 		routine := slices.ContainsFunc([]string{"info ", "debug ", "<6>", "<7>"}, func(level string) bool {
@@ -252,7 +253,7 @@ func complaint(output string) string {
 		}
 	}
 	if first := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "  error") }); first >= 0 {
-		return strings.Join(lines[first:min(len(lines), first+most)], "\n")
+		return strings.Join(lines[first:min(len(lines), first+maxLines)], "\n")
 	}
-	return strings.Join(lines[max(0, len(lines)-most):], "\n")
+	return strings.Join(lines[max(0, len(lines)-maxLines):], "\n")
 }

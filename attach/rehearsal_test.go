@@ -116,13 +116,13 @@ func TestProgramHasTheNodesVersion(t *testing.T) {
 	m.write("bin/nodeos", "#!/bin/sh\necho unknown\n")
 	m.refuses("is version unknown")
 	m.chain.change(func() { m.chain.version = "unknown" })
-	m.says("produces for mybp")
+	m.planHas("produces for mybp")
 	m.write("bin/nodeos", "#!/bin/sh\nexit 127\n")
 	m.refuses("does not run on this host", "--nodeos PATH")
 }
 
-func TestComplaintHasNoKey(t *testing.T) {
+func TestFailureLinesHaveNoKey(t *testing.T) {
 	m := newMachine(t, "")
 	output := m.concrete("info  starting\nerror Malformed signature provider: K1=KEY:SECRET\n")
-	m.contains(complaint(output), "Malformed", "!SECRET", "!starting")
+	m.contains(failureLines(output), "Malformed", "!SECRET", "!starting")
 }

@@ -31,7 +31,7 @@ func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address stri
 	extra := []node.Setting{{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}}
 	for key, small := range map[string]string{"chain-state-db-size-mb": "128", "chain-state-db-guard-size-mb": "8"} {
 		i := slices.IndexFunc(template, func(s node.Setting) bool { return s.Key == key })
-		if i < 0 || number(template[i].Value) {
+		if i < 0 || isNumber(template[i].Value) {
 			extra = append(extra, node.Setting{Key: key, Value: small})
 		}
 	}
@@ -56,19 +56,19 @@ func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address stri
 	return built.Text, address, err
 }
 
-func number(text string) bool {
+func isNumber(text string) bool {
 	_, err := strconv.ParseUint(text, 10, 64)
 	return err == nil
 }
 
-// leadsOutside reports whether an option names a folder, a socket, a port or a peer. It goes by the name's ending, so
-// that the options of other builds are covered too.
-func leadsOutside(key string) bool {
+// namesExternalResource reports whether an option names a folder, a socket, a port or a peer. It goes by the name's
+// ending, so that the options of other builds are covered too.
+func namesExternalResource(key string) bool {
 	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
-	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
+	return slices.ContainsFunc(endings, func(oldNodeStop string) bool { return strings.HasSuffix(key, oldNodeStop) })
 }
 
-// isolate changes a setting so that a nodeos with it touches nothing of the live node's and contacts nobody. An option
+// isolate changes a setting so that a nodeos with it shares nothing with the live node and contacts no peer. An option
 // stays wherever it can, so that nodeos still refuses a name that it does not know.
 func (p *Plan) isolate(s node.Setting, api string, port func() string) (isolated node.Setting, keep bool) {
 	switch s.Key {
@@ -89,7 +89,7 @@ func (p *Plan) isolate(s node.Setting, api string, port func() string) (isolated
 		return s, true
 	}
 	switch {
-	case !leadsOutside(s.Key) || s.Value == "" || s.Value == `""`:
+	case !namesExternalResource(s.Key) || s.Value == "" || s.Value == `""`:
 	case strings.HasSuffix(s.Key, "-dir"), strings.HasSuffix(s.Key, "-path"):
 		s.Value = "trial-" + s.Key // relative, because nodeos does not create an absolute snapshots-dir
 	default:

@@ -32,44 +32,44 @@ func answerOf(is bool) answer {
 
 // evidence is what was observed of the old node.
 type evidence struct {
-	accounts     []string // its producer-name values
-	keys         []string // the public keys in its configuration
-	edited       bool     // config.ini was changed after the start, so accounts and keys may not be those in use
-	startsPaused bool     // pause-on-startup
-	paused       answer
-	schedules    *node.Schedules // nil: its chain API did not answer
-	current      bool            // its head block is at most a round old
-	savanna      bool            // nodeos pauses itself when votes are missing
-	signed       answer          // the chain has a block of its accounts from the last round
-	signedHere   answer          // by its log, it produced that block; no: it received it
-	logsBlocks   bool            // its log has a block that it produced within the last round, for whatever account
-	registered   answer          // outside the schedule: the system contract has one of its keys for the account
-	silence      string          // why the schedules or the pause flag are unknown
+	accounts      []string // its producer-name values
+	keys          []string // the public keys in its configuration
+	edited        bool     // config.ini was changed after the start, so accounts and keys may not be those in use
+	startsPaused  bool     // pause-on-startup
+	paused        answer
+	schedules     *node.Schedules // nil: its chain API did not answer
+	current       bool            // its head block is at most a round old
+	savanna       bool            // nodeos pauses itself when votes are missing
+	signed        answer          // the chain has a block of its accounts from the last round
+	signedHere    answer          // by its log, it produced that block; no: it received it
+	logsBlocks    bool            // its log has a block that it produced within the last round, for whatever account
+	registered    answer          // outside the schedule: the system contract has one of its keys for the account
+	unknownReason string          // why the schedules or the pause flag are unknown
 }
 
-// verdict says whether the old node is the one that signs for its accounts.
+// verdict is the conclusion on whether the old node is the one that signs for its accounts.
 type verdict struct {
 	produces answer
 	why      string
 	harmless bool // although it is unknown: none of its accounts has a slot
 }
 
-// judge decides whether the old node is the producer. Both mistakes are costly: the cluster takes over from a producer,
-// beside whoever really signs, and it stays silent after a standby.
-func (e evidence) judge() verdict {
+// evaluate decides whether the old node is the producer. Both mistakes are costly: a wrong yes makes the cluster sign
+// beside the real producer, and a wrong no leaves the account without a signer.
+func (e evidence) evaluate() verdict {
 	switch {
 	case len(e.accounts) == 0 && e.logsBlocks:
 		return verdict{why: "its log shows that it produces, but its config.ini no longer names a producer"}
 	case len(e.accounts) == 0:
 		return verdict{produces: no, why: "it has no producer-name"}
 	case e.paused == unknown:
-		return verdict{why: e.silence}
+		return verdict{why: e.unknownReason}
 	case e.paused == yes && e.mayHavePausedItself():
 		return verdict{why: "it is paused, but no other node signs for it: nodeos may have paused itself for missing votes"}
 	case e.paused == yes:
 		return verdict{produces: no, why: "it is paused"}
 	case e.schedules == nil:
-		return verdict{why: e.silence}
+		return verdict{why: e.unknownReason}
 	}
 	with, without := e.scheduled()
 	switch {
@@ -91,7 +91,8 @@ func (e evidence) judge() verdict {
 	return verdict{produces: yes}
 }
 
-// outsideSchedule judges an unpaused node whose accounts have no slots: it is the producer if it would sign once elected.
+// outsideSchedule judges an unpaused node whose accounts have no slots: it is the producer if it would sign once
+// elected.
 func (e evidence) outsideSchedule() verdict {
 	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
 	switch {
@@ -121,9 +122,9 @@ func (e evidence) scheduled() (with, without int) {
 	return with, without
 }
 
-// settle applies --role to a verdict. The flag replaces missing evidence, but never overrules any.
-func (v verdict) settle(role string) (verdict, error) {
-	said := answerOf(role == roleProducer)
+// applyRole applies --role to a verdict. The flag replaces missing evidence, but never overrules any.
+func (v verdict) applyRole(role string) (verdict, error) {
+	claimed := answerOf(role == roleProducer)
 	switch {
 	case role != "" && role != roleProducer && role != roleStandby:
 		return v, &Problem{fmt.Sprintf("--role %q is not a role", role), "pass --role producer or --role standby"}
@@ -135,13 +136,13 @@ func (v verdict) settle(role string) (verdict, error) {
 	case role == "":
 		return v, nil
 	case v.produces == unknown:
-		return verdict{produces: said, why: "--role " + role}, nil
-	case v.produces == no && said == yes:
+		return verdict{produces: claimed, why: "--role " + role}, nil
+	case v.produces == no && claimed == yes:
 		return v, &Problem{
 			"--role producer contradicts the node: " + v.why,
 			"leave --role out; once no other node signs, start production with: roundtable takeover",
 		}
-	case v.produces == yes && said == no:
+	case v.produces == yes && claimed == no:
 		return v, &Problem{
 			"--role standby contradicts the node: it has the account's key and is not paused",
 			"leave --role out, or pause the node first",
@@ -177,6 +178,6 @@ func entries(s *node.Schedules, accounts []string) (all []entry) {
 
 // hasKey reports whether the keys can sign for a producer. SignableWith alone would assume keys that it cannot compare.
 func hasKey(producer node.Producer, keys []string) bool {
-	listed := slices.ContainsFunc(producer.Keys, func(key string) bool { return slices.Contains(keys, canonical(key)) })
+	listed := slices.ContainsFunc(producer.Keys, func(key string) bool { return slices.Contains(keys, canonicalKey(key)) })
 	return listed && producer.SignableWith(keys)
 }

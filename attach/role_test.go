@@ -31,7 +31,7 @@ func TestStandbyWithASpareKey(t *testing.T) {
 	m := newMachine(t, spareINI)
 	m.refuses("active schedule wants mybp to sign with K1", "--key-file")
 	m.passKeyFile()
-	p := m.says("does not produce: the schedule has none of its keys", "roundtable takeover")
+	p := m.planHas("does not produce: the schedule has none of its keys", "roundtable takeover")
 	if p.record.Produced || p.record.Paused {
 		t.Errorf("the record is %+v", p.record)
 	}
@@ -104,7 +104,7 @@ func TestWhoProduces(t *testing.T) {
 				c.prepare(m)
 			}
 			if c.refusal == "" {
-				if p := m.says(c.want); p.record.Produced != (c.want != standby) {
+				if p := m.planHas(c.want); p.record.Produced != (c.want != standby) {
 					t.Errorf("Produced is %v", p.record.Produced)
 				}
 				return
@@ -148,7 +148,7 @@ func TestProducerAPIOnItsOwnAddress(t *testing.T) {
 			defer api.Close()
 			m.configure(strings.Replace(producerINI, "127.0.0.1:PORT", "http-category-address\n"+
 				"http-category-address = chain_ro,0.0.0.0:PORT\nhttp-category-address = producer_ro,"+l.Addr().String(), 1))
-			if p := m.says("does not produce: it is paused"); p.record.Produced || !p.record.Paused {
+			if p := m.planHas("does not produce: it is paused"); p.record.Produced || !p.record.Paused {
 				t.Errorf("the record is %+v", p.record)
 			}
 		})
@@ -164,17 +164,17 @@ func TestSilentProducerAPI(t *testing.T) {
 func TestProducerOutsideTheSchedule(t *testing.T) {
 	m := newMachine(t, producerINI)
 	m.chain.active = ""
-	if m.says("mybp is not in the schedule", "!every slot", "!produces for", "not checked: the keys").record.Produced {
+	if m.planHas("mybp is not in the schedule", "!every slot", "!produces for", "not checked: the keys").record.Produced {
 		t.Error("it is taken for the producer without evidence")
 	}
 	m.chain.change(func() { m.chain.registered = m.key(0) })
-	if !m.says("would sign for mybp, which is not in the active schedule", "none of the slots is ours").record.Produced {
+	if !m.planHas("would sign for mybp, which is not in the active schedule", "none of the slots is ours").record.Produced {
 		t.Error("it has the registered key, yet the cluster would not sign once the account is elected")
 	}
 	m.configure(spareINI)
 	m.refuses("registered to sign with K1", "--key-file")
 	m.passKeyFile()
-	if m.says("registered with another key").record.Produced {
+	if m.planHas("registered with another key").record.Produced {
 		t.Error("a standby with a spare key is taken for the producer")
 	}
 }
@@ -188,13 +188,13 @@ func TestKeysAreCheckedAgainstEverySchedule(t *testing.T) {
 	m.options.KeyFile = m.write("key", "not a key\n")
 	m.refuses("--key-file DIR/key")
 	m.options.KeyFile = m.write("key", m.keys[1].Export())
-	m.says("checked: this member will have the keys")
+	m.planHas("checked: this member will have the keys")
 }
 
-func TestKeosdIsAsked(t *testing.T) {
+func TestKeosdKeysAreChecked(t *testing.T) {
 	config := strings.Replace(producerINI, "KEY:SECRET", "KEOSD:http://127.0.0.1:PORT/v1/wallet/sign_digest", 1)
 	m := newMachine(t, config)
-	m.says("produces for mybp")
+	m.planHas("produces for mybp")
 	m.chain.change(func() { m.chain.wallet = m.key(1) })
 	m.refuses("would only have K2")
 	m.chain.change(func() { m.chain.wallet = "" })

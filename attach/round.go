@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/clock"
+	"roundtable/meter"
 )
 
-// Round is who produces on the chain, and which of them are ours.
+// Round holds the chain's active schedule and our accounts.
 type Round struct{ Schedule, Ours []string }
 
 func (r Round) ours(account string) bool { return slices.Contains(r.Ours, account) }
@@ -28,30 +30,25 @@ func (r Round) gap() time.Duration {
 	return time.Duration(longest*chain.WindowSlots*chain.SlotMillis) * time.Millisecond
 }
 
-// early is when the next gap begins, or the present one if at least three quarters of it are left.
-func (r Round) early(now time.Time) time.Time {
+// gapStart returns the start of the next gap, or the current slot if at least three quarters of a gap are left.
+func (r Round) gapStart(now time.Time) time.Time {
 	slots := int64(r.gap() / (chain.SlotMillis * time.Millisecond))
 	if slots == 0 {
 		return now
 	}
 	for at := chain.SlotAt(now.UnixMilli()); ; at++ {
 		if next, _ := at.Next(r.Schedule, r.ours); (int64(next)-int64(at))*4 >= slots*3 {
-			// The last block of ours is sent before its time.
+			// Our last block is sent before its slot time.
 			return time.UnixMilli(at.UnixMilli()).Add(chain.SlotMillis / 2 * time.Millisecond)
 		}
 	}
 }
 
-// await waits until a gap is early: what is stopped then has the most time to be back.
-func (s *Steps) await(ctx context.Context, r Round) error {
-	wait := r.early(s.Now()).Sub(s.Now())
+// awaitGap waits for the start of a gap, which leaves a stopped node the most time to come back.
+func (s *Steps) awaitGap(ctx context.Context, r Round) error {
+	wait := r.gapStart(s.Now()).Sub(s.Now())
 	if wait > time.Second {
-		s.Say("waiting %s for the end of our window", wait.Round(time.Second))
+		s.Say("waiting %s for the end of our window", meter.FormatDuration(wait))
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(wait):
-		return nil
-	}
+	return clock.Sleep(ctx, wait)
 }

@@ -30,7 +30,7 @@ type State struct {
 	Lease      *Lease              // nil: not reported
 }
 
-// Lease tells whether the cluster signs.
+// Lease is the cluster's signing lease.
 type Lease struct {
 	Holder  string     // the member that may sign now; "": none
 	Fit     bool       // the holder's node is fit to produce
@@ -38,7 +38,7 @@ type Lease struct {
 	Signed  chain.Slot // the newest slot with a block that a member signed; 0: none was seen
 }
 
-// holder returns the member that may sign now and has not been told to yield, or "".
+// holder returns the member that may sign now and is not yielding, or "".
 func (s State) holder() string {
 	if s.Lease == nil || s.Lease.Yielded != 0 {
 		return ""
@@ -55,12 +55,12 @@ type Cluster interface {
 	Remove(ctx context.Context) error   // this member, from the cluster
 }
 
-// Steps does what a plan says, and undoes it. Canceling the context ends a run only while both sides are as they were.
-// After that the run finishes, since half of a move leaves nobody signing.
+// Steps carries out a plan, and undoes it. Canceling the context ends a run only while both sides are as they were.
+// After that the run finishes, since half a move leaves no signer.
 type Steps struct {
 	System  *System
 	Cluster Cluster
-	Say     func(format string, args ...any)
+	Say     func(format string, args ...any) // prints a progress message
 	Now     func() time.Time
 
 	// NoSigner confirms that no member signs or will sign. It stands in for a yield that cannot be made from here.
@@ -69,32 +69,33 @@ type Steps struct {
 	AllowOneStart bool
 }
 
-// Stopped is a step that failed, with what is true now.
+// Stopped is the error of a step that failed. Now describes which side can sign after the failure.
 type Stopped struct {
 	Err       error
 	Now, Hint string
 }
 
-// Error has the reason and the state.
+// Error returns the reason and the state.
 func (e *Stopped) Error() string { return e.Err.Error() + "\n" + e.Now }
 
-// Unwrap is the reason.
+// Unwrap returns the reason.
 func (e *Stopped) Unwrap() error { return e.Err }
 
 // Template is the file in the home with the lines of the old config.ini.
 const Template = "nodeos.ini"
 
-// Attach carries a plan out. layOut creates the home; it is called as the manager's user, unless the home is complete.
-func (s *Steps) Attach(ctx context.Context, p *Plan, layOut func() error) error {
+// Attach carries out a plan. createHome creates the home; it is called as the manager's user, unless the home is
+// complete.
+func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) error {
 	m := s.newMove(p.record, "attach")
 	m.round, m.service, m.oldWorks = p.round(), p.service, true
 	if err := p.begin(); err != nil {
 		return m.failed(ctx, err, "repeat the command")
 	}
-	if err := m.prepare(ctx, p, layOut); err != nil {
-		return m.giveBack(context.WithoutCancel(ctx), err)
+	if err := m.prepare(ctx, p, createHome); err != nil {
+		return m.rollBack(context.WithoutCancel(ctx), err)
 	}
-	return m.replace(context.WithoutCancel(ctx))
+	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
 }
 
 // begin creates the home's folder and the record in it.
@@ -112,44 +113,44 @@ func (p *Plan) begin() error {
 }
 
 // prepare does everything that leaves the old node running, and returns when it is time to stop it.
-func (m *move) prepare(ctx context.Context, p *Plan, layOut func() error) error {
+func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) error {
 	r := m.r
 	if len(r.OneStart) > 0 {
 		r.OneStartInFiles = m.System.oneStartOptions(ctx, r).names()
 	}
-	if err := r.Manager.as(func() error {
+	if err := r.Manager.asUser(func() error {
 		if err := p.writeFiles(); err != nil || r.hasHome() {
 			return err
 		}
-		return layOut()
+		return createHome()
 	}); err != nil {
 		return err
 	}
-	// Not interruptible: before the manager is stopped again, it must tell whether the others need its vote.
+	// Not interruptible: before the manager is stopped again, it must report whether the others need its vote.
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
-	var now State
-	if err := m.until(ctx, startTime, "the member's vote", func(ctx context.Context) (_ string, err error) {
-		now, err = m.state(ctx)
-		if err == nil && !now.Voter {
+	var state State
+	if err := m.pollUntil(ctx, startTimeout, "the member's vote", func(ctx context.Context) (_ string, err error) {
+		state, err = m.state(ctx)
+		if err == nil && !state.Voter {
 			return "it has none yet", nil
 		}
 		return "", err
 	}); err != nil {
 		return err
 	}
-	if err := p.verify(now); err != nil {
+	if err := p.verify(state); err != nil {
 		return err
 	}
-	if r.Produced || r.Founded && now.holder() == "" {
+	if r.Produced || r.Founded && state.holder() == "" {
 		m.Say("the cluster leaves production to nodeos, pid %d, until it has ended", r.PID)
-		if err := m.yield(ctx, startTime); err != nil {
+		if err := m.yield(ctx, startTimeout); err != nil {
 			return err
 		}
 	}
 	if r.Produced {
-		if err := m.await(ctx, m.round); err != nil {
+		if err := m.awaitGap(ctx, m.round); err != nil {
 			return err
 		}
 	}
@@ -162,70 +163,71 @@ func (r *Record) hasHome() bool {
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// Resume finishes an attach that was interrupted after it had begun to stop the old node. It also takes back a detach
+// Resume finishes an attach that was interrupted after it had begun to stop the old node. It also reverts a detach
 // that was interrupted while the member still belonged to the cluster.
 func (s *Steps) Resume(ctx context.Context, r *Record) error {
 	switch {
 	case r.Step == Attached:
-		return &Problem{r.Home + " has its node already: it is attached", "see: roundtable status; the way back: roundtable detach"}
+		return &Problem{r.Home + " is already attached", "see: roundtable status; to undo it: roundtable detach"}
 	case r.Others, !r.installed(), r.Step == Returned, r.Step == Kept, r.Step == Detached:
 		return &Problem{r.Home + " is being detached", "finish that first: roundtable detach"}
 	}
 	m := s.newMove(r, "attach")
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {
-		return m.giveBack(context.WithoutCancel(ctx), err)
+		return m.rollBack(context.WithoutCancel(ctx), err)
 	}
 	if m.signs {
-		if err := m.catchUp(ctx); err != nil {
+		if err := m.checkSinceInterruption(ctx); err != nil {
 			return m.failed(ctx, err, "repeat the command, or go back: roundtable detach")
 		}
 	}
-	return m.replace(context.WithoutCancel(ctx))
+	return m.toClusterOrRollBack(context.WithoutCancel(ctx))
 }
 
-// catchUp finds out who has produced since the interrupted run: the old node, the cluster, or a third node.
-func (m *move) catchUp(ctx context.Context) error {
-	old, err := m.sweep(ctx)
+// checkSinceInterruption finds out which side has produced since the interrupted run: the old node, the cluster, or a
+// third node.
+func (m *move) checkSinceInterruption(ctx context.Context) error {
+	old, err := m.oldNodesWithoutOrphans(ctx)
 	if err != nil {
 		return err
 	}
-	now := m.awaitNode(ctx, len(old) == 0, nodeTime)
+	state := m.awaitNode(ctx, len(old) == 0, readyTimeout)
 	if len(old) == 0 {
-		known, err := m.checkOutsider(ctx, now)
-		if err = cmp.Or(err, ctx.Err()); err == nil && !known && now.Node != "failed" {
+		known, err := m.checkThirdNode(ctx, state)
+		if err = cmp.Or(err, ctx.Err()); err == nil && !known && state.Node != "failed" {
 			return &Problem{
-				"cannot tell whether another node has taken production over meanwhile: " + now.Reason,
+				"cannot tell whether another node has taken over production in the meantime: " + state.Reason,
 				"if none has: roundtable takeover; then repeat the command",
 			}
 		}
 		return err
 	}
-	if err := m.yield(ctx, startTime); err != nil {
+	if err := m.yield(ctx, startTimeout); err != nil {
 		return err
 	}
-	if m.oldServes(ctx, new(uint32)) { // otherwise it is shutting down, and time is short
-		return m.await(ctx, m.round)
+	if m.oldNodeServes(ctx, new(uint32)) { // otherwise it is shutting down, and time is short
+		return m.awaitGap(ctx, m.round)
 	}
 	return nil
 }
 
-// replace moves to the cluster, or back if that fails.
-func (m *move) replace(ctx context.Context) error {
+// toClusterOrRollBack moves to the cluster, or back if that fails.
+func (m *move) toClusterOrRollBack(ctx context.Context) error {
 	err := m.toCluster(ctx, false)
-	if _, final := errors.AsType[*standstill](err); final {
+	if _, final := errors.AsType[*noRollbackError](err); final {
 		return m.failed(ctx, err, "see: roundtable status; then repeat the command, or go back: roundtable detach")
 	} else if err != nil {
-		return m.giveBack(ctx, err)
+		return m.rollBack(ctx, err)
 	}
 	return nil
 }
 
-// giveBack undoes an attach that failed. The home stays, so that the command can be repeated.
-func (m *move) giveBack(ctx context.Context, reason error) error {
+// rollBack undoes an attach that failed. The home stays, so that the command can be repeated.
+func (m *move) rollBack(ctx context.Context, reason error) error {
 	hint := "repeat the command to try again, or undo the rest: roundtable detach"
 	m.Say("that failed, going back to the old node: %v", reason)
-	now, _ := m.state(ctx)
-	leaves := now.Needed && !m.yielded && (!m.signs || m.untouched())
+	state, _ := m.state(ctx)
+	leaves := state.Needed && !m.yielded && (!m.signs || m.oldNodeUntouched())
 	if leaves { // stopping the manager would cost the others their quorum
 		if err := m.leaveCluster(ctx); err != nil {
 			return m.failed(ctx, errors.Join(reason, err), hint)
@@ -233,10 +235,10 @@ func (m *move) giveBack(ctx context.Context, reason error) error {
 		hint = "to try again, get a new join string: roundtable member add " + m.r.Member
 	}
 	var err error
-	if m.untouched() {
+	if m.oldNodeUntouched() {
 		err = m.stopManager(ctx)
 	} else {
-		err = m.returnAfterFailure(ctx, now)
+		err = m.returnAfterFailure(ctx, state)
 	}
 	if err == nil && leaves {
 		_, err = m.cleanUp(ctx, Detached)
@@ -245,11 +247,11 @@ func (m *move) giveBack(ctx context.Context, reason error) error {
 }
 
 // returnAfterFailure starts the old node again. If that fails too, another member may still be able to produce.
-func (m *move) returnAfterFailure(ctx context.Context, now State) error {
+func (m *move) returnAfterFailure(ctx context.Context, state State) error {
 	m.moving = true
 	err := m.checkOneStart(ctx)
-	if err == nil && !m.urgent && now.holder() != "" {
-		err = m.await(ctx, m.round)
+	if err == nil && !m.urgent && state.holder() != "" {
+		err = m.awaitGap(ctx, m.round)
 	}
 	if err == nil {
 		err = m.toOld(ctx)
@@ -257,5 +259,5 @@ func (m *move) returnAfterFailure(ctx context.Context, now State) error {
 	if err == nil {
 		return m.r.write(Preparing)
 	}
-	return m.fallBack(ctx, fmt.Errorf("the way back failed too: %w", err))
+	return m.fallBack(ctx, fmt.Errorf("the rollback failed too: %w", err))
 }

@@ -24,7 +24,7 @@ const standardHome = "/var/lib/roundtable"
 // directive is a line of a unit's [Service] section. Its value is quoted, but its % signs are not yet escaped.
 type directive struct{ key, value string }
 
-// service is what roundtable.service needs so that its nodeos can use the data where it is: the old node's user,
+// service holds what roundtable.service needs so that its nodeos can use the data where it is: the old node's user,
 // folders and tuning.
 type service struct {
 	home       string
@@ -82,7 +82,8 @@ func (v service) directives() []directive {
 	}
 	all = append(all, v.sandbox()...)
 	var capabilities []string
-	if v.uid == 0 && (slices.ContainsFunc(v.writes, foreign) || slices.ContainsFunc(v.paths(), behindForeign)) {
+	if v.uid == 0 &&
+		(slices.ContainsFunc(v.writes, hasOtherUsersFiles) || slices.ContainsFunc(v.paths(), inOtherUsersPrivateDir)) {
 		capabilities = append(capabilities, "CAP_DAC_OVERRIDE")
 	}
 	if v.privileged {
@@ -218,8 +219,9 @@ func ownerOf(info fs.FileInfo) (uid, gid uint32) {
 	return 0, 0
 }
 
-// foreign reports whether a folder has files of other users, which root can only write with CAP_DAC_OVERRIDE.
-func foreign(dir string) bool {
+// hasOtherUsersFiles reports whether a folder has files of other users, which root can only write with
+// CAP_DAC_OVERRIDE.
+func hasOtherUsersFiles(dir string) bool {
 	found := false
 	_ = durable.Walk(resolved(dir), func(_ string, info fs.FileInfo) error {
 		uid, _ := ownerOf(info)
@@ -229,8 +231,8 @@ func foreign(dir string) bool {
 	return found
 }
 
-// behindForeign reports whether a path is, or lies below, another user's private file or folder.
-func behindForeign(path string) bool {
+// inOtherUsersPrivateDir reports whether a path is, or lies below, another user's private file or folder.
+func inOtherUsersPrivateDir(path string) bool {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if info, err := os.Stat(path); err == nil && info.Mode()&0o005 != 0o005 {
 			if uid, _ := ownerOf(info); uid != 0 {
@@ -241,8 +243,8 @@ func behindForeign(path string) bool {
 	return false
 }
 
-// checkLasting refuses folders that systemd deletes when the old unit stops.
-func (s *System) checkLasting(ctx context.Context, unit string, dirs []string) error {
+// checkPersistent refuses folders that systemd deletes when the old unit stops.
+func (s *System) checkPersistent(ctx context.Context, unit string, dirs []string) error {
 	if unit == "" {
 		return nil
 	}
@@ -274,12 +276,12 @@ func (s *System) checkUser(ctx context.Context, uid, gid int) error {
 			fmt.Sprintf("nodeos runs as the dynamic user %d, which ends with its unit", uid),
 			"give the unit a permanent User= and restart it first",
 		}
-	case !s.known(ctx, "group", gid):
+	case !s.idExists(ctx, "group", gid):
 		return &Problem{
 			fmt.Sprintf("nodeos runs with group %d, which this host does not have, so systemd could not start the manager", gid),
 			fmt.Sprintf("add it: groupadd --gid %d nodeos", gid),
 		}
-	case !s.known(ctx, "passwd", uid):
+	case !s.idExists(ctx, "passwd", uid):
 		return &Problem{
 			fmt.Sprintf("nodeos runs as user %d, which this host does not have, so systemd could not start the manager", uid),
 			fmt.Sprintf("add it: useradd --system --uid %d --gid %d nodeos", uid, gid),
@@ -288,8 +290,8 @@ func (s *System) checkUser(ctx context.Context, uid, gid int) error {
 	return nil
 }
 
-// known asks getent, which also finds the users and groups of a directory service.
-func (s *System) known(ctx context.Context, database string, id int) bool {
+// idExists reports whether a user or group exists. It uses getent, which also finds those of a directory service.
+func (s *System) idExists(ctx context.Context, database string, id int) bool {
 	if id == 0 {
 		return true
 	}
@@ -300,7 +302,7 @@ func (s *System) known(ctx context.Context, database string, id int) bool {
 // install writes the unit's additions.
 func (s *System) install(ctx context.Context, files map[string]string) error {
 	for name, text := range files {
-		if err := s.readable(filepath.Join(s.Etc, name), text); err != nil {
+		if err := s.writeWorldReadable(filepath.Join(s.Etc, name), text); err != nil {
 			return err
 		}
 	}
@@ -308,15 +310,15 @@ func (s *System) install(ctx context.Context, files map[string]string) error {
 	return err
 }
 
-// readable writes a file that everybody may read.
-func (s *System) readable(file, text string) error {
+// writeWorldReadable writes a world-readable file.
+func (s *System) writeWorldReadable(file, text string) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
 	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644))
 }
 
-// uninstall takes the unit's additions away.
+// uninstall removes the unit's additions.
 func (s *System) uninstall(ctx context.Context, r *Record) error {
 	if len(r.Files) == 0 {
 		return nil

@@ -60,7 +60,7 @@ func TestRenamesStayOnOneMount(t *testing.T) {
 	}
 	m := newMachine(t, producerINI+"blocks-archive-dir = /nonexistent/archive\n")
 	m.unitHas("ProtectSystem=no", "!ReadWritePaths=-")
-	m.says("file system is not read-only")
+	m.planHas("file system is not read-only")
 }
 
 func TestLinksAreFollowed(t *testing.T) {
@@ -112,7 +112,7 @@ func TestFoldersThatEndWithTheOldUnit(t *testing.T) {
 	m.refuses("PrivateTmp")
 }
 
-func TestHomeMustSuitTheGate(t *testing.T) {
+func TestHomeMustFitTheGateSocketPath(t *testing.T) {
 	m := newMachine(t, producerINI)
 	m.options.Home = "/" + strings.Repeat("x", node.MaxSocketPath)
 	m.refuses("unix socket")
@@ -158,7 +158,7 @@ func TestHomeNeedsNothingOfTheOldConfigDirectory(t *testing.T) {
 		m.write("etc/"+dir+"/BUILTIN-SAVANNA.json", "mine")
 		m.write("etc/mylog.json", logging)
 		m.options.Home = filepath.Join(m.dir, "home")
-		p := m.says("DIR/etc/mylog.json: copied")
+		p := m.planHas("DIR/etc/mylog.json: copied")
 		m.contains(p.Settings.Template, "!features", "!DIR/etc")
 		if err := p.writeFiles(); err != nil {
 			t.Fatal(err)
@@ -170,14 +170,14 @@ func TestHomeNeedsNothingOfTheOldConfigDirectory(t *testing.T) {
 			}
 		}
 	}
-	newMachine(t, producerINI, "--logconf=gone.json").says("not carried over: the logging configuration DIR/etc/gone.json")
+	newMachine(t, producerINI, "--logconf=gone.json").planHas("not carried over: the logging configuration DIR/etc/gone.json")
 }
 
 func TestOptionsForOneStartAreLeftOut(t *testing.T) {
 	m := newMachine(t, producerINI, "--hard-replay", "--delete-state-history", "--delete-all", "--terminate-at-block", "9",
 		"--genesis-json=#1.json", "--chain-state-db-size", "4096", "--p2p-listen-endpoint", "", "--contracts-console",
 		"--agent-name", "BP #1")
-	p := m.says("--hard-replay-blockchain: it was for one start",
+	p := m.planHas("--hard-replay-blockchain: it was for one start",
 		"--delete-state-history", "--delete-all-blocks", "--terminate-at-block")
 	m.contains(p.Settings.Template, "!replay", "!delete", "!terminate", "!genesis",
 		"chain-state-db-size-mb = 4096\n", "p2p-listen-endpoint =\n", "contracts-console = true\n")
@@ -207,15 +207,15 @@ func TestTuningIsKeptOrNamed(t *testing.T) {
 		"umask 0022", "memory.max", "LD_PRELOAD, MALLOC_ARENA_MAX: node.env", "not carried over: environment variables AWS_TOKEN;",
 		"ExecStartPre= of nodeos.service", "the log file DIR/stderr.txt", "!hush", "!ExecStop=",
 	}
-	m.says(named...)
+	m.planHas(named...)
 	p := m.unitHas("CPUAffinity=2-3\n", "Nice=-5\n", "LimitSTACK=65536000\n", "SupplementaryGroups=77\n", "!LimitNOFILE", "!hush")
 	if p.Env["MALLOC_ARENA_MAX"] != "hush" || p.Env["LD_PRELOAD"] != "/lib/je.so" || len(p.Env) != 2 {
 		t.Errorf("node.env is %q", p.Env)
 	}
 	m.write("proc/41/status", status+"3\n")
-	m.says("not carried over: CPU affinity 3")
+	m.planHas("not carried over: CPU affinity 3")
 	m.options.ManagerStart = "start"
-	m.says("not carried over: nice value -5; set it in --manager-start")
+	m.planHas("not carried over: nice value -5; set it in --manager-start")
 }
 
 func TestAddressesAreKept(t *testing.T) {
@@ -227,7 +227,7 @@ func TestAddressesAreKept(t *testing.T) {
 			{Key: "http-server-address", Value: listen},
 			{Key: "p2p-listen-endpoint", Value: "0.0.0.0:9875:trx"}, {Key: "p2p-listen-endpoint", Value: "[::]:876:blk:1MB/s"},
 		}
-		err := p.addresses(t.Context(), nil)
+		err := p.chooseAddresses(t.Context(), nil)
 		if err != nil || p.HTTP != want || p.Public != "" || p.P2P != "[::]:876" || !p.privileged() {
 			t.Errorf("%s: HTTP at %s, p2p at %s: %v", listen, p.HTTP, p.P2P, err)
 		}
@@ -237,7 +237,7 @@ func TestAddressesAreKept(t *testing.T) {
 func TestPublicPortKeepsItsSettings(t *testing.T) {
 	public := strings.Replace(producerINI, "127.0.0.1", "0.0.0.0", 1)
 	m := newMachine(t, public)
-	p := m.says("CORS origin (none)", "no longer serves /v1/chain/push_block, /v1/producer/;")
+	p := m.planHas("CORS origin (none)", "no longer serves /v1/chain/push_block, /v1/producer/;")
 	if p.PublicSettings.AllowOrigin != "" {
 		t.Errorf("a port without CORS gets %+v", p.PublicSettings)
 	}
@@ -248,7 +248,7 @@ access-control-max-age = 600
 max-body-size = 10485760
 plugin = eosio::trace_api_plugin,eosio::db_size_api_plugin
 `)
-	got := m.says("/v1/db_size/").PublicSettings
+	got := m.planHas("/v1/db_size/").PublicSettings
 	if got.AllowOrigin != "https://wallet.example.org" || got.AllowHeaders != "*" || !got.AllowCredentials ||
 		got.MaxAge != 10*time.Minute || got.MaxBody != 10<<20 || len(got.Paths) != 2 {
 		t.Errorf("%+v", got)

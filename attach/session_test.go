@@ -16,9 +16,9 @@ import (
 	"roundtable/node/running"
 )
 
-// mishap happens to a command at one of its steps, counted from 1. Each call that changes something is two steps, one
-// before and one after its effect. Each message and each new Step in the record is one.
-type mishap struct {
+// fault is injected into a command at one of its steps, counted from 1. Each call that changes something is two steps,
+// one before and one after its effect. Each message and each new Step in the record is one.
+type fault struct {
 	Kind string // kill, hangup, or error: the call fails
 	At   int
 }
@@ -26,19 +26,19 @@ type mishap struct {
 // session is one process of attach or detach: its System, host and Cluster.
 type session struct {
 	*world
-	mishap
-	hangUp context.CancelFunc
-	steps  int
-	step   Step
-	dead   bool
-	said   []string
-	record *Record
+	fault
+	hangUp   context.CancelFunc
+	steps    int
+	step     Step
+	dead     bool
+	messages []string
+	record   *Record
 }
 
-var errMishap = errors.New("failed on purpose")
+var errInjected = errors.New("failed on purpose")
 
-// pass counts a step. The world is locked.
-func (s *session) pass() error {
+// countStep counts a step. The world is locked.
+func (s *session) countStep() error {
 	if s.steps++; s.steps != s.At || s.dead {
 		return nil
 	}
@@ -51,13 +51,13 @@ func (s *session) pass() error {
 	case "hangup":
 		s.hangUp()
 	default:
-		return errMishap
+		return errInjected
 	}
 	return nil
 }
 
-// look runs a function on the world, unless the process has been killed: then its goroutine ends.
-func (s *session) look(f func()) {
+// locked runs a function on the world, unless the process has been killed: then its goroutine ends.
+func (s *session) locked(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dead {
@@ -66,37 +66,37 @@ func (s *session) look(f func()) {
 	f()
 }
 
-// change is look for a call that has an effect.
+// change is locked for a call that has an effect.
 func (s *session) change(ctx context.Context, name string, f func() error) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	s.look(func() { err = s.pass() })
-	s.look(func() {
+	s.locked(func() { err = s.countStep() })
+	s.locked(func() {
 		if err == nil {
 			err = f()
 			s.logf("%s: %v", name, err)
-			err = errors.Join(err, s.pass())
+			err = errors.Join(err, s.countStep())
 		}
 	})
 	return err
 }
 
 func (s *session) now() time.Time {
-	s.look(func() {})
+	s.locked(func() {})
 	return time.Now()
 }
 
 func (s *session) say(format string, args ...any) {
-	s.look(func() {
-		s.said = append(s.said, fmt.Sprintf(format, args...))
+	s.locked(func() {
+		s.messages = append(s.messages, fmt.Sprintf(format, args...))
 		s.logf("> "+format, args...)
-		_ = s.pass()
+		_ = s.countStep()
 	})
-	s.look(func() {})
+	s.locked(func() {})
 }
 
-// sleep is a wait within a command, which outlives a process that is killed. It reports whether the command lives on.
+// sleep is a wait within a command, which outlives a process that is killed. It reports whether the command survives.
 func (s *session) sleep(ctx context.Context, d time.Duration) (lives bool) {
 	over := time.After(d)
 	select {
@@ -264,7 +264,7 @@ func (s *session) describe(p *proc) running.Node {
 }
 
 func (s *session) Find() (all []running.Node, hidden int, err error) {
-	s.look(func() {
+	s.locked(func() {
 		for _, p := range s.procs {
 			if !slices.Contains(s.procs, p.parent) { // a fork shows only without its parent
 				all = append(all, s.describe(p))
@@ -275,11 +275,11 @@ func (s *session) Find() (all []running.Node, hidden int, err error) {
 }
 
 func (s *session) Using(data string) ([]running.Node, error) {
-	s.look(func() {
+	s.locked(func() {
 		if s.record.Step != s.step {
 			s.step = s.record.Step
 			s.logf("step %s", s.step)
-			_ = s.pass()
+			_ = s.countStep()
 		}
 	})
 	if s.Busy {
@@ -290,7 +290,7 @@ func (s *session) Using(data string) ([]running.Node, error) {
 }
 
 func (s *session) Alive(process running.Process) (alive bool, err error) {
-	s.look(func() { alive = s.find(func(p *proc) bool { return p.pid == process.PID }) != nil })
+	s.locked(func() { alive = s.find(func(p *proc) bool { return p.pid == process.PID }) != nil })
 	return alive, nil
 }
 
@@ -298,12 +298,12 @@ func (s *session) Alive(process running.Process) (alive bool, err error) {
 type modelHost struct{ *session }
 
 func (h modelHost) terminate(pid int) error {
-	h.look(func() { h.world.terminate(h.find(func(p *proc) bool { return p.pid == pid }), 0) })
+	h.locked(func() { h.world.terminate(h.find(func(p *proc) bool { return p.pid == pid }), 0) })
 	return nil
 }
 
 func (h modelHost) managerRuns(string) (runs bool, err error) {
-	h.look(func() { runs = h.world.managerRuns() })
+	h.locked(func() { runs = h.world.managerRuns() })
 	return runs, nil
 }
 
@@ -331,7 +331,7 @@ type modelAPI struct {
 }
 
 func (a modelAPI) call(f func(*proc)) (err error) {
-	a.look(func() {
+	a.locked(func() {
 		p := a.find(func(p *proc) bool { return p.managed == a.managed && p.works(time.Now()) })
 		if p == nil {
 			err = errors.New("connection refused")
@@ -379,7 +379,7 @@ func (a modelAPI) Resume(context.Context) error { return a.call(func(p *proc) { 
 var errNoManager = errors.New("the manager does not answer")
 
 func (s *session) State(ctx context.Context) (now State, err error) {
-	s.look(func() {
+	s.locked(func() {
 		if err = ctx.Err(); err != nil || !s.managerAnswers() {
 			err = errors.Join(err, errNoManager)
 			return
@@ -387,7 +387,7 @@ func (s *session) State(ctx context.Context) (now State, err error) {
 		now = State{
 			Members: s.others(), Voter: s.member, Fit: s.fit(), Ready: s.ownFit(), Needed: s.member && s.others() == 1,
 			Node: "backoff", NodeAPI: Endpoint{Address: "managed"}, Round: Round{s.schedule, []string{account}},
-			Lease: &Lease{Holder: s.holder, Fit: s.holder != "", Yielded: s.yieldedAt, Signed: s.newest(clusters)},
+			Lease: &Lease{Holder: s.holder, Fit: s.holder != "", Yielded: s.yieldedAt, Signed: s.newest(clusterSide)},
 		}
 		if s.member {
 			now.Members++
@@ -435,7 +435,7 @@ func (s *session) Yield(ctx context.Context, _ string) (string, error) {
 	return "", err
 }
 
-// TakeOver believes the caller that the other node is stopped, as the cluster does in a gap.
+// TakeOver trusts the caller that the other node is stopped, as the cluster does in a gap.
 func (s *session) TakeOver(ctx context.Context) error {
 	return s.request(ctx, "takeover", s.takeOver)
 }

@@ -28,10 +28,10 @@ var riskyOptions = []riskyOption{
 	{"snapshot", regexp.MustCompile(`--snapshot(?:[^-\w]|$)`), false},
 }
 
-// mentions maps the names of risky options to where a start line has them.
-type mentions map[string]string
+// optionSources maps the names of risky options to where a start line has them.
+type optionSources map[string]string
 
-func (m mentions) names() []string { return slices.Sorted(maps.Keys(m)) }
+func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 
 // checkOneStart refuses to start the old node if an option that was meant for one start would take effect again.
 func (m *move) checkOneStart(ctx context.Context) error {
@@ -62,7 +62,7 @@ func (m *move) checkOneStart(ctx context.Context) error {
 }
 
 // oneStartOptions searches the old node's start line, and the scripts and environment files that it names.
-func (s *System) oneStartOptions(ctx context.Context, r *Record) mentions {
+func (s *System) oneStartOptions(ctx context.Context, r *Record) optionSources {
 	line, name := r.Owner.Start, "the start command"
 	switch o := r.Owner; { // without an answer nothing is found, which checkOneStart does not take for "none"
 	case o.Unit != "":
@@ -72,7 +72,7 @@ func (s *System) oneStartOptions(ctx context.Context, r *Record) mentions {
 		line, _ = s.Run(ctx, o.Engine, "inspect", "--format", "{{json .Args}} {{json .Config.Env}}", o.Container)
 		name = o.String()
 	}
-	found, visited := mentions{}, map[string]bool{}
+	found, visited := optionSources{}, map[string]bool{}
 	var search func(name, text string, dirs []string, depth int)
 	search = func(name, text string, dirs []string, depth int) {
 		text = shellComment.ReplaceAllString(text, "")
@@ -81,8 +81,8 @@ func (s *System) oneStartOptions(ctx context.Context, r *Record) mentions {
 				found[o.name] = name
 			}
 		}
-		const deepest = 3
-		if depth == deepest {
+		const maxDepth = 3
+		if depth == maxDepth {
 			return
 		}
 		for _, word := range pathWord.FindAllString(shellVariable.ReplaceAllString(text, ""), -1) {
@@ -119,9 +119,9 @@ func candidates(word string, dirs []string) (files []string) {
 
 // readScript reads a file that could be a script or a list of variables. Logs are not: nodeos prints its arguments.
 func readScript(file string) (text string, ok bool) {
-	const largest = 64 << 10
+	const maxSize = 64 << 10
 	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.Size() > largest {
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.Size() > maxSize {
 		return "", false
 	}
 	b, err := os.ReadFile(file)

@@ -31,20 +31,20 @@ func model(t *testing.T, s setup, phase time.Duration, test func(*world)) {
 
 // outcome is how a command ended.
 type outcome struct {
-	killed bool
-	err    error
-	steps  int
-	said   string
-	home   string
+	killed   bool
+	err      error
+	steps    int
+	messages string
+	home     string
 }
 
 func (o outcome) ok() bool { return !o.killed && o.err == nil }
 
 // command runs a process, and checks what it reports against the world.
-func (w *world) command(name string, m mishap, r *Record, run func(context.Context, *Steps) (string, error)) outcome {
+func (w *world) command(name string, m fault, r *Record, run func(context.Context, *Steps) (string, error)) outcome {
 	ctx, hangUp := context.WithCancel(context.Background())
 	defer hangUp()
-	s := &session{world: w, mishap: m, hangUp: hangUp, record: r, step: r.Step}
+	s := &session{world: w, fault: m, hangUp: hangUp, record: r, step: r.Step}
 	steps := &Steps{System: &System{Run: s.run, Etc: w.dir, model: modelHost{s}}, Cluster: s, Say: s.say, Now: s.now}
 	var o outcome
 	var before []string
@@ -57,7 +57,7 @@ func (w *world) command(name string, m mishap, r *Record, run func(context.Conte
 	}()
 	<-done
 	w.do(func() {
-		o.killed, o.steps, o.said = s.dead, s.steps, strings.Join(s.said, "\n")
+		o.killed, o.steps, o.messages = s.dead, s.steps, strings.Join(s.messages, "\n")
 		w.logf("=== %s ended: killed %t, %v", name, o.killed, o.err)
 		switch {
 		case o.killed:
@@ -72,10 +72,10 @@ func (w *world) command(name string, m mishap, r *Record, run func(context.Conte
 
 // checkSuccess: exit 0 needs a signer on the right side, and a block of it unless our window is far away.
 func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
-	side := clusters
+	side := clusterSide
 	switch {
 	case w.standby() && w.third:
-		side = outsider
+		side = thirdNode
 	case name == "detach" && (!w.standby() || w.key == spareKey):
 		side = oldSide
 	}
@@ -85,18 +85,18 @@ func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
 	if name == "attach" && !w.ownFit() || name == "detach" && (w.old() == nil || w.old().data != w.data) {
 		w.violate("%s succeeded without a node on this host", name)
 	}
-	if w.standby() || strings.Contains(o.said, "is left as it is") || o.said == "" {
+	if w.standby() || strings.Contains(o.messages, "is left as it is") || o.messages == "" {
 		return
 	}
 	next, _ := w.slot.Next(w.schedule, func(name string) bool { return name == account })
-	signed := w.newest(side) > began && strings.Contains(o.said, "it signed the block of")
-	ready := strings.Contains(o.said, "is ready, but has signed no block yet") && (next > w.slot+24 || name != "attach")
+	signed := w.newest(side) > began && strings.Contains(o.messages, "it signed the block of")
+	ready := strings.Contains(o.messages, "is ready, but has signed no block yet") && (next > w.slot+24 || name != "attach")
 	if !signed && !ready && w.Node != "slow" {
 		w.violate("%s succeeded without seeing a block", name)
 	}
 }
 
-// checkFailure: the message says truly who can sign, and somebody can unless both sides are broken.
+// checkFailure: the message names the right signer, and there is one unless both sides are broken.
 func (w *world) checkFailure(o outcome, signedBefore bool) {
 	stopped, ok := errors.AsType[*Stopped](o.err)
 	if !ok {
@@ -106,7 +106,7 @@ func (w *world) checkFailure(o outcome, signedBefore bool) {
 		return
 	}
 	signers := w.signers()
-	for prefix, want := range map[string][]string{onlyOld: {oldSide}, onlyCluster: {clusters}, nobody: nil} {
+	for prefix, want := range map[string][]string{onlyOld: {oldSide}, onlyCluster: {clusterSide}, nobody: nil} {
 		if strings.HasPrefix(stopped.Now, prefix) && !slices.Equal(signers, want) && !w.third {
 			w.violate("the signers are %v, but: %s", signers, stopped.Now)
 		}
@@ -146,8 +146,8 @@ func (w *world) plan() *Plan {
 	return p
 }
 
-// attach does what the command does: it goes on with an interrupted attach, or else makes a plan.
-func (w *world) attach(m mishap) outcome {
+// attach does what the command does: it resumes an interrupted attach, or else makes a plan.
+func (w *world) attach(m fault) outcome {
 	if r, err := ReadRecord(w.home); err == nil && r.Step != Preparing {
 		return w.command("attach", m, r, func(ctx context.Context, s *Steps) (string, error) { return "", s.Resume(ctx, r) })
 	}
@@ -174,9 +174,9 @@ func (w *world) attach(m mishap) outcome {
 
 var errNoRecord = errors.New("no node was attached here")
 
-func (w *world) detach(m mishap) outcome { return w.detachHome(m, w.home, false, false) }
+func (w *world) detach(m fault) outcome { return w.detachHome(m, w.home, false, false) }
 
-func (w *world) detachHome(m mishap, home string, keep, noSigner bool) outcome {
+func (w *world) detachHome(m fault, home string, keep, noSigner bool) outcome {
 	r, err := ReadRecord(home)
 	if err != nil {
 		return outcome{err: errNoRecord}
@@ -202,7 +202,7 @@ func (w *world) byHand(action string) {
 		switch action {
 		case "takeover":
 			_ = w.takeOver()
-		case outsider:
+		case thirdNode:
 			w.third = w.yieldedAt != 0
 		}
 	})
@@ -211,7 +211,7 @@ func (w *world) byHand(action string) {
 
 func (w *world) expect(o outcome, ok bool, words string) {
 	w.t.Helper()
-	if text := fmt.Sprint(o.said, "\n", o.err); o.ok() != ok || !strings.Contains(text, words) {
+	if text := fmt.Sprint(o.messages, "\n", o.err); o.ok() != ok || !strings.Contains(text, words) {
 		w.do(func() { w.violate("want success %t and %q", ok, words) })
 	}
 }
@@ -221,15 +221,15 @@ func (w *world) expectAsBefore() {
 	w.do(func() {
 		text, _ := os.ReadFile(w.config)
 		_, record := os.Stat(filepath.Join(w.home, RecordName))
-		_, guard := os.Stat(aside(w.config))
+		_, guard := os.Stat(savedConfigPath(w.config))
 		if !strings.HasPrefix(string(text), w.ini) || w.managerRuns() || w.old() == nil || record == nil || guard == nil {
 			w.violate("not as before: config.ini %q, record %v, manager %t", text, record, w.managerRuns())
 		}
 	})
 }
 
-// TestThereAndBack attaches and detaches nodes that misbehave in ways that must not matter.
-func TestThereAndBack(t *testing.T) {
+// TestAttachThenDetach attaches and detaches nodes that misbehave in ways that must not matter.
+func TestAttachThenDetach(t *testing.T) {
 	for _, s := range []setup{
 		{}, {Fewer: 1}, {Fewer: 2}, {Unit: true}, {Producers: 1}, {Producers: 21},
 		{Role: "resumed"}, {Role: "paused"}, {Role: "ordered"}, {Role: "spare"}, {Role: "paused", Fewer: 1},
@@ -239,9 +239,9 @@ func TestThereAndBack(t *testing.T) {
 		{Manager: "foreground"}, {Manager: "hangs"}, {Manager: "lingers"},
 	} {
 		model(t, s, 0, func(w *world) {
-			w.expect(w.attach(mishap{}), true, "")
+			w.expect(w.attach(fault{}), true, "")
 			time.Sleep(time.Minute)
-			w.expect(w.detach(mishap{}), true, "")
+			w.expect(w.detach(fault{}), true, "")
 			w.expectAsBefore()
 			w.do(func() {
 				if w.member && w.others() > 0 {
@@ -256,13 +256,13 @@ func TestThereAndBack(t *testing.T) {
 func TestNoSlotIsLost(t *testing.T) {
 	for phase := time.Duration(0); phase < 18*time.Second; phase += 1250 * time.Millisecond {
 		model(t, setup{}, phase, func(w *world) {
-			w.expect(w.attach(mishap{}), true, "the cluster produces: it signed the block of")
+			w.expect(w.attach(fault{}), true, "the cluster produces: it signed the block of")
 			time.Sleep(phase)
-			w.expect(w.detach(mishap{}), true, "the old node produces: it signed the block of")
+			w.expect(w.detach(fault{}), true, "the old node produces: it signed the block of")
 			w.do(func() {
 				for i, b := range w.blocks[4:] { // after the old node's first start
 					if b.slot != w.blocks[i+3].slot+1 {
-						w.violate("the slot before %s was missed", clock(b.slot))
+						w.violate("the slot before %s was missed", slotTime(b.slot))
 					}
 				}
 			})
@@ -270,12 +270,12 @@ func TestNoSlotIsLost(t *testing.T) {
 	}
 }
 
-// TestBusyHost: blocks that came and went between two looks count too.
+// TestBusyHost: blocks that came and went between two polls count too.
 func TestBusyHost(t *testing.T) {
 	for phase := time.Duration(0); phase < 18*time.Second; phase += 3 * time.Second {
 		model(t, setup{Busy: true, Producers: 6}, phase, func(w *world) {
-			w.expect(w.attach(mishap{}), true, "")
-			w.expect(w.detach(mishap{}), true, "")
+			w.expect(w.attach(fault{}), true, "")
+			w.expect(w.detach(fault{}), true, "")
 		})
 	}
 }
@@ -283,13 +283,13 @@ func TestBusyHost(t *testing.T) {
 // TestFarWindow: with 21 producers the commands do not wait for a block, and say so.
 func TestFarWindow(t *testing.T) {
 	model(t, setup{Producers: 21}, 0, func(w *world) {
-		w.expect(w.attach(mishap{}), true, "the cluster is ready, but has signed no block yet: our next window begins at")
-		w.expect(w.detach(mishap{}), true, "the old node is ready, but has signed no block yet: our next window begins at")
+		w.expect(w.attach(fault{}), true, "the cluster is ready, but has signed no block yet: our next window begins at")
+		w.expect(w.detach(fault{}), true, "the old node is ready, but has signed no block yet: our next window begins at")
 	})
 }
 
-// TestAttachGoesBack: an attach that cannot work fails, and the old node signs.
-func TestAttachGoesBack(t *testing.T) {
+// TestAttachRollsBack: an attach that cannot work fails, and the old node signs.
+func TestAttachRollsBack(t *testing.T) {
 	for s, words := range map[setup]string{
 		{Stop: "does nothing"}: "did not stop the old node",
 		{Stop: "hangs first"}:  "did not stop the old node",
@@ -298,15 +298,15 @@ func TestAttachGoesBack(t *testing.T) {
 		{Node: "mute"}:         "the cluster signed none of our last",
 	} {
 		model(t, s, 0, func(w *world) {
-			o := w.attach(mishap{})
+			o := w.attach(fault{})
 			w.expect(o, false, words)
 			w.expect(o, false, onlyOld)
 		})
 	}
 }
 
-// TestDetachGoesBack: a detach that cannot work fails, and the cluster signs.
-func TestDetachGoesBack(t *testing.T) {
+// TestDetachRollsBack: a detach that cannot work fails, and the cluster signs.
+func TestDetachRollsBack(t *testing.T) {
 	for s, words := range map[setup]string{
 		{Start: "dies"}:                   "the old node ended right after its start",
 		{Start: "dies", Fewer: 2}:         "the old node ended right after its start",
@@ -316,8 +316,8 @@ func TestDetachGoesBack(t *testing.T) {
 		{OneStart: "--snapshot"}:          "would be started with --snapshot again",
 	} {
 		model(t, s, 0, func(w *world) {
-			w.expect(w.attach(mishap{}), true, "")
-			o := w.detach(mishap{})
+			w.expect(w.attach(fault{}), true, "")
+			o := w.detach(fault{})
 			w.expect(o, false, words)
 			w.expect(o, false, onlyCluster)
 		})
@@ -326,14 +326,14 @@ func TestDetachGoesBack(t *testing.T) {
 
 // TestKilledNodeLeavesProductionToAStandby: the stop script leaves a state that neither node can use.
 func TestKilledNodeLeavesProductionToAStandby(t *testing.T) {
-	model(t, setup{Stop: "kills"}, 0, func(w *world) { w.expect(w.attach(mishap{}), false, onlyCluster) })
-	model(t, setup{Stop: "kills", Fewer: 2}, 0, func(w *world) { w.expect(w.attach(mishap{}), false, nobody) })
+	model(t, setup{Stop: "kills"}, 0, func(w *world) { w.expect(w.attach(fault{}), false, onlyCluster) })
+	model(t, setup{Stop: "kills", Fewer: 2}, 0, func(w *world) { w.expect(w.attach(fault{}), false, nobody) })
 }
 
 // TestFailedStandbyKeepsTheQuorum: the only other member must not lose its quorum to a failed attach.
 func TestFailedStandbyKeepsTheQuorum(t *testing.T) {
 	model(t, setup{Role: "paused", Node: "fails", Fewer: 1}, 0, func(w *world) {
-		w.expect(w.attach(mishap{}), false, "m1 leaves the cluster")
+		w.expect(w.attach(fault{}), false, "m1 leaves the cluster")
 		w.expectAsBefore()
 	})
 }
@@ -341,32 +341,32 @@ func TestFailedStandbyKeepsTheQuorum(t *testing.T) {
 // TestRotatedKey: detach refuses before it yields, and works once the old configuration has the new key.
 func TestRotatedKey(t *testing.T) {
 	model(t, setup{Rotated: true}, 0, func(w *world) {
-		w.expect(w.attach(mishap{}), true, "")
+		w.expect(w.attach(fault{}), true, "")
 		w.do(func() { w.key = "KEY3" })
-		o := w.detach(mishap{})
+		o := w.detach(fault{})
 		if w.expect(o, false, "the chain wants KEY3"); o.steps > 0 {
-			t.Errorf("it did not refuse at once:\n%s", o.said)
+			t.Errorf("it did not refuse at once:\n%s", o.messages)
 		}
-		w.must(os.WriteFile(aside(w.config), []byte(w.ini+"signature-provider = KEY3=KEY:secret\n"), 0o600))
-		w.expect(w.detach(mishap{}), true, "the old node produces")
+		w.must(os.WriteFile(savedConfigPath(w.config), []byte(w.ini+"signature-provider = KEY3=KEY:secret\n"), 0o600))
+		w.expect(w.detach(fault{}), true, "the old node produces")
 	})
 }
 
 // TestSpareKeyBecameTheLiveOne: a node that was attached as a standby would sign now, so the cluster yields.
 func TestSpareKeyBecameTheLiveOne(t *testing.T) {
 	model(t, setup{Role: "spare"}, 0, func(w *world) {
-		w.expect(w.attach(mishap{}), true, "")
+		w.expect(w.attach(fault{}), true, "")
 		w.do(func() { w.key = spareKey })
-		w.expect(w.detach(mishap{}), true, "the old node produces")
+		w.expect(w.detach(fault{}), true, "the old node produces")
 	})
 }
 
-// killWhen attaches and is killed at the first step at which the world fits, and goes on from there.
+// killWhen attaches and is killed at the first step at which the world fits, and continues from there.
 func killWhen(t *testing.T, s setup, fits func(*world, *Record) bool, then func(*world)) {
 	t.Helper()
 	for at, found := 1, false; !found; at++ {
 		model(t, s, 0, func(w *world) {
-			if !w.attach(mishap{"kill", at}).killed {
+			if !w.attach(fault{"kill", at}).killed {
 				found = true
 				w.t.Fatal("no step fits")
 			}
@@ -388,25 +388,25 @@ func TestDetachAfterTakeoverByHand(t *testing.T) {
 		w.byHand("takeover")
 		w.do(func() { w.managerEnd = time.Now() }) // and a reboot has ended the manager
 		time.Sleep(5 * time.Second)
-		w.expect(w.detach(mishap{}), true, "the cluster gives production away")
+		w.expect(w.detach(fault{}), true, "the cluster gives production back")
 	})
 }
 
 // TestThirdNodeAfterAnInterruption: the operator has resumed a standby on another host. Neither side may join it.
 func TestThirdNodeAfterAnInterruption(t *testing.T) {
 	killWhen(t, setup{}, stoppedOnly, func(w *world) {
-		w.byHand(outsider)
-		w.expect(w.attach(mishap{}), false, "another node produces for mybp")
-		w.expect(w.detach(mishap{}), false, "another node produces for mybp")
+		w.byHand(thirdNode)
+		w.expect(w.attach(fault{}), false, "another node produces for mybp")
+		w.expect(w.detach(fault{}), false, "another node produces for mybp")
 	})
 }
 
-// TestNoStartWithoutAYield: this member is cut off, and the others go on signing.
+// TestNoStartWithoutAYield: this member is cut off, and the others keep signing.
 func TestNoStartWithoutAYield(t *testing.T) {
 	model(t, setup{}, 0, func(w *world) {
-		w.expect(w.attach(mishap{}), true, "")
+		w.expect(w.attach(fault{}), true, "")
 		w.do(func() { w.cutOff, w.holder = true, "m2" })
-		w.expect(w.detach(mishap{}), false, "the cluster may still sign")
+		w.expect(w.detach(fault{}), false, "the cluster may still sign")
 	})
 }
 
@@ -414,21 +414,21 @@ func TestNoStartWithoutAYield(t *testing.T) {
 func TestKeepProduction(t *testing.T) {
 	for _, s := range []setup{{}, {Unit: true, Fewer: 1}} {
 		model(t, s, 0, func(w *world) {
-			w.expect(w.attach(mishap{}), true, "")
-			kept := w.detachHome(mishap{}, w.home, true, false)
+			w.expect(w.attach(fault{}), true, "")
+			kept := w.detachHome(fault{}, w.home, true, false)
 			w.expect(kept, true, "the cluster produces: it signed")
 			if text, _ := os.ReadFile(w.config); !strings.Contains(string(text), "managed-by-roundtable = "+kept.home) {
 				t.Errorf("the old node could start: %q", text)
 			}
-			w.expect(w.detachHome(mishap{}, kept.home, false, false), false, "the cluster may still sign")
+			w.expect(w.detachHome(fault{}, kept.home, false, false), false, "the cluster may still sign")
 			w.do(func() { w.yieldedAt = w.slot })
-			w.expect(w.detachHome(mishap{}, kept.home, false, true), true, "the old node produces")
-			w.expect(w.detachHome(mishap{}, kept.home, false, true), false, "was detached already")
+			w.expect(w.detachHome(fault{}, kept.home, false, true), true, "the old node produces")
+			w.expect(w.detachHome(fault{}, kept.home, false, true), false, "was detached already")
 		})
 	}
 }
 
-// TestRecordOfTheFirstRelease detaches with an attached.json as commit 7c0f58b wrote it.
+// TestRecordOfTheFirstRelease detaches with an attached.json as the first release wrote it.
 func TestRecordOfTheFirstRelease(t *testing.T) {
 	frozen, err := os.ReadFile("testdata/attached-v1.json")
 	if err != nil {
@@ -436,17 +436,17 @@ func TestRecordOfTheFirstRelease(t *testing.T) {
 	}
 	for _, role := range []string{"", "resumed"} {
 		model(t, setup{Role: role}, 0, func(w *world) {
-			w.expect(w.attach(mishap{}), true, "")
+			w.expect(w.attach(fault{}), true, "")
 			text := strings.NewReplacer("/opt/bp", w.dir, `"uid": 0`, fmt.Sprint(`"uid": `, os.Geteuid())).Replace(string(frozen))
 			w.must(os.WriteFile(filepath.Join(w.home, RecordName), []byte(text), 0o600))
-			w.expect(w.detach(mishap{}), true, "the old node produces")
+			w.expect(w.detach(fault{}), true, "the old node produces")
 			w.expectAsBefore()
 		})
 	}
 }
 
-// TestMishapAtEveryStep interrupts each command at each step, and then goes on in either direction.
-func TestMishapAtEveryStep(t *testing.T) {
+// TestFaultAtEveryStep interrupts each command at each step, and then continues in either direction.
+func TestFaultAtEveryStep(t *testing.T) {
 	setups := []setup{{}, {Unit: true, Fewer: 2}, {Role: "ordered", Fewer: 1}, {Start: "dies"}, {Node: "mute"}}
 	if testing.Short() {
 		setups = setups[:1]
@@ -456,7 +456,7 @@ func TestMishapAtEveryStep(t *testing.T) {
 			for _, then := range []string{"attach", "detach", "takeover"} {
 				for _, hit := range []string{"attach", "detach"} {
 					for at, more := 1, true; more && !t.Failed(); at++ {
-						model(t, s, 0, func(w *world) { more = w.interrupt(hit, mishap{kind, at}, then) >= at })
+						model(t, s, 0, func(w *world) { more = w.interrupt(hit, fault{kind, at}, then) >= at })
 					}
 				}
 			}
@@ -464,17 +464,17 @@ func TestMishapAtEveryStep(t *testing.T) {
 	}
 }
 
-// interrupt lets a mishap hit one command, goes on, and detaches in the end. It returns that command's steps.
-func (w *world) interrupt(hit string, m mishap, then string) int {
+// interrupt injects a fault into one command, continues, and detaches in the end. It returns that command's steps.
+func (w *world) interrupt(hit string, m fault, then string) int {
 	var o outcome
 	if hit == "attach" {
 		o = w.attach(m)
-	} else if w.attach(mishap{}).ok() {
+	} else if w.attach(fault{}).ok() {
 		o = w.detach(m)
 	}
 	switch then {
 	case "attach":
-		w.attach(mishap{})
+		w.attach(fault{})
 	case "takeover":
 		w.byHand(then)
 	}
@@ -482,18 +482,18 @@ func (w *world) interrupt(hit string, m mishap, then string) int {
 	return o.steps
 }
 
-// finish mends what was broken on purpose. Then detach must work.
+// finish repairs what was broken on purpose. Then detach must work.
 func (w *world) finish() {
 	w.do(func() {
-		w.logf("mended")
+		w.logf("repaired")
 		w.Stop, w.Start, w.Node, w.Restarts, w.dirty, w.third = "", "", "", "", false, w.standby() && w.third
 	})
-	o := w.detach(mishap{})
+	o := w.detach(fault{})
 	if !o.ok() && !errors.Is(o.err, errNoRecord) {
 		// A command that was killed may have left a member that is removed, or a node that is about to fail.
 		confirmed := false
 		w.do(func() { confirmed = w.yieldedAt != 0 && errors.Is(o.err, errNoYield) })
-		w.expect(w.detachHome(mishap{}, w.home, false, confirmed), true, "")
+		w.expect(w.detachHome(fault{}, w.home, false, confirmed), true, "")
 	}
 	w.expectAsBefore()
 }
@@ -537,7 +537,7 @@ func runSeed(t *testing.T, seed uint64, counts map[string]int) {
 	}
 	model(t, s, time.Duration(random.IntN(1000))*125*time.Millisecond, func(w *world) {
 		for i := range 5 {
-			m := mishap{Kind: sometimes(1, "kill", "kill", "hangup", "error"), At: random.IntN(40)}
+			m := fault{Kind: sometimes(1, "kill", "kill", "hangup", "error"), At: random.IntN(40)}
 			name, command := "attach", w.attach
 			if r, err := ReadRecord(w.home); err == nil && (r.Step == Attached || i > 0 && random.IntN(2) == 0) {
 				name, command = "detach", w.detach

@@ -8,32 +8,33 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/meter"
 	"roundtable/node/running"
 )
 
-// lingerTime is how long the old node's forks may outlive it before they are told to end.
+// lingerTime is how long the old node's forks may outlive it before they get SIGTERM.
 const lingerTime = 5 * time.Second
 
 // stopOld returns when no process of the old node is left, and nothing can start it again.
 func (m *move) stopOld(ctx context.Context) error {
 	r := m.r
-	old, err := m.sweep(ctx)
+	old, err := m.oldNodesWithoutOrphans(ctx)
 	if err != nil {
 		return err
 	}
 	if len(old) > 0 {
 		r.OldSeen, r.Ending = m.Now(), old[0].Process()
 	}
-	if err := m.enter(Stopping); err != nil {
+	if err := m.recordStep(Stopping); err != nil {
 		return err
 	}
-	// The manager's node must not start before the stop command is over: that may take any nodeos for the old one.
+	// The manager's node must not start before the stop command is over: the command may mistake it for the old one.
 	if release, err := m.host.reserve(r.Data); err != nil {
 		m.Say("the manager's node may start before the stop command is over: %v", err)
 	} else {
 		defer release()
 	}
-	if err := r.setAside(); err != nil {
+	if err := r.installGuard(); err != nil {
 		return err
 	}
 	runs := len(old) > 0 || m.start != nil
@@ -41,48 +42,48 @@ func (m *move) stopOld(ctx context.Context) error {
 		m.Say("stopping %s", r.Owner)
 	}
 	m.oldWorks = false
-	e := &ending{move: m, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
+	e := &oldNodeStop{move: m, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
 		return m.System.stop(ctx, r, runs)
 	})}
 	for _, n := range old {
-		e.first = append(e.first, n.Process())
+		e.initial = append(e.initial, n.Process())
 	}
-	if err := m.until(ctx, endTime, "the old node's end", e.step); err != nil {
+	if err := m.pollUntil(ctx, exitTimeout, "the old node to exit", e.step); err != nil {
 		defer e.stop.kill()
 		if errors.Is(err, context.DeadlineExceeded) { // it can be neither replaced nor started
-			err = &standstill{err}
+			err = &noRollbackError{err}
 		}
 		return e.stop.explain(err)
 	}
 	if len(old) > 0 {
-		m.Say("it has ended after %s", m.since(e.began).Round(time.Millisecond))
+		m.Say("it has ended after %s", meter.FormatDuration(m.since(e.began)))
 	}
 	if m.start != nil {
 		m.start.kill() // it may be about to start another one
 		m.start = nil
 	}
-	m.settle(e.stop, m.grace(r.Owner.Stop != ""))
+	m.finishStop(e.stop, m.grace(r.Owner.Stop != ""))
 	return nil
 }
 
-// ending follows the old node from the start of its stop command.
-type ending struct {
+// oldNodeStop monitors the old node from the start of its stop command.
+type oldNodeStop struct {
 	*move
 	stop     *job
 	began    time.Time
-	first    []running.Process // the processes at that time
+	initial  []running.Process // the processes at that time
 	orphaned time.Time         // when they had all ended, and others were left
-	signaled bool              // those others were told to end
+	signaled bool              // those others were sent SIGTERM
 	head     uint32
 }
 
-func (e *ending) step(ctx context.Context) (missing string, err error) {
+func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	old, err := e.oldNodes()
 	if err != nil {
 		return "", err
 	}
 	alive := false
-	for _, p := range e.first {
+	for _, p := range e.initial {
 		if p.PID <= 0 {
 			continue
 		}
@@ -90,14 +91,14 @@ func (e *ending) step(ctx context.Context) (missing string, err error) {
 		if err != nil {
 			return "", err
 		}
-		if alive = alive || is; is && !slices.ContainsFunc(old, func(n running.Node) bool { return n.PID == p.PID }) {
-			old = append(old, running.Node{PID: p.PID})
+		if alive = alive || is; is && !slices.ContainsFunc(old, func(n oldNode) bool { return n.PID == p.PID }) {
+			old = append(old, oldNode{Node: running.Node{PID: p.PID}})
 		}
 	}
 	if len(old) == 0 {
 		return "", nil
 	}
-	if (e.since(e.began) > obeyTime || e.stop.overFor(appearTime, e.Now())) && e.oldServes(ctx, &e.head) {
+	if (e.since(e.began) > stopTimeout || e.stop.overFor(appearTimeout, e.Now())) && e.oldNodeServes(ctx, &e.head) {
 		return "", &Problem{
 			fmt.Sprintf("%s did not stop the old node: it still works as %s", e.r.Owner, processList(old)),
 			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
@@ -110,7 +111,7 @@ func (e *ending) step(ctx context.Context) (missing string, err error) {
 }
 
 // endOrphans sends SIGTERM to forks that have outlived the old node. No stop script knows of them.
-func (e *ending) endOrphans(left []running.Node) {
+func (e *oldNodeStop) endOrphans(left []oldNode) {
 	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < lingerTime {
 		return
 	}
@@ -119,7 +120,7 @@ func (e *ending) endOrphans(left []running.Node) {
 }
 
 // terminateOlder sends SIGTERM to the nodeos processes that began before a time, and returns how many there were.
-func (m *move) terminateOlder(nodes []running.Node, before time.Time) (count int) {
+func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 	for _, n := range nodes {
 		if n.PID > 0 && len(n.Args) > 0 && !n.Started.After(before) {
 			count++
@@ -132,9 +133,9 @@ func (m *move) terminateOlder(nodes []running.Node, before time.Time) (count int
 	return count
 }
 
-// sweep is oldNodes, but first ends the forks of an old node that an interrupted run has stopped. They would be taken
-// for the node itself.
-func (m *move) sweep(ctx context.Context) ([]running.Node, error) {
+// oldNodesWithoutOrphans is oldNodes, but first ends the forks of an old node that an interrupted run has stopped. They
+// would be mistaken for the node itself.
+func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	old, err := m.oldNodes()
 	if err != nil || len(old) == 0 || m.r.Ending.PID <= 0 {
 		return old, err
@@ -142,7 +143,7 @@ func (m *move) sweep(ctx context.Context) ([]running.Node, error) {
 	if alive, err := m.host.Alive(m.r.Ending); alive || err != nil || m.terminateOlder(old, m.r.OldSeen) == 0 {
 		return old, err
 	}
-	_ = m.until(ctx, lingerTime, "their end", func(context.Context) (string, error) { // the caller sees what is left
+	_ = m.pollUntil(ctx, lingerTime, "them to exit", func(context.Context) (string, error) { // the caller sees what is left
 		old, err = m.oldNodes()
 		return processList(old), err
 	})

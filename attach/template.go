@@ -12,7 +12,7 @@ import (
 	"roundtable/node/running"
 )
 
-// oneStartOptions only hold for the start that they were given for: later they would destroy or replace data, end the
+// oneStartOptions only apply to the start that they were given for: later they would destroy or replace data, end the
 // node, or be refused.
 var oneStartOptions = []string{
 	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
@@ -35,7 +35,7 @@ var replaced = map[string]string{
 	"keosd-provider-timeout": "set by Roundtable",
 }
 
-// Settings is nodeos' configuration as Roundtable wants it.
+// Settings is nodeos' configuration converted for Roundtable.
 type Settings struct {
 	Template string   // lines for node.config_template; BLS keys are among them
 	Args     []string // for node.args
@@ -45,7 +45,7 @@ type Settings struct {
 	Changes  []string // what is different, without secrets
 
 	dropped []string // what is not carried over, without secrets
-	remote  []string // the public keys that the old node asks Keosd to sign with
+	remote  []string // the public keys that the old node signs with through Keosd
 	reads   []string // files that the node must be able to read
 	sockets []string // that it creates
 }
@@ -89,13 +89,13 @@ func (c *converter) convert(text string) error {
 		case overridden(one[0].Key):
 			c.s.change("%s: the command line has another value", one[0].Key)
 		default:
-			if err := c.take(one[0], line); err != nil {
+			if err := c.convertSetting(one[0], line); err != nil {
 				return err
 			}
 		}
 	}
 	for _, g := range given {
-		if err := c.argument(g); err != nil {
+		if err := c.convertArgument(g); err != nil {
 			return err
 		}
 	}
@@ -113,8 +113,8 @@ func (c *converter) convert(text string) error {
 	return nil
 }
 
-// argument takes an option of the command line.
-func (c *converter) argument(g options.Setting) error {
+// convertArgument converts an option of the command line.
+func (c *converter) convertArgument(g options.Setting) error {
 	switch {
 	case slices.Contains([]string{"config-dir", "data-dir", "config", "logconf"}, g.Key):
 		return nil
@@ -127,17 +127,17 @@ func (c *converter) argument(g options.Setting) error {
 	case g.Value == "" && !c.usage[g.Key]:
 		g.Value = "true"
 	}
-	return c.take(g, strings.TrimSpace(g.Key+" = "+g.Value))
+	return c.convertSetting(g, strings.TrimSpace(g.Key+" = "+g.Value))
 }
 
-// take takes a setting; line is how it is written.
-func (c *converter) take(s options.Setting, line string) error {
+// convertSetting converts a setting; line is its original text.
+func (c *converter) convertSetting(s options.Setting, line string) error {
 	switch {
 	case slices.Contains(oneStartOptions, s.Key):
 		c.s.drop("--%s: it was for one start", s.Key)
 		return nil
 	case s.Key == "signature-provider":
-		return c.provider(s.Value, line)
+		return c.convertProvider(s.Value, line)
 	case s.Key == "private-key": // of EOSIO 1.x: ["PUBLIC","PRIVATE"]
 		f := strings.Split(strings.Trim(s.Value, `[] `), ",")
 		return c.key(strings.Trim(f[len(f)-1], `" `))
@@ -182,8 +182,8 @@ func (c *converter) file(s options.Setting) (prefix, path string, list *[]string
 	return "", "", nil
 }
 
-// provider takes a signature-provider. Its errors have no part of the value: it may be a key in the wrong place.
-func (c *converter) provider(value, line string) error {
+// convertProvider converts a signature-provider. Its errors never quote the value: it may be a key in the wrong place.
+func (c *converter) convertProvider(value, line string) error {
 	public, spec, _ := strings.Cut(value, "=")
 	kind, secret, found := strings.Cut(spec, ":")
 	switch {
@@ -193,7 +193,7 @@ func (c *converter) provider(value, line string) error {
 	case found && kind == "KEOSD":
 		return c.keosd(public, secret)
 	case found && kind == "KEY":
-		if c.peers(public) {
+		if c.isPeerKey(public) {
 			c.lines = append(c.lines, withoutComment(line))
 			return nil
 		}
@@ -205,7 +205,7 @@ func (c *converter) provider(value, line string) error {
 	}
 }
 
-// keosd takes a key that a keosd signs with.
+// keosd records a key that a keosd signs with.
 func (c *converter) keosd(public, url string) error {
 	url = strings.TrimSuffix(url, "/v1/wallet/sign_digest")
 	if socket, isSocket := strings.CutPrefix(url, "unix://"); isSocket {
@@ -218,7 +218,7 @@ func (c *converter) keosd(public, url string) error {
 	if c.s.Keosd != "" && c.s.Keosd != url {
 		return &Problem{"config.ini names more than one keosd", "Roundtable signs with one: import all keys into it"}
 	}
-	c.s.Keosd, c.s.remote = url, append(c.s.remote, canonical(public))
+	c.s.Keosd, c.s.remote = url, append(c.s.remote, canonicalKey(public))
 	c.s.change("signature-provider of %s: signer.url in config.toml, the same keosd", public)
 	return nil
 }
@@ -228,8 +228,8 @@ func withoutComment(line string) string {
 	return strings.TrimSpace(line)
 }
 
-// peers reports a key that only identifies the node to other producers' nodes (p2p-bp-gossip-endpoint).
-func (c *converter) peers(public string) bool {
+// isPeerKey reports whether a key only identifies the node to other producers' nodes (p2p-bp-gossip-endpoint).
+func (c *converter) isPeerKey(public string) bool {
 	key, err := k1.ParsePublic(public)
 	gossips := len(c.node.All("p2p-bp-gossip-endpoint")) > 0
 	return err == nil && gossips && len(c.wanted) > 0 && !slices.Contains(c.wanted, key.String())
@@ -255,8 +255,8 @@ func (s *Settings) addKey(key *k1.PrivateKey) string {
 	return public
 }
 
-// Problem is why a node cannot be attached, with what to do.
+// Problem is an error that explains why a node cannot be attached, with a hint for the operator.
 type Problem struct{ Text, Hint string }
 
-// Error is the problem without the hint.
+// Error returns the problem without the hint.
 func (p *Problem) Error() string { return p.Text }

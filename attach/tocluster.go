@@ -9,28 +9,28 @@ import (
 )
 
 const (
-	// quietTime is how long a process must use the data before it counts: a nodeos that refuses to start is gone sooner.
-	quietTime = time.Second
-	// stuckTime is how long a running node may be unfit for one and the same reason.
-	stuckTime = time.Minute
+	// minUptime is how long a process must use the data before it counts: a nodeos that refuses to start is gone sooner.
+	minUptime = time.Second
+	// stuckTimeout is how long a running node may be unfit for the same reason.
+	stuckTimeout = time.Minute
 )
 
-// toCluster stops the old node and, if that produced, lets the cluster take over. As a last resort it makes do with
-// another member's node; otherwise this member's must be ready too.
+// toCluster stops the old node and, if that produced, lets the cluster take over. As a last resort it accepts another
+// member's node; otherwise this member's must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	if err := m.stopOld(ctx); err != nil {
 		return err
 	}
-	if err := m.enter(Taking); err != nil {
+	if err := m.recordStep(Taking); err != nil {
 		return err
 	}
 	if err := m.startManager(ctx); err != nil {
 		return err
 	}
 	t := &takeover{move: m, lastResort: lastResort}
-	if err := m.until(ctx, nodeTime, "the cluster", t.step); err != nil {
+	if err := m.pollUntil(ctx, readyTimeout, "the cluster", t.step); err != nil {
 		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow
-			return &standstill{err}
+			return &noRollbackError{err}
 		}
 		return err
 	}
@@ -43,16 +43,16 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		}
 	}
 	if lastResort && !t.last.Ready && m.command == "attach" {
-		return nil // not attached yet: a repeated attach looks at this member's node again
+		return nil // not attached yet: a repeated attach checks this member's node again
 	}
 	m.r.Launched = time.Time{}
 	if err := m.r.write(Attached); err != nil {
-		return &standstill{err}
+		return &noRollbackError{err}
 	}
 	return nil
 }
 
-// takeover follows the cluster from the old node's end until it is seen to work.
+// takeover monitors the cluster from the old node's exit until the cluster is confirmed to work.
 type takeover struct {
 	*move
 	lastResort bool
@@ -70,16 +70,16 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if missing, err := t.checkOld(); missing != "" || err != nil {
 		return missing, err
 	}
-	now, err := t.liveState(ctx)
+	state, err := t.liveState(ctx)
 	if err != nil {
 		return "", err
 	}
-	t.last = now
-	if now.Node == "failed" && !t.lastResort {
-		return "", &Problem{"nodeos does not start under the manager: " + now.Reason, ""}
+	t.last = state
+	if state.Node == "failed" && !t.lastResort {
+		return "", &Problem{"nodeos does not start under the manager: " + state.Reason, ""}
 	}
 	if t.signs && t.result == "" {
-		if missing, err = t.produce(ctx, now); err != nil {
+		if missing, err = t.produce(ctx, state); err != nil {
 			missing = err.Error()
 		}
 		if _, final := errors.AsType[*Problem](err); final {
@@ -87,14 +87,14 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 			return "", err
 		}
 	}
-	if missing == "" && !now.Ready && !t.lastResort {
-		missing = "this member's node is not ready: " + now.Reason
+	if missing == "" && !state.Ready && !t.lastResort {
+		missing = "this member's node is not ready: " + state.Reason
 	}
 	// A node that loads or replays may take long. One that runs and stays unfit for one reason will not get better.
-	if missing != t.reason || now.Node != "running" && now.Node != "failed" {
+	if missing != t.reason || state.Node != "running" && state.Node != "failed" {
 		t.reason, t.reasonAt = missing, t.Now()
 	}
-	if missing != "" && t.since(t.reasonAt) > stuckTime && (t.proof == nil || t.proof.ready.IsZero() || t.result != "") {
+	if missing != "" && t.since(t.reasonAt) > stuckTimeout && (t.proof == nil || t.proof.ready.IsZero() || t.result != "") {
 		return "", &Problem{missing, ""}
 	}
 	return missing, nil
@@ -118,17 +118,17 @@ func (t *takeover) checkOld() (missing string, err error) {
 	}
 	if old[0].PID != t.oldPID || t.oldSince.IsZero() {
 		t.oldPID, t.oldSince = old[0].PID, t.Now()
-	} else if t.since(t.oldSince) > quietTime {
+	} else if t.since(t.oldSince) > minUptime {
 		t.urgent = true
 		return "", &Problem{"the old node was started again: " + processList(old), hint}
 	}
 	return processList(old) + " uses the data", nil
 }
 
-// produce takes production over as soon as that is safe, and then waits for the proof.
-func (t *takeover) produce(ctx context.Context, now State) (missing string, err error) {
-	if now.holder() == "" && (t.proof == nil || now.Lease != nil && now.Lease.Yielded != 0) {
-		if missing, err := t.mayTakeOver(now); missing != "" || err != nil {
+// produce takes over production as soon as that is safe, and then waits for the proof.
+func (t *takeover) produce(ctx context.Context, state State) (missing string, err error) {
+	if state.holder() == "" && (t.proof == nil || state.Lease != nil && state.Lease.Yielded != 0) {
+		if missing, err := t.mayTakeOver(state); missing != "" || err != nil {
 			return missing, err
 		}
 		t.yielded = false // also if the answer is lost
@@ -139,45 +139,45 @@ func (t *takeover) produce(ctx context.Context, now State) (missing string, err 
 	if t.proof == nil {
 		t.proof = &proof{side: "the cluster", after: t.slot()}
 	}
-	t.result, missing, err = t.proof.judge(t.sightCluster(now))
+	t.result, missing, err = t.proof.evaluate(t.observeCluster(state))
 	return missing, err
 }
 
 // mayTakeOver waits until the manager's node has the data. From then on no old node can start on it.
-func (t *takeover) mayTakeOver(now State) (missing string, err error) {
-	if !t.lastResort && now.Node != "running" {
+func (t *takeover) mayTakeOver(state State) (missing string, err error) {
+	if !t.lastResort && state.Node != "running" {
 		runs, err := t.managedRuns()
 		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !runs {
 			t.ownSince = time.Time{}
 		}
-		if !runs || t.since(t.ownSince) < quietTime {
-			return "this member's node has not started: " + now.Reason, err
+		if !runs || t.since(t.ownSince) < minUptime {
+			return "this member's node has not started: " + state.Reason, err
 		}
 	}
-	if now.Fit == "" {
-		return "no member is fit to produce: " + now.Reason, nil
+	if state.Fit == "" {
+		return "no member is fit to produce: " + state.Reason, nil
 	}
 	return "", nil
 }
 
-// sightCluster turns the manager's answer into a sighting.
-func (m *move) sightCluster(now State) sighting {
-	s := sighting{now: m.Now(), round: m.round, verified: true}
-	switch l := now.Lease; {
+// observeCluster turns the manager's state into an observation.
+func (m *move) observeCluster(state State) observation {
+	s := observation{now: m.Now(), round: m.round, verified: true}
+	switch l := state.Lease; {
 	case l == nil: // blocks are not reported, so a fit member is all that can be seen
 		s.round = Round{}
-		if now.Fit == "" {
+		if state.Fit == "" {
 			s.missing = "no member is fit to produce"
 		}
 		return s
-	case now.holder() == "":
+	case state.holder() == "":
 		s.missing = "no member holds the lease"
 	case len(m.round.Schedule) == 0:
 		s.missing = "the schedule is not known yet"
 	default:
 		s.verified = l.Fit
 	}
-	s.signed = now.Lease.Signed
+	s.signed = state.Lease.Signed
 	return s
 }
 

@@ -21,7 +21,7 @@ func (m *move) toOld(ctx context.Context) error {
 		}
 	}
 	if r.Step != Kept {
-		if err := m.enter(Leaving); err != nil {
+		if err := m.recordStep(Leaving); err != nil {
 			return err
 		}
 	}
@@ -29,18 +29,18 @@ func (m *move) toOld(ctx context.Context) error {
 		return err
 	}
 	r.Launched, m.noStrays = cmp.Or(r.Launched, m.Now()), r.Launched.IsZero()
-	if err := m.enter(Returning); err != nil {
+	if err := m.recordStep(Returning); err != nil {
 		return err
 	}
-	if err := errors.Join(r.putBack(), r.dropDataLock()); err != nil {
+	if err := errors.Join(r.restoreConfig(), r.dropDataLock()); err != nil {
 		return err
 	}
-	c := &comeback{move: m, proof: proof{side: "the old node", after: m.slot() + 1}}
-	limit := nodeTime
+	c := &oldNodeStart{move: m, proof: proof{side: "the old node", after: m.slot() + 1}}
+	limit := readyTimeout
 	if m.signs && r.Peers && !r.Others {
 		limit /= 3 // another member could be producing meanwhile
 	}
-	err := m.until(ctx, limit, "the old node", c.step)
+	err := m.pollUntil(ctx, limit, "the old node", c.step)
 	if c.mustStop {
 		return errors.Join(err, m.stopOld(ctx))
 	}
@@ -51,36 +51,36 @@ func (m *move) toOld(ctx context.Context) error {
 	return err
 }
 
-// ensureYield returns when it is certain that the cluster will not sign beside the old node. A record cannot tell:
+// ensureYield returns when it is certain that the cluster will not sign beside the old node. The record is not enough:
 // since it was written, an operator may have run roundtable takeover on any member.
 func (m *move) ensureYield(ctx context.Context) error {
 	r := m.r
-	_, silent := m.state(ctx)
-	if silent != nil && m.alone() {
+	_, stateErr := m.state(ctx)
+	if stateErr != nil && m.noMemberCanSign() {
 		return nil
 	}
-	limit := startTime
+	limit := startTimeout
 	if m.yielded || m.NoSigner {
-		if limit = answerTime; silent != nil {
-			return nil //nolint:nilerr // the yield is known, so the manager's silence does not matter
+		if limit = stateTimeout; stateErr != nil {
+			return nil //nolint:nilerr // the yield is known, so the manager need not answer
 		}
 	}
-	if silent != nil && !m.canStartManager() {
+	if stateErr != nil && !m.canStartManager() {
 		return errNoYield
 	}
 	if r.Step != Kept && !r.Others {
-		if err := m.enter(Yielding); err != nil {
+		if err := m.recordStep(Yielding); err != nil {
 			return err
 		}
 	}
 	if !m.yielded {
-		m.Say("the cluster gives production away")
+		m.Say("the cluster gives production back")
 	}
 	err := m.yield(ctx, limit)
 	if err == nil || m.yielded {
 		return nil
 	}
-	if now, _ := m.state(ctx); m.NoSigner && now.holder() == "" {
+	if state, _ := m.state(ctx); m.NoSigner && state.holder() == "" {
 		return nil
 	}
 	return errors.Join(errNoYield, err)
@@ -91,8 +91,8 @@ var errNoYield = &Problem{
 	"run roundtable yield on another member, or stop all of them; then: roundtable detach --confirm-no-signer",
 }
 
-// alone reports whether there is no cluster that could sign: it had no other member, and this one is stopped.
-func (m *move) alone() bool {
+// noMemberCanSign reports whether there is no cluster that could sign: it had no other member, and this one is stopped.
+func (m *move) noMemberCanSign() bool {
 	r := m.r
 	if runs, err := m.host.managerRuns(r.Home); runs || err != nil {
 		return false

@@ -14,12 +14,12 @@ import (
 	"roundtable/node/options"
 )
 
-// The model runs in virtual time. It has real files, and made-up processes, commands, members and blocks. This file is
-// the world, session_test.go is what one run of attach or detach sees of it, and steps_test.go has the tests.
+// The model runs in virtual time. It has real files, and simulated processes, commands, members and blocks. This file
+// is the world, session_test.go is what one run of attach or detach sees of it, and steps_test.go has the tests.
 
 // setup is what a run of the model varies. The zero value is a well-behaved producer that joins two other members.
 type setup struct {
-	Fewer     int    // members less than three
+	Fewer     int    // how many members fewer than three
 	Producers int    // in the schedule; 0: three
 	Role      string // "": producer; resumed: one that starts paused; paused, ordered, spare: kinds of standby
 	Unit      bool   // systemd runs the old node and the manager
@@ -29,20 +29,20 @@ type setup struct {
 	Fork      string // a child outlives the old node: briefly, or until SIGTERM
 	Node      string // the manager's node: slow, fails, or mute (it looks fit and signs nothing)
 	Manager   string // what the manager's commands do wrong
-	Busy      bool   // each look at the processes takes longer than a window
+	Busy      bool   // each process listing takes longer than a window
 	Replaced  bool   // the old node restarts between the plan and the stop
 	Rotated   bool   // the chain wants another key after the attach
 	OneStart  string // an option for one start in the start line
 }
 
 const (
-	account  = "mybp"
-	firstKey = "KEY1"
-	spareKey = "KEY2"
-	self     = "m1"
-	oldSide  = "old"
-	clusters = "cluster"
-	outsider = "third node"
+	account     = "mybp"
+	firstKey    = "KEY1"
+	spareKey    = "KEY2"
+	self        = "m1"
+	oldSide     = "old"
+	clusterSide = "cluster"
+	thirdNode   = "third node"
 )
 
 // proc is a process that uses chain data.
@@ -51,7 +51,7 @@ type proc struct {
 	data             string
 	managed, fork    bool
 	parent           *proc     // of a fork
-	started, up, end time.Time // end is zero until it is told to stop, or is bound to fail
+	started, up, end time.Time // end is zero until it gets SIGTERM, or is bound to fail
 	refuses          bool      // it will not come up
 	paused           bool
 	settings         []options.Setting
@@ -80,7 +80,7 @@ type world struct {
 	retry    time.Time
 	reserved *session
 
-	managerUp, managerEnd time.Time // zero: no manager; not told to stop
+	managerUp, managerEnd time.Time // zero: no manager; not stopping
 	attempts              int       // failed starts of its node
 	member, passive       bool      // m1 is in the cluster; it has handed production over
 	cutOff                bool      // its requests do not reach the others
@@ -255,10 +255,10 @@ func (w *world) signers() (all []string) {
 		}
 	}
 	if w.clusterSigns() {
-		all = append(all, clusters)
+		all = append(all, clusterSide)
 	}
 	if w.third {
-		all = append(all, outsider)
+		all = append(all, thirdNode)
 	}
 	return all
 }
@@ -278,10 +278,10 @@ func (w *world) tick() {
 		switch owner := w.schedule[slot.Owner(len(w.schedule))]; {
 		case owner != account:
 			w.blocks = append(w.blocks, block{slot, owner, ""})
-		case len(signers) == 0 || signers[0] == clusters && w.Node == "mute":
+		case len(signers) == 0 || signers[0] == clusterSide && w.Node == "mute":
 		default:
 			w.blocks = append(w.blocks, block{slot, owner, signers[0]})
-			if signers[0] != clusters {
+			if signers[0] != clusterSide {
 				w.foreign = slot
 			}
 		}

@@ -10,14 +10,14 @@ const (
 var _ = register(
 	mutant{
 		name: "attach: the stop command's return is the node's end", guard: oldNodeEnded, file: "attach/stopold.go",
-		edits: []string{"if len(old) == 0 {\n\t\treturn \"\", nil\n\t}\n\tif (e.since", "if len(old) == 0 || e.stop.over() {\n\t\treturn \"\", nil\n\t}\n\tif (e.since"},
-		pkg:   "attach", by: []string{"TestThereAndBack", "TestAttachGoesBack"},
+		edits: []string{"if len(old) == 0 {\n\t\treturn \"\"", "if len(old) == 0 || e.stop.over() {\n\t\treturn \"\""},
+		pkg:   "attach", by: []string{"TestAttachThenDetach", "TestAttachRollsBack"},
 		world: "a script that gives up or does nothing is believed",
 	},
 	mutant{
 		name: "attach: only the planned process counts", guard: oldNodeEnded, file: "attach/oldnode.go",
-		edits: []string{"bool { return n.Managed })", "bool { return n.Managed || n.PID != r.PID })"},
-		pkg:   "attach", by: []string{"TestThereAndBack"},
+		edits: []string{"if !n.Managed {", "if !n.Managed && n.PID == r.PID {"},
+		pkg:   "attach", by: []string{"TestAttachThenDetach"},
 		world: "a node that has restarted since the plan is never stopped",
 	},
 	mutant{
@@ -29,7 +29,7 @@ var _ = register(
 	mutant{
 		name: "detach: a node on other data is overlooked", guard: oldNodeEnded, file: "attach/oldnode.go",
 		edits: []string{"if r.stray(&n) &&", "if false &&"},
-		pkg:   "attach", by: []string{"TestDetachGoesBack"},
+		pkg:   "attach", by: []string{"TestDetachRollsBack"},
 		world: "the failure is blamed on a node that did not start, while one with the key runs",
 	},
 	mutant{
@@ -52,50 +52,50 @@ var _ = register(
 	},
 	mutant{
 		name: "detach: once a standby, always a standby", guard: yieldFirst, file: "attach/detach.go",
-		edits: []string{"case standing.matches:", "case false:"},
+		edits: []string{"case match.matches:", "case false:"},
 		pkg:   "attach", by: []string{"TestSpareKeyBecameTheLiveOne"},
 		world: "a standby whose key the chain wants by now signs beside the cluster",
 	},
 	mutant{
 		name: "attach: a ready side is called producing", guard: goalSeen, file: "attach/proof.go",
 		edits: []string{"if s.signed > p.after {", "if s.missing == \"\" {"},
-		pkg:   "attach", by: []string{"TestAttachGoesBack", "TestFarWindow"},
+		pkg:   "attach", by: []string{"TestAttachRollsBack", "TestFarWindow"},
 		world: "attach reports success although the gate refuses every block",
 	},
 	mutant{
 		name: "attach: this member's failed node is ignored", guard: goalSeen, file: "attach/run.go",
 		edits: []string{"m.toCluster(ctx, false)", "m.toCluster(ctx, true)"},
-		pkg:   "attach", by: []string{"TestAttachGoesBack"},
+		pkg:   "attach", by: []string{"TestAttachRollsBack"},
 		world: "attach succeeds and leaves its host without a node",
 	},
 	mutant{
-		name: "detach: a paused producer stays paused", guard: goalSeen, file: "attach/comeback.go",
+		name: "detach: a paused producer stays paused", guard: goalSeen, file: "attach/startold.go",
 		edits: []string{"case paused && !c.resumed &&", "case false &&"},
-		pkg:   "attach", by: []string{"TestThereAndBack", "TestRecordOfTheFirstRelease"},
+		pkg:   "attach", by: []string{"TestAttachThenDetach", "TestRecordOfTheFirstRelease"},
 		world: "a producer that was resumed by hand cannot be detached",
 	},
 	mutant{
 		name: "detach: the old key is not compared", guard: goalSeen, file: "attach/detach.go",
-		edits: []string{"case r.Produced && len(standing.lacks) > 0 &&", "case false &&"},
+		edits: []string{"case r.Produced && len(match.missingKeys) > 0 &&", "case false &&"},
 		pkg:   "attach", by: []string{"TestRotatedKey"},
 		world: "the cluster yields to a node that cannot sign",
 	},
 	mutant{
 		name: "detach: no way back to the cluster", guard: goalSeen, file: "attach/detach.go",
 		edits: []string{"return \"\", m.fallBack(ctx, err)", "return \"\", err"},
-		pkg:   "attach", by: []string{"TestDetachGoesBack"},
+		pkg:   "attach", by: []string{"TestDetachRollsBack"},
 		world: "nobody produces after an old node that does not start",
 	},
 	mutant{
 		name: "attach: a signal ends the move halfway", guard: goalSeen, file: "attach/detach.go",
 		edits: []string{"ctx = context.WithoutCancel(ctx)\n\tr.Produced", "r.Produced"},
-		pkg:   "attach", by: []string{"TestMishapAtEveryStep"},
+		pkg:   "attach", by: []string{"TestFaultAtEveryStep"},
 		world: "a dropped SSH session leaves nobody producing",
 	},
 	mutant{
 		name: "detach: options for one start run again", guard: sparesTheOld, file: "attach/startline.go",
 		edits: []string{"if problem != \"\" && !m.AllowOneStart {", "if false {"},
-		pkg:   "attach", by: []string{"TestDetachGoesBack", "TestOneStartOptionsNeverRunAgain"},
+		pkg:   "attach", by: []string{"TestDetachRollsBack", "TestOneStartOptionsNeverRunAgain"},
 		world: "--delete-all-blocks in a start script deletes the chain",
 	},
 	mutant{

@@ -9,73 +9,74 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/meter"
 	"roundtable/node"
 	"roundtable/node/running"
 )
 
-// comeback starts the old node and follows it until it is seen to work.
-type comeback struct {
+// oldNodeStart starts the old node and monitors it until it is confirmed to work.
+type oldNodeStart struct {
 	*move
-	proof    proof
-	allowed  bool      // a node that was found running has been given back to its owner
-	launched time.Time // when the start command began
-	pid      int       // of the node at the last look
-	pidSince time.Time
-	api      api
-	logRead  time.Time
-	seen     time.Time // when it was last seen after the start command
-	head     uint32
-	headAt   time.Time // when head last changed
-	resumed  bool
-	mustStop bool // it can sign although the cluster has not yielded
+	proof         proof
+	ownerRestored bool      // the owner of a node that was already running may start it again
+	launched      time.Time // when the start command began
+	pid           int       // of the node at the last poll
+	pidSince      time.Time
+	api           apiEndpoints
+	logRead       time.Time
+	seen          time.Time // when it was last seen after the start command
+	head          uint32
+	headAt        time.Time // when head last changed
+	resumed       bool
+	mustStop      bool // it can sign although the cluster has not yielded
 }
 
-func (c *comeback) step(ctx context.Context) (missing string, err error) {
+func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 	r := c.r
-	old, err := c.sweep(ctx)
+	old, err := c.oldNodesWithoutOrphans(ctx)
 	if err != nil {
 		return "", err
 	}
-	if i := slices.IndexFunc(old, func(n running.Node) bool { return strings.HasPrefix(n.DataDir, strayData) }); i >= 0 {
-		c.mustStop = !c.signs || !c.canStartManager() // otherwise the way back to the cluster stops it
+	if i := slices.IndexFunc(old, func(n oldNode) bool { return n.stray }); i >= 0 {
+		c.mustStop = !c.signs || !c.canStartManager() // otherwise fallBack stops it
 		return "", &Problem{
 			fmt.Sprintf("the start command started a node on the wrong data: %s instead of %s", processList(old[i:i+1]), r.Data),
-			"make the command independent of its folder and environment, then repeat this one",
+			"make the command independent of its folder and environment, then try again",
 		}
 	}
 	if len(old) == 0 {
-		return c.absent(ctx)
+		return c.startOrGiveUp(ctx)
 	}
-	if c.start == nil && !c.allowed {
-		c.allowed = true
+	if c.start == nil && !c.ownerRestored {
+		c.ownerRestored = true
 		if err := c.System.start(ctx, r, true); err != nil {
-			c.Say("%s may not start again by itself: %v", r.Owner, err)
+			c.Say("%s might not restart automatically: %v", r.Owner, err)
 		}
 	}
-	n := &old[max(0, slices.IndexFunc(old, func(n running.Node) bool { return len(n.Settings) > 0 }))]
+	n := &old[max(0, slices.IndexFunc(old, func(n oldNode) bool { return len(n.Settings) > 0 }))].Node
 	if c.seen = c.Now(); n.PID != c.pid {
 		c.pid, c.pidSince, c.resumed, c.proof.ready = n.PID, c.Now(), false, time.Time{}
-		c.api = c.locate(ctx, n)
+		c.api = c.findAPI(ctx, n)
 	}
 	if !c.signs {
-		return c.standby(ctx, n)
+		return c.awaitStandby(ctx, n)
 	}
-	s, err := c.sight(ctx, n)
+	s, err := c.observe(ctx, n)
 	if noAPI(err) {
 		return c.awaitLoggedBlock(ctx, n)
 	} else if err != nil {
 		return "", err
 	}
-	result, missing, err := c.proof.judge(s)
+	result, missing, err := c.proof.evaluate(s)
 	if result != "" {
 		c.Say("%s", result)
 	}
 	return missing, err
 }
 
-// absent runs the start command, once, and decides when to give up on it.
-func (c *comeback) absent(ctx context.Context) (missing string, err error) {
-	const brief = 2 * time.Second // a script may start nodeos a second time, such as after a failed first try
+// startOrGiveUp runs the start command, once, and decides when to give up on it.
+func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err error) {
+	const retryGap = 2 * time.Second // a script may start nodeos a second time, such as after a failed first try
 	if c.start == nil {
 		if err := c.checkOneStart(ctx); err != nil {
 			return "", err
@@ -85,11 +86,11 @@ func (c *comeback) absent(ctx context.Context) (missing string, err error) {
 		c.launched, c.seen = c.Now(), time.Time{}
 		c.start = c.launch(ctx, func(ctx context.Context) error { return c.System.start(ctx, c.r, false) })
 	}
-	hint := "its log says why; correct that, then repeat the command"
+	hint := "fix the cause shown in its log, then repeat the command"
 	switch now := c.Now(); {
-	case !c.seen.IsZero() && c.since(c.seen) > brief && (c.start.over() || c.since(c.seen) > appearTime):
+	case !c.seen.IsZero() && c.since(c.seen) > retryGap && (c.start.over() || c.since(c.seen) > appearTimeout):
 		return "", &Problem{"the old node ended right after its start", hint}
-	case c.start.overFor(appearTime, now), c.start.overFor(brief, now) && c.start.err != nil, c.since(c.launched) > startTime:
+	case c.start.overFor(appearTimeout, now), c.start.overFor(retryGap, now) && c.start.err != nil, c.since(c.launched) > startTimeout:
 		if c.seen.IsZero() {
 			return "", &Problem{"no nodeos runs on " + c.r.Data + " after the start command", hint}
 		}
@@ -97,18 +98,18 @@ func (c *comeback) absent(ctx context.Context) (missing string, err error) {
 	return "no process uses the data", nil
 }
 
-// locate finds the API of a node that has just appeared. What its process does not show is taken from the record.
-func (c *comeback) locate(ctx context.Context, n *running.Node) api {
+// findAPI finds the API of a node that has just appeared. What its process does not show is taken from the record.
+func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoints {
 	r := c.r
 	found, err := c.System.endpoints(ctx, n)
 	if err != nil || len(n.Settings) == 0 || r.Process.PID != 0 && r.ChainAPI.Address == "" {
-		return api{chain: r.ChainAPI, producer: r.ProducerAPI, resume: r.ResumeAPI}
+		return apiEndpoints{chain: r.ChainAPI, producer: r.ProducerAPI, resume: r.ResumeAPI}
 	}
 	return found
 }
 
 // readChain reads the node's head and schedules.
-func (c *comeback) readChain(ctx context.Context) (info node.Info, s node.Schedules, err error) {
+func (c *oldNodeStart) readChain(ctx context.Context) (info node.Info, s node.Schedules, err error) {
 	if info, err = query(ctx, c.host, c.api.chain, nodeAPI.Info); err != nil {
 		return info, s, err
 	}
@@ -120,7 +121,7 @@ func (c *comeback) readChain(ctx context.Context) (info node.Info, s node.Schedu
 }
 
 // identity returns the node's accounts and keys, as its process shows them or else as they were recorded.
-func (c *comeback) identity(n *running.Node) (accounts, keys []string) {
+func (c *oldNodeStart) identity(n *running.Node) (accounts, keys []string) {
 	if len(n.Settings) == 0 {
 		return c.r.Accounts, c.r.Keys
 	}
@@ -132,31 +133,31 @@ func noAPI(err error) bool {
 	return errors.Is(err, errNoAPI) || errors.Is(err, node.ErrUnknownEndpoint)
 }
 
-// sight looks at a node that is to produce, and resumes it if it has started paused.
-func (c *comeback) sight(ctx context.Context, n *running.Node) (sighting, error) {
+// observe inspects a node that should produce, and resumes it if it has started paused.
+func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observation, error) {
 	const freshSlots = 2 * chain.WindowSlots
 	info, schedules, err := c.readChain(ctx)
 	if err != nil {
 		c.proof.ready = time.Time{}
-		return sighting{}, err
+		return observation{}, err
 	}
 	accounts, keys := c.identity(n)
 	if len(accounts) == 0 {
-		return sighting{}, &Problem{"the old node has no producer-name", "put it back into its configuration"}
+		return observation{}, &Problem{"the old node has no producer-name", "put it back into its configuration"}
 	}
-	s := sighting{now: c.Now(), round: Round{Schedule: schedules.Active.Names(), Ours: accounts}}
+	s := observation{now: c.Now(), round: Round{Schedule: schedules.Active.Names(), Ours: accounts}}
 	if s.round.ours(info.HeadProducer) {
 		s.signed = info.Head().Slot
-	} else if info.HeadNum > c.head+1 { // on a busy host, a whole window can pass between two looks
+	} else if info.HeadNum > c.head+1 { // on a busy host, a whole window can pass between two polls
 		var known bool
 		c.round = s.round
-		if s.signed, known = c.newestOfOurs(ctx, c.api.chain, c.proof.after); !known {
+		if s.signed, known = c.latestOwnBlock(ctx, c.api.chain, c.proof.after); !known {
 			return s, errors.New("cannot read its latest blocks")
 		}
 	}
-	standing := compareKeys(schedules, accounts, keys)
-	if standing.scheduled && !standing.matches && len(keys) > 0 {
-		return s, c.r.lacksKey(standing)
+	match := compareKeys(schedules, accounts, keys)
+	if match.scheduled && !match.matches && len(keys) > 0 {
+		return s, c.r.missingKeyError(match)
 	}
 	paused, err := query(ctx, c.host, c.api.producer, nodeAPI.Paused)
 	switch {
@@ -170,15 +171,15 @@ func (c *comeback) sight(ctx context.Context, n *running.Node) (sighting, error)
 		c.head, c.headAt = info.HeadNum, s.now
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
-	if !fresh && c.since(c.headAt) < steadyTime { // a head that stands still is judged by the window that goes by
-		s.missing = fmt.Sprintf("it is catching up: its head is the block of %s", clock(info.Head().Slot))
+	if !fresh && c.since(c.headAt) < steadyTime { // a stalled head fails once it has missed a window
+		s.missing = fmt.Sprintf("it is catching up: its head is the block of %s", slotTime(info.Head().Slot))
 	}
-	s.verified = fresh && standing.complete && err == nil && !paused
+	s.verified = fresh && match.complete && err == nil && !paused
 	return s, nil
 }
 
 // awaitLoggedBlock is the proof for a producer without a chain API.
-func (c *comeback) awaitLoggedBlock(ctx context.Context, n *running.Node) (missing string, err error) {
+func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (missing string, err error) {
 	const missingBlock = "it has no chain API, and its log shows no block yet"
 	if c.since(c.logRead) < steadyTime {
 		return missingBlock, nil
@@ -193,7 +194,7 @@ func (c *comeback) awaitLoggedBlock(ctx context.Context, n *running.Node) (missi
 	return "", nil
 }
 
-func (c *comeback) resume(ctx context.Context) error {
+func (c *oldNodeStart) resume(ctx context.Context) error {
 	_, err := query(ctx, c.host, c.api.resume, func(api nodeAPI, ctx context.Context) (bool, error) {
 		return true, api.Resume(ctx)
 	})
@@ -206,31 +207,32 @@ func (c *comeback) resume(ctx context.Context) error {
 	return err
 }
 
-func (r *Record) lacksKey(s standing) error {
+func (r *Record) missingKeyError(s keyMatch) error {
 	return &Problem{
-		"the old node could not sign: the chain wants " + strings.Join(s.lacks, ", ") + ", and it has no such key",
-		"add the key as a signature-provider to " + aside(r.Config) + "; or leave production with the other members: " +
+		"the old node could not sign: the chain wants " + strings.Join(s.missingKeys, ", ") + ", and it has no such key",
+		"add the key as a signature-provider to " + savedConfigPath(r.Config) + "; or leave production with the other members: " +
 			"roundtable detach --keep-production",
 	}
 }
 
-// standby waits until a node that must not sign runs, and checks that it cannot.
-func (c *comeback) standby(ctx context.Context, n *running.Node) (missing string, err error) {
+// awaitStandby waits until a node that must not sign runs, and checks that it cannot.
+func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missing string, err error) {
 	r := c.r
-	signs := &Problem{
+	errCanSign := &Problem{
 		"the old node was a standby, but has started with the producer's key and is not paused: it was stopped again",
-		"let it start with pause-on-startup, then repeat the command",
+		"configure it with pause-on-startup, then repeat the command",
 	}
 	if c.start != nil && r.Paused && len(n.Settings) > 0 && !startsPaused(n.Settings) { // before it can sign
 		c.mustStop = true
-		return "", signs
+		return "", errCanSign
 	}
 	info, schedules, err := c.readChain(ctx)
 	if noAPI(err) {
-		if c.since(c.pidSince) < appearTime {
+		if c.since(c.pidSince) < appearTimeout {
 			return "it has only just started", nil
 		}
-		c.Say("the old node has been running for %s as pid %d; it has no API that could tell more", appearTime, n.PID)
+		c.Say("the old node has been running for %s as pid %d; it has no API for further checks",
+			meter.FormatDuration(appearTimeout), n.PID)
 		return "", nil
 	} else if err != nil {
 		return "", err
@@ -243,7 +245,7 @@ func (c *comeback) standby(ctx context.Context, n *running.Node) (missing string
 	}
 	if accounts, keys := c.identity(n); !paused && compareKeys(schedules, accounts, keys).matches {
 		c.mustStop = true
-		return "", signs
+		return "", errCanSign
 	}
 	if c.since(c.pidSince) < steadyTime {
 		return "it has only just started", nil
