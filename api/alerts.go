@@ -246,7 +246,7 @@ type identity struct {
 	code, member, subject string
 }
 
-func (a Alert) identity() identity { return identity{a.Code, a.Member, a.Subject} }
+func identityOf(a Alert) identity { return identity{a.Code, a.Member, a.Subject} }
 
 // span is when an alert began and when it was last there, in Unix ms.
 type span struct{ first, last int64 }
@@ -267,12 +267,12 @@ func (b *beginnings) look(drafts []*draft, now time.Time) {
 		if d.begun > at { // a range that still runs, of a holder that was restarted
 			d.begun = 0
 		}
-		s, known := b.seen[d.identity()]
+		s, known := b.seen[identityOf(d.Alert)]
 		if !known || d.exact && d.begun != 0 {
 			s.first = cmp.Or(d.begun, at)
 		}
 		s.last, d.begun = at, s.first
-		b.seen[d.identity()] = s
+		b.seen[identityOf(d.Alert)] = s
 	}
 }
 

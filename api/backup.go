@@ -12,39 +12,6 @@ import (
 	"roundtable/fsm"
 )
 
-// Backup is a backup in the catalogue. What it does not have yet is absent.
-type Backup struct {
-	ID          string          `json:"id"`
-	Kind        string          `json:"kind"` // data, snapshot
-	Repository  string          `json:"repository"`
-	State       fsm.BackupState `json:"state"`
-	Member      string          `json:"member,omitempty"`    // whose node it is of
-	Operation   string          `json:"operation,omitempty"` // that made it; absent: it was found in the repository
-	Plan        string          `json:"plan,omitempty"`
-	Created     string          `json:"created"`
-	Ended       string          `json:"ended,omitempty"`
-	Seconds     float64         `json:"seconds"` // that it took, or has taken so far
-	ChainID     string          `json:"chain_id,omitempty"`
-	First       uint32          `json:"first,omitempty"` // the first block in blocks.log
-	Head        uint32          `json:"head,omitempty"`
-	HeadID      string          `json:"head_id,omitempty"`
-	HeadAt      string          `json:"head_at,omitempty"`
-	LIB         uint32          `json:"lib,omitempty"`
-	NodeVersion string          `json:"node_version,omitempty"`
-	Files       int64           `json:"files,omitempty"`
-	Size        int64           `json:"size,omitempty"`   // bytes that its files seem to have
-	Data        int64           `json:"data,omitempty"`   // without their holes
-	Stored      int64           `json:"stored,omitempty"` // bytes that it added to the repository
-	Manifest    string          `json:"manifest,omitempty"`
-	Expires     string          `json:"expires,omitempty"` // absent: by the repository's retention alone
-	Pinned      bool            `json:"pinned,omitempty"`
-	Verified    string          `json:"verified,omitempty"` // when it was last found whole
-	Trial       bool            `json:"trial,omitempty"`    // and a node came up on it
-	Suspect     bool            `json:"suspect,omitempty"`  // it may share what was found damaged in another one: verify it
-	Fault       string          `json:"fault,omitempty"`    // why it failed, or what is damaged
-	Why         string          `json:"why,omitempty"`      // it expired
-}
-
 func viewBackup(b fsm.Backup, now int64) Backup {
 	v := Backup{
 		ID: b.ID, Kind: b.Copies, Repository: b.Repository, State: b.State, Member: b.Member, Plan: b.Plan, Created: stamp(b.Created), Ended: stamp(b.Ended),
@@ -135,12 +102,6 @@ func clipped(text string) string {
 type backupPatch struct {
 	Pinned  *bool   `json:"pinned"`
 	Expires *string `json:"expires"` // a time, or a length of time from now; "": by the repository's retention alone
-}
-
-// BackupSet answers PATCH and DELETE of a backup.
-type BackupSet struct {
-	Index  uint64 `json:"index"`
-	Backup Backup `json:"backup"`
 }
 
 func (s *Server) patchBackup(r *http.Request) (answer, error) {

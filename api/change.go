@@ -136,14 +136,6 @@ type maintenanceRequest struct {
 	For    string `json:"for"`    // ends it after so long; "": it lasts until it is switched off
 }
 
-// MaintenanceSet answers POST /cluster/maintenance.
-type MaintenanceSet struct {
-	Index  uint64 `json:"index"`
-	On     bool   `json:"on"`
-	Member string `json:"member"`
-	Until  string `json:"until,omitempty"` // when it ends automatically
-}
-
 func (s *Server) postMaintenance(r *http.Request) (answer, error) {
 	var body maintenanceRequest
 	if err := decode(r, &body); err != nil {
@@ -189,12 +181,6 @@ const (
 // transferRequest is the body of POST /cluster/leader/transfer.
 type transferRequest struct {
 	To string `json:"to"` // empty: the member that is most up to date
-}
-
-// LeaderMoved answers POST /cluster/leader/transfer.
-type LeaderMoved struct {
-	Leader string `json:"leader"`
-	Term   uint64 `json:"term"`
 }
 
 // postTransfer moves raft's leadership, which is not production.

@@ -8,27 +8,6 @@ import (
 	"roundtable/fsm"
 )
 
-// ClusterConfig is GET /cluster/config.
-type ClusterConfig struct {
-	Cluster     string   `json:"cluster"`
-	ChainID     string   `json:"chain_id"`
-	Producers   []string `json:"producers"`
-	Slots       uint64   `json:"slots"` // how far past the slot now the lease reaches
-	Maintenance bool     `json:"maintenance"`
-	Overlay     string   `json:"overlay"`   // lines of config.ini for every node, private keys masked
-	Pending     bool     `json:"pending"`   // the overlay is not with all nodes yet
-	Waiting     []string `json:"waiting"`   // members whose node waits for a rollout of its configuration
-	TakeOver    bool     `json:"take_over"` // after a rollout the member that was restarted last takes production over
-
-	Rollout *Rollout `json:"rollout,omitempty"` // absent in the answer of an older manager
-}
-
-// ConfigSet answers PATCH /cluster/config.
-type ConfigSet struct {
-	Index  uint64        `json:"index"`
-	Config ClusterConfig `json:"config"`
-}
-
 func (s *Server) config() ClusterConfig {
 	state, _ := s.cfg.Cluster.View()
 	c := state.Cluster

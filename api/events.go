@@ -265,7 +265,7 @@ func (e *eventStream) addAlerts() {
 	list := e.server.bulletin.read(e.server.Alerts)
 	var states []alertState
 	for _, a := range list {
-		states = append(states, alertState{a.identity(), a.Severity})
+		states = append(states, alertState{identityOf(a), a.Severity})
 	}
 	if !e.alerted || !slices.Equal(states, e.alerts) {
 		e.alerts, e.alerted = states, true

@@ -16,24 +16,10 @@ import (
 	"roundtable/security"
 )
 
-// Role is what a caller may do, and what a route asks for. Each may do what the one before it may.
-type Role string
-
-// The roles. None is what open routes ask for; no caller has the last two: Peer marks the routes that only another
-// member's certificate opens, Host those that only the manager's own socket does.
-const (
-	None    Role = "none"
-	Read    Role = "read"
-	Operate Role = "operate"
-	Admin   Role = "admin"
-	Peer    Role = "member"
-	Host    Role = "host"
-)
-
 var ranks = []Role{None, Read, Operate, Admin}
 
 // covers reports whether a caller of role r may do what asks for want.
-func (r Role) covers(want Role) bool {
+func covers(r, want Role) bool {
 	return slices.Contains(ranks, want) && slices.Index(ranks, r) >= slices.Index(ranks, want)
 }
 
@@ -141,7 +127,7 @@ func banned(c Cluster, id string) bool {
 // authorize refuses a client without the route's role.
 func authorize(who Identity, want Role) error {
 	switch {
-	case want == Peer && who.Member != "", want == Host && who.OnHost, who.Role.covers(want):
+	case want == Peer && who.Member != "", want == Host && who.OnHost, covers(who.Role, want):
 		return nil
 	case who.Role == None:
 		return unauthenticated(reasonNoToken, "this needs a token")

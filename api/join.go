@@ -29,36 +29,6 @@ type Authority interface {
 	Alarm(name, subject, text string)
 }
 
-// JoinRequest is the body of POST /cluster/join.
-type JoinRequest struct {
-	ID     string `json:"id"`
-	Invite string `json:"invite"` // its text: a secret
-	CSR    string `json:"csr"`    // PEM
-}
-
-// Joined answers it: what the new member's home needs.
-type Joined struct {
-	ID          string   `json:"id"`
-	Cluster     string   `json:"cluster"`
-	Producers   []string `json:"producers"`
-	Certificate string   `json:"certificate"` // the chain, as PEM
-	CA          string   `json:"ca"`          // the CAs to believe, as PEM
-	GossipKey   string   `json:"gossip_key"`  // a secret
-	Join        []string `json:"join"`        // gossip addresses
-	P2P         []string `json:"p2p"`         // of the members' nodes
-}
-
-// CertificateRequest is the body of POST /cluster/certificate.
-type CertificateRequest struct {
-	CSR string `json:"csr"` // PEM
-}
-
-// Certificate answers it.
-type Certificate struct {
-	Certificate string `json:"certificate"`
-	CA          string `json:"ca"`
-}
-
 const (
 	noCA       = "join.no_ca" // the code of an answer that sends the asker to another member
 	hopTime    = 5 * time.Second

@@ -29,12 +29,6 @@ type memberRequest struct {
 	Voter       *bool `json:"voter"` // needs the role admin
 }
 
-// MemberSet answers PATCH /cluster/members/:id.
-type MemberSet struct {
-	Index  uint64 `json:"index"`
-	Member Member `json:"member"`
-}
-
 func (s *Server) patchMember(r *http.Request) (answer, error) {
 	var body memberRequest
 	if err := decode(r, &body); err != nil {
@@ -64,12 +58,6 @@ func (s *Server) patchMember(r *http.Request) (answer, error) {
 	return answer{body: MemberSet{index, s.look().member(c.ID)}}, nil
 }
 
-// Removed answers DELETE requests that leave nothing.
-type Removed struct {
-	Index uint64 `json:"index"`
-	ID    string `json:"id"`
-}
-
 // deleteMember removes a member for good: its certificate and its id are refused until it is invited again. A member that
 // was removed is removed: asking again is no error.
 func (s *Server) deleteMember(r *http.Request) (answer, error) {
@@ -92,14 +80,6 @@ func (s *Server) deleteMember(r *http.Request) (answer, error) {
 type inviteRequest struct {
 	ID  string `json:"id"`
 	TTL string `json:"ttl"` // how long the invite lasts, such as 1h, the default
-}
-
-// Invited answers POST /cluster/members. Join is a secret until it was used.
-type Invited struct {
-	ID      string `json:"id"`
-	Join    string `json:"join"`
-	Expires string `json:"expires"`
-	Confirm string `json:"confirm,omitempty"` // the command that gives it its vote, on the host of another member; empty: it gets it automatically
 }
 
 // Bounds of what is handed out.

@@ -92,11 +92,6 @@ func (s *Server) ownList(r *http.Request) (answer, error) {
 	}), nil
 }
 
-// FinalizerReset answers POST /v1/finalizer/reset.
-type FinalizerReset struct {
-	Keys []string `json:"keys"` // that may vote again
-}
-
 // resetFinalizer lets this member's node vote without the record of its former votes. Only who is on its host may say so: whether
 // a key has voted elsewhere is known there alone.
 func (s *Server) resetFinalizer(*http.Request) (answer, error) {

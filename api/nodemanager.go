@@ -65,11 +65,6 @@ func (s *Server) getServerID(*http.Request) (answer, error) {
 	return answer{body: verbatim{"text/plain; charset=utf-8", []byte(host)}}, err
 }
 
-// IsRunning answers GET /v1/is_running.
-type IsRunning struct {
-	IsRunning bool `json:"is_running"`
-}
-
 // getIsRunning reports whether there is a process of nodeos. The answer has no line end: scripts compare it.
 func (s *Server) getIsRunning(*http.Request) (answer, error) {
 	up := slices.Contains([]string{"starting", "running", "stopping"}, s.nodeState())

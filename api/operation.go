@@ -11,95 +11,6 @@ import (
 	"roundtable/fsm"
 )
 
-// Operation is GET /cluster/operations/:id. What its kind does not have is absent.
-type Operation struct {
-	ID       string      `json:"id"`
-	Kind     string      `json:"kind"`
-	Parent   string      `json:"parent,omitempty"` // of a handoff: the rolling operation that it belongs to
-	From     string      `json:"from,omitempty"`   // of a handoff
-	To       string      `json:"to,omitempty"`
-	When     string      `json:"when,omitempty"`
-	By       string      `json:"by"`              // the member that took the request
-	Actor    string      `json:"actor,omitempty"` // on whose behalf
-	Outcome  fsm.Outcome `json:"outcome"`
-	Reason   string      `json:"reason,omitempty"` // how it ended; while it runs: why it does not go on
-	Step     string      `json:"step,omitempty"`   // the current one while running
-	Steps    []Step      `json:"steps"`
-	Percent  int         `json:"percent"`             // of the whole, 0 to 100; where one failed: how far it had come
-	Message  string      `json:"message"`             // one line for people: what happens now, or how it ended
-	WaitsFor string      `json:"waits_for,omitempty"` // another operation, a block, a feature, a row
-	Started  string      `json:"started"`
-	Ended    string      `json:"ended,omitempty"`
-	Deadline string      `json:"deadline,omitempty"` // of the current step
-	Seconds  float64     `json:"seconds"`            // so far, or in all
-
-	// Of a rolling operation: what it is asked to do ...
-	Members  []string  `json:"members,omitempty"` // whose nodes it is for
-	Limit    string    `json:"limit,omitempty"`   // that one member may take, such as 10m0s; of an operation on a backup: that a step may
-	TakeOver bool      `json:"take_over,omitempty"`
-	Tag      string    `json:"tag,omitempty"` // of an upgrade, as the next ones
-	SHA256   string    `json:"sha256,omitempty"`
-	AtBlock  uint32    `json:"at_block,omitempty"`
-	Feature  string    `json:"feature,omitempty"`
-	Row      *TableRow `json:"row,omitempty"`
-	HardFork bool      `json:"hard_fork,omitempty"`
-	Undo     string    `json:"undo,omitempty"` // member, all
-	Snapshot bool      `json:"snapshot,omitempty"`
-
-	// Of an operation on a backup: what it is asked to do.
-	Repository string   `json:"repository,omitempty"`
-	Copies     string   `json:"copies,omitempty"`  // of a backup: data, snapshot
-	Backup     string   `json:"backup,omitempty"`  // id of the one that is made, restored or verified
-	Member     string   `json:"member,omitempty"`  // who does it, once that is known; of a restore: whose node it is for
-	Keep       string   `json:"keep,omitempty"`    // of a backup, such as 30d
-	Trial      bool     `json:"trial,omitempty"`   // of a verification: a node is started on it
-	Unknown    bool     `json:"unknown,omitempty"` // of a sweep: what the catalogue does not know is removed as well
-	Auto       bool     `json:"auto,omitempty"`    // of a restore: the member asked for it itself
-	Plan       string   `json:"plan,omitempty"`    // that started it
-	Avoid      []string `json:"avoid,omitempty"`   // members that are chosen last: they failed at it
-	Why        string   `json:"why,omitempty"`     // it is that member who does it
-
-	// ... and how far it is.
-	Done      []string `json:"done,omitempty"`      // who is through, in this order
-	Undone    []string `json:"undone,omitempty"`    // who was brought back to what it ran before
-	Fault     string   `json:"fault,omitempty"`     // why no further member is begun
-	Canceling bool     `json:"canceling,omitempty"` // it stops after the member at work, or when its node is back
-}
-
-// Step is one step of an operation, done or current.
-type Step struct {
-	Name     string  `json:"name"`
-	Assignee string  `json:"assignee"` // "": whoever leads, or those that the parts name
-	Since    string  `json:"since"`
-	Seconds  float64 `json:"seconds"`
-	Parts    []Part  `json:"parts,omitempty"` // of a rolling operation's step, by member
-}
-
-// Part is what one member does of a step.
-type Part struct {
-	Member  string `json:"member"`
-	Percent int    `json:"percent"`
-	Text    string `json:"text,omitempty"` // how far it is, or what came out of it
-	Fault   string `json:"fault,omitempty"`
-	Ended   string `json:"ended,omitempty"`
-}
-
-// TableRow is a condition: the field of the first row at the key of a contract's table has the value.
-type TableRow struct {
-	Code  string `json:"code"`
-	Scope string `json:"scope"`
-	Table string `json:"table"`
-	Key   string `json:"key"` // "": the first row
-	Field string `json:"field"`
-	Value string `json:"value"`
-}
-
-// The values of Operation.Undo.
-const (
-	UndoMember = "member" // one that fails is brought back, those that are through stay
-	UndoAll    = "all"
-)
-
 // operation is an operation as this member knows it. The leader knows why one does not go on.
 func (s *Server) operation(state *fsm.State, o fsm.Operation, now int64) Operation {
 	v := viewOperation(state, o, now)
@@ -143,7 +54,7 @@ func viewOperation(s *fsm.State, o fsm.Operation, now int64) Operation {
 		}
 	}
 	if o.Task != nil {
-		v.viewTask(*o.Task)
+		viewTask(&v, *o.Task)
 	}
 	for i, step := range o.Steps {
 		until := end

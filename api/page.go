@@ -8,13 +8,6 @@ import (
 	"roundtable/web"
 )
 
-// Session is GET /session: who asks, and what they may do.
-type Session struct {
-	Actor string `json:"actor"`
-	Role  Role   `json:"role"`
-	Login bool   `json:"login"` // by a token that was given to the page: DELETE /session forgets it
-}
-
 // sessionRequest is the body of POST /session.
 type sessionRequest struct {
 	Token string `json:"token"`

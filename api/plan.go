@@ -15,51 +15,6 @@ import (
 	"roundtable/fsm"
 )
 
-// Plan is an operation on backups that comes again and again: what it does, when, and how it went. A handoff that is planned for a time is one
-// as well; it comes once.
-type Plan struct {
-	ID         string `json:"id"`
-	Action     string `json:"action"`         // backup, verify, sweep, handoff
-	Kind       string `json:"kind,omitempty"` // of a backup: data, snapshot
-	Repository string `json:"repository"`
-	Member     string `json:"member,omitempty"` // who does it; absent: whoever is fit
-	Keep       string `json:"keep,omitempty"`   // of a backup
-	Trial      bool   `json:"trial,omitempty"`
-	Unknown    bool   `json:"unknown,omitempty"`
-	Limit      string `json:"limit,omitempty"` // that a step may take
-	Every      string `json:"every,omitempty"`
-	Cron       string `json:"cron,omitempty"` // five fields, UTC
-	Blocks     uint32 `json:"blocks,omitempty"`
-	Jitter     string `json:"jitter,omitempty"`
-	Blackout   string `json:"blackout,omitempty"` // before and after our windows, where the schedule leaves such a gap
-	Missed     string `json:"missed"`             // catch up, skip
-	Late       string `json:"late,omitempty"`     // after which it counts as missed; absent: when it is due again
-	Tries      int    `json:"tries"`              // how often one that failed is tried again
-	Disabled   bool   `json:"disabled"`
-
-	Due       string      `json:"due,omitempty"` // next
-	DueBlock  uint32      `json:"due_block,omitempty"`
-	Fired     string      `json:"fired,omitempty"`     // the last time
-	Operation string      `json:"operation,omitempty"` // that it started last
-	Outcome   fsm.Outcome `json:"outcome,omitempty"`   // of that one; absent: it is forgotten
-	Reason    string      `json:"reason,omitempty"`
-	Try       int         `json:"try,omitempty"` // how often that one was tried again
-	Count     uint64      `json:"count"`         // of firings
-	Skipped   uint64      `json:"skipped"`
-	Why       string      `json:"why,omitempty"`   // the last one was skipped
-	Waits     string      `json:"waits,omitempty"` // why it does not fire although it is due, or when it tries again
-	Actor     string      `json:"actor,omitempty"`
-
-	To   string `json:"to,omitempty"`   // of a handoff; absent: the best standby then
-	When string `json:"when,omitempty"` // of a handoff: safe, now
-}
-
-// The values of Plan.Missed.
-const (
-	CatchUp  = "catch up"
-	SkipLate = "skip"
-)
-
 // planActions are what a plan may do.
 var planActions = []string{fsm.KindBackup, fsm.KindVerify, fsm.KindSweep}
 
@@ -180,12 +135,6 @@ type planPatch struct {
 	Late       *string `json:"late"`
 	Tries      *int    `json:"tries"`
 	Disabled   *bool   `json:"disabled"`
-}
-
-// PlanSet answers what changes a plan.
-type PlanSet struct {
-	Index uint64 `json:"index"`
-	Plan  Plan   `json:"plan"`
 }
 
 // planPattern matches names of plans, as in fsm.

@@ -10,17 +10,6 @@ import (
 	"roundtable/fsm"
 )
 
-// Rollout says whether the nodes run the configurations that they should.
-type Rollout struct {
-	State     string `json:"state"`               // applied, due, running, blocked or failed
-	Reason    string `json:"reason,omitempty"`    // unless it is applied or running
-	Operation string `json:"operation,omitempty"` // the rollout that is running or has failed
-	Revision  uint64 `json:"revision"`            // of the overlay; it grows with each change
-
-	Discarded         string `json:"discarded,omitempty"`          // the rollout whose failure restored the previous overlay
-	DiscardedRevision uint64 `json:"discarded_revision,omitempty"` // of the overlay that it failed with
-}
-
 func viewRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) Rollout {
 	status := operations.StatusOfRollout(s, peers, now)
 	v := Rollout{State: status.State, Reason: masked(status.Reason), Revision: s.Cluster.Overlaid}

@@ -11,23 +11,6 @@ import (
 	"roundtable/fsm"
 )
 
-// BackupStanding is how the backups of one kind in one repository stand.
-type BackupStanding struct {
-	Repository string   `json:"repository"`
-	Kind       string   `json:"kind"`                // data, snapshot
-	Last       string   `json:"last,omitempty"`      // id of the newest good one
-	LastAt     string   `json:"last_at,omitempty"`   // when that was done
-	AgeSeconds float64  `json:"age_seconds"`         // of it; -1: there is none
-	Verified   string   `json:"verified,omitempty"`  // when a good one was last found whole
-	Good       int      `json:"good"`                // that could be restored
-	Stored     int64    `json:"stored"`              // bytes that the good ones added to the repository
-	Running    []string `json:"running,omitempty"`   // ids
-	Damaged    []string `json:"damaged,omitempty"`   // ids
-	Failed     string   `json:"failed,omitempty"`    // id of one that failed after the newest good one was made
-	Fault      string   `json:"fault,omitempty"`     // why
-	Operation  string   `json:"operation,omitempty"` // of that one
-}
-
 // backupStanding is a BackupStanding on its way, with what metrics want of it.
 type backupStanding struct {
 	BackupStanding

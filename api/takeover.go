@@ -5,12 +5,6 @@ import "net/http"
 // takeoverRequest is the body of POST /cluster/takeover.
 type takeoverRequest struct{}
 
-// TakenOver answers POST /cluster/takeover.
-type TakenOver struct {
-	Index uint64 `json:"index"`
-	Lease Lease  `json:"lease"`
-}
-
 // postTakeover grants the lease although the account produced elsewhere lately.
 func (s *Server) postTakeover(r *http.Request) (answer, error) {
 	var body takeoverRequest

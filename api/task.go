@@ -3,7 +3,7 @@ package api
 import "roundtable/fsm"
 
 // viewTask puts what an operation on a backup is asked to do into its view.
-func (v *Operation) viewTask(t fsm.Task) {
+func viewTask(v *Operation, t fsm.Task) {
 	v.Repository, v.Copies, v.Backup, v.Member, v.Plan = t.Repository, t.Copies, t.Backup, t.Member, t.Plan
 	v.Trial, v.Unknown, v.Auto, v.Avoid = t.Trial, t.Unknown, t.Auto, t.Avoid
 	v.Limit, v.Keep, v.Canceling, v.Why = lengthText(t.Limit), lengthText(t.Keep), t.Cancel, words(t.Why)

@@ -11,25 +11,6 @@ import (
 	"roundtable/security"
 )
 
-// Token is a line of GET /cluster/tokens. The token itself is not kept anywhere.
-type Token struct {
-	ID      string `json:"id"`
-	Name    string `json:"name"`
-	Role    string `json:"role"`
-	Created string `json:"created"`
-	Expires string `json:"expires"` // "": never
-	Actor   string `json:"actor"`   // who made it
-}
-
-// NewToken answers POST /cluster/tokens: the only time that the text is shown.
-type NewToken struct {
-	ID      string `json:"id"`
-	Name    string `json:"name"`
-	Role    string `json:"role"`
-	Token   string `json:"token"`
-	Expires string `json:"expires"`
-}
-
 // getTokens lists the tokens, the oldest first.
 func (s *Server) getTokens(*http.Request) (answer, error) {
 	state, _ := s.cfg.Cluster.View()

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
@@ -13,22 +12,6 @@ import (
 // yieldRequest is the body of POST /cluster/yield.
 type yieldRequest struct {
 	Reason string `json:"reason"` // for the history
-}
-
-// YieldedTo answers POST /cluster/yield.
-type YieldedTo struct {
-	Index  uint64     `json:"index"`
-	From   chain.Slot `json:"from"` // the first slot that the node outside of the cluster may sign
-	FromAt string     `json:"from_at"`
-	NextAt string     `json:"next_at"` // the first slot of ours from then on; "" where the schedule is not known
-}
-
-// Yielded is production that is with a node outside of the cluster.
-type Yielded struct {
-	From   chain.Slot `json:"from"` // the first slot that it may sign
-	FromAt string     `json:"from_at"`
-	Reason string     `json:"reason,omitempty"`
-	Actor  string     `json:"actor,omitempty"`
 }
 
 // postYield gives production to a node outside of the cluster, and answers when no member signs any more.

@@ -1,0 +1,86 @@
+package api
+
+import "roundtable/api/wire"
+
+// Types that moved to package wire.
+//
+// Deprecated: Use the type of the same name in package wire.
+type (
+	Alert              = wire.Alert
+	Backup             = wire.Backup
+	BackupSet          = wire.BackupSet
+	BackupStanding     = wire.BackupStanding
+	Block              = wire.Block
+	Candidate          = wire.Candidate
+	Certificate        = wire.Certificate
+	CertificateRequest = wire.CertificateRequest
+	ClusterConfig      = wire.ClusterConfig
+	ConfigSet          = wire.ConfigSet
+	Event              = wire.Event
+	FinalizerReset     = wire.FinalizerReset
+	Gap                = wire.Gap
+	Home               = wire.Home
+	Invited            = wire.Invited
+	IsRunning          = wire.IsRunning
+	JoinRequest        = wire.JoinRequest
+	Joined             = wire.Joined
+	LeaderMoved        = wire.LeaderMoved
+	Lease              = wire.Lease
+	MaintenanceSet     = wire.MaintenanceSet
+	Member             = wire.Member
+	MemberSet          = wire.MemberSet
+	NewToken           = wire.NewToken
+	Operation          = wire.Operation
+	Overview           = wire.Overview
+	Part               = wire.Part
+	PastLease          = wire.PastLease
+	Plan               = wire.Plan
+	PlanSet            = wire.PlanSet
+	ProducerRound      = wire.ProducerRound
+	Removed            = wire.Removed
+	Role               = wire.Role
+	Round              = wire.Round
+	Session            = wire.Session
+	Started            = wire.Started
+	Step               = wire.Step
+	TableRow           = wire.TableRow
+	TakenOver          = wire.TakenOver
+	Token              = wire.Token
+	Total              = wire.Total
+	Turn               = wire.Turn
+	Version            = wire.Version
+	Window             = wire.Window
+	Yielded            = wire.Yielded
+	YieldedTo          = wire.YieldedTo
+)
+
+// Constants that moved to package wire.
+//
+// Deprecated: Use the constant of the same name in package wire.
+const (
+	Critical    = wire.Critical
+	Warning     = wire.Warning
+	Info        = wire.Info
+	RoleHolder  = wire.RoleHolder
+	RoleStandby = wire.RoleStandby
+	RoleWitness = wire.RoleWitness
+	None        = wire.None
+	Read        = wire.Read
+	Operate     = wire.Operate
+	Admin       = wire.Admin
+	Peer        = wire.Peer
+	Host        = wire.Host
+	UndoMember  = wire.UndoMember
+	UndoAll     = wire.UndoAll
+	CatchUp     = wire.CatchUp
+	SkipLate    = wire.SkipLate
+)
+
+// Unreleased names, until their users import wire.
+type (
+	GateRefusal = wire.GateRefusal
+	Rollout     = wire.Rollout
+	Signing     = wire.Signing
+	SigningKey  = wire.SigningKey
+	Uncounted   = wire.Uncounted
+)

@@ -1,0 +1,53 @@
+package wire
+
+// Role is what a client may do, or what a route requires.
+type Role string
+
+// Each of the first four roles includes the ones before it. Peer and Host are requirements of routes only: no token has
+// them.
+const (
+	None    Role = "none"
+	Read    Role = "read"
+	Operate Role = "operate"
+	Admin   Role = "admin"
+	Peer    Role = "member" // requires another member's certificate
+	Host    Role = "host"   // requires the manager's local socket
+)
+
+// Token is an element of GET /cluster/tokens. The secret itself is never stored.
+type Token struct {
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+	Role    string `json:"role"`
+	Created string `json:"created"`
+	Expires string `json:"expires"` // "": never
+	Actor   string `json:"actor"`   // its creator
+}
+
+// TokenRequest is the body of POST /cluster/tokens.
+type TokenRequest struct {
+	Name string `json:"name"`
+	Role string `json:"role"`          // read, operate or admin
+	TTL  string `json:"ttl,omitempty"` // default: never expires
+}
+
+// NewToken is the response to POST /cluster/tokens, the only one that contains the secret.
+type NewToken struct {
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+	Role    string `json:"role"`
+	Token   string `json:"token"`
+	Expires string `json:"expires"`
+}
+
+// SessionRequest is the body of POST /session.
+type SessionRequest struct {
+	Token string `json:"token"`
+}
+
+// Session is the response to GET /session: the client's identity and role.
+type Session struct {
+	Actor string `json:"actor"`
+	Role  Role   `json:"role"`
+	Login bool   `json:"login"` // authenticated by the web page's cookie, which DELETE /session clears
+}

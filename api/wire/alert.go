@@ -1,0 +1,72 @@
+package wire
+
+// Alert is a current problem.
+type Alert struct {
+	Code     string `json:"code"` // stable, such as no_holder
+	Severity string `json:"severity"`
+	Member   string `json:"member,omitempty"`  // the affected member
+	Subject  string `json:"subject,omitempty"` // the affected backup, plan or producer
+	Since    string `json:"since"`
+	Text     string `json:"text"`
+	Hint     string `json:"hint,omitempty"` // a command to run
+	Link     string `json:"link"`           // to a section of the manual, relative to docs
+}
+
+// Values of Alert.Severity.
+const (
+	Critical = "critical" // production is at risk, or a slot was signed twice
+	Warning  = "warning"  // the cluster is less able to survive the next failure
+	Info     = "info"     // no action is needed yet
+)
+
+// Values of Alert.Code, described in openapi.yaml. Programs depend on them, so they never change. An alarm from the
+// history has its event kind as its code, such as alarm.dirty.
+const (
+	AlertDoubleSigned        = "double_signed"
+	AlertGateSealed          = "gate_sealed"
+	AlertNoHolder            = "no_holder"
+	AlertHolderSilent        = "holder_silent"
+	AlertHolderUnfit         = "holder_unfit"
+	AlertHolderPaused        = "holder_paused"
+	AlertProductionWithheld  = "production_withheld"
+	AlertNoLeader            = "no_leader"
+	AlertProducedOutside     = "produced_outside"
+	AlertLeaderFlapping      = "leader_flapping"
+	AlertMembersFarApart     = "members_far_apart"
+	AlertFinalityStands      = "finality_stands"
+	AlertFinalizerSilent     = "finalizer_silent"
+	AlertFinalizerSetup      = "finalizer_setup"
+	AlertFinalizerUnchecked  = "finalizer_unchecked"
+	AlertMemberDown          = "member_down"
+	AlertMemberUnfit         = "member_unfit"
+	AlertNoStandby           = "no_standby"
+	AlertNoQuorumMargin      = "no_quorum_margin"
+	AlertNoMajority          = "no_majority"
+	AlertOneMember           = "one_member"
+	AlertTwoMembers          = "two_members"
+	AlertMembersWithoutVote  = "members_without_vote"
+	AlertVoteTaken           = "vote_taken"
+	AlertMemberUnconfirmed   = "member_unconfirmed"
+	AlertRemovedMemberRuns   = "removed_member_runs"
+	AlertNotScheduled        = "not_scheduled"
+	AlertSlotsMissed         = "slots_missed"
+	AlertSlotsNotCounted     = "slots_not_counted"
+	AlertSigningKeyMissing   = "signing_key_missing"
+	AlertSigningKeyRetained  = "signing_key_retained"
+	AlertKeyFileProblem      = "key_file_problem"
+	AlertWeakFence           = "weak_fence"
+	AlertCertificateEnds     = "certificate_ends"
+	AlertConfigurationFailed = "configuration_failed"
+	AlertConfigurationWaits  = "configuration_waits"
+	AlertMaintenance         = "maintenance"
+	AlertBackupDamaged       = "backup_damaged"
+	AlertBackupFailed        = "backup_failed"
+	AlertCatalogueFull       = "catalogue_full"
+	AlertPlanFailed          = "plan_failed"
+	AlertPlanLate            = "plan_late"
+	AlertNodeWithoutBlocks   = "node_without_blocks"
+	AlertChainStands         = "chain_stands"
+	AlertDiskFull            = "disk_full"
+	AlertStateFull           = "state_full"
+	AlertDataSetAside        = "data_set_aside"
+)

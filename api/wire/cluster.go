@@ -1,0 +1,134 @@
+package wire
+
+// Overview is the response to GET /cluster.
+type Overview struct {
+	Cluster     string      `json:"cluster"`
+	ChainID     string      `json:"chain_id"`
+	Producers   []string    `json:"producers"`
+	Maintenance bool        `json:"maintenance"`
+	Until       string      `json:"maintenance_until,omitempty"` // when maintenance ends automatically
+	Member      string      `json:"member"`                      // the responding member, whose view this is
+	At          string      `json:"at"`
+	Index       uint64      `json:"index"`  // of the last entry that member applied
+	Alarms      []string    `json:"alarms"` // the alerts as lines of text
+	Alerts      []Alert     `json:"alerts"` // most severe first
+	Leader      string      `json:"leader"` // "": unknown
+	Term        uint64      `json:"term"`
+	Lease       Lease       `json:"lease"`
+	Round       Round       `json:"round"`
+	Members     []Member    `json:"members"`
+	Operations  []Operation `json:"operations"` // running ones only
+
+	Backups []BackupStanding `json:"backups"` // by repository and kind
+
+	Signing *Signing `json:"signing,omitempty"` // omitted by older managers
+
+	FinalizerKeys map[string][]string `json:"finalizer_keys,omitempty"` // public BLS keys of the nodes, by member
+}
+
+// Signing shows which block signing keys the chain requires for our producers, and which members have them.
+type Signing struct {
+	Known       bool         `json:"known"` // a node has reported the required keys; if false, ignore WantedBy
+	Keys        []SigningKey `json:"keys"`
+	LastRefusal *GateRefusal `json:"last_refusal,omitempty"` // the newest of any member within the last hour
+}
+
+// SigningKey is a key that the chain requires or that a member has.
+type SigningKey struct {
+	Key      string            `json:"key"`       // ends in "..." if the responding member only has it from gossip
+	WantedBy []string          `json:"wanted_by"` // active, pending, proposed, registered
+	Ready    bool              `json:"ready"`     // every member with a node can sign with it
+	Members  map[string]string `json:"members"`   // ready, retained, needs_restart, missing or unknown, by member
+}
+
+// GateRefusal is a signature request that a member's gate refused.
+type GateRefusal struct {
+	Member string `json:"member"`
+	Reason string `json:"reason"` // such as signer_error
+	Detail string `json:"detail"`
+	At     string `json:"at"`
+}
+
+// String describes the refusal in one line.
+func (r GateRefusal) String() string {
+	return "the gate of " + r.Member + " last refused a signature at " + r.At + ": " + r.Detail
+}
+
+// ClusterConfig is the response to GET /cluster/config.
+type ClusterConfig struct {
+	Cluster     string   `json:"cluster"`
+	ChainID     string   `json:"chain_id"`
+	Producers   []string `json:"producers"`
+	Slots       uint64   `json:"slots"` // how far the lease extends past the current slot
+	Maintenance bool     `json:"maintenance"`
+	Overlay     string   `json:"overlay"`   // config.ini lines for every node, with private keys masked
+	Pending     bool     `json:"pending"`   // the overlay has not reached all nodes yet
+	Waiting     []string `json:"waiting"`   // members whose node needs a rollout
+	TakeOver    bool     `json:"take_over"` // after a rollout, the member restarted last takes over production
+
+	Rollout *Rollout `json:"rollout,omitempty"` // omitted by older managers
+}
+
+// Rollout shows whether the nodes run their intended configurations.
+type Rollout struct {
+	State     string `json:"state"`               // applied, due, running, blocked or failed
+	Reason    string `json:"reason,omitempty"`    // unless applied or running
+	Operation string `json:"operation,omitempty"` // the running or failed rollout
+	Revision  uint64 `json:"revision"`            // of the overlay; increases with each change
+
+	Discarded         string `json:"discarded,omitempty"`          // the failed rollout that restored the old overlay
+	DiscardedRevision uint64 `json:"discarded_revision,omitempty"` // of the overlay that failed
+}
+
+// ConfigPatch is the body of PATCH /cluster/config.
+type ConfigPatch struct {
+	ChainID   *string   `json:"chain_id,omitempty"`
+	Producers *[]string `json:"producers,omitempty"`
+	Slots     *uint64   `json:"slots,omitempty"`
+	Overlay   *string   `json:"overlay,omitempty"`
+	TakeOver  *bool     `json:"take_over,omitempty"`
+}
+
+// ConfigSet is the response to PATCH /cluster/config.
+type ConfigSet struct {
+	Index  uint64        `json:"index"`
+	Config ClusterConfig `json:"config"`
+}
+
+// MaintenanceRequest is the body of POST /cluster/maintenance.
+type MaintenanceRequest struct {
+	On     *bool  `json:"on,omitempty"`     // required
+	Member string `json:"member,omitempty"` // default: the whole cluster
+	For    string `json:"for,omitempty"`    // default: until it is switched off
+}
+
+// MaintenanceSet is the response to POST /cluster/maintenance.
+type MaintenanceSet struct {
+	Index  uint64 `json:"index"`
+	On     bool   `json:"on"`
+	Member string `json:"member"`
+	Until  string `json:"until,omitempty"` // when it ends automatically
+}
+
+// Removed is the response to a DELETE of a member, token or plan.
+type Removed struct {
+	Index uint64 `json:"index"`
+	ID    string `json:"id"`
+}
+
+// Version is the response to GET /version.
+type Version struct {
+	Version      string `json:"version"`
+	Go           string `json:"go"`
+	EntryVersion uint32 `json:"entry_version"`
+}
+
+// IsRunning is the response to GET /v1/is_running.
+type IsRunning struct {
+	IsRunning bool `json:"is_running"`
+}
+
+// FinalizerReset is the response to POST /v1/finalizer/reset.
+type FinalizerReset struct {
+	Keys []string `json:"keys"` // the keys that may vote again
+}

@@ -1,0 +1,23 @@
+// Package wire defines the JSON types of the HTTP API: responses, requests, errors and events. Response types are
+// named after their schemas in api/openapi.yaml. The package has no logic and imports only chain and fsm, so a client
+// can use it without linking the server.
+//
+// Times are RFC 3339 in UTC with milliseconds, or "" if unset. Slots are numbers; a field that ends in _at has the
+// time of the slot next to it. Durations in requests are strings such as 90s, 1h30m or 30d. The zero value of a request
+// field is omitted and selects the default; a field is a pointer where its zero value can be set.
+//
+// Start with Overview, in cluster.go.
+package wire
+
+import "time"
+
+// FormatTime formats t like all times in responses.
+func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// FormatMillis is FormatTime for Unix milliseconds. It returns "" for 0.
+func FormatMillis(ms int64) string {
+	if ms == 0 {
+		return ""
+	}
+	return FormatTime(time.UnixMilli(ms))
+}

@@ -1,0 +1,72 @@
+package wire
+
+import "roundtable/chain"
+
+// Lease is the slot lease. Only GET /cluster/lease includes Candidates and Past.
+type Lease struct {
+	Epoch      uint64      `json:"epoch"` // 0: never granted
+	Holder     string      `json:"holder"`
+	First      chain.Slot  `json:"first"`
+	FirstAt    string      `json:"first_at"`
+	Last       chain.Slot  `json:"last"`
+	LastAt     string      `json:"last_at"`
+	Released   bool        `json:"released"`
+	Slot       chain.Slot  `json:"slot"`       // the current slot, by the responding member's clock
+	SlotsLeft  int64       `json:"slots_left"` // after that slot; negative: the range has ended
+	Reason     string      `json:"reason"`     // why this member holds the lease, or why none does
+	Yielded    *Yielded    `json:"yielded,omitempty"`
+	Candidates []Candidate `json:"candidates,omitempty"` // best first
+	Past       []PastLease `json:"past,omitempty"`       // newest first
+}
+
+// Candidate is a member evaluated as a possible holder.
+type Candidate struct {
+	Member string `json:"member"`
+	Fit    bool   `json:"fit"`
+	Reason string `json:"reason,omitempty"` // why it is not fit
+}
+
+// PastLease is an earlier lease, with the range that it could sign.
+type PastLease struct {
+	Epoch    uint64     `json:"epoch"`
+	Holder   string     `json:"holder"`
+	First    chain.Slot `json:"first"`
+	FirstAt  string     `json:"first_at"`
+	Last     chain.Slot `json:"last"`
+	Released bool       `json:"released"`
+}
+
+// HandoffRequest is the body of POST /cluster/handoff.
+type HandoffRequest struct {
+	To    string `json:"to,omitempty"`    // default: the best standby
+	When  string `json:"when,omitempty"`  // safe (default) or now
+	At    string `json:"at,omitempty"`    // RFC 3339 start time; default: immediately
+	Queue string `json:"queue,omitempty"` // how long to wait for another operation; default: fail if one is running
+}
+
+// TakenOver is the response to POST /cluster/takeover.
+type TakenOver struct {
+	Index uint64 `json:"index"`
+	Lease Lease  `json:"lease"`
+}
+
+// YieldRequest is the body of POST /cluster/yield.
+type YieldRequest struct {
+	Reason string `json:"reason,omitempty"` // recorded in the history
+}
+
+// YieldedTo is the response to POST /cluster/yield.
+type YieldedTo struct {
+	Index  uint64     `json:"index"`
+	From   chain.Slot `json:"from"` // the first slot that the external node may sign
+	FromAt string     `json:"from_at"`
+	NextAt string     `json:"next_at"` // our first slot from then on; "": the schedule is unknown
+}
+
+// Yielded records that production was given to a node outside of the cluster.
+type Yielded struct {
+	From   chain.Slot `json:"from"` // the first slot that the external node may sign
+	FromAt string     `json:"from_at"`
+	Reason string     `json:"reason,omitempty"`
+	Actor  string     `json:"actor,omitempty"`
+}

@@ -1,0 +1,124 @@
+package wire
+
+import "roundtable/chain"
+
+// Values of Member.Role.
+const (
+	RoleHolder  = "holder"
+	RoleStandby = "standby"
+	RoleWitness = "witness"
+)
+
+// Member is a manager and its node, from its record in the state and its latest gossip report.
+type Member struct {
+	ID            string  `json:"id"`
+	Role          string  `json:"role"` // holder, standby, witness
+	Leader        bool    `json:"leader"`
+	Alive         bool    `json:"alive"`
+	SeenSeconds   float64 `json:"seen_seconds"` // age of its latest report; -1: none received
+	Fit           bool    `json:"fit"`          // eligible for the lease
+	Reason        string  `json:"reason"`       // why it is not fit
+	Node          string  `json:"node"`         // running, starting, stopping, stopped, backoff, failed, none
+	Head          Block   `json:"head"`
+	Lag           uint64  `json:"lag"` // slots behind the best head among live members; 0 until it has a head
+	LIB           uint32  `json:"lib"`
+	Peers         int     `json:"peers"`
+	Paused        bool    `json:"paused"`
+	ClockOffsetMs int64   `json:"clock_offset_ms"`
+	RTTMs         float64 `json:"rtt_ms"`
+	Sealed        string  `json:"sealed,omitempty"` // why its gate is permanently closed
+	Stalled       bool    `json:"stalled,omitempty"`
+	Doubled       uint64  `json:"doubled"`
+	Priority      int     `json:"priority"`
+	NoFailover    bool    `json:"nofailover"`
+	Maintenance   bool    `json:"maintenance"`
+	Until         string  `json:"maintenance_until,omitempty"` // when maintenance ends automatically
+	Suffrage      string  `json:"suffrage"`                    // voter, nonvoter, none (not in the group), unknown
+	Nonvoter      bool    `json:"nonvoter,omitempty"`          // demoted by an operator
+	Fence         string  `json:"fence"`
+	Version       string  `json:"version"`
+	NodeVersion   string  `json:"node_version"`
+	EntryVersion  uint32  `json:"entry_version"`
+	API           string  `json:"api"`
+	Raft          string  `json:"raft"`
+	P2P           string  `json:"p2p"`
+	Joined        string  `json:"joined"`
+	Started       string  `json:"started"`
+	Home          *Home   `json:"home,omitempty"` // omitted until the member reports one
+}
+
+// Block identifies a block.
+type Block struct {
+	Num  uint32     `json:"num"`
+	Slot chain.Slot `json:"slot"`
+	ID   string     `json:"id,omitempty"`
+}
+
+// Home compares what a member's node should run with what it runs. Configurations are identified by their hashes.
+type Home struct {
+	Tag        string `json:"tag"` // the intended version; "": whichever is installed
+	RunsTag    string `json:"runs_tag"`
+	Config     string `json:"config"` // the intended configuration
+	RunsConfig string `json:"runs_config"`
+	Offers     string `json:"offers,omitempty"`  // the configuration on disk, if it needs a rollout
+	Auto       bool   `json:"auto,omitempty"`    // that rollout starts automatically
+	Refused    string `json:"refused,omitempty"` // a configuration that failed on this member
+}
+
+// MemberPatch is the body of PATCH /cluster/members/:id.
+type MemberPatch struct {
+	Priority    *int  `json:"priority,omitempty"`
+	NoFailover  *bool `json:"nofailover,omitempty"`
+	Maintenance *bool `json:"maintenance,omitempty"`
+	Voter       *bool `json:"voter,omitempty"` // requires the admin role
+}
+
+// MemberSet is the response to PATCH /cluster/members/:id.
+type MemberSet struct {
+	Index  uint64 `json:"index"`
+	Member Member `json:"member"`
+}
+
+// InviteRequest is the body of POST /cluster/members.
+type InviteRequest struct {
+	ID  string `json:"id"`
+	TTL string `json:"ttl,omitempty"` // default: 1h
+}
+
+// Invited is the response to POST /cluster/members.
+type Invited struct {
+	ID      string `json:"id"`
+	Join    string `json:"join"` // secret until it is used
+	Expires string `json:"expires"`
+	Confirm string `json:"confirm,omitempty"` // command to run on another member's host to make it a voter, if needed
+}
+
+// JoinRequest is the body of POST /cluster/join.
+type JoinRequest struct {
+	ID     string `json:"id"`
+	Invite string `json:"invite"` // secret
+	CSR    string `json:"csr"`    // PEM
+}
+
+// Joined is the response to POST /cluster/join: everything needed to create the new member's home.
+type Joined struct {
+	ID          string   `json:"id"`
+	Cluster     string   `json:"cluster"`
+	Producers   []string `json:"producers"`
+	Certificate string   `json:"certificate"` // the chain, as PEM
+	CA          string   `json:"ca"`          // the trusted CAs, as PEM
+	GossipKey   string   `json:"gossip_key"`  // secret
+	Join        []string `json:"join"`        // gossip addresses
+	P2P         []string `json:"p2p"`         // addresses of the members' nodes
+}
+
+// CertificateRequest is the body of POST /cluster/certificate.
+type CertificateRequest struct {
+	CSR string `json:"csr"` // PEM
+}
+
+// Certificate is the response to POST /cluster/certificate.
+type Certificate struct {
+	Certificate string `json:"certificate"`
+	CA          string `json:"ca"`
+}

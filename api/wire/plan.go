@@ -1,0 +1,95 @@
+package wire
+
+import "roundtable/fsm"
+
+// Plan is a recurring backup operation, or a handoff scheduled for one time.
+type Plan struct {
+	ID         string `json:"id"`
+	Action     string `json:"action"`         // backup, verify, sweep, handoff
+	Kind       string `json:"kind,omitempty"` // backup: data or snapshot
+	Repository string `json:"repository"`
+	Member     string `json:"member,omitempty"` // omitted: any fit member
+	Keep       string `json:"keep,omitempty"`   // backup: retention
+	Trial      bool   `json:"trial,omitempty"`
+	Unknown    bool   `json:"unknown,omitempty"`
+	Limit      string `json:"limit,omitempty"` // time limit per step
+	Every      string `json:"every,omitempty"`
+	Cron       string `json:"cron,omitempty"` // five fields, UTC
+	Blocks     uint32 `json:"blocks,omitempty"`
+	Jitter     string `json:"jitter,omitempty"`
+	Blackout   string `json:"blackout,omitempty"` // margin around our windows, if the schedule leaves room for it
+	Missed     string `json:"missed"`             // catch up, skip
+	Late       string `json:"late,omitempty"`     // delay after which a run is missed; omitted: until the next is due
+	Tries      int    `json:"tries"`              // retries after a failure
+	Disabled   bool   `json:"disabled"`
+
+	Due       string      `json:"due,omitempty"` // time of the next run
+	DueBlock  uint32      `json:"due_block,omitempty"`
+	Fired     string      `json:"fired,omitempty"`     // time of the last run
+	Operation string      `json:"operation,omitempty"` // of the last run
+	Outcome   fsm.Outcome `json:"outcome,omitempty"`   // of that operation, while the state still has it
+	Reason    string      `json:"reason,omitempty"`
+	Try       int         `json:"try,omitempty"` // retries of the last run so far
+	Count     uint64      `json:"count"`         // number of runs
+	Skipped   uint64      `json:"skipped"`
+	Why       string      `json:"why,omitempty"`   // why the last run was skipped
+	Waits     string      `json:"waits,omitempty"` // why a due run has not started, or when it is retried
+	Actor     string      `json:"actor,omitempty"`
+
+	To   string `json:"to,omitempty"`   // handoff; omitted: the best standby at that time
+	When string `json:"when,omitempty"` // handoff: safe or now
+}
+
+// Values of Plan.Missed.
+const (
+	CatchUp  = "catch up"
+	SkipLate = "skip"
+)
+
+// PlanRequest is the body of POST /cluster/plans.
+type PlanRequest struct {
+	ID         string `json:"id"`
+	Action     string `json:"action,omitempty"` // default: backup
+	Kind       string `json:"kind,omitempty"`
+	Repository string `json:"repository,omitempty"`
+	Member     string `json:"member,omitempty"`
+	Keep       string `json:"keep,omitempty"`
+	Trial      bool   `json:"trial,omitempty"`
+	Unknown    bool   `json:"unknown,omitempty"` // requires the admin role
+	Limit      string `json:"limit,omitempty"`
+	Every      string `json:"every,omitempty"` // exactly one of Every, Cron and Blocks
+	Cron       string `json:"cron,omitempty"`
+	Blocks     uint32 `json:"blocks,omitempty"`
+	Jitter     string `json:"jitter,omitempty"`
+	Blackout   string `json:"blackout,omitempty"`
+	Missed     string `json:"missed,omitempty"` // default: skip
+	Late       string `json:"late,omitempty"`
+	Tries      int    `json:"tries,omitempty"`
+	Disabled   bool   `json:"disabled,omitempty"`
+}
+
+// PlanPatch is the body of PATCH /cluster/plans/:id.
+type PlanPatch struct {
+	Kind       *string `json:"kind,omitempty"`
+	Repository *string `json:"repository,omitempty"`
+	Member     *string `json:"member,omitempty"`
+	Keep       *string `json:"keep,omitempty"`
+	Trial      *bool   `json:"trial,omitempty"`
+	Unknown    *bool   `json:"unknown,omitempty"`
+	Limit      *string `json:"limit,omitempty"`
+	Every      *string `json:"every,omitempty"`
+	Cron       *string `json:"cron,omitempty"`
+	Blocks     *uint32 `json:"blocks,omitempty"`
+	Jitter     *string `json:"jitter,omitempty"`
+	Blackout   *string `json:"blackout,omitempty"`
+	Missed     *string `json:"missed,omitempty"`
+	Late       *string `json:"late,omitempty"`
+	Tries      *int    `json:"tries,omitempty"`
+	Disabled   *bool   `json:"disabled,omitempty"`
+}
+
+// PlanSet is the response to a request that adds or changes a plan.
+type PlanSet struct {
+	Index uint64 `json:"index"`
+	Plan  Plan   `json:"plan"`
+}

@@ -1,0 +1,56 @@
+package wire
+
+// RaftStatus is the response to GET /cluster/raft: the state of one member's raft.
+type RaftStatus struct {
+	ID            string         `json:"id"`
+	State         string         `json:"state"` // "leader", "follower", "candidate", "shutdown"
+	Term          uint64         `json:"term"`
+	Leader        string         `json:"leader"`
+	LeaderAddress string         `json:"leader_address"`
+	LastIndex     uint64         `json:"last_index"`
+	CommitIndex   uint64         `json:"commit_index"`
+	AppliedIndex  uint64         `json:"applied_index"`
+	LastContactMs int64          `json:"last_contact_ms"` // with the leader; 0 on the leader, -1: never
+	Peers         []RaftPeer     `json:"peers"`
+	LogBytes      int64          `json:"log_bytes"` // of the raft folder
+	Snapshots     []RaftSnapshot `json:"snapshots"`
+	Stalled       bool           `json:"stalled"` // the disk does not respond
+	Elections     uint64         `json:"elections"`
+	Group         string         `json:"group"`
+}
+
+// RaftPeer is one server of raft's configuration.
+type RaftPeer struct {
+	ID           string `json:"id"`
+	Address      string `json:"address"`
+	Suffrage     string `json:"suffrage"`          // "voter", "nonvoter"
+	Trouble      string `json:"trouble,omitempty"` // error of the last attempt to reach it
+	Alive        bool   `json:"alive"`             // recently seen in gossip; always true for this member
+	AppliedIndex uint64 `json:"applied_index"`
+}
+
+// RaftSnapshot is one raft snapshot on disk.
+type RaftSnapshot struct {
+	ID    string `json:"id"`
+	Index uint64 `json:"index"`
+	Term  uint64 `json:"term"`
+	Bytes int64  `json:"bytes"`
+}
+
+// RaftAll is one member's element in the response to GET /cluster/raft?all=true.
+type RaftAll struct {
+	Member string      `json:"member"`
+	Error  string      `json:"error,omitempty"` // why Raft is missing
+	Raft   *RaftStatus `json:"raft,omitempty"`
+}
+
+// TransferRequest is the body of POST /cluster/leader/transfer.
+type TransferRequest struct {
+	To string `json:"to,omitempty"` // default: the most up-to-date member
+}
+
+// LeaderMoved is the response to POST /cluster/leader/transfer.
+type LeaderMoved struct {
+	Leader string `json:"leader"`
+	Term   uint64 `json:"term"`
+}
