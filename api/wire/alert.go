@@ -10,6 +10,9 @@ type Alert struct {
 	Text     string `json:"text"`
 	Hint     string `json:"hint,omitempty"` // a command to run
 	Link     string `json:"link"`           // to a section of the manual, relative to docs
+
+	// Summary is the start of Text, without the details. It is not sent: only the evaluator's own process has it.
+	Summary string `json:"-"`
 }
 
 // Values of Alert.Severity.

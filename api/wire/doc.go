@@ -1,5 +1,5 @@
 // Package wire defines the JSON types of the HTTP API: responses, requests, errors and events. Response types are
-// named after their schemas in api/openapi.yaml. The package has no logic and imports only chain and fsm, so a client
+// named after their schemas in api/openapi.yaml. The package imports only chain and fsm, so a client
 // can use it without linking the server.
 //
 // Times are RFC 3339 in UTC with milliseconds, or "" if unset. Slots are numbers; a field that ends in _at has the

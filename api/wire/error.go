@@ -33,6 +33,8 @@ const (
 	CodeLeaderTransfer  = "leader.transfer"
 	CodeMemberQuorum    = "member.quorum"
 	CodeNoLeader        = "no_leader"
+	CodeRateLimited     = "rate_limited"
+	CodeNotImplemented  = "not_implemented"
 	CodeRemoved         = "removed"
 	CodeShownBefore     = "shown_before"
 	CodeStalled         = "stalled"
