@@ -153,7 +153,8 @@ func (c *Cluster) raise(subject, text string, now time.Time) {
 	ctx, cancel := context.WithTimeout(c.ctx, proposeTimeout)
 	defer cancel()
 	key := fmt.Sprintf("superseded-%d", now.UnixMilli()/claimAlarm.Milliseconds())
-	if _, err := c.Propose(ctx, fsm.RaiseAlarm{Name: "superseded", Subject: subject, Text: text}, key); err != nil && c.ctx.Err() == nil {
+	alarm := fsm.RaiseAlarm{Name: "superseded", Subject: subject, Text: text, Details: fsm.Details{Critical: true}}
+	if _, err := c.Propose(ctx, alarm, key); err != nil && c.ctx.Err() == nil {
 		c.log.Warn("alarm not written to the history", "alarm", "superseded", logkey.Err, err)
 	}
 }

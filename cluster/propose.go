@@ -32,7 +32,9 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	c.count.proposals.Add(1)
-	if err := c.machine.view.Load().Understood(cmd); err != nil { // an older leader would not know what it refuses
+	state := c.machine.view.Load()
+	cmd = state.Compatible(cmd)
+	if err := state.Understood(cmd); err != nil { // an older leader would not know what it refuses
 		return 0, err
 	}
 	entry := fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Actor: Actor(ctx), Command: cmd}
@@ -138,7 +140,9 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 		}
 		e.Command = cmd
 	}
-	if err := c.machine.view.Load().Understood(e.Command); err != nil {
+	state := c.machine.view.Load()
+	e.Command = state.Compatible(e.Command) // the proposer may not have seen an older member join
+	if err := state.Understood(e.Command); err != nil {
 		return 0, err
 	}
 	if set, ok := e.Command.(fsm.SetMember); ok && set.Nonvoter != nil && *set.Nonvoter {

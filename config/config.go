@@ -270,6 +270,12 @@ func (c *Config) fill() {
 // File is the config.toml that this one was read from; "" for one made in code.
 func (c *Config) File() string { return c.file }
 
+// HasNode reports whether this member runs a node.
+func (c *Config) HasNode() bool { return !c.Manager.Witness }
+
+// MaySign reports whether this member's role allows it to sign blocks, so that it needs the producer's key.
+func (c *Config) MaySign() bool { return !c.Manager.Witness }
+
 // Plain reports that raft, gossip and API go without TLS, which only loopback addresses may.
 func (c *Config) Plain() bool { return c.Sandbox || c.TLS.Off }
 

@@ -34,7 +34,7 @@ func banned(t testing.TB) *State { return must(t, leased(t), RemoveMember{ID: "b
 
 // invitedBack is banned with an unused invite for b.
 func invitedBack(t testing.TB) *State {
-	return must(t, banned(t), PutInvite{inviteOf("i1", "b")}, RaiseAlarm{"test", "", ""})
+	return must(t, banned(t), PutInvite{inviteOf("i1", "b")}, alarmOf("test", "", ""))
 }
 
 // twice is guarded with a second invite for x, and one for y.
@@ -279,7 +279,7 @@ func TestLevel(t *testing.T) {
 	for _, c := range []struct {
 		do   Command
 		want uint32
-	}{{RaiseAlarm{"test", "", ""}, 0}, {RemoveToken{"nobody"}, 2}, {CancelOperation{ID: 1}, 3}, {RaiseAlarm{"test", "", ""}, 3}, {RemovePlan{"none"}, 4}, {EndMaintenance{}, 5}, {RemovePlan{"none"}, 5}} {
+	}{{alarmOf("test", "", ""), 0}, {RemoveToken{"nobody"}, 2}, {CancelOperation{ID: 1}, 3}, {alarmOf("test", "", ""), 3}, {RemovePlan{"none"}, 4}, {EndMaintenance{}, 5}, {RemovePlan{"none"}, 5}} {
 		if s, _ = s.Apply(stamp(s, c.do)); s.Level != c.want {
 			t.Errorf("level %d after a %s, want %d", s.Level, c.do.Kind(), c.want)
 		}

@@ -60,7 +60,7 @@ func crowd(tb testing.TB, members int, said string) *State {
 		m.ID = fmt.Sprintf("e%02d", i)
 		s = must(tb, s, PutMember{m}, PutHome{m.ID, Runs{Tag: "v1.0.0", Config: "0123456789abcdef"}})
 	}
-	s = must(tb, s, Grant{1, "e00", s.Members["e00"].Incarnation, 100, 107, ""})
+	s = must(tb, s, grantOf(1, "e00", s.Members["e00"].Incarnation, 100, 107, ""))
 	for n := range maxOperations {
 		start := upgrade(undoAll, func(u *Upgrade) { u.Tag = fmt.Sprintf("v2.%d.0", n) })
 		start.Deadline = int64(s.Index+1) * 1000

@@ -174,7 +174,9 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 		overlay = fmt.Sprintf(", another overlay, of %d bytes", len(n.Overlay))
 	}
 	s.Cluster = n
-	s.note(e, "cluster.set", n.Name, "producers %v, lease of %d slots, maintenance %v%s%s", n.Producers, n.Slots, n.Maintenance, untilText(n.MaintenanceUntil), overlay)
+	text := fmt.Sprintf("producers %v, lease of %d slots, maintenance %v%s%s",
+		n.Producers, n.Slots, n.Maintenance, untilText(n.MaintenanceUntil), overlay)
+	s.record(e, Event{Kind: "cluster.set", Subject: n.Name, Text: text, Data: Details{Maintenance: n.Maintenance}})
 	return nil
 }
 
@@ -200,14 +202,18 @@ type RaiseAlarm struct {
 	Name    string `json:"name"` // such as "doubled"
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
+
+	Details Details `json:"details,omitzero"` // Cause and Critical. Version 6
 }
 
 func (RaiseAlarm) Kind() string { return "alarm.raise" }
+
+func (c RaiseAlarm) needs() uint32 { return c.Details.needs() }
 
 func (c RaiseAlarm) apply(s *State, e Entry) error {
 	if c.Name == "" {
 		return ErrConfig.with("an alarm needs a name")
 	}
-	s.note(e, "alarm."+c.Name, c.Subject, "%s", c.Text)
+	s.record(e, Event{Kind: "alarm." + c.Name, Subject: c.Subject, Text: c.Text, Data: c.Details})
 	return nil
 }

@@ -33,18 +33,18 @@ var clusterRules = []rule{
 	{name: "patch to no producer", on: chained, do: PatchCluster{Producers: &[]string{}}, want: ErrConfig},
 	{name: "patch to too many slots", on: chained, do: PatchCluster{Slots: ptr(uint64(MaxSlots + 1))}, want: ErrConfig},
 	{name: "patch before the birth", on: func(testing.TB) *State { return New() }, do: PatchCluster{Slots: ptr(uint64(5))}, want: ErrConfig},
-	{name: "alarm", on: born, do: RaiseAlarm{"doubled", "a", "slot 7"}, check: func(s *State) bool {
+	{name: "alarm", on: born, do: alarmOf("doubled", "a", "slot 7"), check: func(s *State) bool {
 		last := s.History[len(s.History)-1]
 		return last.Kind == "alarm.doubled" && last.Subject == "a" && last.Text == "slot 7" && last.At == 6000 && last.Index == 6
 	}},
-	{name: "nameless alarm", on: born, do: RaiseAlarm{"", "a", "slot 7"}, want: ErrConfig},
+	{name: "nameless alarm", on: born, do: alarmOf("", "a", "slot 7"), want: ErrConfig},
 }
 
 var otherChain = strings.Repeat("ab", 32)
 
 // produced is a cluster that has signed on its chain.
 func produced(t testing.TB) *State {
-	return must(t, chained(t), Grant{1, "a", inc("a", 0), 100, 107, ""},
+	return must(t, chained(t), grantOf(1, "a", inc("a", 0), 100, 107, ""),
 		PutWindow{Window{Producer: "alice", First: 96, Due: 8, Signed: 8}}, Release{1, inc("a", 0), 107, block(107), ""})
 }
 

@@ -66,7 +66,7 @@ func TestFreeze(t *testing.T) {
 	}
 	witness := member("w", 0)
 	witness.Witness = true
-	birth = append(birth, PutMember{witness}, Grant{1, "a", inc("a", 0), 100, 107, "the first fit candidate"}, PutHome{"b", Runs{Tag: "v1.0.0", Config: "c1"}}, restart("b"), CancelOperation{ID: 8})
+	birth = append(birth, PutMember{witness}, grantOf(1, "a", inc("a", 0), 100, 107, "the first fit candidate"), PutHome{"b", Runs{Tag: "v1.0.0", Config: "c1"}}, restart("b"), CancelOperation{ID: 8})
 	for i, c := range birth {
 		put(Entry{At: int64(1000 * (i + 1)), By: "a", Command: c})
 	}
@@ -120,7 +120,7 @@ func TestFreeze(t *testing.T) {
 	l, heir := w.live.Lease, w.live.Members["c"]
 	put(stamp(w.live, Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}))
 	start(change(vacantHandoff(heir.ID), func(c *StartOperation) { c.Deadline = int64(w.live.Index+9) * 1000 }))
-	start(GrantHandoff{Grant{l.Epoch + 1, heir.ID, heir.Incarnation, l.Last + 1, l.Last + 4, "handoff"}, w.live.Index, int64(w.live.Index+9) * 1000})
+	start(GrantHandoff{grantOf(l.Epoch+1, heir.ID, heir.Incarnation, l.Last+1, l.Last+4, "handoff"), w.live.Index, int64(w.live.Index+9) * 1000})
 	const first = chain.Slot(8400 + 12)
 	start(PutWindow{Window{"alice", first, 12, 12, 0, "ssssssssssss"}})
 	start(SettleWindow{Window{"alice", first, 12, 0, 12, "mmmmmmmmmmmm"}})
@@ -128,6 +128,9 @@ func TestFreeze(t *testing.T) {
 	start(FillGap{Gap{first + 12, first + 35}, []Hour{{At: first.UnixMilli() / 3_600_000 * 3_600_000, Due: 12, Missed: 12}}})
 	start(PatchCluster{ChainID: ptr(strings.Repeat("5a", 32))})
 	start(PatchCluster{ChainID: &otherChain})
+	start(failoverTo(w.live, "b"))
+	start(critical("doubled", "alice"))
+	start(NoteIncident{Name: ProductionWithheld, Subject: "b", Since: 3000, Details: Details{Reason: "no recent votes"}})
 	w.at = int64(w.live.Index) * 1000
 	var keyed []Entry
 	for i := range 93 {

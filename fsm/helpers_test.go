@@ -22,6 +22,14 @@ func block(slot chain.Slot) chain.Block {
 	return chain.Block{Slot: slot, Num: uint32(slot) + 2, ID: strings.Repeat("0", 60) + "beef"}
 }
 
+func grantOf(epoch uint64, holder, incarnation string, first, last chain.Slot, reason string) Grant {
+	return Grant{Epoch: epoch, Holder: holder, Incarnation: incarnation, First: first, Last: last, Reason: reason}
+}
+
+func alarmOf(name, subject, text string) RaiseAlarm {
+	return RaiseAlarm{Name: name, Subject: subject, Text: text}
+}
+
 // must applies commands in order, stamping the index and a time of 1000 ms per entry, and fails on a refusal.
 func must(t testing.TB, s *State, commands ...Command) *State {
 	t.Helper()

@@ -33,7 +33,7 @@ type PutHome struct {
 func (PutHome) Kind() string { return "home.put" }
 
 func (c PutHome) apply(s *State, _ Entry) error {
-	if m, ok := s.Members[c.Member]; !ok || m.Witness {
+	if m, ok := s.Members[c.Member]; !ok || !m.HasNode() {
 		return ErrMember.with("%q", c.Member)
 	}
 	for _, text := range []string{c.Runs.Tag, c.Runs.Config, c.Runs.Offers} {

@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // The incidents that no other entry tells. The history has a line of that kind for each.
 const (
@@ -23,12 +20,16 @@ type NoteIncident struct {
 	Until   int64  `json:"until,omitempty"` // 0: it goes on
 	Times   int    `json:"times,omitempty"` // how often, of joined ones
 	Joins   uint64 `json:"joins,omitempty"` // index of the line that this one replaces
+
+	Details Details `json:"details,omitzero"` // version 6
 }
 
 func (NoteIncident) Kind() string { return "incident.note" }
 
+func (c NoteIncident) needs() uint32 { return c.Details.needs() }
+
 func (c NoteIncident) clipped() Command {
-	c.Text = clip(c.Text)
+	c.Text, c.Details = clip(c.Text), c.Details.clipped()
 	return c
 }
 
@@ -75,25 +76,19 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 	if c.Joins != 0 {
 		s.History = slices.DeleteFunc(slices.Clone(s.History), func(o Event) bool { return o.Index == last.Index && o.Kind == last.Kind && o.Subject == last.Subject })
 	}
-	s.note(e, c.Name, c.Subject, "%s", c.Text)
-	line := &s.History[len(s.History)-1] // note has made a copy
-	line.Since, line.Until, line.Times = c.Since, c.Until, c.Times
+	s.record(e, Event{
+		Kind: c.Name, Subject: c.Subject, Text: c.Text, Since: c.Since, Until: c.Until, Times: c.Times, Data: c.Details,
+	})
 	return nil
 }
 
-// failover begins the reason of a grant that replaces a lost holder.
-const failover = "failover from "
-
 // Failover returns the reason of a grant that replaces a lost holder.
-func Failover(lost, why string) string { return failover + lost + because(why) }
+func Failover(lost, why string) string { return "failover from " + lost + because(why) }
 
 // Failover returns the lost holder that a line's grant replaced; false for other lines.
 func (e Event) Failover() (lost string, ok bool) {
-	if e.Kind != "lease.granted" {
-		return "", false
+	if d := e.Details(); e.Kind == "lease.granted" && d.Cause == CauseFailover {
+		return d.Lost, true
 	}
-	_, reason, _ := strings.Cut(e.Text, ": ")
-	reason, ok = strings.CutPrefix(reason, failover)
-	lost, _, _ = strings.Cut(reason, ": ")
-	return lost, ok
+	return "", false
 }

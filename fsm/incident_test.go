@@ -54,11 +54,11 @@ func count(s *State, kind string) (n int) {
 }
 
 func TestFailoverNamesTheLostHolder(t *testing.T) {
-	s := must(t, leased(t), Grant{2, "b", inc("b", 0), 108, 111, Failover("a", "not heard since 12:00:00 UTC")})
+	s := must(t, leased(t), grantOf(2, "b", inc("b", 0), 108, 111, Failover("a", "not heard since 12:00:00 UTC")))
 	if from, ok := history(s).Failover(); !ok || from != "a" || !strings.HasSuffix(history(s).Text, ": failover from a: not heard since 12:00:00 UTC") {
 		t.Errorf("%q, %v of %+v", from, ok, history(s))
 	}
-	s = must(t, s, Grant{3, "b", inc("b", 0), 112, 115, "the holder's range was used up"})
+	s = must(t, s, grantOf(3, "b", inc("b", 0), 112, 115, "the holder's range was used up"))
 	if from, ok := history(s).Failover(); ok {
 		t.Errorf("%q was lost by %+v", from, history(s))
 	}

@@ -1,6 +1,10 @@
 package fsm
 
-import "roundtable/chain"
+import (
+	"fmt"
+
+	"roundtable/chain"
+)
 
 // MaxLease bounds a lease in slots: the size of one grant, the size of one extension, and (by the leader's clamp) the
 // distance of the last slot from slot(now) [L6].
@@ -37,6 +41,7 @@ type Grant struct {
 	First       chain.Slot `json:"first"`
 	Last        chain.Slot `json:"last"`
 	Reason      string     `json:"reason,omitempty"` // why this member, for the history
+	Details     Details    `json:"details,omitzero"` // of a failover or a takeover: Cause, Lost and Reason. Version 6
 }
 
 // Extend moves Last forward. Accepted iff epoch and incarnation match the lease, it is not released, and the new Last is
@@ -80,6 +85,8 @@ func (Release) Kind() string { return "lease.release" }
 
 func (Transfer) Kind() string { return "lease.transfer" }
 
+func (c Grant) needs() uint32 { return c.Details.needs() }
+
 func (c Grant) apply(s *State, e Entry) error {
 	if c.Epoch != s.Lease.Epoch+1 {
 		return ErrEpoch.with("grant of epoch %d, the next is %d", c.Epoch, s.Lease.Epoch+1)
@@ -98,7 +105,13 @@ func (c Grant) apply(s *State, e Entry) error {
 		after = s.LastBlock
 	}
 	s.grant(Lease{Epoch: c.Epoch, Holder: c.Holder, Incarnation: c.Incarnation, First: c.First, Last: c.Last}, after)
-	s.note(e, "lease.granted", c.Holder, "epoch %d, slots from %d%s", c.Epoch, c.First, because(c.Reason))
+	d := c.Details
+	if d.Cause == "" { // it may have been proposed while an older program was a member
+		d = parseLegacyGrant(c.Reason)
+	}
+	d.Epoch = c.Epoch
+	text := fmt.Sprintf("epoch %d, slots from %d%s", c.Epoch, c.First, because(c.Reason))
+	s.record(e, Event{Kind: "lease.granted", Subject: c.Holder, Text: text, Data: d})
 	return nil
 }
 
@@ -120,7 +133,10 @@ func (c Release) apply(s *State, e Entry) error {
 	if err := s.release(c.Epoch, c.Incarnation, c.Signed, c.Block); err != nil {
 		return err
 	}
-	s.note(e, "lease.released", s.Lease.Holder, "epoch %d, signed up to slot %d%s", c.Epoch, c.Signed, because(c.Reason))
+	s.record(e, Event{
+		Kind: "lease.released", Subject: s.Lease.Holder, Data: Details{Epoch: c.Epoch, Reason: c.Reason},
+		Text: fmt.Sprintf("epoch %d, signed up to slot %d%s", c.Epoch, c.Signed, because(c.Reason)),
+	})
 	return nil
 }
 
@@ -163,7 +179,7 @@ func (s *State) mayHold(id, incarnation string) error {
 	switch {
 	case !ok:
 		return ErrMember.with("%q", id)
-	case m.Witness:
+	case !m.MaySign():
 		return ErrHolder.with("%q is a witness: it votes and has no node", id)
 	case incarnation == "" || m.Incarnation != incarnation:
 		return ErrIncarnation.with("%q has another incarnation now", id)

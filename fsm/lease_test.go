@@ -29,30 +29,30 @@ func holds(epoch uint64, id string, n int, first, last chain.Slot, over bool) fu
 }
 
 var leaseRules = []rule{
-	{name: "the first grant", on: born, do: Grant{1, "a", inc("a", 0), 100, 107, "first"}, check: holds(1, "a", 0, 100, 107, false)},
-	{name: "grant of one slot", on: born, do: Grant{1, "a", inc("a", 0), 1, 1, ""}, check: holds(1, "a", 0, 1, 1, false)},
-	{name: "grant of the longest range", on: born, do: Grant{1, "a", inc("a", 0), 100, 100 + MaxLease - 1, ""}, check: holds(1, "a", 0, 100, 115, false)},
-	{name: "grant of a range too long", on: born, do: Grant{1, "a", inc("a", 0), 100, 100 + MaxLease, ""}, want: ErrRange},
-	{name: "grant of an empty range", on: born, do: Grant{1, "a", inc("a", 0), 100, 99, ""}, want: ErrRange},
-	{name: "grant of slot 0", on: born, do: Grant{1, "a", inc("a", 0), 0, 3, ""}, want: ErrRange},
-	{name: "grant beyond all time", on: born, do: Grant{1, "a", inc("a", 0), math.MaxUint64, math.MaxUint64, ""}, want: ErrRange},
-	{name: "grant of epoch 0", on: born, do: Grant{0, "a", inc("a", 0), 100, 107, ""}, want: ErrEpoch},
-	{name: "grant that skips an epoch", on: born, do: Grant{2, "a", inc("a", 0), 100, 107, ""}, want: ErrEpoch},
-	{name: "grant of the present epoch", on: leased, do: Grant{1, "b", inc("b", 0), 108, 110, ""}, want: ErrEpoch},
-	{name: "grant behind an open range [S3]", on: leased, do: Grant{2, "b", inc("b", 0), 107, 110, ""}, want: ErrRange},
-	{name: "grant just beyond an open range", on: leased, do: Grant{2, "b", inc("b", 0), 108, 110, ""}, check: func(s *State) bool {
+	{name: "the first grant", on: born, do: grantOf(1, "a", inc("a", 0), 100, 107, "first"), check: holds(1, "a", 0, 100, 107, false)},
+	{name: "grant of one slot", on: born, do: grantOf(1, "a", inc("a", 0), 1, 1, ""), check: holds(1, "a", 0, 1, 1, false)},
+	{name: "grant of the longest range", on: born, do: grantOf(1, "a", inc("a", 0), 100, 100+MaxLease-1, ""), check: holds(1, "a", 0, 100, 115, false)},
+	{name: "grant of a range too long", on: born, do: grantOf(1, "a", inc("a", 0), 100, 100+MaxLease, ""), want: ErrRange},
+	{name: "grant of an empty range", on: born, do: grantOf(1, "a", inc("a", 0), 100, 99, ""), want: ErrRange},
+	{name: "grant of slot 0", on: born, do: grantOf(1, "a", inc("a", 0), 0, 3, ""), want: ErrRange},
+	{name: "grant beyond all time", on: born, do: grantOf(1, "a", inc("a", 0), math.MaxUint64, math.MaxUint64, ""), want: ErrRange},
+	{name: "grant of epoch 0", on: born, do: grantOf(0, "a", inc("a", 0), 100, 107, ""), want: ErrEpoch},
+	{name: "grant that skips an epoch", on: born, do: grantOf(2, "a", inc("a", 0), 100, 107, ""), want: ErrEpoch},
+	{name: "grant of the present epoch", on: leased, do: grantOf(1, "b", inc("b", 0), 108, 110, ""), want: ErrEpoch},
+	{name: "grant behind an open range [S3]", on: leased, do: grantOf(2, "b", inc("b", 0), 107, 110, ""), want: ErrRange},
+	{name: "grant just beyond an open range", on: leased, do: grantOf(2, "b", inc("b", 0), 108, 110, ""), check: func(s *State) bool {
 		return holds(2, "b", 0, 108, 110, false)(s) && len(s.Past) == 1 && s.Past[0].Last == 107 && s.After == chain.Block{}
 	}},
-	{name: "grant into a range that its holder shrank", on: released, do: Grant{2, "b", inc("b", 0), 104, 110, ""}, check: func(s *State) bool {
+	{name: "grant into a range that its holder shrank", on: released, do: grantOf(2, "b", inc("b", 0), 104, 110, ""), check: func(s *State) bool {
 		return holds(2, "b", 0, 104, 110, false)(s) && s.Past[0].Released && s.Past[0].Last == 103 && s.After == block(103)
 	}},
-	{name: "grant of a slot that may have been signed", on: released, do: Grant{2, "b", inc("b", 0), 103, 110, ""}, want: ErrRange},
-	{name: "grant to a stranger", on: leased, do: Grant{2, "x", inc("x", 0), 108, 110, ""}, want: ErrMember},
-	{name: "grant to a witness", on: leased, do: Grant{2, "w", inc("d", 0), 108, 110, ""}, want: ErrHolder},
-	{name: "grant to an old incarnation [S2]", on: restarted, do: Grant{2, "a", inc("a", 0), 108, 110, ""}, want: ErrIncarnation},
-	{name: "grant to another's incarnation", on: leased, do: Grant{2, "b", inc("a", 0), 108, 110, ""}, want: ErrIncarnation},
-	{name: "grant to no incarnation", on: leased, do: Grant{2, "b", "", 108, 110, ""}, want: ErrIncarnation},
-	{name: "grant to the new incarnation of the holder", on: restarted, do: Grant{2, "a", inc("a", 1), 108, 110, ""}, check: holds(2, "a", 1, 108, 110, false)},
+	{name: "grant of a slot that may have been signed", on: released, do: grantOf(2, "b", inc("b", 0), 103, 110, ""), want: ErrRange},
+	{name: "grant to a stranger", on: leased, do: grantOf(2, "x", inc("x", 0), 108, 110, ""), want: ErrMember},
+	{name: "grant to a witness", on: leased, do: grantOf(2, "w", inc("d", 0), 108, 110, ""), want: ErrHolder},
+	{name: "grant to an old incarnation [S2]", on: restarted, do: grantOf(2, "a", inc("a", 0), 108, 110, ""), want: ErrIncarnation},
+	{name: "grant to another's incarnation", on: leased, do: grantOf(2, "b", inc("a", 0), 108, 110, ""), want: ErrIncarnation},
+	{name: "grant to no incarnation", on: leased, do: grantOf(2, "b", "", 108, 110, ""), want: ErrIncarnation},
+	{name: "grant to the new incarnation of the holder", on: restarted, do: grantOf(2, "a", inc("a", 1), 108, 110, ""), check: holds(2, "a", 1, 108, 110, false)},
 
 	{name: "extend by one", on: leased, do: Extend{1, inc("a", 0), 108}, check: holds(1, "a", 0, 100, 108, false)},
 	{name: "extend to the bound", on: leased, do: Extend{1, inc("a", 0), 107 + MaxLease}, check: holds(1, "a", 0, 100, 123, false)},
@@ -112,7 +112,7 @@ var leaseRules = []rule{
 	}, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 107, handoffID, 90_000}, want: ErrEnded},
 	{name: "transfer for a handoff of an older epoch", on: func(t testing.TB) *State {
 		s, _ := handing(t, StepStop)
-		return must(t, s, Grant{2, "c", inc("c", 0), 108, 110, "failover"})
+		return must(t, s, grantOf(2, "c", inc("c", 0), 108, 110, "failover"))
 	}, do: Transfer{2, inc("c", 0), 108, block(108), "b", inc("b", 0), 110, handoffID, 90_000}, want: ErrHandoff},
 }
 
@@ -121,9 +121,9 @@ func TestSignable(t *testing.T) {
 		t.Fatal("without a lease nothing is known")
 	}
 	s := must(t, released(t), // 100..103
-		Grant{2, "b", inc("b", 0), 110, 112, ""},                                  // 110..112
+		grantOf(2, "b", inc("b", 0), 110, 112, ""),
 		Transfer{2, inc("b", 0), 109, chain.Block{}, "c", inc("c", 0), 111, 0, 0}, // b signed nothing; 110..111
-		Grant{4, "a", inc("a", 0), 120, 121, ""})
+		grantOf(4, "a", inc("a", 0), 120, 121, ""))
 	for slot, want := range map[chain.Slot][2]bool{
 		99: {false, false}, 100: {true, true}, 103: {true, true}, 104: {false, true}, 109: {false, true}, 110: {true, true},
 		111: {true, true}, 112: {false, true}, 119: {false, true}, 120: {true, true}, 121: {true, true}, 122: {false, true},

@@ -48,9 +48,9 @@ type published struct {
 var filled = sync.OnceValue(func() *State {
 	t := &testing.T{}
 	s := counted(t)
-	s = must(t, s, Grant{1, "a", inc("a", 0), 100, 107, ""})
+	s = must(t, s, grantOf(1, "a", inc("a", 0), 100, 107, ""))
 	for range max(maxHistory, maxPast) {
-		s = must(t, s, Grant{s.Lease.Epoch + 1, "a", inc("a", 0), s.Lease.Last + 1, s.Lease.Last + 8, ""})
+		s = must(t, s, grantOf(s.Lease.Epoch+1, "a", inc("a", 0), s.Lease.Last+1, s.Lease.Last+8, ""))
 	}
 	for range maxOperations {
 		id := s.Index + 1
@@ -130,7 +130,7 @@ func (m *machine) draw(t *rapid.T) Command {
 	switch rapid.SampledFrom(m.kinds).Draw(t, "kind") {
 	case "grant":
 		first := slotNear(t, l.Last+1, "first")
-		return Grant{near(t, l.Epoch+1, "next"), id, of, first, slotNear(t, first+7, "last"), ""}
+		return grantOf(near(t, l.Epoch+1, "next"), id, of, first, slotNear(t, first+7, "last"), "")
 	case "extend":
 		return Extend{epoch, own, slotNear(t, l.Last+2, "last")}
 	case "release":
@@ -187,7 +187,7 @@ func (m *machine) draw(t *rapid.T) Command {
 		}
 		return PutWindow{Window{"alice", 12 * chain.Slot(rapid.IntRange(0, 200).Draw(t, "first")), due, got, due - got, slots}}
 	case "alarm":
-		return RaiseAlarm{rapid.SampledFrom([]string{"doubled", ""}).Draw(t, "name"), id, rapid.StringN(0, 200, -1).Draw(t, "text")}
+		return alarmOf(rapid.SampledFrom([]string{"doubled", ""}).Draw(t, "name"), id, rapid.StringN(0, 200, -1).Draw(t, "text"))
 	case "start":
 		return StartOperation{Name: often(t, KindHandoff, []string{"dance"}, "operation kind"), Handoff: &Handoff{To: id, When: often(t, "safe", []string{"now", "?"}, "when")}, Deadline: deadline}
 	case "roll":
@@ -245,7 +245,7 @@ func (m *machine) draw(t *rapid.T) Command {
 	case "yield":
 		return Yield{From: slotNear(t, l.Last+4, "from")}
 	case "reclaim":
-		c := Reclaim{Grant: &Grant{l.Epoch + 1, id, of, l.Last + 1, slotNear(t, l.Last+8, "last"), ""}}
+		c := Reclaim{Grant: new(grantOf(l.Epoch+1, id, of, l.Last+1, slotNear(t, l.Last+8, "last"), ""))}
 		if s.Yielded != nil {
 			c.Yield = often(t, s.Yielded.Index, []uint64{0}, "yield")
 		}

@@ -12,7 +12,7 @@ type Member struct {
 	P2P          string   `json:"p2p,omitempty"`               // host:port of its node's p2p endpoint, to distinguish members from outside peers [L7]
 	Priority     int      `json:"priority,omitempty"`          // higher is preferred as holder
 	NoFailover   bool     `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
-	Witness      bool     `json:"witness,omitempty"`           // votes, has no node
+	Witness      bool     `json:"witness,omitempty"`           // only votes; decide by HasNode and MaySign
 	Maintenance  bool     `json:"maintenance,omitempty"`       // no candidate while set
 	Until        int64    `json:"maintenance_until,omitempty"` // Unix ms: when that ends automatically; 0: when it is switched off. Version 5
 	Paused       bool     `json:"paused,omitempty"`            // an operator moved production away: no candidate until it is resumed. Version 5
@@ -25,6 +25,12 @@ type Member struct {
 	Started      int64    `json:"started"`                     // Unix ms of this incarnation
 	Nonvoter     bool     `json:"nonvoter,omitempty"`          // an operator removed its vote; version 2
 }
+
+// HasNode reports whether the member runs a node, which can be restarted, upgraded and backed up.
+func (m Member) HasNode() bool { return !m.Witness }
+
+// MaySign reports whether the member's role allows it to hold the lease.
+func (m Member) MaySign() bool { return !m.Witness }
 
 // PutMember adds a member or renews its record at each process start: addresses, versions and the new incarnation. The
 // operator's settings (maintenance, paused, nonvoter) are kept. Refused: a finalizer key of another member, a removed member until
@@ -153,7 +159,11 @@ func (c SetMember) apply(s *State, e Entry) error {
 		suffix += fmt.Sprintf(", paused %v", m.Paused)
 	}
 	s.Members = withMember(s.Members, m)
-	s.note(e, "member.set", c.ID, "priority %d, nofailover %v, maintenance %v%s%s", m.Priority, m.NoFailover, m.Maintenance, untilText(m.Until), suffix)
+	s.record(e, Event{
+		Kind: "member.set", Subject: c.ID, Data: Details{Maintenance: m.Maintenance, Paused: m.Paused},
+		Text: fmt.Sprintf("priority %d, nofailover %v, maintenance %v%s%s",
+			m.Priority, m.NoFailover, m.Maintenance, untilText(m.Until), suffix),
+	})
 	return nil
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -240,7 +241,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		return ErrHandoff.with("when must be safe or now, not %q", h.When)
 	case !ok:
 		return ErrMember.with("%q", h.To)
-	case target.Witness:
+	case !target.MaySign():
 		return ErrHolder.with("%q is a witness: it votes and has no node", h.To)
 	case s.Yielded != nil:
 		return ErrYielded.with("from slot %d on", s.Yielded.From)
@@ -356,7 +357,8 @@ func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, r
 		subject = o.Task.Member
 		s.endTask(e, o)
 	}
-	s.note(e, "operation."+string(outcome), subject, "%s %d%s", o.Kind, id, because(reason))
+	text := fmt.Sprintf("%s %d%s", o.Kind, id, because(reason))
+	s.record(e, Event{Kind: "operation." + string(outcome), Subject: subject, Text: text, Data: Details{Operation: o.Kind}})
 	return nil
 }
 

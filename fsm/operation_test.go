@@ -17,7 +17,7 @@ func ended(t testing.TB) *State {
 func overtaken(step string) func(testing.TB) *State {
 	return func(t testing.TB) *State {
 		s, _ := handing(t, step)
-		return must(t, s, Grant{s.Lease.Epoch + 1, "c", inc("c", 0), s.Lease.Last + 1, s.Lease.Last + 4, "failover"})
+		return must(t, s, grantOf(s.Lease.Epoch+1, "c", inc("c", 0), s.Lease.Last+1, s.Lease.Last+4, "failover"))
 	}
 }
 

@@ -58,7 +58,7 @@ func (c PlanHandoff) apply(s *State, e Entry) error {
 		return ErrHandoff.with("when must be safe or now, not %q", clip(h.When))
 	case h.To != "" && !known:
 		return ErrMember.with("%q", clip(h.To))
-	case target.Witness:
+	case !target.MaySign():
 		return ErrHolder.with("%q is a witness: it votes and has no node", h.To)
 	case h.At <= e.At:
 		return ErrPlan.with("it would have begun %d ms ago", e.At-h.At)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -56,9 +57,11 @@ func (s *State) Recovered(r Recovery) *State {
 	first := max(s.Lease.Last, s.LastBlock.Slot) + 1
 	next.grant(Lease{Epoch: s.Lease.Epoch + 1, First: first, Last: max(r.Beyond, first), Released: true}, chain.Block{})
 	next.LastBlock = chain.Block{} // the last block of the lost members is unknown, so the next holder does not wait for an older one
-	gone := slices.Clone(r.Lost)
-	slices.Sort(gone)
-	next.note(Entry{Index: s.Index, At: r.At, By: r.By}, "cluster.recovered", r.By, "without %s; epoch %d signs nothing, the next one from slot %d", strings.Join(gone, ", "), next.Lease.Epoch, next.Lease.Last+1)
+	gone := strings.Join(slices.Sorted(slices.Values(r.Lost)), ", ")
+	text := fmt.Sprintf("without %s; epoch %d signs nothing, the next one from slot %d",
+		gone, next.Lease.Epoch, next.Lease.Last+1)
+	line := Event{Kind: "cluster.recovered", Subject: r.By, Text: text, Data: Details{Lost: gone}}
+	next.record(Entry{Index: s.Index, At: r.At, By: r.By}, line)
 	return &next
 }
 

@@ -52,11 +52,11 @@ func TestRecovered(t *testing.T) {
 		"the old holder hands over":        {Transfer{Epoch: 1, Incarnation: inc("a", 0), Signed: 104, To: "c", ToIncarnation: inc("c", 0), Last: 110}, ErrEpoch},
 		"nobody extends the fence":         {Extend{2, "", 501}, ErrReleased},
 		"nobody hands the fence over":      {Transfer{Epoch: 2, Signed: 500, To: "c", ToIncarnation: inc("c", 0), Last: 510}, ErrReleased},
-		"a grant that the lost ones voted": {Grant{2, "c", inc("c", 0), 108, 112, ""}, ErrEpoch},
-		"a grant within the fence":         {Grant{3, "c", inc("c", 0), 500, 504, ""}, ErrRange},
-		"a grant to a lost one":            {Grant{3, "a", inc("a", 0), 501, 504, ""}, ErrMember},
+		"a grant that the lost ones voted": {grantOf(2, "c", inc("c", 0), 108, 112, ""), ErrEpoch},
+		"a grant within the fence":         {grantOf(3, "c", inc("c", 0), 500, 504, ""), ErrRange},
+		"a grant to a lost one":            {grantOf(3, "a", inc("a", 0), 501, 504, ""), ErrMember},
 		"a handoff":                        {start("c", "now"), ErrHandoff},
-		"a grant beyond it":                {Grant{3, "c", inc("c", 0), 501, 504, ""}, nil},
+		"a grant beyond it":                {grantOf(3, "c", inc("c", 0), 501, 504, ""), nil},
 		"an emptied one joins again":       {PutMember{member("a", 1)}, nil},
 	} {
 		next, r := s.Apply(stamp(s, c.do))
@@ -80,7 +80,7 @@ func TestRecoveredAgain(t *testing.T) {
 		t.Errorf("%+v", again.Lease)
 	}
 	// A cluster that continued and lost its majority again is fenced again.
-	on := must(t, once, PutMember{member("a", 1)}, Grant{3, "a", inc("a", 1), 501, 504, ""})
+	on := must(t, once, PutMember{member("a", 1)}, grantOf(3, "a", inc("a", 1), 501, 504, ""))
 	if s := on.Recovered(Recovery{By: "c", Lost: []string{"a"}, Beyond: 400}); s.Lease != (Lease{Epoch: 4, First: 505, Last: 505, Released: true}) {
 		t.Errorf("%+v", s.Lease)
 	}

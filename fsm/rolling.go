@@ -91,6 +91,8 @@ type Part struct {
 	Text        string `json:"text,omitempty"`    // progress or result
 	Ended       int64  `json:"ended,omitempty"`   // Unix ms; 0: running
 	Fault       string `json:"fault,omitempty"`   // why it failed
+	Summary     string `json:"summary,omitempty"` // Fault without its hint and the node's output, if it has them. Version 6
+	Cause       Cause  `json:"cause,omitempty"`   // of Text; read it through Has. Version 6
 }
 
 // Rolling reports whether it is a rolling operation.
@@ -194,7 +196,7 @@ func (s *State) HardFork() (Operation, bool) {
 func (s *State) Left(o Operation) []string {
 	var left []string
 	for _, id := range o.Roll.Members {
-		if m, ok := s.Members[id]; ok && !m.Witness && !slices.Contains(o.Roll.Done, id) {
+		if m, ok := s.Members[id]; ok && m.HasNode() && !slices.Contains(o.Roll.Done, id) {
 			left = append(left, id)
 		}
 	}

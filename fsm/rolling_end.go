@@ -15,6 +15,8 @@ type ReportOperation struct {
 
 	Stored  *Stored `json:"stored,omitempty"`  // with the end of StepStore: content of the backup; version 4
 	Damaged bool    `json:"damaged,omitempty"` // the fault is that the backup is damaged; version 4
+	Summary string  `json:"summary,omitempty"` // as in Part; version 6
+	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
 }
 
 // CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Refused
@@ -28,10 +30,12 @@ func (ReportOperation) Kind() string { return "operation.report" }
 
 func (CancelOperation) Kind() string { return "operation.cancel" }
 
-func (c ReportOperation) needs() uint32 { return sinceIf(4, c.Stored != nil || c.Damaged) }
+func (c ReportOperation) needs() uint32 {
+	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""))
+}
 
 func (c ReportOperation) clipped() Command {
-	c.Text, c.Fault = cut(c.Text, maxSaid), clip(c.Fault)
+	c.Text, c.Fault, c.Summary = cut(c.Text, maxSaid), clip(c.Fault), cut(c.Summary, maxSaid)
 	return c
 }
 
@@ -66,9 +70,9 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	} else if c.Stored != nil || c.Damaged {
 		return ErrStep.with("operation %d is not on a backup", c.ID)
 	}
-	part.Percent, part.Text = c.Percent, cut(c.Text, maxSaid)
+	part.Percent, part.Text, part.Cause = c.Percent, cut(c.Text, maxSaid), Cause(cut(string(c.Cause), maxSaid))
 	if c.Ended {
-		part.Ended, part.Fault = max(e.At, 1), clip(c.Fault)
+		part.Ended, part.Fault, part.Summary = max(e.At, 1), clip(c.Fault), cut(c.Summary, maxSaid)
 	}
 	if err := s.changeOperation(c.ID, "", func(o *Operation) { o.report(part, e.At) }); err != nil {
 		return err

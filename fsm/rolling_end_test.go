@@ -213,7 +213,7 @@ func TestNoRollingOperationBlocksTheNext(t *testing.T) {
 			for world, disturb := range map[string]func(*State) *State{
 				"nothing": func(s *State) *State { return s },
 				"failover": func(s *State) *State {
-					return must(t, s, Grant{s.Lease.Epoch + 1, "b", s.Members["b"].Incarnation, s.Lease.Last + 1, s.Lease.Last + 4, "failover"})
+					return must(t, s, grantOf(s.Lease.Epoch+1, "b", s.Members["b"].Incarnation, s.Lease.Last+1, s.Lease.Last+4, "failover"))
 				},
 				"restarts": func(s *State) *State {
 					return must(t, s, PutMember{member("a", 3)}, PutMember{member("b", 3)}, PutMember{member("c", 3)})

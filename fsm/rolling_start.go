@@ -12,7 +12,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	if len(r.Members) == 0 {
 		r.Members = nil // the command's own list must not be modified
 		for _, id := range s.MemberIDs() {
-			if !s.Members[id].Witness {
+			if s.Members[id].HasNode() {
 				r.Members = append(r.Members, id)
 			}
 		}
@@ -34,7 +34,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 		switch {
 		case !ok:
 			return ErrMember.with("%q", id)
-		case m.Witness:
+		case !m.HasNode():
 			return ErrMember.with("%q is a witness: it has no node", id)
 		case slices.Contains(r.Members[:i], id):
 			return ErrAsked.with("%q is named twice", id)

@@ -385,7 +385,7 @@ var startRules = append(tagRules(), []rule{
 		o := s.Operations[len(s.Operations)-1]
 		return o.Parent == rollID && o.Handoff.From == "a" && len(s.RunningOperations()) == 2
 	}},
-	{name: "a handoff within, away from one that is to be stopped", on: then(on(restart("b"), "restart b"), with(Grant{2, "b", inc("b", 0), 108, 110, "failover"})), do: child(rollID, "c", 70_000), check: func(s *State) bool { return len(s.RunningOperations()) == 2 }},
+	{name: "a handoff within, away from one that is to be stopped", on: then(on(restart("b"), "restart b"), with(grantOf(2, "b", inc("b", 0), 108, 110, "failover"))), do: child(rollID, "c", 70_000), check: func(s *State) bool { return len(s.RunningOperations()) == 2 }},
 	{name: "a handoff within, to one that is stopped", on: on(restart("b"), "restart b"), do: child(rollID, "b", 70_000), want: ErrHandoff},
 	{name: "a handoff within, to one that is through", on: on(restart(), "restart b", "ok b"), do: child(rollID, "b", 70_000), check: func(s *State) bool { return len(s.RunningOperations()) == 2 }},
 	{name: "a second handoff within", on: then(on(restart(), "hand"), with(child(rollID, "b", 70_000))), do: child(rollID, "c", 70_000), want: ErrBusy},
@@ -471,10 +471,10 @@ var turnRules = []rule{
 	{name: "hand over while another one stops nodes", on: then(upgrading(), with(restart("c"))), do: turn(2, StepHandOver), want: ErrBusy},
 	{name: "switch while somebody hands over", on: then(upgrading(), with(start("b", "safe"))), do: turn(2, StepSwitch, "c"), want: ErrBusy},
 	{name: "switch where nobody knows the way back", on: func(t testing.TB) *State {
-		return play(t, must(t, leased(t), upgrade(), RaiseAlarm{"x", "", ""}, RaiseAlarm{"x", "", ""}, RaiseAlarm{"x", "", ""}), staged...)
+		return play(t, must(t, leased(t), upgrade(), alarmOf("x", "", ""), alarmOf("x", "", ""), alarmOf("x", "", "")), staged...)
 	}, do: TurnOperation{ID: 7, Number: 2, Step: StepSwitch, Members: []string{"b"}, Deadline: 70_000}, check: func(s *State) bool { return s.Homes["b"].Tag == "v2.0.0" }},
 	{name: "roll back where nobody knows the way", on: func(t testing.TB) *State {
-		return play(t, must(t, leased(t), upgrade(), RaiseAlarm{"x", "", ""}, RaiseAlarm{"x", "", ""}, RaiseAlarm{"x", "", ""}), append(slices.Clone(staged), "switch b", "bad b x")...)
+		return play(t, must(t, leased(t), upgrade(), alarmOf("x", "", ""), alarmOf("x", "", ""), alarmOf("x", "", "")), append(slices.Clone(staged), "switch b", "bad b x")...)
 	}, do: TurnOperation{ID: 7, Number: 3, Step: StepUndo, Members: []string{"b"}, Fault: "x", Deadline: 70_000}, want: ErrStep},
 	{name: "arm what is no hard fork", on: upgrading(), do: turn(2, StepArm, "a", "b", "c"), want: ErrStep},
 	{name: "wait for nothing", on: upgrading(), do: turn(2, StepTrigger, "a", "b", "c"), want: ErrStep},

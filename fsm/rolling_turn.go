@@ -223,7 +223,7 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 			known = first(s.Homes[id].Config, s.Homes[id].Runs.Config)
 		}
 		switch {
-		case !ok || m.Witness || !slices.Contains(r.Members, id):
+		case !ok || !m.HasNode() || !slices.Contains(r.Members, id):
 			return ErrMember.with("%q", id)
 		case slices.Contains(c.Members[:i], id):
 			return ErrMember.with("%q is named twice", id)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -181,12 +182,18 @@ func (s *State) addToHour(add Hour) {
 	s.Round.Hours = hours[max(0, len(hours)-maxHours):]
 }
 
-// windowLine is the text of a history line about a window's missed slots.
-const windowLine = "%d of %d slots in the window from slot %d"
+// event returns a history line about the window's missed slots.
+func (w Window) event(kind string) Event {
+	return Event{
+		Kind: kind, Subject: w.Producer,
+		Text: fmt.Sprintf("%d of %d slots in the window from slot %d", w.Missed, w.Due, w.First),
+		Data: Details{First: w.First, Last: w.First.WindowLast(), Due: w.Due, Missed: w.Missed},
+	}
+}
 
 // noteMissed adds a history line when a window has more missed slots than before.
 func (s *State) noteMissed(e Entry, w Window, before int) {
 	if w.Missed > before {
-		s.note(e, "round.missed", w.Producer, windowLine, w.Missed, w.Due, w.First)
+		s.record(e, w.event("round.missed"))
 	}
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 
 	"roundtable/chain"
@@ -59,7 +60,7 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 		return err
 	}
 	if w.Missed < before.Missed {
-		s.note(e, "round.corrected", w.Producer, windowLine, w.Missed, w.Due, w.First)
+		s.record(e, w.event("round.corrected"))
 	}
 	s.Round.Final = slices.DeleteFunc(slices.Clone(s.Round.Final), func(first chain.Slot) bool {
 		return first == w.First || first < s.Round.Windows[0].First
@@ -105,7 +106,10 @@ func (c FillGap) apply(s *State, e Entry) error {
 	})
 	gaps := slices.Concat(s.Round.Gaps[:i], rest, s.Round.Gaps[i+1:])
 	s.Round.Gaps = gaps[max(0, len(gaps)-maxGaps):]
-	s.note(e, "round.filled", "", "%d of %d slots were missed from slot %d to %d", sum.Missed, sum.Due, g.First, g.Last)
+	s.record(e, Event{
+		Kind: "round.filled", Data: Details{First: g.First, Last: g.Last, Due: sum.Due, Missed: sum.Missed},
+		Text: fmt.Sprintf("%d of %d slots were missed from slot %d to %d", sum.Missed, sum.Due, g.First, g.Last),
+	})
 	return nil
 }
 

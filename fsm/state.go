@@ -11,7 +11,7 @@ import (
 
 // Bounds of the state: every raft snapshot contains all of it.
 const (
-	maxHistory    = 512
+	maxHistory    = 512 // recent lines; retention.go keeps some older ones
 	maxPast       = 128 // earlier leases
 	maxOperations = 64  // ended ones
 	maxWindows    = 32  // finished windows
@@ -36,7 +36,7 @@ type State struct {
 	LastBlock  chain.Block       `json:"last_block"` // last block named by a release or transfer
 	Round      Round             `json:"round"`
 	Operations []Operation       `json:"operations"` // running and ended, oldest first, the ended ones bounded
-	History    []Event           `json:"history"`    // bounded
+	History    []Event           `json:"history"`    // oldest first, bounded; only the Recent lines are contiguous
 	Requests   []Request         `json:"requests"`   // idempotency keys, oldest first, bounded
 
 	// Entry version 2. Absent until used: a program of version 1 cannot read a state with these fields.
@@ -63,20 +63,6 @@ type State struct {
 	Yielded  *Yielded                  `json:"yielded,omitempty"`  // absent: production is ours
 }
 
-// Event is one line of the history.
-type Event struct {
-	Index   uint64 `json:"index"` // of the entry that caused it
-	At      int64  `json:"at"`    // Unix ms, the proposer's clock
-	Kind    string `json:"kind"`  // such as "lease.granted"
-	By      string `json:"by"`    // the member that proposed it
-	Subject string `json:"subject"`
-	Text    string `json:"text,omitempty"`
-	Actor   string `json:"actor,omitempty"` // who requested it; absent for the cluster's own actions
-	Since   int64  `json:"since,omitempty"` // Unix ms: when what the line reports began, and
-	Until   int64  `json:"until,omitempty"` // ended, where it took a while. Version 5
-	Times   int    `json:"times,omitempty"` // how often it happened, if more than once. Version 5
-}
-
 // Request remembers the result of an entry with an idempotency key.
 type Request struct {
 	Key     string   `json:"key"`
@@ -86,11 +72,6 @@ type Request struct {
 
 // New returns the empty state that every log starts from.
 func New() *State { return &State{Members: map[string]Member{}} }
-
-// note adds a line to the history.
-func (s *State) note(e Entry, kind, subject, format string, args ...any) {
-	s.History = appendBounded(s.History, Event{Index: e.Index, At: e.At, Kind: clip(kind), By: clip(e.By), Subject: clip(subject), Text: clip(fmt.Sprintf(format, args...)), Actor: clip(e.Actor)}, maxHistory)
-}
 
 // clip shortens text to maxText bytes. It cuts between runes: half a rune would not survive a raft snapshot.
 func clip(text string) string { return cut(text, maxText) }

@@ -12,7 +12,7 @@ import (
 
 func TestAKeyHasOneEffect(t *testing.T) {
 	s := born(t)
-	e := stamp(s, Grant{1, "a", inc("a", 0), 100, 107, ""})
+	e := stamp(s, grantOf(1, "a", inc("a", 0), 100, 107, ""))
 	e.Key = "grant-1"
 	s1, r1 := s.Apply(e)
 	if r1.Err != nil || r1.Index != e.Index {
@@ -52,7 +52,7 @@ func TestAKeyHasOneEffect(t *testing.T) {
 func TestRequestsAreBounded(t *testing.T) {
 	s := born(t)
 	for i := range maxRequests + 9 {
-		e := stamp(s, RaiseAlarm{"test", "", ""})
+		e := stamp(s, alarmOf("test", "", ""))
 		e.Key = fmt.Sprint(i)
 		s, _ = s.Apply(e)
 	}
@@ -64,7 +64,7 @@ func TestRequestsAreBounded(t *testing.T) {
 func TestHistoryAndPastAreBounded(t *testing.T) {
 	s := leased(t)
 	for range maxHistory + 9 {
-		s = must(t, s, Grant{s.Lease.Epoch + 1, "b", inc("b", 0), s.Lease.Last + 1, s.Lease.Last + 2, ""})
+		s = must(t, s, grantOf(s.Lease.Epoch+1, "b", inc("b", 0), s.Lease.Last+1, s.Lease.Last+2, ""))
 	}
 	if len(s.History) != maxHistory || len(s.Past) != maxPast || s.History[maxHistory-1].Index != s.Index || s.Past[maxPast-1].Epoch+1 != s.Lease.Epoch {
 		t.Fatalf("%d history lines, %d past leases", len(s.History), len(s.Past))
@@ -81,7 +81,7 @@ func TestTextsAreClippedBetweenRunes(t *testing.T) {
 		if got := clip(text); len(got) > maxText || len(got) < maxText-3 || !utf8.ValidString(got) || !strings.HasPrefix(text, got) {
 			t.Fatalf("clipped to %d bytes", len(got))
 		}
-		s := must(t, born(t), RaiseAlarm{text, text, text})
+		s := must(t, born(t), alarmOf(text, text, text))
 		s, r := s.Apply(Entry{Index: 99, Key: "k", Command: RemoveMember{ID: text}})
 		if len(refusal(r).Message) > maxText {
 			t.Fatal("a refusal's message is not bounded")
@@ -100,10 +100,10 @@ func TestTextsAreClippedBetweenRunes(t *testing.T) {
 }
 
 func TestEntriesAreBounded(t *testing.T) {
-	if _, err := Encode(Entry{Command: RaiseAlarm{"test", "", strings.Repeat("x", MaxEntry)}}); err == nil {
+	if _, err := Encode(Entry{Command: alarmOf("test", "", strings.Repeat("x", MaxEntry))}); err == nil {
 		t.Fatal("an entry of any size is taken")
 	}
-	if _, err := Encode(Entry{Key: strings.Repeat("x", MaxKey+1), Command: RaiseAlarm{"test", "", ""}}); err == nil {
+	if _, err := Encode(Entry{Key: strings.Repeat("x", MaxKey+1), Command: alarmOf("test", "", "")}); err == nil {
 		t.Fatal("a key of any size is taken")
 	}
 	if _, err := Encode(Entry{}); err == nil {

@@ -127,7 +127,7 @@ func (s *State) shaped(kind string, t Task) error {
 		return ErrAsked.with("a %s of which something is said that is for another kind", kind)
 	case t.Member != "" && !member:
 		return ErrMember.with("%q", clip(t.Member))
-	case t.Member != "" && m.Witness:
+	case t.Member != "" && !m.HasNode():
 		return ErrMember.with("%q is a witness: it has no node", t.Member)
 	}
 	for i, id := range t.Avoid {

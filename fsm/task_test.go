@@ -100,7 +100,7 @@ func backup(s *State, id string) Backup   { return s.Backups[id] }
 func task(s *State) Task                  { return *newest(&testing.T{}, s).Task }
 func holding(id string) func(testing.TB, *State) *State { // the previous holder is dead
 	return func(t testing.TB, s *State) *State {
-		return must(t, s, Grant{s.Lease.Epoch + 1, id, s.Members[id].Incarnation, s.Lease.Last + 1, s.Lease.Last + 4, "failover"})
+		return must(t, s, grantOf(s.Lease.Epoch+1, id, s.Members[id].Incarnation, s.Lease.Last+1, s.Lease.Last+4, "failover"))
 	}
 }
 

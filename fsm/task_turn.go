@@ -77,7 +77,7 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 func (s *State) mayWork(o Operation, step, id string) error {
 	m, ok := s.Members[id]
 	switch {
-	case !ok || m.Witness:
+	case !ok || !m.HasNode():
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("it is %q who does it", o.Task.Member)

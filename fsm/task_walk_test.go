@@ -104,7 +104,7 @@ func (w *taskWalk) candidates() [][]Entry {
 	m.Incarnation = inc(id, w.life%100)
 	next, l := s.Lease.Epoch+1, s.Lease
 	world = []Entry{
-		w.entry(PutMember{m}), w.entry(PutMember{m}), w.entry(Grant{next, id, s.Members[id].Incarnation, l.Last + 1, l.Last + 4, ""}),
+		w.entry(PutMember{m}), w.entry(PutMember{m}), w.entry(grantOf(next, id, s.Members[id].Incarnation, l.Last+1, l.Last+4, "")),
 		w.entry(Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}), w.entry(restart("b")), w.entry(start(id, "now")),
 	}
 	if w.rand.IntN(6) == 0 {

@@ -24,7 +24,7 @@ func TestUnconfirmed(t *testing.T) {
 	if !s.Unconfirmed("x") || s.Unconfirmed("a") || came(t).InvitedByToken("x") || must(t, s, SetMember{ID: "a", Nonvoter: ptr(true)}).Unconfirmed("a") {
 		t.Error("who is unconfirmed?")
 	}
-	allowed := []Command{PutMember{member("x", 6)}, SetMember{ID: "x", Priority: ptr(3)}, PutHome{Member: "x"}, ReportOperation{Member: "x"}, RaiseAlarm{"test", "x", ""}}
+	allowed := []Command{PutMember{member("x", 6)}, SetMember{ID: "x", Priority: ptr(3)}, PutHome{Member: "x"}, ReportOperation{Member: "x"}, alarmOf("test", "x", "")}
 	refused := []Command{
 		PutMember{member("a", 6)}, SetMember{ID: "a", Priority: ptr(3)}, SetMember{ID: "x", Nonvoter: ptr(false)}, RemoveMember{ID: "x"}, PutToken{tokenOf("t9")}, RemoveToken{"t1"},
 		PutInvite{inviteOf("i2", "y")}, UseInvite{"i1", hash1, "x"}, PutHome{Member: "a"}, ReportOperation{Member: "a"}, Release{}, Extend{}, Grant{}, SetCluster{}, SetBackup{},

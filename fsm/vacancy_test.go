@@ -19,7 +19,7 @@ func vacantHandoff(to string) StartOperation {
 }
 
 func grantHandoff(change func(*GrantHandoff)) GrantHandoff {
-	c := GrantHandoff{Grant: Grant{2, "b", inc("b", 0), 108, 112, ""}, Operation: 7, Deadline: 60_000}
+	c := GrantHandoff{Grant: grantOf(2, "b", inc("b", 0), 108, 112, ""), Operation: 7, Deadline: 60_000}
 	if change != nil {
 		change(&c)
 	}

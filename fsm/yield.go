@@ -38,6 +38,10 @@ func (Yield) Kind() string { return "lease.yield" }
 
 func (Reclaim) Kind() string { return "lease.reclaim" }
 
+func (c Reclaim) needs() uint32 {
+	return sinceIf(detailsVersion, c.Grant != nil && c.Grant.Details != Details{})
+}
+
 func (c Yield) clipped() Command {
 	c.Reason = clip(c.Reason)
 	return c

@@ -261,7 +261,7 @@ func TestMonitorSeesAnEnd(t *testing.T) {
 	}
 	set(StateBackoff) // seen at once, not at the next poll, even if another process answers on the port
 	v := b.until("down", func(v *View) bool { return !v.Running })
-	if v.Healthy || v.Reason != "the node is backoff" || v.PausedKnown || v.Head.Num != 3 {
+	if v.Healthy || v.Reason != "the node is waiting to be started again" || v.PausedKnown || v.Head.Num != 3 {
 		t.Errorf("%+v", *v)
 	}
 	set(StateRunning)

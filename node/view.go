@@ -117,6 +117,8 @@ func (v *View) syncing(ours []string, now time.Time) bool {
 func (v *View) judge(process State) {
 	v.Healthy, v.Reason = false, ""
 	switch {
+	case !v.Running && process == StateBackoff:
+		v.Reason = "the node is waiting to be started again"
 	case !v.Running && process != "" && process != StateRunning:
 		v.Reason = "the node is " + string(process)
 	case !v.Running:

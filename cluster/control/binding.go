@@ -51,7 +51,7 @@ func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder 
 		return nil
 	}
 	for id, m := range s.Members {
-		if !m.Witness && !onChain(peers[id], own) {
+		if m.HasNode() && !onChain(peers[id], own) {
 			return nil
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -16,45 +16,51 @@ const (
 	takenOver = "taken over by an operator"
 )
 
-// grantReason returns why the lease is granted to a member, for the history. A failover names the holder that was lost.
-func grantReason(in leaseInput, id string) string {
+// grantReason returns why the lease is granted to a member, for the history. Only a takeover and a failover have details.
+func grantReason(in leaseInput, id string) (string, fsm.Details) {
 	l := in.state.Lease
+	text := "the holder's range was used up"
 	switch {
 	case l.Epoch == 0:
-		return "first lease"
+		text = "first lease"
 	case in.takeOver && in.state.Yielded != nil:
-		return takenBack + " from a node outside of this cluster"
+		return takeOverReason(takenBack + " from a node outside of this cluster")
 	case in.takeOver:
-		return takenOver
+		return takeOverReason(takenOver)
 	case l.Fenced():
-		return "the first lease after a recovery"
+		text = "the first lease after a recovery"
 	case id != l.Holder && l.Released:
-		return fsm.Failover(l.Holder, "the lease was released: "+releaseReason(in.state))
+		why := cmp.Or(leaseDetails(in.state, "lease.released", l.Epoch).Reason, "no reason is known")
+		return failoverReason(l.Holder, "the lease was released: "+why)
 	case id != l.Holder:
-		return fsm.Failover(l.Holder, lostHolder(in))
+		return failoverReason(l.Holder, lostHolder(in))
 	case l.Released:
-		return "the lease was released"
+		text = "the lease was released"
 	case in.state.Members[l.Holder].Incarnation != l.Incarnation:
-		return "the holder was restarted"
+		text = "the holder was restarted"
 	}
-	return "the holder's range was used up"
+	return text, fsm.Details{}
 }
 
-// releaseReason returns the holder's reason for its release, from the history.
-func releaseReason(s *fsm.State) string {
-	return cmp.Or(reasonInHistory(s, "lease.released", s.Lease.Epoch), "no reason is known")
+func takeOverReason(text string) (string, fsm.Details) {
+	return text, fsm.Details{Cause: fsm.CauseTakeOver, Reason: text}
 }
 
-// reasonInHistory returns the reason of an epoch's grant or release; "" if the history has none.
-func reasonInHistory(s *fsm.State, kind string, epoch uint64) string {
-	prefix := fmt.Sprintf("epoch %d,", epoch)
+func failoverReason(lost, why string) (string, fsm.Details) {
+	return fsm.Failover(lost, why), fsm.Details{Cause: fsm.CauseFailover, Lost: lost, Reason: why}
+}
+
+// leaseDetails returns the details of an epoch's grant or release; zero if the history has none.
+func leaseDetails(s *fsm.State, kind string, epoch uint64) fsm.Details {
 	for _, e := range slices.Backward(s.History) {
-		if e.Kind == kind && strings.HasPrefix(e.Text, prefix) {
-			_, reason, _ := strings.Cut(e.Text, ": ")
-			return reason
+		if e.Kind != kind {
+			continue
+		}
+		if d := e.Details(); d.Epoch == epoch {
+			return d
 		}
 	}
-	return ""
+	return fsm.Details{}
 }
 
 // lostHolder returns why the holder does not extend its lease, as far as the leader knows.
@@ -81,7 +87,7 @@ func lostHolder(in leaseInput) string {
 	case r.Sealed != "":
 		return "its gate is sealed: " + r.Sealed
 	case r.Node != "running":
-		return "its node is " + r.Node + detail(r.Reason)
+		return "its node is " + health.NodeStateText(r.Node) + detail(r.Reason)
 	case !r.Fit:
 		return "its node is not fit" + detail(r.Reason)
 	}

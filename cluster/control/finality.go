@@ -119,7 +119,7 @@ func planFinalityAlarm(s *fsm.State, peers map[string]health.Peer) (text, key st
 	switch holder := peers[s.Lease.Holder]; {
 	case stands > 0:
 		return fmt.Sprintf("no block has become final since #%d", lib), fmt.Sprintf("finality-%d", lib)
-	case holder.Alive && s.Lease.Open() && holder.Report.Withheld != "" && holder.Report.Withheld != unexplained:
+	case holder.Alive && s.Lease.Open() && holder.Report.WithheldByNodeos():
 		return "nodeos has paused itself: " + holder.Report.Withheld, fmt.Sprintf("withheld-%d", s.Lease.Epoch)
 	}
 	return "", ""

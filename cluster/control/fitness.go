@@ -127,7 +127,7 @@ func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Tim
 func unwell(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	m, r := s.Members[id], p.Report
 	switch {
-	case m.Witness:
+	case !m.MaySign():
 		return "is a witness: it has no node"
 	case s.Unconfirmed(id):
 		return "was invited with a token, and has no vote yet"

@@ -120,8 +120,8 @@ func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 	if i := slices.IndexFunc(s.Past, func(l fsm.Lease) bool { return l.First > slot }); i >= 0 {
 		next = s.Past[i]
 	}
-	reason := reasonInHistory(s, "lease.granted", next.Epoch)
-	return next.First > slot+roundOf(s.Round.Schedule) || strings.HasPrefix(reason, takenOver) || strings.HasPrefix(reason, takenBack)
+	confirmed := leaseDetails(s, "lease.granted", next.Epoch).Cause == fsm.CauseTakeOver
+	return next.First > slot+roundOf(s.Round.Schedule) || confirmed
 }
 
 // nextBlockSlots is how long TakeOver waits for the other node's next block. The newest one may arrive late, and a pause
@@ -143,11 +143,12 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 		if !seen || f.Slot+nextBlockSlots < in.now {
 			in.takeOver = true
 			d := planLease(in)
-			if d.grant == nil && (s.Yielded == nil || d.reason != heldReason) {
+			if d.grant == nil && (s.Yielded == nil || d.cause != LeaseHeld) {
 				return 0, noTakeOver(d.reason, "")
 			}
 			if seen && d.grant != nil {
-				d.grant.Reason = fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOver, f.Num, f.Slot)
+				text := fmt.Sprintf("%s from another node, whose last block was %d in slot %d", takenOver, f.Num, f.Slot)
+				d.grant.Reason, d.grant.Details = takeOverReason(text)
 			}
 			if y := s.Yielded; y != nil {
 				return m.cluster.Propose(ctx, fsm.Reclaim{Yield: y.Index, Grant: d.grant}, key)

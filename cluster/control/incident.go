@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -147,17 +146,15 @@ func again(last fsm.Event, since int64) bool {
 	return last.Until != 0 && since-last.Until < joinWithin.Milliseconds()
 }
 
-// refuses begins a line until nodeos produces again; its reason follows.
-const refuses = "nodeos does not produce: "
-
 // planWithheld returns the line that the history lacks: one when nodeos begins to refuse, which is replaced by one with the
 // end. last is the newest line, why nodeos' reason ("": it does not refuse), latest the newest reason that this process
 // knows, and since when that began.
 func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) (fsm.NoteIncident, bool) {
-	n := fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: id, Text: refuses + why, Since: since.UnixMilli()}
+	n := fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: id, Since: since.UnixMilli()}
 	open := last.Index != 0 && last.Until == 0
 	switch {
 	case why != "" && !open && now.Sub(since) >= withheldFor:
+		n.Text, n.Details.Reason = "nodeos does not produce: "+why, why
 		if again(last, n.Since) {
 			n.Since, n.Times, n.Joins = last.Since, max(last.Times, 1)+1, last.Index
 		}
@@ -168,7 +165,7 @@ func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) 
 		if n.Times > 1 {
 			times = fmt.Sprintf(", %d times", n.Times)
 		}
-		n.Text = "nodeos did not produce" + times + " " + chain.Span(n.Since, n.Until) + ": " + cmp.Or(latest, strings.TrimPrefix(last.Text, refuses))
+		n.Text = "nodeos did not produce" + times + " " + chain.Span(n.Since, n.Until) + ": " + cmp.Or(latest, last.Details().Reason)
 		return n, true
 	}
 	return n, false

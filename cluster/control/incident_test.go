@@ -44,7 +44,7 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 			s.Members["a"] = m
 		}, "its manager was restarted at 00:00:51 UTC"},
 		"disk":  {func(_ *fsm.State, p *health.Peer) { p.Report.Stalled = true }, "its disk does not respond"},
-		"node":  {func(_ *fsm.State, p *health.Peer) { p.Report.Node, p.Report.Reason = "backoff", "exit status 1" }, "its node is backoff: exit status 1"},
+		"node":  {func(_ *fsm.State, p *health.Peer) { p.Report.Node, p.Report.Reason = "backoff", "exit status 1" }, "its node is waiting to be started again: exit status 1"},
 		"unfit": {func(_ *fsm.State, p *health.Peer) { p.Report.Fit, p.Report.Reason = false, "its head stands still" }, "its node is not fit: its head stands still"},
 		"deaf":  {func(*fsm.State, *health.Peer) {}, "it is heard, but did not extend its lease beyond 00:00:52 UTC"},
 		"released": {func(s *fsm.State, _ *health.Peer) {
@@ -56,7 +56,7 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 		p := peers["a"]
 		c.change(s, &p)
 		peers["a"] = p
-		reason := grantReason(leaseInput{state: s, peers: peers, now: 105, at: testNow}, "b")
+		reason, _ := grantReason(leaseInput{state: s, peers: peers, now: 105, at: testNow}, "b")
 		if !strings.HasPrefix(reason, "failover from a: ") || !strings.Contains(reason, c.want) {
 			t.Errorf("%s: %q, want %q", name, reason, c.want)
 		}

@@ -45,9 +45,20 @@ type leaseInput struct {
 type leaseDecision struct {
 	grant  *fsm.Grant
 	reason string
+	cause  LeaseCause
 	// handoff is the operation that the grant belongs to; 0 for none.
 	handoff uint64
 }
+
+// LeaseCause classifies the leader's reason for not granting the lease.
+type LeaseCause int
+
+// The causes that callers treat specially.
+const (
+	LeaseOther LeaseCause = iota
+	LeaseHeld
+	LeaseNoCandidate // the reason lists why each member is unfit
+)
 
 // headAhead is how far a head may be ahead of the leader's clock: nodeos signs up to a window early. A block further ahead
 // means that the leader's clock is behind.
@@ -69,7 +80,7 @@ func planLease(in leaseInput) leaseDecision {
 	case s.Cluster.Name == "":
 		return leaseDecision{reason: "the cluster has no configuration yet"}
 	case l.Open() && holder.Incarnation == l.Incarnation && in.now < l.Last:
-		return leaseDecision{reason: heldReason}
+		return leaseDecision{reason: heldReason, cause: LeaseHeld}
 	case s.Yielded != nil && !in.takeOver && givenAway(s, max(l.Last+1, in.now)):
 		return leaseDecision{reason: Away(s)}
 	case forking != 0: // the old version must not build a block after the fork
@@ -126,7 +137,8 @@ func planLease(in leaseInput) leaseDecision {
 			unsure = cmp.Or(unsure, why)
 			continue
 		}
-		return leaseDecision{grant: newGrant(in, c.ID), reason: grantReason(in, c.ID)}
+		grant := newGrant(in, c.ID)
+		return leaseDecision{grant: grant, reason: grant.Reason}
 	}
 	if unsure != "" {
 		return leaseDecision{reason: unsure}
@@ -134,7 +146,7 @@ func planLease(in leaseInput) leaseDecision {
 	if held != "" {
 		return leaseDecision{reason: "the cluster is in maintenance: fit, but production is not moved to them:" + held + "; end it to let it move, or run: roundtable handoff"}
 	}
-	return leaseDecision{reason: "no fit candidate: " + Reasons(candidates)}
+	return leaseDecision{reason: "no fit candidate: " + Reasons(candidates), cause: LeaseNoCandidate}
 }
 
 // unsureOf returns why a candidate has to wait until it knows the chain's last round, or "".
@@ -257,7 +269,9 @@ func newGrant(in leaseInput, id string) *fsm.Grant {
 	if !in.takeOver {
 		last = in.state.Within(last)
 	}
-	return &fsm.Grant{Epoch: l.Epoch + 1, Holder: id, Incarnation: in.state.Members[id].Incarnation, First: first, Last: last, Reason: grantReason(in, id)}
+	g := fsm.Grant{Epoch: l.Epoch + 1, Holder: id, Incarnation: in.state.Members[id].Incarnation, First: first, Last: last}
+	g.Reason, g.Details = grantReason(in, id)
+	return &g
 }
 
 // Reasons lists the unfit candidates with their reasons.
@@ -319,8 +333,8 @@ func (m *Manager) leaseInput(s *fsm.State, since chain.Slot) leaseInput {
 // noteReason stores the reason for the status, and logs it when the lease is not granted for a new reason. Changed numbers
 // do not make a reason new, since some change with every slot.
 func (c *leaseController) noteReason(d leaseDecision) {
-	c.leaseReason.Store(&d.reason)
-	if d.grant == nil && d.reason != heldReason && WithoutNumbers(d.reason) != c.logged {
+	c.decision.Store(&d)
+	if d.grant == nil && d.cause != LeaseHeld && WithoutNumbers(d.reason) != c.logged {
 		c.log.Info("lease not granted", logkey.Reason, d.reason)
 	}
 	c.logged = WithoutNumbers(d.reason)

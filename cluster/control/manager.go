@@ -76,27 +76,27 @@ type Manager struct {
 	configured      atomic.Pointer[Settings] // since the start; nil: unchanged
 	heartbeats      heartbeats
 
-	clocks      clocks
-	busy        atomic.Bool   // an operation has stopped the node or is starting it
-	resumes     atomic.Uint64 // resumes sent to the node; each one cancels its order to stop at a block
-	handing     atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
-	stopping    atomic.Bool   // the manager is stopping and must not get the lease
-	doubled     atomic.Uint64 // blocks of ours that this cluster did not sign, or signed differently
-	extensions  *meter.Histogram
-	unextended  atomic.Uint64 // failed extensions
-	leaving     atomic.Uint64 // epoch of the newest release that was logged
-	leaseReason atomic.Pointer[string]
-	finalizer   Finalizer
-	ballots     ballots
-	withheld    atomic.Pointer[string] // why nodeos does not produce although it may; nil: it produces, or may not
-	refusal     atomic.Pointer[string] // the newest such reason; nil: there was none
-	reported    reportedBlocks
-	sights      sightings
-	tally       tally
-	proof       atomic.Pointer[seenBlock] // the newest block of ours in a slot that this cluster signed differently; nil: none
-	started     chain.Slot
-	incidents   incidents
-	unanswered  atomic.Bool // an extension was not committed in time, and none was since
+	clocks     clocks
+	busy       atomic.Bool   // an operation has stopped the node or is starting it
+	resumes    atomic.Uint64 // resumes sent to the node; each one cancels its order to stop at a block
+	handing    atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
+	stopping   atomic.Bool   // the manager is stopping and must not get the lease
+	doubled    atomic.Uint64 // blocks of ours that this cluster did not sign, or signed differently
+	extensions *meter.Histogram
+	unextended atomic.Uint64 // failed extensions
+	leaving    atomic.Uint64 // epoch of the newest release that was logged
+	decision   atomic.Pointer[leaseDecision]
+	finalizer  Finalizer
+	ballots    ballots
+	withheld   atomic.Pointer[string] // why nodeos does not produce although it may; nil: it produces, or may not
+	refusal    atomic.Pointer[string] // the newest such reason; nil: there was none
+	reported   reportedBlocks
+	sights     sightings
+	tally      tally
+	proof      atomic.Pointer[seenBlock] // the newest block of ours in a slot that this cluster signed differently; nil: none
+	started    chain.Slot
+	incidents  incidents
+	unanswered atomic.Bool // an extension was not committed in time, and none was since
 }
 
 // NewManager returns a Manager; it starts nothing. The cluster can be set later with SetCluster, since creating it
@@ -178,10 +178,16 @@ func (m *Manager) Extensions() Extensions {
 
 // LeaseReason returns this member's last reason, as the leader, for granting the lease or not.
 func (m *Manager) LeaseReason() string {
-	if r := m.leaseReason.Load(); r != nil {
-		return *r
+	reason, _ := m.LeaseDecision()
+	return reason
+}
+
+// LeaseDecision returns LeaseReason together with its cause.
+func (m *Manager) LeaseDecision() (reason string, cause LeaseCause) {
+	if d := m.decision.Load(); d != nil {
+		return d.reason, d.cause
 	}
-	return ""
+	return "", LeaseOther
 }
 
 // Candidates rates every member as a holder, best first.

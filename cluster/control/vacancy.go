@@ -54,7 +54,7 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 			return leaseDecision{reason: why}, true
 		}
 		g := newGrant(in, to)
-		g.Reason = "a handoff by an operator, while no member could sign"
+		g.Reason, g.Details = "a handoff by an operator, while no member could sign", fsm.Details{} // not a failover
 		return leaseDecision{grant: g, handoff: o.ID, reason: g.Reason}, true
 	}
 	return leaseDecision{}, false

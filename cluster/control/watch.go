@@ -233,7 +233,8 @@ func (c *watchController) alarm(ctx context.Context, b seenBlock, problem string
 
 // raise adds an alarm about a block to the history, once for all members.
 func (c *watchController) raise(ctx context.Context, b seenBlock, key, problem string) {
-	if err := Propose(ctx, c.cluster, fsm.RaiseAlarm{Name: "doubled", Subject: b.producer, Text: problem}, fmt.Sprintf("%s-%d-%s", key, b.block.Slot, b.block.ID)); err != nil {
+	alarm := fsm.RaiseAlarm{Name: "doubled", Subject: b.producer, Text: problem, Details: fsm.Details{Critical: true}}
+	if err := Propose(ctx, c.cluster, alarm, fmt.Sprintf("%s-%d-%s", key, b.block.Slot, b.block.ID)); err != nil {
 		c.log.Error("the alarm did not reach the history", "err", err)
 	}
 }

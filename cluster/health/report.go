@@ -62,6 +62,17 @@ type Report struct {
 	Problems Problems `json:"pr,omitempty"`
 }
 
+// WithheldByNodeos reports whether Withheld quotes nodeos. Until nodeos gives its reason, it is the manager's observation.
+func (r Report) WithheldByNodeos() bool { return strings.HasPrefix(r.Withheld, "no recent votes") }
+
+// NodeStateText returns the words that complete "the node is" for a value of Report.Node.
+func NodeStateText(state string) string {
+	if state == "backoff" {
+		return "waiting to be started again"
+	}
+	return state
+}
+
 // The texts of the alarms that Report.ConfigOK clears begin with these.
 const (
 	ConfigRefused      = "refused, the former one stays in force"

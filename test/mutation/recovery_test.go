@@ -83,7 +83,7 @@ var _ = register(
 	},
 	mutant{
 		name: "binding: follows a single node", guard: oneChain, file: "cluster/control/binding.go",
-		edits: []string{"if !m.Witness && !onChain(peers[id], own) {", "if m.Witness && !onChain(peers[id], own) {"},
+		edits: []string{"if m.HasNode() && !onChain(peers[id], own) {", "if m.Witness && !onChain(peers[id], own) {"},
 		pkg:   "cluster/control", by: []string{"TestChainIsCorrected"},
 		world: "one member with the wrong data makes all others unfit",
 	},

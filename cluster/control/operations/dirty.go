@@ -78,7 +78,8 @@ func (c *dirtyController) complain(ctx context.Context, reason, why, hint string
 	if c.alarm == text {
 		return nil
 	}
-	if err := control.Propose(ctx, c.cluster, fsm.RaiseAlarm{Name: "dirty", Subject: c.id, Text: text}, ""); err != nil && !control.Refused(err) {
+	alarm := fsm.RaiseAlarm{Name: "dirty", Subject: c.id, Text: text, Details: fsm.Details{Cause: fsm.CauseNodeNotStarted}}
+	if err := control.Propose(ctx, c.cluster, alarm, ""); err != nil && !control.Refused(err) {
 		return err
 	}
 	c.alarm = text

@@ -1,0 +1,110 @@
+package fsm
+
+import (
+	"cmp"
+
+	"roundtable/chain"
+)
+
+// detailsVersion is the entry version that introduced Details, causes and the retention of old lines.
+const detailsVersion = 6
+
+// Cause is the reason for a grant, an alarm or a report, in a form that programs can compare. The values are stored.
+type Cause string
+
+// The causes of a grant. Other grants have none.
+const (
+	CauseFailover Cause = "failover" // the holder was lost
+	CauseTakeOver Cause = "takeover" // an operator confirmed that the node outside of the cluster is stopped
+)
+
+// The causes of an alarm that lasts until it is fixed.
+const (
+	CauseConfigInvalid       Cause = "config_invalid" // config.toml was refused
+	CauseBackupFileMissing   Cause = "backup_file_missing"
+	CauseConfigMapUnreadable Cause = "config_map_unreadable"
+	CauseNodeNotStarted      Cause = "node_not_started"
+)
+
+// The causes in a member's part of a step.
+const (
+	CauseHoldsLease    Cause = "holds_lease"    // it waits until production has moved away
+	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
+)
+
+// Details is the typed content of an Event. Each field names the kinds that set it.
+type Details struct {
+	Cause    Cause `json:"cause,omitempty"`    // lease.granted, alarm.*
+	Critical bool  `json:"critical,omitempty"` // alarm.*: only other critical alarms can push it out of the history
+
+	Epoch uint64 `json:"epoch,omitempty"` // lease.granted, lease.released
+	// Lost is the holder that a failover replaced. For cluster.recovered it lists the removed members: "b, c".
+	Lost string `json:"lost,omitempty"`
+	// Reason is the explanation alone, for people: lease.granted (of a failover: why the holder was lost),
+	// lease.released, and production.withheld while it lasts.
+	Reason string `json:"reason,omitempty"`
+
+	// round.missed, round.corrected, round.filled: of the Due slots of ours from First to Last, Missed have no block.
+	First  chain.Slot `json:"first,omitempty"`
+	Last   chain.Slot `json:"last,omitempty"`
+	Due    int        `json:"due,omitempty"`
+	Missed int        `json:"missed,omitempty"`
+
+	Operation string `json:"operation,omitempty"` // operation.done, .failed, .canceled, .expired: its kind
+
+	Maintenance bool `json:"maintenance,omitempty"` // cluster.set, member.set: the setting after the change
+	Paused      bool `json:"paused,omitempty"`      // member.set
+}
+
+func (d Details) clipped() Details {
+	d.Cause, d.Lost = Cause(clip(string(d.Cause))), clip(d.Lost)
+	d.Reason, d.Operation = clip(d.Reason), clip(d.Operation)
+	return d
+}
+
+// needs returns the entry version of a command that carries d.
+func (d Details) needs() uint32 { return sinceIf(detailsVersion, d != Details{}) }
+
+// Compatible returns c without its details and causes if some member cannot read them. Its texts say the same, so a
+// failover or an alarm never has to wait for an upgrade.
+func (s *State) Compatible(c Command) Command {
+	if max(s.Level, s.EntryVersion()) >= detailsVersion && len(s.Members) > 0 {
+		return c
+	}
+	switch v := c.(type) {
+	case Grant:
+		v.Details = Details{}
+		return v
+	case Reclaim:
+		if v.Grant != nil {
+			grant := s.Compatible(*v.Grant).(Grant)
+			v.Grant = &grant
+		}
+		return v
+	case RaiseAlarm:
+		v.Details = Details{}
+		return v
+	case NoteIncident:
+		v.Details = Details{}
+		return v
+	case ReportOperation:
+		v.Cause, v.Summary = "", ""
+		return v
+	}
+	return c
+}
+
+// Has reports whether the member's last report, of any version, gave that cause.
+func (p Part) Has(cause Cause) bool { return cmp.Or(p.Cause, parseLegacyPart(p.Text)) == cause }
+
+// Summary returns the reason of an operation in short: without hints and without a node's output.
+func (o Operation) Summary() string {
+	for _, step := range o.Steps {
+		for _, p := range step.Parts {
+			if p.Summary != "" && o.Outcome == Failed {
+				return p.Member + ": " + p.Summary
+			}
+		}
+	}
+	return parseLegacyReason(o.Reason)
+}

@@ -1,0 +1,47 @@
+package fsm
+
+import "fmt"
+
+// Event is one line of the history.
+type Event struct {
+	Index   uint64 `json:"index"` // of the entry that caused it
+	At      int64  `json:"at"`    // Unix ms, the proposer's clock
+	Kind    string `json:"kind"`  // such as "lease.granted"
+	By      string `json:"by"`    // the member that proposed it
+	Subject string `json:"subject"`
+	Text    string `json:"text,omitempty"`  // for people; programs use Details
+	Actor   string `json:"actor,omitempty"` // who requested it; absent for the cluster's own actions
+	Since   int64  `json:"since,omitempty"` // Unix ms: when what the line reports began, and
+	Until   int64  `json:"until,omitempty"` // ended, where it took a while. Version 5
+	Times   int    `json:"times,omitempty"` // how often it happened, if more than once. Version 5
+
+	// Data is written once the log has an entry of version 6. Read it through Details, which covers older lines too.
+	Data Details `json:"data,omitzero"`
+}
+
+// Details returns the typed content of a line of any version.
+func (e Event) Details() Details {
+	if e.Data != (Details{}) {
+		return e.Data
+	}
+	return parseLegacyEvent(e)
+}
+
+// note adds a line without details to the history.
+func (s *State) note(e Entry, kind, subject, format string, args ...any) {
+	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
+}
+
+// record adds a line to the history. Below level 6 an older program may share the log, so the result must be the same as
+// its own: no details, and no line beyond the recent ones.
+func (s *State) record(e Entry, line Event) {
+	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
+	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)
+	if s.Level < detailsVersion {
+		line.Data = Details{}
+		s.History = appendBounded(s.History, line, maxHistory)
+		return
+	}
+	line.Data = line.Data.clipped()
+	s.History = appendRetaining(s.History, line)
+}

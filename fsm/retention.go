@@ -1,0 +1,203 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"roundtable/chain"
+)
+
+// The history has all of its newest maxHistory lines. Before them it retains those that an operator needs after an
+// incident. Each class has its own limit, so a flood of one class evicts nothing of another.
+//
+// These rules are part of entry version 6: replicas would differ if they changed without a new version.
+const (
+	maxCritical  = 32 // critical alarms
+	maxWarnings  = 32 // other alarms
+	maxFailovers = 32
+	maxOutages   = 16 // lost members, lost quorums, withheld production, recoveries
+	maxMissed    = 32 // ranges with missed slots that belong to no retained failover or outage
+
+	// A failover or an outage keeps the lines that complete it: the member's loss and return, and the missed slots.
+	maxPresenceLines = 3 // lost, lost again, back
+	maxMissedLines   = 4
+
+	maxRetained = maxCritical + maxWarnings + maxMissed + (maxFailovers+maxOutages)*(1+maxPresenceLines+maxMissedLines)
+)
+
+// Times around a failover, in ms.
+const (
+	missedBefore = 15_000  // slots that were missed from this long before it
+	missedAfter  = 2_000   // until this long after it are its cost
+	lostWithin   = 600_000 // the holder is noted as lost within this time, if at all
+)
+
+// Recent returns the end of the history, from which no line was dropped. complete is false if lines may have been dropped
+// before it, even lines of the same entry as its first one.
+func (s *State) Recent() (lines []Event, complete bool) {
+	return s.History[max(0, len(s.History)-maxHistory):], len(s.History) < maxHistory
+}
+
+type retentionClass int
+
+const (
+	classRoutine retentionClass = iota
+	classCritical
+	classWarning
+	classFailover
+	classOutage
+	classReturn // retained only with the loss that it ends
+	classMissed
+)
+
+func classOf(e Event) retentionClass {
+	switch e.Kind {
+	case "lease.granted":
+		if e.Details().Cause == CauseFailover {
+			return classFailover
+		}
+	case MemberLost, QuorumLost, ProductionWithheld, "cluster.recovered":
+		return classOutage
+	case MemberBack:
+		return classReturn
+	case "round.missed", "round.corrected", "round.filled":
+		return classMissed
+	}
+	switch {
+	case !strings.HasPrefix(e.Kind, "alarm."):
+		return classRoutine
+	case e.Details().Critical:
+		return classCritical
+	}
+	return classWarning
+}
+
+// appendRetaining appends to a copy of the history, and decides about the line that is no longer a recent one.
+func appendRetaining(history []Event, line Event) []Event {
+	n := len(history) + 1 - maxHistory // lines before the recent ones
+	switch {
+	case n <= 0:
+		return slices.Concat(history, []Event{line})
+	case classOf(history[n-1]) == classRoutine:
+		return slices.Concat(history[:n-1], history[n:], []Event{line})
+	}
+	return slices.Concat(retain(history[:n]), history[n:], []Event{line})
+}
+
+// retention selects among old lines, which it addresses by position.
+type retention struct {
+	lines   []Event
+	details []Details
+	classes map[retentionClass][]int // oldest first
+	keep    []bool
+}
+
+// retain returns the old lines that stay, at most maxRetained.
+func retain(old []Event) []Event {
+	r := retention{old, make([]Details, len(old)), map[retentionClass][]int{}, make([]bool, len(old))}
+	for i, e := range old {
+		class := classOf(e)
+		r.details[i], r.classes[class] = e.Details(), append(r.classes[class], i)
+	}
+	r.dropRecounted()
+	r.keepAlarms(r.classes[classCritical], maxCritical)
+	r.keepAlarms(r.classes[classWarning], maxWarnings)
+	for _, i := range r.keepNewest(classFailover, maxFailovers) {
+		r.keepPresence(i, r.details[i].Lost)
+		r.keepMissed(old[i].At-missedBefore, old[i].At+missedAfter)
+	}
+	for _, i := range r.keepNewest(classOutage, maxOutages) {
+		if e := old[i]; e.Kind == MemberLost {
+			r.keepPresence(i, e.Subject)
+		} else if e.Since != 0 {
+			r.keepMissed(e.Since, cmp.Or(e.Until, old[len(old)-1].At))
+		}
+	}
+	r.keepNewest(classMissed, maxMissed)
+	var kept []Event
+	for i, e := range old {
+		if r.keep[i] {
+			kept = append(kept, e)
+		}
+	}
+	return kept
+}
+
+// keepNewest keeps and returns the newest lines of a class that are not kept already as part of another incident.
+func (r *retention) keepNewest(class retentionClass, limit int) []int {
+	lines := slices.DeleteFunc(slices.Clone(r.classes[class]), func(i int) bool { return r.keep[i] })
+	lines = lines[max(0, len(lines)-limit):]
+	for _, i := range lines {
+		r.keep[i] = true
+	}
+	return lines
+}
+
+// dropRecounted leaves only the newest count of each range, so that no count outlives its correction.
+func (r *retention) dropRecounted() {
+	newest := map[chain.Slot]int{}
+	for _, i := range r.classes[classMissed] {
+		newest[r.details[i].First] = i
+	}
+	r.classes[classMissed] = slices.DeleteFunc(r.classes[classMissed], func(i int) bool {
+		return newest[r.details[i].First] != i
+	})
+}
+
+// keepAlarms keeps up to limit alarms. It drops the oldest one that a newer one repeats, or else the oldest of the most
+// frequent kind. So a flood evicts only its own kind, and no alarm reappears because its successor was dropped.
+func (r *retention) keepAlarms(lines []int, limit int) {
+	type identity struct {
+		kind, subject string
+		cause         Cause
+	}
+	identify := func(i int) identity { return identity{r.lines[i].Kind, r.lines[i].Subject, r.details[i].Cause} }
+	for len(lines) > limit {
+		repeats, perKind, most := map[identity]int{}, map[string]int{}, 0
+		for _, i := range lines {
+			repeats[identify(i)]++
+			perKind[r.lines[i].Kind]++
+			most = max(most, perKind[r.lines[i].Kind])
+		}
+		drop := slices.IndexFunc(lines, func(i int) bool { return repeats[identify(i)] > 1 })
+		if drop < 0 {
+			drop = slices.IndexFunc(lines, func(i int) bool { return perKind[r.lines[i].Kind] == most })
+		}
+		lines = slices.Delete(lines, drop, drop+1)
+	}
+	for _, i := range lines {
+		r.keep[i] = true
+	}
+}
+
+// keepPresence keeps the lines about a member from an incident's position up to its return, unless they are about a later
+// loss.
+func (r *retention) keepPresence(incident int, member string) {
+	kept := 0
+	for i := incident; i < len(r.lines) && kept < maxPresenceLines; i++ {
+		e := r.lines[i]
+		if e.Subject != member || e.Kind != MemberLost && e.Kind != MemberBack {
+			continue
+		}
+		if kept == 0 && i > incident && e.Since > r.lines[incident].At+lostWithin {
+			return
+		}
+		r.keep[i] = true
+		if kept++; e.Kind == MemberBack {
+			return
+		}
+	}
+}
+
+// keepMissed keeps the first lines about slots that were missed between two times in Unix ms.
+func (r *retention) keepMissed(from, to int64) {
+	kept := 0
+	for _, i := range r.classes[classMissed] {
+		d := r.details[i]
+		if kept < maxMissedLines && d.First.UnixMilli() <= to && (d.Last+1).UnixMilli() >= from {
+			r.keep[i] = true
+			kept++
+		}
+	}
+}
