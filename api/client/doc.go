@@ -1,0 +1,13 @@
+// Package client is a typed client for the HTTP API of a Roundtable cluster. The JSON types are in api/wire.
+//
+// Any member can serve a request, so a [Client] takes a list of servers. It starts with the one that answered last,
+// and also sends the request to the next one if that is slow, fails or answers 503. All attempts at one change carry
+// the same idempotency key, so the cluster applies it at most once. A rate-limited request is repeated after the delay
+// that the server names. [Config.Direct] turns all of this off.
+//
+// A failed call returns an [*Error] if a server rejected the request, an [*UnreachableError] if none answered,
+// [ErrBadResponse], or the context's error; test for them with errors.As and errors.Is. Any of them may also match
+// [ErrUnknownOutcome]. No error contains the token.
+//
+// The package never prints or logs: see [Config.Notify]. Read request.go first.
+package client

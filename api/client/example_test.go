@@ -1,0 +1,46 @@
+package client_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"log"
+	"os"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+)
+
+// Hand production over to m2 and wait for the result.
+func Example() {
+	ca, err := os.ReadFile("ca.pem")
+	if err != nil {
+		log.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	c, err := client.New(client.Config{
+		Servers: []string{"https://m1.example.org:9080", "https://m2.example.org:9080"},
+		Token:   os.Getenv("ROUNDTABLE_TOKEN"),
+		TLS:     &tls.Config{RootCAs: roots},
+		Notify:  func(n client.Notice) { log.Print(n) },
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	ctx := context.Background()
+	started, err := c.Handoff(ctx, wire.HandoffRequest{To: "m2"}, client.IdempotencyKey("ticket-4711"))
+	switch {
+	case errors.Is(err, client.ErrUnknownOutcome):
+		log.Fatalf("run this again, which is safe with the same key: %v", err)
+	case err != nil:
+		log.Fatalf("nothing was changed: %v", err)
+	}
+	op, err := c.Wait(ctx, started.Operation, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	log.Printf("%s produces now", op.To)
+}

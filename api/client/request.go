@@ -1,0 +1,281 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+)
+
+const (
+	readTimeout   = 4 * time.Second  // a server answers a read from memory
+	changeTimeout = 15 * time.Second // a server allows 10 s for the commit
+
+	// Without a response for this long, the request also goes to the next server.
+	readHedge   = 300 * time.Millisecond
+	changeHedge = 500 * time.Millisecond
+	yieldHedge  = 10 * time.Second // the server waits for the end of the production window
+
+	yieldPath = "/cluster/yield"
+
+	unavailableGrace = 500 * time.Millisecond // wait for a better response after a 503
+	maxRateLimitWait = time.Minute            // total delay of one call
+	maxResponse      = 16 << 20               // bytes
+)
+
+// Option adjusts one call.
+type Option func(*request)
+
+// IdempotencyKey sets the key of a change, in place of a random one. The cluster applies calls with the same key,
+// caller and content once, so a program can repeat a call after ErrUnknownOutcome or after its own restart.
+func IdempotencyKey(key string) Option { return func(r *request) { r.key = key } }
+
+// RawBody stores the undecoded body of a successful response in *body. It includes the fields of a newer server that
+// the typed result lacks.
+func RawBody(body *[]byte) Option { return func(r *request) { r.rawBody = body } }
+
+// request is the state of one call, across all its attempts.
+type request struct {
+	method, path string
+	body         []byte
+	key          string
+	rawBody      *[]byte
+	timeout      time.Duration
+	hedge        time.Duration
+	uncertain    bool // a failed or abandoned attempt may have applied the change
+}
+
+func (r *request) isChange() bool {
+	return r.method != http.MethodGet && r.method != http.MethodHead && r.method != http.MethodOptions
+}
+
+func (c *Client) newRequest(method, path string, body any, opts []Option) (*request, error) {
+	u, err := url.ParseRequestURI(path)
+	if err != nil || !strings.HasPrefix(path, "/") { // anything else could change the host
+		return nil, errors.New("client: the path must start with a slash and be percent-encoded")
+	}
+	r := &request{method: method, path: path, timeout: readTimeout, hedge: readHedge}
+	for _, opt := range opts {
+		opt(r)
+	}
+	if raw, ok := body.([]byte); ok {
+		r.body = raw
+	} else if body != nil {
+		if r.body, err = json.Marshal(body); err != nil {
+			return nil, fmt.Errorf("client: encode the request: %w", err)
+		}
+	}
+	if r.isChange() {
+		r.timeout, r.hedge = changeTimeout, changeHedge
+		// A direct request gets no key because net/http silently resends a request that has one.
+		if r.key == "" && !c.cfg.Direct {
+			r.key = rand.Text()
+		}
+	}
+	if u.Path == yieldPath {
+		r.hedge = yieldHedge
+	}
+	r.timeout = cmp.Or(c.cfg.Timeout, r.timeout)
+	if wait, err := time.ParseDuration(u.Query().Get("wait")); err == nil && wait > 0 {
+		r.timeout += wait
+		r.hedge += wait
+	}
+	return r, nil
+}
+
+// Do sends a request to any route, including one that has no method here. path may have a query. body is nil, a
+// []byte that is sent as it is, or a value that is encoded as JSON.
+//
+// Like http.Client.Do, it returns a response of any status without an error: use Response.Err or Response.Decode.
+func (c *Client) Do(ctx context.Context, method, path string, body any, opts ...Option) (*Response, error) {
+	r, err := c.newRequest(method, path, body, opts)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.send(ctx, r)
+	for waited := time.Duration(0); err == nil && resp.Status == http.StatusTooManyRequests && !c.cfg.Direct; {
+		waited += resp.retryAfter
+		if resp.retryAfter == 0 || waited > maxRateLimitWait || clock.Sleep(ctx, resp.retryAfter) != nil {
+			break
+		}
+		resp, err = c.send(ctx, r)
+	}
+	if err != nil {
+		return nil, withOutcome(err, r.uncertain)
+	}
+	if resp.apiError() == nil {
+		r.uncertain = r.isChange() // only matters if the body cannot be decoded
+		if r.rawBody != nil {
+			*r.rawBody = resp.Body
+		}
+	}
+	resp.uncertain = r.uncertain
+	return resp, nil
+}
+
+// send tries the known servers and then, for a read from a local manager that is down, the other members.
+func (c *Client) send(ctx context.Context, r *request) (*Response, error) {
+	resp, err := c.hedge(ctx, r)
+	unreachable, ok := errors.AsType[*UnreachableError](err)
+	if !ok {
+		return resp, err
+	}
+	local, peers := c.savedPeers()
+	switch {
+	case len(peers) == 0:
+		return nil, err
+	case r.isChange():
+		unreachable.Member, unreachable.Alternatives = local.Member, serversOf(peers)
+		return nil, err
+	}
+	c.merge(peers)
+	if resp, err = c.hedge(ctx, r); err == nil && !resp.Server.Local() {
+		c.notify(Notice{Kind: NoticeLocalDown, Server: resp.Server, Others: []Server{local}})
+	}
+	return resp, err
+}
+
+// attempt is the result of sending a request to one server.
+type attempt struct {
+	endpoint *endpoint
+	resp     *Response
+	err      error
+	unsent   bool // there was no connection, so the server cannot have the request
+}
+
+// hedge sends r to one server after another, starting the next when one fails or is slow, and returns the first final
+// response. A 503 is not final, because that member may be cut off from a working majority.
+func (c *Client) hedge(ctx context.Context, r *request) (*Response, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	queue := slices.Clone(c.snapshot())
+	if r.isChange() && !c.cfg.Direct {
+		queue = slices.DeleteFunc(queue, func(e *endpoint) bool { return e.readOnly })
+	}
+	var pending []*endpoint
+	defer func() { r.uncertain = r.isChange() && (r.uncertain || len(pending) > 0) }()
+	results := make(chan attempt, len(queue))
+	slow := time.NewTimer(r.hedge)
+	defer slow.Stop()
+	startNext := func() {
+		if len(queue) == 0 {
+			return
+		}
+		e := queue[0]
+		if r.isChange() && len(pending) > 0 {
+			c.notify(Notice{Kind: NoticeHedged, Server: e.Server, Others: serversOf(pending)})
+		}
+		queue, pending = queue[1:], append(pending, e)
+		go func() { results <- e.try(ctx, r) }()
+		slow.Reset(r.hedge)
+	}
+
+	var fallback *Response // returned if no final response arrives
+	var grace <-chan time.Time
+	var errs []error
+	for startNext(); len(pending) > 0 && ctx.Err() == nil; {
+		select {
+		case <-ctx.Done():
+		case <-slow.C:
+			startNext()
+		case <-grace:
+			if r.isChange() { // a frozen manager handles its queued requests when it resumes
+				c.notify(Notice{Kind: NoticeAbandoned, Server: fallback.Server, Others: serversOf(pending)})
+			}
+			return fallback, nil
+		case a := <-results:
+			pending = slices.DeleteFunc(pending, func(e *endpoint) bool { return e == a.endpoint })
+			if a.err != nil {
+				r.uncertain = r.uncertain || !a.unsent
+				errs = append(errs, fmt.Errorf("%s: %w", a.endpoint.URL, a.err))
+				startNext()
+				continue
+			}
+			rejection := a.resp.apiError()
+			r.uncertain = r.uncertain || rejection != nil && rejection.mayHaveApplied()
+			switch {
+			case rejection != nil && rejection.Code == wire.CodeShownBefore:
+				fallback = a.resp // another attempt created the secret, and only its response contains it
+			case a.resp.Status != http.StatusServiceUnavailable:
+				if previous := c.recordAnswer(a.endpoint); previous != nil && fallback == nil {
+					c.notify(Notice{Kind: NoticeSwitched, Server: a.endpoint.Server, Others: []Server{previous.Server}})
+				}
+				return a.resp, nil
+			case fallback == nil:
+				fallback, grace = a.resp, time.After(unavailableGrace)
+			}
+			startNext()
+		}
+	}
+	switch {
+	case fallback != nil:
+		return fallback, nil
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	}
+	return nil, &UnreachableError{Errs: errs}
+}
+
+// try sends r to e once.
+func (e *endpoint) try(ctx context.Context, r *request) attempt {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	// A custom transport may call neither hook, and then the request counts as sent.
+	var connecting, connected atomic.Bool
+	resp, err := e.fetch(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connecting.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	}), r)
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("no answer in %s", r.timeout) // must not match DeadlineExceeded, which is the caller's
+	}
+	return attempt{endpoint: e, resp: resp, err: err, unsent: connecting.Load() && !connected.Load()}
+}
+
+func (e *endpoint) fetch(ctx context.Context, r *request) (*Response, error) {
+	header := http.Header{}
+	if r.body != nil {
+		header.Set("Content-Type", "application/json")
+	}
+	if r.key != "" && r.isChange() {
+		header.Set("Idempotency-Key", r.key)
+	}
+	resp, err := e.roundTrip(ctx, r.method, r.path, header, bytes.NewReader(r.body))
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	return e.readResponse(resp)
+}
+
+func (e *endpoint) readResponse(resp *http.Response) (*Response, error) {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
+	if err != nil {
+		return nil, fmt.Errorf("incomplete response: %w", err)
+	}
+	if len(body) > maxResponse {
+		return nil, fmt.Errorf("the response exceeds %d MiB", maxResponse>>20)
+	}
+	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // absent or a date: no retry
+	return &Response{
+		Status: resp.StatusCode, Body: body, Server: e.Server, retryAfter: time.Duration(seconds) * time.Second,
+	}, nil
+}
