@@ -40,10 +40,9 @@ type Config struct {
 
 // Client sends requests to one cluster. It is safe for concurrent use.
 type Client struct {
-	cfg         Config
-	first       *endpoint     // the first configured server, for routes that are about one member
-	idleTimeout time.Duration // of an event stream
-	transports  []*http.Transport
+	cfg        Config
+	first      *endpoint // the first configured server, for routes that are about one member
+	transports []*http.Transport
 
 	mu        sync.Mutex
 	endpoints []*endpoint // in order of preference; the slice is replaced, never modified
@@ -55,7 +54,7 @@ func New(cfg Config) (*Client, error) {
 	if strings.ContainsFunc(cfg.Token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, ErrBadToken
 	}
-	c := &Client{cfg: cfg, idleTimeout: streamIdleTimeout}
+	c := &Client{cfg: cfg}
 	remote := cfg.Transport
 	if remote == nil {
 		config := cfg.TLS.Clone()
@@ -125,7 +124,7 @@ func (c *Client) Split() []*Client {
 
 func (c *Client) direct(e *endpoint) *Client {
 	cfg := Config{Direct: true, Timeout: c.cfg.Timeout}
-	return &Client{cfg: cfg, first: e, idleTimeout: c.idleTimeout, endpoints: []*endpoint{e}}
+	return &Client{cfg: cfg, first: e, endpoints: []*endpoint{e}}
 }
 
 func (c *Client) snapshot() []*endpoint {

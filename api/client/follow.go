@@ -126,7 +126,7 @@ func (f *follower) stream(ctx context.Context, e *endpoint) (opened bool, err er
 	f.connected = true
 	f.discovered = f.discovered || f.client.discover(ctx, e) == nil
 
-	idle := watchdog(f.client.idleTimeout)
+	idle := watchdog(streamIdleTimeout)
 	defer idle.Stop()
 	lines := bufio.NewScanner(body)
 	lines.Buffer(nil, maxEventLine)
@@ -149,7 +149,7 @@ func (f *follower) stream(ctx context.Context, e *endpoint) (opened bool, err er
 			}
 			id, eventType, data = "", "", nil
 		}
-		idle.Reset(f.client.idleTimeout)
+		idle.Reset(streamIdleTimeout)
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return true, finalError{fmt.Errorf("%w: an event exceeds %d MiB", ErrBadResponse, maxEventLine>>20)}
