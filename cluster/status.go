@@ -7,47 +7,20 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/meter"
 )
 
-// RaftStatus is the state of this member's raft, for GET /cluster/raft.
-type RaftStatus struct {
-	ID            string     `json:"id"`
-	State         string     `json:"state"` // "leader", "follower", "candidate", "shutdown"
-	Term          uint64     `json:"term"`
-	Leader        string     `json:"leader"`
-	LeaderAddress string     `json:"leader_address"`
-	LastIndex     uint64     `json:"last_index"`
-	CommitIndex   uint64     `json:"commit_index"`
-	AppliedIndex  uint64     `json:"applied_index"`
-	LastContactMs int64      `json:"last_contact_ms"` // since the last contact with the leader; 0 on the leader, -1: never
-	Peers         []RaftPeer `json:"peers"`
-	LogBytes      int64      `json:"log_bytes"` // of the raft folder
-	Snapshots     []Snapshot `json:"snapshots"`
-	Stalled       bool       `json:"stalled"` // the disk does not respond
-	Elections     uint64     `json:"elections"`
-	Group         string     `json:"group"`
-}
-
-// RaftPeer is one server of raft's configuration.
-type RaftPeer struct {
-	ID           string `json:"id"`
-	Address      string `json:"address"`
-	Suffrage     string `json:"suffrage"`          // "voter", "nonvoter"
-	Trouble      string `json:"trouble,omitempty"` // error of the last attempt to reach it, such as a name that cannot be resolved
-	Alive        bool   `json:"alive"`             // recently heard in gossip; this member itself always
-	AppliedIndex uint64 `json:"applied_index"`
-}
-
-// Snapshot is one raft snapshot on disk.
-type Snapshot struct {
-	ID    string `json:"id"`
-	Index uint64 `json:"index"`
-	Term  uint64 `json:"term"`
-	Bytes int64  `json:"bytes"`
-}
+type (
+	// RaftStatus is the state of this member's raft, for GET /cluster/raft.
+	RaftStatus = wire.RaftStatus
+	// RaftPeer is one server of raft's configuration.
+	RaftPeer = wire.RaftPeer
+	// Snapshot is one raft snapshot on disk.
+	Snapshot = wire.RaftSnapshot
+)
 
 // Metrics are counters since the start, and gauges.
 type Metrics struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/adhocore/gronx"
 
 	"roundtable/chain"
+	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
 
@@ -66,10 +67,15 @@ func Closest(cron string, after time.Time, least time.Duration) (time.Duration, 
 // cronYears is how far ahead a plan may be due: two 29ths of February are at most eight years apart.
 const cronYears = 9
 
-// noPlan is the refusal of an invalid plan.
-func noPlan(reason string) error {
-	return &fsm.Refusal{Rule: fsm.ErrPlan.Rule, Message: fsm.ErrPlan.Message + ": " + reason, Hint: fsm.ErrPlan.Hint}
-}
+// PlanError reports why a plan can never be due. It wraps a refusal with the rule of fsm.ErrPlan.
+type PlanError struct{ Problem string }
+
+func (e *PlanError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the refusal.
+func (e *PlanError) Unwrap() error { return control.Refuse(fsm.ErrPlan, e.Problem, fsm.ErrPlan.Hint) }
+
+func noPlan(problem string) error { return &PlanError{problem} }
 
 // FiresAt returns the earliest time at which a time-based plan fires: its due time plus its jitter. It is the same on
 // every leader.
