@@ -1,11 +1,11 @@
 package publicapi
 
 import (
-	"bytes"
 	"container/list"
 	"context"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	infoTime  = 100 * time.Millisecond // a fifth of the time between two blocks
-	blockTime = 10 * time.Minute       // blocks stay as they are, but nodeos shows the data of their actions as the contract's present ABI has it
-	maxEntry  = 1 << 20                // bytes of an answer; larger ones are not kept
-	overhead  = 512                    // bytes that an entry takes beside the answer
+	infoTTL  = 100 * time.Millisecond // a fifth of the block interval
+	blockTTL = 10 * time.Minute       // blocks never change, but nodeos decodes their actions with the current ABI
+	maxEntry = 1 << 20                // bytes; larger responses are not cached
+	overhead = 512                    // bytes of an entry besides the response
 )
 
 // blockPaths are the reads of one block, with the field that names it.
@@ -27,56 +27,16 @@ var blockPaths = map[string]string{
 	"/v1/chain/get_block_info":   "block_num",
 }
 
-// blockBody takes the body of a read of one block apart, such as {"block_num_or_id":7}: an object with one field, whose value is a number that may be
-// quoted, or an id.
-func blockBody(body []byte) (field, number, id string, ok bool) {
-	const space = " \t\n\f\r"
-	after := func(mark string) {
-		if body = bytes.TrimLeft(body, space); ok {
-			body, ok = bytes.CutPrefix(body, []byte(mark))
-		}
-	}
-	word := func(letters func(byte) bool) string {
-		n := 0
-		for n < len(body) && letters(body[n]) {
-			n++
-		}
-		defer func() { body = body[n:] }()
-		return string(body[:n])
-	}
-	ok = true
-	after("{")
-	after(`"`)
-	field = word(func(c byte) bool { return c >= 'a' && c <= 'z' || c == '_' })
-	var quoted bool
-	if body, quoted = bytes.CutPrefix(body, []byte(`"`)); !quoted || field == "" {
-		return "", "", "", false
-	}
-	after(":")
-	body = bytes.TrimLeft(body, space)
-	body, quoted = bytes.CutPrefix(body, []byte(`"`))
-	value := word(func(c byte) bool { return c >= '0' && c <= '9' || c >= 'a' && c <= 'f' })
-	if quoted {
-		var closed bool
-		body, closed = bytes.CutPrefix(body, []byte(`"`))
-		ok = ok && closed
-	}
-	after("}")
-	if len(bytes.TrimLeft(body, space)) > 0 || !ok {
-		return "", "", "", false
-	}
-	if quoted && len(value) == 64 {
-		return field, "", value, true
-	}
-	return field, value, "", value != "" && len(value) <= 10 && value[0] != '0' && strings.Trim(value, "0123456789") == ""
-}
+// blockBody matches the body of a read of one block, such as {"block_num_or_id":7}. Its groups are the field, and then
+// one of a number, a quoted number and an id.
+var blockBody = regexp.MustCompile(`^\s*\{\s*"([a-z_]+)"\s*:\s*(?:([1-9]\d*)|"([1-9]\d{0,9})"|"([0-9a-f]{64})")\s*\}\s*$`)
 
-// keep returns for how long the answer to a request may be kept, 0 for not at all, and the body in the one spelling that the node is asked with:
-// two readers of JSON may differ on others, and one client's answer would be another's.
-func keep(path string, body []byte, final uint32) (canonical string, ttl time.Duration) {
+// cacheable returns how long the response to a request may be cached, 0 for not at all, and the canonical body to send
+// to the node. Two JSON parsers may disagree on any other spelling, which would let one client poison the cache.
+func cacheable(path string, body []byte, final uint32) (canonical string, ttl time.Duration) {
 	if path == "/v1/chain/get_info" {
 		if text := strings.TrimSpace(string(body[:min(len(body), 8)])); len(body) < 8 && (text == "" || text == "{}") {
-			return "", infoTime
+			return "", infoTTL
 		}
 		return "", 0
 	}
@@ -84,10 +44,11 @@ func keep(path string, body []byte, final uint32) (canonical string, ttl time.Du
 	if field == "" || len(body) > 256 {
 		return "", 0
 	}
-	name, number, id, ok := blockBody(body)
-	if !ok || name != field {
+	match := blockBody.FindStringSubmatch(string(body))
+	if match == nil || match[1] != field {
 		return "", 0
 	}
+	number, id := match[2]+match[3], match[4]
 	base := 10
 	if id != "" {
 		number, base = id[:8], 16 // an id begins with the block's number
@@ -99,32 +60,32 @@ func keep(path string, body []byte, final uint32) (canonical string, ttl time.Du
 	case field == "block_num" && id != "":
 		return "", 0
 	case field == "block_num":
-		return `{"block_num":` + number + `}`, blockTime
+		return `{"block_num":` + number + `}`, blockTTL
 	case id != "":
-		return `{"block_num_or_id":"` + id + `"}`, blockTime
+		return `{"block_num_or_id":"` + id + `"}`, blockTTL
 	}
-	return `{"block_num_or_id":"` + number + `"}`, blockTime
+	return `{"block_num_or_id":"` + number + `"}`, blockTTL
 }
 
-// entry is a kept answer.
+// entry is a cached response.
 type entry struct {
-	answer
+	response
 	key   string
 	until time.Time
 }
 
 func (e *entry) size() int64 { return int64(len(e.key) + len(e.body) + overhead) }
 
-// cache keeps the answers used last, up to a limit in bytes.
+// cache is an LRU cache with a limit in bytes.
 type cache struct {
 	mu      sync.Mutex
 	limit   int64
 	size    int64
 	entries map[string]*list.Element
-	order   list.List // the one used last in front
+	order   list.List // most recently used first
 }
 
-// get returns an answer that still counts; nil: there is none.
+// get returns an entry that has not expired, or nil.
 func (c *cache) get(key string, now time.Time) *entry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -154,15 +115,14 @@ func (c *cache) put(e *entry) {
 	c.shrink()
 }
 
-// bound sets the limit.
-func (c *cache) bound(bytes int64) {
+func (c *cache) setLimit(bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.limit = bytes
 	c.shrink()
 }
 
-// shrink drops the answers that were not used for longest. The caller holds the lock.
+// shrink drops the least recently used entries. The caller holds the lock.
 func (c *cache) shrink() {
 	for c.size > c.limit {
 		c.drop(c.order.Back())
@@ -175,17 +135,17 @@ func (c *cache) drop(at *list.Element) {
 	c.size -= e.size()
 }
 
-// fromCache answers a cacheable read, given its canonical body. Of concurrent equal requests, one reaches the node. It returns false if the
-// response is too large to share.
-func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl time.Duration) (answer, bool) {
+// fromCache serves a cacheable read, given its canonical body. Of concurrent equal requests, one reaches the node. It
+// returns false if the response is too large to share.
+func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl time.Duration) (response, bool) {
 	key := q.path + canonical
 	if e := s.cache.get(key, time.Now()); e != nil {
 		s.outcomes.Add(byCache, 1)
-		return e.answer, true
+		return e.response, true
 	}
 	flight := key
 	if q.forwarded {
-		flight = forwarded + key // it must not wait for an answer that comes from the member that asks
+		flight = forwardedHeader + key // it must not join a flight that waits for the member that sent it
 	}
 	q.body = []byte(canonical)
 	found, err, _ := s.flights.Do(flight, func() (any, error) {
@@ -200,22 +160,23 @@ func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl t
 		return s.fail(q, err), true
 	}
 	if e, _ := found.(*entry); e != nil {
-		return e.answer, true
+		return e.response, true
 	}
-	return answer{}, false
+	return response{}, false
 }
 
 // fetch reads a node's whole response. It returns nil if that is too large.
 func (s *Server) fetch(ctx context.Context, q query) (*entry, error) {
-	a, err := s.relay.ask(ctx, q)
+	resp, err := s.relay.send(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	defer a.close()
-	if a.stream != nil {
-		if a.body, err = io.ReadAll(io.LimitReader(a.stream, maxEntry+1)); err != nil || len(a.body) > maxEntry {
+	defer resp.close()
+	body := resp.body
+	if resp.stream != nil {
+		if body, err = io.ReadAll(io.LimitReader(resp.stream, maxEntry+1)); err != nil || len(body) > maxEntry {
 			return nil, q.cause(ctx, err)
 		}
 	}
-	return &entry{answer: answer{status: a.status, kind: a.kind, body: a.body}}, nil
+	return &entry{response: response{status: resp.status, contentType: resp.contentType, body: body}}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestKeep(t *testing.T) {
+func TestCacheable(t *testing.T) {
 	id := "0000000a" + strings.Repeat("b", 56)
 	later := "0000000b" + strings.Repeat("b", 56)
 	for _, c := range []struct{ path, body, canonical string }{
@@ -24,19 +24,20 @@ func TestKeep(t *testing.T) {
 		{"get_block", `{"block_num_or_id":1,"block_num_or_id":2}`, ""},
 		{"get_block", `{"block_num_or_id":"1}`, ""},
 		{"get_block", `{"block_num_or_id":01}`, ""},
+		{"get_block", `{"block_num_or_id":1}}`, ""},
 		{"get_block", `{"block_num":1}`, ""},
 		{"get_block", ``, ""},
 		{"get_block_info", `{"block_num":"` + id + `"}`, ""},
 		{"get_account", `{"block_num_or_id":1}`, ""},
 		{"send_transaction", `{}`, ""},
 	} {
-		got, ttl := keep("/v1/chain/"+c.path, []byte(c.body), 10)
+		got, ttl := cacheable("/v1/chain/"+c.path, []byte(c.body), 10)
 		if got != c.canonical || (ttl != 0) != (c.canonical != "") {
 			t.Errorf("%s %s: %q for %s, want %q", c.path, c.body, got, ttl, c.canonical)
 		}
 	}
-	for body, want := range map[string]time.Duration{"": infoTime, "{}": infoTime, `{"a":1}`: 0, `{"abcdefgh":1}`: 0} {
-		if _, ttl := keep("/v1/chain/get_info", []byte(body), 10); ttl != want {
+	for body, want := range map[string]time.Duration{"": infoTTL, "{}": infoTTL, `{"a":1}`: 0, `{"abcdefgh":1}`: 0} {
+		if _, ttl := cacheable("/v1/chain/get_info", []byte(body), 10); ttl != want {
 			t.Errorf("get_info %q: %s, want %s", body, ttl, want)
 		}
 	}
@@ -45,9 +46,9 @@ func TestKeep(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	now := time.Now()
 	c := new(cache)
-	c.bound(10 * (1000 + overhead + 2))
+	c.setLimit(10 * (1000 + overhead + 2))
 	put := func(key string) {
-		c.put(&entry{key: key, answer: answer{body: make([]byte, 1000)}, until: now.Add(time.Second)})
+		c.put(&entry{key: key, response: response{body: make([]byte, 1000)}, until: now.Add(time.Second)})
 	}
 	for i := range 10 {
 		put(fmt.Sprintf("%02d", i))
@@ -63,7 +64,7 @@ func TestCacheIsBounded(t *testing.T) {
 	if c.get("00", now.Add(2*time.Second)) != nil {
 		t.Error("an old answer counts")
 	}
-	if c.bound(0); c.size != 0 || len(c.entries) != 0 {
+	if c.setLimit(0); c.size != 0 || len(c.entries) != 0 {
 		t.Errorf("%d bytes are left", c.size)
 	}
 }
@@ -82,7 +83,8 @@ func TestOneFlight(t *testing.T) {
 	})
 	for range clients {
 		waiting.Go(func() {
-			if code, text, header := w.ask(http.MethodPost, "/v1/chain/get_block", `{"block_num_or_id":7}`); code != http.StatusOK || text != "the block" || header.Get("Content-Type") != "application/json" {
+			code, text, header := w.ask(http.MethodPost, "/v1/chain/get_block", `{"block_num_or_id":7}`)
+			if code != http.StatusOK || text != "the block" || header.Get("Content-Type") != "application/json" {
 				t.Errorf("%d %s %v", code, text, header)
 			}
 		})

@@ -35,9 +35,9 @@ func TestSupportedAPIsAreThoseThatPass(t *testing.T) {
 
 func TestMaxBody(t *testing.T) {
 	w := newWorld(t)
-	w.set(Settings{MaxBody: 2 * maxBody, Connections: 9, Timeout: time.Minute})
+	w.set(Settings{MaxBody: 2 * defaultMaxBody, Connections: 9, Timeout: time.Minute})
 	w.sync()
 	const path = "/v1/chain/send_transaction"
-	w.expect(http.StatusOK, path, http.MethodPost, path, strings.Repeat("x", 2*maxBody))
-	w.expect(http.StatusRequestEntityTooLarge, "larger", http.MethodPost, path, strings.Repeat("x", 2*maxBody+1))
+	w.expect(http.StatusOK, path, http.MethodPost, path, strings.Repeat("x", 2*defaultMaxBody))
+	w.expect(http.StatusRequestEntityTooLarge, "larger", http.MethodPost, path, strings.Repeat("x", 2*defaultMaxBody+1))
 }

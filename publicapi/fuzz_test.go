@@ -4,7 +4,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,9 +13,17 @@ import (
 // FuzzRequest sends any text to the port, with any path added to the list, and looks at what gets to the node.
 func FuzzRequest(f *testing.F) {
 	for _, line := range []string{
-		"GET /v1/chain/get_info HTTP/1.1", "POST /v1/producer/pause HTTP/1.0", "GET http://x/v1/chain/../net/status HTTP/1.1", "GET //v1/db_size/get HTTP/1.1",
-		"GET /v1%2fproducer%2Fpause?x HTTP/1.1", "OPTIONS * HTTP/1.1", "GET /v1/trace_api/get_block HTTP/1.1", "POST /v1/chain/get_info;/v1/producer/pause HTTP/1.1",
-		"GET\t/v1/producer/pause\tHTTP/1.1", "GET /v1/chain/get_info HTTP/1.1\nGET /v1/producer/pause HTTP/1.1", "POST /V1/Producer/Pause HTTP/1.1",
+		"GET /v1/chain/get_info HTTP/1.1",
+		"POST /v1/producer/pause HTTP/1.0",
+		"GET http://x/v1/chain/../net/status HTTP/1.1",
+		"GET //v1/db_size/get HTTP/1.1",
+		"GET /v1%2fproducer%2Fpause?x HTTP/1.1",
+		"OPTIONS * HTTP/1.1",
+		"GET /v1/trace_api/get_block HTTP/1.1",
+		"POST /v1/chain/get_info;/v1/producer/pause HTTP/1.1",
+		"GET\t/v1/producer/pause\tHTTP/1.1",
+		"GET /v1/chain/get_info HTTP/1.1\nGET /v1/producer/pause HTTP/1.1",
+		"POST /V1/Producer/Pause HTTP/1.1",
 	} {
 		f.Add(line+"\r\nHost: x\r\n\r\n", "/v1/trace_api/get_block")
 		f.Add(line+"\r\nHost: x\r\nContent-Length: 2\r\nRoundtable-Forwarded: m2\r\n\r\n{}", "/v1/producer/pause")
@@ -48,17 +55,8 @@ func FuzzRequest(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
-		// The first request lets the second one be answered without net/http, the last one closes the connection.
-		const info = "GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\n"
-		if _, err := io.WriteString(conn, info+"\r\n"); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := conn.Read(make([]byte, 4096)); err != nil {
-			t.Fatal(err)
-		}
 		_ = conn.SetDeadline(time.Now().Add(200 * time.Millisecond)) // for text that is not whole
-		_, _ = io.WriteString(conn, text+info+"Connection: close\r\n\r\n")
+		_, _ = io.WriteString(conn, text+"GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
 		_, _ = io.Copy(io.Discard, conn)
 		for _, asked := range w.node.taken() {
 			method, rest, _ := strings.Cut(asked, " ")
@@ -76,21 +74,6 @@ func FuzzRequest(f *testing.F) {
 		case name := <-wrong:
 			t.Errorf("the node got the header %s", name)
 		default:
-		}
-	})
-}
-
-// FuzzBlockBody compares blockBody with an expression.
-func FuzzBlockBody(f *testing.F) {
-	for _, body := range []string{`{"block_num":1}`, ` { "a" : "10" } `, `{"a":"` + strings.Repeat("a1", 32) + `"}`, `{"a":"1}`, `{"a":01}`, `{"a":abc}`, `{"a":""}`, `{"a":1}}`, "{\"a\"\v:1}"} {
-		f.Add([]byte(body))
-	}
-	same := regexp.MustCompile(`^\s*\{\s*"([a-z_]+)"\s*:\s*(?:([1-9][0-9]{0,9})|"([1-9][0-9]{0,9})"|"([0-9a-f]{64})")\s*\}\s*$`)
-	f.Fuzz(func(t *testing.T, body []byte) {
-		field, number, id, ok := blockBody(body)
-		m := same.FindSubmatch(body)
-		if (m != nil) != ok || ok && (field != string(m[1]) || number != string(m[2])+string(m[3]) || id != string(m[4])) {
-			t.Errorf("%q: %q %q %q %v, want %q", body, field, number, id, ok, m)
 		}
 	})
 }

@@ -16,15 +16,16 @@ type Condition struct {
 	Final uint32 // number of its last irreversible block
 }
 
-// When a node counts as synced: blocks in a row arrive soon after they were made, and no faster than a chain makes them. A node that catches up
-// has old blocks, or many at once.
+// A node is synced when consecutive blocks arrive soon after they were made, and no faster than a chain makes them. A
+// node that catches up has old blocks, or many at once.
 const (
-	enough = 5 // blocks
-	late   = 2 * time.Second
-	pace   = 1500 * time.Millisecond // from the first of them to the last; they are 500 ms apart, some of them 50 ms less
-
-	silence = 30 * time.Second // without a block a node is cut off, or the chain stands still
+	syncBlocks = 5
+	syncSpan   = 1500 * time.Millisecond // at least, from the first to the last; they are 450 to 500 ms apart
+	maxDelay   = 2 * time.Second
+	maxSilence = 30 * time.Second // without a block: the node is cut off, or the chain has halted
 )
+
+const notSynced = "the node is not synced yet"
 
 // gate decides whether the local node answers the public. Only watch changes it.
 type gate struct {
@@ -36,57 +37,57 @@ type gate struct {
 	open   bool
 }
 
-// judge looks at the node once more and returns why the gate is closed, "" if it is open.
-func (g *gate) judge(c Condition, now time.Time) string {
+// update takes a new observation of the node and returns why the gate is closed, "" if it is open.
+func (g *gate) update(c Condition, now time.Time) string {
 	before := g.head
 	g.head = c.Head
-	switch quiet := now.Sub(c.Seen) > silence; {
+	switch quiet := now.Sub(c.Seen) > maxSilence; {
 	case c.Down != "" || quiet:
 		g.blocks, g.open = 0, false
 		if c.Down == "" {
-			return "the node has had no new block for " + silence.String()
+			return "the node has had no new block for " + maxSilence.String()
 		}
 		return c.Down
 	case g.open:
 		return ""
 	case c.Head == before:
-	case c.Seen.Sub(c.Made) > late:
+	case c.Seen.Sub(c.Made) > maxDelay:
 		g.blocks = 0
 	case g.blocks == 0:
 		g.blocks, g.since = 1, c.Seen
 	case c.Head > before:
 		g.blocks += c.Head - before
 	}
-	if g.open = g.blocks >= enough && c.Seen.Sub(g.since) >= pace; g.open {
+	if g.open = g.blocks >= syncBlocks && c.Seen.Sub(g.since) >= syncSpan; g.open {
 		return ""
 	}
-	return "the node is not synced yet"
+	return notSynced
 }
 
-// lookEvery is how soon the gate notices what no block tells: silence, changed settings.
-const lookEvery = time.Second
+// pollInterval is how soon the gate notices missing blocks and changed settings.
+const pollInterval = time.Second
 
 // watch keeps the gate and the settings up to date until ctx ends.
 func (s *Server) watch(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		c, changed := s.cfg.Watch()
 		s.final.Store(c.Final)
-		s.turn(s.gate.judge(c, s.cfg.Now()))
+		s.setClosed(s.gate.update(c, s.cfg.Now()))
 		select {
 		case <-changed:
 		case <-tick.C:
 			s.configure(s.cfg.Settings())
 		case <-ctx.Done():
-			s.turn("this manager is stopping")
+			s.setClosed("this manager is stopping")
 			return
 		}
 	}
 }
 
-// turn opens or closes the gate.
-func (s *Server) turn(why string) {
+// setClosed closes the gate with a reason, or opens it with "".
+func (s *Server) setClosed(why string) {
 	was := s.gate.closed.Load()
 	switch {
 	case why == "" && was != nil:
@@ -100,7 +101,8 @@ func (s *Server) turn(why string) {
 	}
 }
 
-// Closed returns why the local node does not answer the public, "" if it does. An order to stop the node counts at once, before the node gets it.
+// Closed returns why the local node does not serve the public, "" if it does. A request to stop the node takes effect
+// here before the node receives it.
 func (s *Server) Closed() string {
 	if why := s.gate.closed.Load(); why != nil {
 		return *why

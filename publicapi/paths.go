@@ -95,8 +95,9 @@ func allow(more []string) paths {
 	return all
 }
 
-// canonical returns the path that a request asks for, if it may pass. There is one spelling of each, as in nodeos: nothing is cleaned, folded or
-// decoded, because two programs that do so differ somewhere. The query, which nodeos would take for a part of the path, is dropped.
+// canonical returns the path of a request, if it may pass. There is one spelling of each, as in nodeos: nothing is
+// cleaned, folded or decoded, because two programs that do so differ somewhere. The query string, which nodeos would
+// take for a part of the path, is dropped.
 func (p paths) canonical(u *url.URL) (path string, ok bool) {
 	if u.RawPath != "" || u.Opaque != "" {
 		return "", false

@@ -9,15 +9,14 @@ import (
 	"roundtable/logkey"
 )
 
-// What became of a request, in the metrics.
+// Outcomes of a request in the metrics, besides the refusals.
 const (
 	byNode   = "node"
 	byMember = "member"
 	byCache  = "cache"
-	tooMany  = "connections" // a connection that was closed at once
 )
 
-// refusal is an answer of this program instead of nodeos', in its format: clients look for the text in details.
+// refusal is an error response of this package. It has nodeos' format, because clients expect the text in details.
 type refusal struct {
 	status  int
 	outcome string
@@ -25,24 +24,30 @@ type refusal struct {
 }
 
 var (
-	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // as nodeos says it
+	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // nodeos' text
 	wrongMethod = &refusal{http.StatusMethodNotAllowed, "method", "use GET or POST"}
 	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server takes"}
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
 	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are under way, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}
 	gone        = &refusal{http.StatusBadGateway, "gone", "the client has gone"}
-	timeout     = &refusal{http.StatusGatewayTimeout, "timeout", "the node did not answer in time; a transaction may have been accepted all the same"}
-	broken      = &refusal{http.StatusBadGateway, "failed", "the node did not answer; a transaction may have been accepted all the same"}
+	timeout     = &refusal{http.StatusGatewayTimeout, "timeout", "the node did not answer in time" + maybeAccepted}
+	broken      = &refusal{http.StatusBadGateway, "failed", "the node did not answer" + maybeAccepted}
+
+	tooManyConnections = &refusal{http.StatusServiceUnavailable, "connections", "too many connections, try again"}
 )
 
-// outcomes are all there are.
+const maybeAccepted = "; a transaction may have been accepted all the same"
+
 var outcomes = []string{
-	byNode, byMember, byCache, tooMany, unknownPath.outcome, wrongMethod.outcome, tooLarge.outcome, badBody.outcome, busy.outcome, closed.outcome, gone.outcome,
-	timeout.outcome, broken.outcome,
+	byNode, byMember, byCache, tooManyConnections.outcome, unknownPath.outcome, wrongMethod.outcome, tooLarge.outcome,
+	badBody.outcome, busy.outcome, closed.outcome, gone.outcome, timeout.outcome, broken.outcome,
 }
 
-func refusalOf(err error) *refusal {
+var errBusy = errors.New("too many large requests are under way")
+
+// bodyRefusal returns the refusal for an error of readBody.
+func bodyRefusal(err error) *refusal {
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
@@ -53,8 +58,8 @@ func refusalOf(err error) *refusal {
 	return badBody
 }
 
-// fail returns the answer to a query that no node answered.
-func (s *Server) fail(q query, err error) answer {
+// fail returns the response to a query that no node served.
+func (s *Server) fail(q query, err error) response {
 	switch {
 	case errors.Is(err, errClosed):
 		return s.refuse(closed)
@@ -67,8 +72,8 @@ func (s *Server) fail(q query, err error) answer {
 	return s.refuse(broken)
 }
 
-// refuse counts a refusal and returns its answer.
-func (s *Server) refuse(r *refusal) answer {
+// refuse counts a refusal and returns its response.
+func (s *Server) refuse(r *refusal) response {
 	s.outcomes.Add(r.outcome, 1)
 	type detail struct {
 		Message string `json:"message"`
@@ -87,5 +92,6 @@ func (s *Server) refuse(r *refusal) answer {
 		Message string `json:"message"`
 		Error   reason `json:"error"`
 	}{r.status, http.StatusText(r.status), reason{Name: "exception", What: "unspecified", Details: []detail{{Message: r.text}}}})
-	return answer{status: r.status, kind: jsonType, closed: r == closed, body: body}
+	declined := r == closed || r == tooManyConnections || r == busy
+	return response{status: r.status, contentType: jsonType, declined: declined, body: body}
 }

@@ -13,76 +13,72 @@ import (
 	"roundtable/logkey"
 )
 
-// forwarded marks a request from another member: the local node answers it or nobody, so that no request goes in circles. In an answer it means
-// that the node is closed, unlike an error of nodeos.
-const forwarded = "Roundtable-Forwarded"
+// forwardedHeader marks a request from another member, which is never forwarded again, so that it cannot loop. In a
+// response, it distinguishes a member that declines from an error of nodeos.
+const forwardedHeader = "Roundtable-Forwarded"
 
 const (
-	dialTime  = time.Second
-	spareTime = 30 * time.Second // that an unused connection to a node stays open
-	avoidFor  = 10 * time.Second // that a member is asked last after it did not answer
-
-	stuckAfter = 2 * time.Second // without a free place at the node, the health check fails
+	dialTimeout     = time.Second
+	nodeIdleTimeout = 30 * time.Second
+	avoidFor        = 10 * time.Second // how long a member that failed is tried last
+	maxQueueTime    = 2 * time.Second  // a longer wait for the node fails the health check
 )
 
 var errClosed = errors.New("no node is ready")
 
-// relay asks the local node, or a fit member if that is closed, fails or is producing.
+// relay sends queries to the local node, or to a fit member if that node is closed, fails or is producing.
 type relay struct {
 	server    *Server
 	transport *http.Transport
-	direct    direct
-	places    chan struct{} // at the node
-	entered   atomic.Int64  // Unix ns when a request last got one
+	permits   chan struct{} // semaphore for requests to the local node
+	queuedAt  atomic.Int64  // Unix ns when the request that last got a permit began to wait
 
-	mu     sync.Mutex
-	silent map[string]time.Time // members that did not answer, and when
+	mu       sync.Mutex
+	failedAt map[string]time.Time // by member address
 }
 
 func newRelay(s *Server) *relay {
 	return &relay{
-		server: s, silent: map[string]time.Time{}, direct: direct{addr: s.cfg.Node}, places: make(chan struct{}, s.cfg.Requests),
+		server: s, failedAt: map[string]time.Time{}, permits: make(chan struct{}, s.cfg.Requests),
 		transport: &http.Transport{ // without a proxy from the environment
-			DialContext:     (&net.Dialer{Timeout: dialTime}).DialContext,
-			MaxConnsPerHost: s.cfg.Requests, MaxIdleConnsPerHost: s.cfg.Requests, IdleConnTimeout: spareTime, DisableCompression: true,
+			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+			MaxConnsPerHost:     s.cfg.Requests,
+			MaxIdleConnsPerHost: s.cfg.Requests,
+			IdleConnTimeout:     nodeIdleTimeout,
+			DisableCompression:  true,
 		},
 	}
 }
 
-func (r *relay) close() {
-	r.transport.CloseIdleConnections()
-	r.direct.close()
-}
-
-// ask returns the first answer.
-func (r *relay) ask(ctx context.Context, q query) (answer, error) {
+// send returns the response of the first node that accepts the query.
+func (r *relay) send(ctx context.Context, q query) (response, error) {
 	s := r.server
 	open := s.Closed() == ""
 	if open && !q.forwarded && s.cfg.Producing() { // the public must not cost the node its blocks
 		responsive, _ := r.split(s.cfg.Members())
-		if a, done, err := r.askMembers(ctx, q, responsive); done {
-			return a, err
+		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
+			return resp, err
 		}
 	}
-	failed := errClosed
+	failure := errClosed
 	if open {
-		a, err := r.askNode(ctx, q)
+		resp, err := r.sendToNode(ctx, q)
 		if err == nil {
 			s.outcomes.Add(byNode, 1)
-			return a, nil
+			return resp, nil
 		}
-		if failed = err; !q.repeatable(ctx, err) {
-			return answer{}, q.cause(ctx, err)
+		if failure = err; !q.repeatable(ctx, err) {
+			return response{}, q.cause(ctx, err)
 		}
 	}
 	if q.forwarded {
-		return answer{}, errClosed
+		return response{}, errClosed
 	}
-	responsive, silent := r.split(s.cfg.Members())
-	if a, done, err := r.askMembers(ctx, q, append(responsive, silent...)); done {
-		return a, err
+	responsive, failed := r.split(s.cfg.Members())
+	if resp, done, err := r.sendToMembers(ctx, q, append(responsive, failed...)); done {
+		return resp, err
 	}
-	return answer{}, failed
+	return response{}, failure
 }
 
 // repeatable reports whether a query that failed with err may be sent to another node.
@@ -91,114 +87,90 @@ func (q query) repeatable(ctx context.Context, err error) bool {
 	return q.expired(ctx) == nil && (q.read || errors.As(err, &op) && op.Op == "dial")
 }
 
-// askMembers asks other members in turn. done is false if none answered and the query may be sent elsewhere.
-func (r *relay) askMembers(ctx context.Context, q query, members []string) (_ answer, done bool, _ error) {
+// sendToMembers tries other members in turn. done is false if none responded and the query may be sent elsewhere.
+func (r *relay) sendToMembers(ctx context.Context, q query, members []string) (_ response, done bool, _ error) {
 	for _, addr := range members {
-		a, err := r.post(ctx, q, addr)
+		resp, err := r.post(ctx, q, addr)
 		switch {
-		case err == nil && !a.closed:
+		case err == nil && !resp.declined:
 			r.server.outcomes.Add(byMember, 1)
-			return a, true, nil
+			return resp, true, nil
 		case err == nil:
-			a.close()
+			resp.close()
 			continue
+		case ctx.Err() != nil: // the client left, which must not count against the member
+			return response{}, true, ctx.Err()
 		}
 		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, addr, logkey.Err, err)
 		if r.avoid(addr); !q.repeatable(ctx, err) {
-			return answer{}, true, q.cause(ctx, err)
+			return response{}, true, q.cause(ctx, err)
 		}
 	}
-	return answer{}, false, nil
+	return response{}, false, nil
 }
 
-// overload returns a message if all places at the node have been taken for a while; otherwise "".
-func (r *relay) overload() string {
-	if r.full() && time.Since(time.Unix(0, r.entered.Load())) > stuckAfter {
-		return "overloaded: no request has reached the node for " + stuckAfter.String()
-	}
-	return ""
+// congested reports whether the queue for the node is stuck, or moves too slowly.
+func (r *relay) congested() bool {
+	return len(r.permits) == cap(r.permits) && time.Since(time.Unix(0, r.queuedAt.Load())) > maxQueueTime
 }
 
-// full reports whether a request to the node would have to wait.
-func (r *relay) full() bool { return len(r.places) == cap(r.places) }
-
-// enter waits for a place at the node.
-func (r *relay) enter(ctx context.Context, deadline time.Time) error {
+func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
+	queuedAt := time.Now()
 	select {
-	case r.places <- struct{}{}:
-		return nil
-	default: // start a timer only when needed
-	}
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	select {
-	case r.places <- struct{}{}:
-		return nil
+	case r.permits <- struct{}{}:
 	case <-ctx.Done():
-		return ctx.Err()
+		return response{}, ctx.Err()
+	case <-time.After(q.deadline.Sub(queuedAt)):
+		return response{}, context.DeadlineExceeded
 	}
+	r.queuedAt.Store(queuedAt.UnixNano())
+	resp, err := r.post(ctx, q, r.server.cfg.Node)
+	resp.whenDone(func() { <-r.permits })
+	return resp, err
 }
 
-// askNode asks the local node.
-func (r *relay) askNode(ctx context.Context, q query) (a answer, err error) {
-	if err := r.enter(ctx, q.deadline); err != nil {
-		return a, err
-	}
-	r.entered.Store(time.Now().UnixNano())
-	if q.read {
-		a, err = r.direct.ask(ctx, q)
-	} else {
-		a, err = r.post(ctx, q, r.server.cfg.Node)
-	}
-	a.afterward(func() { <-r.places })
-	return a, err
-}
-
-// post sends a query to the node or a member through net/http.
-func (r *relay) post(ctx context.Context, q query, addr string) (a answer, err error) {
+// post sends a query to the node or a member.
+func (r *relay) post(ctx context.Context, q query, addr string) (resp response, err error) {
 	ctx, cancel := context.WithDeadline(ctx, q.deadline)
-	defer a.afterward(cancel)
-	if q.read { // its body may be in the client's read buffer, and the transport can still be sending it after an early response
-		q.body = bytes.Clone(q.body)
-	}
+	defer resp.whenDone(cancel)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+q.path, bytes.NewReader(q.body))
 	if err != nil {
-		return a, err
+		return resp, err
 	}
 	req.Header.Set("Content-Type", jsonType)
 	if q.read {
 		req.Header["Idempotency-Key"] = nil // not sent; it lets the transport repeat the request on a broken connection
 	}
 	if addr != r.server.cfg.Node {
-		req.Header.Set(forwarded, r.server.cfg.Self)
+		req.Header.Set(forwardedHeader, r.server.cfg.Self)
 	}
-	resp, err := r.transport.RoundTrip(req)
+	upstream, err := r.transport.RoundTrip(req)
 	if err != nil {
-		return a, err
+		return resp, err
 	}
-	a, err = answerOf(resp)
-	a.afterward(func() { _ = resp.Body.Close() })
-	return a, err
+	resp, err = newResponse(upstream)
+	resp.whenDone(func() { _ = upstream.Body.Close() })
+	return resp, err
 }
 
-// avoid remembers that a member did not answer.
+// avoid records that a member did not respond.
 func (r *relay) avoid(addr string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.silent[addr] = time.Now()
+	r.failedAt[addr] = time.Now()
 }
 
-// split separates the members that recently failed to answer from the others.
-func (r *relay) split(members []string) (responsive, silent []string) {
+// split separates the members that recently failed from the others.
+func (r *relay) split(members []string) (responsive, failed []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, addr := range members {
-		if at, ok := r.silent[addr]; ok && time.Since(at) < avoidFor {
-			silent = append(silent, addr)
+		if at, ok := r.failedAt[addr]; ok && time.Since(at) < avoidFor {
+			failed = append(failed, addr)
 		} else {
-			delete(r.silent, addr)
+			delete(r.failedAt, addr)
 			responsive = append(responsive, addr)
 		}
 	}
-	return responsive, silent
+	return responsive, failed
 }

@@ -2,13 +2,15 @@ package publicapi
 
 import (
 	"cmp"
+	"container/list"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,82 +20,97 @@ import (
 	"roundtable/meter"
 )
 
-// Bounds of one request.
+// Limits of a request.
 const (
-	maxBody    = 2 << 20          // bytes, unless Settings.MaxBody says otherwise; nodeos' default
-	maxHeader  = 8 << 10          // bytes
-	headerTime = 10 * time.Second // to send the header
-	readTime   = 30 * time.Second // to send all of it
-	writeTime  = 2 * time.Minute  // from the header to the end of the answer
-	idleTime   = 75 * time.Second // between two requests of a connection
-	closeTime  = 3 * time.Second  // for requests under way when the server stops
+	defaultMaxBody = 2 << 20 // bytes, as in nodeos
+	maxHeader      = 8 << 10 // bytes
+	smallBody      = 64 << 10
+	maxLargeBodies = 32 // bodies beyond smallBody that are in memory at a time
 
-	smallBody   = 64 << 10 // bytes; of larger ones only a few are held at a time
-	largeBodies = 32
+	headerTimeout   = 10 * time.Second
+	readTimeout     = 30 * time.Second // for the whole request
+	idleTimeout     = 75 * time.Second
+	shutdownTimeout = 3 * time.Second
 )
 
-const allowOrigin = "Access-Control-Allow-Origin"
-
-// HealthPath answers 200 while the local node answers the public, and 503 with the reason while it does not.
+// HealthPath returns 200 while the local node serves the public, and 503 with the reason if it is closed or overloaded.
 const HealthPath = "/v1/health"
 
 // Settings may change while the server runs.
 type Settings struct {
-	Paths       []string      // further paths; those that CheckPath refuses are left out
-	Origin      string        // of web pages that may read the answers; "*": all, "": none
-	Headers     string        // request headers that those pages may send, as a CORS list
-	Credentials bool          // whether they may send cookies
-	MaxAge      time.Duration // that a browser may keep a preflight's answer; 0: the browser's default
+	Paths       []string      // additional paths; those that CheckPath refuses are ignored
+	Origin      string        // the allowed CORS origin; "*": all, "": none
+	Headers     string        // the allowed request headers, as a CORS list
+	Credentials bool          // whether web pages may send cookies
+	MaxAge      time.Duration // how long a browser may cache a preflight; 0: the browser's default
 	MaxBody     int64         // bytes of a request's body; 0: 2 MiB
-	Connections int           // at a time
-	Timeout     time.Duration // for the node to answer, and for the client to read the answer
-	Cache       int64         // bytes of answers that are kept; 0: none
+	Connections int           // how many are served at a time; new ones replace idle ones
+	Timeout     time.Duration // for the node to respond, and for the client to read the response
+	Cache       int64         // bytes of cached responses; 0: no cache
 }
 
-// Config connects a Server to its node and to the other members. All but Members and Producing is required. The functions must not block.
+// corsHeaders are sent with every response, not only with a preflight's, as nodeos does: the validator that grades
+// producers' endpoints expects them in get_info.
+func (s Settings) corsHeaders() http.Header {
+	if s.Origin == "" {
+		return nil
+	}
+	header := http.Header{"Access-Control-Allow-Origin": {s.Origin}}
+	if s.Headers != "" {
+		header.Set("Access-Control-Allow-Headers", s.Headers)
+	}
+	if s.MaxAge > 0 {
+		header.Set("Access-Control-Max-Age", strconv.FormatInt(int64(s.MaxAge/time.Second), 10))
+	}
+	if s.Credentials {
+		header.Set("Access-Control-Allow-Credentials", "true")
+	}
+	return header
+}
+
+// Config connects a Server to its node and to the other members. Only Members and Producing are optional. The functions
+// must not block.
 type Config struct {
 	Self     string                              // this member's id
 	Node     string                              // host:port of nodeos' API, as in its http-server-address
-	Requests int                                 // that the node gets at a time; others wait
-	Running  func() bool                         // whether the node runs and nobody has asked it to stop; called for each request
-	Watch    func() (Condition, <-chan struct{}) // and a channel that is closed when it may have changed
-	Members  func() []string                     // host:port of fit members' public APIs, the best first; nil: there are none
-	Settings func() Settings                     // those in force; called about once a second
+	Requests int                                 // concurrent requests to the node; others wait
+	Running  func() bool                         // whether the node runs and is not being stopped; called per request
+	Watch    func() (Condition, <-chan struct{}) // the channel is closed when the condition may have changed
+	Members  func() []string                     // host:port of fit members' public APIs, the best first
+	Settings func() Settings                     // called about once a second
 	Now      func() time.Time
 	Log      *slog.Logger
 
-	// Producing reports whether the node produces blocks now or soon. Other members answer the public meanwhile, if
+	// Producing reports whether the node produces blocks now or soon. Other members serve the public meanwhile, if
 	// they can. It is called for each request; nil: never.
 	Producing func() bool
 }
 
-// rules are the settings as requests need them.
+// rules are the settings, prepared for use by requests.
 type rules struct {
 	Settings
-	paths  paths
-	fields []field // added to every response
+	paths paths
+	cors  http.Header
 }
 
-// Server answers the public.
+// Server serves the public API.
 type Server struct {
-	cfg   Config
-	gate  gate
-	rules atomic.Pointer[rules]
-	relay *relay
-	large chan struct{}
-
-	overdue chan struct{} // closed at the end of the shutdown period
+	cfg         Config
+	gate        gate
+	rules       atomic.Pointer[rules]
+	relay       *relay
+	connections connections
+	largeBodies chan struct{} // semaphore
 
 	cache   cache
-	flights singleflight.Group // equal reads under way
-	final   atomic.Uint32      // number of the node's last irreversible block
+	flights singleflight.Group
+	final   atomic.Uint32 // number of the node's last irreversible block
 
-	outcomes    meter.Tally
-	seconds     *meter.Histogram
-	connections atomic.Int64
+	outcomes meter.Tally
+	seconds  *meter.Histogram
 }
 
-// New makes a Server that is closed until Serve has seen the node synced.
+// New returns a Server that is closed until Serve has seen the node synced.
 func New(cfg Config) *Server {
 	if cfg.Members == nil {
 		cfg.Members = func() []string { return nil }
@@ -101,100 +118,140 @@ func New(cfg Config) *Server {
 	if cfg.Producing == nil {
 		cfg.Producing = func() bool { return false }
 	}
-	s := &Server{cfg: cfg, large: make(chan struct{}, largeBodies), overdue: make(chan struct{}), seconds: meter.NewHistogram(meter.Latencies)}
+	s := &Server{
+		cfg:         cfg,
+		connections: connections{open: map[net.Conn]*list.Element{}},
+		largeBodies: make(chan struct{}, maxLargeBodies),
+		seconds:     meter.NewHistogram(meter.Latencies),
+	}
 	for _, outcome := range outcomes {
 		s.outcomes.Add(outcome, 0)
 	}
-	why := "the node is not synced yet"
-	s.gate.closed.Store(&why)
+	s.gate.closed.Store(new(notSynced))
 	s.configure(cfg.Settings())
 	s.relay = newRelay(s)
 	return s
 }
 
 func (s *Server) configure(set Settings) {
-	s.cache.bound(set.Cache)
-	set.MaxBody = cmp.Or(set.MaxBody, maxBody)
-	s.rules.Store(&rules{set, allow(set.Paths), set.cors()})
+	s.cache.setLimit(set.Cache)
+	set.MaxBody = cmp.Or(set.MaxBody, defaultMaxBody)
+	s.rules.Store(&rules{set, allow(set.Paths), set.corsHeaders()})
 }
 
-// Serve answers on a listener until ctx ends, and closes it. Requests in progress then get a short time. Call it once.
+// Serve serves a listener until ctx ends, and closes it. Requests in progress then get a short time. Call it once.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
-		Handler: s, ReadHeaderTimeout: headerTime, ReadTimeout: readTime, WriteTimeout: writeTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader, ConnState: watchState,
-		ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
+		Handler:           s,
+		MaxHeaderBytes:    maxHeader,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      readTimeout + writeGrace, // for net/http's own responses; ServeHTTP sets its own deadline
+		IdleTimeout:       idleTimeout,
+		ErrorLog:          slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
+		ConnContext:       s.accept,
+		ConnState: func(conn net.Conn, state http.ConnState) {
+			if state == http.StateClosed {
+				s.connections.remove(conn)
+			}
+		},
 	}
 	var watching sync.WaitGroup
-	watching.Go(func() { s.watch(ctx) })
 	defer watching.Wait()
-	defer s.relay.close()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	watching.Go(func() { s.watch(ctx) })
+	defer s.relay.transport.CloseIdleConnections()
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(&limited{l, s}) }()
+	go func() { served <- server.Serve(l) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("publicapi: %w", err)
 	case <-ctx.Done():
 	}
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
-	context.AfterFunc(closing, func() { close(s.overdue) })
 	if err := server.Shutdown(closing); err != nil {
-		return server.Close() // what a slow client still waited for
+		return server.Close() // disconnects slow clients
 	}
 	return nil
 }
 
-// ServeHTTP answers one request.
+// connKey is the context key of a request's net.Conn.
+type connKey struct{}
+
+// accept registers a new connection.
+func (s *Server) accept(ctx context.Context, conn net.Conn) context.Context {
+	for _, evicted := range s.connections.add(conn, s.rules.Load().Connections) {
+		s.outcomes.Add(tooManyConnections.outcome, 1)
+		evicted.Close()
+	}
+	return context.WithValue(ctx, connKey{}, conn)
+}
+
+// ServeHTTP serves one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	began := time.Now()
 	set := s.rules.Load()
-	for _, f := range set.fields {
-		w.Header().Set(f.name, f.value)
-	}
-	if r.URL.Path == HealthPath {
-		s.health(w)
-		return
-	}
-	path, known := set.paths.canonical(r.URL)
+	maps.Copy(w.Header(), set.cors)
+	path, allowed := set.paths.canonical(r.URL)
+	var resp response
 	switch {
-	case !known:
-		s.refuse(unknownPath).write(w)
+	case r.URL.Path == HealthPath:
+		w.Header().Set("Cache-Control", "no-store")
+		resp = s.health(set)
+	case !allowed:
+		resp = s.refuse(unknownPath)
+	case r.Method == http.MethodPost || r.Method == http.MethodGet || r.Method == http.MethodHead:
+		s.proxy(w, r, path, set)
 		return
 	case r.Method == http.MethodOptions:
-		preflight(w)
-		return
-	case r.Method != http.MethodPost && r.Method != http.MethodGet && r.Method != http.MethodHead:
+		resp = response{status: http.StatusOK, contentType: jsonType, body: []byte("{}")}
+	default:
 		w.Header().Set("Allow", "GET, HEAD, POST, OPTIONS")
-		s.refuse(wrongMethod).write(w)
-		return
+		resp = s.refuse(wrongMethod)
 	}
-	body, release, err := s.read(w, r, set.MaxBody)
+	resp.write(w, time.Now().Add(set.Timeout))
+}
+
+// proxy serves a request for an allowed path.
+func (s *Server) proxy(w http.ResponseWriter, r *http.Request, path string, set *rules) {
+	began := time.Now()
+	if conn, ok := r.Context().Value(connKey{}).(net.Conn); ok { // absent under another http.Server
+		if !s.connections.acquire(conn, set.Connections) {
+			w.Header().Set("Connection", "close")
+			s.refuse(tooManyConnections).write(w, began.Add(set.Timeout))
+			return
+		}
+		defer s.connections.release(conn)
+	}
+	body, release, err := s.readBody(w, r, set.MaxBody)
 	defer release()
+	deadline := time.Now().Add(set.Timeout)
 	if err != nil {
-		s.refuse(refusalOf(err)).write(w)
+		w.Header().Set("Connection", "close") // or net/http would wait for the rest of the body
+		s.refuse(bodyRefusal(err)).write(w, deadline)
 		return
 	}
-	q := query{path: path, body: body, read: set.paths[path], forwarded: r.Header.Get(forwarded) != "", deadline: time.Now().Add(set.Timeout)}
-	a := s.answer(r.Context(), q, set)
-	_ = http.NewResponseController(w).SetWriteDeadline(q.writeDeadline()) // if it fails, so does the write
-	a.write(w)
+	q := query{path: path, body: body, read: set.paths[path], deadline: deadline}
+	q.forwarded = r.Header.Get(forwardedHeader) != ""
+	s.respond(r.Context(), q, set).write(w, deadline)
 	s.seconds.Observe(time.Since(began))
 }
 
-// read reads a body. release must be called when it is no longer needed.
-func (s *Server) read(w http.ResponseWriter, r *http.Request, limit int64) (body []byte, release func(), err error) {
+// readBody reads a request's body. Call release when it is no longer needed.
+func (s *Server) readBody(w http.ResponseWriter, r *http.Request, limit int64) (body []byte, release func(), _ error) {
 	release = func() {}
 	if r.ContentLength == 0 {
 		return nil, release, nil
 	}
 	bounded := http.MaxBytesReader(w, r.Body, limit)
-	body, err = io.ReadAll(io.LimitReader(bounded, smallBody))
+	body, err := io.ReadAll(io.LimitReader(bounded, smallBody))
 	if err != nil || len(body) < smallBody {
 		return body, release, err
 	}
 	select {
-	case s.large <- struct{}{}:
-		release = func() { <-s.large }
+	case s.largeBodies <- struct{}{}:
+		release = func() { <-s.largeBodies }
 	default:
 		return nil, release, errBusy
 	}
@@ -202,34 +259,35 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, limit int64) (body
 	return append(body, rest...), release, err
 }
 
-func preflight(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", jsonType)
-	_, _ = io.WriteString(w, "{}")
+func (s *Server) health(set *rules) response {
+	status, problem := http.StatusOK, cmp.Or(s.Closed(), s.overload(set))
+	if problem != "" {
+		status = http.StatusServiceUnavailable
+	}
+	return response{status: status, contentType: "text/plain; charset=utf-8", body: []byte(cmp.Or(problem, "ok") + "\n")}
 }
 
-func (s *Server) health(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	w.Header().Set("Cache-Control", "no-store")
-	text := "ok"
-	if why := cmp.Or(s.Closed(), s.relay.overload()); why != "" {
-		text = why
-		w.WriteHeader(http.StatusServiceUnavailable)
+// overload returns why a new request would be refused or held up, or "".
+func (s *Server) overload(set *rules) string {
+	if open, busy := s.connections.count(); open > 0 && busy >= set.Connections {
+		return "overloaded: all connections are busy"
 	}
-	_, _ = io.WriteString(w, text+"\n")
+	if s.relay.congested() {
+		return "overloaded: requests wait more than " + maxQueueTime.String() + " for the node"
+	}
+	return ""
 }
 
 // Metrics are counted since the start.
 type Metrics struct {
-	Closed      string // why the node here does not answer the public; "": it does
+	Closed      string // why the local node does not serve the public; "": it does
 	Connections int64
 	Requests    map[string]uint64 // by outcome
 	Seconds     meter.Distribution
 }
 
-// Metrics returns them.
+// Metrics returns the current values.
 func (s *Server) Metrics() Metrics {
-	return Metrics{Closed: s.Closed(), Connections: s.connections.Load(), Requests: s.outcomes.Read(), Seconds: s.seconds.Read()}
+	open, _ := s.connections.count()
+	return Metrics{Closed: s.Closed(), Connections: int64(open), Requests: s.outcomes.Read(), Seconds: s.seconds.Read()}
 }
-
-// errBusy means that too many large bodies are under way.
-var errBusy = errors.New("too many large requests are under way")

@@ -3,6 +3,7 @@ package publicapi
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -83,30 +84,34 @@ type world struct {
 
 func newWorld(t testing.TB) *world {
 	t.Helper()
-	w := &world{TB: t, node: newStandIn(t)}
-	w.settings.Store(Settings{Origin: "*", Headers: "Content-Type", Connections: 100, Timeout: 10 * time.Second})
-	w.condition.Store(Condition{Down: "the node is starting"})
-	w.Server = New(Config{
-		Self: "m1", Node: w.node.addr(), Requests: 8, Running: func() bool { return !w.stopped.Load() }, Watch: w.watched,
-		Members: w.members.Load, Settings: w.settings.Load, Now: time.Now, Log: slog.New(slog.DiscardHandler),
-		Producing: w.producing.Load,
-	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.addr = l.Addr().String()
-	ctx, cancel := context.WithCancel(t.Context())
+	w := &world{TB: t, node: newStandIn(t), addr: l.Addr().String()}
+	w.serve(l, w.node.addr())
+	return w
+}
+
+// serve runs the server until the test ends.
+func (w *world) serve(l net.Listener, node string) {
+	w.settings.Store(Settings{Origin: "*", Headers: "Content-Type", Connections: 100, Timeout: 10 * time.Second})
+	w.condition.Store(Condition{Down: "the node is starting"})
+	w.Server = New(Config{
+		Self: "m1", Node: node, Requests: 8, Running: func() bool { return !w.stopped.Load() }, Watch: w.watched,
+		Members: w.members.Load, Settings: w.settings.Load, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		Producing: w.producing.Load,
+	})
+	ctx, cancel := context.WithCancel(w.Context())
 	served := make(chan error, 1)
 	go func() { served <- w.Serve(ctx, l) }()
 	w.end = sync.OnceFunc(func() {
 		cancel()
 		if err := <-served; err != nil {
-			t.Error(err)
+			w.Error(err)
 		}
 	})
-	t.Cleanup(w.end)
-	return w
+	w.Cleanup(w.end)
 }
 
 func (w *world) watched() (Condition, <-chan struct{}) {
@@ -127,15 +132,15 @@ func (w *world) sync() {
 	w.Helper()
 	now := time.Now()
 	w.block(100, now)
-	w.block(100+enough, now.Add(pace))
+	w.block(100+syncBlocks, now.Add(syncSpan))
 	w.until("the gate opens", func() bool { return w.Closed() == "" })
 }
 
-// set changes the settings and waits until they count.
+// set changes the settings and waits until they apply.
 func (w *world) set(s Settings) {
 	w.Helper()
 	w.settings.Store(s)
-	w.until("changed settings count", func() bool { return w.rules.Load().Timeout == s.Timeout })
+	w.until("the settings apply", func() bool { return w.rules.Load().Timeout == s.Timeout })
 }
 
 func (w *world) until(what string, is func() bool) {
@@ -177,23 +182,50 @@ func (w *world) expect(status int, part, method, path, body string, header ...st
 	}
 }
 
-// raw sends bytes on a connection of its own and returns the status.
-func (w *world) raw(text string) int {
+// dial opens a connection that lasts until the test ends, and sends text on it.
+func (w *world) dial(text string) net.Conn {
 	w.Helper()
 	conn, err := net.Dial("tcp", w.addr)
 	if err != nil {
 		w.Fatal(err)
 	}
-	defer conn.Close()
+	w.Cleanup(func() { conn.Close() })
+	_ = conn.SetDeadline(time.Now().Add(30 * time.Second))
 	if _, err := io.WriteString(conn, text); err != nil {
 		w.Fatal(err)
 	}
+	return conn
+}
+
+// reply is what a client receives.
+type reply struct {
+	status    int
+	body      string
+	truncated bool
+}
+
+func (w *world) receive(conn net.Conn) reply {
+	w.Helper()
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
-		w.Fatalf("%q: %v", text, err)
+		w.Fatal(err)
 	}
-	defer resp.Body.Close()
-	return resp.StatusCode
+	body, err := io.ReadAll(resp.Body)
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+		w.Fatal(err)
+	}
+	return reply{resp.StatusCode, string(body), err != nil}
+}
+
+// raw sends text on a new connection and returns the status.
+func (w *world) raw(text string) int {
+	w.Helper()
+	return w.receive(w.dial(text)).status
+}
+
+// post returns the text of a request.
+func post(path string) string {
+	return "POST " + path + " HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}"
 }
 
 // TestSpellings sends request lines as they are: the node sees a path of the list as the list has it, or nothing.
@@ -263,7 +295,8 @@ func TestAnswers(t *testing.T) {
 		rw.WriteHeader(http.StatusInternalServerError)
 		_, _ = io.WriteString(rw, failure)
 	})
-	code, text, header := w.ask(http.MethodPost, "/v1/chain/send_transaction", "{}", "Cookie", "a=b", "Connection", "Upgrade", "Upgrade", "websocket", "Authorization", "x")
+	code, text, header := w.ask(http.MethodPost, "/v1/chain/send_transaction", "{}",
+		"Cookie", "a=b", "Connection", "Upgrade", "Upgrade", "websocket", "Authorization", "x")
 	if code != http.StatusInternalServerError || text != failure {
 		t.Errorf("%d %s", code, text)
 	}
@@ -273,7 +306,7 @@ func TestAnswers(t *testing.T) {
 	if got := w.Metrics().Requests; got[byNode] != 2 || got[byMember] != 0 {
 		t.Errorf("counted: %v", got)
 	}
-	large := strings.Repeat("x", 3*smallAnswer)
+	large := strings.Repeat("x", 3*smallResponse)
 	w.node.answers(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, large) })
 	if _, text, _ := w.ask(http.MethodGet, "/v1/chain/get_block", ""); text != large {
 		t.Errorf("%d bytes of %d arrived", len(text), len(large))
@@ -294,7 +327,8 @@ func TestWebPages(t *testing.T) {
 		t.Error("a page cannot read why it was refused")
 	}
 	w.set(Settings{Connections: 100, Timeout: time.Second, Paths: []string{"/v1/trace_api/get_block", "/v1/producer/pause"}})
-	if _, _, header := w.ask(http.MethodOptions, "/v1/chain/get_info", ""); header.Get("Access-Control-Allow-Origin")+header.Get("Access-Control-Allow-Headers") != "" {
+	_, _, header = w.ask(http.MethodOptions, "/v1/chain/get_info", "")
+	if header.Get("Access-Control-Allow-Origin")+header.Get("Access-Control-Allow-Headers") != "" {
 		t.Errorf("without an origin: %v", header)
 	}
 	w.expect(http.StatusOK, "trace_api", http.MethodPost, "/v1/trace_api/get_block", "{}")
@@ -307,34 +341,22 @@ func TestWebPages(t *testing.T) {
 func TestLimits(t *testing.T) {
 	w := newWorld(t)
 	w.sync()
-	w.expect(http.StatusOK, "", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", maxBody))
-	if got := w.node.taken(); len(got) != 1 || !strings.HasSuffix(got[0], " "+strings.Repeat("x", maxBody)) {
+	w.expect(http.StatusOK, "", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", defaultMaxBody))
+	if got := w.node.taken(); len(got) != 1 || !strings.HasSuffix(got[0], " "+strings.Repeat("x", defaultMaxBody)) {
 		t.Error("the largest request did not arrive as it was")
 	}
-	w.expect(http.StatusRequestEntityTooLarge, "larger than", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", maxBody+1))
-	if code := w.raw("GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 2*maxHeader) + "\r\n\r\n"); code != http.StatusRequestHeaderFieldsTooLarge {
+	w.expect(http.StatusRequestEntityTooLarge, "larger than", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", defaultMaxBody+1))
+	code := w.raw("GET /v1/chain/get_info HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", 2*maxHeader) + "\r\n\r\n")
+	if code != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("a large header: %d", code)
 	}
-	for range largeBodies {
-		w.large <- struct{}{}
+	for range maxLargeBodies {
+		w.largeBodies <- struct{}{}
 	}
 	w.expect(http.StatusServiceUnavailable, "too many large", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", smallBody))
 	w.expect(http.StatusOK, "", http.MethodPost, "/v1/chain/send_transaction", strings.Repeat("x", smallBody-1))
 	if got := w.node.taken(); len(got) != 1 {
 		t.Errorf("the node was asked %d times", len(got))
-	}
-
-	w.set(Settings{Connections: 1, Timeout: 9 * time.Second}) // the client's connection is still open
-	conn, err := net.Dial("tcp", w.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	if n, err := conn.Read(make([]byte, 1)); err == nil {
-		t.Errorf("a connection too many got %d bytes", n)
-	}
-	if got := w.Metrics().Requests[tooMany]; got != 1 {
-		t.Errorf("%d connections were refused", got)
 	}
 }
 
@@ -412,7 +434,7 @@ func TestOpens(t *testing.T) {
 	}
 }
 
-func TestJudge(t *testing.T) {
+func TestGateUpdate(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	type step struct {
 		at   time.Duration // now
@@ -424,11 +446,15 @@ func TestJudge(t *testing.T) {
 	const no = "not synced"
 	live := []step{{0, 10, 0, "", no}, {500, 11, 100, "", no}, {1000, 12, -40, "", no}, {1500, 13, 0, "", no}, {2000, 14, 0, "", ""}}
 	for name, steps := range map[string][]step{
-		"a live chain":                     live,
-		"a node that catches up":           {{0, 10, 9e6, "", no}, {500, 900, 8e6, "", no}, {1000, 2900, 7e6, "", no}, {1500, 5000, 6e6, "", no}, {2000, 7000, 5e6, "", no}},
-		"many at the end of catching up":   {{0, 10, 1900, "", no}, {100, 12, 1000, "", no}, {200, 15, 0, "", no}, {700, 16, 0, "", no}, {1200, 17, 0, "", no}, {1700, 18, 0, "", ""}},
-		"a block that comes late":          {{0, 10, 0, "", no}, {500, 11, 0, "", no}, {1000, 12, 0, "", no}, {3500, 13, 2100, "", no}, {4000, 14, 0, "", no}, {4500, 15, 0, "", no}},
-		"the node stops and comes back":    append(slices.Clone(live), step{2100, 14, 0, "stopping", "stopping"}, step{9000, 14, 0, "", no}, step{9100, 15, 0, "", no}, step{9600, 16, 0, "", no}),
+		"a live chain": live,
+		"a node that catches up": {{0, 10, 9e6, "", no}, {500, 900, 8e6, "", no}, {1000, 2900, 7e6, "", no},
+			{1500, 5000, 6e6, "", no}, {2000, 7000, 5e6, "", no}},
+		"many at the end of catching up": {{0, 10, 1900, "", no}, {100, 12, 1000, "", no}, {200, 15, 0, "", no},
+			{700, 16, 0, "", no}, {1200, 17, 0, "", no}, {1700, 18, 0, "", ""}},
+		"a block that comes late": {{0, 10, 0, "", no}, {500, 11, 0, "", no}, {1000, 12, 0, "", no},
+			{3500, 13, 2100, "", no}, {4000, 14, 0, "", no}, {4500, 15, 0, "", no}},
+		"the node stops and comes back": append(slices.Clone(live), step{2100, 14, 0, "stopping", "stopping"},
+			step{9000, 14, 0, "", no}, step{9100, 15, 0, "", no}, step{9600, 16, 0, "", no}),
 		"a producer is missing":            append(slices.Clone(live), step{8000, 14, 0, "", ""}, step{8500, 15, 0, "", ""}),
 		"no block for long, then some":     append(slices.Clone(live), step{33_000, 14, 0, "", "no new block"}, step{33_500, 15, 0, "", no}),
 		"the head is the only one for now": {{0, 10, 0, "", no}, {2000, 10, 0, "", no}, {4000, 10, 0, "", no}},
@@ -441,7 +467,7 @@ func TestJudge(t *testing.T) {
 				c.Head, c.Seen, c.Made = s.head, now, now.Add(-s.lag*time.Millisecond)
 			}
 			c.Down = s.down
-			if got := g.judge(c, now); (got == "") != (s.want == "") || !strings.Contains(got, s.want) {
+			if got := g.update(c, now); (got == "") != (s.want == "") || !strings.Contains(got, s.want) {
 				t.Errorf("%s, step %d: %q, want %q", name, i, got, s.want)
 			}
 		}

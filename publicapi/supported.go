@@ -11,20 +11,20 @@ import (
 // supportedPath lists a node's endpoints.
 const supportedPath = "/v1/node/get_supported_apis"
 
-// supported reduces a node's answer to supportedPath to the paths that pass. An error of the node stays as it is.
-func (s *Server) supported(a answer, open paths) answer {
-	if a.status != http.StatusOK {
-		return a
+// supported reduces a node's response to supportedPath to the paths that pass. An error of the node stays as it is.
+func (s *Server) supported(resp response, open paths) response {
+	if resp.status != http.StatusOK {
+		return resp
 	}
-	defer a.close()
+	defer resp.close()
 	var list struct {
 		APIs []string `json:"apis"`
 	}
-	body := a.stream
+	body := resp.stream
 	if body == nil {
-		body = bytes.NewReader(a.body)
+		body = bytes.NewReader(resp.body)
 	}
-	if json.NewDecoder(io.LimitReader(body, smallAnswer)).Decode(&list) != nil {
+	if json.NewDecoder(io.LimitReader(body, smallResponse)).Decode(&list) != nil {
 		return s.refuse(broken)
 	}
 	list.APIs = slices.DeleteFunc(list.APIs, func(path string) bool {
@@ -32,5 +32,5 @@ func (s *Server) supported(a answer, open paths) answer {
 		return !ok
 	})
 	text, _ := json.Marshal(list) // never fails
-	return answer{status: http.StatusOK, kind: jsonType, body: text}
+	return response{status: http.StatusOK, contentType: jsonType, body: text}
 }

@@ -1,0 +1,130 @@
+package publicapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	jsonType = "application/json"
+	// smallResponse is the size up to which a response is buffered, so that another member can take over if it breaks off.
+	smallResponse = 256 << 10
+	// writeGrace lets a client read a response that was made at the deadline, such as a timeout.
+	writeGrace = time.Second
+)
+
+// query is all that is kept of a client's request. nodeos accepts any method and ignores headers.
+type query struct {
+	path      string
+	body      []byte
+	read      bool // it changes nothing, so it may be repeated
+	forwarded bool // it comes from another member
+	deadline  time.Time
+}
+
+// expired returns why the client no longer waits, or nil.
+func (q query) expired(ctx context.Context) error {
+	if err := ctx.Err(); err != nil || time.Now().Before(q.deadline) {
+		return err
+	}
+	return context.DeadlineExceeded
+}
+
+// cause replaces an I/O error with the timeout or cancellation behind it, if any.
+func (q query) cause(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	return cmp.Or(q.expired(ctx), err)
+}
+
+// response comes from a node, the cache or this package. The receiver must call write or close.
+type response struct {
+	status      int
+	contentType string
+	declined    bool // no node has received the request, so another member may
+	body        []byte
+
+	// A large response, or one of unknown length, has a stream instead of a body.
+	stream   io.Reader
+	length   int64 // of the stream; -1: unknown
+	releases []func()
+}
+
+// newResponse reads a small response and streams any other. The caller closes from.Body.
+func newResponse(from *http.Response) (response, error) {
+	status := from.StatusCode
+	if status < http.StatusOK || status == http.StatusNoContent || status == http.StatusNotModified {
+		return response{}, fmt.Errorf("unexpected status %d", status) // nodeos' responses all have a body
+	}
+	r := response{status: status, contentType: from.Header.Get("Content-Type")}
+	r.declined = from.Header.Get(forwardedHeader) != ""
+	if from.ContentLength < 0 || from.ContentLength > smallResponse {
+		r.stream, r.length = from.Body, from.ContentLength
+		return r, nil
+	}
+	r.body = make([]byte, from.ContentLength)
+	_, err := io.ReadFull(from.Body, r.body)
+	return r, err
+}
+
+// whenDone calls release when the source of the response is no longer needed: now, or when its stream is closed.
+func (r *response) whenDone(release func()) {
+	if r.stream == nil {
+		release()
+		return
+	}
+	r.releases = append(r.releases, release)
+}
+
+func (r *response) close() {
+	for _, release := range r.releases {
+		release()
+	}
+}
+
+// write sends the response and closes it. A client that has not read it shortly after the deadline is disconnected,
+// because it occupies memory or one of the node's permits.
+func (r response) write(w http.ResponseWriter, deadline time.Time) {
+	defer r.close()
+	_ = http.NewResponseController(w).SetWriteDeadline(deadline.Add(writeGrace)) // if it fails, so does the write
+	header := w.Header()
+	if r.contentType != "" {
+		header.Set("Content-Type", r.contentType)
+	}
+	if length := r.length + int64(len(r.body)); length >= 0 { // one of the two is 0
+		header.Set("Content-Length", strconv.FormatInt(length, 10))
+	}
+	if r.declined {
+		header.Set(forwardedHeader, "closed")
+		header.Set("Retry-After", "1")
+	}
+	w.WriteHeader(r.status)
+	if r.stream == nil {
+		_, _ = w.Write(r.body)
+	} else if _, err := io.Copy(w, r.stream); err != nil {
+		panic(http.ErrAbortHandler) // the client must not mistake a part for the whole
+	}
+}
+
+// respond gets the response to a query from the cache or a node.
+func (s *Server) respond(ctx context.Context, q query, set *rules) response {
+	if canonical, ttl := cacheable(q.path, q.body, s.final.Load()); ttl > 0 && set.Cache > 0 && s.Closed() == "" {
+		if resp, ok := s.fromCache(ctx, q, canonical, ttl); ok {
+			return resp
+		}
+	}
+	resp, err := s.relay.send(ctx, q)
+	if err != nil {
+		return s.fail(q, err)
+	}
+	if q.path == supportedPath {
+		return s.supported(resp, set.paths)
+	}
+	return resp
+}
