@@ -1,0 +1,84 @@
+// Package compat checks that programs written against a release still compile. It is a module of its own, so that the
+// product does not depend on apidiff.
+//
+// testdata/RELEASE.go.gz is the API of a release, as Go source (see snapshot.go). testdata/RELEASE.breaks, if present,
+// lists the accepted incompatible changes since then. As in Go's own promise, struct literals without field names are
+// not covered. To freeze the working tree as a release, run in this folder:
+//
+//	go test -count=1 -run Releases -freeze v0.1.0
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+// breaks returns the incompatible changes between two snapshots. Their imports are resolved in the module in dir.
+func breaks(dir string, before, after []byte) ([]string, error) {
+	fset := token.NewFileSet()
+	var files []*ast.File
+	var paths []string
+	for _, source := range [][]byte{before, after} {
+		file, err := parser.ParseFile(fset, "snapshot.go", source, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+		for _, spec := range file.Imports {
+			paths = append(paths, strings.Trim(spec.Path.Value, `"`))
+		}
+	}
+	imported, err := load(dir, paths...)
+	if err != nil {
+		return nil, err
+	}
+	config := types.Config{Importer: importer(imported), IgnoreFuncBodies: true}
+	var checked [2]*types.Package
+	for i, file := range files {
+		if checked[i], err = config.Check("snapshot", fset, []*ast.File{file}, nil); err != nil {
+			return nil, err
+		}
+	}
+	var found []string
+	for _, change := range apidiff.Changes(checked[0], checked[1]).Changes {
+		if !change.Compatible {
+			found = append(found, unmangle(change.Message))
+		}
+	}
+	return found, nil
+}
+
+// load returns the types of the packages that match the patterns.
+func load(dir string, patterns ...string) ([]*packages.Package, error) {
+	if len(patterns) == 0 {
+		return nil, nil
+	}
+	const mode = packages.NeedName | packages.NeedTypes | packages.NeedModule
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, patterns...)
+	for _, p := range loaded {
+		for _, problem := range p.Errors {
+			err = errors.Join(err, problem)
+		}
+	}
+	return loaded, err
+}
+
+type importer []*packages.Package
+
+// Import implements types.Importer.
+func (loaded importer) Import(path string) (*types.Package, error) {
+	for _, p := range loaded {
+		if p.PkgPath == path {
+			return p.Types, nil
+		}
+	}
+	return nil, fmt.Errorf("package %s was not loaded", path)
+}
