@@ -1,0 +1,172 @@
+// Package stall detects when the machine itself stops running processes or completing writes. No cluster on that
+// machine can produce during a stall, so a stall explains missed slots and delays. It never excuses a safety violation.
+//
+// The probes are independent of the product: each repeats a fixed task, on one CPU or on the disk, and records the
+// rounds that took too long.
+package stall
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/chain"
+	"roundtable/clock"
+	"roundtable/meter"
+)
+
+const (
+	probeTime     = 250 * time.Millisecond // one round on an idle machine
+	minStall      = 2 * probeTime          // a round this long was stalled; nodeos waits 300 ms for a signature
+	longStall     = time.Second            // may outlast the lease
+	failoverSlots = 7                      // the most that a failover may cost
+	maxCPUs       = 4                      // probed
+)
+
+// Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
+// while a virtual machine is suspended.
+type Stall struct {
+	Cause    string // such as "CPU 1" or "the disk"
+	From, To time.Time
+}
+
+// String describes the stall in one line.
+func (s Stall) String() string {
+	return fmt.Sprintf("%s stalled for %s at %s", s.Cause, meter.FormatDuration(s.To.Sub(s.From)),
+		s.From.UTC().Format("15:04:05.000"))
+}
+
+// Covers reports whether the stall can have cost a slot. A block is built during the slot before its time and is
+// useless a slot after it. After a stall, nodeos first finishes the block that it had begun, which takes up to one more
+// slot. A stall that outlasts the lease also costs a failover.
+func (s Stall) Covers(slot uint64) bool {
+	last := uint64(chain.SlotAt(s.To.UnixMilli())) + 2
+	if s.To.Sub(s.From) >= longStall {
+		last += failoverSlots
+	}
+	return uint64(chain.SlotAt(s.From.UnixMilli())) <= slot && slot <= last
+}
+
+// Monitor runs the probes. It is safe for concurrent use.
+type Monitor struct {
+	cancel context.CancelFunc
+	probes sync.WaitGroup
+
+	mu      sync.Mutex
+	stalls  []Stall
+	current map[string]time.Time // start of each probe's round
+}
+
+// Watch starts the probes, which run until Close. The disk probe writes to an unlinked file in dir, or in the
+// temporary directory if dir is empty.
+func Watch(dir string) (*Monitor, error) {
+	var allowed unix.CPUSet
+	if err := unix.SchedGetaffinity(0, &allowed); err != nil {
+		return nil, fmt.Errorf("stall: list CPUs: %w", err)
+	}
+	file, err := os.CreateTemp(dir, "stall-probe-")
+	if err != nil {
+		return nil, fmt.Errorf("stall: %w", err)
+	}
+	_ = os.Remove(file.Name()) // at worst, one byte is left behind
+	ctx, cancel := context.WithCancel(context.Background())
+	m := &Monitor{cancel: cancel, current: map[string]time.Time{}}
+	for cpu, probed := 0, 0; probed < min(allowed.Count(), maxCPUs); cpu++ {
+		if allowed.IsSet(cpu) {
+			probed++
+			m.probes.Go(func() { m.probeCPU(ctx, cpu, &allowed) })
+		}
+	}
+	m.probes.Go(func() {
+		defer file.Close()
+		m.probe(ctx, "the disk", func() {
+			if _, err := file.WriteAt([]byte{0}, 0); err == nil { // a probe that fails explains nothing
+				_ = file.Sync()
+			}
+			_ = clock.Sleep(ctx, probeTime)
+		})
+	})
+	return m, nil
+}
+
+// Close stops the probes. Since still returns what they found.
+func (m *Monitor) Close() {
+	m.cancel()
+	m.probes.Wait()
+}
+
+// probeCPU sleeps in many short steps, so that it detects a long run queue as well as one long pause. It is pinned
+// because a host can take away a single virtual CPU.
+func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
+	const steps = 25
+	// The thread must survive this goroutine: a child process that it started earlier may have a parent-death signal.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var only unix.CPUSet
+	only.Set(cpu)
+	if unix.SchedSetaffinity(0, &only) == nil { // unpinned, it only detects less
+		defer func() { _ = unix.SchedSetaffinity(0, allowed) }()
+	}
+	step := unix.NsecToTimespec(int64(probeTime / steps))
+	m.probe(ctx, fmt.Sprint("CPU ", cpu), func() {
+		for range steps {
+			_ = unix.Nanosleep(&step, nil) // a signal only shortens the round
+		}
+	})
+}
+
+func (m *Monitor) probe(ctx context.Context, name string, round func()) {
+	for ctx.Err() == nil {
+		m.beginRound(name, time.Now().Round(0))
+		round()
+	}
+	m.beginRound(name, time.Now().Round(0))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.current, name)
+}
+
+func (m *Monitor) beginRound(probe string, now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if from, ok := m.current[probe]; ok && now.Sub(from) >= minStall {
+		m.stalls = append(m.stalls, Stall{probe, from, now})
+	}
+	m.current[probe] = now
+}
+
+// Since returns the stalls that ended after t or have not ended yet, in order. Overlapping stalls are merged.
+func (m *Monitor) Since(t time.Time) []Stall { return m.between(t, time.Now().Round(0)) }
+
+func (m *Monitor) between(from, now time.Time) (merged []Stall) {
+	m.mu.Lock()
+	all := slices.Clone(m.stalls)
+	for probe, began := range m.current {
+		if now.Sub(began) >= minStall {
+			all = append(all, Stall{probe, began, now})
+		}
+	}
+	m.mu.Unlock()
+	slices.SortFunc(all, func(a, b Stall) int { return a.From.Compare(b.From) })
+	for _, s := range all {
+		if last := len(merged) - 1; last < 0 || s.From.After(merged[last].To) {
+			merged = append(merged, s)
+		} else if s.To.After(merged[last].To) {
+			merged[last].To = s.To
+		}
+	}
+	return slices.DeleteFunc(merged, func(s Stall) bool { return !s.To.After(from) })
+}
+
+// Unexplained returns the slots that none of the stalls covers.
+func Unexplained(slots []uint64, stalls []Stall) []uint64 {
+	return slices.DeleteFunc(slices.Clone(slots), func(slot uint64) bool {
+		return slices.ContainsFunc(stalls, func(s Stall) bool { return s.Covers(slot) })
+	})
+}
