@@ -1,0 +1,109 @@
+package status
+
+import (
+	"fmt"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+// AlertType holds what all alerts with one code have in common.
+type AlertType struct {
+	Code     string        // such as no_holder; programs depend on it, so it must never change
+	Severity string        // wire.Critical, wire.Warning or wire.Info
+	Grace    time.Duration // an alert younger than this is one level less severe
+	Link     string        // to a section of the manual, relative to docs
+	Hint     string        // the default command to run
+}
+
+// unknownType applies to undeclared codes, such as that of an alarm raised by a newer version.
+var unknownType = AlertType{Severity: wire.Warning, Link: linkTroubleshooting, Hint: hintAlarms}
+
+// Alerts collects the alerts of one evaluation.
+type Alerts struct {
+	types  map[string]AlertType
+	drafts []*Draft
+}
+
+// Add raises an alert. The formatted text is its summary: what is wrong, without details. Alerts with the same code,
+// member and subject count as one alert over time, so an evaluation should add at most one of them.
+// An undeclared code is a warning.
+func (a *Alerts) Add(code, format string, args ...any) *Draft {
+	t, declared := a.types[code]
+	if !declared {
+		t = unknownType
+	}
+	text := fmt.Sprintf(format, args...)
+	d := &Draft{
+		alert: wire.Alert{Code: code, Severity: t.Severity, Summary: text, Text: text, Hint: t.Hint, Link: t.Link},
+		grace: t.Grace,
+	}
+	a.drafts = append(a.drafts, d)
+	return d
+}
+
+// Draft is an alert under construction. Its methods return it for chaining.
+type Draft struct {
+	alert     wire.Alert
+	grace     time.Duration
+	start     int64 // Unix ms; 0 if unknown
+	estimated bool  // start may vary between evaluations
+	planned   bool
+}
+
+// Detail appends to the alert's text, but not to its summary. The format begins with a separator, such as ": ".
+func (d *Draft) Detail(format string, args ...any) *Draft {
+	d.alert.Text += fmt.Sprintf(format, args...)
+	return d
+}
+
+// optionalDetail appends prefix and text, unless text is empty.
+func (d *Draft) optionalDetail(prefix, text string) *Draft {
+	if text != "" {
+		d.alert.Text += prefix + text
+	}
+	return d
+}
+
+// Member sets the affected member.
+func (d *Draft) Member(id string) *Draft {
+	d.alert.Member = id
+	return d
+}
+
+// Subject sets what else is affected, such as a backup or a plan.
+func (d *Draft) Subject(subject string) *Draft {
+	d.alert.Subject = subject
+	return d
+}
+
+// Since sets when the problem started, in Unix milliseconds. If it is 0 or not set, the alert starts with the first
+// evaluation that raises it.
+func (d *Draft) Since(ms int64) *Draft {
+	d.start, d.estimated = ms, false
+	return d
+}
+
+// SinceAbout is Since for an estimate. The first estimate is kept, so that the alert's start does not jitter.
+func (d *Draft) SinceAbout(ms int64) *Draft {
+	d.start, d.estimated = ms, true
+	return d
+}
+
+// Hint replaces the type's hint.
+func (d *Draft) Hint(format string, args ...any) *Draft {
+	d.alert.Hint = fmt.Sprintf(format, args...)
+	return d
+}
+
+// Planned makes the alert one level less severe if planned is true, which means that an operator caused it on purpose.
+func (d *Draft) Planned(planned bool) *Draft {
+	d.planned = planned
+	return d
+}
+
+// Severity replaces the type's severity and cancels its grace period.
+func (d *Draft) Severity(severity string) *Draft {
+	d.alert.Severity, d.grace = severity, 0
+	return d
+}

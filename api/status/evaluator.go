@@ -1,0 +1,98 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+)
+
+const (
+	evaluateEvery = time.Second
+	cacheTTL      = 250 * time.Millisecond
+)
+
+// Rule raises alerts from a Snapshot.
+type Rule struct {
+	// Types declares the codes that Check may add.
+	Types []AlertType
+	// Check adds an alert for each current problem. It runs for every status request, possibly concurrently, and must
+	// not block.
+	Check func(*Snapshot, *Alerts)
+}
+
+// Evaluator applies alert rules to snapshots of a cluster. A manager has one, so that the API and the notifications
+// agree on when an alert started and how severe it is. It is safe for concurrent use.
+type Evaluator struct {
+	read    func() *Snapshot
+	rules   []Rule
+	tracker *Tracker
+
+	mu       sync.Mutex
+	cached   []wire.Alert
+	cachedAt time.Time // by the real clock, because Snapshot.Now may be frozen
+}
+
+// NewEvaluator returns an Evaluator that gets its snapshots from read, which must be safe for concurrent use. It
+// applies the built-in rules first, then the given ones. It fails if a rule is invalid or a code is declared twice.
+func NewEvaluator(read func() *Snapshot, rules ...Rule) (*Evaluator, error) {
+	if read == nil {
+		return nil, errors.New("status: a function that reads snapshots is required")
+	}
+	runs := &nodeRuns{}
+	builtin := Rule{builtinTypes, func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, runs) }}
+	e := &Evaluator{read: read, rules: append([]Rule{builtin}, rules...)}
+	for _, r := range rules {
+		if r.Check == nil {
+			return nil, errors.New("status: an alert rule has no Check function")
+		}
+	}
+	var err error
+	if e.tracker, err = NewTracker(e.Types()...); err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// Types returns the alert types of all rules.
+func (e *Evaluator) Types() (types []AlertType) {
+	for _, r := range e.rules {
+		types = append(types, r.Types...)
+	}
+	return types
+}
+
+// Snapshot reads a new snapshot.
+func (e *Evaluator) Snapshot() *Snapshot { return e.read() }
+
+// Alerts returns the current alerts, the most severe first.
+func (e *Evaluator) Alerts() []wire.Alert { return e.evaluate(e.read()) }
+
+func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
+	return e.tracker.Evaluate(s.Now, func(alerts *Alerts) {
+		for _, r := range e.rules {
+			r.Check(s, alerts)
+		}
+	})
+}
+
+// CachedAlerts is Alerts for frequent callers such as event streams. The result may be a fraction of a second old.
+// It is shared and must not be modified.
+func (e *Evaluator) CachedAlerts() []wire.Alert {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if time.Since(e.cachedAt) >= cacheTTL {
+		e.cached, e.cachedAt = e.Alerts(), time.Now()
+	}
+	return e.cached
+}
+
+// Run evaluates the alerts every second until ctx ends. Without it, an alert would seem to start at the first request.
+func (e *Evaluator) Run(ctx context.Context) {
+	for clock.Sleep(ctx, clock.NextTick(evaluateEvery)) == nil {
+		e.CachedAlerts()
+	}
+}

@@ -1,0 +1,73 @@
+package status
+
+import (
+	"cmp"
+
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+)
+
+// maxSyncedLag is how many slots a synced node may be behind. Package control uses the same limit for candidates.
+const maxSyncedLag = 2
+
+// Health returns why the local member fails a check, or "" if it passes. known is false for any other check than these:
+//
+//	ready    it is a member, it knows the leader, and its node, if it has one, is running
+//	synced   its node is healthy, and its head is close to the best one
+//	holder   it may sign the current slot
+//	standby  it does not hold the lease, but is fit to
+//	leader   it leads the raft group
+//	yielded  it knows the leader, production was yielded to a node outside the cluster, and no member may sign
+func (s *Snapshot) Health(check string) (problem string, known bool) {
+	type condition struct {
+		met     bool
+		problem string
+	}
+	record, isMember := s.State.Members[s.Self]
+	m, report := s.Member(s.Self), s.Peers[s.Self].Report
+	holds := s.Held() && s.State.Lease.Holder == s.Self && m.Sealed == ""
+	joined := condition{isMember, "this manager has not joined the cluster yet"}
+
+	var conditions []condition
+	switch check {
+	case "ready":
+		conditions = []condition{
+			joined,
+			{s.Leader != "", "no leader is known"},
+			{!record.HasNode() || m.Node == "running", "the node is " + health.NodeStateText(m.Node)},
+		}
+	case "synced":
+		conditions = []condition{
+			joined,
+			{report.Fit, "the node is not healthy: " + cmp.Or(report.Reason, "its state is not known yet")},
+			{!s.staleAndAlone(report.Head), "the head is old, and there is no other node to compare it with"},
+			{m.Lag <= maxSyncedLag, "the head is behind"},
+		}
+	case "holder":
+		conditions = []condition{joined, {holds, "this member does not hold the lease"}}
+	case "standby":
+		conditions = []condition{joined, {!holds, "this member holds the lease"}, {m.Fit, "not fit: " + m.Reason}}
+	case "leader":
+		conditions = []condition{{s.Leading, "this member does not lead"}}
+	case "yielded":
+		yielded := s.Leader != "" && s.State.Yielded != nil && !s.Held()
+		conditions = []condition{{yielded, "the cluster is not known to have yielded"}}
+	default:
+		return "", false
+	}
+	for _, c := range conditions {
+		if !c.met {
+			return c.problem, true
+		}
+	}
+	return "", true
+}
+
+// staleAndAlone reports whether head is more than a round old while no other node is visible. The local head is then
+// the best one, so a lag of 0 proves nothing.
+func (s *Snapshot) staleAndAlone(head chain.Block) bool {
+	producers := len(s.State.Round.Schedule)
+	round := chain.Slot(producers+1) * chain.WindowSlots
+	return producers > 1 && head.Slot+round < s.slot() && control.OthersHead(s.State, s.Peers, s.Self) == 0
+}

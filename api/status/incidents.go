@@ -1,0 +1,185 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/fsm"
+)
+
+// Times in milliseconds.
+const (
+	missedBefore = 15_000  // a change of holder is blamed for slots that were missed this long before it
+	missedAfter  = 2_000   // and this long after it
+	seriesGap    = 600_000 // events closer than this can belong to one incident
+)
+
+// Event returns the view of a history event.
+func Event(e fsm.Event) wire.Event {
+	return wire.Event{
+		Index: e.Index, At: wire.FormatMillis(e.At), Kind: e.Kind, By: e.By, Actor: e.Actor,
+		Subject: e.Subject, Text: e.Text, Since: wire.FormatMillis(e.Since), Until: wire.FormatMillis(e.Until),
+	}
+}
+
+// incident merges the events that describe one problem.
+type incident struct {
+	fsm.Event        // the first event, updated with the later ones
+	text      string // replaces Event.Text; "" for missed slots without a known cause
+
+	blameFrom, blameTo int64  // slots missed in this period belong to it; Unix ms, 0 for none
+	lost               string // the holder that a failover replaced
+	routine            bool   // it is an incident only if slots were missed
+
+	missed  int
+	windows int  // with missed slots, if they have no known cause
+	filled  bool // it includes a range that was counted as a whole, so windows is too low
+}
+
+// Incidents condenses a history to one event per problem, newest first. now is in Unix milliseconds.
+func Incidents(history []fsm.Event, now int64) []wire.Event {
+	var list []*incident
+	for _, e := range history {
+		if i := incidentOf(e, now); i != nil {
+			list = append(list, i)
+		}
+	}
+	list = addMissedSlots(mergeMemberOutages(list), history)
+	slices.SortStableFunc(list, func(a, b *incident) int { return cmp.Compare(b.Index, a.Index) })
+	events := []wire.Event{}
+	for _, i := range list {
+		if !i.routine || i.missed > 0 {
+			events = append(events, i.view())
+		}
+	}
+	return events
+}
+
+func (i *incident) view() wire.Event {
+	view := Event(i.Event)
+	switch missed := slotsText(i.missed) + " missed"; {
+	case i.missed == 0:
+		view.Text = i.text
+	case i.text != "":
+		view.Text = i.text + "; " + missed
+	case i.windows > 1 && !i.filled:
+		view.Text = fmt.Sprintf("%s in %d windows", missed, i.windows)
+	default:
+		view.Text = missed
+	}
+	return view
+}
+
+// incidentOf returns the incident that an event starts, or nil.
+func incidentOf(e fsm.Event, now int64) *incident {
+	i := &incident{Event: e, text: e.Text}
+	if e.Subject != "" {
+		i.text = e.Subject + ": " + e.Text
+	}
+	switch e.Kind {
+	case "lease.granted", "lease.transferred":
+		i.blameFrom, i.blameTo = e.At-missedBefore, e.At+missedAfter
+		switch d := e.Details(); {
+		case d.Cause == fsm.CauseFailover:
+			i.text, i.lost = "failover from "+d.Lost+" to "+e.Subject+format.Prefixed(": ", d.Reason), d.Lost
+		case d.Reason != "":
+			i.text, i.routine = e.Subject+" got the lease: "+d.Reason, true
+		default:
+			i.text, i.routine = "handoff to "+e.Subject, true
+		}
+	case fsm.QuorumLost, fsm.ProductionWithheld:
+		i.blameFrom, i.blameTo = e.Since, cmp.Or(e.Until, now)
+	case fsm.MemberLost, fsm.MemberBack, "backup.damaged":
+	case "cluster.recovered":
+		i.text = e.Subject + " recovered the cluster without " + e.Details().Lost
+	case "operation.failed", "operation.expired":
+		if e.Details().Operation == fsm.KindHandoff { // production stayed where it was, and the caller got the error
+			return nil
+		}
+		i.text = e.Text
+	default:
+		if _, isAlarm := alarmName(e); !isAlarm {
+			return nil
+		}
+	}
+	return i
+}
+
+// mergeMemberOutages merges a member's loss, the failover that it caused, and its return into one incident.
+func mergeMemberOutages(list []*incident) []*incident {
+	open := map[string]*incident{} // by member
+	return slices.DeleteFunc(list, func(i *incident) (merged bool) {
+		switch last := open[i.Subject]; {
+		case i.lost != "":
+			open[i.lost] = i
+		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGap:
+			last.Since = i.Since
+			return true
+		case i.Kind == fsm.MemberLost:
+			open[i.Subject] = i
+		case i.Kind == fsm.MemberBack && last != nil:
+			last.text += "; "
+			if last.lost != "" {
+				last.text += i.Subject + " was "
+			}
+			last.text, last.Until = last.text+i.Text, i.Until
+			delete(open, i.Subject)
+			return true
+		}
+		return false
+	})
+}
+
+// addMissedSlots charges missed slots to the incidents that explain them. The rest become incidents of their own.
+func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
+	var counts []fsm.Event
+	latest := map[chain.Slot]int{} // missed slots by the range's first slot; each recount is another event
+	for _, e := range history {
+		if e.Kind != "round.missed" && e.Kind != "round.corrected" && e.Kind != "round.filled" {
+			continue
+		}
+		d := e.Details()
+		if _, recount := latest[d.First]; !recount {
+			counts = append(counts, e)
+		}
+		latest[d.First] = d.Missed
+	}
+	var series *incident
+	for _, e := range counts {
+		d := e.Details()
+		missed, start, end := latest[d.First], d.First.UnixMilli(), (d.Last + 1).UnixMilli()
+		if missed == 0 {
+			continue
+		}
+		if cause := blame(list, start, end); cause != nil {
+			cause.missed += missed
+			continue
+		}
+		if series == nil || start-series.Until > seriesGap {
+			series = &incident{Event: e}
+			series.Since = start
+			list = append(list, series)
+		}
+		series.Index, series.At, series.Since, series.Until = e.Index, e.At, min(series.Since, start), max(series.Until, end)
+		series.missed += missed
+		series.windows++
+		series.filled = series.filled || e.Kind == "round.filled"
+	}
+	return list
+}
+
+// blame returns the incident that explains slots missed between start and end, or nil. Routine ones come last.
+func blame(list []*incident, start, end int64) *incident {
+	for _, routine := range []bool{false, true} {
+		for _, i := range list {
+			if i.blameTo != 0 && i.routine == routine && start <= i.blameTo && end >= i.blameFrom {
+				return i
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/cluster/control"
+)
+
+const (
+	reasonHeld        = "the lease is held"
+	reasonNoCandidate = "no fit candidate" // each member's own reason is shown with that member
+	reasonNoLeader    = "no leader is known that could grant it"
+)
+
+// Held reports whether a member may sign the current slot.
+func (s *Snapshot) Held() bool {
+	l := s.State.Lease
+	return l.Open() && l.Last >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
+}
+
+// Lease returns the current lease.
+func (s *Snapshot) Lease() wire.Lease {
+	l := s.State.Lease
+	view := wire.Lease{
+		Epoch: l.Epoch, Holder: l.Holder, Released: l.Released,
+		First: l.First, FirstAt: format.Slot(l.First), Last: l.Last, LastAt: format.Slot(l.Last),
+		Slot: s.slot(), Reason: s.leaseReason(), Yielded: s.yielded(),
+	}
+	if l.Epoch > 0 {
+		view.SlotsLeft = int64(l.Last) - int64(s.slot())
+	}
+	return view
+}
+
+// LeaseDetails is Lease with the candidates and the past leases.
+func (s *Snapshot) LeaseDetails() wire.Lease {
+	l := s.Lease()
+	for _, c := range s.Candidates {
+		l.Candidates = append(l.Candidates, wire.Candidate{Member: c.ID, Fit: c.Fit, Reason: c.Reason})
+	}
+	for _, p := range slices.Backward(s.State.Past) {
+		l.Past = append(l.Past, wire.PastLease{
+			Epoch: p.Epoch, Holder: p.Holder, Released: p.Released,
+			First: p.First, FirstAt: format.Slot(p.First), Last: p.Last,
+		})
+	}
+	return l
+}
+
+func (s *Snapshot) yielded() *wire.Yielded {
+	y := s.State.Yielded
+	if y == nil {
+		return nil
+	}
+	return &wire.Yielded{From: y.From, FromAt: format.Slot(y.From), Reason: y.Reason, Actor: y.Actor}
+}
+
+// leaseReason explains the state of the lease. The leader reports its own decision; a follower infers it.
+func (s *Snapshot) leaseReason() string {
+	stale := s.LeaseCause == control.LeaseHeld && !s.Held() // a new leader has not decided yet
+	switch {
+	case s.holderSilent():
+		return s.silenceText() + "; " + s.silenceOutlook()
+	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
+		return reasonNoCandidate
+	case s.Leading && s.LeaseReason != "" && !stale:
+		return s.LeaseReason
+	case s.Held():
+		return reasonHeld
+	}
+	if reason := cmp.Or(control.Away(s.State), control.Elsewhere(s.State, s.Peers, s.slot())); reason != "" {
+		return reason
+	}
+	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
+	case s.Leader == "" && len(s.Servers) > 0 && !s.quorumAlive():
+		return reasonNoLeader + "; if the other members still reach each other, one of them may be signing"
+	case s.Leader == "":
+		return reasonNoLeader
+	case fence != "":
+		return fence
+	case slices.ContainsFunc(s.Candidates, func(c control.Candidate) bool { return c.Fit }):
+		return "the leader is about to grant it"
+	case len(s.Candidates) == 0:
+		return "there are no members yet"
+	case s.State.Lease.Epoch == 0 && s.State.Cluster.Name == "":
+		return "the cluster has no configuration yet"
+	}
+	return reasonNoCandidate
+}
+
+// holderSilent reports whether the lease is held by another member whose reports have stopped.
+func (s *Snapshot) holderSilent() bool {
+	holder := s.State.Lease.Holder
+	seen := s.Peers[holder].Seen
+	return s.Held() && holder != s.Self && (seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
+}
+
+// silenceText describes for how long the holder has been silent.
+func (s *Snapshot) silenceText() string {
+	holder := s.State.Lease.Holder
+	seen := s.Peers[holder].Seen
+	if seen.IsZero() {
+		return fmt.Sprintf("holder %s not heard since this manager started", holder)
+	}
+	return fmt.Sprintf("holder %s not heard for %s", holder, secondsText(s.Now.Sub(seen).Round(time.Second).Seconds()))
+}
+
+// silenceOutlook describes what will happen if the holder stays silent.
+func (s *Snapshot) silenceOutlook() string {
+	end := "its range ends with this slot"
+	if left := s.State.Lease.Last - s.slot(); left > 0 {
+		end = "its range ends in " + slotsText(int(left))
+	}
+	switch {
+	case s.State.Cluster.Maintenance:
+		return end + ", and in maintenance there is no failover"
+	case s.Leader == "":
+		return end + ", and without a leader there is no failover"
+	}
+	return end + ", then failover"
+}

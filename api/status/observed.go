@@ -1,0 +1,23 @@
+package status
+
+import (
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/chain"
+)
+
+// ObservedNode is what is known about a node that no manager runs. A nil field is unknown.
+type ObservedNode struct {
+	Now     time.Time
+	Up      bool
+	Head    chain.Block
+	LIB     uint32
+	Peers   *int
+	Paused  *bool
+	DB      *LocalDB
+	Account *wire.Total // of the windows that ended since the observation began
+}
+
+// LocalDB is the usage of a node's state database, in bytes.
+type LocalDB struct{ Size, Used, Free, Reclaimable uint64 }

@@ -1,0 +1,78 @@
+package status
+
+import (
+	"cmp"
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// Operation returns the view of an operation. It depends only on the state, so it lacks the leader's reason for a
+// blocked operation. now is in Unix milliseconds.
+func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
+	end := cmp.Or(o.Ended, now)
+	view := wire.Operation{
+		ID: idText(o.ID), Kind: o.Kind, Parent: idText(o.Parent), By: o.By, Actor: o.Actor,
+		Outcome: o.Outcome, Reason: o.Reason, Step: o.Current().Name, Steps: steps(o, end),
+		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
+		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
+	}
+	if o.Outcome == fsm.Running {
+		view.Deadline = wire.FormatMillis(o.Deadline)
+	}
+	if h := o.Handoff; h != nil {
+		view.From, view.To, view.When = h.From, h.To, h.When
+	}
+	if o.Roll != nil {
+		addRoll(&view, o.Roll)
+	}
+	if t := o.Task; t != nil {
+		view.Repository, view.Copies, view.Backup, view.Member = t.Repository, t.Copies, t.Backup, t.Member
+		view.Plan, view.Trial, view.Unknown, view.Auto, view.Avoid = t.Plan, t.Trial, t.Unknown, t.Auto, t.Avoid
+		view.Limit, view.Keep, view.Canceling, view.Why = format.Length(t.Limit), format.Length(t.Keep), t.Cancel, t.Why
+	}
+	return view
+}
+
+func addRoll(view *wire.Operation, r *fsm.Roll) {
+	view.Members, view.Limit, view.TakeOver = r.Members, (time.Duration(r.Limit) * time.Millisecond).String(), r.TakeOver
+	view.Done, view.Undone, view.Fault, view.Canceling = r.Done, r.Undone, r.Fault, r.Cancel
+	u := r.Upgrade
+	if u == nil {
+		return
+	}
+	view.Tag, view.SHA256, view.AtBlock, view.Feature = u.Tag, u.SHA256, u.AtBlock, u.Feature
+	view.HardFork, view.Snapshot, view.Undo = u.HardFork, u.Snapshot, wire.UndoMember
+	if u.UndoAll {
+		view.Undo = wire.UndoAll
+	}
+	if u.Row != nil {
+		view.Row = new(wire.TableRow(*u.Row))
+	}
+}
+
+// steps returns the views of an operation's steps. The last one lasts until end.
+func steps(o fsm.Operation, end int64) []wire.Step {
+	list := []wire.Step{}
+	for i, step := range o.Steps {
+		until := end
+		if i+1 < len(o.Steps) {
+			until = o.Steps[i+1].Since
+		}
+		view := wire.Step{
+			Name: step.Name, Assignee: step.Assignee,
+			Since: wire.FormatMillis(step.Since), Seconds: format.Seconds(step.Since, until),
+		}
+		for _, p := range step.Parts {
+			view.Parts = append(view.Parts, wire.Part{
+				Member: p.Member, Percent: partPercent(p), Text: p.Text, Fault: p.Fault, Ended: wire.FormatMillis(p.Ended),
+			})
+		}
+		list = append(list, view)
+	}
+	return list
+}
+
+func failed(o fsm.Operation) bool { return o.Outcome == fsm.Failed || o.Outcome == fsm.Expired }

@@ -1,0 +1,110 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// message describes in one line what an operation is doing, or how it ended.
+func message(state *fsm.State, o fsm.Operation) string {
+	switch {
+	case o.Outcome != fsm.Running:
+		return string(o.Outcome) + format.Prefixed(": ", o.Reason)
+	case o.Task != nil && o.Task.Cancel:
+		return stepText(state, o) + "; canceled, it stops when the node is back"
+	case o.Rolling():
+		return stepText(state, o) + rollText(o)
+	}
+	return stepText(state, o)
+}
+
+// stepText describes the current step.
+func stepText(state *fsm.State, o fsm.Operation) string {
+	step, awaited := o.Current(), waitsFor(state, o)
+	if len(step.Parts) == 0 {
+		if h, ok := childHandoff(state, o); ok {
+			return fmt.Sprintf("%s: from %s to %s, %s", step.Name, h.Handoff.From, h.Handoff.To, h.Current().Name)
+		}
+		return step.Name + format.Prefixed(" at ", step.Assignee) + format.Prefixed(": ", awaited)
+	}
+	text := step.Name
+	if awaited != "" {
+		text += " (" + awaited + ")"
+	}
+	if len(step.Parts) == 1 {
+		return text + " " + partText(step.Parts[0], false)
+	}
+	var parts []string
+	for _, p := range step.Parts {
+		parts = append(parts, partText(p, true))
+	}
+	return text + ": " + strings.Join(parts, "; ")
+}
+
+func partText(p fsm.Part, withPercent bool) string {
+	switch {
+	case p.Fault != "":
+		return p.Member + " failed: " + p.Fault
+	case p.Ended != 0:
+		return p.Member + ": " + cmp.Or(p.Text, "done")
+	case withPercent && p.Percent > 0:
+		return fmt.Sprintf("%s: %d %%%s", p.Member, p.Percent, format.Prefixed(", ", p.Text))
+	}
+	return p.Member + format.Prefixed(": ", p.Text)
+}
+
+// rollText describes how many members are done, and why the operation will stop early.
+func rollText(o fsm.Operation) (text string) {
+	r, step := o.Roll, o.Current()
+	switch done := len(r.Done); {
+	case (step.Name == fsm.StepRestart || step.Name == fsm.StepSwitch) && !slices.Contains(r.Done, step.Assignee):
+		text = fmt.Sprintf(" (%d of %d)", done+1, len(r.Members))
+	case done > 0:
+		text = fmt.Sprintf(" (%d of %d done)", done, len(r.Members))
+	}
+	if r.Cancel {
+		text += "; canceled, it stops after this step"
+	}
+	return text + format.Prefixed("; because ", r.Fault)
+}
+
+// childHandoff returns the running handoff that belongs to an operation.
+func childHandoff(state *fsm.State, parent fsm.Operation) (fsm.Operation, bool) {
+	for _, o := range state.RunningOperations() {
+		if o.Parent == parent.ID && o.Handoff != nil {
+			return o, true
+		}
+	}
+	return fsm.Operation{}, false
+}
+
+// waitsFor names the other operation or the chain event that an operation is waiting for, or returns "".
+func waitsFor(state *fsm.State, o fsm.Operation) string {
+	switch o.Current().Name {
+	case fsm.StepQueued:
+		if other, ok := state.WaitsFor(o); ok {
+			return fmt.Sprintf("%s %d", other.Kind, other.ID)
+		}
+	case fsm.StepHandOver, fsm.StepTakeOver:
+		if h, ok := childHandoff(state, o); ok {
+			return fmt.Sprintf("%s %d", h.Kind, h.ID)
+		}
+	case fsm.StepTrigger, fsm.StepFork, fsm.StepArm:
+		switch u := o.Roll.Upgrade; {
+		case u == nil:
+		case u.AtBlock != 0:
+			return fmt.Sprintf("block %d", u.AtBlock)
+		case u.Feature != "":
+			return "the protocol feature " + u.Feature
+		case u.Row != nil:
+			return "the row " + format.Row(new(wire.TableRow(*u.Row)))
+		}
+	}
+	return ""
+}

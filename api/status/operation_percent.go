@@ -1,0 +1,87 @@
+package status
+
+import (
+	"slices"
+
+	"roundtable/fsm"
+)
+
+const handoffSteps = 5
+
+// taskWeights is each step's share of a backup task in percent, roughly by its duration.
+var taskWeights = map[string]map[string]int{
+	fsm.KindBackup:  {fsm.StepPrepare: 40, fsm.StepCopy: 20, fsm.StepStore: 40, fsm.StepSnapshot: 60},
+	fsm.KindRestore: {fsm.StepFetch: 80, fsm.StepReplace: 20},
+	fsm.KindVerify:  {fsm.StepCheck: 100},
+	fsm.KindSweep:   {fsm.StepSweep: 100},
+	fsm.KindScan:    {fsm.StepScan: 100},
+}
+
+// percent returns an operation's progress, or how far it got before it failed.
+func percent(o fsm.Operation) int {
+	switch {
+	case o.Outcome == fsm.Done:
+		return 100
+	case len(o.Steps) == 0:
+		return 0
+	case o.Task != nil:
+		return min(taskPercent(o), 99)
+	case !o.Rolling():
+		return 100 * (len(o.Steps) - 1) / handoffSteps
+	case o.Outcome == fsm.Running:
+		return min(rollPercent(o), 99)
+	}
+	return min(rollPercent(o), 100)
+}
+
+func taskPercent(o fsm.Operation) (sum int) {
+	for i, step := range o.Steps {
+		switch weight := taskWeights[o.Kind][step.Name]; {
+		case i+1 < len(o.Steps):
+			sum += weight
+		case len(step.Parts) == 1:
+			sum += weight * partPercent(step.Parts[0]) / 100
+		}
+	}
+	return sum
+}
+
+// rollPercent gives equal weight to each member and to the staging of an upgrade, and none to handoffs and waiting.
+func rollPercent(o fsm.Operation) int {
+	r := o.Roll
+	units, sum := len(r.Members), 100*(len(r.Done)+len(r.Undone))
+	if r.Upgrade != nil {
+		units, sum = units+1, sum+stagingPercent(o)
+	}
+	switch step := o.Steps[len(o.Steps)-1]; step.Name {
+	case fsm.StepRestart, fsm.StepSwitch, fsm.StepFork, fsm.StepUndo:
+		for _, p := range step.Parts {
+			if p.Ended == 0 && !slices.Contains(r.Done, p.Member) {
+				sum += p.Percent
+			}
+		}
+	}
+	return sum / max(units, 1)
+}
+
+func stagingPercent(o fsm.Operation) int {
+	i := slices.IndexFunc(o.Steps, func(s fsm.Step) bool { return s.Name == fsm.StepStage })
+	switch {
+	case i < 0:
+		return 0
+	case i+1 < len(o.Steps):
+		return 100
+	}
+	sum, parts := 0, o.Steps[i].Parts
+	for _, p := range parts {
+		sum += partPercent(p)
+	}
+	return sum / max(len(parts), 1)
+}
+
+func partPercent(p fsm.Part) int {
+	if p.Ended != 0 && p.Fault == "" {
+		return 100
+	}
+	return p.Percent
+}

@@ -1,0 +1,43 @@
+package status
+
+import (
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// Plan returns the view of a plan. It leaves Waits empty, which only the leader knows.
+func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
+	t := p.Task
+	last, _ := state.Operation(p.Operation)
+	view := wire.Plan{
+		ID: p.ID, Action: p.Name, Kind: t.Copies, Repository: t.Repository, Member: t.Member,
+		Keep: format.Length(t.Keep), Trial: t.Trial, Unknown: t.Unknown, Limit: format.Length(t.Limit),
+		Every: format.Length(p.Every), Cron: p.Cron, Blocks: p.Blocks,
+		Jitter: format.Length(p.Jitter), Blackout: format.Length(p.Blackout),
+		Missed: wire.SkipLate, Late: format.Length(p.Late), Tries: p.Tries, Disabled: p.Disabled,
+		Fired: wire.FormatMillis(p.Fired), Operation: idText(p.Operation), Outcome: last.Outcome, Reason: last.Reason,
+		Try: p.Try, Count: p.Count, Skipped: p.Skipped, Why: p.Why, Actor: p.Actor,
+	}
+	if p.CatchUp {
+		view.Missed = wire.CatchUp
+	}
+	if !p.Disabled {
+		view.Due, view.DueBlock = wire.FormatMillis(p.Due), p.DueBlock
+	}
+	return view
+}
+
+// PlannedHandoff returns the view of a scheduled handoff, as a plan that fires once.
+func PlannedHandoff(id string, h fsm.PlannedHandoff) wire.Plan {
+	return wire.Plan{
+		ID: id, Action: fsm.KindHandoff, To: h.To, When: h.When,
+		Due: wire.FormatMillis(h.At), Missed: wire.SkipLate, Actor: h.Actor,
+	}
+}
+
+// PlanFailing reports whether the last operation that a plan started has failed or expired.
+func PlanFailing(state *fsm.State, p fsm.Plan) bool {
+	o, _ := state.Operation(p.Operation)
+	return failed(o)
+}

@@ -1,0 +1,139 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/fsm"
+)
+
+// maxWindows limits the windows in a response to as many as the state stores. The local count may have more.
+const maxWindows = 32
+
+// Round returns the production round by the local clock.
+func (s *Snapshot) Round() wire.Round { return s.round(s.hours()) }
+
+// RoundDetails is Round with the hourly totals.
+func (s *Snapshot) RoundDetails() wire.Round {
+	hours := s.hours()
+	r := s.round(hours)
+	for _, h := range slices.Backward(hours) {
+		r.Hours = append(r.Hours, wire.Total{At: wire.FormatMillis(h.At), Due: h.Due, Signed: h.Signed, Missed: h.Missed})
+	}
+	return r
+}
+
+func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
+	schedule, first := s.State.Round.Schedule, s.slot().WindowFirst()
+	r := wire.Round{
+		Version: s.State.Round.Version, Schedule: append([]string{}, schedule...),
+		Window: first.Window(), WindowFirst: first, WindowFirstAt: format.Slot(first),
+		Producers: []wire.ProducerRound{}, Windows: []wire.Window{},
+		Current: s.currentWindow(), Uncounted: s.uncounted(), Yielded: s.yielded(),
+		Day: s.total(hours, day), Week: s.total(hours, 7*day), Month: s.total(hours, month),
+	}
+	for _, name := range s.State.Cluster.Producers {
+		r.Producers = append(r.Producers, s.producer(name))
+	}
+	for _, w := range slices.Backward(s.windows()) {
+		r.Due, r.Signed, r.Missed = r.Due+w.Due, r.Signed+w.Signed, r.Missed+w.Missed
+		if r.Windows = append(r.Windows, s.finishedWindow(w)); len(r.Windows) == maxWindows {
+			break
+		}
+	}
+	if r.Now, r.Next = Turns(schedule, s.State.Cluster.Ours, s.Now); r.Now != nil {
+		r.Now.Producer = s.windowOwner(first)
+		r.Now.Ours = s.State.Cluster.Ours(r.Now.Producer)
+	}
+	return r
+}
+
+// producer returns the state of one of our producers. The stored state follows the schedule only, so it is corrected by
+// whether a member may sign.
+func (s *Snapshot) producer(name string) wire.ProducerRound {
+	p, known := s.State.Round.Producers[name]
+	switch {
+	case !known, s.Leader == "" && !s.Held(): // without a leader the stored state is not updated
+		p.State = fsm.Unknown
+	case p.State == fsm.ProducingNow && !s.Held():
+		p.State = fsm.NotProducing
+	}
+	return wire.ProducerRound{Producer: name, State: p.State, InSchedule: slices.Contains(s.State.Round.Schedule, name)}
+}
+
+// Turns returns the window that contains the given time, and our next window after it. Either is nil if there is none.
+func Turns(schedule []string, ours func(producer string) bool, at time.Time) (now, next *wire.Turn) {
+	if len(schedule) == 0 {
+		return nil, nil
+	}
+	turn := func(first chain.Slot) *wire.Turn {
+		name := schedule[first.Owner(len(schedule))]
+		return &wire.Turn{
+			Producer: name, Ours: ours(name), First: first, FirstAt: format.Slot(first),
+			Seconds: max(0, format.Seconds(at.UnixMilli(), first.UnixMilli())),
+		}
+	}
+	slot := chain.SlotAt(at.UnixMilli())
+	now = turn(slot.WindowFirst())
+	now.Slot = int(slot-slot.WindowFirst()) + 1
+	if first, ok := (slot.WindowLast() + 1).Next(schedule, ours); ok {
+		next = turn(first)
+	}
+	return now, next
+}
+
+// windowOwner returns a window's producer; the schedule must be known. For the current window it prefers the local
+// node's blocks, which reflect a new schedule before the state does.
+func (s *Snapshot) windowOwner(first chain.Slot) string {
+	if s.Owner != nil && first == s.slot().WindowFirst() {
+		if name, known := s.Owner(s.slot()); known {
+			return name
+		}
+	}
+	schedule := s.State.Round.Schedule
+	return schedule[first.Owner(len(schedule))]
+}
+
+// currentWindow returns our window in progress, or nil. The last slots of a window are known only after its end, so it
+// stays current during the next window, until it is counted.
+func (s *Snapshot) currentWindow() *wire.Window {
+	if len(s.State.Round.Schedule) == 0 {
+		return nil
+	}
+	first := s.slot().WindowFirst()
+	owner := s.windowOwner(first)
+	if !s.State.Cluster.Ours(owner) {
+		first -= chain.WindowSlots
+		owner = s.windowOwner(first)
+		counted := slices.ContainsFunc(s.windows(), func(w fsm.Window) bool { return w.First == first })
+		if counted || !s.State.Cluster.Ours(owner) {
+			return nil
+		}
+	}
+	marks := s.marks(first)
+	return &wire.Window{
+		Producer: owner, First: first, FirstAt: format.Slot(first), Slots: marks,
+		Due: chain.WindowSlots, Signed: strings.Count(marks, "s"), Missed: strings.Count(marks, "m"),
+	}
+}
+
+// marks returns a window's slots according to the local node, or according to the holder if that node knows none.
+func (s *Snapshot) marks(first chain.Slot) string {
+	marks := strings.Repeat(".", chain.WindowSlots)
+	if s.Marks != nil {
+		marks = cmp.Or(s.Marks(first), marks)
+	}
+	if head := s.Peers[s.Self].Report.Head; head.Slot == 0 || s.Lag(head) > maxSyncedLag {
+		marks = strings.ReplaceAll(marks, "m", ".") // a lagging node may simply not have those blocks yet
+	}
+	holder := s.State.Lease.Holder
+	if strings.Trim(marks, ".") == "" && s.slot() > first+1 && holder != s.Self && s.RemoteMarks != nil {
+		marks = cmp.Or(s.RemoteMarks(s.State.Members[holder].API, first), marks)
+	}
+	return marks
+}

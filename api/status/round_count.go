@@ -1,0 +1,108 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/fsm"
+)
+
+const (
+	month      = 30 * day
+	countGrace = chain.WindowSlots // how many slots after its end a window may remain uncounted
+)
+
+// ownWindows returns the windows that only the local member has counted, oldest first.
+func (s *Snapshot) ownWindows() []fsm.Window {
+	stored := func(w fsm.Window) bool { return !s.State.Round.Lacks(w.First) }
+	return slices.DeleteFunc(slices.Clone(s.OwnCount.Windows), stored)
+}
+
+// windows returns the stored and the locally counted windows, oldest first.
+func (s *Snapshot) windows() []fsm.Window {
+	list := s.ownWindows()
+	if len(list) == 0 {
+		return s.State.Round.Windows
+	}
+	list = append(list, s.State.Round.Windows...)
+	slices.SortFunc(list, func(a, b fsm.Window) int { return cmp.Compare(a.First, b.First) })
+	return list
+}
+
+func (s *Snapshot) finishedWindow(w fsm.Window) wire.Window {
+	view := wire.Window{
+		Producer: w.Producer, First: w.First, FirstAt: format.Slot(w.First),
+		Due: w.Due, Signed: w.Signed, Missed: w.Missed, Slots: w.Slots,
+		Provisional: s.State.EntryVersion() >= fsm.Needs(fsm.SettleWindow{}) && !s.State.Round.IsFinal(w.First),
+	}
+	if _, stored := s.State.Round.Counted(w.First); !stored {
+		view.CountedBy = s.Self
+	}
+	return view
+}
+
+// hours returns the hourly totals, oldest first. Older versions do not store them, so the stored windows replace an
+// hour's total where they cover more slots.
+func (s *Snapshot) hours() []fsm.Hour {
+	byStart := map[int64]fsm.Hour{}
+	add := func(windows []fsm.Window) {
+		for _, w := range windows {
+			at := time.UnixMilli(w.First.UnixMilli()).Truncate(time.Hour).UnixMilli()
+			h := byStart[at]
+			byStart[at] = fsm.Hour{At: at, Due: h.Due + w.Due, Signed: h.Signed + w.Signed, Missed: h.Missed + w.Missed}
+		}
+	}
+	add(s.State.Round.Windows)
+	for _, h := range s.State.Round.Hours {
+		if h.Due >= byStart[h.At].Due {
+			byStart[h.At] = h
+		}
+	}
+	add(s.ownWindows())
+	return slices.SortedFunc(maps.Values(byStart), func(a, b fsm.Hour) int { return cmp.Compare(a.At, b.At) })
+}
+
+// total sums the hours that started within the given period before now.
+func (s *Snapshot) total(hours []fsm.Hour, period time.Duration) (t wire.Total) {
+	for _, h := range hours {
+		if s.age(h.At) < period {
+			t.Due, t.Signed, t.Missed = t.Due+h.Due, t.Signed+h.Signed, t.Missed+h.Missed
+		}
+	}
+	return t
+}
+
+// UncountedSince returns the first slot of our oldest window whose count is overdue. It returns false while the cluster
+// or the local member keeps up with counting.
+func (s *Snapshot) UncountedSince() (chain.Slot, bool) { return s.firstUncounted(countGrace) }
+
+func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {
+	first, ok := s.State.NextToCount(0)
+	if ok && s.OwnCount.From <= first && first < s.OwnCount.Next {
+		first, ok = s.State.NextToCount(s.OwnCount.Next)
+	}
+	return first, ok && first.WindowLast()+grace < s.slot()
+}
+
+// uncounted returns the periods that the totals leave out, newest first.
+func (s *Snapshot) uncounted() (list []wire.Uncounted) {
+	grace := chain.Slot(countGrace)
+	if s.Leader == "" {
+		grace = 0 // no count can be in flight
+	}
+	if first, ok := s.firstUncounted(grace); ok {
+		list = append(list, wire.Uncounted{Since: format.Slot(first)})
+	}
+	for _, g := range slices.Backward(s.State.Round.Gaps) {
+		countedLocally := s.OwnCount.From <= g.First && g.Last < s.OwnCount.Next
+		if !countedLocally && s.age(g.Last.UnixMilli()) < month {
+			list = append(list, wire.Uncounted{Since: format.Slot(g.First), Until: format.Slot(g.Last + 1)})
+		}
+	}
+	return list
+}

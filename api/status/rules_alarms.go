@@ -1,0 +1,148 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// configProblem is a problem that a member reports until it is fixed. The details are in an alarm in the history,
+// unless there was no quorum to record it or it has been evicted.
+type configProblem struct {
+	flag    health.Problems
+	code    string
+	cause   fsm.Cause // of its alarms; "" matches any
+	subject string
+	text    string // shown if the history has no alarm
+	hint    string
+}
+
+const hintCheckConfig = "roundtable config check, on that member's host"
+
+// configProblems is ordered: an alarm belongs to the first problem that matches.
+var configProblems = []configProblem{
+	{
+		health.ConfigInvalid, "alarm.config", fsm.CauseConfigInvalid, "config.toml",
+		"has an invalid config.toml, and its manager will not start with it", hintCheckConfig,
+	},
+	{
+		health.BackupFileMissing, "alarm.backup", fsm.CauseBackupFileMissing, "backup files",
+		"cannot use a file that its backups need", hintCheckConfig,
+	},
+	{
+		health.ConfigMapUnreadable, "alarm.config", fsm.CauseConfigMapUnreadable, "ConfigMap",
+		"cannot read its ConfigMap", "",
+	},
+	{
+		health.NodeConfigInvalid, "alarm.config", "", "node configuration",
+		"has an invalid configuration for nodeos", "",
+	},
+}
+
+// problemOf returns the configuration problem that an alarm is about, or nil.
+func problemOf(e fsm.Event) *configProblem {
+	for i, p := range configProblems {
+		if e.Kind == p.code && (p.cause == "" || p.cause == e.Details().Cause) {
+			return &configProblems[i]
+		}
+	}
+	return nil
+}
+
+// alarmName returns the name of an alarm, such as dirty, or false if e is not an alarm.
+func alarmName(e fsm.Event) (string, bool) { return strings.CutPrefix(e.Kind, "alarm.") }
+
+// nodeRuns remembers when each member's node was last seen following the chain. A stopped node reports no head, so
+// without this an old alarm about a node that could not start would return with every restart.
+type nodeRuns struct {
+	mu   sync.Mutex
+	head map[string]int64 // time of the latest head in Unix ms, by member
+}
+
+// update records the heads in s and returns those of all current members.
+func (n *nodeRuns) update(s *Snapshot) map[string]int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	heads := make(map[string]int64, len(s.State.Members))
+	for id := range s.State.Members {
+		heads[id] = n.head[id]
+		if slot := s.Peers[id].Report.Head.Slot; slot != 0 {
+			heads[id] = slot.UnixMilli()
+		}
+	}
+	n.head = heads
+	return heads
+}
+
+// checkAlarms reports the latest alarm of each kind and subject if it still applies, and the configuration problems
+// that have no alarm. heads is the result of nodeRuns.update.
+func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
+	applies := map[alertKey]bool{}
+	for _, e := range slices.Backward(s.State.History) {
+		name, isAlarm := alarmName(e)
+		if !isAlarm || name == "finality" { // checkFinality has current data
+			continue
+		}
+		key, problem := alertKey{code: e.Kind, subject: e.Subject}, problemOf(e)
+		if _, isMember := s.State.Members[e.Subject]; isMember {
+			key.member, key.subject = e.Subject, ""
+			if problem != nil {
+				key.subject = problem.subject
+			}
+		}
+		if _, superseded := applies[key]; superseded {
+			continue
+		}
+		present, known := s.alarmCause(e, problem, heads[e.Subject])
+		if applies[key] = known && present || !known && s.age(e.At) < recent; !applies[key] {
+			continue
+		}
+		d := alerts.Add(e.Kind, "%s at %s", strings.ToUpper(name), timeText(e.At)).
+			Detail(": %s %s", e.Subject, e.Text).Member(key.member).Subject(key.subject).Since(e.At)
+		if problem != nil {
+			d.Hint("%s", problem.hint)
+		}
+		if e.Details().Critical { // also if this version does not know the alarm
+			d.Severity(wire.Critical)
+		}
+	}
+	for _, id := range s.State.MemberIDs() {
+		for _, p := range configProblems {
+			if s.Peers[id].Report.Problems&p.flag == 0 || applies[alertKey{p.code, id, p.subject}] {
+				continue
+			}
+			d := alerts.Add(p.code, "member %s %s", id, p.text).Member(id).Subject(p.subject).Hint("%s", p.hint)
+			if p.hint == "" {
+				d.Detail(": see its log")
+			}
+		}
+	}
+}
+
+// alarmCause reports whether the cause of an alarm is still present, according to the member's latest report.
+func (s *Snapshot) alarmCause(e fsm.Event, problem *configProblem, headAt int64) (present, known bool) {
+	m, isMember := s.State.Members[e.Subject]
+	switch r := s.Peers[e.Subject].Report; {
+	case !isMember:
+		return false, problem != nil // the member was removed
+	case r.At == 0:
+		return false, false
+	case problem != nil && r.Problems&problem.flag != 0:
+		return true, true
+	case problem != nil && problem.flag&(health.ConfigInvalid|health.BackupFileMissing) != 0:
+		if r.ConfigOK || r.Problems != 0 {
+			return false, true
+		}
+		return true, m.EntryVersion >= configOKVersion && e.At >= m.Started
+	case problem != nil:
+		return false, m.EntryVersion > configOKVersion && r.At > e.At // older members do not report these
+	case e.Details().Cause == fsm.CauseNodeNotStarted:
+		ranSince := headAt > e.At
+		return !ranSince, ranSince || r.Node != "running" && e.At >= m.Started
+	}
+	return false, false
+}

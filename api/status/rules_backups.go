@@ -1,0 +1,94 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
+	"roundtable/fsm"
+)
+
+// planGrace is how late a plan may start without an alert. A blackout or another operation can delay it.
+const planGrace = time.Hour
+
+// BackupRule returns the rule for damaged and failed backups, a full catalogue, and plans that fail or are late.
+func BackupRule() Rule {
+	return Rule{
+		Types: []AlertType{
+			{wire.AlertBackupDamaged, wire.Warning, 0, "monitoring.md#alert-backupdamaged", ""},
+			{wire.AlertBackupFailed, wire.Warning, 0, "monitoring.md#alert-backupfailed", ""},
+			{wire.AlertCatalogueFull, wire.Warning, 0, "monitoring.md#alert-cataloguefull", "roundtable backup list"},
+			{wire.AlertPlanFailed, wire.Warning, 0, "monitoring.md#alert-planmissed", ""},
+			{wire.AlertPlanLate, wire.Warning, 0, "monitoring.md#alert-planmissed", ""},
+		},
+		Check: func(s *Snapshot, alerts *Alerts) {
+			reported := s.checkBackups(alerts)
+			s.checkCatalogue(alerts)
+			s.checkPlans(alerts, reported)
+		},
+	}
+}
+
+// checkBackups reports damaged and failed backups. It returns the IDs of the failed operations.
+func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
+	for _, b := range BackupSummaries(s.State, s.Now.UnixMilli()) {
+		for _, id := range b.Damaged {
+			alerts.Add(wire.AlertBackupDamaged, "backup %s in repository %s is damaged", id, b.Repository).
+				Detail(": %s; it cannot be restored", s.State.Backups[id].Fault).
+				Subject(id).Hint("roundtable backup show %s", id)
+		}
+		if b.Failed == "" {
+			continue
+		}
+		reported = append(reported, b.failedOperation)
+		noun, lastGood := "backup of the data", "there is no good one"
+		if b.Kind == fsm.CopiesSnapshot {
+			noun = "chain snapshot"
+		}
+		if b.Last != "" {
+			lastGood = "the last good one is from " + timeText(b.Newest.Ended)
+		}
+		o, _ := s.State.Operation(b.failedOperation)
+		alerts.Add(wire.AlertBackupFailed, "the newest %s in repository %s failed", noun, b.Repository).
+			Detail(": %s; %s", cmp.Or(b.Fault, "the reason is unknown"), lastGood).
+			Subject(b.Kind+" in "+b.Repository).Since(o.Ended).Hint("roundtable operations %s", b.Operation)
+	}
+	return reported
+}
+
+func (s *Snapshot) checkCatalogue(alerts *Alerts) {
+	const advice = "unpin or remove some backups"
+	switch room := s.State.BackupRoom(); {
+	case room >= operations.CatalogueReserve:
+	case room > 0:
+		alerts.Add(wire.AlertCatalogueFull, "the catalogue of backups is nearly full").
+			Detail(", there is room for %d more of %d: %s", room, fsm.MaxBackups, advice)
+	default:
+		blocked := slices.DeleteFunc(slices.Sorted(maps.Keys(s.State.Plans)), func(id string) bool {
+			return s.State.Plans[id].Name != fsm.KindBackup || s.State.Plans[id].Disabled
+		})
+		alerts.Add(wire.AlertCatalogueFull, "the catalogue of backups is full").
+			Detail(", it holds %d: no backup can be made", fsm.MaxBackups).
+			optionalDetail(", and these plans wait: ", strings.Join(blocked, ", ")).Detail("; %s", advice)
+	}
+}
+
+// checkPlans reports plans that are late, or whose last operation failed and is not among those reported already.
+func (s *Snapshot) checkPlans(alerts *Alerts, reported []uint64) {
+	for _, id := range slices.Sorted(maps.Keys(s.State.Plans)) {
+		p := s.State.Plans[id]
+		switch o, _ := s.State.Operation(p.Operation); {
+		case p.Disabled:
+		case failed(o) && !slices.Contains(reported, o.ID):
+			alerts.Add(wire.AlertPlanFailed, "the last run of plan %s failed", id).Detail(": %s", o.Reason).
+				Subject(id).Since(o.Ended).Hint("roundtable operations %d", o.ID)
+		case p.Due != 0 && s.age(p.Due) > planGrace && o.Outcome != fsm.Running:
+			alerts.Add(wire.AlertPlanLate, "plan %s was due at %s and has not started", id, timeText(p.Due)).
+				optionalDetail(": ", p.Why).Subject(id).Since(p.Due).Hint("roundtable plan show %s", id)
+		}
+	}
+}

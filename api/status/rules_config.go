@@ -1,0 +1,131 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
+	"roundtable/fsm"
+	"roundtable/meter"
+)
+
+// A certificate is normally renewed long before these limits.
+const (
+	certificateWarning  = 20 * day
+	certificateCritical = 2 * day
+)
+
+func (s *Snapshot) checkCertificate(alerts *Alerts) {
+	ends, problem := s.CertificateEnds, s.CertificateProblem
+	add := func(state string) *Draft {
+		return alerts.Add(wire.AlertCertificateEnds, "the certificate of member %s%s", s.Self, state).Member(s.Self)
+	}
+	switch left := ends.Sub(s.Now); {
+	case ends.IsZero():
+	case left <= 0:
+		add(" expired at "+timeText(ends.UnixMilli())).
+			Detail(", the other members reject it: %s", cmp.Or(problem, "see its log")).
+			Since(ends.UnixMilli()).Severity(wire.Critical)
+	case left < certificateWarning:
+		d := add(" expires in "+meter.FormatDuration(left)).
+			Detail(": %s", cmp.Or(problem, "it was not renewed yet, see its log"))
+		if left < certificateCritical {
+			d.Severity(wire.Critical)
+		}
+	case problem != "":
+		add("").Detail(": %s", problem)
+	}
+}
+
+// checkRollout reports a configuration change that did not reach the nodes. A failed configuration that is still on a
+// member's disk is left to checkNodeConfigs.
+func (s *Snapshot) checkRollout(alerts *Alerts) {
+	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
+	if o, ok := s.State.Operation(rollout.Discarded); ok {
+		d := alerts.Add(wire.AlertConfigurationFailed, "the new overlay failed and was rolled back by rollout %d", o.ID).
+			Detail(": %s", o.Summary()).Subject("overlay").Since(o.Ended).Hint("roundtable operations %d", o.ID)
+		if s.age(o.Ended) > day { // the nodes are healthy, and the change may have been abandoned
+			d.Severity(wire.Info)
+		}
+		return
+	}
+	o, ok := s.State.Operation(rollout.Operation)
+	if ok && rollout.State == operations.RolloutFailed && !slices.ContainsFunc(s.State.MemberIDs(), s.offersFailedConfig) {
+		alerts.Add(wire.AlertConfigurationFailed, "a node still waits for a rollout of its configuration").
+			Detail(": rollout %d %s", o.ID, o.Outcome).optionalDetail(": ", o.Summary()).
+			Subject("rollout").Since(o.Ended).Hint("roundtable rollout --wait")
+	}
+}
+
+// offersFailedConfig reports whether the configuration on a member's disk is one that has failed there.
+func (s *Snapshot) offersFailedConfig(id string) bool {
+	h := s.State.Homes[id]
+	return h.Refused != "" && h.Runs.Offers == h.Refused
+}
+
+// checkNodeConfigs reports configurations on disk that will not be rolled out right away.
+func (s *Snapshot) checkNodeConfigs(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		runs := s.State.Homes[id].Runs
+		if runs.Offers == "" {
+			continue
+		}
+		var postponed time.Time
+		if runs.Auto {
+			postponed = operations.RolloutAfter(s.State, id)
+		}
+		switch {
+		case s.offersFailedConfig(id):
+			alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id).
+				Detail(": fix it").Member(id)
+		case !runs.Auto || s.Now.Before(postponed):
+			d := alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).Member(id)
+			if runs.Auto {
+				d.Detail(" until %s, because it changes so often", timeText(postponed.UnixMilli()))
+			}
+		}
+	}
+}
+
+// checkMaintenance reports settings that an operator may forget to undo. Maintenance of the whole cluster disables
+// failover, so it has no grace period.
+func (s *Snapshot) checkMaintenance(alerts *Alerts) {
+	const handoffOnly = ": only a planned handoff moves the lease there"
+	inMaintenance := func(e fsm.Event) bool { return e.Details().Maintenance }
+	paused := func(e fsm.Event) bool { return e.Details().Paused }
+	if c := s.State.Cluster; c.Maintenance {
+		alerts.Add(wire.AlertMaintenance, "maintenance is on").optionalDetail(" until ", timeText(c.MaintenanceUntil)).
+			Detail(": automatic failover is OFF").
+			SinceAbout(s.setSince("cluster.set", c.Name, inMaintenance)).Severity(wire.Warning)
+	}
+	for _, id := range s.State.MemberIDs() {
+		m := s.State.Members[id]
+		if m.Maintenance {
+			alerts.Add(wire.AlertMaintenance, "member %s is in maintenance", id).
+				optionalDetail(" until ", timeText(m.Until)).Detail(handoffOnly).Member(id).
+				SinceAbout(s.setSince("member.set", id, inMaintenance)).Planned(m.Until != 0).
+				Hint("roundtable maintenance off --member %s", id)
+		}
+		if m.Paused {
+			alerts.Add(wire.AlertMaintenance, "member %s is paused", id).Detail(handoffOnly).
+				Member(id).Subject("production").SinceAbout(s.setSince("member.set", id, paused)).
+				Hint("POST /v1/safely_resume_production to the member that should produce")
+		}
+	}
+}
+
+// setSince returns since when all events of a kind about subject show a setting as on, or 0 if the latest does not.
+func (s *Snapshot) setSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
+	for _, e := range slices.Backward(s.State.History) {
+		if e.Kind != kind || e.Subject != subject {
+			continue
+		}
+		if !on(e) {
+			break
+		}
+		at = e.At
+	}
+	return at
+}

@@ -1,0 +1,102 @@
+package status
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+const (
+	startupGrace = 5 * time.Second  // for a new manager to receive the other members' reports
+	rebootGrace  = 10 * time.Minute // for a member to return after a graceful stop
+)
+
+// checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
+func (s *Snapshot) checkMembers(alerts *Alerts) {
+	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {
+		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
+	})
+	var down int
+	var unplannedDown, fitStandby, plannedStandbyOutage bool
+	for _, m := range members {
+		planned := s.plannedOutage(m.ID)
+		switch {
+		case m.Alive:
+			s.checkFit(alerts, m, planned)
+		case m.Role == wire.RoleHolder && s.holderSilent(): // checkHolder reports it
+			down++
+			unplannedDown = true
+		case m.SeenSeconds < 0 && s.Uptime < startupGrace:
+		default:
+			s.addMemberDown(alerts, m).Planned(planned)
+			down++
+			unplannedDown = unplannedDown || !planned
+		}
+		if m.Role == wire.RoleStandby {
+			fitStandby, plannedStandbyOutage = fitStandby || m.Fit, plannedStandbyOutage || planned
+		}
+	}
+	if len(members) > 1 && !fitStandby && s.Held() {
+		s.addNoStandby(alerts, plannedStandbyOutage)
+	}
+	switch alive, majority := len(members)-down, len(members)/2+1; {
+	case s.Leader == "" || down == 0 || alive > majority:
+	case alive == majority:
+		alerts.Add(wire.AlertNoQuorumMargin, "%d of %d members are alive", alive, len(members)).
+			Detail(": one more loss stops the cluster").Planned(!unplannedDown)
+	default:
+		alerts.Add(wire.AlertNoMajority, "%d of %d members are alive, which is no majority", alive, len(members)).
+			Detail(": the cluster is about to stop")
+	}
+}
+
+func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
+	add := func(noun, reason string) {
+		alerts.Add(wire.AlertMemberUnfit, "%s %s is not fit", noun, m.ID).Detail(": %s", reason).
+			Member(m.ID).Planned(planned)
+	}
+	switch report := s.Peers[m.ID].Report; {
+	case m.Fit || m.Sealed != "" || m.Role == wire.RoleWitness:
+	case !s.Held(): // the reasons explain why no member may sign
+		add("member", m.Reason)
+	case m.Role != wire.RoleStandby || m.Maintenance:
+	case !m.NoFailover:
+		add("standby", m.Reason)
+	case !report.Fit: // nofailover must not hide a broken node
+		add("standby", report.Reason)
+	}
+}
+
+func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {
+	d := alerts.Add(wire.AlertMemberDown, "member %s is not alive", m.ID).Member(m.ID)
+	if m.SeenSeconds < 0 {
+		d.Detail(": no contact since this manager started").SinceAbout(s.Now.Add(-s.Uptime).UnixMilli())
+	} else {
+		d.Detail(": last heard %s ago", secondsText(m.SeenSeconds)).Since(s.Peers[m.ID].Seen.UnixMilli())
+	}
+	return d.optionalDetail(": ", s.server(m.ID).Trouble)
+}
+
+// addNoStandby reports that no standby is fit. If an operator has excluded them all, that will not pass by itself, so
+// there is no grace period.
+func (s *Snapshot) addNoStandby(alerts *Alerts, planned bool) {
+	d := alerts.Add(wire.AlertNoStandby, "no fit standby").Detail(": if the holder fails, production stops")
+	if ids := s.excludedStandbys(); len(ids) > 0 {
+		d.Detail("; automatic failover is OFF, since maintenance, a pause or nofailover excludes %s",
+			strings.Join(ids, ", ")).Severity(wire.Warning)
+		return
+	}
+	d.Planned(planned)
+}
+
+func (s *Snapshot) checkRemovedMembers(alerts *Alerts) {
+	for _, id := range slices.Sorted(maps.Keys(s.State.Banned)) {
+		if s.Peers[id].Alive {
+			alerts.Add(wire.AlertRemovedMemberRuns, "member %s was removed by an operator and still runs", id).
+				Detail(": stop it").Member(id).Since(s.State.Banned[id])
+		}
+	}
+}

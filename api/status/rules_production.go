@@ -1,0 +1,104 @@
+package status
+
+import (
+	"slices"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/control"
+)
+
+// regrantSlots is how many slots the leader may take to grant a lease that was released.
+const regrantSlots = 4
+
+func (s *Snapshot) checkProduction(alerts *Alerts) {
+	switch {
+	case s.State.Yielded != nil:
+		s.addYielded(alerts)
+	case !s.Held():
+		s.addNoHolder(alerts)
+	}
+	if !s.checkElections(alerts) && s.Leader == "" {
+		alerts.Add(wire.AlertNoLeader, "no raft leader is known here").
+			Detail(": nothing can be changed until a majority of the members reach each other")
+	}
+	if s.Held() {
+		s.checkHolder(alerts)
+	}
+}
+
+// addYielded reports that a node outside the cluster produces. It becomes a warning if that node misses our windows.
+func (s *Snapshot) addYielded(alerts *Alerts) {
+	const advice = "; stop that node before you take production back"
+	y := s.State.Yielded
+	from := y.From.UnixMilli()
+	if s.slot() < y.From {
+		alerts.Add(wire.AlertProducedOutside, "production goes to a node outside of this cluster at %s", timeText(from)).
+			optionalDetail(": ", y.Reason).Detail(advice).Since(y.At)
+		return
+	}
+	d := alerts.Add(wire.AlertProducedOutside, "production is with a node outside of this cluster since %s",
+		timeText(from)).Since(from)
+	if first, ok := control.Neglected(s.State, s.Peers, s.slot()); ok {
+		d.Detail(", and it signed nothing in our window of %s", timeText(first.UnixMilli())).
+			Detail(": start it, or stop it and take production back").Severity(wire.Warning)
+		return
+	}
+	d.optionalDetail(": ", y.Reason).Detail(advice)
+}
+
+func (s *Snapshot) addNoHolder(alerts *Alerts) {
+	d, l := alerts.Add(wire.AlertNoHolder, "no member may sign"), s.State.Lease
+	switch end := (l.Last + 1).UnixMilli(); {
+	case l.Epoch == 0:
+		d.Detail(": there was no lease yet")
+	case l.Fenced(): // after a recovery there is no former holder to name
+	case l.Released: // by a graceful stop; the leader normally grants it again within a slot or two
+		d.Detail(": %s released the lease at slot %d", l.Holder, l.Last).
+			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby())
+	default:
+		d.Detail(": the lease of %s ended with slot %d (%s)", l.Holder, l.Last, timeText(l.Last.UnixMilli())).Since(end)
+	}
+	d.Detail(": %s", s.leaseReason())
+}
+
+// checkHolder reports what keeps the holder from signing, or soon will.
+func (s *Snapshot) checkHolder(alerts *Alerts) {
+	holder := s.State.Lease.Holder
+	p := s.Peers[holder]
+	if s.holderSilent() {
+		d := alerts.Add(wire.AlertHolderSilent, "%s", s.silenceText()).Detail("; %s", s.silenceOutlook()).Member(holder)
+		if !p.Seen.IsZero() {
+			d.Since(p.Seen.UnixMilli())
+		}
+		return
+	}
+	if !p.Alive {
+		return
+	}
+	for _, c := range s.Candidates {
+		if c.ID == holder && !c.Fit {
+			alerts.Add(wire.AlertHolderUnfit, "the holder %s is not fit", holder).Detail(": %s", c.Reason).
+				Member(holder).Planned(s.hasFitStandby() && !s.State.Cluster.Maintenance)
+		}
+	}
+	switch r := p.Report; {
+	case r.WithheldByNodeos():
+		alerts.Add(wire.AlertProductionWithheld, "the node of the holder %s has paused itself", holder).
+			Detail(": nodeos reports: %s; it resumes when the other finalizers vote again", r.Withheld).Member(holder)
+	case r.Withheld != "": // the manager's own inference, which must not be attributed to nodeos
+		alerts.Add(wire.AlertProductionWithheld, "the node of the holder %s is paused, and nodeos has not said why yet",
+			holder).Detail("; its chain shows no recent votes").Member(holder)
+	case r.Node != "running": // Paused is out of date
+	case r.Paused && s.slot() >= s.State.Lease.First: // a node stays paused until its lease starts
+		d := alerts.Add(wire.AlertHolderPaused, "production is paused on the node of the holder %s", holder).Member(holder)
+		if _, handingOff := s.State.HandoffOf(holder); handingOff {
+			d.Severity(wire.Info)
+		}
+	}
+}
+
+func (s *Snapshot) hasFitStandby() bool {
+	return slices.ContainsFunc(s.Candidates, func(c control.Candidate) bool {
+		return c.Fit && (c.ID != s.State.Lease.Holder || !s.Held())
+	})
+}

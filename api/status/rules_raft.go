@@ -1,0 +1,108 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+// flappingElections is how many elections within a minute are too many. Replacing a lost leader takes one or two.
+const flappingElections = 4
+
+// checkElections reports members that reach each other but cannot keep a leader. It returns whether it added an alert.
+func (s *Snapshot) checkElections(alerts *Alerts) bool {
+	if !s.quorumAlive() {
+		return false
+	}
+	farthest, rtt := s.farthestVoter()
+	flapping := s.Elections >= flappingElections
+	tooFar := s.MinSlots != nil && rtt > maxRoundTrip(s.Heartbeat)
+	switch {
+	case tooFar && (flapping || s.Leader == ""):
+		heartbeat := heartbeatFor(rtt)
+		slots := s.MinSlots(heartbeat)
+		alerts.Add(wire.AlertMembersFarApart, "the members are too far apart to keep a raft leader").
+			Detail(": the round trip to %s takes %d ms, raft.heartbeat is %s (elections within a minute: %d)",
+				farthest, rtt.Milliseconds(), s.Heartbeat, s.Elections).
+			Detail(". Set raft.heartbeat and raft.election to %s and lease.slots to %d in config.toml of every member",
+				heartbeat, slots).
+			Detail(", restart them all, then: roundtable config set slots=%d", slots)
+	case flapping:
+		d := alerts.Add(wire.AlertLeaderFlapping, "the members elect leader after leader, %d times within a minute",
+			s.Elections)
+		if farthest == "" {
+			d.Detail(", and answer no ping in time: the network between them is slow or loses packets")
+			break
+		}
+		d.Detail(": look for one whose disk, CPU or network stalls").
+			Detail(" (the longest round trip from here takes %d ms, to %s)", rtt.Milliseconds(), farthest)
+	default:
+		return false
+	}
+	return true
+}
+
+// farthestVoter returns the voter with the longest round trip from here, or "" if none was measured.
+func (s *Snapshot) farthestVoter() (id string, rtt time.Duration) {
+	for _, voter := range s.voters() {
+		if r := s.Peers[voter].RTT; voter != s.Self && r > rtt {
+			id, rtt = voter, r
+		}
+	}
+	return id, rtt
+}
+
+// maxRoundTrip returns the longest round trip that a heartbeat timeout tolerates. A leader steps down when its
+// heartbeats go unanswered for 0.8 of the timeout.
+func maxRoundTrip(heartbeat time.Duration) time.Duration { return heartbeat * 7 / 10 }
+
+// heartbeatFor returns a heartbeat timeout that suits a round trip, with a margin for a busy machine.
+func heartbeatFor(rtt time.Duration) time.Duration {
+	const step = 100 * time.Millisecond
+	return (rtt*8/5 + 2*step - 1).Truncate(step)
+}
+
+// checkVoters reports a cluster with too few voters to survive the loss of a member, or fewer than its size suggests.
+func (s *Snapshot) checkVoters(alerts *Alerts) {
+	voters := s.voters()
+	if len(voters) > 0 { // otherwise the raft group is unknown
+		s.checkNonvoters(alerts, voters)
+	}
+	switch members := len(s.State.Members); {
+	case members == 1:
+		alerts.Add(wire.AlertOneMember, "there is only one member").Detail(": if it fails, production stops; add two more")
+	case members == 2 && len(voters) == 2:
+		alerts.Add(wire.AlertTwoMembers, "there are only two members, and neither is a majority without the other").
+			Detail(": the loss or restart of either one stops production").
+			Detail("; add a third one, a small witness without a node will do")
+	}
+}
+
+func (s *Snapshot) checkNonvoters(alerts *Alerts, voters []string) {
+	const promote = "roundtable member promote %s"
+	var waiting, demoted []string
+	for _, id := range s.State.MemberIDs() {
+		switch m := s.State.Members[id]; {
+		case slices.Contains(voters, id):
+		case s.State.Unconfirmed(id):
+			alerts.Add(wire.AlertMemberUnconfirmed, "member %s was invited with a token and has no vote", id).
+				Detail(" until it is confirmed on the host of another member").Member(id).Since(m.Joined).Hint(promote, id)
+		case m.Nonvoter:
+			demoted = append(demoted, id)
+		default:
+			waiting = append(waiting, id)
+		}
+	}
+	tolerance := fmt.Sprintf("the cluster survives the loss of %d of the voters", (len(voters)-1)/2)
+	if len(waiting) > 0 {
+		alerts.Add(wire.AlertMembersWithoutVote, "%d of %d members vote, not %s",
+			len(voters), len(s.State.Members), strings.Join(append(waiting, demoted...), ", ")).Detail(": %s", tolerance)
+	}
+	if len(demoted) > 0 {
+		alerts.Add(wire.AlertVoteTaken, "an operator took the vote of %s", strings.Join(demoted, ", ")).
+			Detail(": %s", tolerance).Hint(promote, demoted[0])
+	}
+}

@@ -1,0 +1,87 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/health"
+)
+
+func (s *Snapshot) checkDoubleSigning(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		doubled := s.Peers[id].Report.Doubled
+		if id == s.Self {
+			doubled = max(doubled, s.Doubled)
+		}
+		if doubled > 0 {
+			alerts.Add(wire.AlertDoubleSigned, "DOUBLED").Member(id).
+				Detail(": member %s saw %d blocks of ours that this cluster did not sign, or signed differently", id, doubled)
+		}
+	}
+}
+
+func (s *Snapshot) checkGates(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if reason := s.Peers[id].Report.Sealed; reason != "" {
+			alerts.Add(wire.AlertGateSealed, "the gate of member %s is closed until it is restarted", id).
+				Detail(": %s", reason).Member(id)
+		}
+	}
+}
+
+func (s *Snapshot) checkFences(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if s.State.Members[id].Fence == "pause" {
+			alerts.Add(wire.AlertWeakFence, "member %s fences by pausing its node, which is weaker than the gate", id).
+				Member(id)
+		}
+	}
+}
+
+// checkSigningKeys reports members that cannot sign for an upcoming schedule, and key file changes that were not
+// applied. A member that cannot sign for the active schedule is unfit, which has its own alert.
+func (s *Snapshot) checkSigningKeys(alerts *Alerts) {
+	const imminent = health.StagePending | health.StageProposed
+	signers, keys := s.signers(), s.reportedKeys()
+	covered := slices.ContainsFunc(signers, func(id string) bool { // a member that reports no keys may have them
+		return s.Peers[id].Alive && s.signingReport(id).Unmet&imminent == 0
+	})
+	for _, id := range signers {
+		r := s.signingReport(id)
+		var causes []string
+		for _, k := range keys {
+			switch state, known := s.keyState(id, k.ID); {
+			case !known:
+			case state == health.KeyRetained:
+				alerts.Add(wire.AlertSigningKeyRetained, "%s was removed from the key file of member %s", k.Public, id).
+					Detail(", which keeps it %s", retentionText(k)).Member(id).Subject(k.Public)
+			case k.Wanted&r.Unmet == 0:
+			case state == health.KeyLoaded:
+				causes = append(causes, "its nodeos needs a restart to use "+k.Public)
+			case state == health.KeyMissing:
+				causes = append(causes, "its signer does not have "+k.Public)
+			}
+		}
+		if r.Unmet != 0 && r.Unmet&health.StageActive == 0 {
+			d := alerts.Add(wire.AlertSigningKeyMissing, "member %s cannot sign with the key that the chain will want (%s)",
+				id, strings.Join(r.Unmet.Names(), ", ")).
+				Detail(": %s", cmp.Or(strings.Join(causes, "; "), "it has too few of the keys")).Member(id)
+			if !covered {
+				d.Severity(wire.Critical)
+			}
+		}
+		if r.Problem != "" {
+			alerts.Add(wire.AlertKeyFileProblem, "member %s keeps the keys that it has in memory", id).
+				Detail(": %s", r.Problem).Member(id)
+		}
+	}
+}
+
+func retentionText(k health.SigningKey) string {
+	if k.Wanted == 0 {
+		return "until the chain has shown that it is not needed"
+	}
+	return "as long as the chain wants it (" + strings.Join(k.Wanted.Names(), ", ") + ")"
+}

@@ -1,0 +1,91 @@
+package status
+
+import (
+	"fmt"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/health"
+	"roundtable/meter"
+)
+
+// checkWatchdogs reports nodes that receive no blocks or are running out of space.
+func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
+	stalledSeconds := -1     // the minimum of all running nodes
+	var stateDB *health.Room // only the fullest one, since all have the same content
+	var stateDBMember string
+	for _, id := range s.State.MemberIDs() {
+		p := s.Peers[id]
+		if !p.Alive || p.Report.Node == "none" {
+			continue
+		}
+		w := p.Report.Watch
+		if s.nodeRunning(id) && (stalledSeconds < 0 || w.Still < stalledSeconds) {
+			stalledSeconds = w.Still
+		}
+		if w.Behind > 0 {
+			s.addNodeWithoutBlocks(alerts, id, w)
+		}
+		for _, r := range w.Rooms {
+			if r.Dir != "" {
+				d := alerts.Add(wire.AlertDiskFull, "the disk with %s of member %s %s", r.Dir, id, fullText(r))
+				s.describeSpace(d, id, r).Subject(r.Dir)
+			} else if stateDB == nil || r.Tight && !stateDB.Tight || r.Left < stateDB.Left {
+				stateDB, stateDBMember = &r, id
+			}
+		}
+	}
+	if stateDB != nil {
+		d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", stateDBMember, fullText(*stateDB))
+		s.describeSpace(d, stateDBMember, *stateDB).Hint("(roundtable config get overlay | grep -v chain-state-db-size-mb; "+
+			"echo chain-state-db-size-mb = %d) | roundtable config set --overlay -", 2*stateDB.Size)
+	}
+	if stalledSeconds > 0 {
+		alerts.Add(wire.AlertChainStands, "no node has received a block for %s", secondsText(stalledSeconds)).
+			Detail(": the chain has stalled, or all of our nodes are cut off from it").
+			SinceAbout(s.secondsAgo(stalledSeconds))
+	}
+}
+
+func (s *Snapshot) addNodeWithoutBlocks(alerts *Alerts, id string, w health.Watch) {
+	d := alerts.Add(wire.AlertNodeWithoutBlocks, "the node of member %s has received no block for %s",
+		id, secondsText(w.Behind)).Detail(" although the chain is advancing").Member(id).SinceAbout(s.secondsAgo(w.Behind))
+	if w.Tried > 0 {
+		d.Detail("; its peers were reconnected %d times", w.Tried)
+	}
+	if w.Restarted {
+		d.Detail("; it was restarted once")
+	}
+}
+
+func fullText(r health.Room) string {
+	if r.Full > 0 {
+		return "will be full in " + secondsText(r.Full)
+	}
+	return "is nearly full"
+}
+
+// describeSpace completes an alert about a disk or a state database. It is critical only if space is tight on the
+// holder, which means that the watchdog found no standby to hand off to.
+func (s *Snapshot) describeSpace(d *Draft, id string, r health.Room) *Draft {
+	d.Detail(": %s are left until nodeos stops", meter.FormatSize(int64(r.Left)<<20)).Member(id)
+	if !r.Tight {
+		return d.Severity(wire.Warning)
+	}
+	return d.Planned(!s.Held() || s.State.Lease.Holder != id)
+}
+
+// checkDataSetAside reports data that a member has moved aside and will not delete.
+func (s *Snapshot) checkDataSetAside(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		k := s.Peers[id].Report.Watch.Kept
+		if k.Folders == 0 {
+			continue
+		}
+		where := k.Dir
+		if k.Folders > 1 {
+			where = fmt.Sprintf("%d folders, the oldest is %s", k.Folders, k.Dir)
+		}
+		alerts.Add(wire.AlertDataSetAside, "member %s has set aside %s that may exist nowhere else", id, k.What).
+			Detail(": %s in %s; move or delete it yourself", meter.FormatSize(k.MiB<<20), where).Member(id)
+	}
+}

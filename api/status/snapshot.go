@@ -1,0 +1,97 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+const day = 24 * time.Hour
+
+// Snapshot holds the inputs of one response. They are read once, so that all parts of the response agree.
+// Methods and rules never modify a Snapshot. Its functions must not block, and each may be nil.
+type Snapshot struct {
+	Self   string // the local member's ID
+	Now    time.Time
+	Uptime time.Duration // of the local manager
+	State  *fsm.State
+	Peers  map[string]health.Peer // by member ID, including Self
+
+	Leader    string // "" if unknown
+	Leading   bool
+	Term      uint64
+	Elections int             // within the last minute
+	Heartbeat time.Duration   // raft's heartbeat timeout
+	Servers   []wire.RaftPeer // of the raft group; empty if unknown
+
+	Candidates  []control.Candidate // best first
+	LeaseReason string              // the local lease controller's last decision; ignored unless Leading
+	LeaseCause  control.LeaseCause  // of LeaseReason
+	Doubled     uint64              // double-signed blocks that the local member has seen
+	OwnCount    control.OwnCount
+
+	CertificateEnds    time.Time // of the local member; zero without TLS
+	CertificateProblem string    // with that certificate or its renewal
+
+	// MinSlots returns the shortest lease that outlasts an election at the given heartbeat timeout.
+	MinSlots func(heartbeat time.Duration) int
+	// OperationReason returns what blocks a running operation, or "".
+	OperationReason func(id uint64) string
+	// Owner returns the producer of a recent slot according to the local node.
+	Owner func(chain.Slot) (producer string, known bool)
+	// Marks returns wire.Window.Slots for one of our windows according to the local node, or "".
+	Marks func(first chain.Slot) string
+	// RemoteMarks is Marks according to the member with the given API address, or "" until it has responded.
+	RemoteMarks func(api string, first chain.Slot) string
+}
+
+func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }
+
+// age returns the time since ms, in Unix milliseconds.
+func (s *Snapshot) age(ms int64) time.Duration { return s.Now.Sub(time.UnixMilli(ms)) }
+
+// secondsAgo returns the time n seconds before Now, in Unix milliseconds.
+func (s *Snapshot) secondsAgo(n int) int64 { return s.Now.UnixMilli() - int64(n)*1000 }
+
+// nodeRunning reports whether a member's node is known to be running.
+func (s *Snapshot) nodeRunning(id string) bool {
+	return s.Peers[id].Alive && s.Peers[id].Report.Node == "running"
+}
+
+// server returns a member's entry in the raft group. Its suffrage is "none" if it has no entry, and "unknown" if the
+// group is unknown.
+func (s *Snapshot) server(id string) wire.RaftPeer {
+	if len(s.Servers) == 0 {
+		return wire.RaftPeer{ID: id, Suffrage: "unknown"}
+	}
+	if i := slices.IndexFunc(s.Servers, func(p wire.RaftPeer) bool { return p.ID == id }); i >= 0 {
+		return s.Servers[i]
+	}
+	return wire.RaftPeer{ID: id, Suffrage: "none"}
+}
+
+// voters returns the IDs of raft's voters.
+func (s *Snapshot) voters() (ids []string) {
+	for _, p := range s.Servers {
+		if p.Suffrage == "voter" {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
+}
+
+// quorumAlive reports whether the local member can see a majority of the voters.
+func (s *Snapshot) quorumAlive() bool {
+	voters, alive := s.voters(), 0
+	for _, id := range voters {
+		if id == s.Self || s.Peers[id].Alive {
+			alive++
+		}
+	}
+	return alive > len(voters)/2
+}

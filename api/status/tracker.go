@@ -1,0 +1,96 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+// flapWindow is how long an alert may be absent and still keep its start time.
+const flapWindow = 10 * time.Second
+
+var (
+	severities  = []string{wire.Critical, wire.Warning, wire.Info}
+	lessSevere  = map[string]string{wire.Critical: wire.Warning, wire.Warning: wire.Info, wire.Info: wire.Info}
+	codePattern = regexp.MustCompile(`^[a-z][a-z0-9_.]*$`)
+)
+
+// Tracker gives alerts their start times, severities and order. It is the part of an Evaluator that needs no cluster.
+// It is safe for concurrent use.
+type Tracker struct {
+	types map[string]AlertType
+
+	mu     sync.Mutex
+	active map[alertKey]alertSpan
+}
+
+// alertKey identifies an alert across evaluations. The text is left out because the numbers in it change.
+type alertKey struct{ code, member, subject string }
+
+// alertSpan is when an alert started and when it was last raised, in Unix ms.
+type alertSpan struct{ start, last int64 }
+
+// NewTracker returns a Tracker for alerts of the given types. It fails if a type is invalid or a code is used twice.
+func NewTracker(types ...AlertType) (*Tracker, error) {
+	t := &Tracker{types: map[string]AlertType{}, active: map[alertKey]alertSpan{}}
+	for _, typ := range types {
+		switch _, taken := t.types[typ.Code]; {
+		case !codePattern.MatchString(typ.Code):
+			return nil, fmt.Errorf("status: invalid alert code %q (hint: use a name such as job_failed)", typ.Code)
+		case taken:
+			return nil, fmt.Errorf("status: alert code %s is declared twice (hint: choose another code)", typ.Code)
+		case !slices.Contains(severities, typ.Severity):
+			return nil, fmt.Errorf("status: alert %s has severity %q (hint: use one of %v)",
+				typ.Code, typ.Severity, severities)
+		}
+		t.types[typ.Code] = typ
+	}
+	return t, nil
+}
+
+// Evaluate calls check and returns the alerts that it added: the most severe first, otherwise in the order of their
+// addition. The result is never nil. An alert keeps its start time only if Evaluate is called every few seconds.
+func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
+	alerts := Alerts{types: t.types}
+	check(&alerts)
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	at := now.UnixMilli()
+	maps.DeleteFunc(t.active, func(_ alertKey, s alertSpan) bool { return at-s.last > flapWindow.Milliseconds() })
+	list := make([]wire.Alert, 0, len(alerts.drafts))
+	for _, d := range alerts.drafts {
+		a, start := d.alert, t.track(d, at)
+		a.Since = wire.FormatMillis(start)
+		if d.planned || at-start < d.grace.Milliseconds() {
+			a.Severity = lessSevere[a.Severity]
+		}
+		list = append(list, a)
+	}
+	slices.SortStableFunc(list, func(a, b wire.Alert) int {
+		return cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity))
+	})
+	return list
+}
+
+// track records that d is raised at now, and returns its start.
+func (t *Tracker) track(d *Draft, now int64) int64 {
+	start := d.start
+	if start > now { // for example the end of a restarted holder's range
+		start = 0
+	}
+	key := alertKey{d.alert.Code, d.alert.Member, d.alert.Subject}
+	span, known := t.active[key]
+	if !known || start != 0 && !d.estimated {
+		span.start = cmp.Or(start, now)
+	}
+	span.last = now
+	t.active[key] = span
+	return span.start
+}
