@@ -11,6 +11,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/chain"
+	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -18,10 +19,10 @@ import (
 	"roundtable/publicapi"
 )
 
-// closePublic is the time for requests of the public that are under way when the manager stops.
+// closePublic limits the shutdown of the public API.
 const closePublic = 5 * time.Second
 
-// publicLag is how many blocks the node may be behind another member's and still answer the public.
+// publicLag is how many blocks the node may be behind another member's and still serve the public.
 const publicLag = 6
 
 // newPublic makes the server of the public API; nil if that is not configured.
@@ -65,7 +66,7 @@ func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
 	return ok && next <= now+chain.WindowSlots
 }
 
-// publicRetry is how often a port is tried again that another process has.
+// publicRetry is the interval between attempts to bind a port that is in use.
 const publicRetry = 200 * time.Millisecond
 
 // servePublic opens the port. It is the last part to open and therefore the first to close. While another process has the port, such as the
@@ -103,10 +104,8 @@ func listenWhenFree(ctx context.Context, key, addr string) (net.Listener, error)
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return listener, err
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(publicRetry):
+		if err := clock.Sleep(ctx, publicRetry); err != nil {
+			return nil, err
 		}
 	}
 }
@@ -122,7 +121,7 @@ func (m *manager) publicMetrics() *api.PublicAPI {
 	}
 }
 
-// condition is what the public API must know of the node.
+// condition returns the state of the node for the public API.
 func condition(v *node.View, peers map[string]health.Peer) publicapi.Condition {
 	c := publicapi.Condition{Head: v.Head.Num, Made: time.UnixMilli(v.Head.Slot.UnixMilli()), Seen: v.HeadAt, Final: v.LIB}
 	if !v.Healthy {
@@ -142,7 +141,7 @@ func publicMembers(self, listen string, configured map[string]string, state *fsm
 	_, port, _ := net.SplitHostPort(listen)
 	var ids []string
 	for id, p := range peers {
-		if id != self && p.Alive && p.Report.Fit && !p.Report.Leaving && !state.Members[id].Witness {
+		if id != self && p.Alive && p.Report.Fit && !p.Report.Leaving && state.Members[id].HasNode() {
 			ids = append(ids, id)
 		}
 	}
