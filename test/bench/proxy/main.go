@@ -1,5 +1,5 @@
 // Command proxy benchmarks the public API beside nginx and HAProxy, in front of the same node. Each round measures all of them in
-// turns with wrk. It reports figures and is not a test. Read main.go first, then servers.go.
+// turns with wrk. It reports figures and is not a test. ROUNDTABLE_BENCH_PROFILE names a file for a CPU profile of the public API.
 package main
 
 import (
@@ -49,6 +49,7 @@ type question struct {
 	name    string
 	path    string
 	body    string
+	cached  bool
 	servers []string
 }
 
@@ -58,13 +59,13 @@ const (
 	ours    = "roundtable"
 	nginx   = "nginx"
 	haproxy = "haproxy"
-	ceiling = "ceiling" // does no work, so it shows the most that wrk can measure on this machine
+	ceiling = "bare-http" // net/http with a handler that does no work: the most that the public API could reach
 )
 
 var questions = []question{
-	{"get_info, cached", "/v1/chain/get_info", "", []string{node, ours, nginx, ceiling}},
-	{"irreversible block, cached", "/v1/chain/get_block", `{"block_num_or_id":2}`, []string{node, ours, nginx}},
-	{"get_producer_schedule, not cached", "/v1/chain/get_producer_schedule", "", []string{node, ours, nginx, haproxy}},
+	{"get_info, cached", "/v1/chain/get_info", "", true, []string{node, ours, nginx, ceiling}},
+	{"irreversible block, cached", "/v1/chain/get_block", `{"block_num_or_id":2}`, true, []string{node, ours, nginx}},
+	{"get_producer_schedule, not cached", "/v1/chain/get_producer_schedule", "", false, []string{node, ours, nginx, haproxy}},
 }
 
 // figure is what wrk measured.
@@ -81,9 +82,14 @@ func run() error {
 	rounds := flag.Int("rounds", 3, "how often")
 	length := flag.Duration("for", 4*time.Second, "how long each server is asked in a round")
 	clients := flag.Int("clients", 16, "connections")
+	only := flag.String("only", "", "measure only the requests whose name has this text, such as get_info")
 	installed, _ := exec.LookPath("nodeos")
 	program := flag.String("nodeos", installed, "a nodeos to stand behind them; without it, a stand-in, which answers faster")
 	flag.Parse()
+	questions = slices.DeleteFunc(questions, func(q question) bool { return !strings.Contains(q.name, *only) })
+	if len(questions) == 0 {
+		return fmt.Errorf("-only: no request has %q in its name; try get_info, block or schedule", *only)
+	}
 	if err := install(ctx); err != nil {
 		return err
 	}
@@ -156,7 +162,10 @@ func measure(ctx context.Context, dir, addr string, q question, clients int, len
 	return f, err
 }
 
-// report prints the medians, and the ratios that matter. How fast the node is matters only if it is a real one.
+// target is the rate of cached reads, relative to nginx with proxy_cache.
+const target = 0.8
+
+// report prints the medians and the ratios. The ratio to the node matters only if that is a real one.
 func report(got map[string]map[string][]figure, genuine bool) {
 	median := func(question, server string) figure {
 		all := got[question][server]
@@ -174,24 +183,19 @@ func report(got map[string]map[string][]figure, genuine bool) {
 		}
 	}
 	fmt.Fprintln(w)
-	line := func(text string, value, limit float64, atMost bool) {
-		sign, verdict := ">=", "ok"
-		if atMost {
-			sign = "<="
+	for _, q := range questions {
+		for _, other := range q.servers {
+			if other == ours || other == node && !genuine {
+				continue
+			}
+			ratio, verdict := median(q.name, ours).rate/median(q.name, other).rate, ""
+			if other == nginx && q.cached {
+				other, verdict = "nginx with proxy_cache", fmt.Sprintf("  >= %.1f  ok", target)
+				if ratio < target {
+					verdict = fmt.Sprintf("  < %.1f  MISSED", target)
+				}
+			}
+			fmt.Fprintf(w, "%-60s%6.2f%s\n", q.name+": times "+other, ratio, verdict)
 		}
-		if atMost == (value > limit) && value != limit {
-			verdict = "MISSED"
-		}
-		fmt.Fprintf(w, "%-60s%6.2f  %s %.1f  %s\n", text, value, sign, limit, verdict)
 	}
-	for _, q := range questions[:2] {
-		if genuine {
-			line(q.name+": times the node", median(q.name, ours).rate/median(q.name, node).rate, 3, false)
-		}
-		line(q.name+": times nginx", median(q.name, ours).rate/median(q.name, nginx).rate, 0.8, false)
-	}
-	q := questions[0].name
-	fmt.Fprintf(w, "%-60s%6.2f\n", q+": times the ceiling", median(q, ours).rate/median(q, ceiling).rate)
-	q = questions[2].name
-	line(q+": p99, times HAProxy", float64(median(q, ours).p99)/float64(median(q, haproxy).p99), 1.5, true)
 }

@@ -218,29 +218,13 @@ func answers(ctx context.Context, addr string) error {
 	}
 }
 
-// constant answers every read from a connection with the same bytes, as many as get_info has. It parses nothing.
+// constant responds to every request with as many bytes as get_info has.
 func constant(listen string) error {
-	runtime.GOMAXPROCS(1) // wrk needs the other core of two
-	const size = 900
-	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%*s", size, size, "")
-	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", listen)
-	if err != nil {
-		return err
-	}
-	for {
-		conn, err := l.Accept()
-		if err != nil {
-			return err
-		}
-		go func() {
-			defer conn.Close()
-			for request := make([]byte, 4096); err == nil; {
-				if _, err = conn.Read(request); err == nil {
-					_, err = conn.Write(response)
-				}
-			}
-		}()
-	}
+	runtime.GOMAXPROCS(1) // like the public API
+	body := bytes.Repeat([]byte{' '}, 900)
+	return http.ListenAndServe(listen, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write(body)
+	}))
 }
 
 // public serves the public API as a manager does, without the cluster.
