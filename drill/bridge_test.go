@@ -56,15 +56,21 @@ func (b *bridge) cut(t *testing.T, links ...link) {
 	}
 }
 
-// through connects two members, to this port of the second one; nil if nothing came of it within a moment.
-func through(t *testing.T, from, to *Member, port int) (client, server net.Conn) {
+// Timeouts of a dial. Only the one that is expected to expire can be short on a busy machine.
+const (
+	whenOpen = 30 * time.Second
+	whenCut  = 400 * time.Millisecond
+)
+
+// through connects two members, to this port of the second one; nil if the dial times out.
+func through(t *testing.T, from, to *Member, port int, timeout time.Duration) (client, server net.Conn) {
 	t.Helper()
 	l, err := to.namespace.Load().listen(join(to.host, port))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	client, err = from.namespace.Load().dial(ctx, l.Addr().String())
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
@@ -87,7 +93,7 @@ func TestBridgeCuts(t *testing.T) {
 	t.Cleanup(x.close)
 	a, b := list[0], list[1]
 	const other = 2000 // a port that is not the nodes'
-	c, s := through(t, a, b, other)
+	c, s := through(t, a, b, other, whenOpen)
 	if c == nil {
 		t.Fatal("nothing goes through a whole bridge")
 	}
@@ -96,10 +102,10 @@ func TestBridgeCuts(t *testing.T) {
 	x.cut(t, link{a, b, false})
 	send(t, c, "two") // no error for the sender
 	silent(t, s)
-	if c, _ := through(t, a, b, other); c != nil {
+	if c, _ := through(t, a, b, other, whenCut); c != nil {
 		t.Error("a connection came through a cut link")
 	}
-	if c, _ := through(t, b, a, other); c != nil {
+	if c, _ := through(t, b, a, other, whenCut); c != nil {
 		t.Error("a connection was answered over a cut link")
 	}
 	x.cut(t)
@@ -113,14 +119,14 @@ func TestBridgeCuts(t *testing.T) {
 	x.cut(t)
 	expect(t, c, "back")
 
-	p, q := through(t, a, b, b.p2p)
+	p, q := through(t, a, b, b.p2p, whenOpen)
 	if p == nil {
 		t.Fatal("no p2p")
 	}
 	x.cut(t, link{a, b, true})
 	send(t, p, "held")
 	silent(t, q)
-	if c, _ := through(t, b, a, a.p2p); c != nil {
+	if c, _ := through(t, b, a, a.p2p, whenCut); c != nil {
 		t.Error("a node was answered over a cut link")
 	}
 	send(t, c, "four") // the managers' is whole
@@ -133,7 +139,7 @@ func TestBridgeLosesAndDelays(t *testing.T) {
 	needBridge(t)
 	x, list := bridged(t)
 	t.Cleanup(x.close)
-	c, s := through(t, list[0], list[1], 2000)
+	c, s := through(t, list[0], list[1], 2000, whenOpen)
 	if c == nil {
 		t.Fatal("nothing goes through a whole bridge")
 	}
@@ -156,8 +162,7 @@ func TestBridgeLosesAndDelays(t *testing.T) {
 		}
 		t.Skip(err)
 	}
-	send(t, c, "late")
-	if took := expect(t, s, "late"); took < oneWay*3/4 {
+	if took := transit(t, c, s, "late"); took < oneWay*3/4 {
 		t.Errorf("one way took %v", took)
 	}
 	if err := x.setLatency(0); err != nil {

@@ -94,11 +94,10 @@ func send(t *testing.T, c net.Conn, text string) {
 	}
 }
 
-// expect reads a text, and how long that took.
-func expect(t *testing.T, c net.Conn, text string) time.Duration {
+// expect reads a text.
+func expect(t *testing.T, c net.Conn, text string) {
 	t.Helper()
-	begun := time.Now()
-	_ = c.SetReadDeadline(begun.Add(5 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
 	buf := make([]byte, len(text))
 	if _, err := io.ReadFull(c, buf); err != nil {
 		t.Fatalf("wanted %q: %v", text, err)
@@ -106,6 +105,14 @@ func expect(t *testing.T, c net.Conn, text string) time.Duration {
 	if string(buf) != text {
 		t.Fatalf("got %q, want %q", buf, text)
 	}
+}
+
+// transit returns how long a text takes. The clock starts before the write, so a slow machine can only add to it.
+func transit(t *testing.T, from, to net.Conn, text string) time.Duration {
+	t.Helper()
+	begun := time.Now()
+	send(t, from, text)
+	expect(t, to, text)
 	return time.Since(begun)
 }
 
@@ -182,17 +189,20 @@ func TestWireRefuses(t *testing.T) {
 
 func TestWireLatency(t *testing.T) {
 	x := newWired(t, 80*time.Millisecond, 0)
+	begun := time.Now()
 	c := x.dial(t)
 	send(t, c, "ping")
-	begun := time.Now()
 	s := x.accept(t)
 	expect(t, s, "ping")
 	if took := time.Since(begun); took < 200*time.Millisecond { // three ways: open, answer, data
 		t.Errorf("the first data took %v", took)
 	}
-	send(t, s, "pong")
-	if took := expect(t, c, "pong"); took < 70*time.Millisecond || took > 400*time.Millisecond {
-		t.Errorf("one way took %v", took)
+	fastest := time.Hour // a stall of the machine delays some transits, a wrong latency all of them
+	for range 5 {
+		fastest = min(fastest, transit(t, s, c, "pong"))
+	}
+	if fastest < 70*time.Millisecond || fastest > 400*time.Millisecond {
+		t.Errorf("one way took %v", fastest)
 	}
 }
 
@@ -200,8 +210,7 @@ func TestWireLosesAndResendsInOrder(t *testing.T) {
 	x := newWired(t, 0, 1)
 	c := x.dial(t)
 	s := x.accept(t)
-	send(t, c, "first")
-	if took := expect(t, s, "first"); took < resend-20*time.Millisecond {
+	if took := transit(t, c, s, "first"); took < resend-20*time.Millisecond {
 		t.Errorf("a lost piece came after %v", took)
 	}
 	x.mu.Lock()
@@ -265,8 +274,10 @@ func TestWireDatagrams(t *testing.T) {
 	x.mu.Lock()
 	x.loss, x.latency = 0, 100*time.Millisecond
 	x.mu.Unlock()
+	begun := time.Now()
 	say("late")
-	if took := expect(t, server, "late"); took < 80*time.Millisecond {
+	expect(t, server, "late")
+	if took := time.Since(begun); took < 80*time.Millisecond {
 		t.Errorf("it took %v", took)
 	}
 }

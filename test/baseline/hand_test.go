@@ -53,12 +53,19 @@ func (f *fakeNode) said() string {
 	return strings.Join(f.asked, " ")
 }
 
+// serve returns a client of the fake, without the timeout that a busy machine could exceed.
+func (f *fakeNode) serve(t *testing.T) *nodeos {
+	server := httptest.NewServer(f)
+	t.Cleanup(server.Close)
+	node := newNodeos(strings.TrimPrefix(server.URL, "http://"))
+	node.http.Timeout = 0
+	t.Cleanup(node.http.CloseIdleConnections)
+	return node
+}
+
 func TestHandDoesWhatTheRoleSays(t *testing.T) {
 	f := &fakeNode{paused: true}
-	server := httptest.NewServer(f)
-	defer server.Close()
-	node := newNodeos(strings.TrimPrefix(server.URL, "http://"))
-	defer node.http.CloseIdleConnections()
+	node := f.serve(t)
 	var leads atomic.Bool
 	h := newHand(node, leads.Load, time.Hour, slog.New(slog.DiscardHandler))
 	step := func(what string, changed bool, want string) {
@@ -88,10 +95,7 @@ func TestHandDoesWhatTheRoleSays(t *testing.T) {
 
 func TestReleaseWaitsForTheLastBlock(t *testing.T) {
 	f := &fakeNode{}
-	server := httptest.NewServer(f)
-	defer server.Close()
-	node := newNodeos(strings.TrimPrefix(server.URL, "http://"))
-	defer node.http.CloseIdleConnections()
+	node := f.serve(t)
 	h := newHand(node, func() bool { return true }, time.Hour, slog.New(slog.DiscardHandler))
 	since := time.Now()
 	if err := h.release(t.Context()); err != nil {

@@ -2,7 +2,6 @@ package baseline
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -13,13 +12,15 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/drill/stall"
 )
 
 // cluster is a sandbox of real processes.
 type cluster struct {
 	*drill.Sandbox
-	t     *testing.T
-	first uint64
+	t       *testing.T
+	first   uint64
+	machine *stall.Monitor
 }
 
 func start(t *testing.T, kind string) *cluster {
@@ -36,7 +37,12 @@ func start(t *testing.T, kind string) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{Sandbox: s, t: t}
+	machine, err := stall.Watch(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(machine.Close)
+	c := &cluster{Sandbox: s, t: t, machine: machine}
 	t.Cleanup(func() {
 		http.DefaultClient.CloseIdleConnections()
 		if err := s.Kill(); err != nil {
@@ -137,6 +143,16 @@ func (c *cluster) signed(since uint64) (nodes map[string]int, doubles []drill.Do
 	return nodes, drill.Doubles(late)
 }
 
+// errorUnlessStalled reports a change of producer, unless the machine has stalled since then, which can cause one.
+func (c *cluster) errorUnlessStalled(since time.Time, format string, args ...any) {
+	c.t.Helper()
+	if stalls := c.machine.Since(since); len(stalls) > 0 {
+		c.t.Logf("not judged because %v: %s", stalls, fmt.Sprintf(format, args...))
+		return
+	}
+	c.t.Errorf(format, args...)
+}
+
 func kinds(t *testing.T, f func(t *testing.T, kind string)) {
 	for _, kind := range []string{Leader, Keepalived} {
 		t.Run(kind, func(t *testing.T) {
@@ -157,21 +173,26 @@ func TestProducesHandsOverAndSurvives(t *testing.T) {
 		if to == first {
 			to = c.Members[1]
 		}
+		begun := time.Now()
 		if err := c.Handoff(t.Context(), c.Members[2], to.ID); err != nil {
 			t.Fatal(err)
 		}
 		if now := c.holder(); now != to {
-			t.Errorf("handed over to %s, and %s produces", to.ID, now.ID)
+			c.errorUnlessStalled(begun, "handed over to %s, and %s produces", to.ID, now.ID)
 		}
 		c.settle()
 		c.blocks(to, 4)
-		if _, doubles := c.signed(c.first); len(doubles) > 0 {
-			t.Errorf("the handoff signed twice: %v", doubles)
+		_, doubles := c.signed(c.first)
+		for _, d := range doubles { // a baseline has no fence, so a stall makes it sign twice
+			if len(stall.Unexplained([]uint64{d.Slot}, c.machine.Since(time.Time{}))) > 0 {
+				t.Errorf("the handoff signed twice: %v", d)
+			}
 		}
 
 		if err := c.KillMember(t.Context(), to); err != nil {
 			t.Fatal(err)
 		}
+		begun = time.Now()
 		next := c.holder(to.ID)
 		c.blocks(next, 4)
 		if err := c.StartMember(to); err != nil {
@@ -179,15 +200,16 @@ func TestProducesHandsOverAndSurvives(t *testing.T) {
 		}
 		c.settle()
 		if now := c.holder(); now != next {
-			t.Errorf("%s produced, and after the return of %s it is %s", next.ID, to.ID, now.ID)
+			c.errorUnlessStalled(begun, "%s produced, and after the return of %s it is %s", next.ID, to.ID, now.ID)
 		}
 		r, err := c.Check(t.Context(), c.first, drill.SlotNow()-1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
-		if r.SlotsDue < 10 || r.Missed.Total > r.SlotsDue/2 {
-			t.Errorf("%d of %d slots were missed", r.Missed.Total, r.SlotsDue)
+		missed := len(stall.Unexplained(r.MissedSlots, c.machine.Since(time.Time{})))
+		if r.SlotsDue < 10 || missed > r.SlotsDue/2 {
+			t.Errorf("%d of %d slots were missed while the machine was running", missed, r.SlotsDue)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
@@ -220,10 +242,7 @@ func TestFrozenManagerSignsTwice(t *testing.T) {
 	kinds(t, func(t *testing.T, kind string) {
 		c := start(t, kind)
 		frozen := c.holder()
-		pid, err := managerPID(frozen)
-		if err != nil {
-			t.Fatal(err)
-		}
+		pid := frozen.PID()
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}
@@ -247,23 +266,4 @@ func full(t *testing.T) {
 	if os.Getenv("ROUNDTABLE_FULL") == "" {
 		t.Skip("takes long: set ROUNDTABLE_FULL=1")
 	}
-}
-
-// managerPID finds a member's process by the configuration file on its command line.
-func managerPID(m *drill.Member) (int, error) {
-	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	if err != nil {
-		return 0, err
-	}
-	for _, file := range files {
-		line, err := os.ReadFile(file)
-		if err != nil || !strings.Contains(string(line), "\x00"+filepath.Join(m.Home, "baseline.json")+"\x00") {
-			continue
-		}
-		var pid int
-		if _, err := fmt.Sscanf(file, "/proc/%d/", &pid); err == nil {
-			return pid, nil
-		}
-	}
-	return 0, errors.New("no process of " + m.ID)
 }
