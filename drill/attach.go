@@ -3,6 +3,7 @@ package drill
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	apiwire "roundtable/api/wire"
 )
 
 // attachTime bounds each of the commands attach and detach, beside the rounds that they wait for the gap.
@@ -35,7 +38,9 @@ func (s *Sandbox) yieldAtFirst(ctx context.Context) error {
 		if _, err := s.overviewOf(ctx, m); err != nil {
 			return err
 		}
-		return s.post(ctx, m.API+"/cluster/yield", `{"reason":"the drill begins with a node outside of the cluster"}`, new(any))
+		const reason = "the drill begins with a node outside of the cluster"
+		_, err := m.APIClient().Yield(ctx, apiwire.YieldRequest{Reason: reason})
+		return err
 	})
 }
 
@@ -67,7 +72,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	if err := d.Handoff(ctx, d.Members[d.rand.IntN(len(d.Members))], d.other(v.Holder).ID); err != nil {
+	if err := d.Handoff(ctx, d.anyMember(), d.other(v.Holder).ID); err != nil {
 		return e, fmt.Errorf("handoff: %w", err)
 	}
 	if err := d.window(ctx); err != nil {
@@ -96,12 +101,11 @@ func (d *drill) invite(ctx context.Context, id string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("drill: members add: %w", withWords(err))
 	}
-	_, rest, _ := bytes.Cut(out, []byte(`"join": "`))
-	join, _, found := bytes.Cut(rest, []byte{'"'})
-	if !found {
+	var invited apiwire.Invited
+	if json.Unmarshal(out, &invited) != nil || invited.Join == "" {
 		return "", errors.New("drill: members add gave no string to join with")
 	}
-	return string(join), nil
+	return invited.Join, nil
 }
 
 // roundtable is a command of the program. Nothing of the drill's own environment may lead it to another cluster.

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	apiwire "roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -46,7 +47,9 @@ func (d *drill) restore(ctx context.Context) (Event, error) {
 		if err := errors.Join(err, d.Remember(ctx)); err != nil {
 			return err
 		}
-		if _, err := d.operateTask(ctx, "/cluster/backups/"+b.ID+"/restore", fmt.Sprintf(`{"member":%q}`, m.ID)); err != nil {
+		if _, err := operate(ctx, d.anyMember(), func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+			return c.RestoreBackup(ctx, b.ID, apiwire.RestoreRequest{Member: m.ID})
+		}); err != nil {
 			return err
 		}
 		if now, err := d.NodePID(m); err != nil || now == before {
@@ -57,28 +60,20 @@ func (d *drill) restore(ctx context.Context) (Event, error) {
 }
 
 // makeBackup has a backup made, and checks that the catalogue has it.
-func (d *drill) makeBackup(ctx context.Context, kind string) (b api.Backup, err error) {
-	o, err := d.operateTask(ctx, "/cluster/backup", fmt.Sprintf(`{"kind":%q}`, kind))
+func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, err error) {
+	o, err := operate(ctx, d.anyMember(), func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+		return c.CreateBackup(ctx, apiwire.BackupRequest{Kind: kind})
+	})
 	if err != nil {
 		return b, err
 	}
-	if err := d.get(ctx, d.Members[d.rand.IntN(len(d.Members))].API+"/cluster/backups/"+o.Backup, &b); err != nil {
+	if b, err = d.anyMember().APIClient().Backup(ctx, o.Backup); err != nil {
 		return b, err
 	}
 	if b.State != fsm.BackupDone || b.Kind != kind || b.Head == 0 {
 		return b, fmt.Errorf("the operation is done, but in the catalogue %s, a %s up to block %d, is %s", b.ID, b.Kind, b.Head, b.State)
 	}
 	return b, nil
-}
-
-// operateTask does an operation on a backup to a good end; any member takes the request.
-func (d *drill) operateTask(ctx context.Context, path, body string) (api.Operation, error) {
-	ask := d.Members[d.rand.IntN(len(d.Members))]
-	id, err := d.operate(ctx, ask, path, body)
-	if err != nil {
-		return api.Operation{}, err
-	}
-	return d.Operation(ctx, ask, id)
 }
 
 // task does what moves no production. It wants the holder's node left alone.

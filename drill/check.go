@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/drill/replay"
 )
 
@@ -25,7 +26,7 @@ type evidence struct {
 // ledgers and the raft logs are read; without it (nil) the sandbox goes on, and the raft logs stay out of it.
 func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish func() error) error {
 	// The last slots' blocks must have reached the node whose chain is read.
-	if err := wait(ctx, time.Second+2*d.opts.Latency); err != nil {
+	if err := clock.Sleep(ctx, time.Second+2*d.opts.Latency); err != nil {
 		return err
 	}
 	e := evidence{first: first, last: last, judged: finish != nil && d.system == (ours{})}
@@ -125,7 +126,8 @@ func (r *Report) judge(replayed replay.Result, ledger []Signature, members []str
 		}
 		busy = append(busy, Interval{From: e.PreparedAt, To: to})
 	}
-	r.FalseFailovers = len(FalseFailovers(replayed.Epochs, r.Events[0].PreparedAt, busy))
+	r.unprovoked = FalseFailovers(replayed.Epochs, r.Events[0].PreparedAt, busy)
+	r.FalseFailovers = len(r.unprovoked)
 }
 
 // Replay replays the members' raft logs. All managers must have ended.

@@ -255,18 +255,6 @@ func (c *Compose) client(ctx context.Context) (*http.Client, error) {
 	if err = errors.Join(err, os.Remove(file)); err != nil { // the folder may be kept
 		return nil, fmt.Errorf("drill: %w", err)
 	}
-	return &http.Client{Timeout: 10 * time.Second, Transport: bearer{strings.TrimSpace(string(token)), &http.Transport{TLSClientConfig: config}}}, nil
-}
-
-// bearer adds a token to each request.
-type bearer struct {
-	token string
-	next  http.RoundTripper
-}
-
-// RoundTrip implements http.RoundTripper.
-func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Set("Authorization", "Bearer "+b.token)
-	return b.next.RoundTrip(r)
+	transport := withToken{strings.TrimSpace(string(token)), &http.Transport{TLSClientConfig: config}}
+	return &http.Client{Timeout: 10 * time.Second, Transport: transport}, nil
 }

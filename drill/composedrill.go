@@ -16,6 +16,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"roundtable/clock"
+	"roundtable/drill/stall"
 )
 
 // The slots that each thing done to the containers may cost.
@@ -79,10 +82,15 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 		}
 		fmt.Fprintf(w, "logs and ledgers are left in %s\n", c.Dir)
 	}()
+	machine, err := stall.Watch(c.Dir)
+	if err != nil {
+		return r, err
+	}
+	defer machine.Close()
 	if err := d.run(ctx); err != nil {
 		return d.report, err
 	}
-	return d.report, d.report.conclude(w, "The drill of the containers", d.limits)
+	return d.report, d.report.conclude(w, "The drill of the containers", d.limits, machine.Since(begun))
 }
 
 // run does everything and counts.
@@ -141,7 +149,7 @@ func (d *composed) begin(ctx context.Context) error {
 	}
 	s := &Sandbox{Dir: d.compose.Dir, Producer: "bp", opts: Options{Managers: len(services), Nodeos: StandIn}, system: ours{}, http: client}
 	for _, id := range services {
-		m := &Member{ID: id, Home: filepath.Join(d.compose.Dir, id), remote: true}
+		m := &Member{ID: id, Home: filepath.Join(d.compose.Dir, id), remote: true, client: client}
 		if err := os.MkdirAll(m.Home, 0o700); err != nil {
 			return fmt.Errorf("drill: %w", err)
 		}
@@ -157,8 +165,11 @@ func (d *composed) begin(ctx context.Context) error {
 }
 
 // locate finds a member's API anew.
-func (d *composed) locate(ctx context.Context, m *Member) (err error) {
-	m.API, err = d.compose.url(ctx, m.ID)
+func (d *composed) locate(ctx context.Context, m *Member) error {
+	url, err := d.compose.url(ctx, m.ID)
+	if err == nil {
+		m.API = url
+	}
 	return err
 }
 
@@ -198,7 +209,7 @@ func (d *composed) disconnect(ctx context.Context) (Event, error) {
 	})
 	if err == nil {
 		d.printf("  %s is cut off, %s signs; docker network connect in %s", e.From, e.To, disconnected)
-		err = wait(ctx, disconnected)
+		err = clock.Sleep(ctx, disconnected)
 	}
 	if heal != nil { // whatever went wrong: it must be reached to be looked at
 		err = errors.Join(err, heal(context.WithoutCancel(ctx)))
@@ -278,7 +289,7 @@ func (d *composed) back(ctx context.Context, m *Member) error {
 func (d *composed) finish(ctx context.Context, first uint64) error {
 	last := slotAt(time.Now()) - 1
 	d.printf("everything was done; reading the chains, stopping the containers, reading ledgers and raft logs")
-	if err := wait(ctx, time.Second); err != nil { // the last slots' blocks must have reached every node
+	if err := clock.Sleep(ctx, time.Second); err != nil { // the last slots' blocks must have reached every node
 		return err
 	}
 	e := evidence{first: first, last: last, judged: true}

@@ -7,6 +7,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"time"
+
+	"roundtable/clock"
+	"roundtable/drill/stall"
 )
 
 const (
@@ -63,7 +66,7 @@ func (d *drill) taken(ctx context.Context, what string, m *Member, do func() err
 		return e, err
 	}
 	e.Took = time.Since(e.At)
-	err := wait(ctx, after*500*time.Millisecond)
+	err := clock.Sleep(ctx, after*500*time.Millisecond)
 	e.LastSlot = slotAt(time.Now())
 	return e, err
 }
@@ -79,6 +82,11 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		producers = fmt.Sprintf("one of the chain's %d producer accounts", s.opts.Producers)
 	}
 	printf("starting %d managers, each with its own node, and %s", len(s.Members), producers)
+	machine, err := stall.Watch(s.Dir)
+	if err != nil {
+		return err
+	}
+	defer machine.Close()
 	return s.up(ctx, func(d *drill) error {
 		o, err := d.Overview(ctx)
 		if err != nil {
@@ -99,6 +107,9 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 			}
 			printf("  done in %d ms: %s -> %s", e.Took.Milliseconds(), e.From, e.To)
 			r.Events = append(r.Events, e)
+			if err := d.settle(ctx); err != nil { // after a stall of the machine, the next step would find no holder
+				return err
+			}
 		}
 		if d.gapped() {
 			printf("wait for our turn")
@@ -128,7 +139,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err := d.check(ctx, &r, first, slotAt(time.Now())-1, nil); err != nil {
 			return err
 		}
-		return s.verdict(w, r)
+		return s.verdict(w, r, machine.Since(begun))
 	})
 }
 
@@ -145,7 +156,7 @@ func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, back strin
 }
 
 // verdict prints what was found in the ledgers and the chain, and decides.
-func (s *Sandbox) verdict(w io.Writer, r Report) error {
+func (s *Sandbox) verdict(w io.Writer, r Report, stalls []stall.Stall) error {
 	var limits []int
 	for _, e := range r.Events {
 		if e.What == "kill" {
@@ -154,5 +165,5 @@ func (s *Sandbox) verdict(w io.Writer, r Report) error {
 			limits = append(limits, demoHandoffMisses)
 		}
 	}
-	return r.conclude(w, "The demo", limits)
+	return r.conclude(w, "The demo", limits, stalls)
 }

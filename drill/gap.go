@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/drill/replay"
 )
 
@@ -37,7 +38,7 @@ func (d *drill) moment(ctx context.Context, planned bool) error {
 	}
 	// A moment in the slot before: any phase.
 	at := slotTime(slots[d.rand.IntN(len(slots))]).Add(-time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
-	return wait(ctx, time.Until(at))
+	return clock.Sleep(ctx, time.Until(at))
 }
 
 // turnOfOurs waits for the third slot of our next window: what befalls the holder then costs slots.
@@ -46,7 +47,7 @@ func (d *drill) turnOfOurs(ctx context.Context) error {
 	for !d.due(s) || s%12 != 2 {
 		s++
 	}
-	return wait(ctx, time.Until(slotTime(s)))
+	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
 // window waits until the next window of ours is over.
@@ -58,7 +59,7 @@ func (d *drill) window(ctx context.Context) error {
 	for d.due(s) {
 		s++
 	}
-	return wait(ctx, time.Until(slotTime(s)))
+	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
 // outOfGap lists the handoffs that fell into a window of ours.

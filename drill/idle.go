@@ -10,13 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"roundtable/clock"
 )
 
 // MeasureIdle prints what each manager costs while nothing happens but a live lease: share of one core, and resident
 // memory, from /proc.
 func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Duration) error {
 	return s.up(ctx, func(d *drill) error {
-		if err := wait(ctx, 10*time.Second); err != nil { // starting costs more
+		if err := clock.Sleep(ctx, 10*time.Second); err != nil { // starting costs more
 			return err
 		}
 		type cost struct{ ticks, rss int }
@@ -36,7 +38,7 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 			return err
 		}
 		since := time.Now()
-		if err := wait(ctx, length); err != nil {
+		if err := clock.Sleep(ctx, length); err != nil {
 			return err
 		}
 		now, err := look()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/node/k1"
 )
 
@@ -118,7 +119,7 @@ func (k *keySigner) pause(ctx context.Context) bool {
 		hangs, changed = k.hangs, k.changed
 		k.mu.Unlock()
 	}
-	return wait(ctx, delay) == nil
+	return clock.Sleep(ctx, delay) == nil
 }
 
 func answer(w http.ResponseWriter, v any) {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	apiwire "roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -18,27 +20,32 @@ var errNoOperations = errors.New("drill: it has no such operation")
 
 // Begin asks a member for an operation and returns its id.
 func (s *Sandbox) Begin(ctx context.Context, ask *Member, path, body string) (string, error) {
-	var answer struct {
-		Operation string `json:"operation"`
+	var started apiwire.Started
+	resp, err := ask.APIClient().Do(ctx, http.MethodPost, path, []byte(body))
+	if err == nil {
+		err = resp.Decode(&started)
 	}
-	err := s.post(ctx, ask.API+path, body, &answer)
-	return answer.Operation, err
+	return started.Operation, err
 }
 
 // Operation asks a member for an operation.
-func (s *Sandbox) Operation(ctx context.Context, ask *Member, id string) (o api.Operation, err error) {
-	err = s.get(ctx, ask.API+"/cluster/operations/"+id, &o)
-	return o, err
+func (s *Sandbox) Operation(ctx context.Context, ask *Member, id string) (apiwire.Operation, error) {
+	return ask.APIClient().Operation(ctx, id)
 }
 
-// operate asks a member for an operation, waits until it is done, and returns its id.
-func (s *Sandbox) operate(ctx context.Context, ask *Member, path, body string) (string, error) {
-	id, err := s.Begin(ctx, ask, path, body)
+// starter requests an operation.
+type starter func(context.Context, *client.Client) (apiwire.Started, error)
+
+// operate starts an operation on a member and polls that member until it is done. It does not use Client.Wait because
+// the member may be down for a while, and the duration is reported more precisely than Wait polls.
+func operate(ctx context.Context, m *Member, start starter) (o apiwire.Operation, err error) {
+	c := m.APIClient()
+	started, err := start(ctx, c)
 	if err != nil {
-		return "", err
+		return o, fmt.Errorf("drill: request to %s: %w", m.ID, err)
 	}
-	return id, Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
-		o, err := s.Operation(ctx, ask, id)
+	err = Poll(ctx, 20*time.Millisecond, func(ctx context.Context) (err error) {
+		o, err = c.Operation(ctx, started.Operation)
 		switch {
 		case err != nil:
 			return err
@@ -49,12 +56,16 @@ func (s *Sandbox) operate(ctx context.Context, ask *Member, path, body string) (
 		}
 		return fmt.Errorf("the %s is running: %s", o.Kind, o.Message)
 	})
+	return o, err
 }
 
+// anyMember draws a member, since each of them accepts requests.
+func (d *drill) anyMember() *Member { return d.Members[d.rand.IntN(len(d.Members))] }
+
 // turn is a rolling operation: all nodes, one after the other. It wants each of them started anew.
-func (d *drill) turn(ctx context.Context, what, path, body string) (Event, error) {
+func (d *drill) turn(ctx context.Context, what string, start starter) (Event, error) {
 	return d.operation(ctx, what, time.Duration(len(d.Members))*turnTime, func(ctx context.Context, _ View, _ *Event) error {
-		_, err := d.operate(ctx, d.Members[d.rand.IntN(len(d.Members))], path, body)
+		_, err := operate(ctx, d.anyMember(), start)
 		return err
 	}, func(_ View, m *Member, kept bool) error {
 		if kept {
@@ -122,7 +133,9 @@ func (s *Sandbox) pids() ([]pids, error) {
 
 // restart restarts every node by one operation.
 func (d *drill) restart(ctx context.Context) (Event, error) {
-	return d.turn(ctx, "restart of all nodes", "/cluster/restart", `{"rolling":true}`)
+	return d.turn(ctx, "restart of all nodes", func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+		return c.Restart(ctx, apiwire.RestartRequest{Rolling: true})
+	})
 }
 
 // upgrade brings every node to the other one of the two versions, by one operation.
@@ -131,7 +144,9 @@ func (d *drill) upgrade(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "upgrade"}, err
 	}
-	e, err := d.turn(ctx, "upgrade to "+next.tag, "/cluster/upgrade", fmt.Sprintf(`{"tag":%q}`, next.tag))
+	e, err := d.turn(ctx, "upgrade to "+next.tag, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+		return c.Upgrade(ctx, apiwire.UpgradeRequest{Tag: next.tag})
+	})
 	if err != nil {
 		return e, err
 	}

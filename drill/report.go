@@ -55,6 +55,8 @@ type Report struct {
 	Epochs         []replay.Epoch `json:"epochs,omitempty"` // from the raft logs
 	MissedSlots    []uint64       `json:"-"`                // all of them, in one sandbox
 	Dir            string         `json:"-"`                // of the sandbox
+
+	unprovoked []replay.Epoch // the false failovers, in one sandbox
 }
 
 // Baseline is what the same runs cost one of the usual ways of doing the job.

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"roundtable/clock"
 )
 
 // Plan is a drill's order.
@@ -129,7 +131,7 @@ func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
 		err = d.window(ctx)
 	}
 	if err == nil {
-		err = wait(ctx, after*500*time.Millisecond)
+		err = clock.Sleep(ctx, after*500*time.Millisecond)
 	}
 	e.LastSlot, e.Revived = slotAt(time.Now()), d.revived
 	if v, lookErr := d.look(ctx); lookErr == nil {
@@ -179,7 +181,7 @@ func (d *drill) watch(ctx context.Context, length time.Duration) error {
 		if rest <= 0 {
 			return nil
 		}
-		if err := wait(ctx, min(rest, 200*time.Millisecond)); err != nil {
+		if err := clock.Sleep(ctx, min(rest, 200*time.Millisecond)); err != nil {
 			return err
 		}
 		if err := d.revive(); err != nil {
@@ -190,18 +192,7 @@ func (d *drill) watch(ctx context.Context, length time.Duration) error {
 
 // pause waits for a seeded moment: faults must fall on every phase of a slot.
 func (d *drill) pause(ctx context.Context, least, span time.Duration) error {
-	return wait(ctx, least+time.Duration(d.rand.Int64N(int64(span))))
-}
-
-func wait(ctx context.Context, t time.Duration) error {
-	timer := time.NewTimer(t)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
+	return clock.Sleep(ctx, least+time.Duration(d.rand.Int64N(int64(span))))
 }
 
 // other chooses a member that is not this one.

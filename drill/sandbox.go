@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/api"
+	apiwire "roundtable/api/wire"
 	"roundtable/node/k1"
 )
 
@@ -220,8 +220,10 @@ func (s *Sandbox) layOut() error {
 			return err
 		}
 	}
-	for _, m := range s.Members {
+	for _, m := range s.ends() {
 		m.client = s.http
+	}
+	for _, m := range s.Members {
 		if err := s.system.writeConfig(s, m, keyFile); err != nil {
 			return err
 		}
@@ -325,7 +327,7 @@ func (s *Sandbox) Member(id string) (*Member, error) {
 	return s.Members[i], nil
 }
 
-// get asks one member's API.
+// get reads JSON from a node or from a baseline's member.
 func (s *Sandbox) get(ctx context.Context, url string, v any) error { return get(ctx, s.http, url, v) }
 
 // post sends a JSON body.
@@ -353,12 +355,12 @@ func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err er
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	err = s.get(ctx, m.API+"/cluster", &o)
+	o.Overview, err = m.APIClient().Overview(ctx)
 	return o, err
 }
 
 // Overview is the cluster's own view.
-type Overview struct{ api.Overview }
+type Overview struct{ apiwire.Overview }
 
 // Holder is who may sign for the slot now; "" for none, also while the holder's range runs out after its restart: the
 // lease is the former process's.
@@ -366,16 +368,16 @@ func (o Overview) Holder() string {
 	if o.Lease.Epoch == 0 || o.Lease.Released || o.Lease.SlotsLeft < 0 {
 		return ""
 	}
-	if m, ok := o.member(o.Lease.Holder); !ok || m.Role != api.RoleHolder {
+	if m, ok := o.member(o.Lease.Holder); !ok || m.Role != apiwire.RoleHolder {
 		return ""
 	}
 	return o.Lease.Holder
 }
 
-func (o Overview) member(id string) (api.Member, bool) {
-	i := slices.IndexFunc(o.Members, func(m api.Member) bool { return m.ID == id })
+func (o Overview) member(id string) (apiwire.Member, bool) {
+	i := slices.IndexFunc(o.Members, func(m apiwire.Member) bool { return m.ID == id })
 	if i < 0 {
-		return api.Member{}, false
+		return apiwire.Member{}, false
 	}
 	return o.Members[i], true
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"roundtable/clock"
 )
 
 // scenario is something that is done to a cluster again and again. act does it and undoes it; what follows is the
@@ -191,8 +193,7 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "handoff"}, err
 	}
-	// Any member takes the request.
-	return d.handTo(ctx, d.Members[d.rand.IntN(len(d.Members))], v.Holder, d.other(v.Holder).ID)
+	return d.handTo(ctx, d.anyMember(), v.Holder, d.other(v.Holder).ID)
 }
 
 // handTo hands production over and watches a few slots more.
@@ -202,7 +203,7 @@ func (d *drill) handTo(ctx context.Context, ask *Member, from, to string) (Event
 	err := d.Handoff(ctx, ask, to)
 	e.Took = time.Since(e.At)
 	if err == nil {
-		err = wait(ctx, after*500*time.Millisecond)
+		err = clock.Sleep(ctx, after*500*time.Millisecond)
 	}
 	e.LastSlot = slotAt(time.Now())
 	return e, err
@@ -261,12 +262,12 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "mix"}, err
 	}
-	target := d.Members[d.rand.IntN(len(d.Members))]
+	target := d.anyMember()
 	if m, err := d.Member(v.Holder); err == nil && d.rand.IntN(2) == 0 { // the holder is the one that matters
 		target = m
 	}
 	if d.rand.IntN(4) == 0 { // a request that may be refused or lost
-		ask, to := d.Members[d.rand.IntN(len(d.Members))], d.other(v.Holder).ID
+		ask, to := d.anyMember(), d.other(v.Holder).ID
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
 		go func() {
@@ -274,7 +275,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 			_ = d.Handoff(ctx, ask, to)
 		}()
 		defer func() { <-done }()
-		if err := wait(ctx, lead); err != nil {
+		if err := clock.Sleep(ctx, lead); err != nil {
 			return Event{What: "mix"}, err
 		}
 	}
@@ -283,7 +284,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 	if d.rand.IntN(3) > 0 {
 		return d.suffer(ctx, first, target)
 	}
-	return d.sufferTwo(ctx, first, target, list[d.rand.IntN(len(list))], d.Members[d.rand.IntN(len(d.Members))])
+	return d.sufferTwo(ctx, first, target, list[d.rand.IntN(len(list))], d.anyMember())
 }
 
 // sufferTwo does a fault while another one lasts.
@@ -298,7 +299,7 @@ func (d *drill) sufferTwo(ctx context.Context, f fault, m *Member, g fault, n *M
 	if err := hurt.do(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
 		return Event{What: g.name, At: at, FirstSlot: slot}, err
 	}
-	err := wait(ctx, overlap)
+	err := clock.Sleep(ctx, overlap)
 	e := Event{}
 	if err == nil {
 		e, err = d.suffer(ctx, f, m)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"roundtable/api/client"
 	"roundtable/fsm"
 	"roundtable/manager"
 	"roundtable/security"
@@ -74,6 +75,18 @@ func (s *Sandbox) Token(role string) string {
 // Client asks the member's API and node as an operator does: of a cluster with TLS by its CA, with a token that may do
 // everything where the request has none of its own.
 func (m *Member) Client() *http.Client { return m.client }
+
+// APIClient returns a direct client of this member's API (see client.Config.Direct), with the credentials and the
+// timeout of Client. It panics if API has been set to an invalid URL.
+func (m *Member) APIClient() *client.Client {
+	c, err := client.New(client.Config{
+		Servers: []string{m.API}, Transport: m.client.Transport, Timeout: m.client.Timeout, Direct: true,
+	})
+	if err != nil {
+		panic(fmt.Sprintf("drill: the API of %s: %v", m.ID, err))
+	}
+	return c
+}
 
 // credentials makes a client one of a cluster with TLS.
 func (s *Sandbox) credentials(t *http.Transport) http.RoundTripper {

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"roundtable/api/client"
+	apiwire "roundtable/api/wire"
 )
 
 // system is what a drill is done to: Roundtable, or one of the usual ways of doing the job to compare it with. Folders,
@@ -113,13 +116,8 @@ func (s *Sandbox) votes(ctx context.Context, ask string) error {
 	if err != nil {
 		return err
 	}
-	var raft struct {
-		Peers []struct {
-			ID       string `json:"id"`
-			Suffrage string `json:"suffrage"`
-		} `json:"peers"`
-	}
-	if err := s.get(ctx, m.API+"/cluster/raft", &raft); err != nil {
+	raft, err := m.APIClient().Raft(ctx)
+	if err != nil {
 		return err
 	}
 	voters := 0
@@ -134,7 +132,9 @@ func (s *Sandbox) votes(ctx context.Context, ask string) error {
 	return nil
 }
 
-func (ours) handoff(ctx context.Context, s *Sandbox, ask *Member, to string) error {
-	_, err := s.operate(ctx, ask, "/cluster/handoff", fmt.Sprintf(`{"to":%q,"when":"safe"}`, to))
+func (ours) handoff(ctx context.Context, _ *Sandbox, ask *Member, to string) error {
+	_, err := operate(ctx, ask, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+		return c.Handoff(ctx, apiwire.HandoffRequest{To: to, When: "safe"})
+	})
 	return err
 }

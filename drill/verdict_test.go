@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"roundtable/drill/replay"
+	"roundtable/drill/stall"
 )
 
 // TestVerdict: what may be missed is each event's own; nothing else is forgiven.
@@ -30,7 +33,7 @@ func TestVerdict(t *testing.T) {
 			r.Events = append([]Event{}, good.Events...)
 			c.change(&r)
 			var out bytes.Buffer
-			err := r.conclude(&out, "It", limits)
+			err := r.conclude(&out, "It", limits, nil)
 			if c.want == "" {
 				if err != nil || !strings.Contains(out.String(), "It passed.") || !strings.Contains(out.String(), "30 by the move, which is not judged") {
 					t.Errorf("%v\n%s", err, &out)
@@ -39,6 +42,45 @@ func TestVerdict(t *testing.T) {
 			}
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(out.String(), "passed.") {
 				t.Errorf("%v does not say %q\n%s", err, c.want, &out)
+			}
+		})
+	}
+}
+
+// A stall excuses only the slots that it covers, and never a violation of safety.
+func TestVerdictWithAStall(t *testing.T) {
+	stalls := []stall.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 103
+	for name, c := range map[string]struct {
+		missed  []uint64 // the handoff lasts from 90 to 101
+		report  Report
+		moved   uint64 // slot of a false failover
+		wantErr string
+	}{
+		"covered":                {missed: []uint64{100, 101, 103}},
+		"covered failover":       {moved: 102},
+		"before the stall":       {missed: []uint64{99, 100}, wantErr: "missed 2 slots, more than 0"},
+		"after the stall":        {missed: []uint64{100, 104}, wantErr: "although nothing was done"},
+		"failover at other time": {moved: 104, wantErr: "did not pass"},
+		"signed twice":           {report: Report{Doubles: []Double{{Slot: 100}}}, wantErr: "signed twice"},
+		"without the lease":      {report: Report{Outside: []Signature{{Slot: 100}}}, wantErr: "did not pass"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := c.report
+			r.Events = []Event{{What: "handoff", FirstSlot: 90, LastSlot: 101}}
+			r.tally(c.missed, nil, nil)
+			if c.moved != 0 {
+				r.FalseFailovers, r.unprovoked = 1, []replay.Epoch{{At: slotTime(c.moved)}}
+			}
+			var out bytes.Buffer
+			err := r.conclude(&out, "It", []int{0}, stalls)
+			text := out.String()
+			switch {
+			case c.wantErr != "":
+				if err == nil || !strings.Contains(err.Error(), c.wantErr) || strings.Contains(text, "It passed") {
+					t.Errorf("error %v, want %q\n%s", err, c.wantErr, text)
+				}
+			case err != nil, !strings.Contains(text, "the disk stalled"), !strings.Contains(text, "but this machine stalled"):
+				t.Errorf("%v\n%s", err, text)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/node"
 )
 
@@ -84,7 +85,7 @@ func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 	if err := d.KillMember(ctx, m); err != nil {
 		return e, err
 	}
-	if err := wait(ctx, voteless); err != nil {
+	if err := clock.Sleep(ctx, voteless); err != nil {
 		return e, err
 	}
 	if now, err := d.voter(ctx); err != nil || now == m {

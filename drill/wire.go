@@ -9,6 +9,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"roundtable/clock"
 )
 
 const (
@@ -140,7 +142,7 @@ func (w *wire) tcp(to *Member, p2p bool, front, back string) error {
 			c, err := l.Accept()
 			if err == nil {
 				w.wg.Go(func() { w.connect(c.(*net.TCPConn), to, p2p, back) })
-			} else if wait(w.ctx, 10*time.Millisecond) != nil { // such as out of files
+			} else if clock.Sleep(w.ctx, 10*time.Millisecond) != nil { // such as out of files
 				return
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"roundtable/clock"
 )
 
 const (
@@ -39,7 +41,7 @@ func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Me
 			case <-w.ctx.Done():
 				return
 			case p := <-packets:
-				if rest := time.Until(p.due); rest > 0 && wait(w.ctx, rest) != nil {
+				if rest := time.Until(p.due); rest > 0 && clock.Sleep(w.ctx, rest) != nil {
 					return
 				}
 				if cut, _ := w.broken(p.link); !cut {
@@ -56,7 +58,7 @@ func (w *wire) takePackets(c net.PacketConn, to *Member, sender func(*net.UDPAdd
 	for {
 		n, from, err := c.ReadFrom(buf)
 		if err != nil {
-			if wait(w.ctx, 10*time.Millisecond) != nil {
+			if clock.Sleep(w.ctx, 10*time.Millisecond) != nil {
 				return
 			}
 			continue
