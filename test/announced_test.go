@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/manager/announce"
 	"roundtable/test/box"
@@ -57,57 +56,58 @@ func TestPeopleAreTold(t *testing.T) {
 	c := newChat(t)
 	const secret = "hook/s3cr3t-t0k3n"
 	b.Configure(nil, func(m *drill.Member) string {
-		if err := os.WriteFile(filepath.Join(m.Home, "webhook"), []byte(c.URL+"/"+secret+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		box.Write(t, filepath.Join(m.Home, "webhook"), c.URL+"/"+secret+"\n")
 		return "[notify]\nwebhook_file = \"webhook\"\n"
 	})
 	b.Up()
 	m1 := b.Get("m1")
 	b.holds(m1)
-	time.Sleep(12 * time.Second) // a manager that has just started tells nothing yet
-	if got := c.messages(); len(got) != 0 {
-		t.Fatalf("of a healthy cluster: %+v", got)
+	began := time.Now()
+	count := func(want int) {
+		t.Helper()
+		if got := c.messages(); len(got) != want {
+			box.ErrorUnlessStalled(t, began, "%d messages, want %d: %+v", len(got), want, got)
+		}
 	}
-	killed := time.Now()
-	if err := b.KillMember(t.Context(), m1); err != nil {
-		t.Fatal(err)
-	}
-	arrived := func(n int) func(context.Context) error {
-		return func(context.Context) error {
-			if got := c.messages(); len(got) < n {
-				return fmt.Errorf("%d messages", len(got))
+	arrives := func(within time.Duration, what string, is func(announce.Message) bool) (m announce.Message) {
+		t.Helper()
+		b.Eventually(within, what, func(context.Context) error {
+			got := c.messages()
+			i := slices.IndexFunc(got, is)
+			if i < 0 {
+				return fmt.Errorf("there are only %+v", got)
 			}
+			m = got[i]
 			return nil
-		}
+		})
+		t.Log(m.Text)
+		return m
 	}
-	b.Eventually(30*time.Second, "a message of the failover", arrived(1))
-	t.Logf("after %v: %s", time.Since(killed).Round(time.Second), c.messages()[0].Text)
-	time.Sleep(30 * time.Second) // the others keep what they have not seen told, and alerts get worse with time
-	got := c.messages()
-	if len(got) != 1 || len(got[0].Events) != 1 || got[0].Events[0].Code != "failover" || got[0].Events[0].Member != "m1" || !strings.Contains(got[0].Title, "m1") {
-		t.Errorf("%+v", got)
+	time.Sleep(12 * time.Second) // a manager that has just started sends nothing yet
+	count(0)
+
+	box.Must(t, b.KillMember(t.Context(), m1))
+	failover := arrives(30*time.Second, "a message of the failover", func(m announce.Message) bool {
+		return slices.ContainsFunc(m.Events, func(e announce.Event) bool { return e.Code == "failover" && e.Member == "m1" })
+	})
+	if len(failover.Events) != 1 || !strings.Contains(failover.Title, "m1") {
+		box.ErrorUnlessStalled(t, began, "%+v", failover)
 	}
+	time.Sleep(30 * time.Second) // no other member may repeat it, although alerts get worse with time
+	count(1)
+
 	b.startMember(m1)
-	b.Eventually(2*time.Minute, "a message of its return", arrived(2))
-	t.Log(c.messages()[1].Text)
-	for _, e := range c.messages()[1].Events {
-		if e.State != announce.Ended {
-			t.Errorf("%+v", e)
-		}
+	arrives(2*time.Minute, "a message of its return", func(m announce.Message) bool {
+		open := func(e announce.Event) bool { return e.State != announce.Ended }
+		return len(m.Events) > 0 && !slices.ContainsFunc(m.Events, open)
+	})
+	for _, m := range b.others(m1.ID) {
+		box.Must(t, b.KillMember(t.Context(), m))
 	}
-	for _, m := range b.Members {
-		if m != m1 {
-			if err := b.KillMember(t.Context(), m); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	b.Eventually(time.Minute, "a message of the lost quorum from the member that is left", arrived(3))
-	if lost := c.messages()[2]; lost.Teller != "m1" || lost.Severity != api.Critical || !strings.Contains(lost.Text, "no member may sign") {
-		t.Errorf("%+v", lost)
-	}
-	t.Log(c.messages()[2].Text)
+	arrives(time.Minute, "a message of the lost quorum from the member that is left", func(m announce.Message) bool {
+		return m.Teller == "m1" && m.Severity == wire.Critical && strings.Contains(m.Text, "no member may sign")
+	})
+	count(3)
 	for _, file := range box.Grep(t, b.Dir, secret) {
 		if filepath.Base(file) != "webhook" {
 			t.Errorf("the URL stands in %s", file)

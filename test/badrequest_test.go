@@ -2,7 +2,6 @@ package test
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -17,8 +17,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/security"
 	"roundtable/test/box"
@@ -45,7 +46,7 @@ func TestBadRequests(t *testing.T) {
 	t.Parallel()
 	s := layOutSecured(t, drill.Options{})
 	s.start()
-	before, first := s.standing(), drill.SlotNow()+1
+	before, began := s.standing(), time.Now()
 	g := &generator{rand: rand.New(rand.NewPCG(badSeed, 0)), s: s}
 	list := make([]*bad, badRequests)
 	for i := range list {
@@ -83,6 +84,9 @@ func TestBadRequests(t *testing.T) {
 		case len(b.want) == 0 && (status == 0 || status >= 400 && status < 500 || status == http.StatusNotImplemented || status == http.StatusHTTPVersionNotSupported):
 			broken[status]++
 			continue // refused by net/http before it became a request; it answers other transfer encodings and versions with 501 and 505
+		case status == http.StatusServiceUnavailable: // an election
+			box.ErrorUnlessStalled(t, began, "request %d (%s): %s", i, b.kind, b.answer)
+			continue
 		case !slices.Contains(b.want, status):
 			t.Errorf("request %d (%s): status %d, want %v\n%.300q\n%s", i, b.kind, status, b.want, b.text, b.answer)
 			continue
@@ -91,9 +95,7 @@ func TestBadRequests(t *testing.T) {
 		if strings.HasPrefix(b.text, "HEAD ") {
 			continue
 		}
-		var e struct {
-			Error struct{ Code, Message, Hint string }
-		}
+		e := wire.ErrorBody{Error: new(wire.Error)}
 		_, body, _ := strings.Cut(b.answer, "\r\n\r\n")
 		if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error.Code == "" || e.Error.Message == "" || e.Error.Hint == "" || len(body) > 2000 {
 			t.Errorf("request %d (%s): the answer is not an error as it should be: %v\n%.200q\n%s", i, b.kind, err, b.text, b.answer)
@@ -114,10 +116,13 @@ func TestBadRequests(t *testing.T) {
 	}
 	t.Logf("%d bad requests, seed %d: %v; where HTTP itself was broken: %v (0: closed)", len(list), badSeed, refused, broken)
 
-	if d := cmp.Diff(before, s.standing()); d != "" {
+	after := s.standing()
+	if d := cmp.Diff(before, after, cmpopts.IgnoreFields(standing{}, "Failover")); d != "" {
 		t.Errorf("something was changed (-before +after):\n%s", d)
+	} else if d := cmp.Diff(before, after); d != "" {
+		box.ErrorUnlessStalled(t, began, "the cluster was disturbed (-before +after):\n%s", d)
 	}
-	s.signedAll(first, drill.SlotNow()-2)
+	s.Judge(false)
 	for _, m := range s.Members {
 		if !m.Running() {
 			t.Errorf("the manager of %s ended", m.ID)
@@ -133,79 +138,49 @@ func TestBadRequests(t *testing.T) {
 	}
 	// It still carries out valid requests.
 	c, err := s.dial(s.Members[0], net.IPv4(127, 0, 0, 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	good := &bad{text: request("POST", "/cluster/maintenance", `{"on":true,"member":"m2"}`, "Authorization: Bearer "+s.tokens[api.Operate])}
+	box.Must(t, err)
+	good := &bad{text: request("POST", "/cluster/maintenance", `{"on":true,"member":"m2"}`, "Authorization: Bearer "+s.tokens[wire.Operate])}
 	if status := exchange(c, good); status != http.StatusOK {
 		t.Errorf("a good request afterwards: %d %s", status, good.answer)
 	}
 }
 
-// standing is the part of a cluster's state that a request could change, as seen by each member.
+// standing is the part of a cluster's state that a request could change, as seen by one member.
 type standing struct {
-	Epoch   map[string]uint64
-	Holder  map[string]string
-	Members map[string][]string
-	Config  map[string]api.ClusterConfig
-	Ops     map[string][]api.Operation
-	History map[string][]api.Event
-	Tokens  map[string][]api.Token
-	Votes   map[string][]string
+	Members  []string
+	Config   wire.ClusterConfig
+	Tokens   []wire.Token
+	Actions  []wire.Event // caused by requests
+	Failover struct {     // also changed by the cluster itself
+		Epoch      uint64
+		Holder     string
+		Operations []wire.Operation
+		History    []wire.Event
+	}
 }
 
-func (s *secured) standing() (v standing) {
+func (s *secured) standing() map[string]standing {
 	s.T.Helper()
-	v = standing{
-		map[string]uint64{}, map[string]string{}, map[string][]string{}, map[string]api.ClusterConfig{}, map[string][]api.Operation{},
-		map[string][]api.Event{}, map[string][]api.Token{}, map[string][]string{},
-	}
+	all := map[string]standing{}
 	for _, m := range s.Members {
-		look := func(path string, into any) {
-			if err := s.get(s.T.Context(), m, path, into); err != nil {
-				s.T.Fatal(err)
-			}
-		}
-		var o api.Overview
-		look("/cluster", &o)
-		v.Epoch[m.ID], v.Holder[m.ID] = o.Lease.Epoch, o.Lease.Holder
+		ctx, c := s.T.Context(), s.local(m)
+		o, err1 := c.Overview(ctx)
+		config, err2 := c.Settings(ctx)
+		tokens, err3 := c.Tokens(ctx)
+		operations, err4 := c.Operations(ctx)
+		history, err5 := c.History(ctx, 0)
+		box.Must(s.T, errors.Join(err1, err2, err3, err4, err5))
+		v := standing{Config: config, Tokens: tokens}
+		v.Actions = slices.DeleteFunc(slices.Clone(history), func(e wire.Event) bool { return e.Actor == "" })
+		v.Failover.Epoch, v.Failover.Holder = o.Lease.Epoch, o.Lease.Holder
+		v.Failover.Operations, v.Failover.History = operations, history
 		for _, r := range o.Members {
-			v.Members[m.ID] = append(v.Members[m.ID], fmt.Sprint(r.ID, r.Priority, r.NoFailover, r.Maintenance, r.Suffrage, r.Nonvoter, r.API, r.Raft, r.P2P, r.Joined, r.Started))
+			v.Members = append(v.Members, fmt.Sprint(r.ID, r.Priority, r.NoFailover, r.Maintenance, r.Suffrage, r.Nonvoter,
+				r.API, r.Raft, r.P2P, r.Joined, r.Started))
 		}
-		var c api.ClusterConfig
-		var ops []api.Operation
-		var history []api.Event
-		var tokens []api.Token
-		look("/cluster/config", &c)
-		look("/cluster/operations", &ops)
-		look("/cluster/history", &history)
-		look("/cluster/tokens", &tokens)
-		v.Config[m.ID], v.Ops[m.ID], v.History[m.ID], v.Tokens[m.ID] = c, ops, history, tokens
+		all[m.ID] = v
 	}
-	return v
-}
-
-// signedAll fails unless the ledgers have a signature for every slot, all by one node.
-func (s *secured) signedAll(first, last uint64) {
-	s.T.Helper()
-	ledger, err := drill.ReadLedgers(s.Ledgers())
-	if err != nil {
-		s.T.Fatal(err)
-	}
-	signed := map[uint64]bool{}
-	for _, l := range ledger {
-		signed[l.Slot] = true
-	}
-	missed := 0
-	for slot := first; slot <= last; slot++ {
-		if !signed[slot] {
-			missed++
-		}
-	}
-	if d := drill.Doubles(ledger); missed > 0 || len(d) > 0 {
-		s.T.Errorf("of the slots %d to %d %d were missed; signed twice: %v", first, last, missed, d)
-	}
-	s.T.Logf("%d slots meanwhile, %d missed", last-first+1, missed)
+	return all
 }
 
 // sendBad sends the i-th request to a member from its own address.
@@ -229,7 +204,7 @@ func exchange(c net.Conn, b *bad) (status int) {
 	text, err := io.ReadAll(c)
 	<-sent
 	b.answer = string(text)
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
 		b.answer = "no answer and no end in 30 s: " + b.answer
 		return -1
 	}
@@ -260,7 +235,7 @@ type generator struct {
 func pick[T any](g *generator, list ...T) T { return list[g.rand.IntN(len(list))] }
 
 // as returns the authorization header for a role.
-func (g *generator) as(role api.Role) string { return "Authorization: Bearer " + g.s.tokens[role] }
+func (g *generator) as(role wire.Role) string { return "Authorization: Bearer " + g.s.tokens[role] }
 
 // junk is a text of arbitrary bytes except line ends.
 func (g *generator) junk(most int) string {
@@ -318,7 +293,7 @@ func (g *generator) noToken() *bad {
 }
 
 func (g *generator) badToken() *bad {
-	good := g.s.tokens[api.Admin]
+	good := g.s.tokens[wire.Admin]
 	unknown, _, _ := security.NewToken()
 	flipped := []byte(good)
 	flipped[len(flipped)-1-g.rand.IntN(30)] ^= 1
@@ -326,7 +301,7 @@ func (g *generator) badToken() *bad {
 		"Bearer "+strings.ToUpper(good), "Bearer "+g.word(200), "Bearer rt1_"+g.word(20)+"_"+g.word(60), "Negotiate "+g.word(500), "Bearer "+good+", Bearer "+good)
 	text := request("GET", pick(g, readPaths...), "", "Authorization: "+header)
 	if g.rand.IntN(5) == 0 {
-		text = request("GET", "/cluster", "", g.as(api.Admin), g.as(api.Read))
+		text = request("GET", "/cluster", "", g.as(wire.Admin), g.as(wire.Read))
 	}
 	return &bad{kind: "bad token", text: text, want: []int{401}}
 }
@@ -334,30 +309,30 @@ func (g *generator) badToken() *bad {
 func (g *generator) smallRole() *bad {
 	switch g.rand.IntN(4) {
 	case 0:
-		return &bad{kind: "small role", text: request("DELETE", pick(g, removing...), "", g.as(api.Read)), want: []int{403}}
+		return &bad{kind: "small role", text: request("DELETE", pick(g, removing...), "", g.as(wire.Read)), want: []int{403}}
 	case 1:
-		return &bad{kind: "small role", text: request("GET", pick(g, "/cluster/tokens", "/debug/pprof/", "/debug/pprof/goroutine", "/debug/pprof/cmdline"), "", g.as(api.Operate)), want: []int{403}}
+		return &bad{kind: "small role", text: request("GET", pick(g, "/cluster/tokens", "/debug/pprof/", "/debug/pprof/goroutine", "/debug/pprof/cmdline"), "", g.as(wire.Operate)), want: []int{403}}
 	case 2:
-		return &bad{kind: "small role", text: request("PATCH", "/cluster/members/m1", `{"voter":false}`, g.as(api.Operate)), want: []int{403}}
+		return &bad{kind: "small role", text: request("PATCH", "/cluster/members/m1", `{"voter":false}`, g.as(wire.Operate)), want: []int{403}}
 	}
 	method, path := g.act()
-	return &bad{kind: "small role", text: request(method, path, `{"on":true,"slots":5,"id":"x","name":"x","role":"read"}`, g.as(api.Read)), want: []int{403}}
+	return &bad{kind: "small role", text: request(method, path, `{"on":true,"slots":5,"id":"x","name":"x","role":"read"}`, g.as(wire.Read)), want: []int{403}}
 }
 
 func (g *generator) unknownPath() *bad {
 	path := pick(g, "/"+g.word(40), "/cluster/"+g.word(30), "/cluster/members/m1/"+g.word(10), "/cluster//members", "/cluster/../cluster", "/cluster/members/..%2f..%2fetc%2fpasswd", "/health/"+g.word(9),
 		"/health/"+g.word(5), "/healthy", "/debug", "/debug/pprof/"+g.word(12), "/v1/chain/get_info", "/%00", "/cluster%20", "/cluster/lease/", "/metrics/"+g.word(4), "/.git/config", "//"+g.word(10), "/cluster/operations/"+g.word(9), "/cluster/members/"+g.word(9))
-	return &bad{kind: "unknown path", text: request(pick(g, "GET", "HEAD"), path, "", g.as(api.Admin)), want: []int{404}}
+	return &bad{kind: "unknown path", text: request(pick(g, "GET", "HEAD"), path, "", g.as(wire.Admin)), want: []int{404}}
 }
 
 func (g *generator) wrongMethod() *bad {
 	path := pick(g, "/cluster", "/cluster/lease", "/cluster/raft", "/health/live", "/version", "/metrics", "/openapi.yaml", "/cluster/round")
-	return &bad{kind: "wrong method", text: request(pick(g, "POST", "PUT", "DELETE", "PATCH", "BREW", "CONNECT-"+strings.ToUpper(g.word(3))), path, "", g.as(api.Admin)), want: []int{404, 405}}
+	return &bad{kind: "wrong method", text: request(pick(g, "POST", "PUT", "DELETE", "PATCH", "BREW", "CONNECT-"+strings.ToUpper(g.word(3))), path, "", g.as(wire.Admin)), want: []int{404, 405}}
 }
 
 func (g *generator) badQuery() *bad {
 	q := pick(g, g.word(8)+"=1", "limit=0", "limit=-1", "limit=1e3", "limit=99999999999999999999", "limit=1&limit=2", "%zz=1", "a;b=1", "limit=%", "all=maybe", "since=1", "=", "&&x", "wait=1s")
-	return &bad{kind: "bad query", text: request("GET", "/cluster/history?"+q, "", g.as(api.Read)), want: []int{400}}
+	return &bad{kind: "bad query", text: request("GET", "/cluster/history?"+q, "", g.as(wire.Read)), want: []int{400}}
 }
 
 func (g *generator) badBody() *bad {
@@ -371,17 +346,17 @@ func (g *generator) badBody() *bad {
 		good[g.rand.IntN(len(good))] = byte(g.rand.IntN(32))
 		method, path, body = "POST", "/cluster/maintenance", string(good)
 	}
-	return &bad{kind: "bad body", text: request(method, path, body, g.as(api.Admin), "Content-Type: application/json"), want: []int{400}}
+	return &bad{kind: "bad body", text: request(method, path, body, g.as(wire.Admin), "Content-Type: application/json"), want: []int{400}}
 }
 
 func (g *generator) tooLarge() *bad {
 	method, path := g.act()
-	return &bad{kind: "too large", text: request(method, path, `{"to":"`+strings.Repeat("x", 64<<10+g.rand.IntN(1<<20))+`"}`, g.as(api.Admin)), want: []int{413}}
+	return &bad{kind: "too large", text: request(method, path, `{"to":"`+strings.Repeat("x", 64<<10+g.rand.IntN(1<<20))+`"}`, g.as(wire.Admin)), want: []int{413}}
 }
 
 func (g *generator) wrongType() *bad {
 	method, path := g.act()
-	return &bad{kind: "wrong type", text: request(method, path, `{"on":true}`, g.as(api.Admin), "Content-Type: "+pick(g, "text/plain", "application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "application/xml", "/", g.word(20), "application/jsonx", "application/json;;;=")), want: []int{415}}
+	return &bad{kind: "wrong type", text: request(method, path, `{"on":true}`, g.as(wire.Admin), "Content-Type: "+pick(g, "text/plain", "application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "application/xml", "/", g.word(20), "application/jsonx", "application/json;;;=")), want: []int{415}}
 }
 
 // meaningless requests are well-formed but refused by the cluster.
@@ -400,17 +375,17 @@ func (g *generator) meaningless() *bad {
 		r{"POST", "/cluster/restart", `{"rolling":true,"limit":"` + g.word(5) + `"}`, 400}, r{"POST", "/cluster/upgrade", `{"tag":"../` + g.word(9) + `"}`, 400}, r{"POST", "/cluster/upgrade", `{"tag":"v1","row":{"` + g.word(9) + `":1}}`, 400},
 		r{"POST", "/cluster/upgrade", `{"tag":"v1","at_block":1,"hard_fork":true}`, 409}, r{"POST", "/cluster/upgrade", `{"tag":"v1","members":["` + g.word(30) + `"]}`, 404}, r{"POST", "/cluster/rollout", `{}`, 409}, r{"POST", "/cluster/rollout?wait=" + g.word(5), `{}`, 400},
 		r{"PATCH", "/cluster/config", `{"overlay":"nonsense"}`, 409}, r{"PATCH", "/cluster/config", `{"overlay":"signature-provider = PUB_K1_x=KEY:PVT_K1_x"}`, 409}, r{"PATCH", "/cluster/config", `{"overlay":"http-server-address = 0.0.0.0:1"}`, 409})
-	return &bad{kind: "meaningless", text: request(x.method, x.path, x.body, g.as(api.Admin)), want: []int{x.want}}
+	return &bad{kind: "meaningless", text: request(x.method, x.path, x.body, g.as(wire.Admin)), want: []int{x.want}}
 }
 
 func (g *generator) badKey() *bad {
 	key := pick(g, strings.Repeat("k", 101+g.rand.IntN(900)), "a\tb", "schl\xfcssel", "\xe2\x82\xac")
-	return &bad{kind: "bad key", text: request("POST", "/cluster/maintenance", `{"on":true}`, g.as(api.Admin), "Idempotency-Key: "+key), want: []int{400}}
+	return &bad{kind: "bad key", text: request("POST", "/cluster/maintenance", `{"on":true}`, g.as(wire.Admin), "Idempotency-Key: "+key), want: []int{400}}
 }
 
 func (g *generator) otherSite() *bad {
 	method, path := g.act()
-	return &bad{kind: "another site", text: request(method, path, `{"on":true}`, g.as(api.Admin), pick(g, "Origin: https://"+g.word(9)+".example", "Sec-Fetch-Site: cross-site", "Origin: null")), want: []int{403}}
+	return &bad{kind: "another site", text: request(method, path, `{"on":true}`, g.as(wire.Admin), pick(g, "Origin: https://"+g.word(9)+".example", "Sec-Fetch-Site: cross-site", "Origin: null")), want: []int{403}}
 }
 
 func (g *generator) badJoin() *bad {
@@ -423,16 +398,16 @@ func (g *generator) badJoin() *bad {
 func (g *generator) badEvents() *bad {
 	id := pick(g, g.word(20)+"x", "-1", "1.0", "1.2.3", "99999999999999999999999.1", "1.", "1.99999999999", "0x1")
 	if g.rand.IntN(2) == 0 {
-		return &bad{kind: "bad events", text: request("GET", "/cluster/events?since="+id, "", g.as(api.Read)), want: []int{400}}
+		return &bad{kind: "bad events", text: request("GET", "/cluster/events?since="+id, "", g.as(wire.Read)), want: []int{400}}
 	}
-	return &bad{kind: "bad events", text: request("GET", "/cluster/events", "", g.as(api.Read), "Last-Event-ID: "+id), want: []int{400}}
+	return &bad{kind: "bad events", text: request("GET", "/cluster/events", "", g.as(wire.Read), "Last-Event-ID: "+id), want: []int{400}}
 }
 
 func (g *generator) strangeBody() *bad {
 	if g.rand.IntN(2) == 0 {
-		return &bad{kind: "a body to a removal", text: request("DELETE", pick(g, removing...), g.word(20), g.as(api.Admin)), want: []int{400}}
+		return &bad{kind: "a body to a removal", text: request("DELETE", pick(g, removing...), g.word(20), g.as(wire.Admin)), want: []int{400}}
 	}
-	return &bad{kind: "a body to a read", text: request("GET", pick(g, readPaths...), g.word(2000), g.as(api.Read)), want: []int{400}}
+	return &bad{kind: "a body to a read", text: request("GET", pick(g, readPaths...), g.word(2000), g.as(wire.Read)), want: []int{400}}
 }
 
 // brokenHTTP never reaches a handler.
@@ -440,7 +415,7 @@ func (g *generator) brokenHTTP() *bad {
 	return &bad{kind: "broken HTTP", text: pick(g, "GET / HTTP/9.9\r\nHost: m\r\n\r\n", "GET /cluster\r\n\r\n", g.junk(400)+"\r\n\r\n", "GET /\x00 HTTP/1.1\r\nHost: m\r\n\r\n", "GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n",
 		"GET / HTTP/1.1\r\nHost: m\r\nX y: 1\r\n\r\n", "GET / HTTP/1.1\r\nHost: m\r\nX: "+strings.Repeat("h", 20<<10+g.rand.IntN(50<<10))+"\r\n\r\n", "POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nContent-Length: x\r\n\r\n{}",
 		"POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nContent-Length: -5\r\n\r\n{}", "POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\n{}",
-		"POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"+g.as(api.Admin)+"\r\n\r\nzz\r\n", "POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nTransfer-Encoding: x\r\n\r\n{}",
+		"POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"+g.as(wire.Admin)+"\r\n\r\nzz\r\n", "POST /cluster/handoff HTTP/1.1\r\nHost: m\r\nTransfer-Encoding: x\r\n\r\n{}",
 		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", strings.Repeat("A", 30<<10), "\x16\x03\x01"+g.junk(100)+"\r\n\r\n", "GET http://[::1/ HTTP/1.1\r\nHost: m\r\n\r\n", "OPTIONS * HTTP/1.1\r\nHost: m\r\nX\r\n\r\n")}
 }
 
@@ -450,6 +425,6 @@ func (g *generator) slow(i int) *bad {
 		return &bad{kind: "a slow header", text: "GET /cluster HTTP/1.1\r\nHost: m\r\nX-" + g.word(10), hold: true}
 	}
 	method, path := g.act()
-	text := request(method, path, `{"on":true}`, g.as(api.Admin))
+	text := request(method, path, `{"on":true}`, g.as(wire.Admin))
 	return &bad{kind: "a slow body", text: text[:len(text)-1-g.rand.IntN(8)], want: []int{408}, hold: true}
 }

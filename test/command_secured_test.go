@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"roundtable/api"
 	"roundtable/drill"
 	"roundtable/security"
 	"roundtable/test/box"
@@ -65,13 +62,9 @@ func (s *secured) invite(c cli) {
 	t := s.T
 	adding := c.prepare("members", "add", "m4", "--wait", "--timeout", "60s", "--context", "admin")
 	out, err := adding.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	adding.Stderr = os.Stderr
-	if err := adding.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, adding.Start())
 	lines := bufio.NewScanner(out)
 	join := ""
 	for join == "" && lines.Scan() {
@@ -83,25 +76,17 @@ func (s *secured) invite(c cli) {
 	home := filepath.Join(s.Dir, "m4")
 	args := []string{"init", "--home", home, "--join", join, "--advertise", "127.0.0.1", "--witness"}
 	for _, flag := range []string{"--api", "--raft", "--gossip"} {
-		port, err := drill.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		args = append(args, flag, net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+		args = append(args, flag, box.Address(t))
 	}
 	if out, err := c.prepare(args...).CombinedOutput(); err != nil {
 		t.Fatalf("init --join: %v: %s", err, out)
 	}
 	manager := c.prepare("run", "--home", home)
 	log, err := os.Create(filepath.Join(home, "manager.log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	defer log.Close()
 	manager.Stderr = log
-	if err := manager.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, manager.Start())
 	defer func() {
 		_ = manager.Process.Kill() // it may have exited already
 		_ = manager.Wait()         // its exit status does not matter
@@ -132,8 +117,7 @@ func (s *secured) invite(c cli) {
 	c.want(0, "members remove m4 --yes --wait --timeout 30s --context admin", "m4 is out of the raft group")
 	box.Eventually(t, 10*time.Second, "m4 to be gone in everybody's eyes", func(ctx context.Context) error {
 		for _, m := range s.Members {
-			var o api.Overview
-			if err := s.get(ctx, m, "/cluster", &o); err != nil || len(o.Members) != len(s.Members) {
+			if o, err := s.local(m).Overview(ctx); err != nil || len(o.Members) != len(s.Members) {
 				return errors.Join(err, fmt.Errorf("%s sees %d members", m.ID, len(o.Members)))
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -151,12 +150,7 @@ func TestEveryCommand(t *testing.T) {
 
 	b.Judge(true) // while it still has three members
 	c.want(0, "members remove "+third.ID+" --yes --wait --timeout 30s", third.ID+" is out of the raft group")
-	box.Eventually(t, 10*time.Second, third.ID+" to be gone", func(ctx context.Context) error {
-		if o := b.View(); len(o.Members) != 2 {
-			return fmt.Errorf("%d members", len(o.Members))
-		}
-		return nil
-	})
+	b.Seen(third.ID+" is still a member", func(o drill.Overview) bool { return len(o.Members) == 2 })
 	c.want(0, "context remove box", "removed")
 }
 
@@ -167,20 +161,13 @@ func TestEventsSurviveLoss(t *testing.T) {
 	b := start(t, drill.Options{})
 	c := cli{t, t.TempDir()}
 	named := b.Members[0]
-	var before []api.Event
-	if err := box.Fetch(t.Context(), named, "/cluster/history?limit=1", &before); err != nil {
-		t.Fatal(err)
-	}
+	before := box.Call(t, named.APIClient().History, 1)
 	cmd := c.prepare("events", "--follow", "--since", fmt.Sprint(before[0].Index), "--output", "json", "--server", named.API)
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
+	box.Must(t, cmd.Start())
 	type line struct {
 		ID, Kind string
 		Index    uint64
@@ -219,27 +206,21 @@ func TestEventsSurviveLoss(t *testing.T) {
 	}
 	handoff := func() {
 		t.Helper()
-		asked := b.Other(named.ID)
-		box.Eventually(t, 20*time.Second, "a handoff", func(ctx context.Context) error {
-			a, err := box.Ask(ctx, asked, http.MethodPost, "/cluster/handoff?wait=10s", `{"when":"now"}`)
-			if err == nil && a.Status != http.StatusOK {
-				err = fmt.Errorf("%d %s", a.Status, a.Body)
+		b.Eventually(30*time.Second, "a handoff", func(context.Context) error {
+			if o := b.End(b.Begin(box.Handoff(wire.HandoffRequest{When: "now"})), 20*time.Second); o.Outcome != "done" {
+				return errors.New(o.Reason) // the holder may be the member that was killed
 			}
-			return err
+			return nil
 		})
 	}
 	handoff()
 	until("operation.done", 1)
-	if err := b.KillMember(t.Context(), named); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.KillMember(t.Context(), named))
 	for range 2 {
 		handoff()
 	}
 	until("operation.done", 2)
-	if err := cmd.Process.Signal(syscall.SIGINT); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, cmd.Process.Signal(syscall.SIGINT))
 	for l := range seen {
 		got = append(got, l)
 	}
@@ -249,10 +230,7 @@ func TestEventsSurviveLoss(t *testing.T) {
 	if !strings.Contains(said.String(), "goes on") {
 		t.Errorf("it said: %s", &said)
 	}
-	var all []api.Event
-	if err := box.Fetch(t.Context(), b.Other(named.ID), "/cluster/history", &all); err != nil {
-		t.Fatal(err)
-	}
+	all := box.Call(t, b.Other(named.ID).APIClient().History, 0)
 	slices.Reverse(all)
 	last := got[len(got)-1]
 	var want, have []string
@@ -276,9 +254,7 @@ func TestEventsSurviveLoss(t *testing.T) {
 	if !slices.Equal(want, have) {
 		t.Errorf("the history has %v, shown was %v", want, have)
 	}
-	if err := b.StartMember(named); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartMember(named))
 	b.Whole()
 	b.Judge(true)
 }

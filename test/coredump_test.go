@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/drill"
 	"roundtable/security"
 	"roundtable/test/box"
 )
@@ -34,19 +33,11 @@ func newUser(t *testing.T) user {
 		t.Skip("starts real processes")
 	}
 	dir, err := os.MkdirTemp("", "rt-user-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	program, err := os.ReadFile(filepath.Join(built, "roundtable"))
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "roundtable"), program, 0o755)
-	}
-	if err == nil && os.Getuid() == 0 {
-		err = os.Chown(dir, nobody, nobody)
-	}
-	if err != nil {
-		t.Fatal(err)
+	box.Program(t, filepath.Join(dir, "roundtable"), box.Read(t, filepath.Join(built, "roundtable")))
+	if os.Getuid() == 0 {
+		box.Must(t, os.Chown(dir, nobody, nobody))
 	}
 	return user{t, dir}
 }
@@ -81,9 +72,7 @@ func (u user) opens(file string) bool {
 // cores lists the core files in the user's folder.
 func (u user) cores() []string {
 	list, err := filepath.Glob(filepath.Join(u.dir, "core*"))
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	box.Must(u.t, err)
 	return list
 }
 
@@ -91,14 +80,8 @@ func (u user) cores() []string {
 // what init printed.
 func (u user) witness(before string) (manager *exec.Cmd, out *bytes.Buffer, tokens string) {
 	u.t.Helper()
-	var ports [3]int
-	for i := range ports {
-		var err error
-		if ports[i], err = drill.FreePort(); err != nil {
-			u.t.Fatal(err)
-		}
-	}
-	tokens = u.must(fmt.Sprintf("./roundtable init --home home --id w1 --cluster c --producers bp --witness --advertise 127.0.0.1 --api 127.0.0.1:%d --raft 127.0.0.1:%d --gossip 127.0.0.1:%d", ports[0], ports[1], ports[2]))
+	tokens = u.must("./roundtable init --home home --id w1 --cluster c --producers bp --witness --advertise 127.0.0.1" +
+		" --api " + box.Address(u.t) + " --raft " + box.Address(u.t) + " --gossip " + box.Address(u.t))
 	manager, out = u.start(before + "exec ./roundtable run --home home")
 	box.Eventually(u.t, 20*time.Second, "a manager that serves", func(ctx context.Context) error {
 		said, err := u.command(ctx, "./roundtable healthcheck --home home").CombinedOutput()
@@ -113,6 +96,7 @@ func (u user) witness(before string) (manager *exec.Cmd, out *bytes.Buffer, toke
 // TestNoCoreDump: a manager killed by a signal that causes a core dump leaves none, and meanwhile other processes of its user cannot read its
 // memory or environment. For each check there is a control program for which it succeeds, so that the test can fail.
 func TestNoCoreDump(t *testing.T) {
+	t.Parallel()
 	u := newUser(t)
 	manager, out, tokens := u.witness("")
 	sleeper, _ := u.start("exec sleep 60")
@@ -136,9 +120,7 @@ func TestNoCoreDump(t *testing.T) {
 		t.Logf("this system leaves no core of anybody here (core_pattern %q): nothing is shown by the manager leaving none", bytes.TrimSpace(pattern))
 	}
 	for _, core := range u.cores() {
-		if err := os.Remove(core); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, os.Remove(core))
 	}
 	_ = manager.Process.Signal(syscall.SIGABRT)
 	err := manager.Wait()
@@ -152,11 +134,8 @@ func TestNoCoreDump(t *testing.T) {
 	if !strings.Contains(out.String(), "SIGABRT") {
 		t.Errorf("it did not end by SIGABRT: %s", out)
 	}
-	gossip, err := os.ReadFile(security.InHome(filepath.Join(u.dir, "home")).GossipKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, text := range append(strings.Fields(tokens), strings.TrimSpace(string(gossip))) {
+	gossip := box.Read(t, security.InHome(filepath.Join(u.dir, "home")).GossipKey)
+	for _, text := range append(strings.Fields(tokens), strings.TrimSpace(gossip)) {
 		if (strings.HasPrefix(text, "rt1_") || len(text) == 44) && strings.Contains(out.String(), text) {
 			t.Error("what it says of its end holds a secret")
 		}
@@ -168,9 +147,7 @@ func (u user) start(line string) (*exec.Cmd, *bytes.Buffer) {
 	u.t.Helper()
 	cmd, out := u.command(context.WithoutCancel(u.t.Context()), line), &bytes.Buffer{}
 	cmd.Stdout, cmd.Stderr = out, out
-	if err := cmd.Start(); err != nil {
-		u.t.Fatal(err)
-	}
+	box.Must(u.t, cmd.Start())
 	u.t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -184,11 +161,8 @@ func (u user) start(line string) (*exec.Cmd, *bytes.Buffer) {
 // coreLimit returns a process's soft and hard limits for core dumps.
 func coreLimit(t *testing.T, pid int) string {
 	t.Helper()
-	limits, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "limits"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(limits)) {
+	limits := box.Read(t, filepath.Join("/proc", strconv.Itoa(pid), "limits"))
+	for line := range strings.Lines(limits) {
 		if rest, ok := strings.CutPrefix(line, "Max core file size"); ok {
 			f := strings.Fields(rest)
 			return f[0] + " " + f[1]

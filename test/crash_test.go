@@ -16,6 +16,7 @@ import (
 // TestCrashIsNoWrongUsage: a manager that crashes ends by a signal, after which systemd starts it again. Go's own exit code for a crash is 2,
 // the code for wrong usage, and units of earlier releases do not restart after it.
 func TestCrashIsNoWrongUsage(t *testing.T) {
+	t.Parallel()
 	for name, crash := range map[string]func(u user, pid int){
 		"a goroutine dump": func(u user, pid int) { u.must(fmt.Sprint("kill -QUIT ", pid)) },
 		"no memory": func(u user, pid int) {
@@ -54,6 +55,7 @@ func TestCrashIsNoWrongUsage(t *testing.T) {
 
 // TestWorkerGivesWay: when memory runs out, the kernel kills the process that works on a backup first.
 func TestWorkerGivesWay(t *testing.T) {
+	t.Parallel()
 	u := newUser(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()

@@ -18,8 +18,8 @@ func (b *sandbox) taken(from string, within time.Duration) string {
 	var to string
 	took := b.Eventually(within, "another holder than "+from, func(ctx context.Context) error {
 		for _, m := range b.Members {
-			var o drill.Overview
-			if m.ID == from || box.Fetch(ctx, m, "/cluster", &o) != nil {
+			o, err := box.OverviewOf(ctx, m)
+			if m.ID == from || err != nil {
 				continue
 			}
 			for _, v := range o.Members {
@@ -32,16 +32,6 @@ func (b *sandbox) taken(from string, within time.Duration) string {
 	})
 	b.T.Logf("%s took over from %s after %v", to, from, took)
 	return to
-}
-
-// doubles fails if any slot was signed twice or the chain is broken; missed slots are allowed.
-func (b *sandbox) doubles() {
-	b.T.Helper()
-	r := b.Judge(true)
-	if r.Doubled > 0 {
-		b.T.Errorf("%d slots were signed twice", r.Doubled)
-	}
-	b.T.Logf("%d slots due, %d missed", r.SlotsDue, r.Missed.Total)
 }
 
 // TestManyProducers runs a chain with 21 producers, one of them ours: the members' nodes follow the others, and blocks of every producer

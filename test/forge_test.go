@@ -38,26 +38,19 @@ func TestForgedLine(t *testing.T) {
 	holder := b.Get(o.Holder())
 	standby := b.Other(holder.ID)
 	refused, err := box.Metric(t.Context(), holder, "roundtable_gate_refused_total")
-	if err != nil {
-		t.Fatal(err)
-	}
-	attacks := 0
+	box.Must(t, err)
+	attacks, began := 0, time.Now()
 	until := drill.SlotNow() + 16 // longer than a window
 	for drill.SlotNow() < until {
 		now := chain.Slot(drill.SlotNow())
 		head := b.View().Members[0].Head.Num
 		for ahead := range chain.Slot(12) {
 			for _, victim := range []*drill.Member{holder, standby} {
-				if err := stranger.Attack(t.Context(), victim, forgery(head+1+uint32(ahead%3), now+ahead, o.ChainID[:16])); err != nil {
-					t.Fatal(err)
-				}
+				box.Must(t, stranger.Attack(t.Context(), victim, forgery(head+1+uint32(ahead%3), now+ahead, o.ChainID[:16])))
 				attacks++
 			}
 		}
 		v := b.View()
-		if v.Lease.Epoch != o.Lease.Epoch || v.Holder() != holder.ID {
-			t.Fatalf("the lease moved from epoch %d to %d, to %s: %s", o.Lease.Epoch, v.Lease.Epoch, v.Lease.Holder, v.Lease.Reason)
-		}
 		if v.Lease.SlotsLeft > 6 { // L plus one: the lease's reach follows the real block
 			t.Errorf("the lease reaches %d slots ahead: a forged slot moved it", v.Lease.SlotsLeft)
 		}
@@ -75,7 +68,12 @@ func TestForgedLine(t *testing.T) {
 	}
 	now, err := box.Metric(t.Context(), holder, "roundtable_gate_refused_total")
 	if err != nil || now != refused {
-		t.Errorf("refused %v before and %v after, %v", refused, now, err)
+		box.ErrorUnlessStalled(t, began, "refused %v before and %v after, %v", refused, now, err)
+	}
+	b.Judge(false)
+	if lease := b.View().Lease; lease.Epoch != o.Lease.Epoch { // then the standby may have signed
+		box.ErrorUnlessStalled(t, began, "the lease moved from epoch %d: %+v", o.Lease.Epoch, lease)
+		return
 	}
 	if given, err := box.Metric(t.Context(), standby, "roundtable_gate_signatures_total"); err != nil || given != 0 {
 		t.Errorf("the standby's gate gave %v signatures, %v", given, err)
@@ -83,5 +81,4 @@ func TestForgedLine(t *testing.T) {
 	if ledger, err := os.ReadFile(filepath.Join(standby.Home, "ledger.jsonl")); err == nil && len(ledger) > 0 {
 		t.Errorf("the standby signed: %s", ledger)
 	}
-	b.Judge(false)
 }

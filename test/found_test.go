@@ -30,39 +30,20 @@ func TestFounderThatLostItsDisk(t *testing.T) {
 				t.Errorf("the permission to found is left: %v", err)
 			}
 			if b.View().Holder() != "m1" {
-				if err := b.Handoff(t.Context(), m1, "m1"); err != nil {
-					t.Fatal(err)
-				}
+				b.HandOver(m1, "m1")
 			}
-			if err := b.KillMember(t.Context(), m1); err != nil {
-				t.Fatal(err)
-			}
-			moved := func(ctx context.Context) error {
-				o, err := b.Overview(ctx)
-				if err == nil && (o.Holder() == "" || o.Holder() == "m1") {
-					err = errors.New("held by " + o.Holder())
-				}
-				return err
-			}
-			box.Eventually(t, 20*time.Second, "another one produces", moved)
+			box.Must(t, b.KillMember(t.Context(), m1))
+			b.Replaced(m1.ID)
 			for _, name := range lost {
-				if err := os.RemoveAll(filepath.Join(m1.Home, name)); err != nil {
-					t.Fatal(err)
-				}
+				box.Must(t, os.RemoveAll(filepath.Join(m1.Home, name)))
 			}
-			if err := b.StartMember(m1); err != nil {
-				t.Fatal(err)
-			}
-			b.ended(m1, 10*time.Second, "name the other members' gossip addresses in manager.join")
-			box.Eventually(t, 5*time.Second, "the others go on", moved)
+			box.Must(t, b.StartMember(m1))
+			b.ended(m1, "name the other members' gossip addresses in manager.join")
+			b.Replaced(m1.ID)
 
 			b.joinsAt(m1, b.others("m1")...)
-			if err := manager.PermitFounding(m1.Home); err != nil {
-				t.Fatal(err)
-			}
-			if err := b.StartMember(m1); err != nil {
-				t.Fatal(err)
-			}
+			box.Must(t, manager.PermitFounding(m1.Home))
+			box.Must(t, b.StartMember(m1))
 			b.Whole()
 			box.Eventually(t, 10*time.Second, "the permission is gone", func(context.Context) error {
 				if _, err := os.Stat(filepath.Join(m1.Home, "found")); !os.IsNotExist(err) {
@@ -70,10 +51,8 @@ func TestFounderThatLostItsDisk(t *testing.T) {
 				}
 				return nil
 			})
-			if err := b.Handoff(t.Context(), b.Get("m2"), "m1"); err != nil {
-				t.Error(err)
-			}
-			b.doubles()
+			b.HandOver(b.Get("m2"), "m1")
+			b.Judge(true)
 		})
 	}
 }

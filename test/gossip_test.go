@@ -6,10 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net/http"
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -36,19 +32,13 @@ func (haunting) MergeRemoteState([]byte, bool)   {}
 func TestStrangerInGossip(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{})
-	config, err := os.ReadFile(filepath.Join(b.Get("m1").Home, "config.toml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := string(regexp.MustCompile(`(?m)^gossip = "(.*)"$`).FindSubmatch(config)[1])
+	address := configured(t, b.Get("m1"), "gossip")
 	join := func(name string, meta []byte) *memberlist.Memberlist {
 		mc := memberlist.DefaultLANConfig()
 		mc.Name, mc.Label, mc.BindAddr, mc.BindPort, mc.AdvertisePort = name, "sandbox", "127.0.0.1", 0, 0
 		mc.Logger, mc.Delegate = log.New(io.Discard, "", 0), haunting{meta}
 		list, err := memberlist.Create(mc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		t.Cleanup(func() { _ = list.Shutdown() })
 		if _, err := list.Join([]string{address}); err != nil {
 			t.Fatal(err)
@@ -63,16 +53,12 @@ func TestStrangerInGossip(t *testing.T) {
 	}
 	for _, n := range list.Members() {
 		if n.Name == holder {
-			if err := json.Unmarshal(n.Meta, &met); err != nil {
-				t.Fatal(err)
-			}
+			box.Must(t, json.Unmarshal(n.Meta, &met))
 		}
 	}
 	origin, _, _ := strings.Cut(met.Group, "/")
 	claim, err := json.Marshal(map[string]string{"r": "127.0.0.1:1", "g": "00.99." + origin + "/claimer"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	join("claimer", claim)
 	forge := func() {
 		for _, name := range []string{"ghost", holder} {
@@ -82,9 +68,7 @@ func TestStrangerInGossip(t *testing.T) {
 				Head: chain.Block{Slot: slot, Num: 1}, Signed: chain.Block{Slot: slot - 1, Num: 1},
 			}
 			msg, err := json.Marshal(map[string]any{"id": name, "g": met.Group, "x": 1, "r": r})
-			if err != nil {
-				t.Fatal(err)
-			}
+			box.Must(t, err)
 			for _, n := range list.Members() {
 				if strings.HasPrefix(n.Name, "m") {
 					_ = list.SendBestEffort(n, msg)
@@ -94,13 +78,13 @@ func TestStrangerInGossip(t *testing.T) {
 	}
 	box.Eventually(t, 30*time.Second, "the alarms", func(ctx context.Context) error {
 		forge()
-		a, err := box.Ask(ctx, b.Members[0], http.MethodGet, "/cluster/history", "")
+		history, err := b.API().History(ctx, 0)
 		if err != nil {
 			return err
 		}
 		for _, want := range []string{"alarm.superseded", "by gossip member " + holder} {
-			if !strings.Contains(string(a.Body), want) {
-				return fmt.Errorf("no %q: %s", want, a.Body)
+			if !strings.Contains(fmt.Sprint(history), want) {
+				return fmt.Errorf("no %q: %v", want, history)
 			}
 		}
 		return nil

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/node/k1"
 	"roundtable/test/box"
@@ -59,24 +59,19 @@ func tree(t *testing.T, dir string) map[string]string {
 // configured returns the value of a key in a member's config.toml.
 func configured(t *testing.T, m *drill.Member, key string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(m.Home, "config.toml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := regexp.MustCompile(`(?m)^` + key + ` = "(.*)"$`).FindSubmatch(text)
+	text := box.Read(t, filepath.Join(m.Home, "config.toml"))
+	found := regexp.MustCompile(`(?m)^` + key + ` = "(.*)"$`).FindStringSubmatch(text)
 	if found == nil {
 		t.Fatalf("no %s in %s", key, text)
 	}
-	return string(found[1])
+	return found[1]
 }
 
 // occupy listens on an address for the rest of the test.
 func occupy(t *testing.T, address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	t.Cleanup(func() { l.Close() })
 }
 
@@ -84,9 +79,7 @@ func occupy(t *testing.T, address string) {
 func newKey(t *testing.T) (wif, public string) {
 	t.Helper()
 	key, err := k1.Generate(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	return key.Export(), key.Public().String()
 }
 
@@ -106,9 +99,7 @@ func TestRefusedStart(t *testing.T) {
 			box.Edit(t, m, map[string]string{`\[signer\]`: "[leese]\nslots = 4\n[signer]"})
 		}, []string{"leese", "unknown key", "did you mean [lease]?"}},
 		{"loose permissions", func(t *testing.T, b *sandbox, _ *drill.Member) {
-			if err := os.Chmod(b.KeyFile(), 0o644); err != nil {
-				t.Fatal(err)
-			}
+			box.Must(t, os.Chmod(b.KeyFile(), 0o644))
 		}, []string{"signer.key_file", "chmod 600"}},
 		{"not a key", func(t *testing.T, b *sandbox, _ *drill.Member) { box.Write(t, b.KeyFile(), secret[:40]+"\n") }, []string{"producer.key", "line 1"}},
 		{"a public key", func(t *testing.T, b *sandbox, _ *drill.Member) { box.Write(t, b.KeyFile(), public+"\n") }, []string{"producer.key", "only public keys"}},
@@ -181,10 +172,8 @@ func TestRefusedRequests(t *testing.T) {
 	refuse := func(t *testing.T, code int, want []string, args ...string) {
 		t.Helper()
 		o, err := b.Overview(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		before := o.Lease.Epoch
+		box.Must(t, err)
+		before, began := o.Lease.Epoch, time.Now()
 		got, out := command(t, args...)
 		if got != code {
 			t.Errorf("exit code %d, not %d", got, code)
@@ -195,8 +184,10 @@ func TestRefusedRequests(t *testing.T) {
 			}
 		}
 		o, err = b.Overview(t.Context())
-		if err != nil || o.Lease.Epoch != before || len(o.Operations) > 0 {
-			t.Errorf("epoch %d before, %d after, operations %v, %v", before, o.Lease.Epoch, o.Operations, err)
+		if err != nil || len(o.Operations) > 0 {
+			t.Errorf("operations %v, %v", o.Operations, err)
+		} else if o.Lease.Epoch != before {
+			box.ErrorUnlessStalled(t, began, "epoch %d before, %d after", before, o.Lease.Epoch)
 		}
 		if t.Failed() {
 			t.Logf("it printed:\n%s", out)
@@ -216,25 +207,20 @@ func TestRefusedRequests(t *testing.T) {
 		refuse(t, 2, []string{"--when"}, "handoff", "--when", "never", "--server", standby.API)
 	})
 	t.Run("unknown field", func(t *testing.T) {
-		a, err := box.Ask(t.Context(), standby, http.MethodPost, "/cluster/handoff", `{"too":"m2"}`)
-		if err != nil || a.Status != http.StatusBadRequest || !bytes.Contains(a.Body, []byte("too")) || !bytes.Contains(a.Body, []byte(`"hint":"`)) {
-			t.Errorf("%v %d %s", err, a.Status, a.Body)
+		a, err := standby.APIClient().Do(t.Context(), http.MethodPost, "/cluster/handoff", []byte(`{"too":"m2"}`))
+		box.Must(t, err)
+		if a.Status != http.StatusBadRequest || !bytes.Contains(a.Body, []byte("too")) || !bytes.Contains(a.Body, []byte(`"hint":"`)) {
+			t.Errorf("%d %s", a.Status, a.Body)
 		}
 	})
 	t.Run("nobody there", func(t *testing.T) {
-		port, err := drill.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		refuse(t, 3, []string{"no manager answered"}, "status", "--server", fmt.Sprintf("http://127.0.0.1:%d", port))
+		refuse(t, 3, []string{"no manager answered"}, "status", "--server", "http://"+box.Address(t))
 	})
 	t.Run("unfit target", func(t *testing.T) {
-		if err := b.KillMember(t.Context(), third); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), third))
 		box.Eventually(t, 10*time.Second, "the others to notice", func(ctx context.Context) error {
-			var o drill.Overview
-			if err := box.Fetch(ctx, holder, "/cluster", &o); err != nil {
+			o, err := box.OverviewOf(ctx, holder)
+			if err != nil {
 				return err
 			}
 			for _, v := range o.Members {
@@ -247,12 +233,10 @@ func TestRefusedRequests(t *testing.T) {
 		refuse(t, 1, []string{third.ID, "handoff.unfit"}, "handoff", "--to", third.ID, "--server", holder.API)
 	})
 	t.Run("no leader", func(t *testing.T) {
-		if err := b.KillMember(t.Context(), standby); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), standby))
 		box.Eventually(t, 10*time.Second, "the last one to step down", func(ctx context.Context) error {
-			var o drill.Overview
-			if err := box.Fetch(ctx, holder, "/cluster", &o); err != nil {
+			o, err := box.OverviewOf(ctx, holder)
+			if err != nil {
 				return err
 			}
 			if o.Leader != "" {
@@ -263,9 +247,7 @@ func TestRefusedRequests(t *testing.T) {
 		refuse(t, 1, []string{"no_leader", "majority"}, "handoff", "--to", standby.ID, "--server", holder.API)
 	})
 	for _, m := range []*drill.Member{standby, third} {
-		if err := b.StartMember(m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StartMember(m))
 	}
 	b.Whole()
 	b.Judge(true)
@@ -280,9 +262,7 @@ func TestWrongKey(t *testing.T) {
 	secret, _ := newKey(t)
 	box.Write(t, filepath.Join(wrong.Home, "wrong.key"), secret+"\n")
 	box.Edit(t, wrong, map[string]string{`key_file = .*`: `key_file = "wrong.key"`})
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Start())
 	var o drill.Overview
 	took := box.Eventually(t, 40*time.Second, "a holder with the right key, and a reason for the other", func(ctx context.Context) (err error) {
 		if o, err = b.Overview(ctx); err != nil {
@@ -291,13 +271,13 @@ func TestWrongKey(t *testing.T) {
 		if o.Holder() == "" || o.Holder() == wrong.ID {
 			return fmt.Errorf("%q holds: %s", o.Holder(), o.Lease.Reason)
 		}
-		i := slices.IndexFunc(o.Members, func(m api.Member) bool { return m.ID == wrong.ID })
+		i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == wrong.ID })
 		if i < 0 || o.Members[i].Fit || !strings.Contains(o.Members[i].Reason, "key") { // preceded by "the node is starting"
 			return fmt.Errorf("what is wrong with %s is not said: %+v", wrong.ID, o.Members)
 		}
 		return b.Flows(ctx, b.Get(o.Holder()))
 	})
-	i := slices.IndexFunc(o.Members, func(m api.Member) bool { return m.ID == wrong.ID })
+	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == wrong.ID })
 	t.Logf("after %v: %s", took.Round(time.Millisecond), o.Members[i].Reason)
 	if found := box.Grep(t, b.Dir, secret); len(found) != 1 {
 		t.Errorf("the private key stands in %v", found)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -21,15 +20,11 @@ func TestManagerWaitsForItsData(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{Producers: 3})
 	m := b.Other(b.View().Holder())
-	if err := b.StopManager(t.Context(), m); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StopManager(t.Context(), m))
 	dir := filepath.Join(m.Home, "node")
 	args := append(b.OutsideArgs(t.TempDir()), "--config-dir", filepath.Join(dir, "config"), "--data-dir", filepath.Join(dir, "data"), "--pause-on-startup")
 	other := exec.Command(filepath.Join(built, "simnodeos"), args...)
-	if err := other.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, other.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- other.Wait() }()
 	t.Cleanup(func() { _ = other.Process.Kill() })
@@ -42,13 +37,11 @@ func TestManagerWaitsForItsData(t *testing.T) {
 		}
 		return fmt.Errorf("%d open files", len(fds))
 	})
-	if err := b.StartMember(m); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartMember(m))
 	want := fmt.Sprintf("the node is waiting to be started again: its data is in use by nodeos, pid %d", other.Process.Pid)
 	box.Eventually(t, 20*time.Second, "a member that votes and waits", func(ctx context.Context) error {
-		var v api.Member
-		if err := box.Fetch(ctx, b.Other(m.ID), "/cluster/members/"+m.ID, &v); err != nil {
+		v, err := b.Other(m.ID).APIClient().Member(ctx, m.ID)
+		if err != nil {
 			return err
 		}
 		if v.Reason != want || v.Suffrage != "voter" || !v.Alive {
@@ -56,23 +49,16 @@ func TestManagerWaitsForItsData(t *testing.T) {
 		}
 		return nil
 	})
-	if err := other.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, other.Process.Signal(syscall.SIGTERM))
 	if err := <-ended; err != nil {
 		t.Errorf("the other nodeos: %v", err)
 	}
 	gone := time.Now()
-	for {
-		if _, err := b.NodePID(m); err == nil {
-			break
-		}
-		if time.Since(gone) > 10*time.Second {
-			t.Fatal("the node is not started")
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	took := time.Since(gone)
+	b.Eventually(10*time.Second, "its node", func(context.Context) error {
+		_, err := b.NodePID(m)
+		return err
+	})
+	took := box.Ran(gone)
 	t.Logf("its node was started %s after the end of the other one", took.Round(time.Millisecond))
 	if took > time.Second { // 200 ms on a machine that has nothing else to do
 		t.Errorf("its node was started only %s after the end of the other one", took)

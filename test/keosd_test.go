@@ -22,9 +22,7 @@ func TestKeysInKeosd(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{})
 	key, err := k1.ParsePrivate(strings.TrimSpace(box.Read(t, b.KeyFile())))
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	signers := map[string]*keosd.Server{}
 	for _, m := range b.Members {
 		k := keosd.New(t, loopback.Address(t))
@@ -47,20 +45,19 @@ func TestKeysInKeosd(t *testing.T) {
 	}
 	late := b.Members[2]
 	signers[late.ID].Lock("bp")
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Start())
 	fit(late, "cleos wallet unlock")
 	signers[late.ID].Unlock("bp")
 	b.Whole()
 	b.First = drill.SlotNow() + 1
 
 	holder := b.Get(b.View().Holder())
+	stopped := time.Now()
 	signers[holder.ID].Stop()
-	b.Seen(holder.ID+" still produces", func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != holder.ID })
+	b.Replaced(holder.ID)
 	fit(holder, "start it, or correct signer.url")
 	if log := box.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
-		t.Errorf("%s kept the lease after its signer had refused", holder.ID)
+		box.ErrorUnlessStalled(t, stopped, "%s kept the lease after its signer had refused", holder.ID)
 	}
 	signers[holder.ID].Start()
 	signers[holder.ID].Unlock("bp")

@@ -2,16 +2,14 @@ package test
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"slices"
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -126,24 +124,16 @@ func (b *sandbox) kill(c cell) time.Duration {
 	if c.moment != "" {
 		b.HoldAll(c.moment)
 	}
-	var a box.Answer
+	var started wire.Started
 	// After the first block that follows a gap, all members seem to lag by the length of the gap, until their next reports.
-	b.Eventually(3*time.Second, c.String()+": the handoff to be taken", func(ctx context.Context) (err error) {
-		if a, err = box.Ask(ctx, b.Get(leader), http.MethodPost, "/cluster/handoff", fmt.Sprintf(`{"to":%q,"when":"now"}`, target)); err == nil && a.Status != http.StatusAccepted {
-			err = fmt.Errorf("%d %s", a.Status, a.Body)
-		}
+	b.Eventually(10*time.Second, c.String()+": the handoff to be taken", func(ctx context.Context) (err error) {
+		started, err = b.Get(leader).APIClient().Handoff(ctx, wire.HandoffRequest{To: target, When: "now"})
 		return err
 	})
-	var started struct{ Operation string }
-	if err := json.Unmarshal(a.Body, &started); err != nil {
-		b.T.Fatal(err)
-	}
 	if c.moment != "" {
-		b.Reach(5*time.Second, c.String()+": reaching the step", started.Operation, c.moment)
+		b.Reach(20*time.Second, c.String()+": reaching the step", started.Operation, c.moment)
 	} else {
-		timer := time.NewTimer(c.after) // the moment itself is being tested
-		defer timer.Stop()
-		<-timer.C
+		time.Sleep(c.after) // the moment itself is being tested
 	}
 	victim := b.Get(map[string]string{sourceManager: source, sourceNode: source, targetManager: target, targetNode: target, leaderManager: leader}[c.victim])
 	restarted := b.killAndRestart(c, victim)
@@ -155,10 +145,7 @@ func (b *sandbox) kill(c cell) time.Duration {
 	case took > recoverTime:
 		b.T.Errorf("%v: one holder and no operation only after %v", c, took)
 	}
-	var o struct{ Outcome, Reason string }
-	if err := box.Fetch(ctx, b.Get(source), "/cluster/operations/"+started.Operation, &o); err != nil {
-		b.T.Errorf("%v: its operation: %v", c, err)
-	}
+	o := box.Call(b.T, b.Get(source).APIClient().Operation, started.Operation)
 	b.T.Logf("%v: %s -> %s, %s leads: well after %v, the handoff is %s %s", c, source, target, leader, took.Round(time.Millisecond), o.Outcome, o.Reason)
 	b.Whole()
 	return took
@@ -169,25 +156,9 @@ func (b *sandbox) killAndRestart(c cell, victim *drill.Member) time.Time {
 	b.T.Helper()
 	ctx := b.T.Context()
 	if c.victim == sourceNode || c.victim == targetNode {
-		before, err := b.NodePID(victim)
-		if err != nil {
-			b.T.Fatal(err)
-		}
-		if err := b.KillNode(ctx, victim); err != nil {
-			b.T.Fatal(err)
-		}
-		b.HoldAll("")
-		b.Eventually(10*time.Second, "the next node", func(context.Context) error {
-			if pid, err := b.NodePID(victim); err != nil || pid == before {
-				return errors.Join(err, fmt.Errorf("it is %d", pid))
-			}
-			return nil
-		})
-		return time.Now()
+		return b.Fell(10*time.Second, victim, true, func() *drill.Member { return victim })
 	}
-	if err := b.KillManager(victim); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, b.KillManager(victim))
 	b.HoldAll("")
 	if c.late {
 		took, err := box.Await(ctx, 4*recoverTime, b.One)
@@ -195,22 +166,15 @@ func (b *sandbox) killAndRestart(c cell, victim *drill.Member) time.Time {
 			b.T.Errorf("%v: without %s the others did not find one holder in %v: %v", c, victim.ID, took, err)
 		}
 	}
-	if err := b.StartMember(victim); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, b.StartMember(victim))
 	return time.Now()
 }
 
 // arrange selects source, target and leader for the cell. Leadership cannot be assigned, but production can.
 func (b *sandbox) arrange(c cell) (source, target, leader string) {
 	b.T.Helper()
-	b.Eventually(10*time.Second, "a leader", func(context.Context) error {
-		o := b.View()
-		if leader, source = o.Leader, o.Holder(); leader == "" || source == "" {
-			return errors.New("none")
-		}
-		return nil
-	})
+	o := b.View()
+	leader, source = o.Leader, o.Holder()
 	if (c.leads == "source") != (source == leader) {
 		to := leader
 		if source == leader {

@@ -1,10 +1,11 @@
 package test
 
 import (
-	"flag"
 	"os"
 	"testing"
+	"time"
 
+	"roundtable/api/client"
 	"roundtable/drill"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
@@ -13,10 +14,7 @@ import (
 var built string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "3"); err != nil { // the tests mostly wait
-		panic(err)
-	}
+	binaries.Parallel(5)
 	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
@@ -35,4 +33,14 @@ func start(t *testing.T, o drill.Options) *sandbox {
 	b := layOut(t, o)
 	b.Up()
 	return b
+}
+
+// direct returns a client that sends each request once, to one member.
+func (b *sandbox) direct(c client.Config) *client.Client {
+	b.T.Helper()
+	c.Direct, c.Timeout = true, 10*time.Second
+	direct, err := client.New(c)
+	box.Must(b.T, err)
+	b.T.Cleanup(direct.Close)
+	return direct
 }

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -30,16 +29,13 @@ func TestMembersMove(t *testing.T) {
 		case "the holder":
 			m = b.Get(o.Holder())
 		}
-		b.stop(m)
+		b.Stop(m)
 		changes := map[string]string{}
 		for _, key := range []string{"raft", "gossip", "api"} {
-			port, err := drill.FreePort()
-			if err != nil {
-				t.Fatal(err)
-			}
-			changes[`(?m)^`+key+` = ".*"$`] = fmt.Sprintf("%s = %q", key, fmt.Sprintf("127.0.0.1:%d", port))
+			address := box.Address(t)
+			changes[`(?m)^`+key+` = ".*"$`] = fmt.Sprintf("%s = %q", key, address)
 			if key == "api" {
-				m.API = fmt.Sprintf("http://127.0.0.1:%d", port)
+				m.API = "http://" + address
 			}
 		}
 		box.Edit(b.T, m, changes)
@@ -48,13 +44,12 @@ func TestMembersMove(t *testing.T) {
 		b.Whole()
 		took := time.Since(since)
 		for _, asked := range b.Members {
-			var all []api.RaftAll
-			if err := box.Fetch(t.Context(), asked, "/cluster/raft?all=true", &all); err != nil {
-				t.Fatal(err)
-			}
+			began := time.Now()
+			all, err := asked.APIClient().RaftAll(t.Context())
+			box.Must(t, err)
 			for _, r := range all {
 				if r.Raft == nil {
-					t.Errorf("%s does not reach %s: %s", asked.ID, r.Member, r.Error)
+					box.ErrorUnlessStalled(t, began, "%s does not reach %s: %s", asked.ID, r.Member, r.Error)
 				}
 			}
 			if got := b.record(asked, m.ID).API; got != m.API {
@@ -62,9 +57,7 @@ func TestMembersMove(t *testing.T) {
 			}
 		}
 		t.Logf("%s, %s, moved; all well again %v after its start", who, m.ID, took.Round(time.Millisecond))
-		if err := b.Handoff(t.Context(), m, b.Other(b.View().Holder()).ID); err != nil {
-			t.Error(err)
-		}
+		b.HandOver(m, b.Other(b.View().Holder()).ID)
 		b.Whole()
 	}
 	b.Judge(false)
@@ -80,12 +73,12 @@ func TestVotes(t *testing.T) {
 	suffrage := func(want string) {
 		t.Helper()
 		box.Eventually(t, time.Minute, "m3 is "+want, func(ctx context.Context) error {
-			var r api.RaftAll
-			if err := box.Fetch(ctx, m1, "/cluster/raft", &r.Raft); err != nil {
+			raft, err := m1.APIClient().Raft(ctx)
+			if err != nil {
 				return err
 			}
 			got := "out"
-			for _, p := range r.Raft.Peers {
+			for _, p := range raft.Peers {
 				if p.ID == "m3" {
 					got = p.Suffrage
 				}
@@ -96,49 +89,41 @@ func TestVotes(t *testing.T) {
 			return nil
 		})
 	}
-	b.act(m1, "POST", "/cluster/leader/transfer", `{"to":"m3"}`)
-	b.act(m2, "PATCH", "/cluster/members/m3", `{"voter":false}`) // a leader transfers leadership first
+	b.Lead(m1, "m3")
+	b.patch(m2, "m3", wire.MemberPatch{Voter: new(false)}) // a leader transfers leadership first
 	suffrage("nonvoter")
 	if leader := b.View().Leader; leader == "m3" {
 		t.Error("a member without a vote leads")
 	}
-	b.act(m2, "PATCH", "/cluster/members/m3", `{"voter":true}`)
+	b.patch(m2, "m3", wire.MemberPatch{Voter: new(true)})
 	suffrage("voter")
-	if err := b.KillMember(t.Context(), m2); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.KillMember(t.Context(), m2))
 	box.Eventually(t, 30*time.Second, "a vote that is needed stays", func(ctx context.Context) error {
-		for _, r := range [][2]string{{"PATCH", `{"voter":false}`}, {"DELETE", ""}} {
-			a, err := box.Ask(ctx, m1, r[0], "/cluster/members/m3", r[1])
-			if err != nil {
+		_, demoted := m1.APIClient().UpdateMember(ctx, "m3", wire.MemberPatch{Voter: new(false)})
+		_, removed := m1.APIClient().RemoveMember(ctx, "m3")
+		for _, err := range []error{demoted, removed} {
+			if box.Refused(err, http.StatusServiceUnavailable, "") { // m2 was the leader
 				return err
 			}
-			if a.Status == http.StatusServiceUnavailable { // m2 was the leader
-				return fmt.Errorf("%s", a.Body)
-			}
-			if a.Status != http.StatusConflict {
-				t.Errorf("%s %s: %d: %s", r[0], r[1], a.Status, a.Body)
+			if !box.Refused(err, http.StatusConflict, "") {
+				t.Errorf("taking a vote that is needed: %v", err)
 			}
 		}
 		return nil
 	})
 	b.startMember(m2)
 	b.Whole()
-	b.act(m1, "DELETE", "/cluster/members/m3", "")
+	box.Call(t, m1.APIClient().RemoveMember, "m3")
 	suffrage("out")
-	b.stop(m3)
+	b.Stop(m3)
 	file := filepath.Join(m3.Home, "manager.log")
-	before, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := box.Read(t, file)
 	b.startMember(m3)
 	box.Eventually(t, 30*time.Second, "m3 is told why", func(context.Context) error {
-		log, err := os.ReadFile(file)
-		if err == nil && !strings.Contains(string(log[len(before):]), "an operator removed you") {
-			err = errors.New("nothing of it in its log")
+		if !strings.Contains(box.Read(t, file)[len(before):], "an operator removed you") {
+			return errors.New("nothing of it in its log")
 		}
-		return err
+		return nil
 	})
 	for range 20 {
 		for _, m := range b.overviewFrom(m1).Members {
@@ -147,6 +132,6 @@ func TestVotes(t *testing.T) {
 			}
 		}
 	}
-	b.stop(m3)
-	b.doubles()
+	b.Stop(m3)
+	b.Judge(true)
 }

@@ -18,24 +18,13 @@ import (
 // envMoves is how often production moves; 3 times without it.
 const envMoves = "ROUNDTABLE_TEST_MOVES"
 
-// v1 sends one of node-manager's requests and returns the response without a time limit, like curl.
-func (b *sandbox) v1(ctx context.Context, m *drill.Member, method, path string) (box.Answer, error) {
-	req, err := http.NewRequestWithContext(ctx, method, m.API+path, nil)
-	if err != nil {
-		return box.Answer{}, err
-	}
-	client := *m.Client()
-	client.Timeout = 0
-	return box.Do(&client, req)
-}
-
 // order sends a command with sync=true, which must succeed, and returns how long it took.
 func (b *sandbox) order(m *drill.Member, name string) time.Duration {
 	b.T.Helper()
 	begun := time.Now()
-	a, err := b.v1(b.T.Context(), m, http.MethodPost, "/v1/"+name+"?sync=true")
-	if want := "Success: " + name + " completed\n"; err != nil || a.Status != http.StatusOK || string(a.Body) != want {
-		b.T.Fatalf("%s on %s: %v, %d %q", name, m.ID, err, a.Status, a.Body)
+	status, body, err := box.HTTP(b.T.Context(), http.MethodPost, m.API+"/v1/"+name+"?sync=true")
+	if err != nil || status != http.StatusOK || body != "Success: "+name+" completed\n" {
+		b.T.Fatalf("%s on %s: %v, %d %q", name, m.ID, err, status, body)
 	}
 	return time.Since(begun)
 }
@@ -44,9 +33,9 @@ func (b *sandbox) order(m *drill.Member, name string) time.Duration {
 func (b *sandbox) answers(m *drill.Member, path, want string) {
 	b.T.Helper()
 	b.Eventually(time.Minute, fmt.Sprintf("%s of %s is %q", path, m.ID, want), func(ctx context.Context) error {
-		a, err := b.v1(ctx, m, http.MethodGet, path)
-		if err == nil && string(a.Body) != want {
-			err = errors.New(string(a.Body))
+		_, body, err := box.HTTP(ctx, http.MethodGet, m.API+path)
+		if err == nil && body != want {
+			err = errors.New(body)
 		}
 		return err
 	})
@@ -98,12 +87,7 @@ func TestOldRunbook(t *testing.T) {
 	const delay = time.Second
 	b := start(t, drill.Options{Env: []string{"ROUNDTABLE_MANAGER_STOP_DELAY=" + delay.String()}})
 	source := b.Get(b.View().Holder())
-	var others []*drill.Member
-	for _, m := range b.Members {
-		if m != source {
-			others = append(others, m)
-		}
-	}
+	others := b.others(source.ID)
 	target, spare := others[0], others[1]
 	produces := func(want *drill.Member) { // of the nodes only one answers false: that one produces
 		t.Helper()
@@ -120,20 +104,21 @@ func TestOldRunbook(t *testing.T) {
 		t.Helper()
 		told := make(chan error, 1)
 		go func() {
-			for {
-				if a, err := b.v1(t.Context(), m, http.MethodGet, "/healthz"); err != nil || string(a.Body) == "not ready: this manager is stopping\n" {
+			for ; ; time.Sleep(delay / 20) {
+				_, body, err := box.HTTP(t.Context(), http.MethodGet, m.API+"/healthz")
+				if err != nil || body == "not ready: this manager is stopping\n" {
 					told <- err
 					return
 				}
 			}
 		}()
 		begun := time.Now()
-		b.stop(m)
+		b.Stop(m)
 		if took := time.Since(begun); took < delay {
 			t.Errorf("%s stopped after %v", m.ID, took)
 		}
 		if err := <-told; err != nil {
-			t.Errorf("%s did not say that it stops: %v", m.ID, err)
+			box.ErrorUnlessStalled(t, begun, "%s did not say that it stops: %v", m.ID, err)
 		}
 		b.startMember(m)
 		b.answers(m, "/healthz", "ready\n")

@@ -2,7 +2,6 @@ package test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -28,9 +27,7 @@ type notices struct {
 func listenNotices(t *testing.T, path string) *notices {
 	t.Helper()
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	n := &notices{conn: conn, done: make(chan struct{})}
 	go func() {
 		defer close(n.done)
@@ -75,9 +72,7 @@ func (n *notices) count() int {
 func TestServiceManager(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "rt-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "notify")
 	n := listenNotices(t, socket)
@@ -97,37 +92,23 @@ func TestServiceManager(t *testing.T) {
 	told("WATCHDOG=1", 0)
 
 	node, err := b.NodePID(m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	environ, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(node), "environ"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s := string(environ); !strings.Contains(s, "PATH=") || strings.Contains(s, "NOTIFY_SOCKET") || strings.Contains(s, "WATCHDOG_") {
+	box.Must(t, err)
+	s := box.Read(t, filepath.Join("/proc", strconv.Itoa(node), "environ"))
+	if !strings.Contains(s, "PATH=") || strings.Contains(s, "NOTIFY_SOCKET") || strings.Contains(s, "WATCHDOG_") {
 		t.Errorf("the node's environment is %q", s)
 	}
 
-	stall := filepath.Join(m.Home, "stall")
-	if err := os.WriteFile(stall, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StallDisk(m))
 	from := told("THE DISK DOES NOT ANSWER", 0)
 	time.Sleep(4 * time.Second) // twice the interval: systemd would have killed it
 	if _, err := n.has("WATCHDOG=1", from); err == nil {
 		t.Error("it pings although its disk hangs")
 	}
-	if err := os.Remove(stall); err != nil && !errors.Is(err, os.ErrNotExist) {
-		t.Fatal(err)
-	}
+	box.Must(t, b.UnstallDisk(m))
 	told("WATCHDOG=1", n.count())
 	b.Whole()
 
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	if err := b.StopManager(ctx, m); err != nil {
-		t.Fatal(err)
-	}
+	b.Stop(m)
 	from = told("STOPPING=1\n", 0)
 	if _, err := n.has("EXTEND_TIMEOUT_USEC=", from-1); err != nil {
 		t.Error(err)

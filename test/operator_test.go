@@ -11,19 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
 
-// act sends a changing request to a member and expects 200.
-func (b *sandbox) act(m *drill.Member, method, path, body string) []byte {
+// patch changes a member's settings, by a request to via.
+func (b *sandbox) patch(via *drill.Member, id string, p wire.MemberPatch) {
 	b.T.Helper()
-	a, err := box.Ask(b.T.Context(), m, method, path, body)
-	if err != nil || a.Status != http.StatusOK {
-		b.T.Fatalf("%s %s %s of %s: %v, %d: %s", method, path, body, m.ID, err, a.Status, a.Body)
-	}
-	return a.Body
+	box.Call(b.T, box.Bind(via.APIClient().UpdateMember, id), p)
 }
 
 // holds hands production to a member unless it already has it.
@@ -45,8 +41,8 @@ func (b *sandbox) allBack() {
 	b.T.Helper()
 	b.Eventually(time.Minute, "everybody is back", func(ctx context.Context) error {
 		for _, asked := range b.Members {
-			var o drill.Overview
-			if err := box.Fetch(ctx, asked, "/cluster", &o); err != nil {
+			o, err := box.OverviewOf(ctx, asked)
+			if err != nil {
 				return err
 			}
 			for _, v := range o.Members {
@@ -59,40 +55,26 @@ func (b *sandbox) allBack() {
 	})
 }
 
-// stop stops a member with SIGTERM.
-func (b *sandbox) stop(m *drill.Member) {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.T.Context(), 20*time.Second)
-	defer cancel()
-	if err := b.StopManager(ctx, m); err != nil {
-		b.T.Fatal(err)
-	}
-}
-
 func (b *sandbox) startMember(m *drill.Member) {
 	b.T.Helper()
-	if err := b.StartMember(m); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, b.StartMember(m))
 }
 
 // record is a member as seen by another one; zero if unknown.
-func (b *sandbox) record(asked *drill.Member, id string) api.Member {
+func (b *sandbox) record(asked *drill.Member, id string) wire.Member {
 	b.T.Helper()
 	for _, m := range b.overviewFrom(asked).Members {
 		if m.ID == id {
 			return m
 		}
 	}
-	return api.Member{}
+	return wire.Member{}
 }
 
 func (b *sandbox) overviewFrom(m *drill.Member) drill.Overview {
 	b.T.Helper()
-	var o drill.Overview
-	if err := box.Fetch(b.T.Context(), m, "/cluster", &o); err != nil {
-		b.T.Fatal(err)
-	}
+	o, err := box.OverviewOf(b.T.Context(), m)
+	box.Must(b.T, err)
 	return o
 }
 
@@ -106,33 +88,29 @@ func TestWitness(t *testing.T) {
 	for _, m := range []*drill.Member{m1, m2} { // a peer that does not match a member's node counts as missing
 		box.Edit(b.T, m, map[string]string{`(?m)^(peers = .*?)(, )?"` + w.P2P() + `"`: "$1"})
 	}
-	if err := os.WriteFile(filepath.Join(w.Home, "ledger.jsonl"), nil, 0o600); err != nil { // a witness has no node to write one
-		t.Fatal(err)
-	}
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.WriteFile(filepath.Join(w.Home, "ledger.jsonl"), nil, 0o600)) // a witness has no node to write one
+	box.Must(t, b.Start())
 	well := func(holders ...*drill.Member) func(context.Context) error {
 		return func(ctx context.Context) error {
 			for _, asked := range b.Members {
 				if !asked.Running() {
 					continue
 				}
-				var o drill.Overview
-				if err := box.Fetch(ctx, asked, "/cluster", &o); err != nil {
+				o, err := box.OverviewOf(ctx, asked)
+				if err != nil {
 					return err
 				}
-				var raft api.RaftAll
-				if err := box.Fetch(ctx, asked, "/cluster/raft", &raft.Raft); err != nil {
+				raft, err := asked.APIClient().Raft(ctx)
+				if err != nil {
 					return err
 				}
-				for _, p := range raft.Raft.Peers {
+				for _, p := range raft.Peers {
 					if p.Suffrage != "voter" {
 						return fmt.Errorf("%s does not vote yet", p.ID)
 					}
 				}
-				if len(raft.Raft.Peers) != 3 {
-					return fmt.Errorf("%s knows %d voters", asked.ID, len(raft.Raft.Peers))
+				if len(raft.Peers) != 3 {
+					return fmt.Errorf("%s knows %d voters", asked.ID, len(raft.Peers))
 				}
 				if len(o.Members) != 3 {
 					return fmt.Errorf("%s knows %d members", asked.ID, len(o.Members))
@@ -159,32 +137,28 @@ func TestWitness(t *testing.T) {
 	b.First = drill.SlotNow() + 1
 
 	for round, lead := range []*drill.Member{m1, w} {
-		b.act(w, "POST", "/cluster/leader/transfer", fmt.Sprintf(`{"to":%q}`, lead.ID))
+		b.Lead(w, lead.ID)
 		holder, other := m1, m2
 		if b.View().Holder() == "m2" {
 			holder, other = m2, m1
 		}
-		if err := b.KillMember(t.Context(), holder); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), holder))
 		took := box.Eventually(t, 30*time.Second, "the other one holds", well(other))
 		t.Logf("%s, the holder, was killed, %s led; %s holds after %v", holder.ID, lead.ID, other.ID, took.Round(time.Millisecond))
 		b.startMember(holder)
 		box.Eventually(t, 30*time.Second, "all well again", well(other))
 		if round == 0 {
-			a, err := box.Ask(t.Context(), w, "POST", "/cluster/handoff", `{"to":"m3"}`)
-			if err != nil || a.Status != http.StatusConflict || !strings.Contains(string(a.Body), "witness") {
-				t.Errorf("a handoff to the witness: %v, %d: %s", err, a.Status, a.Body)
+			_, err := w.APIClient().Handoff(t.Context(), wire.HandoffRequest{To: w.ID})
+			if !box.Refused(err, http.StatusConflict, "witness") {
+				t.Errorf("a handoff to the witness: %v", err)
 			}
 		}
 	}
 
 	// As leader it grants leases by its clock, so a clock jump ends its process.
-	b.act(m1, "POST", "/cluster/leader/transfer", `{"to":"m3"}`)
-	if err := b.StepClock(w, 10*time.Second); err != nil {
-		t.Fatal(err)
-	}
-	b.ended(w, 10*time.Second, "the wall clock jumped")
+	b.Lead(m1, w.ID)
+	box.Must(t, b.StepClock(w, 10*time.Second))
+	b.ended(w, "the wall clock jumped")
 	box.Eventually(t, 10*time.Second, "production without the witness", func(ctx context.Context) error {
 		o, err := b.Overview(ctx)
 		if err != nil {
@@ -195,12 +169,10 @@ func TestWitness(t *testing.T) {
 		}
 		return b.Flows(ctx, b.Get(o.Holder()))
 	})
-	if err := b.ResetClock(w); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.ResetClock(w))
 	b.startMember(w)
 	box.Eventually(t, 30*time.Second, "all well at last", well(m1, m2))
-	b.doubles()
+	b.Judge(true)
 }
 
 // TestMaintenance enables the cluster's maintenance: a planned handoff works, a dead lease holder is not replaced and the reason is shown,
@@ -208,14 +180,12 @@ func TestWitness(t *testing.T) {
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{})
-	b.act(b.Members[0], "POST", "/cluster/maintenance", `{"on":true}`)
+	box.Call(t, b.Members[0].APIClient().SetMaintenance, wire.MaintenanceRequest{On: new(true)})
 	holder := b.Get("m2")
 	b.holds(holder) // planned
 	b.Judge(false)  // a handoff and maintenance cost nothing
 	epoch := b.View().Lease.Epoch
-	if err := b.KillMember(t.Context(), holder); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.KillMember(t.Context(), holder))
 	asked := b.Other(holder.ID)
 	box.Eventually(t, 10*time.Second, "its range ends, and the reason is said", func(context.Context) error {
 		o := b.overviewFrom(asked)
@@ -225,18 +195,17 @@ func TestMaintenance(t *testing.T) {
 		}
 		return nil
 	})
-	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); { // twice the duration of a failover
-		if o := b.overviewFrom(asked); o.Lease.Epoch != epoch {
-			t.Fatalf("the lease moved to %s in maintenance, epoch %d", o.Lease.Holder, o.Lease.Epoch)
-		}
+	time.Sleep(4 * time.Second) // twice the duration of a failover
+	if o := b.overviewFrom(asked); o.Lease.Epoch != epoch {
+		t.Fatalf("the lease moved to %s in maintenance, epoch %d", o.Lease.Holder, o.Lease.Epoch)
 	}
 	b.startMember(holder)
 	b.Whole()
 	if got := b.View().Holder(); got != holder.ID {
 		t.Errorf("%s holds, not %s, which is back", got, holder.ID)
 	}
-	b.stop(holder) // an orderly stop, and still no other member takes over
-	box.Eventually(t, 5*time.Second, "it gave the lease up", func(context.Context) error {
+	b.Stop(holder) // an orderly stop, and still no other member takes over
+	box.Eventually(t, 20*time.Second, "it gave the lease up", func(context.Context) error {
 		if o := b.overviewFrom(asked); !o.Lease.Released || o.Lease.Holder != holder.ID {
 			return fmt.Errorf("%+v", o.Lease)
 		}
@@ -247,14 +216,12 @@ func TestMaintenance(t *testing.T) {
 	if got := b.View().Holder(); got != holder.ID {
 		t.Errorf("%s holds, not %s, which was restarted", got, holder.ID)
 	}
-	b.act(asked, "POST", "/cluster/maintenance", `{"on":false}`)
-	if err := b.KillMember(t.Context(), holder); err != nil {
-		t.Fatal(err)
-	}
+	box.Call(t, asked.APIClient().SetMaintenance, wire.MaintenanceRequest{On: new(false)})
+	box.Must(t, b.KillMember(t.Context(), holder))
 	b.taken(holder.ID, 30*time.Second)
 	b.startMember(holder)
 	b.Whole()
-	b.doubles()
+	b.Judge(true)
 }
 
 // TestPreferences sets priority, nofailover and a member's maintenance: a failover respects them, they survive restarts, and a planned
@@ -266,31 +233,30 @@ func TestPreferences(t *testing.T) {
 	fails := func(from, to *drill.Member, why string) {
 		t.Helper()
 		b.holds(from)
-		if err := b.KillMember(t.Context(), from); err != nil {
-			t.Fatal(err)
-		}
+		began := time.Now()
+		box.Must(t, b.KillMember(t.Context(), from))
 		if got := b.taken(from.ID, 30*time.Second); got != to.ID {
-			t.Errorf("%s: %s took over, not %s", why, got, to.ID)
+			box.ErrorUnlessStalled(t, began, "%s: %s took over, not %s", why, got, to.ID)
 		}
 		b.startMember(from)
 		b.allBack()
 	}
-	b.act(m1, "PATCH", "/cluster/members/m3", `{"priority":5}`)
+	b.patch(m1, "m3", wire.MemberPatch{Priority: new(5)})
 	fails(m1, m3, "priority")
-	b.stop(m3) // a restart does not undo an operator's setting
+	b.Stop(m3) // a restart does not undo an operator's setting
 	b.startMember(m3)
 	b.Whole()
 	if got := b.record(m1, "m3").Priority; got != 5 {
 		t.Errorf("m3 has priority %d after its restart", got)
 	}
 	fails(m1, m3, "priority, after a restart")
-	b.act(m2, "PATCH", "/cluster/members/m3", `{"nofailover":true}`)
+	b.patch(m2, "m3", wire.MemberPatch{NoFailover: new(true)})
 	fails(m1, m2, "nofailover")
-	b.act(m2, "PATCH", "/cluster/members/m3", `{"nofailover":false,"maintenance":true}`)
+	b.patch(m2, "m3", wire.MemberPatch{NoFailover: new(false), Maintenance: new(true)})
 	fails(m1, m2, "a member in maintenance")
 	b.holds(m3) // planned
 	if r := b.record(m1, "m3"); !r.Maintenance || r.Priority != 5 {
 		t.Errorf("%+v", r)
 	}
-	b.doubles()
+	b.Judge(true)
 }

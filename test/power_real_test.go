@@ -11,26 +11,20 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/node"
 	"roundtable/test/box"
 )
 
 // TestPowerLossOnARealNode kills all members at once, managers and nodes, several times. Their nodes were started from a chain snapshot, so they
 // cannot replay the chain from block 1. Production must resume without help. It runs where ROUNDTABLE_TEST_NODEOS names a nodeos.
 func TestPowerLossOnARealNode(t *testing.T) {
-	nodeos := os.Getenv("ROUNDTABLE_TEST_NODEOS")
-	if nodeos == "" {
-		t.Skip("ROUNDTABLE_TEST_NODEOS names no nodeos")
-	}
+	nodeos := realNodeos(t)
 	for _, producers := range []int{1, 3} {
 		t.Run(fmt.Sprintf("producers=%d", producers), func(t *testing.T) {
 			b := start(t, drill.Options{Nodeos: nodeos, Producers: producers})
 			b.fromSnapshot()
 			for _, run := range []time.Duration{2 * time.Second, 8 * time.Second, 15 * time.Second} { // blocks after the last local snapshot
-				wait(t, run)
-				if err := b.Remember(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				time.Sleep(run)
+				box.Must(t, b.Remember(t.Context()))
 				took := b.loseAll()
 				t.Logf("killed %s after the last start: the first new block of ours came %s after the restart", run, took)
 				if took > 30*time.Second {
@@ -38,7 +32,7 @@ func TestPowerLossOnARealNode(t *testing.T) {
 				}
 				b.Whole()
 			}
-			b.doubles()
+			b.Judge(true)
 		})
 	}
 }
@@ -47,23 +41,17 @@ func TestPowerLossOnARealNode(t *testing.T) {
 func (b *sandbox) fromSnapshot() {
 	b.T.Helper()
 	s, err := b.chainOf(b.Members[0]).CreateSnapshot(b.T.Context())
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	file := filepath.Join(b.Dir, "snapshot.bin")
-	if err := os.Link(s.Path, file); err != nil {
-		b.T.Fatal(err)
-	}
-	if err := b.Remember(b.T.Context()); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, os.Link(s.Path, file))
+	box.Must(b.T, b.Remember(b.T.Context()))
 	for _, m := range b.Members {
 		box.Edit(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})
-		b.stop(m)
+		b.Stop(m)
 		b.startMember(m)
 		b.Whole()
-		if first := b.infoOf(b.T.Context(), m).Earliest; first <= 2 {
-			b.T.Fatalf("the node of %s has the blocks from %d on: it did not start from the snapshot", m.ID, first)
+		if info, err := box.NodeInfo(b.T.Context(), m.NodeHTTP()); err != nil || info.Earliest <= 2 {
+			b.T.Fatalf("the node of %s did not start from the snapshot: first block %d, %v", m.ID, info.Earliest, err)
 		}
 	}
 }
@@ -87,8 +75,7 @@ func (b *sandbox) loseAll() time.Duration {
 	return b.Eventually(2*time.Minute, "a new block of ours", func(ctx context.Context) error {
 		err := errors.New("no node answers")
 		for _, m := range b.Members {
-			c := b.chainOf(m)
-			i, failed := c.Info(ctx)
+			i, failed := box.NodeInfo(ctx, m.NodeHTTP())
 			if failed != nil {
 				continue
 			}
@@ -99,13 +86,4 @@ func (b *sandbox) loseAll() time.Duration {
 		}
 		return err
 	})
-}
-
-func (b *sandbox) infoOf(ctx context.Context, m *drill.Member) node.Info {
-	b.T.Helper()
-	i, err := b.chainOf(m).Info(ctx)
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	return i
 }

@@ -7,23 +7,22 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
-	"roundtable/cluster"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
 
 // group requests the raft status of all members from one member, which must respond quickly even if others do not.
-func (b *sandbox) group(ctx context.Context, m *drill.Member) (map[string]api.RaftAll, error) {
+func (b *sandbox) group(ctx context.Context, m *drill.Member) (map[string]wire.RaftAll, error) {
 	since := time.Now()
-	var list []api.RaftAll
-	if err := box.Fetch(ctx, m, "/cluster/raft?all=true", &list); err != nil {
+	list, err := m.APIClient().RaftAll(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if took := time.Since(since); took > 3*time.Second {
+	if took := box.Ran(since); took > 3*time.Second {
 		b.T.Errorf("%s took %v to ask everybody", m.ID, took)
 	}
-	all, leaders := map[string]api.RaftAll{}, map[uint64]string{}
+	all, leaders := map[string]wire.RaftAll{}, map[uint64]string{}
 	for _, r := range list {
 		if (r.Error == "") != (r.Raft != nil) {
 			b.T.Errorf("%s has both an answer and an error, or neither: %+v", r.Member, r)
@@ -74,7 +73,7 @@ func (b *sandbox) agreed() (leader string, term uint64) {
 }
 
 // votes counts the live voters according to a member.
-func votes(r *cluster.RaftStatus) (n int) {
+func votes(r *wire.RaftStatus) (n int) {
 	for _, p := range r.Peers {
 		if p.Suffrage == "voter" && p.Alive {
 			n++
@@ -89,13 +88,12 @@ func TestRaftTellsTheTruth(t *testing.T) {
 	b := start(t, drill.Options{Wire: true})
 
 	t.Run("partition", func(t *testing.T) {
+		b := &sandbox{b.In(t)}
 		old, term := b.agreed()
 		alone := b.Get(old)
 		for _, m := range b.Members {
 			if m != alone {
-				if err := errors.Join(b.Cut(alone, m), b.Cut(m, alone)); err != nil {
-					t.Fatal(err)
-				}
+				box.Must(t, errors.Join(b.Cut(alone, m), b.Cut(m, alone)))
 			}
 		}
 		other := b.Other(old)
@@ -119,19 +117,16 @@ func TestRaftTellsTheTruth(t *testing.T) {
 			return nil
 		})
 		t.Logf("told after %v", took.Round(time.Millisecond))
-		if err := b.Heal(); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.Heal())
 		b.agreed()
 	})
 
 	t.Run("election", func(t *testing.T) {
+		b := &sandbox{b.In(t)}
 		old, term := b.agreed()
 		dead, other := b.Get(old), b.Other(old)
-		if err := b.KillManager(dead); err != nil {
-			t.Fatal(err)
-		}
-		none := 0 // responses without a leader
+		box.Must(t, b.KillManager(dead))
+		none, killed := 0, time.Now() // none counts responses without a leader
 		took := box.Eventually(t, 20*time.Second, "a new leader", func(ctx context.Context) error {
 			all, err := b.group(ctx, other)
 			if err != nil {
@@ -144,7 +139,7 @@ func TestRaftTellsTheTruth(t *testing.T) {
 			case r.Leader == "":
 				none++
 			case r.Leader == old && r.LastContactMs > 2000: // much longer than the election timeout
-				t.Errorf("%s is said to lead, %d ms after it was heard last", old, r.LastContactMs)
+				box.ErrorUnlessStalled(t, killed, "%s is said to lead, %d ms after it was heard last", old, r.LastContactMs)
 			}
 			for id, r := range all {
 				if id != old && r.Raft != nil && r.Raft.State == "leader" && r.Raft.Term > term {
@@ -154,20 +149,17 @@ func TestRaftTellsTheTruth(t *testing.T) {
 			return fmt.Errorf("nobody leads: %+v", all)
 		})
 		t.Logf("told after %v; %d answers before said that nobody leads", took.Round(time.Millisecond), none)
-		if err := b.StartMember(dead); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StartMember(dead))
 		if _, now := b.agreed(); now <= term {
 			t.Errorf("term %d after %d", now, term)
 		}
 	})
 
 	t.Run("stalled disk", func(t *testing.T) {
+		b := &sandbox{b.In(t)}
 		leader, _ := b.agreed()
 		slow := b.Other(leader)
-		if err := b.StallDisk(slow); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StallDisk(slow))
 		took := box.Eventually(t, 20*time.Second, "the stalled disk is told", func(ctx context.Context) error {
 			all, err := b.group(ctx, b.Get(leader))
 			if err != nil {
@@ -181,9 +173,7 @@ func TestRaftTellsTheTruth(t *testing.T) {
 			return nil
 		})
 		t.Logf("told after %v", took.Round(time.Millisecond))
-		if err := b.UnstallDisk(slow); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.UnstallDisk(slow))
 		b.agreed()
 	})
 	b.Whole()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -12,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/durable"
 	"roundtable/fsm"
@@ -31,22 +31,14 @@ func (b *sandbox) made(at time.Time, ca *security.CA, member string, life time.D
 	b.T.Helper()
 	f := security.InHome(b.T.TempDir())
 	key, request, err := security.NewRequest(member, nil)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	cert, err := ca.Sign(request, member, life, at)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	for file, text := range map[string][]byte{f.Key: key, f.Cert: cert, f.CA: ca.Cert()} {
-		if err := durable.Write(file, text); err != nil {
-			b.T.Fatal(err)
-		}
+		box.Must(b.T, durable.Write(file, text))
 	}
 	k, err := security.Open(security.Config{Files: f, Member: member})
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	return k
 }
 
@@ -68,25 +60,24 @@ func TestWhoIsRefused(t *testing.T) {
 	m := b.Members[1]
 	member := keeper(t, b.Members[2])
 	elsewhere, err := security.NewCA("sandbox", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	counted := func(name, label string) float64 {
 		t.Helper()
 		n, err := box.Metric(t.Context(), m, name, label)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		return n
 	}
-	// A short lifetime: it was valid when it was issued.
-	short := b.foreign(b.CA(), "m3", time.Second)
-	box.Eventually(t, 5*time.Second, "the end of a certificate", func(context.Context) error {
-		if time.Now().Before(short.Status().NotAfter) {
-			return errors.New("it is still good")
-		}
-		return nil
-	})
+	counts := func(name, label string, before float64) { // the peer can see a refusal before it is counted
+		t.Helper()
+		b.Eventually(10*time.Second, name+" "+label, func(context.Context) error {
+			if now := counted(name, label); now != before+1 {
+				return fmt.Errorf("it is %v, and was %v", now, before)
+			}
+			return nil
+		})
+	}
+	short := b.foreign(b.CA(), "m3", time.Second) // valid when it was issued
+	time.Sleep(time.Until(short.Status().NotAfter))
 	raft, web := b.raftAddress(m), strings.TrimPrefix(m.API, "https://")
 	for name, tc := range map[string]struct {
 		shown  *security.CertManager
@@ -105,20 +96,21 @@ func TestWhoIsRefused(t *testing.T) {
 		} {
 			label := fmt.Sprintf("reason=%q", side.reason)
 			before := counted(side.metric, label)
-			if _, err := handshake(t.Context(), side.address, trusting(member, tc.shown)); (err == nil) != (side.reason == "") {
+			if err := admits(t.Context(), side.address, trusting(member, tc.shown), side.reason == ""); err != nil {
 				t.Errorf("%s at %s: %v", name, side.at, err)
 			}
-			if side.reason != "" && counted(side.metric, label) != before+1 {
-				t.Errorf("%s at %s is not counted as %s", name, side.at, side.reason)
+			if side.reason != "" {
+				counts(side.metric, label, before)
 			}
 		}
 	}
 
 	// A stray has a certificate of the CA but is not a member: raft sees its name and refuses it, and a renewal of its certificate is refused.
 	stray := b.foreign(b.CA(), "stray", time.Hour)
-	err = api.AskMember(t.Context(), &http.Client{Transport: &http.Transport{TLSClientConfig: trusting(member, stray), DisableKeepAlives: true}}, b.Members[0].API, "/cluster/certificate",
-		api.CertificateRequest{CSR: csr(t, "stray")}, &api.Certificate{})
-	if !refusedWith(err, http.StatusNotFound, fsm.ErrMember.Rule) {
+	a, err := b.direct(client.Config{Servers: []string{b.Members[0].API}, TLS: trusting(member, stray)}).
+		Do(t.Context(), http.MethodPost, "/cluster/certificate", wire.CertificateRequest{CSR: csr(t, "stray")})
+	box.Must(t, err)
+	if err := a.Err(); !box.Refused(err, http.StatusNotFound, fsm.ErrMember.Rule) {
 		t.Errorf("a stray's new certificate: %v", err)
 	}
 
@@ -138,8 +130,8 @@ func TestWhoIsRefused(t *testing.T) {
 		"admin, tokens":   {http.MethodGet, "/cluster/tokens", "", b.Token(fsm.RoleAdmin), http.StatusOK, ""},
 	} {
 		before := counted("roundtable_api_refused_total", fmt.Sprintf("reason=%q", tc.reason))
-		if status, err := b.as(m, tc.token, tc.method, tc.path, tc.body, nil); err != nil || status != tc.status {
-			t.Errorf("%s: %d %v, not %d", name, status, err, tc.status)
+		if status := b.status(m, tc.token, tc.method, tc.path, tc.body); status != tc.status {
+			t.Errorf("%s: %d, not %d", name, status, tc.status)
 		}
 		if tc.reason != "" && counted("roundtable_api_refused_total", fmt.Sprintf("reason=%q", tc.reason)) != before+1 {
 			t.Errorf("%s is not counted as %s", name, tc.reason)
@@ -152,10 +144,7 @@ func TestWhoIsRefused(t *testing.T) {
 // joins invites a member through m, which has no CA, adds it with the real command, and replays the join.
 func (b *sandbox) joins(m *drill.Member) {
 	b.T.Helper()
-	var invited api.Invited
-	if status, err := b.as(m, b.Token(fsm.RoleAdmin), http.MethodPost, "/cluster/members", `{"id":"m4"}`, &invited); err != nil || status != http.StatusCreated {
-		b.T.Fatal(status, err)
-	}
+	invited := box.Call(b.T, m.APIClient().InviteMember, wire.InviteRequest{ID: "m4"})
 	home := filepath.Join(b.Dir, "m4")
 	if _, err := b.command("init", "--home", home, "--join", invited.Join, "--advertise", "127.0.0.1", "--witness"); err != nil {
 		b.T.Fatal(err)
@@ -166,12 +155,10 @@ func (b *sandbox) joins(m *drill.Member) {
 	// A former m4 has a certificate that is still valid.
 	before, member := b.made(time.Now().Add(-30*time.Minute), b.CA(), "m4", time.Hour), keeper(b.T, b.Members[2])
 	now, err := security.Open(security.Config{Files: security.InHome(home), Member: "m4"})
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	for _, address := range []string{b.raftAddress(m), strings.TrimPrefix(m.API, "https://")} {
 		for k, ok := range map[*security.CertManager]bool{now: true, before: false} {
-			if _, err := handshake(b.T.Context(), address, trusting(member, k)); (err == nil) != ok {
+			if err := admits(b.T.Context(), address, trusting(member, k), ok); err != nil {
 				b.T.Errorf("m4 by its invite: %v; at %s: %v", ok, address, err)
 			}
 		}
@@ -182,19 +169,15 @@ func (b *sandbox) joins(m *drill.Member) {
 	}
 	// The same by hand, on the member with the CA: an idempotency key does not make it harmless.
 	join, err := security.ParseJoin(invited.Join)
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	body, err := json.Marshal(api.JoinRequest{ID: "m4", Invite: join.Invite, CSR: csr(b.T, "m4")})
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	if status, err := b.as(b.Members[0], "", http.MethodPost, "/cluster/join", string(body), nil); err != nil || status != http.StatusConflict {
-		b.T.Errorf("a replayed join at the founder: %d %v", status, err)
+	box.Must(b.T, err)
+	body, err := json.Marshal(wire.JoinRequest{ID: "m4", Invite: join.Invite, CSR: csr(b.T, "m4")})
+	box.Must(b.T, err)
+	if status := b.status(b.Members[0], "", http.MethodPost, "/cluster/join", string(body)); status != http.StatusConflict {
+		b.T.Errorf("a replayed join at the founder: %d", status)
 	}
 	b.Eventually(10*time.Second, "a line in the history", func(ctx context.Context) error {
-		var history []api.Event
-		if err := box.Fetch(ctx, m, "/cluster/history", &history); err != nil {
+		history, err := m.APIClient().History(ctx, 0)
+		if err != nil {
 			return err
 		}
 		kinds := map[string]int{}
@@ -211,36 +194,15 @@ func (b *sandbox) joins(m *drill.Member) {
 func csr(t *testing.T, member string) string {
 	t.Helper()
 	_, text, err := security.NewRequest(member, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	return string(text)
 }
 
-// as sends a request to a member's API with a token, or without one, and decodes a successful response into v.
-func (b *sandbox) as(m *drill.Member, token, method, path, body string, v any) (status int, err error) {
-	ctx, cancel := context.WithTimeout(b.T.Context(), 10*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, m.API+path, strings.NewReader(body))
-	if err != nil {
-		return 0, err
-	}
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: trusting(keeper(b.T, b.Members[2]), nil), DisableKeepAlives: true}}
-	resp, err := client.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	if v == nil || resp.StatusCode >= 300 {
-		return resp.StatusCode, nil
-	}
-	return resp.StatusCode, json.NewDecoder(resp.Body).Decode(v)
-}
-
-func refusedWith(err error, status int, code string) bool {
-	var said *api.Error
-	return errors.As(err, &said) && said.Status == status && said.Code == code
+// status sends a request to a member with a token, or without one, and returns the response's status.
+func (b *sandbox) status(m *drill.Member, token, method, path, body string) int {
+	b.T.Helper()
+	c := b.direct(client.Config{Servers: []string{m.API}, Token: token, TLS: trusting(keeper(b.T, b.Members[2]), nil)})
+	a, err := c.Do(b.T.Context(), method, path, []byte(body))
+	box.Must(b.T, err)
+	return a.Status
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -27,9 +28,13 @@ const released = "fc2fe946d4ff7138d8986af98e446246e8db333b"
 // that), and no entry is refused because of its kind. All data stored by the released program remains: in the homes, the raft logs, the raft
 // snapshots and the repository.
 func TestRollsFromTheRelease(t *testing.T) {
-	b := layOut(t, drill.Options{})
-	old := buildAt(t, released)
-	syscall.Sync() // otherwise the disk writes it while the cluster runs, and stalls its log
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
+	old := buildAt(t, released) // before the parallel tests begin: the compiler would stall their clusters
+	syscall.Sync()              // otherwise the disk writes it while the cluster runs, and stalls its log
+	t.Parallel()
+	b, began := layOut(t, drill.Options{}), time.Now()
 	for _, m := range b.Members {
 		m.Program = old
 		b.nodeosByName(m)
@@ -37,16 +42,16 @@ func TestRollsFromTheRelease(t *testing.T) {
 	}
 	b.Up()
 	const overlay = "max-clients = 31"
-	b.Send("PATCH", "/cluster/config", box.Fields{"overlay": overlay + "\n"}, 200, nil)
+	box.Call(t, b.API().UpdateSettings, wire.ConfigPatch{Overlay: new(overlay + "\n")})
 	b.Eventually(time.Minute, "a rollout", func(context.Context) error {
 		if list := b.Listed("rollout"); len(list) != 1 || list[0].Outcome != "done" {
 			return fmt.Errorf("%+v", list)
 		}
 		return nil
 	})
-	b.Send("POST", "/cluster/tokens", box.Fields{"name": "night", "role": "read"}, 201, nil)
-	b.Send("POST", "/cluster/plans", box.Fields{"id": "weekly", "action": "backup", "kind": "data", "every": "168h"}, 201, nil)
-	backup := "/cluster/backups/" + b.Done("/cluster/backup", box.Fields{"kind": "data"}, time.Minute).Backup
+	box.Call(t, b.API().CreateToken, wire.TokenRequest{Name: "night", Role: "read"})
+	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: "weekly", Action: "backup", Kind: "data", Every: "168h"})
+	backup := b.Complete(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
 	stored := b.stored(backup)
 	for _, m := range b.Members {
 		b.Eventually(time.Minute, "a raft snapshot of "+m.ID, func(context.Context) error {
@@ -75,18 +80,15 @@ func TestRollsFromTheRelease(t *testing.T) {
 			}
 		}
 		if turn == 2 {
-			b.Done(backup+"/verify", box.Fields{}, time.Minute)
-			if err := b.Remember(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			b.Done(backup+"/restore", box.Fields{"member": b.Other(b.View().Holder()).ID}, time.Minute)
+			b.Complete(box.Verify(backup, wire.VerifyRequest{}), time.Minute)
+			box.Must(t, b.Remember(t.Context()))
+			b.Complete(box.Restore(backup, wire.RestoreRequest{Member: b.Other(b.View().Holder()).ID}), time.Minute)
 			b.Whole()
 			stored = b.stored(backup) // with the time of the verification
 		}
 	}
 	b.Eventually(time.Minute, "totals by hour, which all members know now", func(ctx context.Context) error {
-		var round api.Round
-		if err := box.Fetch(ctx, b.Running(), "/cluster/round", &round); err != nil || len(round.Hours) == 0 {
+		if round, err := b.API().Round(ctx); err != nil || len(round.Hours) == 0 {
 			return errors.Join(err, errors.New("there are none"))
 		}
 		return nil
@@ -95,18 +97,24 @@ func TestRollsFromTheRelease(t *testing.T) {
 	t.Logf("%d slots due, %d missed, %d signed twice, entries refused: %v", r.SlotsDue, r.Missed.Total, r.Doubled, refused)
 	// Older programs, just started, repeat actions that their log contains for an epoch that is over.
 	delete(refused, fsm.ErrEpoch.Rule)
-	if len(refused) != 0 {
-		t.Errorf("entries refused: %v", refused)
+	for rule, n := range refused {
+		if strings.HasPrefix(rule, "lease.") { // for example an extension that came too late
+			box.ErrorUnlessStalled(t, began, "%d entries refused: %s", n, rule)
+		} else {
+			t.Errorf("%d entries refused: %s", n, rule)
+		}
 	}
 }
 
-// stored is the cluster's view of the operators' data.
+// stored is the cluster's view of the operators' data. It is untyped, so that a field which this program has lost shows.
 func (b *sandbox) stored(backup string) map[string]any {
 	b.T.Helper()
 	all := map[string]any{}
-	for _, path := range []string{backup, "/cluster/plans", "/cluster/tokens", "/cluster/config"} {
+	for _, path := range []string{"/cluster/backups/" + backup, "/cluster/plans", "/cluster/tokens", "/cluster/config"} {
 		var v any
-		b.Eventually(10*time.Second, path, func(ctx context.Context) error { return box.Fetch(ctx, b.Running(), path, &v) })
+		a, err := b.API().Do(b.T.Context(), http.MethodGet, path, nil)
+		box.Must(b.T, err)
+		box.Must(b.T, a.Decode(&v))
 		all[path] = v
 	}
 	return all
@@ -134,13 +142,7 @@ func kept(before, now any) bool {
 func (b *sandbox) nodeosByName(m *drill.Member) {
 	b.T.Helper()
 	program := filepath.Join(m.Home, "nodeos")
-	text, err := os.ReadFile(filepath.Join(built, "simnodeos"))
-	if err == nil {
-		err = os.WriteFile(program, text, 0o700) //nolint:gosec // G306: a program
-	}
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Program(b.T, program, box.Read(b.T, filepath.Join(built, "simnodeos")))
 	box.Edit(b.T, m, map[string]string{`(?m)^path = .*$`: fmt.Sprintf("path = %q", program)})
 }
 
@@ -149,22 +151,13 @@ func (b *sandbox) roll(program string, members []*drill.Member) {
 	b.T.Helper()
 	holder := b.View().Holder()
 	for i, m := range members {
-		ctx, cancel := context.WithTimeout(b.T.Context(), 20*time.Second)
-		err := b.StopManager(ctx, m)
-		cancel()
-		if err != nil {
-			b.T.Fatalf("%s: SIGTERM: %v", m.ID, err)
-		}
+		b.Stop(m)
 		m.Program = program
-		if err := b.StartMember(m); err != nil {
-			b.T.Fatal(err)
-		}
+		box.Must(b.T, b.StartMember(m))
 		b.Whole()
 		if i == 0 { // with both programs running: production moves to the other one and back, requested from each
 			for _, to := range []string{m.ID, holder} {
-				if err := b.Handoff(b.T.Context(), b.Get(to), to); err != nil {
-					b.T.Errorf("handoff to %s between two programs: %v", to, err)
-				}
+				b.HandOver(b.Get(to), to)
 			}
 			b.Whole()
 		}
@@ -175,9 +168,7 @@ func (b *sandbox) roll(program string, members []*drill.Member) {
 // refused kills the managers, and counts the refused entries in their logs, by rule.
 func (b *sandbox) refused() map[string]int {
 	b.T.Helper()
-	if err := b.Kill(); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, b.Kill())
 	r, err := b.Replay()
 	if err != nil || r.Base != 0 {
 		b.T.Fatalf("the logs, from entry %d on: %v", r.Base+1, err)
@@ -215,9 +206,7 @@ func buildAt(t *testing.T, commit string) string {
 	if out, err := git("archive", "--format=tar", "-o", archive, full); err != nil {
 		t.Fatalf("git archive %s: %v: %s", full, err, out)
 	}
-	if err := os.Mkdir(tree, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.Mkdir(tree, 0o700))
 	program := filepath.Join(dir, "at-"+full[:7], "roundtable")
 	for _, c := range []*exec.Cmd{
 		exec.CommandContext(t.Context(), "tar", "-xf", archive, "-C", tree),

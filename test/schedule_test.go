@@ -1,10 +1,7 @@
 package test
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -18,10 +15,7 @@ import (
 func TestTheScheduleChanges(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{Producers: 3})
-	before, err := b.Overview(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	before, began := b.View(), time.Now()
 	p := b.Schedule()
 	orders := [][]string{{p[1], p[0], p[2]}, {p[1], p[2], p[0]}, {p[0], p[1], p[2]}, {p[1], p[0]}, {p[0], p[1], p[2]}}
 	const notice = 8 // slots: a node may already be building the next block under the old schedule
@@ -30,30 +24,16 @@ func TestTheScheduleChanges(t *testing.T) {
 		lines += fmt.Sprintf("%d %s\n", at, strings.Join(names, ","))
 		at += 24 // not always a whole round
 	}
-	if err := os.WriteFile(b.ScheduleFile(), []byte(lines), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for drill.SlotNow() < at+24 {
-		time.Sleep(time.Second)
-	}
-	after, err := b.Overview(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Write(t, b.ScheduleFile(), lines)
+	box.AwaitSlot(at + 24)
+	after, excused := b.View(), b.noGaps()
 	if after.Lease.Epoch != before.Lease.Epoch {
-		t.Errorf("the lease moved: epoch %d, then %d", before.Lease.Epoch, after.Lease.Epoch)
+		box.ErrorUnlessStalled(t, began, "the lease moved: epoch %d, then %d", before.Lease.Epoch, after.Lease.Epoch)
 	}
-	if after.Round.Missed != 0 || int(after.Round.Version) != len(orders) {
+	if int(after.Round.Missed) > excused || int(after.Round.Version) != len(orders) {
 		t.Errorf("the round: %+v", after.Round)
 	}
-	a, err := box.Ask(t.Context(), b.Members[0], http.MethodGet, "/cluster/history", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var history []struct{ Kind, Text string }
-	if err := json.Unmarshal(a.Body, &history); err != nil {
-		t.Fatal(err)
-	}
+	history := box.Call(t, b.API().History, 0)
 	version := regexp.MustCompile(`version (\d+)`)
 	last := "9" // newest first
 	for _, e := range history {
@@ -75,11 +55,9 @@ func TestTheScheduleChangesOnARealNode(t *testing.T) {
 	before := b.View()
 	p := b.Schedule()
 	for _, names := range [][]string{{p[1], p[0], p[2]}, {p[1], p[2], p[0]}, {p[1], p[0]}, {p[0]}, p} {
-		if err := b.SetSchedule(t.Context(), names); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.SetSchedule(t.Context(), names))
 		now := drill.SlotNow()
-		wait(t, 20*time.Second)
+		time.Sleep(20 * time.Second)
 		o := b.View()
 		t.Logf("%s since slot %d: %+v", strings.Join(names, ", "), now, o.Round)
 		if o.Lease.Epoch != before.Lease.Epoch {
@@ -87,16 +65,20 @@ func TestTheScheduleChangesOnARealNode(t *testing.T) {
 			before = o
 		}
 	}
-	list, err := b.Chain(t.Context(), 2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, block := range list {
-		if i > 0 && block.Slot >= b.First && block.Slot != list[i-1].Slot+1 {
-			t.Errorf("%d slots have no block before %d of %s in slot %d", block.Slot-list[i-1].Slot-1, block.Num, block.Producer, block.Slot)
-		}
-	}
-	if o := b.View(); o.Round.Missed != 0 {
+	if o := b.View(); int(o.Round.Missed) > b.noGaps() {
 		t.Errorf("the round: %+v", o.Round)
 	}
+}
+
+// noGaps fails if a slot of any producer has no block, and returns the number of those that stalls excuse.
+func (b *sandbox) noGaps() (excused int) {
+	b.T.Helper()
+	list, err := b.Chain(b.T.Context(), 2)
+	box.Must(b.T, err)
+	_, missed := drill.Missed(list, b.Schedule(), b.Schedule(), b.First, list[len(list)-1].Slot)
+	left := box.Unexcused(b.T, missed)
+	if len(left) > 0 {
+		b.T.Errorf("slots without a block: %v", left)
+	}
+	return len(missed) - len(left)
 }

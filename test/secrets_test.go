@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/security"
@@ -46,11 +46,7 @@ func TestNoSecretIsTold(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Secure: true, Keosd: true, LogLevel: "debug"})
 	b.plant()
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
-	b.Whole()
-	b.First = drill.SlotNow() + 1
+	b.Up()
 	secrets := b.secrets()
 	for _, s := range secrets {
 		if len(s.in) > 0 && len(b.holding(s)) == 0 { // otherwise the test could never find it
@@ -60,17 +56,10 @@ func TestNoSecretIsTold(t *testing.T) {
 
 	// Everything that passes secrets to the managers: valid and invalid tokens, an invite, a join, a handoff.
 	holder := b.View().Holder()
-	if err := b.Handoff(t.Context(), b.Other(holder), b.Other(holder).ID); err != nil {
-		t.Fatal(err)
-	}
+	b.HandOver(b.Other(holder), b.Other(holder).ID)
 	b.Whole()
-	for path, body := range map[string]string{
-		"/cluster/backup?wait=60s": `{"kind":"snapshot"}`, "/cluster/plans": `{"id":"` + aPlan + `","kind":"data","every":"7d"}`,
-	} {
-		if a, err := box.Ask(t.Context(), b.Members[0], http.MethodPost, path, body); err != nil || a.Status > 201 {
-			t.Fatalf("POST %s: %d %s %v", path, a.Status, a.Body, err)
-		}
-	}
+	b.Complete(box.Backup(wire.BackupRequest{Kind: "snapshot"}), time.Minute)
+	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: aPlan, Kind: "data", Every: "7d"})
 	secrets = append(secrets, b.handedOut()...)
 
 	told := func(where string, text []byte) {
@@ -90,9 +79,7 @@ func TestNoSecretIsTold(t *testing.T) {
 	}
 	for _, m := range b.Members {
 		node, err := b.NodePID(m)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		for _, pid := range []int{m.PID(), node} {
 			if limit := coreLimit(t, pid); limit != "0 0" {
 				t.Errorf("%s: the limit of core dumps of process %d is %s", m.ID, pid, limit)
@@ -126,9 +113,7 @@ const keptConfigs = "/configs/"
 func private(t *testing.T, file string) bool {
 	t.Helper()
 	info, err := os.Stat(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	return info.Mode().Perm()&0o077 == 0
 }
 
@@ -146,18 +131,10 @@ func (b *sandbox) plant() {
 // secrets returns those that exist at the start.
 func (b *sandbox) secrets() []secret {
 	b.T.Helper()
-	read := func(file string) string {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			b.T.Fatal(err)
-		}
-		return strings.TrimSpace(string(text))
-	}
+	read := func(file string) string { return strings.TrimSpace(box.Read(b.T, file)) }
 	founder := b.Members[0].Files()
 	gossip, err := base64.StdEncoding.DecodeString(read(founder.GossipKey))
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	list := []secret{
 		{"the producer's key", []string{read(b.KeyFile())}, []string{"/producer.key"}},
 		{"the gossip key", append(written(gossip), read(founder.GossipKey)), []string{"/tls/gossip.key"}},
@@ -187,18 +164,12 @@ func written(b []byte) []string {
 func (b *sandbox) private(file string) []string {
 	b.T.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	block, _ := pem.Decode(text)
 	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	number, err := parsed.(interface{ Bytes() ([]byte, error) }).Bytes()
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	return append(written(number), lines[2:len(lines)-1]...) // the first line is the same for all keys of a type
 }
@@ -220,19 +191,11 @@ func (b *sandbox) holding(s secret) (files []string) {
 // the secrets in all of these.
 func (b *sandbox) handedOut() []secret {
 	b.T.Helper()
-	admin, m := b.Token(fsm.RoleAdmin), b.Members[1]
-	var token api.NewToken
-	if status, err := b.as(m, admin, http.MethodPost, "/cluster/tokens", `{"name":"planted","role":"read"}`, &token); err != nil || status != http.StatusCreated {
-		b.T.Fatal(status, err)
-	}
-	var invited api.Invited
-	if status, err := b.as(m, admin, http.MethodPost, "/cluster/members", `{"id":"m4"}`, &invited); err != nil || status != http.StatusCreated {
-		b.T.Fatal(status, err)
-	}
+	m := b.Members[1]
+	token := box.Call(b.T, m.APIClient().CreateToken, wire.TokenRequest{Name: "planted", Role: "read"})
+	invited := box.Call(b.T, m.APIClient().InviteMember, wire.InviteRequest{ID: "m4"})
 	join, err := security.ParseJoin(invited.Join)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	home := filepath.Join(b.Dir, "m4")
 	for i, want := range []string{"", "invite.used"} {
 		_, err := b.command("init", "--home", home+fmt.Sprint(i), "--join", invited.Join, "--advertise", "127.0.0.1", "--witness")
@@ -242,13 +205,13 @@ func (b *sandbox) handedOut() []secret {
 	}
 	unknown, _, _ := security.NewToken()
 	for token, want := range map[string]int{unknown: http.StatusUnauthorized, "rt1_" + plantedPassword: http.StatusUnauthorized, token.Token: http.StatusOK} {
-		if status, err := b.as(m, token, http.MethodGet, "/cluster", "", nil); err != nil || status != want {
-			b.T.Errorf("%d %v, not %d", status, err, want)
+		if status := b.status(m, token, http.MethodGet, "/cluster", ""); status != want {
+			b.T.Errorf("status %d, not %d", status, want)
 		}
 	}
 	for _, body := range []string{`{"id":"m4","invite":"` + join.Invite + `","csr":"` + plantedPassword + `"}`, `{"id":"m4","invite":"` + join.Invite + `x"`, `{"invite":["` + plantedPassword + `"]}`} {
-		if status, err := b.as(m, "", http.MethodPost, "/cluster/join", body, nil); err != nil || status/100 != 4 {
-			b.T.Errorf("%d %v", status, err)
+		if status := b.status(m, "", http.MethodPost, "/cluster/join", body); status/100 != 4 {
+			b.T.Errorf("a bad join: status %d", status)
 		}
 	}
 	return []secret{
@@ -270,9 +233,7 @@ func (b *sandbox) everything(m *drill.Member) map[string][]byte {
 			ctx, cancel = context.WithTimeout(b.T.Context(), 2*time.Second)
 		}
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.API+path, nil)
-		if err != nil {
-			b.T.Fatal(err)
-		}
+		box.Must(b.T, err)
 		resp, err := m.Client().Do(req)
 		if err != nil {
 			b.T.Fatalf("GET %s of %s: %v", path, m.ID, err)
@@ -291,18 +252,9 @@ func (b *sandbox) everything(m *drill.Member) map[string][]byte {
 // paths returns all readable paths in the API description.
 func (b *sandbox) paths(m *drill.Member) (list []string) {
 	b.T.Helper()
-	a, err := box.Ask(b.T.Context(), m, http.MethodGet, "/openapi.yaml", "")
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	var operations []api.Operation
-	if err := box.Fetch(b.T.Context(), m, "/cluster/operations", &operations); err != nil || len(operations) == 0 {
-		b.T.Fatalf("no operation to look at: %v", err)
-	}
-	var backups []api.Backup
-	if err := box.Fetch(b.T.Context(), m, "/cluster/backups", &backups); err != nil || len(backups) == 0 {
-		b.T.Fatalf("no backup to look at: %v", err)
-	}
+	a, err := m.APIClient().Do(b.T.Context(), http.MethodGet, "/openapi.yaml", nil)
+	box.Must(b.T, err)
+	backup := b.Listed(fsm.KindBackup)[0]
 	path := ""
 	for line := range strings.Lines(string(a.Body)) {
 		switch {
@@ -313,9 +265,9 @@ func (b *sandbox) paths(m *drill.Member) (list []string) {
 			case "/cluster/members/{id}":
 				list = append(list, "/cluster/members/"+m.ID)
 			case "/cluster/operations/{id}":
-				list = append(list, "/cluster/operations/"+operations[0].ID)
+				list = append(list, "/cluster/operations/"+backup.ID)
 			case "/cluster/backups/{id}":
-				list = append(list, "/cluster/backups/"+backups[0].ID)
+				list = append(list, "/cluster/backups/"+backup.Backup)
 			case "/cluster/plans/{id}":
 				list = append(list, "/cluster/plans/"+aPlan)
 			case "/health/{role}":
@@ -381,13 +333,8 @@ func (b *sandbox) mistakes() map[string][]byte {
 	fails("a token in the place of a join string", "init", "--home", filepath.Join(b.Dir, "x"), "--join", token)
 	fails("a token as an argument too many", "status", token)
 	home := filepath.Join(b.Dir, "broken")
-	if err := os.MkdirAll(home, 0o700); err != nil {
-		b.T.Fatal(err)
-	}
-	whole, err := os.ReadFile(filepath.Join(b.Members[0].Home, "config.toml"))
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, os.MkdirAll(home, 0o700))
+	whole := box.Read(b.T, filepath.Join(b.Members[0].Home, "config.toml"))
 	for what, spoil := range map[string]func(string) string{
 		"a signer in the open":      func(s string) string { return strings.Replace(s, "@127.0.0.1", "@10.1.2.3", 1) },
 		"a signer of no kind":       func(s string) string { return strings.Replace(s, `url = "http://`, `url = "ftp://`, 1) },
@@ -399,13 +346,9 @@ func (b *sandbox) mistakes() map[string][]byte {
 			return strings.Replace(s, "args = [", `args = ["--signature-provider=EOS1=KEY:`+plantedArg+`", `, 1)
 		},
 	} {
-		if err := os.WriteFile(filepath.Join(home, "config.toml"), []byte(spoil(string(whole))), 0o600); err != nil {
-			b.T.Fatal(err)
-		}
+		box.Write(b.T, filepath.Join(home, "config.toml"), spoil(whole))
 		fails(what, "run", "--home", home)
 	}
-	if err := os.RemoveAll(home); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, os.RemoveAll(home))
 	return said
 }

@@ -24,13 +24,9 @@ type keyChange struct {
 func newKeyChange(b *sandbox) keyChange {
 	b.T.Helper()
 	old, err := k1.ParsePrivate(strings.TrimSpace(box.Read(b.T, b.KeyFile())))
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	next, err := k1.Generate(rand.Reader)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	return keyChange{b, old, next}
 }
 
@@ -91,7 +87,7 @@ func (c keyChange) followTheManual(regproducer func()) {
 	c.shows(next+": active.* "+old+": unused;", "")
 	c.keep(c.next)
 	c.shows(next+": active, registered; ready on all members", old)
-	wait(c.T, time.Duration(len(c.Schedule()))*6*time.Second) // a round, and so a window with the new key alone
+	time.Sleep(time.Duration(len(c.Schedule())) * 6 * time.Second) // a round, and so a window with the new key alone
 	if restarted := box.Changed(nodes, c.Nodes()); len(restarted) > 0 {
 		c.T.Errorf("nodes restarted after the first step: %v", restarted)
 	}
@@ -113,9 +109,7 @@ func TestTheDocumentedChangeOfTheSigningKeyOnTheSystemContract(t *testing.T) {
 	c.followTheManual(func() {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := c.RegisterProducer(ctx, c.next.Public()); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, c.RegisterProducer(ctx, c.next.Public()))
 	})
 }
 
@@ -126,7 +120,7 @@ func TestAKeyThatIsRemovedTooEarly(t *testing.T) {
 	old, next := c.old.Public().String(), c.next.Public().String()
 	c.keep(c.next)
 	standby := c.Other(c.View().Holder())
-	c.stop(standby)
+	c.Stop(standby)
 	c.startMember(standby)
 	c.shows(next+": unused; ready on all members", `running \w+ \d+,`)
 	c.shows(old+" was removed from the key file of member "+standby.ID+".*"+old+": active, registered; retained on m1, m2, m3", "")
@@ -163,7 +157,7 @@ func TestANodeWhoseLogTheGateCannotRead(t *testing.T) {
 	leap := b.Other(holder)
 	silent := b.Other(holder, leap.ID)
 	for m, form := range map[*drill.Member]string{leap: "leap5", silent: "none"} {
-		b.stop(m)
+		b.Stop(m)
 		box.Edit(t, m, map[string]string{`\nargs = \[`: "\nargs = [\"--sim-start-line\", \"" + form + "\", "})
 		b.startMember(m)
 		b.Eventually(time.Minute, m.ID+" is unfit", func(context.Context) error {

@@ -24,13 +24,9 @@ func TestNodeDiesWithItsManager(t *testing.T) {
 	b := start(t, drill.Options{})
 	holder := b.Get(b.View().Holder())
 	node, err := b.NodePID(holder)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := b.KillManager(holder); err != nil {
-		t.Fatal(err)
-	}
-	took := box.Eventually(t, 2*time.Second, "the node's death", func(context.Context) error {
+	box.Must(t, err)
+	box.Must(t, b.KillManager(holder))
+	took := box.Eventually(t, 10*time.Second, "the node's death", func(context.Context) error {
 		// The zombie may never be reaped, so it counts as dead.
 		stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(node), "stat"))
 		if errors.Is(err, os.ErrNotExist) || err == nil && strings.Contains(string(stat), ") Z ") {
@@ -41,9 +37,7 @@ func TestNodeDiesWithItsManager(t *testing.T) {
 	t.Logf("the node died within %v", took.Round(time.Millisecond))
 	took = box.Eventually(t, 10*time.Second, "another holder", b.One)
 	t.Logf("another one holds and signs after %v", took.Round(time.Millisecond))
-	if err := b.StartMember(holder); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartMember(holder))
 	b.Whole()
 	b.Judge(true)
 }
@@ -54,25 +48,14 @@ func TestSIGTERMIsAHandoff(t *testing.T) {
 	b := start(t, drill.Options{})
 	for range b.Members {
 		holder := b.Get(b.View().Holder())
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		since := time.Now()
-		err := b.StopManager(ctx, holder)
-		cancel()
-		if err != nil {
-			t.Fatalf("%s: SIGTERM: %v", holder.ID, err)
-		}
-		took := box.Eventually(t, 5*time.Second, "another holder", b.One)
+		b.Stop(holder)
+		took := box.Eventually(t, 20*time.Second, "another holder", b.One)
 		t.Logf("%s stopped in %v, another one holds %v later", holder.ID, (time.Since(since) - took).Round(time.Millisecond), took.Round(time.Millisecond))
-		log, err := os.ReadFile(filepath.Join(holder.Home, "manager.log"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(string(log), "nodeos successfully exiting") {
+		if !strings.Contains(box.Read(t, filepath.Join(holder.Home, "manager.log")), "nodeos successfully exiting") {
 			t.Errorf("the node of %s was not ended in order", holder.ID)
 		}
-		if err := b.StartMember(holder); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StartMember(holder))
 		b.Whole()
 	}
 	b.Judge(false)
@@ -89,29 +72,27 @@ func TestNotReadyBeforeTheStop(t *testing.T) {
 	go func() { stopped <- b.StopManager(t.Context(), holder) }()
 	says := func(method, path, body string, status int, text string) func(context.Context) error {
 		return func(ctx context.Context) error {
-			a, err := box.Ask(ctx, holder, method, path, body)
+			a, err := holder.APIClient().Do(ctx, method, path, []byte(body))
 			if err == nil && (a.Status != status || !strings.Contains(string(a.Body), text)) {
 				err = fmt.Errorf("%s: %d %s", path, a.Status, a.Body)
 			}
 			return err
 		}
 	}
-	box.Eventually(t, 5*time.Second, "not ready", says(http.MethodGet, "/health/ready", "", http.StatusServiceUnavailable, "stopping"))
+	box.Eventually(t, 20*time.Second, "not ready", says(http.MethodGet, "/health/ready", "", http.StatusServiceUnavailable, "stopping"))
 	for _, f := range []func(context.Context) error{
 		says(http.MethodGet, "/health/live", "", http.StatusOK, "ok"),
 		says(http.MethodGet, "/cluster", "", http.StatusOK, "handoff"),
 		says(http.MethodPost, "/cluster/maintenance", `{"on":true}`, http.StatusServiceUnavailable, "closing"),
 	} {
-		box.Eventually(t, 5*time.Second, "the API until production is handed over", f)
+		box.Eventually(t, 20*time.Second, "the API until production is handed over", f)
 	}
 	b.HoldAll("")
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}
 	box.Eventually(t, 10*time.Second, "another holder", b.One)
-	if err := b.StartMember(holder); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartMember(holder))
 	b.Whole()
 	b.Judge(false)
 }

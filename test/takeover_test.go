@@ -2,10 +2,8 @@ package test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 	"roundtable/test/stranger"
@@ -43,9 +41,7 @@ func realNodeos(t *testing.T) string {
 
 func takeOver(t *testing.T, nodeos string) {
 	b := layOut(t, drill.Options{Producers: 3, Nodeos: nodeos})
-	if err := b.StartRest(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartRest())
 	old := stranger.StartOld(t, b.Sandbox, nodeos)
 	box.Eventually(t, time.Minute, "a window of the old node on the chain", func(context.Context) error {
 		accepted, err := old.Accepted()
@@ -54,13 +50,11 @@ func takeOver(t *testing.T, nodeos string) {
 		}
 		return err
 	})
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Start())
 	box.Eventually(t, time.Minute, "a status that names the other node", func(ctx context.Context) error {
-		a, err := box.Ask(ctx, b.Members[0], http.MethodGet, "/cluster", "")
-		if err == nil && !strings.Contains(string(a.Body), "another node produces for "+b.Producer) {
-			err = fmt.Errorf("%s", a.Body)
+		o, err := b.API().Overview(ctx)
+		if text := fmt.Sprintf("%+v", o); err == nil && !strings.Contains(text, "another node produces for "+b.Producer) {
+			err = errors.New(text)
 		}
 		return err
 	})
@@ -76,47 +70,36 @@ func takeOver(t *testing.T, nodeos string) {
 		}
 	}
 	throughWindow()
-	if err := old.Pause(t.Context()); err != nil {
-		t.Fatal(err)
+	switchOver := func() {
+		t.Helper()
+		box.Must(t, old.Pause(t.Context()))
+		_, err := b.Members[1].APIClient().TakeOver(t.Context())
+		box.Must(t, err)
 	}
-	if a, err := box.Ask(t.Context(), b.Members[1], http.MethodPost, "/cluster/takeover", "{}"); err != nil || a.Status != http.StatusOK {
-		t.Fatalf("takeover: %v, %d %s", err, a.Status, a.Body)
-	}
+	switchOver()
 	taken := drill.SlotNow()
 	throughWindow()
 
 	for !ours(drill.SlotNow()) {
 		time.Sleep(100 * time.Millisecond)
 	}
-	a, err := box.Ask(t.Context(), b.Members[2], http.MethodPost, "/cluster/yield", `{"reason":"back to the old node"}`)
-	var given api.YieldedTo
-	if err := errors.Join(err, json.Unmarshal(a.Body, &given)); err != nil || a.Status != http.StatusOK || ours(uint64(given.From)) || ours(drill.SlotNow()) {
-		t.Fatalf("yield: %v, %d %s", err, a.Status, a.Body)
+	given := box.Call(t, b.Members[2].APIClient().Yield, wire.YieldRequest{Reason: "back to the old node"})
+	if ours(uint64(given.From)) || ours(drill.SlotNow()) {
+		t.Fatalf("it yielded during our window: %+v", given)
 	}
-	if err := old.Resume(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, old.Resume(t.Context()))
 	throughWindow()
-	if err := old.Pause(t.Context()); err != nil {
-		t.Fatal(err)
+	l, err := b.API().Lease(t.Context())
+	if err != nil || l.Yielded == nil || !strings.Contains(l.Reason, "production is with a node outside of this cluster") {
+		t.Errorf("%v, %+v", err, l)
 	}
-	var o api.Overview
-	if err := box.Fetch(t.Context(), b.Members[0], "/cluster", &o); err != nil || o.Lease.Yielded == nil || !strings.Contains(o.Lease.Reason, "production is with a node outside of this cluster") {
-		t.Errorf("%v, %+v", err, o.Lease)
-	}
-	if a, err := box.Ask(t.Context(), b.Members[1], http.MethodPost, "/cluster/takeover", "{}"); err != nil || a.Status != http.StatusOK {
-		t.Fatalf("takeover after a yield: %v, %d %s", err, a.Status, a.Body)
-	}
+	switchOver()
 	throughWindow()
 
 	theirs, err := old.Signed()
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	ledger, err := drill.ReadLedgers(b.Ledgers())
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	signed := map[uint64]int{}
 	first := taken
 	for _, slot := range theirs {
@@ -129,15 +112,21 @@ func takeOver(t *testing.T, nodeos string) {
 			t.Errorf("%s signed slot %d before the takeover", s.Node, s.Slot)
 		}
 	}
+	var missed []uint64
 	due := 0
 	for slot := first; slot < drill.SlotNow()-1; slot++ {
 		if !ours(slot) {
 			continue
 		}
 		due++
-		if n := signed[slot]; n != 1 {
+		if n := signed[slot]; n == 0 {
+			missed = append(missed, slot)
+		} else if n > 1 {
 			t.Errorf("slot %d was signed %d times", slot, n)
 		}
+	}
+	if left := box.Unexcused(t, missed); len(left) > 0 {
+		t.Errorf("slots were missed: %v; the first takeover was in slot %d", left, taken)
 	}
 	t.Logf("%d slots: %d signed by the old node, %d by the cluster", due, len(theirs), len(ledger))
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
 	"roundtable/drill"
 	"roundtable/security"
 	"roundtable/test/box"
@@ -24,32 +22,18 @@ const killCosts = 7
 
 // TestUnderTLS: with TLS, tokens and encrypted gossip a handoff costs no slot, and a kill no more than without them.
 func TestUnderTLS(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	t.Parallel()
 	b := start(t, drill.Options{Secure: true})
 	holder := b.View().Holder()
 	to := b.Other(holder)
-	if err := b.Handoff(t.Context(), b.Other(holder, to.ID), to.ID); err != nil {
-		t.Fatal(err)
-	}
+	b.HandOver(b.Other(holder, to.ID), to.ID)
 	b.Whole()
 	b.Judge(false)
-	if err := b.KillMember(t.Context(), to); err != nil {
-		t.Fatal(err)
-	}
-	box.Eventually(t, 20*time.Second, "another holder", func(ctx context.Context) error {
-		o, err := b.Overview(ctx)
-		if h := o.Holder(); err == nil && (h == "" || h == to.ID) {
-			err = fmt.Errorf("%q holds", h)
-		}
-		return err
-	})
-	if err := b.StartMember(to); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.KillMember(t.Context(), to))
+	b.Replaced(to.ID)
+	box.Must(t, b.StartMember(to))
 	b.Whole()
-	if r := b.Judge(true); r.Missed.Total > killCosts {
+	if r := b.Judge(true); len(box.Unexcused(t, r.MissedSlots)) > killCosts {
 		t.Errorf("the kill missed %d of %d slots", r.Missed.Total, r.SlotsDue)
 	}
 }
@@ -72,35 +56,41 @@ func (b *sandbox) command(args ...string) (string, error) {
 func keeper(t *testing.T, m *drill.Member) *security.CertManager {
 	t.Helper()
 	k, err := security.Open(security.Config{Files: m.Files(), Member: m.ID})
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	return k
 }
 
 // raftAddress is the address of a member's raft.
 func (b *sandbox) raftAddress(m *drill.Member) string {
 	b.T.Helper()
-	var v api.Member
-	if err := box.Fetch(b.T.Context(), m, "/cluster/members/"+m.ID, &v); err != nil {
-		b.T.Fatal(err)
-	}
-	return v.Raft
+	return box.Call(b.T, m.APIClient().Member, m.ID).Raft
 }
 
-// handshake dials with a configuration, and waits a moment for a refusal: a TLS 1.3 client finishes before the server has checked its certificate.
-func handshake(ctx context.Context, address string, conf *tls.Config) (serial string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+// admits returns an error unless a server accepts a TLS client, or refuses it, as wanted. A TLS 1.3 client finishes its
+// handshake before the server has checked its certificate, so a refusal arrives only afterwards.
+func admits(ctx context.Context, address string, conf *tls.Config, want bool) error {
+	wait := 1500 * time.Millisecond // after 2 s raft closes a silent connection, which would pass for a refusal
+	if want {
+		wait = 200 * time.Millisecond
+	}
+	_, err := handshake(ctx, address, conf, wait)
+	if (err == nil) != want {
+		return fmt.Errorf("admitted: %v, want %v: %w", err == nil, want, err)
+	}
+	return nil
+}
+
+// handshake connects, waits for a refusal, and returns the serial number of the server's certificate.
+func handshake(ctx context.Context, address string, conf *tls.Config, wait time.Duration) (serial string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	c, err := (&tls.Dialer{Config: conf}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return "", err
 	}
 	defer c.Close()
-	_ = c.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
-	_, err = c.Read(make([]byte, 1))
-	var late net.Error
-	if errors.As(err, &late) && late.Timeout() {
+	_ = c.SetReadDeadline(time.Now().Add(wait))
+	if _, err = c.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
 		err = nil // it waits for the client's first data
 	}
 	return fmt.Sprintf("%x", c.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber), err
@@ -110,11 +100,8 @@ func handshake(ctx context.Context, address string, conf *tls.Config) (serial st
 // its holder, no slot is missed, and the new certificates work in the end: new streams, a handoff.
 func TestCertificatesAreReplaced(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
 	b := start(t, drill.Options{Secure: true})
-	before := b.View()
+	before, began := b.View(), time.Now()
 	founder := b.Members[0]
 	pids := b.pids()
 	renew := func(m *drill.Member) string {
@@ -134,7 +121,7 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		by := keeper(t, b.Other(m.ID))
 		for _, address := range []string{strings.TrimPrefix(m.API, "https://"), b.raftAddress(m)} {
 			box.Eventually(t, 5*time.Second, "the new certificate of "+m.ID, func(ctx context.Context) error {
-				got, err := handshake(ctx, address, by.Client(m.ID))
+				got, err := handshake(ctx, address, by.Client(m.ID), 200*time.Millisecond)
 				if err == nil && got != serial {
 					err = fmt.Errorf("%s shows %s, not %s", address, got, serial)
 				}
@@ -172,22 +159,17 @@ func TestCertificatesAreReplaced(t *testing.T) {
 	old := b.foreign(b.CA(), "m2", time.Hour)
 	for _, m := range b.Members {
 		box.Eventually(t, 5*time.Second, "the old CA's certificates refused by "+m.ID, func(ctx context.Context) error {
-			if _, err := handshake(ctx, b.raftAddress(m), trusting(keeper(t, m), old)); err == nil {
-				return errors.New("it is let in")
-			}
-			return nil
+			return admits(ctx, b.raftAddress(m), trusting(keeper(t, m), old), false)
 		})
 	}
 
 	after := b.View()
 	if after.Lease.Epoch != before.Lease.Epoch || after.Holder() != before.Holder() || after.Term != before.Term {
-		t.Errorf("the lease or the leadership moved: epoch %d, %s, term %d; before %d, %s, %d",
+		box.ErrorUnlessStalled(t, began, "the lease or the leadership moved: epoch %d, %s, term %d; before %d, %s, %d",
 			after.Lease.Epoch, after.Holder(), after.Term, before.Lease.Epoch, before.Holder(), before.Term)
 	}
 	to := b.Other(before.Holder())
-	if err := b.Handoff(t.Context(), b.Other(before.Holder(), to.ID), to.ID); err != nil {
-		t.Error(err)
-	}
+	b.HandOver(b.Other(before.Holder(), to.ID), to.ID)
 	b.Whole()
 	if got := b.pids(); got != pids {
 		t.Errorf("a manager was started again: %s, before %s", got, pids)

@@ -1,7 +1,6 @@
 package test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,15 +30,13 @@ func TestVotesOnARealNode(t *testing.T) {
 					box.Edit(b.T, m, map[string]string{`(?m)^\[finalizer\]\n([a-z].*\n)*`: ""})
 				}
 			}
-			if err := b.Start(); err != nil {
-				t.Fatal(err)
-			}
+			box.Must(t, b.Start())
 			b.Whole()
 			m1, m2 := b.Get("m1"), b.Get("m2")
 			b.holds(m2)
 			b.First = drill.SlotNow() + 1
-			b.stop(m1)
-			wait(t, 45*time.Second)
+			b.Stop(m1)
+			time.Sleep(45 * time.Second)
 			r := b.Judge(true)
 			t.Logf("a standby with the active key was stopped: %d of %d slots missed; active now: %s", r.Missed.Total, r.SlotsDue, b.activeKey(m2))
 			if r.Missed.Total != 0 {
@@ -54,10 +51,8 @@ func TestVotesOnARealNode(t *testing.T) {
 			}
 			b.holds(victim)
 			b.First = drill.SlotNow() + 1
-			if err := b.KillMember(t.Context(), victim); err != nil {
-				t.Fatal(err)
-			}
-			wait(t, away)
+			box.Must(t, b.KillMember(t.Context(), victim))
+			time.Sleep(away)
 			r = b.Judge(true)
 			t.Logf("the holder with the active key was killed, and away for %s: %d of %d slots missed; active now: %s", away, r.Missed.Total, r.SlotsDue, b.activeKey(other))
 			if r.Missed.Total > 5 {
@@ -67,25 +62,11 @@ func TestVotesOnARealNode(t *testing.T) {
 	}
 }
 
-// wait lets the chain continue for a while.
-func wait(t *testing.T, d time.Duration) {
-	t.Helper()
-	until := drill.SlotNow() + uint64(d/(500*time.Millisecond))
-	box.Eventually(t, d+time.Minute, "a while of the chain", func(context.Context) error {
-		if now := drill.SlotNow(); now < until {
-			return fmt.Errorf("slot %d of %d", now, until)
-		}
-		return nil
-	})
-}
-
 // chainOf returns a client for a member's node.
 func (b *sandbox) chainOf(m *drill.Member) *node.Client {
 	b.T.Helper()
 	c, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	b.T.Cleanup(c.Close)
 	return c
 }

@@ -18,9 +18,7 @@ func (b *sandbox) system(action, by tx.Name, arguments func(*tx.Packer)) {
 	var p tx.Packer
 	arguments(&p)
 	data, err := p.Bytes()
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	ctx, cancel := context.WithTimeout(b.T.Context(), time.Minute)
 	defer cancel()
 	pay := tx.Action{Account: "eosio.null", Name: "nonce", Auth: []tx.Permission{{Actor: "eosio", Name: "active"}}}
@@ -45,7 +43,7 @@ func TestFinalizerSetupOnTheSystemContract(t *testing.T) {
 	b.system("delfinkey", bp, func(p *tx.Packer) { p.Name(bp); p.String(key) })
 	b.system("unlinkauth", bp, func(p *tx.Packer) { p.Name(bp); p.Name("eosio"); p.Name("actfinkey") })
 	limit("setacctcpu", 0)
-	b.stop(m3) // a start checks at once
+	b.Stop(m3) // a start checks at once
 	b.startMember(m3)
 	b.alarmed(m1, 2*time.Minute, "member m2 has no registered finalizer key")
 	b.alarmed(m1, time.Minute, "mybp@finkey is not linked")
@@ -62,7 +60,7 @@ func TestFinalizerSetupOnTheSystemContract(t *testing.T) {
 
 	b.Whole()
 	b.holds(m2)
-	b.stop(m1)
+	b.Stop(m1)
 	if got := b.voter(); got != m3 {
 		t.Errorf("the key of %s is active, want that of m3", got.ID)
 	}

@@ -3,7 +3,6 @@ package test
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -30,7 +29,7 @@ func (b *sandbox) watchFinality() *finalityWatch {
 	b.T.Cleanup(func() { <-done })
 	go func() {
 		defer close(done)
-		for ; ctx.Err() == nil; control.Sleep(ctx, 50*time.Millisecond) {
+		for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 			info, err := client.Info(ctx)
 			w.mu.Lock()
 			w.longest = max(w.longest, time.Since(w.moved)) // a node that does not answer counts as standing still
@@ -68,7 +67,7 @@ func (b *sandbox) stopVoter(holder bool, before func()) *drill.Member {
 		b.holds(b.Other(m.ID))
 	}
 	before()
-	b.stop(m)
+	b.Stop(m)
 	if b.voter() == m {
 		b.T.Errorf("%s has stopped, and its key is still the active one", m.ID)
 	}
@@ -111,7 +110,7 @@ func TestPlannedStopsKeepFinality(t *testing.T) {
 	m := b.voter()
 	other := b.Other(m.ID)
 	b.holds(other)
-	b.act(other, http.MethodDelete, "/cluster/members/"+m.ID, "")
+	box.Call(t, other.APIClient().RemoveMember, m.ID)
 	if b.voter() == m {
 		t.Errorf("%s was removed, and its key is still the active one", m.ID)
 	}
@@ -137,7 +136,7 @@ func (b *sandbox) finalAgain() {
 func (b *sandbox) restartVoter() {
 	b.T.Helper()
 	m := b.voter()
-	b.Done("/cluster/restart", box.Fields{"member": m.ID}, 2*time.Minute)
+	b.Complete(box.Restart(wire.RestartRequest{Member: m.ID}), 2*time.Minute)
 	if b.voter() == m {
 		b.T.Errorf("the node of %s was restarted, and its key is still the active one", m.ID)
 	}
@@ -152,9 +151,7 @@ func systemChain(t *testing.T) *sandbox {
 		t.Skip("ROUNDTABLE_TEST_CONTRACTS names no folder with the compiled system contracts")
 	}
 	b := layOut(t, drill.Options{Nodeos: nodeos, Contracts: contracts, Producers: 3})
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Start())
 	client := b.chainOf(b.Rest())
 	b.Eventually(5*time.Minute, "three producers with instant finality", func(ctx context.Context) error {
 		f, err := client.FinalizerInfo(ctx)
@@ -187,19 +184,19 @@ func TestOrderlyStopsOnTheSystemContract(t *testing.T) {
 			t.Errorf("%s: that is more than %s", what, limit)
 		}
 	}
-	wait(t, 18*time.Second)
+	time.Sleep(18 * time.Second)
 	judge("a round without a stop")
 	for i := range 10 {
 		var began time.Time
 		m := b.stopVoter(i%2 == 0, func() { _, began = w.take(), time.Now() })
 		took := time.Since(began).Round(100 * time.Millisecond)
-		wait(t, away)
+		time.Sleep(away)
 		judge(fmt.Sprintf("stop %d, %s, holder %v, took %s", i+1, m.ID, i%2 == 0, took))
 		b.startMember(m)
 		b.Whole()
 	}
 	w.take()
-	b.Done("/cluster/restart", box.Fields{"rolling": true}, 5*time.Minute)
+	b.Complete(box.Restart(wire.RestartRequest{Rolling: true}), 5*time.Minute)
 	judge("a rolling restart")
 	r := b.Judge(true)
 	t.Logf("%d of %d slots missed", r.Missed.Total, r.SlotsDue)

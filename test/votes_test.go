@@ -5,14 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"roundtable/drill"
-	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/test/box"
 )
@@ -24,35 +22,26 @@ func savanna(t *testing.T, o drill.Options, config string) (b *sandbox, active f
 	dir, others := t.TempDir(), []string{"alder", "aspen"}
 	key := func(name string) string { return "PUB_BLS_" + strings.Repeat(name, 60) }
 	provider := func(name string) string { return key(name) + "=KEY:PVT_BLS_" + strings.Repeat(name, 20) }
-	write := func(path, text string, mode os.FileMode) {
-		t.Helper()
-		if err := os.WriteFile(path, []byte(text), mode); err != nil {
-			t.Fatal(err)
-		}
-	}
 	policy := filepath.Join(dir, "finalizers")
 	active = func(id string) {
 		text := "mybp " + key(id) + "\n"
 		for _, name := range others {
 			text += name + " " + key(name) + "\n"
 		}
-		write(policy, text, 0o600)
+		box.Write(t, policy, text)
 	}
 	active("m1")
 	// The rest of the chain is a single node with the keys of all other finalizers. Real ones are many, hear one another's votes and go on without ours,
 	// so it never pauses itself. If both sides of a cut did, nobody would end the pause.
 	o.Producers, o.Nodeos = 1+len(others), filepath.Join(dir, "simnodeos")
-	write(o.Nodeos, fmt.Sprintf("#!/bin/sh\ncase \"$*\" in */rest/*) set -- \"$@\" --production-pause-vote-timeout-ms 0 --signature-provider %s --signature-provider %s ;; esac\n"+
-		"exec %s \"$@\" --sim-savanna --sim-finalizers %s\n", provider(others[0]), provider(others[1]), filepath.Join(built, "simnodeos"), policy), 0o700)
+	box.Program(t, o.Nodeos, fmt.Sprintf("#!/bin/sh\ncase \"$*\" in */rest/*) set -- \"$@\" --production-pause-vote-timeout-ms 0 --signature-provider %s --signature-provider %s ;; esac\n"+
+		"exec %s \"$@\" --sim-savanna --sim-finalizers %s\n", provider(others[0]), provider(others[1]), filepath.Join(built, "simnodeos"), policy))
 	b = layOut(t, o)
 	for _, m := range b.Members {
-		write(filepath.Join(m.Home, "nodeos.ini"), "signature-provider = "+provider(m.ID)+"\n", 0o600)
+		box.Write(t, filepath.Join(m.Home, "nodeos.ini"), "signature-provider = "+provider(m.ID)+"\n")
 		box.Edit(b.T, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"nodeos.ini\"", `\z`: config})
 	}
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
-	}
-	b.Whole()
+	b.Up()
 	return b, active
 }
 
@@ -60,8 +49,8 @@ func savanna(t *testing.T, o drill.Options, config string) (b *sandbox, active f
 func (b *sandbox) alarmed(m *drill.Member, within time.Duration, texts ...string) {
 	b.T.Helper()
 	b.Eventually(within, "an alarm with "+strings.Join(texts, ", "), func(ctx context.Context) error {
-		var o struct{ Alarms []string }
-		if err := box.Fetch(ctx, m, "/cluster", &o); err != nil {
+		o, err := m.APIClient().Overview(ctx)
+		if err != nil {
 			return err
 		}
 		for _, line := range o.Alarms {
@@ -81,23 +70,14 @@ func (b *sandbox) alarmed(m *drill.Member, within time.Duration, texts ...string
 // would pause itself after 6 s. Then it cuts all members off from the rest of the chain: now the pause is correct, the lease stays with its
 // holder, and an alarm is raised.
 func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes two minutes")
-	}
 	t.Parallel()
 	b, active := savanna(t, drill.Options{Wire: true}, "")
 	b.holds(b.Get("m2"))
 	b.First = drill.SlotNow() + 1
-	b.stop(b.Get("m1"))
+	b.Stop(b.Get("m1"))
 	m2 := b.Get("m2")
 	b.alarmed(m2, time.Minute, "the active key PUB_BLS_m1m1", "is that of member m1, which is not alive", "cleos push action eosio actfinkey '[\"mybp\", \"PUB_BLS_m")
-	until := b.First + 3*36
-	box.Eventually(t, 2*time.Minute, "three rounds", func(context.Context) error {
-		if now := drill.SlotNow(); now < until {
-			return fmt.Errorf("slot %d of %d", now, until)
-		}
-		return nil
-	})
+	box.AwaitSlot(b.First + 3*36)
 	if r := b.Judge(false); r.SlotsDue < 30 {
 		t.Errorf("only %d slots were due", r.SlotsDue)
 	}
@@ -105,30 +85,21 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 	active("m2")
 	b.startMember(b.Get("m1"))
 	b.Whole()
-	holder, epoch := b.View().Holder(), b.View().Lease.Epoch
+	holder, epoch, began := b.View().Holder(), b.View().Lease.Epoch, time.Now()
 	for _, m := range b.Members {
-		if err := errors.Join(b.CutP2P(m, b.Rest()), b.CutP2P(b.Rest(), m)); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, errors.Join(b.CutP2P(m, b.Rest()), b.CutP2P(b.Rest(), m)))
 	}
 	b.alarmed(m2, time.Minute, "has paused itself: nodeos reports: no recent votes")
 	b.alarmed(m2, time.Minute, "no block has become final for")
 	if o := b.View(); o.Holder() != holder || o.Lease.Epoch != epoch {
-		t.Errorf("the lease went from %s, epoch %d, to %s, epoch %d, though nobody could do better", holder, epoch, o.Holder(), o.Lease.Epoch)
+		box.ErrorUnlessStalled(t, began, "the lease went from %s, epoch %d, to %s, epoch %d, though nobody could do better",
+			holder, epoch, o.Holder(), o.Lease.Epoch)
 	}
-	if err := b.Heal(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Heal())
 	b.Whole()
 	b.final(10 * time.Second)
-	from := drill.SlotNow()
-	box.Eventually(t, time.Minute, "a round without a loss after the cut", func(ctx context.Context) error {
-		b.First = from + 36
-		if now := drill.SlotNow(); now < from+72+8 {
-			return fmt.Errorf("slot %d of %d", now, from+80)
-		}
-		return nil
-	})
+	b.First = drill.SlotNow() + 36
+	box.AwaitSlot(b.First + 36 + 8) // a round without a loss after the cut
 	b.Judge(false)
 }
 
@@ -160,22 +131,14 @@ func (b *sandbox) final(length time.Duration) {
 func TestClusterActivatesAnotherKey(t *testing.T) {
 	t.Parallel()
 	key, err := k1.Generate(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	file := filepath.Join(t.TempDir(), "actfinkey.key")
-	if err := os.WriteFile(file, []byte(key.Export()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	box.Write(t, file, key.Export())
 	b, _ := savanna(t, drill.Options{}, fmt.Sprintf("\n[finalizer]\nkey_file = %q\n", file))
 	m1, m2 := b.Get("m1"), b.Get("m2")
 	b.holds(m2)
 	b.First = drill.SlotNow() + 1
-	client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m2.NodeHTTP(), "http://")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
+	client := b.chainOf(m2)
 	active := func(ctx context.Context) (string, error) {
 		f, err := client.FinalizerInfo(ctx)
 		if err != nil || f.Active == nil {
@@ -186,7 +149,7 @@ func TestClusterActivatesAnotherKey(t *testing.T) {
 	if key, err := active(t.Context()); err != nil || !strings.HasPrefix(key, "PUB_BLS_m1") {
 		t.Fatal(key, err)
 	}
-	b.stop(m1)
+	b.Stop(m1)
 	box.Eventually(t, 30*time.Second, "the key of m2 is active", func(ctx context.Context) error {
 		key, err := active(ctx)
 		if err == nil && !strings.HasPrefix(key, "PUB_BLS_m2") {

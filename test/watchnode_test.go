@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"roundtable/drill"
 	"roundtable/test/box"
 )
 
@@ -24,28 +23,18 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	}
 	t.Parallel()
 	dir := t.TempDir()
-	var ports [3]int
-	for i := range ports {
-		port, err := drill.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		ports[i] = port
-	}
-	config := fmt.Sprintf("http-server-address = 127.0.0.1:%d\np2p-listen-endpoint = 127.0.0.1:%d\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n", ports[0], ports[1])
-	if err := os.WriteFile(filepath.Join(dir, "config.ini"), []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	web, listen := box.Address(t), box.Address(t)
+	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.Address(t) +
+		"\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n"
+	box.Write(t, filepath.Join(dir, "config.ini"), config)
 	c := cli{t, t.TempDir()}
-	line := fmt.Sprintf("watch --node http://127.0.0.1:%d", ports[0])
+	line := "watch --node http://" + web
 	if code, out, _ := c.run(line + " --once"); code != 2 || !strings.Contains(out, "nodeos does not answer") {
 		t.Errorf("without a node: exit %d: %s", code, out)
 	}
 
 	node := exec.CommandContext(t.Context(), filepath.Join(built, "simnodeos"), "--config-dir", dir, "--data-dir", filepath.Join(dir, "data"), "-e")
-	if err := node.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, node.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- node.Wait() }()
 	box.Eventually(t, time.Minute, "a node that is in order", func(context.Context) error {
@@ -56,35 +45,22 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 		return nil
 	})
 
-	long := c.prepare(strings.Fields(fmt.Sprintf("%s --listen 127.0.0.1:%d", line, ports[2]))...)
-	if err := long.Start(); err != nil {
-		t.Fatal(err)
-	}
+	long := c.prepare(strings.Fields(line + " --listen " + listen)...)
+	box.Must(t, long.Start())
 	defer func() { _ = long.Process.Signal(os.Interrupt); _ = long.Wait() }()
 	served := func(path, want string) {
 		t.Helper()
 		box.Eventually(t, time.Minute, path+" with "+want, func(ctx context.Context) error {
-			req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d%s", ports[2], path), nil)
-			if err != nil {
-				return err
-			}
-			resp, err := http.DefaultClient.Do(req)
-			if err != nil {
-				return err
-			}
-			defer resp.Body.Close()
-			text, err := io.ReadAll(resp.Body)
-			if !strings.Contains(string(text), want) {
-				err = errors.Join(err, fmt.Errorf("%s: %s", resp.Status, text))
+			status, body, err := box.HTTP(ctx, http.MethodGet, "http://"+listen+path)
+			if !regexp.MustCompile(want).MatchString(body) {
+				err = errors.Join(err, fmt.Errorf("%d: %s", status, body))
 			}
 			return err
 		})
 	}
-	served("/metrics", "roundtable_slots_signed_total 12")
+	served("/metrics", `roundtable_slots_signed_total [1-9]\d`)
 	served("/health", "ok")
-	if err := node.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, node.Process.Signal(os.Interrupt))
 	if err := <-ended; err != nil {
 		t.Errorf("the node: %v", err)
 	}

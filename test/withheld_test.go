@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -18,18 +18,15 @@ import (
 // TestTheHistoryTellsThatNodeosRefused cuts all members off from the rest of the chain: the holder's nodeos pauses itself. The history has one
 // line for it, with nodeos' reason, at first without an end.
 func TestTheHistoryTellsThatNodeosRefused(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
 	t.Parallel()
 	b, _ := savanna(t, drill.Options{Wire: true}, "")
 	line := func(ended bool) func(context.Context) error {
 		return func(ctx context.Context) error {
-			var list []api.Event
-			if err := box.Fetch(ctx, b.Running(), "/cluster/history", &list); err != nil {
+			list, err := b.API().History(ctx, 0)
+			if err != nil {
 				return err
 			}
-			list = slices.DeleteFunc(list, func(e api.Event) bool { return e.Kind != fsm.ProductionWithheld })
+			list = slices.DeleteFunc(list, func(e wire.Event) bool { return e.Kind != fsm.ProductionWithheld })
 			if len(list) != 1 || list[0].Since == "" || (list[0].Until != "") != ended || !strings.Contains(list[0].Text, "no recent votes") && ended {
 				return fmt.Errorf("%+v", list)
 			}
@@ -37,15 +34,11 @@ func TestTheHistoryTellsThatNodeosRefused(t *testing.T) {
 		}
 	}
 	for _, m := range b.Members {
-		if err := errors.Join(b.CutP2P(m, b.Rest()), b.CutP2P(b.Rest(), m)); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, errors.Join(b.CutP2P(m, b.Rest()), b.CutP2P(b.Rest(), m)))
 	}
 	b.Eventually(time.Minute, "a line in the history", line(false))
 	b.alarmed(b.Get(b.View().Holder()), time.Minute, "has paused itself: nodeos reports: no recent votes")
-	if err := b.Heal(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Heal())
 	b.Eventually(time.Minute, "its end", line(true))
 	b.Whole()
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -23,11 +23,11 @@ func TestAutoRestore(t *testing.T) {
 	b := layOut(t, drill.Options{Env: []string{"ROUNDTABLE_NODE_SNAPSHOT_EVERY=0s"}}, inFolder(t)) // otherwise the node recovers without a backup
 	b.Configure(nil, func(*drill.Member) string { return "[bootstrap]\nlatest = true\n" })
 	b.up()
-	whole := b.backup(fsm.CopiesData, nil)
-	b.backup(fsm.CopiesSnapshot, nil)
+	whole := b.backup(fsm.CopiesData)
+	b.backup(fsm.CopiesSnapshot)
 	m := b.standby()
 	b.spoil(m)
-	var o api.Operation
+	var o wire.Operation
 	b.Eventually(endTime, "a restore that nobody asked for", func(context.Context) error {
 		list := b.Listed(fsm.KindRestore)
 		if len(list) == 0 {
@@ -54,30 +54,16 @@ func TestAutoRestore(t *testing.T) {
 		m := b.standby(m.ID)
 		file := filepath.Join(m.Home, "config.toml")
 		good := box.Read(t, file)
-		b.stop(m)
+		b.Stop(m)
 		box.Write(t, file, strings.Replace(good, "\nargs = [", "\nargs = [\"--no-such-option-at-all\", ", 1))
 		_ = b.StartMember(m) // its node does not start
 		b.staysDown(m, 2)
-		if err := b.KillMember(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), m))
 		box.Write(t, file, good)
-		if err := b.StartMember(m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StartMember(m))
 		b.Whole()
 	})
 	b.Judge(false)
-}
-
-// stop stops a member in order.
-func (b *sandbox) stop(m *drill.Member) {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.T.Context(), 30*time.Second)
-	defer cancel()
-	if err := b.StopManager(ctx, m); err != nil {
-		b.T.Fatal(err)
-	}
 }
 
 // spoil starts a member's node from a chain snapshot, so that it has no old blocks, and kills it: its state is then dirty, and nodeos cannot
@@ -85,24 +71,16 @@ func (b *sandbox) stop(m *drill.Member) {
 func (b *sandbox) spoil(m *drill.Member) {
 	b.T.Helper()
 	b.fromSnapshot(m)
-	if err := b.KillNode(b.T.Context(), m); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, b.KillNode(b.T.Context(), m))
 }
 
 // fromSnapshot restarts a member's node from the latest chain snapshot.
 func (b *sandbox) fromSnapshot(m *drill.Member) {
 	b.T.Helper()
-	if err := b.Remember(b.T.Context()); err != nil {
-		b.T.Fatal(err)
-	}
-	b.stop(m)
-	if err := os.RemoveAll(data(m)); err != nil {
-		b.T.Fatal(err)
-	}
-	if err := b.StartMember(m); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, b.Remember(b.T.Context()))
+	b.Stop(m)
+	box.Must(b.T, os.RemoveAll(data(m)))
+	box.Must(b.T, b.StartMember(m))
 	b.Whole()
 	if first := firstOf(b.T, m); first <= 2 {
 		b.T.Fatalf("its node began with block %d, and not with a snapshot", first)
@@ -120,12 +98,12 @@ func (b *sandbox) staysDown(m *drill.Member, restores int) {
 		}
 		return false
 	})
-	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); pause(b.T.Context(), 500*time.Millisecond) {
+	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 		if list := b.Listed(fsm.KindRestore); len(list) != restores {
 			b.T.Fatalf("there are %d restores, and not %d: %s", len(list), restores, box.Told(list[len(list)-1]))
 		}
-		if head, err := headOf(b.T.Context(), m.NodeHTTP()); err == nil {
-			b.T.Fatalf("its node runs, at block %d", head)
+		if info, err := box.NodeInfo(b.T.Context(), m.NodeHTTP()); err == nil {
+			b.T.Fatalf("its node runs, at block %d", info.HeadNum)
 		}
 	}
 }

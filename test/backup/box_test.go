@@ -2,16 +2,15 @@ package backup
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/binaries"
@@ -21,18 +20,17 @@ import (
 var built string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "5"); err != nil { // the tests mostly wait
-		panic(err)
-	}
+	binaries.Parallel(5)
 	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
 // endTime is the limit for an operation to end once the killed process is back.
 const endTime = 90 * time.Second
 
-// limit is the time limit for a step.
-const limit = "60s"
+const (
+	limit = "60s" // for a step
+	queue = "1m"  // how long an operation may wait for another one
+)
 
 var kinds = []string{fsm.CopiesSnapshot, fsm.CopiesData}
 
@@ -84,48 +82,45 @@ func (b *sandbox) repository(name, lines string) {
 }
 
 // backup makes a backup, which must succeed.
-func (b *sandbox) backup(kind string, more box.Fields) api.Backup {
+func (b *sandbox) backup(kind string) wire.Backup {
 	b.T.Helper()
-	return b.record(b.Done("/cluster/backup", with(box.Fields{"kind": kind, "limit": limit}, more), endTime).Backup)
+	return b.record(b.Complete(backupOf(kind, ""), endTime).Backup)
+}
+
+// backupOf is the request for a backup into a repository; "" is the default one.
+func backupOf(kind, repository string) box.Request {
+	return box.Backup(wire.BackupRequest{Kind: kind, Repository: repository, Limit: limit, Queue: queue})
 }
 
 // restore restores a backup to a member, which must succeed.
-func (b *sandbox) restore(id, member string) api.Operation {
+func (b *sandbox) restore(id, member string) wire.Operation {
 	b.T.Helper()
-	if err := b.Remember(b.T.Context()); err != nil {
-		b.T.Fatal(err)
-	}
-	return b.Done("/cluster/backups/"+id+"/restore", box.Fields{"member": member, "limit": limit, "queue": "1m"}, endTime)
+	box.Must(b.T, b.Remember(b.T.Context()))
+	return b.Complete(box.Restore(id, wire.RestoreRequest{Member: member, Limit: limit, Queue: queue}), endTime)
 }
 
 // verify reads all of a backup, which must succeed.
-func (b *sandbox) verify(id string, more box.Fields) api.Operation {
+func (b *sandbox) verify(id string) wire.Operation {
 	b.T.Helper()
-	return b.Done("/cluster/backups/"+id+"/verify", with(box.Fields{"limit": limit}, more), endTime)
+	return b.Complete(box.Verify(id, wire.VerifyRequest{Limit: limit}), endTime)
 }
 
 // sweep sweeps the repository, which must succeed.
-func (b *sandbox) sweep() api.Operation {
+func (b *sandbox) sweep() wire.Operation {
 	b.T.Helper()
-	return b.Done("/cluster/backups/sweep", box.Fields{"limit": limit, "queue": "1m"}, endTime)
+	return b.Complete(box.Sweep(wire.SweepRequest{Limit: limit, Queue: queue}), endTime)
 }
 
 // record is a backup's entry in the catalogue.
-func (b *sandbox) record(id string) (r api.Backup) {
+func (b *sandbox) record(id string) wire.Backup {
 	b.T.Helper()
-	b.Send(http.MethodGet, "/cluster/backups/"+id, nil, http.StatusOK, &r)
-	return r
+	return box.Call(b.T, b.API().Backup, id)
 }
 
 // catalogue lists the backups in a state, newest first; "" is any state.
-func (b *sandbox) catalogue(state fsm.BackupState) (list []api.Backup) {
+func (b *sandbox) catalogue(state fsm.BackupState) []wire.Backup {
 	b.T.Helper()
-	path := "/cluster/backups"
-	if state != "" {
-		path += "?state=" + string(state)
-	}
-	b.Send(http.MethodGet, path, nil, http.StatusOK, &list)
-	return list
+	return box.Call(b.T, b.API().Backups, client.BackupFilter{State: string(state)})
 }
 
 // standby returns a member that neither holds the lease nor is excluded.
@@ -139,14 +134,8 @@ func (b *sandbox) known(id string) {
 	b.T.Helper()
 	for _, m := range b.Members {
 		b.Eventually(10*time.Second, "that "+m.ID+" knows of "+id, func(ctx context.Context) error {
-			return box.Fetch(ctx, m, "/cluster/backups/"+id, new(api.Backup))
+			_, err := m.APIClient().Backup(ctx, id)
+			return err
 		})
 	}
-}
-
-func with(body, more box.Fields) box.Fields {
-	for k, v := range more {
-		body[k] = v
-	}
-	return body
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -23,7 +24,7 @@ func TestDamage(t *testing.T) {
 	t.Parallel()
 	d := inFolder(t)
 	b := layOut(t, drill.Options{}, d).up()
-	one := b.backup(fsm.CopiesData, nil)
+	one := b.backup(fsm.CopiesData)
 	m := b.standby()
 	for _, c := range []struct {
 		kind  string
@@ -33,9 +34,7 @@ func TestDamage(t *testing.T) {
 	} {
 		file := d.object(t, c.kind)
 		info, err := os.Stat(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		offset := c.place(info.Size())
 		t.Run(c.kind, func(t *testing.T) {
 			b := b.in(t)
@@ -59,11 +58,11 @@ func half(size int64) int64 { return size / 2 }
 func last(size int64) int64 { return size - 1 }
 
 // finds applies damage, checks that a restore and the command detect it and that the catalogue has the given state, and reverts it.
-func (b *sandbox) finds(one api.Backup, m *drill.Member, state fsm.BackupState, damage, undo func()) {
+func (b *sandbox) finds(one wire.Backup, m *drill.Member, state fsm.BackupState, damage, undo func()) {
 	b.T.Helper()
 	nodes, files := b.Nodes(), b.contents(data(m))
 	damage()
-	o := b.End(b.Order("/cluster/backups/"+one.ID+"/restore", box.Fields{"member": m.ID, "limit": limit}), endTime)
+	o := b.End(b.Begin(box.Restore(one.ID, wire.RestoreRequest{Member: m.ID, Limit: limit})), endTime)
 	if step := o.Steps[len(o.Steps)-1].Name; o.Outcome != "failed" || step != fsm.StepFetch || o.Reason == "" {
 		b.T.Errorf("the restore is %s at step %q: %s", o.Outcome, step, box.Told(o))
 	}
@@ -78,7 +77,7 @@ func (b *sandbox) finds(one api.Backup, m *drill.Member, state fsm.BackupState, 
 		b.T.Errorf("the catalogue says that it is %s, and not %s", is, state)
 	}
 	undo()
-	b.verify(one.ID, nil)
+	b.verify(one.ID)
 	if state := b.stateOf(one.ID); state != fsm.BackupDone {
 		b.T.Errorf("it is whole again, and the catalogue says that it is %s", state)
 	}
@@ -87,7 +86,7 @@ func (b *sandbox) finds(one api.Backup, m *drill.Member, state fsm.BackupState, 
 // untouched fails if a member's node has another process or other data files than before.
 func (b *sandbox) untouched(m *drill.Member, nodes map[string]int, files map[string]uint64) {
 	b.T.Helper()
-	if now := b.Nodes(); !box.Equal(nodes, now) {
+	if now := b.Nodes(); !maps.Equal(nodes, now) {
 		b.T.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 	}
 	now := b.contents(data(m))
@@ -135,7 +134,5 @@ func (b *sandbox) command(args ...string) (string, error) {
 
 func rename(t *testing.T, from, to string) {
 	t.Helper()
-	if err := os.Rename(from, to); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.Rename(from, to))
 }

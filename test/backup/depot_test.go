@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/fsm"
@@ -40,9 +40,7 @@ func onServer(t *testing.T) *depot {
 	t.Helper()
 	s := servers.S3(t)
 	dir := filepath.Join(s.Dir, "backups")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.Mkdir(dir, 0o700))
 	d := &depot{url: at(s, "backups"), env: credentials(servers.RootKey, servers.RootSecret), file: filepath.Join(t.TempDir(), "s3.env"), dir: dir, server: s}
 	box.Write(t, d.file, strings.Join(d.env, "\n")+"\n")
 	return d
@@ -68,9 +66,7 @@ func (d *depot) section(more ...string) string {
 func (d *depot) open(t *testing.T) *watched {
 	t.Helper()
 	s, err := store.Open(t.Context(), d.url, store.Options{Env: d.env})
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return &watched{Store: s, read: map[string]bool{}}
 }
@@ -93,9 +89,7 @@ func (w *watched) Get(ctx context.Context, name string) ([]byte, error) {
 func objects(t *testing.T, list iter.Seq2[backup.Object, error]) (names []string) {
 	t.Helper()
 	for o, err := range list {
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		names = append(names, o.Name)
 	}
 	slices.Sort(names)
@@ -108,10 +102,8 @@ func (b *sandbox) proved(swept bool) {
 	b.T.Helper()
 	ctx, w := b.T.Context(), b.depot.open(b.T)
 	r, err := backup.Open(ctx, w, backup.Options{})
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	done := map[string]api.Backup{}
+	box.Must(b.T, err)
+	done := map[string]wire.Backup{}
 	for _, one := range b.catalogue(fsm.BackupDone) {
 		done[one.ID] = one
 	}
@@ -121,9 +113,7 @@ func (b *sandbox) proved(swept bool) {
 		}
 	}
 	list, err := r.List(ctx)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	for _, i := range list {
 		one, ok := done[i.ID]
 		if !ok && swept {
@@ -151,9 +141,7 @@ func (b *sandbox) scratch(id string) string {
 	b.T.Helper()
 	dir := filepath.Join(b.T.TempDir(), id)
 	r, err := backup.Open(b.T.Context(), b.depot.open(b.T), backup.Options{})
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	if _, err := r.Restore(b.T.Context(), id, dir, nil); err != nil {
 		b.T.Fatalf("restore of %s by hand: %v", id, err)
 	}
@@ -164,9 +152,7 @@ func (b *sandbox) scratch(id string) string {
 func flip(t *testing.T, file string, offset int64) {
 	t.Helper()
 	f, err := os.OpenFile(file, os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	defer f.Close()
 	one := make([]byte, 1)
 	if _, err := f.ReadAt(one, offset); err != nil {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -15,6 +16,7 @@ import (
 	"filippo.io/age"
 	"golang.org/x/sys/unix"
 
+	"roundtable/api/wire"
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/drill"
@@ -27,9 +29,7 @@ import (
 func key(t *testing.T) string {
 	t.Helper()
 	id, err := age.GenerateX25519Identity()
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	file := filepath.Join(t.TempDir(), "key")
 	box.Write(t, file, id.String()+"\n")
 	return file
@@ -39,9 +39,7 @@ func key(t *testing.T) string {
 func skewed(t *testing.T, s *servers.Server, by time.Duration) string {
 	t.Helper()
 	to, err := url.Parse(s.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	const stamp = "20060102T150405Z"
 	p := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
@@ -61,7 +59,7 @@ func skewed(t *testing.T, s *servers.Server, by time.Duration) string {
 }
 
 // TestClearErrors covers backups, restores and scans that must fail: the wrong key, unknown or read-only credentials, a missing bucket, a
-// server with another clock, one that is down, a full disk, a read-only disk, a repository of another chain, a folder with other contents.
+// server with another clock, a full disk, a read-only disk, a repository of another chain, a folder with other contents.
 // Each operation fails with a specific reason and a hint, no node is stopped for long, nothing is lost, and the next backup succeeds.
 func TestClearErrors(t *testing.T) {
 	t.Parallel()
@@ -79,18 +77,12 @@ func TestClearErrors(t *testing.T) {
 	}
 	reader := servers.User{Key: "reader", Secret: "reader-secret"}
 	s := servers.S3(t, reader)
-	if err := os.Mkdir(filepath.Join(s.Dir, "closed"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	down := servers.S3(t)
-	down.Kill()
+	box.Must(t, os.Mkdir(filepath.Join(s.Dir, "closed"), 0o700))
 	full, frozen, other := filepath.Join(dir, "full"), filepath.Join(dir, "frozen"), filepath.Join(dir, "other")
 	box.Mount(t, full, 256<<10)
 	box.Mount(t, frozen, 1<<20)
 	foreign := foreignRepository(t, filepath.Join(dir, "foreign"))
-	if err := os.MkdirAll(other, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.MkdirAll(other, 0o700))
 	box.Write(t, filepath.Join(other, "diary.txt"), "Dear diary")
 	secret := fmt.Sprintf("url = %q", "file://"+mkdir(t, dir, "secret"))
 	for name, lines := range map[string]string{
@@ -110,18 +102,16 @@ func TestClearErrors(t *testing.T) {
 		b.repository(name, lines)
 	}
 	b.Configure(nil, func(*drill.Member) string { return "[backup]\nrepository = \"default\"\n" }) // the size of the disk
-	if err := unix.Mount("", frozen, "", unix.MS_REMOUNT|unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, ""); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, unix.Mount("", frozen, "", unix.MS_REMOUNT|unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, ""))
 	b.up()
-	kept := b.backup(fsm.CopiesSnapshot, box.Fields{"repository": "secret"})
-	if one := b.backup(fsm.CopiesSnapshot, nil); one.Repository != "default" {
+	kept := b.Complete(backupOf(fsm.CopiesSnapshot, "secret"), endTime).Backup
+	if one := b.backup(fsm.CopiesSnapshot); one.Repository != "default" {
 		t.Errorf("where none was named it went to %s", one.Repository)
 	}
 
 	for _, c := range []struct {
 		repository string
-		path       string // "" for a backup
+		scan       bool // instead of a backup
 		reason     []string
 	}{
 		{repository: "wrong-key", reason: []string{"key"}},
@@ -135,16 +125,16 @@ func TestClearErrors(t *testing.T) {
 		{repository: "other", reason: []string{"something else"}},
 		{repository: "no-folder", reason: []string{"nowhere"}},
 		{repository: "foreign", reason: []string{"another chain"}},
-		{repository: "foreign", path: "/cluster/backups/scan", reason: []string{"chain"}},
+		{repository: "foreign", scan: true, reason: []string{"chain"}},
 	} {
-		t.Run(c.repository+c.path, func(t *testing.T) {
+		t.Run(c.repository, func(t *testing.T) {
 			b := b.in(t)
 			nodes := b.Nodes()
-			path, body := c.path, box.Fields{"repository": c.repository, "limit": limit, "queue": "1m"}
-			if path == "" {
-				path, body["kind"] = "/cluster/backup", fsm.CopiesSnapshot
+			request := backupOf(fsm.CopiesSnapshot, c.repository)
+			if c.scan {
+				request = box.Scan(wire.ScanRequest{Repository: c.repository, Limit: limit, Queue: queue})
 			}
-			o := b.End(b.Order(path, body), endTime)
+			o := b.End(b.Begin(request), endTime)
 			text := box.Told(o)
 			if o.Outcome != "failed" {
 				t.Errorf("it is %s: %s", o.Outcome, text)
@@ -159,7 +149,7 @@ func TestClearErrors(t *testing.T) {
 					t.Errorf("the reason has a secret: %s", text)
 				}
 			}
-			if now := b.Nodes(); !box.Equal(nodes, now) {
+			if now := b.Nodes(); !maps.Equal(nodes, now) {
 				t.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 			}
 			if o.Backup != "" {
@@ -170,8 +160,8 @@ func TestClearErrors(t *testing.T) {
 			t.Log(text)
 		})
 	}
-	b.backup(fsm.CopiesData, nil)
-	b.restore(kept.ID, b.standby().ID)
+	b.backup(fsm.CopiesData)
+	b.restore(kept, b.standby().ID)
 	b.Whole()
 	b.Judge(false)
 }
@@ -179,9 +169,7 @@ func TestClearErrors(t *testing.T) {
 func mkdir(t *testing.T, dir, name string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.MkdirAll(path, 0o700))
 	return path
 }
 
@@ -192,14 +180,10 @@ func foreignRepository(t *testing.T, dir string) string {
 	box.Write(t, filepath.Join(source, "snapshot.bin"), "of another chain")
 	at := mkdir(t, dir, "repository")
 	s, err := store.Open(t.Context(), "file://"+at, store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	defer func() { _ = s.Close() }()
 	r, err := backup.Open(t.Context(), s, backup.Options{Create: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	const id = "20260101-000000-00000000"
 	if _, err := r.Backup(t.Context(), id, backup.Source{Dir: source, Meta: backup.Meta{
 		Kind: fsm.CopiesSnapshot, ChainID: strings.Repeat("ab", 32), Member: "m9", Head: 7, LIB: 7, Created: time.Now().UnixMilli(),

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/manager"
@@ -20,30 +20,24 @@ func TestLostCatalogue(t *testing.T) {
 	t.Parallel()
 	d := onServer(t)
 	b := layOut(t, drill.Options{}, d).up()
-	had := map[string]api.Backup{}
+	had := map[string]wire.Backup{}
 	for _, kind := range kinds {
-		one := b.backup(kind, nil)
+		one := b.backup(kind)
 		had[one.ID] = one
 	}
 	stop, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	if err := b.Close(stop); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Close(stop))
 	for _, m := range b.Members {
-		if err := os.RemoveAll(filepath.Join(m.Home, "raft")); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, os.RemoveAll(filepath.Join(m.Home, "raft")))
 	}
-	if err := manager.PermitFounding(b.Members[0].Home); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, manager.PermitFounding(b.Members[0].Home))
 	b.up()
 	if list := b.catalogue(""); len(list) > 0 {
 		t.Fatalf("the new cluster knows %d backups", len(list))
 	}
 	b.sweep() // unknown backups stay
-	o := b.Done("/cluster/backups/scan", box.Fields{"limit": limit}, endTime)
+	o := b.Complete(box.Scan(wire.ScanRequest{Limit: limit}), endTime)
 	t.Log(box.Told(o))
 	list := b.catalogue("")
 	for _, one := range list {
@@ -61,7 +55,7 @@ func TestLostCatalogue(t *testing.T) {
 		b.restore(one.ID, b.standby().ID)
 		b.Whole()
 	}
-	b.backup(fsm.CopiesData, nil)
+	b.backup(fsm.CopiesData)
 }
 
 // TestBootstrap: a new member with an empty node starts from the newest chain snapshot in the cluster's repository, and then participates.
@@ -73,19 +67,15 @@ func TestBootstrap(t *testing.T) {
 	m := b.Members[3]
 	b.Members = b.Members[:3]
 	b.up()
-	b.backup(fsm.CopiesSnapshot, nil)
-	newest := b.backup(fsm.CopiesSnapshot, nil)
+	b.backup(fsm.CopiesSnapshot)
+	newest := b.backup(fsm.CopiesSnapshot)
 	b.Members = append(b.Members, m)
-	if err := b.StartMember(m); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartMember(m))
 	b.Whole()
 	if first := firstOf(t, m); first <= 2 || first > newest.Head+1 {
 		t.Errorf("its node's blocks begin with %d; the newest snapshot is of block %d", first, newest.Head)
 	}
-	if err := b.Handoff(t.Context(), b.Members[0], m.ID); err != nil {
-		t.Error(err)
-	}
+	b.HandOver(b.Members[0], m.ID)
 	b.Whole()
 	b.Judge(false)
 }
@@ -93,9 +83,7 @@ func TestBootstrap(t *testing.T) {
 // firstOf is the first block of a member's node.
 func firstOf(t *testing.T, m *drill.Member) uint32 {
 	t.Helper()
-	i, err := infoOf(t.Context(), m.NodeHTTP())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return i.First
+	i, err := box.NodeInfo(t.Context(), m.NodeHTTP())
+	box.Must(t, err)
+	return i.Earliest
 }

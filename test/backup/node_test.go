@@ -2,11 +2,9 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,14 +12,15 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
+	"roundtable/test/box"
 )
 
 // comesUp restores a backup into a folder without the managers, starts a node on it, and waits until it has the head of the members' nodes.
 // The node never produces.
-func (b *sandbox) comesUp(r api.Backup) {
+func (b *sandbox) comesUp(r wire.Backup) {
 	b.T.Helper()
 	dir := b.scratch(r.ID)
 	args := []string{"--data-dir", dir}
@@ -40,16 +39,8 @@ func (b *sandbox) comesUp(r api.Backup) {
 	if _, err := os.Stat(filepath.Join(dir, "finalizers")); err == nil {
 		b.T.Errorf("finalizers/ is in backup %s", r.ID)
 	}
-	var ports [2]int
-	for i := range ports {
-		port, err := drill.FreePort()
-		if err != nil {
-			b.T.Fatal(err)
-		}
-		ports[i] = port
-	}
-	url := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	args = append(args, "--config-dir", filepath.Join(b.T.TempDir(), "config"), "--http-server-address", url, "--p2p-listen-endpoint", fmt.Sprintf("127.0.0.1:%d", ports[1]),
+	url := box.Address(b.T)
+	args = append(args, "--config-dir", filepath.Join(b.T.TempDir(), "config"), "--http-server-address", url, "--p2p-listen-endpoint", box.Address(b.T),
 		"--p2p-max-nodes-per-host", "50", "--agent-name", "scratch", "--sim-schedule", strings.Join(b.Schedule(), ","), "--sim-state-mb", "4",
 		"--plugin", "eosio::chain_api_plugin", "--plugin", "eosio::net_plugin")
 	for _, m := range b.Members {
@@ -59,9 +50,7 @@ func (b *sandbox) comesUp(r api.Backup) {
 	c := exec.Command(filepath.Join(built, "simnodeos"), args...)
 	c.Stderr = &log
 	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := c.Start(); err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, c.Start())
 	ended := make(chan struct{})
 	go func() {
 		_ = c.Wait()
@@ -77,46 +66,16 @@ func (b *sandbox) comesUp(r api.Backup) {
 			b.T.Fatalf("the node on %s (%s) has ended: %v\n%s", r.ID, r.Kind, c.ProcessState, log.String())
 		default:
 		}
-		head, err := headOf(ctx, "http://"+url)
+		own, err := box.NodeInfo(ctx, url)
 		if err != nil {
 			return err
 		}
-		others, err := headOf(ctx, b.standby().NodeHTTP())
-		if err == nil && head+2 < others {
-			err = fmt.Errorf("it is at block %d, the others at %d", head, others)
+		others, err := box.NodeInfo(ctx, b.standby().NodeHTTP())
+		if err == nil && own.HeadNum+2 < others.HeadNum {
+			err = fmt.Errorf("it is at block %d, the others at %d", own.HeadNum, others.HeadNum)
 		}
 		return err
 	})
-}
-
-// info is a node's description of its chain.
-type info struct {
-	First uint32 `json:"earliest_available_block_num"`
-	Head  uint32 `json:"head_block_num"`
-}
-
-func infoOf(ctx context.Context, url string) (i info, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/v1/chain/get_info", nil)
-	if err != nil {
-		return i, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return i, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return i, errors.New(resp.Status)
-	}
-	return i, json.NewDecoder(resp.Body).Decode(&i)
-}
-
-// headOf is the number of a node's head block.
-func headOf(ctx context.Context, url string) (uint32, error) {
-	i, err := infoOf(ctx, url)
-	return i.Head, err
 }
 
 // contents lists a folder's files with their inodes, so that a replaced file with the same bytes counts as different.

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -20,25 +19,22 @@ import (
 func TestPlans(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{}, inFolder(t)).up()
-	b.backup(fsm.CopiesSnapshot, nil)
+	b.backup(fsm.CopiesSnapshot)
 	const every = 2 * time.Second
-	often := b.plan(box.Fields{"id": "often", "action": "sweep", "every": every.String(), "late": "30s", "limit": "15s"}) // ends the tasks of a dead member
-	blocks := b.plan(box.Fields{"id": "blocks", "action": "backup", "kind": fsm.CopiesSnapshot, "blocks": 8, "limit": "15s"})
+	// The limit ends the tasks of a dead member.
+	often := b.plan(wire.PlanRequest{ID: "often", Action: "sweep", Every: every.String(), Late: "30s", Limit: "15s"})
+	blocks := b.plan(wire.PlanRequest{ID: "blocks", Action: "backup", Kind: fsm.CopiesSnapshot, Blocks: 8, Limit: "15s"})
 	for range 3 {
 		leader := b.Get(b.View().Leader)
 		n := b.planned("often").Count
-		if err := b.KillMember(t.Context(), leader); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), leader))
 		b.Eventually(endTime, "the plan fires under the next leader", func(context.Context) error {
 			if now := b.planned("often"); now.Count < n+2 {
 				return fmt.Errorf("it fired %d times, and %d before: %+v", now.Count, n, now)
 			}
 			return nil
 		})
-		if err := b.StartMember(leader); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StartMember(leader))
 		b.fit()
 	}
 	b.Eventually(endTime, "the plan by blocks", func(context.Context) error {
@@ -48,23 +44,21 @@ func TestPlans(t *testing.T) {
 		return nil
 	})
 	for _, id := range []string{"often", "blocks"} {
-		b.Send(http.MethodPatch, "/cluster/plans/"+id, box.Fields{"disabled": true}, http.StatusOK, nil)
+		box.Call(t, box.Bind(b.API().UpdatePlan, id), wire.PlanPatch{Disabled: new(true)})
 	}
 	b.Whole()
 	now := b.planned("often")
 	due, err := time.Parse(time.RFC3339, often.Due)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	// The next due time after a firing is later than the firing: two operations for one due time would be closer together than that.
-	b.once(now, fsm.KindSweep, func(o api.Operation) string {
+	b.once(now, fsm.KindSweep, func(o wire.Operation) string {
 		at, err := time.Parse(time.RFC3339, o.Started)
 		if err != nil || at.Before(due) {
 			t.Errorf("operation %s was started at %s, and due at %s first: %v", o.ID, o.Started, often.Due, err)
 		}
 		return fmt.Sprint(at.Sub(due) / every)
 	})
-	b.once(b.planned("blocks"), fsm.KindBackup, func(o api.Operation) string {
+	b.once(b.planned("blocks"), fsm.KindBackup, func(o wire.Operation) string {
 		if o.Outcome != "done" { // the killed member was working on it, and a sweep may have removed it since
 			return ""
 		}
@@ -77,31 +71,25 @@ func TestPlans(t *testing.T) {
 		t.Errorf("the plan by blocks fired more than %d times", most)
 	}
 	t.Run("missed", func(t *testing.T) {
-		b := b.in(t)
-		for id, policy := range map[string]string{"made-up": api.CatchUp, "left-out": api.SkipLate} {
-			b.plan(box.Fields{"id": id, "action": "sweep", "every": "10s", "late": "1s", "missed": policy})
+		b, began := b.in(t), time.Now()
+		for id, policy := range map[string]string{"made-up": wire.CatchUp, "left-out": wire.SkipLate} {
+			b.plan(wire.PlanRequest{ID: id, Action: "sweep", Every: "10s", Late: "1s", Missed: policy, Limit: limit})
 		}
 		b.Eventually(20*time.Second, "that all know of them", func(ctx context.Context) error {
 			for _, m := range b.Members {
-				if err := box.Fetch(ctx, m, "/cluster/plans/left-out", new(api.Plan)); err != nil {
+				if _, err := m.APIClient().Plan(ctx, "left-out"); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 		due, err := time.Parse(time.RFC3339, b.planned("made-up").Due)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		for _, m := range b.Members {
-			if err := b.KillMember(t.Context(), m); err != nil {
-				t.Fatal(err)
-			}
+			box.Must(t, b.KillMember(t.Context(), m))
 		}
-		pause(t.Context(), time.Until(due)+3*time.Second) // no leader exists when it is due
-		if err := b.Start(); err != nil {
-			t.Fatal(err)
-		}
+		time.Sleep(time.Until(due) + 3*time.Second) // no leader exists when it is due
+		box.Must(t, b.Start())
 		b.Whole()
 		b.Eventually(endTime, "what was missed", func(context.Context) error {
 			if up, out := b.planned("made-up"), b.planned("left-out"); up.Count+up.Skipped == 0 || out.Count+out.Skipped == 0 {
@@ -113,7 +101,8 @@ func TestPlans(t *testing.T) {
 			t.Errorf("what is to be made up for fired %d times, and was skipped %d times: %s", up.Count, up.Skipped, up.Why)
 		}
 		if out := b.planned("left-out"); out.Skipped != 1 || !strings.Contains(out.Why, "due at") {
-			t.Errorf("what is to be left out fired %d times, and was skipped %d times: %s", out.Count, out.Skipped, out.Why)
+			box.ErrorUnlessStalled(t, began, "what is to be left out fired %d times, and was skipped %d times: %s",
+				out.Count, out.Skipped, out.Why)
 		}
 	})
 	b.Judge(true)
@@ -137,22 +126,19 @@ func (b *sandbox) fit() {
 }
 
 // plan creates a plan and returns it.
-func (b *sandbox) plan(body box.Fields) api.Plan {
+func (b *sandbox) plan(r wire.PlanRequest) wire.Plan {
 	b.T.Helper()
-	var set api.PlanSet
-	b.Send(http.MethodPost, "/cluster/plans", with(box.Fields{"limit": limit}, body), http.StatusCreated, &set)
-	return set.Plan
+	return box.Call(b.T, b.API().CreatePlan, r).Plan
 }
 
 // planned returns the current state of a plan.
-func (b *sandbox) planned(id string) (p api.Plan) {
+func (b *sandbox) planned(id string) wire.Plan {
 	b.T.Helper()
-	b.Send(http.MethodGet, "/cluster/plans/"+id, nil, http.StatusOK, &p)
-	return p
+	return box.Call(b.T, b.API().Plan, id)
 }
 
 // once fails unless a plan started exactly one operation per firing and at most one per due time; due returns an operation's due time, "" if unknown.
-func (b *sandbox) once(p api.Plan, kind string, due func(api.Operation) string) {
+func (b *sandbox) once(p wire.Plan, kind string, due func(wire.Operation) string) {
 	b.T.Helper()
 	n, seen := uint64(0), map[string]string{}
 	for _, o := range b.Listed(kind) {

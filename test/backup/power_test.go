@@ -8,6 +8,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/fsm"
+	"roundtable/test/box"
 )
 
 // TestPowerLoss: the nodes of all members started from a chain snapshot, so that none can replay its blocks, and all are killed at once.
@@ -17,30 +18,20 @@ func TestPowerLoss(t *testing.T) {
 	b := layOut(t, drill.Options{Env: []string{"ROUNDTABLE_BACKUP_AUTO_RESTORE=off"}}, inFolder(t))
 	b.Configure(nil, func(*drill.Member) string { return "[bootstrap]\nlatest = true\n" })
 	b.up()
-	b.backup(fsm.CopiesSnapshot, nil)
+	b.backup(fsm.CopiesSnapshot)
 	for _, m := range b.Members {
 		b.fromSnapshot(m)
 	}
 	before := b.Head()
-	if err := b.Remember(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.Remember(t.Context()))
 	for _, m := range b.Members {
-		if err := b.KillMember(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), m))
 	}
 	begun := time.Now()
-	for _, m := range b.Members {
-		if err := b.StartMember(m); err != nil {
-			t.Fatal(err)
-		}
-	}
+	box.Must(t, b.Start())
+	b.View() // has a lease holder again
 	b.Eventually(endTime, "production goes on", func(ctx context.Context) error {
-		if b.View().Holder() == "" {
-			return errors.New("nobody holds")
-		}
-		if head, err := headOf(ctx, b.Members[0].NodeHTTP()); err != nil || head < before {
+		if info, err := box.NodeInfo(ctx, b.Members[0].NodeHTTP()); err != nil || info.HeadNum < before {
 			return errors.Join(err, errors.New("no new block"))
 		}
 		return nil

@@ -2,12 +2,10 @@ package backup
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -15,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -79,12 +77,12 @@ func (b *sandbox) run(seed, n int) (lost int) {
 	r := rand.New(rand.NewPCG(uint64(seed), uint64(n))) //nolint:gosec // a seed to repeat a run with
 	begun, first := time.Now(), drill.SlotNow()+1
 	var hits []hit
-	var made []api.Backup
+	var made []wire.Backup
 	story := ""
 	order := slices.Clone(kinds)
 	r.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	for _, kind := range order {
-		id := b.Order("/cluster/backup", box.Fields{"kind": kind, "limit": limit, "queue": "1m"})
+		id := b.Begin(backupOf(kind, ""))
 		what, hit := b.blow(r, id, map[string]time.Duration{fsm.CopiesSnapshot: 1500 * time.Millisecond, fsm.CopiesData: 4 * time.Second}[kind])
 		o := b.End(id, endTime)
 		b.Whole()
@@ -102,22 +100,22 @@ func (b *sandbox) run(seed, n int) (lost int) {
 		case o.Reason == "":
 			b.T.Errorf("run %d: the backup is %s, and does not say why", n, o.Outcome)
 		}
-		made = append(made, b.backup(kind, box.Fields{"queue": "1m"})) // make the next one
+		made = append(made, b.backup(kind)) // make the next one
 	}
 	b.proved(false)
 	// Both restore a node, the data backup last: a node with all blocks can replay them if it is killed in the next run.
-	slices.SortFunc(made, func(a, b api.Backup) int { return -cmp.Compare(a.Kind, b.Kind) })
+	slices.SortFunc(made, func(a, b wire.Backup) int { return -cmp.Compare(a.Kind, b.Kind) })
 	m := b.standby()
 	for _, one := range made {
 		b.known(one.ID)
 		b.restore(one.ID, m.ID)
 		b.Whole()
 	}
-	b.verify(made[r.IntN(len(made))].ID, nil)
+	b.verify(made[r.IntN(len(made))].ID)
 	b.comesUp(made[r.IntN(len(made))])
 	for _, old := range b.catalogue(fsm.BackupDone)[len(made):] { // newest first
 		if r.IntN(2) == 0 {
-			b.Send(http.MethodDelete, "/cluster/backups/"+old.ID, nil, http.StatusOK, nil)
+			box.Call(b.T, b.API().DeleteBackup, old.ID)
 		}
 	}
 	b.sweep()
@@ -136,18 +134,11 @@ func (b *sandbox) run(seed, n int) (lost int) {
 func (b *sandbox) missed(n int, first uint64, hits []hit) int {
 	b.T.Helper()
 	last := drill.SlotNow() - 1
-	b.Eventually(10*time.Second, "the last slot's block", func(ctx context.Context) error {
-		if now := drill.SlotNow(); now < last+3 {
-			return errors.New("it may be on its way")
-		}
-		return nil
-	})
+	box.AwaitSlot(last + 3) // the last slot's block may be on its way
 	chain, err := b.Chain(b.T.Context(), 2)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	_, missed := drill.Missed(chain, b.Schedule(), []string{b.Producer}, first, last)
-	for _, slot := range missed {
+	for _, slot := range box.Unexcused(b.T, missed) {
 		if !slices.ContainsFunc(hits, func(h hit) bool { return h.from <= slot+1 && slot <= h.to+recovery }) {
 			b.T.Errorf("run %d: slot %d was missed, %d after the run's first one, and the holder was not hit before: %v", n, slot, slot-first, hits)
 		}
@@ -180,12 +171,10 @@ func (b *sandbox) blow(r *rand.Rand, id string, within time.Duration) (what stri
 		if err == nil && o.Ended != "" {
 			return what + ", which came too late", nil
 		}
-		pause(ctx, min(time.Until(end), 50*time.Millisecond))
+		time.Sleep(min(time.Until(end), 50*time.Millisecond))
 	}
 	o, err := b.Stands(ctx, id)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	v := b.View()
 	m := b.standby()
 	if o.Member != "" {
@@ -222,22 +211,10 @@ func (b *sandbox) blow(r *rand.Rand, id string, within time.Duration) (what stri
 	} else if err != nil {
 		b.T.Fatal(err)
 	}
-	pause(ctx, length)
-	if err := undo(); err != nil {
-		b.T.Fatal(err)
-	}
+	time.Sleep(length)
+	box.Must(b.T, undo())
 	if m.ID == v.Holder() && !strings.HasPrefix(what, "kill what") && !strings.HasPrefix(what, "kill the repository") {
 		holder = &hit{at, drill.SlotNow()}
 	}
 	return fmt.Sprintf("%s (%s)", what, m.ID), holder
-}
-
-// pause waits for a randomly chosen time that is part of a fault, not for a condition.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(max(d, 0))
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -14,27 +14,24 @@ import (
 // walk is an operation on a backup with its steps, each with the moments at which it can be held (control.Config.Hold): by the member at
 // work, or by the leader ("plan" ...).
 type walk struct {
-	name  string
-	begin func(b *sandbox) string
-	steps [][]string
+	name    string
+	request func(b *sandbox) box.Request
+	steps   [][]string
 }
 
-// makes returns a function that begins a backup.
-func makes(kind string) func(*sandbox) string {
-	return func(b *sandbox) string {
-		return b.Order("/cluster/backup", box.Fields{"kind": kind, "limit": limit, "queue": "1m"})
-	}
+func makes(kind string) func(*sandbox) box.Request {
+	return func(*sandbox) box.Request { return backupOf(kind, "") }
 }
 
 // newest is the newest completed backup of a kind; it makes one if there is none.
-func (b *sandbox) newest(kind string) api.Backup {
+func (b *sandbox) newest(kind string) wire.Backup {
 	b.T.Helper()
 	for _, one := range b.catalogue(fsm.BackupDone) {
 		if one.Kind == kind {
 			return one
 		}
 	}
-	return b.backup(kind, nil)
+	return b.backup(kind)
 }
 
 var walks = []walk{
@@ -42,14 +39,15 @@ var walks = []walk{
 		{"plan validate"}, {"prepare", "after prepare", "plan prepare"}, {"copy", "stop copy", "prove copy", "after copy", "plan copy"}, {"store", "after store", "plan store"},
 	}},
 	{"backup of a snapshot", makes(fsm.CopiesSnapshot), [][]string{{"chain snapshot", "after chain snapshot", "plan chain snapshot"}}},
-	{"restore", func(b *sandbox) string {
-		return b.Order("/cluster/backups/"+b.newest(fsm.CopiesData).ID+"/restore", box.Fields{"member": b.standby(b.View().Leader).ID, "limit": limit, "queue": "1m"})
+	{"restore", func(b *sandbox) box.Request {
+		member := b.standby(b.View().Leader).ID
+		return box.Restore(b.newest(fsm.CopiesData).ID, wire.RestoreRequest{Member: member, Limit: limit, Queue: queue})
 	}, [][]string{{"fetch", "after fetch", "plan fetch"}, {"replace", "stop replace", "prove replace", "after replace", "plan replace"}}},
-	{"verify", func(b *sandbox) string {
-		return b.Order("/cluster/backups/"+b.newest(fsm.CopiesData).ID+"/verify", box.Fields{"limit": limit, "queue": "1m"})
+	{"verify", func(b *sandbox) box.Request {
+		return box.Verify(b.newest(fsm.CopiesData).ID, wire.VerifyRequest{Limit: limit, Queue: queue})
 	}, [][]string{{"check", "after check", "plan check"}}},
-	{"sweep", func(b *sandbox) string {
-		return b.Order("/cluster/backups/sweep", box.Fields{"limit": limit, "queue": "1m"})
+	{"sweep", func(b *sandbox) box.Request {
+		return box.Sweep(wire.SweepRequest{Limit: limit, Queue: queue})
 	}, [][]string{{"sweep", "after sweep", "plan sweep"}}},
 }
 
@@ -99,13 +97,9 @@ func TestKillAtEveryStep(t *testing.T) {
 // kill performs one cell and returns how long after the restart the operation ended.
 func (b *sandbox) kill(c cell) time.Duration {
 	b.T.Helper()
-	if c.name == "restore" || c.name == "verify" {
-		b.newest(fsm.CopiesData) // before all members are held
-	}
-	for _, m := range b.Members {
-		b.HoldAt(m, c.moment)
-	}
-	id := c.begin(b)
+	request := c.request(b) // may make a backup, so before all members are held
+	b.HoldAll(c.moment)
+	id := b.Begin(request)
 	m := b.Reach(endTime, fmt.Sprintf("%v: reaching it", c), id, c.moment)
 	victim := b.victim(c, id, m)
 	back := b.Fell(endTime, victim, c.victim == box.ItsNode, func() *drill.Member { return b.standby(victim.ID) })
@@ -121,7 +115,7 @@ func (b *sandbox) kill(c cell) time.Duration {
 		}
 	}
 	b.proved(false)
-	b.backup(fsm.CopiesSnapshot, box.Fields{"queue": "1m"})
+	b.backup(fsm.CopiesSnapshot)
 	b.T.Logf("%v: it is %s after %v: %s", c, o.Outcome, took.Round(time.Millisecond), o.Reason)
 	return took
 }
@@ -134,7 +128,7 @@ func (b *sandbox) victim(c cell, id string, m *drill.Member) *drill.Member {
 	case c.victim == box.TheLeader && box.Leads(c.moment):
 		return m
 	case c.victim == box.TheLeader && view.Leader == m.ID:
-		return b.LeadElsewhere(m, endTime)
+		return b.LeadElsewhere(m)
 	case c.victim == box.TheLeader:
 		return b.Get(view.Leader)
 	case box.Leads(c.moment): // the member that has performed the step or will perform the next one

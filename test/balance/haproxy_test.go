@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -62,7 +63,7 @@ func written(t *testing.T, b *box.Box, agents map[string]string, secure bool, so
 		_, port, _ = strings.Cut(agents[m.ID], ":")
 		agent = replace(t, agent, name, "server "+m.ID+" "+m.P2P()+" port "+port+" agent-port "+port)
 	}
-	agent = replace(t, agent, ":9878", free(t), "check port 9081", "check", "agent-port 9081 ", "")
+	agent = replace(t, agent, ":9878", box.Address(t), "check port 9081", "check", "agent-port 9081 ", "")
 	if secure {
 		check = replace(t, check, "/etc/haproxy/roundtable-ca.pem", b.Members[0].Files().CA)
 	} else {
@@ -72,19 +73,21 @@ func written(t *testing.T, b *box.Box, agents map[string]string, secure bool, so
 	section := strings.TrimPrefix(check, defaults)
 	const style, expect = "option httpchk OPTIONS /health/holder\n", "    http-check expect status 200\n"
 	return "global\n    stats socket " + socket + " level admin\n" + defaults +
-		replace(t, section, ":9877", free(t)) +
-		replace(t, section, ":9877", free(t), "listen signing", "listen options_alone", expect, "") +
-		replace(t, section, ":9877", free(t), "listen signing", "listen get", style, "option httpchk GET /health/holder\n", expect, "") +
+		replace(t, section, ":9877", box.Address(t)) +
+		replace(t, section, ":9877", box.Address(t), "listen signing", "listen options_alone", expect, "") +
+		replace(t, section, ":9877", box.Address(t), "listen signing", "listen get", style, "option httpchk GET /health/holder\n", expect, "") +
 		agent
 }
 
-func free(t *testing.T) string {
+// needHAProxy skips the test without haproxy, except in CI.
+func needHAProxy(t *testing.T) {
 	t.Helper()
-	port, err := drill.FreePort()
-	if err != nil {
-		t.Fatal(err)
+	if _, err := exec.LookPath("haproxy"); err != nil {
+		if os.Getenv("CI") != "" && !testing.Short() {
+			t.Fatal(err)
+		}
+		t.Skip("no haproxy here: apt-get install haproxy")
 	}
-	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 // balancer is a running HAProxy, watched through its stats socket.
@@ -105,9 +108,7 @@ func haproxy(t *testing.T, config, socket string) *balancer {
 	var said bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", file)
 	cmd.Stdout, cmd.Stderr = &said, &said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, cmd.Start())
 	h := &balancer{socket: socket, double: map[string]time.Time{}, worst: map[string]time.Duration{}}
 	ctx, stop := context.WithCancel(t.Context())
 	watched := make(chan struct{})
@@ -236,22 +237,19 @@ func (h *balancer) only(t *testing.T, b *box.Box, since time.Time, not string) (
 // TestHAProxy: through handoffs and kills of the holder, HAProxy has only the holder up, with its usual styles of checks and with the agent-check.
 // ROUNDTABLE_FULL=1 makes 20 handoffs and 5 kills for each of the two kinds of clusters.
 func TestHAProxy(t *testing.T) {
-	if _, err := exec.LookPath("haproxy"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip("no haproxy here: apt-get install haproxy")
-	}
+	t.Parallel()
+	needHAProxy(t)
 	handoffs, kills := 3, 1
 	if os.Getenv("ROUNDTABLE_FULL") != "" {
 		handoffs, kills = 20, 5
 	}
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			b := box.New(t, built, drill.Options{Secure: secure})
 			agents := map[string]string{}
 			for _, m := range b.Members {
-				agents[m.ID] = free(t)
+				agents[m.ID] = box.Address(t)
 				box.Edit(t, m, map[string]string{`(?m)^\[manager\]$`: fmt.Sprintf("[manager]\nagent_check = %q", agents[m.ID])})
 			}
 			b.Up()
@@ -265,20 +263,16 @@ func TestHAProxy(t *testing.T) {
 			var handed, killed []time.Duration
 			for range handoffs {
 				begun := time.Now()
-				b.Done("/cluster/handoff", box.Fields{"when": "now"}, 30*time.Second)
+				b.Complete(box.Handoff(wire.HandoffRequest{When: "now"}), 30*time.Second)
 				next, took := h.only(t, b, begun, holder)
 				holder, handed = next, append(handed, took)
 			}
 			for range kills {
 				victim, begun := b.Get(holder), time.Now()
-				if err := b.KillMember(t.Context(), victim); err != nil {
-					t.Fatal(err)
-				}
+				box.Must(t, b.KillMember(t.Context(), victim))
 				next, took := h.only(t, b, begun, victim.ID)
 				killed = append(killed, took)
-				if err := b.StartMember(victim); err != nil {
-					t.Fatal(err)
-				}
+				box.Must(t, b.StartMember(victim))
 				b.Whole()
 				if holder, _ = h.only(t, b, begun, ""); holder != next {
 					t.Logf("%s holds again", holder)

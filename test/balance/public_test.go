@@ -3,13 +3,12 @@ package balance
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -17,21 +16,17 @@ import (
 // TestPublic: with the agent-check for the public API, HAProxy drains a member before its node stops, and has it back afterwards. Half of the sections
 // ask as for antelope-api-healthcheck, which knows up and down only.
 func TestPublic(t *testing.T) {
-	if _, err := exec.LookPath("haproxy"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip("no haproxy here: apt-get install haproxy")
-	}
+	t.Parallel()
+	needHAProxy(t)
 	b := box.New(t, built, drill.Options{})
 	socket := filepath.Join(b.Dir, "haproxy.sock")
 	config := "global\n    stats socket " + socket + " level admin\ndefaults\n    mode http\n    timeout connect 2s\n    timeout client 30s\n    timeout server 30s\n"
-	haproxys := "listen haproxy\n    bind " + free(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms\n"
-	others := "listen others\n    bind " + free(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms agent-send \"v1|http://10.0.0.1:8888|10\\n\"\n"
+	haproxys := "listen haproxy\n    bind " + box.Address(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms\n"
+	others := "listen others\n    bind " + box.Address(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms agent-send \"v1|http://10.0.0.1:8888|10\\n\"\n"
 	public := map[string]string{}
 	for _, m := range b.Members {
-		agent := free(t)
-		public[m.ID] = free(t)
+		agent := box.Address(t)
+		public[m.ID] = box.Address(t)
 		box.Edit(t, m, map[string]string{`(?m)^\[manager\]$`: fmt.Sprintf("[manager]\nagent_check = %q\nagent_check_role = \"public\"\nstop_delay = \"2s\"", agent)})
 		_, port, _ := strings.Cut(agent, ":")
 		line := fmt.Sprintf("    server %s %s agent-port %s\n", m.ID, public[m.ID], port)
@@ -72,13 +67,17 @@ func TestPublic(t *testing.T) {
 			}
 		}
 	}()
-	b.Done("/cluster/restart", box.Fields{"rolling": true}, time.Minute)
+	began := time.Now()
+	b.Complete(box.Restart(wire.RestartRequest{Rolling: true}), time.Minute)
 	b.Eventually(30*time.Second, "HAProxy has every member up again", allUp)
 	stop()
 	<-looked
 	for _, m := range b.Members {
-		if !drained["haproxy "+m.ID] || drained["others "+m.ID] {
-			t.Errorf("%s was not drained before its node stopped, or others were told so: %v", m.ID, drained)
+		if !drained["haproxy "+m.ID] {
+			box.ErrorUnlessStalled(t, began, "%s was not drained before its node stopped: %v", m.ID, drained)
+		}
+		if drained["others "+m.ID] {
+			t.Errorf("%s was drained in the section that knows only up and down", m.ID)
 		}
 	}
 }

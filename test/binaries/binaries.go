@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strconv"
 	"sync"
 	"testing"
 )
@@ -39,6 +40,14 @@ func Main(m *testing.M, dir *string, programs ...string) int {
 	}
 	*dir = into
 	return m.Run()
+}
+
+// Parallel sets the default of -parallel, in a TestMain. Go's default is the number of CPUs, but tests of real processes
+// mostly wait: a cluster takes about a seventh of a CPU.
+func Parallel(n int) {
+	if err := flag.Set("test.parallel", strconv.Itoa(n)); err != nil { // before flag.Parse, so the command line wins
+		panic(err)
+	}
 }
 
 // Build returns a folder with programs for one test, which it skips with -short.

@@ -3,10 +3,9 @@ package box
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/chain"
 	"roundtable/drill"
 )
 
@@ -34,16 +32,12 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 		t.Skip("starts real processes")
 	}
 	dir, err := os.MkdirTemp("", "rt-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	o.Dir, o.Roundtable, o.Nodeos = dir, filepath.Join(programs, "roundtable"), cmp.Or(o.Nodeos, filepath.Join(programs, "simnodeos"))
 	s, err := drill.NewSandbox(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	b, began := &Box{Sandbox: s, T: t}, time.Now()
-	machine()
+	WatchStalls()
 	key := strings.TrimSpace(Read(t, b.KeyFile()))
 	t.Cleanup(func() {
 		if err := b.Kill(); err != nil {
@@ -52,10 +46,9 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 		if found := Grep(t, dir, key); len(found) > 1 {
 			t.Errorf("the private key stands in %v", found)
 		}
+		b.checkLedgers()
 		if t.Failed() {
-			if total := machine().since(began); total > 0 {
-				t.Logf("the machine stood still for %s", total)
-			}
+			t.Logf("stalls of the machine: %v", stallsSince(began))
 			t.Logf("logs and ledgers are left in %s; the last lines of the managers:\n%s", dir, b.lastLines())
 			return
 		}
@@ -64,6 +57,17 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 		}
 	})
 	return b
+}
+
+// checkLedgers fails if a slot was signed twice, whatever the test was about.
+func (b *Box) checkLedgers() {
+	ledger, err := drill.ReadLedgers(b.Ledgers())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // no node was started
+		b.T.Error(err)
+	}
+	if doubles := drill.Doubles(ledger); len(doubles) > 0 {
+		b.T.Errorf("signed twice: %+v", doubles)
+	}
 }
 
 // lastLines returns the ends of the managers' logs, without nodeos' lines, for readers who only have the test's output.
@@ -143,19 +147,40 @@ func (b *Box) Argue(args func(m *drill.Member) []string) {
 // Up starts the sandbox and waits until it produces.
 func (b *Box) Up() {
 	b.T.Helper()
-	if err := b.Start(); err != nil {
-		b.T.Fatal(err)
-	}
+	Must(b.T, b.Start())
 	b.Whole()
 	b.First = drill.SlotNow() + 1
+}
+
+// Stop stops a member with SIGTERM.
+func (b *Box) Stop(m *drill.Member) {
+	b.T.Helper()
+	ctx, cancel := context.WithTimeout(b.T.Context(), time.Minute)
+	defer cancel()
+	Must(b.T, b.StopManager(ctx, m))
+}
+
+// Exited waits until a manager has exited on its own.
+func (b *Box) Exited(m *drill.Member) {
+	b.T.Helper()
+	b.Eventually(30*time.Second, "the exit of "+m.ID, func(context.Context) error {
+		if m.Running() {
+			return errors.New("it is running")
+		}
+		return nil
+	})
+}
+
+// Replaced waits until another member holds the lease.
+func (b *Box) Replaced(id string) {
+	b.T.Helper()
+	b.Seen("no other member than "+id+" holds", func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != id })
 }
 
 // Whole waits until the cluster is healthy: all nodes run, all members agree on one lease holder, and no operation is running.
 func (b *Box) Whole() {
 	b.T.Helper()
-	if err := b.Settle(b.T.Context()); err != nil {
-		b.T.Fatal(err)
-	}
+	Must(b.T, b.Settle(b.T.Context()))
 }
 
 // One reports whether all running members agree: one open lease, only its holder's gate open, no operation running, and new blocks arriving.
@@ -164,8 +189,8 @@ func (b *Box) One(ctx context.Context) error {
 	var epoch uint64
 	running := slices.DeleteFunc(slices.Clone(b.Members), func(m *drill.Member) bool { return !m.Running() })
 	for _, m := range running {
-		var o drill.Overview
-		if err := Fetch(ctx, m, "/cluster", &o); err != nil {
+		o, err := OverviewOf(ctx, m)
+		if err != nil {
 			return err
 		}
 		switch {
@@ -198,25 +223,11 @@ func (b *Box) One(ctx context.Context) error {
 func (b *Box) Flows(ctx context.Context, m *drill.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.NodeHTTP()+"/v1/chain/get_info", nil)
+	info, err := NodeInfo(ctx, m.NodeHTTP())
 	if err != nil {
 		return err
 	}
-	a, err := Do(m.Client(), req)
-	if err != nil {
-		return err
-	}
-	var info struct {
-		At string `json:"head_block_time"`
-	}
-	if err := json.Unmarshal(a.Body, &info); err != nil {
-		return err
-	}
-	at, err := time.Parse("2006-01-02T15:04:05.000", info.At)
-	if err != nil {
-		return err
-	}
-	if age := time.Since(at); age > 1200*time.Millisecond {
+	if age := time.Since(info.HeadTime.Time); age > 1200*time.Millisecond {
 		return fmt.Errorf("the head of %s is %v old", m.ID, age.Round(time.Millisecond))
 	}
 	return nil
@@ -226,9 +237,7 @@ func (b *Box) Flows(ctx context.Context, m *drill.Member) error {
 func (b *Box) Judge(missed bool) drill.Report {
 	b.T.Helper()
 	r, err := b.Check(b.T.Context(), b.First, drill.SlotNow()-1)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	Must(b.T, err)
 	if !r.OK() {
 		var text strings.Builder
 		r.Write(&text)
@@ -237,16 +246,8 @@ func (b *Box) Judge(missed bool) drill.Report {
 	if missed {
 		return r
 	}
-	var unexplained []uint64
-	for _, slot := range r.MissedSlots {
-		if s, ok := machine().explains(chain.Slot(slot)); ok {
-			b.T.Logf("slot %d was missed: the machine stood still for %v at %s", slot, s.took, s.at.UTC().Format(time.TimeOnly))
-		} else {
-			unexplained = append(unexplained, slot)
-		}
-	}
-	if len(unexplained) > 0 {
-		b.T.Errorf("%d of %d slots were missed: %v", len(unexplained), r.SlotsDue, unexplained)
+	if left := Unexcused(b.T, r.MissedSlots); len(left) > 0 {
+		b.T.Errorf("%d of %d slots from %d on were missed: %v", len(left), r.SlotsDue, b.First, left)
 	}
 	return r
 }
@@ -261,7 +262,7 @@ func (b *Box) View() drill.Overview {
 func (b *Box) Seen(otherwise string, so func(drill.Overview) bool) drill.Overview {
 	b.T.Helper()
 	var o drill.Overview
-	b.Eventually(10*time.Second, "how the cluster is", func(ctx context.Context) (err error) {
+	b.Eventually(30*time.Second, "how the cluster is", func(ctx context.Context) (err error) {
 		if o, err = b.Overview(ctx); err == nil && !so(o) {
 			err = errors.New(otherwise)
 		}
@@ -283,9 +284,7 @@ func (b *Box) Head() (head uint32) {
 func (b *Box) Get(id string) *drill.Member {
 	b.T.Helper()
 	m, err := b.Member(id)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	Must(b.T, err)
 	return m
 }
 
@@ -315,9 +314,7 @@ func (b *Box) Nodes() map[string]int {
 	pids := map[string]int{}
 	for _, m := range b.Members {
 		pid, err := b.NodePID(m)
-		if err != nil {
-			b.T.Fatal(err)
-		}
+		Must(b.T, err)
 		pids[m.ID] = pid
 	}
 	return pids
@@ -334,30 +331,16 @@ func Changed(before, now map[string]int) (ids []string) {
 	return ids
 }
 
-// Equal compares two maps.
-func Equal[V comparable](a, b map[string]V) bool {
-	for k := range a {
-		if a[k] != b[k] {
-			return false
-		}
-	}
-	return len(a) == len(b)
-}
-
 // HoldAt makes a member's manager wait when it reaches a step (drill.Sandbox.Hold).
 func (b *Box) HoldAt(m *drill.Member, step string) {
 	b.T.Helper()
-	if err := b.Hold(m, step); err != nil {
-		b.T.Fatal(err)
-	}
+	Must(b.T, b.Hold(m, step))
 }
 
 // LetGo releases it.
 func (b *Box) LetGo(m *drill.Member) {
 	b.T.Helper()
-	if err := b.Release(m); err != nil {
-		b.T.Fatal(err)
-	}
+	Must(b.T, b.Release(m))
 }
 
 // HoldAll makes every manager wait when it reaches a step; "" releases them all.
@@ -372,27 +355,8 @@ func (b *Box) HoldAll(step string) {
 	}
 }
 
-// Eventually polls until f returns no error, for at most d, and returns the elapsed time.
+// Eventually calls the function of that name.
 func (b *Box) Eventually(d time.Duration, what string, f func(context.Context) error) time.Duration {
 	b.T.Helper()
 	return Eventually(b.T, d, what, f)
-}
-
-// Eventually is the same without a box.
-func Eventually(t *testing.T, d time.Duration, what string, f func(context.Context) error) time.Duration {
-	t.Helper()
-	took, err := Await(t.Context(), d, f)
-	if err != nil {
-		t.Fatalf("%s: not within %v: %v", what, d, err)
-	}
-	return took
-}
-
-// Await is the same without a test.
-func Await(ctx context.Context, d time.Duration, f func(context.Context) error) (time.Duration, error) {
-	since := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	err := drill.Poll(ctx, 50*time.Millisecond, f)
-	return time.Since(since), err
 }

@@ -7,27 +7,43 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/drill"
 )
 
 // Read returns a file's text.
 func Read(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return string(text)
 }
 
 // Write writes a file.
 func Write(t *testing.T, file, text string) {
 	t.Helper()
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, os.WriteFile(file, []byte(text), 0o600))
+}
+
+// Program writes an executable file. No process is started meanwhile: the child would hold the file open until its
+// exec, and running the program would fail with ETXTBSY.
+func Program(t *testing.T, file, text string) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	Must(t, os.WriteFile(file, []byte(text), 0o755)) //nolint:gosec // a program
+}
+
+// Address returns a free address on 127.0.0.1 that is reserved for this process.
+func Address(t *testing.T) string {
+	t.Helper()
+	port, err := drill.FreePort()
+	Must(t, err)
+	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 // Grep finds the files below a folder that contain the text, except the node's sparse databases.
@@ -57,9 +73,7 @@ func Grep(t *testing.T, dir, text string) (found []string) {
 // Mount mounts a small file system until the test ends, which requires root.
 func Mount(t *testing.T, dir string, bytes int) {
 	t.Helper()
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, os.MkdirAll(dir, 0o700))
 	if err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, fmt.Sprintf("size=%d,mode=0700", bytes)); err != nil {
 		t.Fatalf("mounting a small disk: %v", err)
 	}

@@ -86,9 +86,7 @@ func (b *Box) Fell(limit time.Duration, victim *drill.Member, node bool, another
 			victim = another()
 			pid, err = b.NodePID(victim)
 		}
-		if err != nil {
-			b.T.Fatal(err)
-		}
+		Must(b.T, err)
 		if before = pid; b.KillNode(ctx, victim) != nil {
 			b.T.Fatal("the node was not killed")
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"roundtable/test/box"
 )
 
 const (
@@ -34,6 +35,7 @@ func TestQuickstartSandbox(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the program and runs a sandbox: a minute")
 	}
+	t.Parallel()
 	walk(t, "## 1. ", "make build\nPATH=$PATH:$PWD/bin\n"+commandsOf(t, "## 1. "), 5*time.Minute)
 }
 
@@ -45,16 +47,15 @@ func TestQuickstartContainers(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "docker", "info").CombinedOutput(); err != nil {
 		t.Skipf("no Docker engine answers: %v: %s", err, bytes.TrimSpace(out))
 	}
+	t.Parallel()
 	// A separate project with its own ports, and a docker command with compose and without a terminal.
 	shim := t.TempDir()
-	if err := os.WriteFile(filepath.Join(shim, "docker"), []byte(dockerShim), 0o700); err != nil { //nolint:gosec // a program
-		t.Fatal(err)
-	}
+	box.Program(t, filepath.Join(shim, "docker"), dockerShim)
 	env := append(os.Environ(), fmt.Sprintf("COMPOSE_PROJECT_NAME=rtq%d", os.Getpid()), "PATH="+shim+":"+os.Getenv("PATH"))
 	head := "PATH=$PATH:$PWD/bin\n"
 	script := commandsOf(t, "## 2. ")
 	for i := 1; i <= 3; i++ {
-		port := freePort(t)
+		_, port, _ := strings.Cut(box.Address(t), ":")
 		head += fmt.Sprintf("export ROUNDTABLE_PORT_%d=%s\n", i, port)
 		script = strings.ReplaceAll(script, "127.0.0.1:908"+strconv.Itoa(i), "127.0.0.1:"+port)
 	}
@@ -77,16 +78,6 @@ if [ "$1" = exec ]; then set -- exec -T "${@:2}"; fi
 if docker compose version > /dev/null 2>&1; then exec docker compose "$@"; fi
 exec docker-compose "$@"
 `
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-}
 
 // walk runs the commands of one part of the page as one shell script, which stops at the first failing command.
 func walk(t *testing.T, part, script string, limit time.Duration, env ...string) {

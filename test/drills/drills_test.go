@@ -5,9 +5,9 @@ package drills
 import (
 	"bytes"
 	"context"
-	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,10 +18,7 @@ import (
 var built string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "6"); err != nil { // drills mostly wait
-		panic(err)
-	}
+	binaries.Parallel(6)
 	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos", "test/baseline/cmd/baseline"))
 }
 
@@ -55,7 +52,7 @@ func TestShort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	for _, name := range drill.Scenarios() {
+	for _, name := range slices.Backward(drill.Scenarios()) { // the longest are last in the list
 		runs := 1
 		switch name {
 		case "mix":

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -24,6 +23,7 @@ import (
 	"roundtable/manager/localnode"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
+	"roundtable/test/binaries"
 	"roundtable/test/loopback"
 )
 
@@ -50,7 +50,7 @@ var simnodeos = sync.OnceValues(func() (bin string, err error) {
 		return "", err
 	}
 	bin = filepath.Join(simDir, "simnodeos")
-	build := exec.Command("go", "build", "-o", bin, "roundtable/cmd/simnodeos")
+	build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", bin, "roundtable/cmd/simnodeos")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
@@ -60,10 +60,7 @@ var simnodeos = sync.OnceValues(func() (bin string, err error) {
 
 // Main runs the tests of a package.
 func Main(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "6"); err != nil { // the tests mostly wait for nodes
-		panic(err)
-	}
+	binaries.Parallel(6)
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if simDir != "" {
 			_ = os.RemoveAll(simDir)
@@ -95,10 +92,7 @@ func New(t *testing.T) *Rig {
 	}
 	r := &Rig{T: t}
 	home := t.TempDir()
-	r.Bin = filepath.Join(home, "no-nodeos")
-	if !testing.Short() {
-		r.Bin = Must[string](t)(simnodeos())
-	}
+	r.Bin = Must[string](t)(simnodeos())
 	r.Cfg = Config(home, r.Bin, loopback.Address(t), loopback.Address(t))
 	key := Must[*k1.PrivateKey](t)(k1.Generate(rand.Reader))
 	r.File("genesis.json", fmt.Sprintf(`{"initial_timestamp": %q, "initial_key": %q}`, time.Now().UTC().Truncate(time.Second).Format("2006-01-02T15:04:05.000"), key.Public()))
@@ -264,7 +258,7 @@ func (r *Rig) Until(what string, is func() bool) {
 // Await waits for a condition of a node's version and configuration.
 func Await(t *testing.T, h operations.NodeUpdater, what string, is func(v operations.UpdaterView) bool) operations.UpdaterView {
 	t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(Patience)
 	for {
 		changed := h.Changed()
 		if v := h.View(); is(v) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 	"roundtable/test/stranger"
@@ -92,11 +92,9 @@ func TestHealthyAndNuisances(t *testing.T) {
 
 	holder, standby := b.holder(), b.bystander()
 	for _, m := range b.Members {
-		if err := b.SlowSigner(m, 120*time.Millisecond); err != nil { // nodeos waits longer than that
-			t.Fatal(err)
-		}
+		box.Must(t, b.SlowSigner(m, 120*time.Millisecond)) // nodeos waits longer than that
 	}
-	b.change(holder, http.MethodPost, "/cluster/maintenance", `{"on":true}`)
+	b.maintenance(holder, true, "")
 	b.spoil(backup)
 	for range 15 {
 		knock(t, standby)
@@ -104,19 +102,20 @@ func TestHealthyAndNuisances(t *testing.T) {
 	}
 	for range 30 {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, standby.API+"/cluster/handoff", strings.NewReader("{}"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		req.Header.Set("Sec-Fetch-Site", "cross-site")
-		if a, err := box.Do(standby.Client(), req); err != nil || a.Status != http.StatusForbidden && a.Status != http.StatusTooManyRequests {
-			t.Fatalf("a request out of another site's page: %d, %v", a.Status, err)
+		resp, err := standby.Client().Do(req)
+		box.Must(t, err)
+		resp.Body.Close()
+		if resp.StatusCode != http.StatusForbidden && resp.StatusCode != http.StatusTooManyRequests {
+			t.Fatalf("a request out of another site's page: %s", resp.Status)
 		}
 	}
 	for range 8 {
 		b.handoff()
 	}
 	for range 5 {
-		b.change(holder, http.MethodPost, "/cluster/leader/transfer", `{}`)
+		b.Lead(holder, "")
 	}
 	p.fires(t, 40*time.Second, nuisances...)
 	p.onlyFired(t, nuisances...)
@@ -125,19 +124,10 @@ func TestHealthyAndNuisances(t *testing.T) {
 // backedUp makes and verifies a backup, and plans one; it returns the backup's id.
 func (b *sandbox) backedUp() (id string) {
 	b.T.Helper()
-	m := b.holder()
-	b.change(m, http.MethodPost, "/cluster/plans", `{"id":"hourly","kind":"data","every":"1h"}`)
-	b.change(m, http.MethodPost, "/cluster/backup?wait=25s", `{"kind":"data"}`)
-	var list []api.Backup
-	b.Eventually(time.Minute, "a backup", func(ctx context.Context) error {
-		err := box.Fetch(ctx, m, "/cluster/backups?state=done", &list)
-		if err == nil && len(list) != 1 {
-			err = fmt.Errorf("there are %d", len(list))
-		}
-		return err
-	})
-	b.change(m, http.MethodPost, "/cluster/backups/"+list[0].ID+"/verify?wait=25s", `{}`)
-	return list[0].ID
+	box.Call(b.T, b.API().CreatePlan, wire.PlanRequest{ID: "hourly", Kind: "data", Every: "1h"})
+	id = b.Complete(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
+	b.Complete(box.Verify(id, wire.VerifyRequest{}), time.Minute)
+	return id
 }
 
 // spoil changes a bit of a backup in its repository and has the cluster detect it: no good backup is left.
@@ -148,23 +138,17 @@ func (b *sandbox) spoil(backup string) {
 		b.T.Fatalf("no packs of %s: %v", backup, err)
 	}
 	text, err := os.ReadFile(files[0])
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, err)
 	text[len(text)/2] ^= 1
-	if err := errors.Join(os.Chmod(files[0], 0o600), os.WriteFile(files[0], text, 0o600)); err != nil {
-		b.T.Fatal(err)
-	}
-	b.change(b.holder(), http.MethodPost, "/cluster/backups/"+backup+"/verify", `{}`)
+	box.Must(b.T, errors.Join(os.Chmod(files[0], 0o600), os.WriteFile(files[0], text, 0o600)))
+	b.Begin(box.Verify(backup, wire.VerifyRequest{}))
 }
 
 // knock sends a request to a member's gate that nodeos would never send.
 func knock(t *testing.T, m *drill.Member) {
 	t.Helper()
 	c, err := new(net.Dialer).DialContext(t.Context(), "unix", filepath.Join(m.Home, "gate.sock"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	defer c.Close()
 	if _, err := c.Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
 		t.Fatal(err)
@@ -181,9 +165,7 @@ func babble(t *testing.T, m *drill.Member) {
 	t.Helper()
 	at := time.Now().UTC().Format("2006-01-02T15:04:05.000")
 	line := "\ninfo  " + at + " nodeos    main.cpp:1                    main                 ] a line"
-	if err := stranger.Attack(t.Context(), m, line+"\nanother kind of line\nand one more\n"); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, stranger.Attack(t.Context(), m, line+"\nanother kind of line\nand one more\n"))
 }
 
 // TestMembersDown repeatedly kills a standby's manager, then stops it and also the lease holder's, and brings both back.
@@ -196,36 +178,25 @@ func TestMembersDown(t *testing.T) {
 	holder, standby := b.holder(), b.bystander()
 	began := p.began(t, standby, 0)
 	for range 3 {
-		if err := b.KillMember(t.Context(), standby); err != nil {
-			t.Fatal(err)
-		}
-		if err := b.StartMember(standby); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.KillMember(t.Context(), standby))
+		box.Must(t, b.StartMember(standby))
 		began = p.began(t, standby, began)
 	}
-	if err := b.KillMember(t.Context(), standby); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.KillMember(t.Context(), standby))
 	p.fires(t, 20*time.Second, oneDown...)
 	p.onlyFired(t, oneDown...)
 
-	i := slices.IndexFunc(b.Members, func(m *drill.Member) bool { return m != standby && m != holder })
-	last := b.Members[i]
-	b.change(last, http.MethodPatch, "/cluster/members/"+last.ID, `{"nofailover":true}`)
+	last := b.Other(standby.ID, holder.ID)
+	box.Call(t, box.Bind(last.APIClient().UpdateMember, last.ID), wire.MemberPatch{NoFailover: new(true)})
 	p.fires(t, 20*time.Second, noStandby...)
-	b.change(last, http.MethodPatch, "/cluster/members/"+last.ID, `{"nofailover":false}`)
+	box.Call(t, box.Bind(last.APIClient().UpdateMember, last.ID), wire.MemberPatch{NoFailover: new(false)})
 
-	if err := b.KillMember(t.Context(), holder); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.KillMember(t.Context(), holder))
 	p.fires(t, 30*time.Second, twoDown...)
 	p.onlyFired(t, slices.Concat(oneDown, noStandby, twoDown)...)
 
 	for _, m := range []*drill.Member{standby, holder} {
-		if err := b.StartMember(m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StartMember(m))
 	}
 	b.Whole()
 	p.fires(t, 60*time.Second, twoBack...)
@@ -263,9 +234,7 @@ func TestMachinesOfOneMember(t *testing.T) {
 	m := b.bystander()
 	t.Run("node", func(t *testing.T) {
 		p := b.watch(t, slices.Concat(nodeStuck, nodeOff)...)
-		if err := b.HangNode(t.Context(), m, 9*time.Second); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.HangNode(t.Context(), m, 9*time.Second))
 		p.fires(t, 30*time.Second, nodeStuck...)
 		p.onlyFired(t, nodeStuck...)
 		b.Whole()
@@ -275,19 +244,15 @@ func TestMachinesOfOneMember(t *testing.T) {
 		p.fires(t, 30*time.Second, nodeOff...)
 		p.onlyFired(t, slices.Concat(nodeStuck, nodeOff)...)
 	})
-	b.change(m, http.MethodPost, "/cluster/restart?wait=25s", `{"member":"`+m.ID+`"}`)
+	b.Complete(box.Restart(wire.RestartRequest{Member: m.ID}), time.Minute)
 	b.Whole()
 	t.Run("clock", func(t *testing.T) {
 		p := b.watch(t, clockOff...)
-		if err := b.StepClock(m, 2*time.Second); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StepClock(m, 2*time.Second))
 		b.again(m)
 		p.fires(t, 40*time.Second, clockOff...)
 		p.onlyFired(t, append(clockOff, "ScrapeDown", "MemberDown", "NoQuorumMargin", "GateSealed")...) // the clock step made the manager exit
-		if err := b.ResetClock(m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.ResetClock(m))
 		b.again(m)
 	})
 	b.Whole()
@@ -296,14 +261,10 @@ func TestMachinesOfOneMember(t *testing.T) {
 			t.Fatal("nobody stands by")
 		}
 		p := b.watch(t, diskOff...)
-		if err := b.StallDisk(m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.StallDisk(m))
 		p.fires(t, 30*time.Second, diskOff...)
 		p.onlyFired(t, diskOff...)
-		if err := b.UnstallDisk(m); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, b.UnstallDisk(m))
 	})
 	b.Whole()
 	t.Run("key", func(t *testing.T) {
@@ -312,7 +273,7 @@ func TestMachinesOfOneMember(t *testing.T) {
 		p.fires(t, 40*time.Second, keyStolen...)
 		for _, other := range oneDown { // two signers may cause other alerts, but no member is down
 			if fired, err := p.fired(t.Context()); err != nil || fired[other] {
-				t.Errorf("%s fired: %v", other, err)
+				box.ErrorUnlessStalled(t, p.since, "%s fired: %v", other, err)
 			}
 		}
 	})
@@ -334,15 +295,8 @@ func (b *sandbox) crash(t *testing.T, m *drill.Member, want float64, metric stri
 // again restarts a manager that has exited on its own.
 func (b *sandbox) again(m *drill.Member) {
 	b.T.Helper()
-	b.Eventually(20*time.Second, "the end of "+m.ID, func(context.Context) error {
-		if m.Running() {
-			return errors.New("it runs")
-		}
-		return nil
-	})
-	if err := b.StartMember(m); err != nil {
-		b.T.Fatal(err)
-	}
+	b.Exited(m)
+	box.Must(b.T, b.StartMember(m))
 }
 
 func short(t *testing.T) {

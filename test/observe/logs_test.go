@@ -5,9 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -68,9 +66,7 @@ func (b *sandbox) logs(from map[string]int) map[string][]logged {
 	all := map[string][]logged{}
 	for _, m := range b.Members {
 		text, err := os.ReadFile(filepath.Join(m.Home, "manager.log"))
-		if err != nil {
-			b.T.Fatal(err)
-		}
+		box.Must(b.T, err)
 		n := 0
 		for s := bufio.NewScanner(bytes.NewReader(text)); s.Scan(); n++ {
 			if n < from[m.ID] {
@@ -84,13 +80,19 @@ func (b *sandbox) logs(from map[string]int) map[string][]logged {
 	return all
 }
 
+// mark is a position in the logs.
+type mark struct {
+	at    time.Time
+	lines map[string]int
+}
+
 // mark returns the current ends of the logs.
-func (b *sandbox) mark() map[string]int {
-	lines := map[string]int{}
+func (b *sandbox) mark() mark {
+	m := mark{time.Now(), map[string]int{}}
 	for id, list := range b.logs(nil) {
-		lines[id] = len(list)
+		m.lines[id] = len(list)
 	}
-	return lines
+	return m
 }
 
 // want is the expected number of a line in a member's log since a mark.
@@ -107,10 +109,11 @@ type want struct {
 const some = -1
 
 // said waits until each of these lines exists, and fails if any occurs more often. All members learn of an event in the cluster a moment later.
-func (b *sandbox) said(t *testing.T, since map[string]int, wants ...want) {
+func (b *sandbox) said(t *testing.T, since mark, wants ...want) {
 	t.Helper()
+	var logs map[string][]logged
 	count := func(w want) (n int, lines string) {
-		for _, l := range b.logs(since)[w.member] {
+		for _, l := range logs[w.member] {
 			if l.msg == w.msg {
 				lines += "\n" + l.text
 			}
@@ -122,6 +125,7 @@ func (b *sandbox) said(t *testing.T, since map[string]int, wants ...want) {
 	}
 	// Gossip suspects a silent manager for 8 s (four probes) before it declares it dead, after one or two initial probes.
 	box.Eventually(t, 30*time.Second, "the lines of the log", func(context.Context) error {
+		logs = b.logs(since.lines)
 		for _, w := range wants {
 			if n, lines := count(w); n < w.times || w.times == some && n == 0 {
 				return fmt.Errorf("%s: %d of %d lines %s %q (%s=%v), but%s", w.member, n, w.times, w.level, w.msg, w.key, w.value, lines)
@@ -134,7 +138,8 @@ func (b *sandbox) said(t *testing.T, since map[string]int, wants ...want) {
 			t.Errorf("docs/reference/log.md does not tell of %q", w.msg)
 		}
 		if n, lines := count(w); n != w.times && w.times != some {
-			t.Errorf("%s: %d lines %s %q (%s=%v), not %d:%s", w.member, n, w.level, w.msg, w.key, w.value, w.times, lines)
+			box.ErrorUnlessStalled(t, since.at, "%s: %d lines %s %q (%s=%v), not %d:%s",
+				w.member, n, w.level, w.msg, w.key, w.value, w.times, lines)
 		}
 	}
 }
@@ -142,18 +147,14 @@ func (b *sandbox) said(t *testing.T, since map[string]int, wants ...want) {
 func logReference(t *testing.T) []byte {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/reference/log.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	return text
 }
 
 // TestKeysAreTold requires every key of package logkey in the reference.
 func TestKeysAreTold(t *testing.T) {
 	code, err := os.ReadFile("../../logkey/logkey.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	keys := regexp.MustCompile(`= "([a-z_]+)"`).FindAllSubmatch(code, -1)
 	if len(keys) < 10 {
 		t.Fatalf("only %d keys", len(keys))
@@ -175,17 +176,18 @@ const (
 func TestLog(t *testing.T) {
 	short(t)
 	t.Parallel()
+	at := mark{at: time.Now()}
 	b := start(t, drill.Options{Env: []string{"ROUNDTABLE_MANAGER_LOG_FORMAT=json"}})
 	for _, m := range b.Members {
-		b.said(t, nil, want{m.ID, info, "node started, paused", "", nil, 1}, want{m.ID, info, "member joined", logkey.Subject, m.ID, 1})
+		b.said(t, at, want{m.ID, info, "node started, paused", "", nil, 1}, want{m.ID, info, "member joined", logkey.Subject, m.ID, 1})
 	}
 	b.quiet(t, 30)
 
 	o := b.View()
 	from, to := o.Holder(), b.bystander()
-	third := b.Members[slices.IndexFunc(b.Members, func(m *drill.Member) bool { return m.ID != from && m != to })]
-	at := b.mark()
-	b.change(third, http.MethodPost, "/cluster/handoff?wait=20s", `{"to":"`+to.ID+`","when":"now"}`)
+	third := b.Other(from, to.ID)
+	at = b.mark()
+	b.HandOver(third, to.ID)
 	b.said(t, at,
 		want{from, info, "lease transferred", logkey.Subject, to.ID, 1}, want{to.ID, info, "lease transferred", logkey.Subject, to.ID, 1},
 		want{third.ID, info, "lease transferred", "", nil, 0},
@@ -194,16 +196,16 @@ func TestLog(t *testing.T) {
 		want{from, info, "node paused", "", nil, 1}, want{to.ID, info, "node resumed", "", nil, 1})
 
 	at = b.mark()
-	b.change(third, http.MethodPost, "/cluster/leader/transfer", `{"to":"`+to.ID+`"}`)
+	b.Lead(third, to.ID)
 	for _, m := range b.Members {
 		b.said(t, at, want{m.ID, info, "new leader", logkey.Leader, to.ID, some})
 	}
 
 	at = b.mark()
-	b.change(to, http.MethodPost, "/cluster/maintenance", `{"on":true}`)
-	b.change(to, http.MethodPost, "/cluster/maintenance", `{"on":false}`)
-	b.change(to, http.MethodPost, "/cluster/maintenance", `{"on":true,"member":"`+third.ID+`"}`)
-	b.change(to, http.MethodPost, "/cluster/maintenance", `{"on":false,"member":"`+third.ID+`"}`)
+	b.maintenance(to, true, "")
+	b.maintenance(to, false, "")
+	b.maintenance(to, true, third.ID)
+	b.maintenance(to, false, third.ID)
 	for _, m := range b.Members {
 		own := 2
 		if m.ID == from {
@@ -213,9 +215,7 @@ func TestLog(t *testing.T) {
 	}
 
 	at = b.mark()
-	if err := b.NodeExit(t.Context(), third); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.NodeExit(t.Context(), third))
 	b.Whole()
 	b.said(t, at, // it left a dirty database, so it starts twice
 		want{third.ID, warn, "node ended", "cause", "killed", 1}, want{third.ID, warn, "node ended", "cause", "dirty", 1}, want{third.ID, warn, "node ended", "", nil, 2},
@@ -225,16 +225,8 @@ func TestLog(t *testing.T) {
 	o = b.View()
 	holder := b.holder() // also the leader, unless load has moved leadership
 	at = b.mark()
-	if err := b.KillMember(t.Context(), holder); err != nil {
-		t.Fatal(err)
-	}
-	box.Eventually(t, 20*time.Second, "somebody took over", func(ctx context.Context) error {
-		o, err := b.Overview(ctx)
-		if err == nil && (o.Holder() == "" || o.Holder() == holder.ID) {
-			err = errors.New("nobody did")
-		}
-		return err
-	})
+	box.Must(t, b.KillMember(t.Context(), holder))
+	b.Replaced(holder.ID)
 	after := b.View()
 	for _, m := range b.Members {
 		if m == holder {
@@ -252,18 +244,14 @@ func TestLog(t *testing.T) {
 		b.said(t, at, wants...)
 	}
 	at = b.mark()
-	if err := b.StartMember(holder); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, b.StartMember(holder))
 	b.Whole()
 	b.said(t, at, want{holder.ID, info, "member started", logkey.Subject, holder.ID, 1}, want{holder.ID, info, "lease granted", "", nil, 0}) // from its previous run
 
 	b.wellFormed(t)
 	at = b.mark()
 	m := b.bystander()
-	if err := b.StepClock(m, 2*time.Second); err != nil { // also ends the process, with a clear message on stderr
-		t.Fatal(err)
-	}
+	box.Must(t, b.StepClock(m, 2*time.Second)) // also ends the process, with a clear message on stderr
 	b.said(t, at, want{m.ID, fail, "gate sealed until restart", "", nil, 1})
 }
 
@@ -271,13 +259,9 @@ func TestLog(t *testing.T) {
 // meanwhile, but not one line per slot.
 func (b *sandbox) quiet(t *testing.T, slots uint64) {
 	t.Helper()
-	at, until := b.mark(), drill.SlotNow()+slots
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for drill.SlotNow() < until {
-		<-tick.C
-	}
-	for id, list := range b.logs(at) {
+	at := b.mark()
+	box.AwaitSlot(drill.SlotNow() + slots)
+	for id, list := range b.logs(at.lines) {
 		troubles := 0
 		for _, l := range list {
 			switch {
@@ -285,11 +269,11 @@ func (b *sandbox) quiet(t *testing.T, slots uint64) {
 			case l.part == "raft" || l.part == "cluster" || l.part == "gossip":
 				troubles++
 			default:
-				t.Errorf("%s says in plain production: %s", id, l.text)
+				box.ErrorUnlessStalled(t, at.at, "%s says in plain production: %s", id, l.text)
 			}
 		}
 		if troubles > int(slots)/4 {
-			t.Errorf("%s has %d lines about the raft group in %d slots", id, troubles, slots)
+			box.ErrorUnlessStalled(t, at.at, "%s has %d lines about the raft group in %d slots", id, troubles, slots)
 		}
 	}
 }
@@ -343,9 +327,7 @@ func (b *sandbox) plainText(t *testing.T) {
 	t.Helper()
 	for _, m := range b.Members {
 		text, err := os.ReadFile(filepath.Join(m.Home, "manager.log"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		n := 0
 		for line := range strings.Lines(string(text)) {
 			if n++; !textLine.MatchString(strings.TrimSuffix(line, "\n")) {

@@ -1,14 +1,11 @@
 package observe
 
 import (
-	"context"
-	"crypto/rand"
-	"fmt"
-	"net/http"
 	"os"
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
@@ -17,6 +14,7 @@ import (
 var built string
 
 func TestMain(m *testing.M) {
+	binaries.Parallel(4)
 	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
@@ -44,27 +42,17 @@ func (b *sandbox) bystander() *drill.Member {
 	return b.Other(o.Holder(), o.Leader)
 }
 
-// change requests a change from a member, which must be accepted; it retries with the same key if the leader was lost.
-func (b *sandbox) change(m *drill.Member, method, path, body string) {
+// maintenance switches maintenance of the cluster, or of a member, by a request to via.
+func (b *sandbox) maintenance(via *drill.Member, on bool, member string) {
 	b.T.Helper()
-	key := rand.Text()
-	b.Eventually(30*time.Second, method+" "+path, func(ctx context.Context) error {
-		a, err := box.Ask(ctx, m, method, path, body, key)
-		if err != nil || a.Status < 300 {
-			return err
-		}
-		if a.Status != http.StatusServiceUnavailable && a.Status != http.StatusTooManyRequests {
-			b.T.Fatalf("%s %s of %s: %d: %s", method, path, m.ID, a.Status, a.Body)
-		}
-		return fmt.Errorf("%d: %s", a.Status, a.Body)
-	})
+	box.Call(b.T, via.APIClient().SetMaintenance, wire.MaintenanceRequest{On: &on, Member: member})
 }
 
 // handoff hands production over to another member.
 func (b *sandbox) handoff() {
 	b.T.Helper()
 	from := b.holder()
-	b.change(from, http.MethodPost, "/cluster/handoff?wait=20s", `{"when":"now"}`)
+	b.Complete(box.Handoff(wire.HandoffRequest{When: "now"}), 30*time.Second)
 	b.Seen("nobody but "+from.ID+" holds", func(o drill.Overview) bool {
 		return o.Holder() != "" && o.Holder() != from.ID && len(o.Operations) == 0
 	})

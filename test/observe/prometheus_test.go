@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -20,7 +19,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"roundtable/drill"
 	"roundtable/test/box"
 )
 
@@ -61,12 +59,8 @@ type rule struct {
 func readRules(t *testing.T, file string) (all ruleFile) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(deployed, "prometheus", file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := yaml.Unmarshal(text, &all); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
+	box.Must(t, yaml.Unmarshal(text, &all))
 	return all
 }
 
@@ -88,8 +82,9 @@ const (
 
 // prometheus is an instance that scrapes a sandbox.
 type prometheus struct {
-	t   *testing.T
-	url string
+	t     *testing.T
+	url   string
+	since time.Time
 }
 
 // watch starts a Prometheus with the deployed configuration, except that it scrapes and evaluates every second, targets the sandbox, and
@@ -99,9 +94,7 @@ func (b *sandbox) watch(t *testing.T, expected ...string) *prometheus {
 	var targets []string
 	for _, m := range b.Members {
 		u, err := url.Parse(m.API)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		targets = append(targets, u.Host)
 	}
 	p := startPrometheus(t, targets, expected, func(dir string, job map[string]any) {
@@ -128,22 +121,14 @@ func startPrometheus(t *testing.T, targets, expected []string, change func(dir s
 	program := tool(t, "prometheus")
 	dir := t.TempDir()
 	writeConfig(t, dir, targets, expected, change)
-	port, err := drill.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	address := box.Address(t)
 	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	c := exec.Command(program, "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"),
 		"--web.listen-address", address, "--log.level=warn")
 	c.Stdout, c.Stderr = log, log
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, c.Start())
 	t.Cleanup(func() {
 		_ = c.Process.Kill()
 		_ = c.Wait()
@@ -152,7 +137,7 @@ func startPrometheus(t *testing.T, targets, expected []string, change func(dir s
 			t.Logf("Prometheus said:\n%s", text[max(0, len(text)-2000):])
 		}
 	})
-	p := &prometheus{t, "http://" + address}
+	p := &prometheus{t, "http://" + address, time.Now()}
 	box.Eventually(t, 20*time.Second, "a Prometheus that is ready", func(ctx context.Context) error {
 		_, err := p.get(ctx, "/-/ready", nil)
 		return err
@@ -163,13 +148,9 @@ func startPrometheus(t *testing.T, targets, expected []string, change func(dir s
 // writeSecrets writes the credentials for Prometheus to the locations in the deployed configuration.
 func (b *sandbox) writeSecrets(t *testing.T, dir string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Join(dir, "secrets"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, os.MkdirAll(filepath.Join(dir, "secrets"), 0o700))
 	for name, text := range map[string][]byte{"ca.pem": b.CA().Cert(), "token": []byte(b.Token("read"))} {
-		if err := os.WriteFile(filepath.Join(dir, "secrets", name), text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, os.WriteFile(filepath.Join(dir, "secrets", name), text, 0o600))
 	}
 }
 
@@ -177,13 +158,9 @@ func (b *sandbox) writeSecrets(t *testing.T, dir string) {
 func writeConfig(t *testing.T, dir string, targets, expected []string, change func(dir string, job map[string]any)) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(deployed, "prometheus", "prometheus.yml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	var conf map[string]any
-	if err := yaml.Unmarshal(text, &conf); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, yaml.Unmarshal(text, &conf))
 	conf["global"] = map[string]any{"scrape_interval": "1s", "scrape_timeout": "1s", "evaluation_interval": "1s"}
 	change(dir, conf["scrape_configs"].([]any)[0].(map[string]any))
 	rules := readRules(t, "alerts.yml")
@@ -197,12 +174,8 @@ func writeConfig(t *testing.T, dir string, targets, expected []string, change fu
 		"targets.yml": []map[string]any{{"labels": map[string]string{"cluster": clusterName}, "targets": targets}},
 	} {
 		out, err := yaml.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), out, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
+		box.Must(t, os.WriteFile(filepath.Join(dir, name), out, 0o600))
 	}
 }
 
@@ -213,9 +186,7 @@ func shortened(t *testing.T, r rule, expected []string) string {
 		return ""
 	}
 	deployed, err := time.ParseDuration(r.For)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	if slices.Contains(expected, r.Alert) {
 		return min(deployed, shortFor).String()
 	}
@@ -226,19 +197,15 @@ func shortened(t *testing.T, r rule, expected []string) string {
 func (p *prometheus) get(ctx context.Context, path string, query url.Values) (json.RawMessage, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+path+"?"+query.Encode(), nil)
-	if err != nil {
-		return nil, err
-	}
-	a, err := box.Do(http.DefaultClient, req)
-	if err != nil || a.Status != http.StatusOK {
-		return nil, errors.Join(err, fmt.Errorf("%s: %d: %s", path, a.Status, a.Body))
+	status, body, err := box.HTTP(ctx, http.MethodGet, p.url+path+"?"+query.Encode())
+	if err != nil || status != http.StatusOK {
+		return nil, errors.Join(err, fmt.Errorf("%s: %d: %s", path, status, body))
 	}
 	var answer struct {
 		Data json.RawMessage `json:"data"`
 	}
-	if json.Valid(a.Body) {
-		err = json.Unmarshal(a.Body, &answer)
+	if json.Valid([]byte(body)) {
+		err = json.Unmarshal([]byte(body), &answer)
 	}
 	return answer.Data, err
 }
@@ -303,19 +270,21 @@ func (p *prometheus) fires(t *testing.T, within time.Duration, names ...string) 
 	p.readable(t)
 }
 
-// onlyFired fails if any other alert has ever fired.
+// onlyFired fails if any other alert has ever fired. A stall excuses any but those of double signing.
 func (p *prometheus) onlyFired(t *testing.T, names ...string) {
 	t.Helper()
 	fired, err := p.fired(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	for name := range fired {
 		if slices.Contains(names, name) {
 			continue
 		}
 		why, err := p.query(t.Context(), `max_over_time(ALERTS{alertstate="firing",alertname="`+name+`"}[1h])`)
-		t.Errorf("%s fired: %v %v", name, why, err)
+		if slices.Contains(keyStolen, name) {
+			t.Errorf("%s fired: %v %v", name, why, err)
+		} else {
+			box.ErrorUnlessStalled(t, p.since, "%s fired: %v %v", name, why, err)
+		}
 	}
 }
 
@@ -323,17 +292,13 @@ func (p *prometheus) onlyFired(t *testing.T, names ...string) {
 func (p *prometheus) readable(t *testing.T) {
 	t.Helper()
 	data, err := p.get(t.Context(), "/api/v1/alerts", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	var answer struct {
 		Alerts []struct {
 			Labels, Annotations map[string]string
 		}
 	}
-	if err := json.Unmarshal(data, &answer); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, json.Unmarshal(data, &answer))
 	for _, a := range answer.Alerts {
 		for key, text := range a.Annotations {
 			if strings.Contains(text, "<no value>") || strings.Contains(text, "{{") || strings.Contains(text, "error expanding") {

@@ -1,12 +1,10 @@
 package observe
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,12 +34,10 @@ var oddNames = map[string]string{"nodeos_connected_peers_total": "dashboards of 
 func (b *sandbox) lintMetrics(t *testing.T) {
 	t.Helper()
 	for _, m := range b.Members {
-		a, err := box.Ask(t.Context(), m, http.MethodGet, "/metrics", "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		text, err := m.APIClient().Metrics(t.Context())
+		box.Must(t, err)
 		c := exec.CommandContext(t.Context(), tool(t, "promtool"), "check", "metrics")
-		c.Stdin = bytes.NewReader(a.Body)
+		c.Stdin = strings.NewReader(text)
 		out, err := c.CombinedOutput()
 		odd := map[string]bool{}
 		for line := range strings.Lines(string(out)) {
@@ -127,6 +123,7 @@ func (c ruleCase) unit() unit {
 
 // TestAlertRules runs every case with promtool, and requires one for every alert.
 func TestAlertRules(t *testing.T) {
+	t.Parallel()
 	dir, err := filepath.Abs(filepath.Join(deployed, "prometheus"))
 	if err != nil {
 		t.Fatal(err)

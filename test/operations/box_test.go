@@ -1,11 +1,12 @@
 package operations
 
 import (
-	"flag"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
@@ -14,10 +15,7 @@ import (
 var built string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "5"); err != nil { // the tests mostly wait
-		panic(err)
-	}
+	binaries.Parallel(7)
 	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
 }
 
@@ -47,10 +45,36 @@ func (b *sandbox) tags() map[string]string {
 	tags := map[string]string{}
 	for _, m := range b.Members {
 		target, err := os.Readlink(filepath.Join(m.Home, "current"))
-		if err != nil {
-			b.T.Fatal(err)
-		}
+		box.Must(b.T, err)
 		tags[m.ID] = filepath.Base(target)
 	}
 	return tags
+}
+
+// baseline is the state before an operation.
+type baseline struct {
+	at     time.Time
+	nodes  map[string]int
+	holder string
+}
+
+func (b *sandbox) baseline() baseline {
+	b.T.Helper()
+	return baseline{time.Now(), b.Nodes(), b.View().Holder()}
+}
+
+// holds fails if another member holds the lease.
+func (b *sandbox) holds(id string, since baseline) {
+	b.T.Helper()
+	if now := b.View().Holder(); now != id {
+		box.ErrorUnlessStalled(b.T, since.at, "%s holds the lease, not %s", now, id)
+	}
+}
+
+// restart restarts the node of a standby.
+func (b *sandbox) restart() (member string) {
+	b.T.Helper()
+	member = b.Other(b.View().Holder()).ID
+	b.Complete(box.Restart(wire.RestartRequest{Member: member, Limit: limit}), endTime)
+	return member
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -49,25 +51,23 @@ func TestTheChainSaysWhen(t *testing.T) {
 	b.up()
 	for _, c := range []struct {
 		name    string
-		trigger box.Fields
+		trigger wire.UpgradeRequest
 		pull    func(t *testing.T)
 		says    string
 	}{
-		{name: "a protocol feature", trigger: box.Fields{"feature": "BLS_PRIMITIVES2"}, pull: func(t *testing.T) { box.Write(t, features, "BLS_PRIMITIVES2\n") }, says: "BLS_PRIMITIVES2"},
-		{name: "a row", trigger: box.Fields{"row": box.Fields{"code": "vote", "scope": "vote", "table": "version", "key": "1", "field": "tag", "value": "next"}},
+		{name: "a protocol feature", trigger: wire.UpgradeRequest{Feature: "BLS_PRIMITIVES2"},
+			pull: func(t *testing.T) { box.Write(t, features, "BLS_PRIMITIVES2\n") }, says: "BLS_PRIMITIVES2"},
+		{name: "a row", trigger: wire.UpgradeRequest{
+			Row: &wire.TableRow{Code: "vote", Scope: "vote", Table: "version", Key: "1", Field: "tag", Value: "next"}},
 			pull: func(t *testing.T) { box.Write(t, table, fmt.Sprintf(row, "next")) }, says: "tag"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := b.in(t)
 			nodes, tag := b.Nodes(), b.otherVersion()
-			body := box.Fields{"tag": tag, "limit": limit}
-			for k, v := range c.trigger {
-				body[k] = v
-			}
-			id := b.Order("/cluster/upgrade", body)
+			c.trigger.Tag, c.trigger.Limit = tag, limit
+			id := b.Begin(box.Upgrade(c.trigger))
 			b.waits(id, nodes)
-			standby := b.Other(b.View().Holder()).ID
-			b.Done("/cluster/restart", box.Fields{"member": standby, "limit": limit}, endTime)
+			standby := b.restart()
 			if got := box.Changed(nodes, b.Nodes()); !slices.Equal(got, []string{standby}) {
 				t.Errorf("%v were restarted", got)
 			}
@@ -82,11 +82,15 @@ func TestTheChainSaysWhen(t *testing.T) {
 	t.Run("a block", func(t *testing.T) {
 		b := b.in(t)
 		nodes, tag, at := b.Nodes(), b.otherVersion(), b.Head()+stageBlocks
-		id := b.Order("/cluster/upgrade", box.Fields{"tag": tag, "at_block": at, "limit": limit})
+		id := b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, Limit: limit}))
 		b.waits(id, nodes)
-		for b.Head() < at-2 {
-			if got := box.Changed(nodes, b.Nodes()); len(got) > 0 {
-				t.Fatalf("%v were restarted at block %d, before block %d", got, b.Head(), at)
+		for head := b.Head(); head < at-2; time.Sleep(250 * time.Millisecond) {
+			stopped := slices.ContainsFunc(b.Members, func(m *drill.Member) bool {
+				pid, _ := b.NodePID(m) // 0 while it is down
+				return pid != nodes[m.ID]
+			})
+			if head = b.Head(); stopped && head < at-2 { // read afterwards, in case this test was delayed
+				t.Fatalf("a node was stopped at block %d, before block %d", head, at)
 			}
 		}
 		if o := b.End(id, 2*endTime); o.Outcome != "done" {
@@ -114,32 +118,32 @@ func TestHardFork(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{}).up()
 	tag := b.otherVersion()
-	b.Done("/cluster/upgrade", box.Fields{"tag": tag, "members": []string{b.Other(b.View().Holder()).ID}}, endTime)
+	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{b.Other(b.View().Holder()).ID}}), endTime)
 	at := b.Head() + stageBlocks + 20 // later than that it is too late for a hard fork
-	o := b.End(b.Order("/cluster/upgrade", box.Fields{"tag": tag, "at_block": at, "hard_fork": true, "limit": limit}), 2*endTime)
+	o := b.End(b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, HardFork: true, Limit: limit})), 2*endTime)
 	if o.Outcome != "done" || len(o.Done) != len(b.Members) {
 		t.Fatalf("it is %s, through: %v: %s", o.Outcome, o.Done, box.Told(o))
 	}
 	b.Whole()
 	b.all(tag)
 	r := b.Judge(true)
-	chain, err := b.Chain(t.Context(), at-4)
-	if err != nil {
-		t.Fatal(err)
+	blocks, err := b.Chain(t.Context(), at-4)
+	box.Must(t, err)
+	i := slices.IndexFunc(blocks, func(c drill.ChainBlock) bool { return c.Num == at })
+	if i < 0 || i == len(blocks)-1 {
+		t.Fatalf("the chain does not continue after block %d", at)
 	}
-	var lost uint64
-	for i, c := range chain[1:] {
-		gap := c.Slot - chain[i].Slot - 1
-		if gap > 0 && chain[i].Num != at {
-			t.Errorf("%d slots are missing behind block %d, and the fork was at block %d", gap, chain[i].Num, at)
-		}
-		lost += gap
+	last, next := blocks[i].Slot, blocks[i+1].Slot
+	elsewhere := slices.DeleteFunc(slices.Clone(r.MissedSlots), func(s uint64) bool { return last < s && s < next })
+	if left := box.Unexcused(t, elsewhere); len(left) > 0 {
+		t.Errorf("slots %v were missed, and the fork was in slot %d", left, last)
 	}
-	t.Logf("the hard fork at block %d took %d slots (%v); the checker: %d of %d missed, %d signed twice", at, lost, time.Duration(lost)*500*time.Millisecond, r.Missed.Total, r.SlotsDue, r.Doubled)
-	if lost == 0 || lost > 40 {
-		t.Errorf("%d slots were lost", lost)
+	lost, forked := int(next-last-1), time.UnixMilli(chain.Slot(last).UnixMilli())
+	t.Logf("the hard fork at block %d took %d slots", at, lost)
+	if counted := r.Missed.Total - len(elsewhere); lost == 0 || lost != counted {
+		t.Errorf("the chain lacks %d slots at the fork, the checker counts %d", lost, counted)
 	}
-	if lost != uint64(r.Missed.Total) {
-		t.Errorf("the chain lacks %d slots, the checker says %d", lost, r.Missed.Total)
+	if lost > 40 {
+		box.ErrorUnlessStalled(t, forked, "%d slots were lost", lost)
 	}
 }

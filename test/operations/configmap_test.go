@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 	"roundtable/test/kubeapi"
@@ -31,9 +32,7 @@ func TestConfigMap(t *testing.T) {
 			t.Skip("only root can mount a service account")
 		}
 		self, err := os.Executable()
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		pod := exec.CommandContext(t.Context(), self, "-test.run=^TestConfigMap$", "-test.v")
 		pod.Env = append(os.Environ(), inPod+"=1", "ROUNDTABLE_PROGRAMS="+built)
 		pod.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
@@ -44,16 +43,10 @@ func TestConfigMap(t *testing.T) {
 		return
 	}
 	run, err := filepath.EvalSymlinks("/var/run")
-	if err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, err)
 	account := filepath.Join(run, "secrets/kubernetes.io/serviceaccount")
-	if err := unix.Mount("tmpfs", run, "tmpfs", 0, ""); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(account, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, unix.Mount("tmpfs", run, "tmpfs", 0, ""))
+	box.Must(t, os.MkdirAll(account, 0o700))
 	s := kubeapi.New(t, account)
 	host, port, _ := strings.Cut(strings.TrimPrefix(s.Pod.URL, "https://"), ":")
 	t.Setenv("KUBERNETES_SERVICE_HOST", host)
@@ -63,28 +56,18 @@ func TestConfigMap(t *testing.T) {
 	b.Configure(func(*drill.Member) string { return "config_map = \"nodeos\"\n" }, nil)
 	s.Put(map[string]string{"config.ini": "net-threads = 3\n"})
 	b.up()
-	b.patch(box.Fields{"take_over": true})
-	nodes, holder := b.Nodes(), b.View().Holder()
-	changed := time.Now()
+	b.patch(wire.ConfigPatch{TakeOver: new(true)})
+	before := b.baseline()
 	s.Put(map[string]string{"config.ini": "net-threads = 5\n"})
 	o := b.rolled(0)
 	begun, err := time.Parse(time.RFC3339Nano, o.Started)
-	t.Logf("the rollout began %s after the change (%v)", begun.Sub(changed).Round(time.Millisecond), err)
-	b.allOf(o, nodes, "net-threads = 5", holder)
-	if now := b.View().Holder(); now != o.Done[len(o.Done)-1] {
-		t.Errorf("%s was restarted last, and %s holds: %s", o.Done[len(o.Done)-1], now, box.Told(o))
-	}
+	t.Logf("the rollout began %s after the change (%v)", begun.Sub(before.at).Round(time.Millisecond), err)
+	b.allOf(o, before, "net-threads = 5")
+	b.holds(o.Done[len(o.Done)-1], before)
 	b.Judge(false)
 
 	s.Stop()
-	if err := b.Kill(); err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range b.Members {
-		if err := b.StartMember(m); err != nil {
-			t.Fatal(err)
-		}
-	}
+	b.powerCycle()
 	b.Whole()
 	if got := b.has("net-threads = 5"); len(got) != len(b.Members) {
 		t.Errorf("only %v started with the last known text", got)

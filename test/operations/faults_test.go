@@ -2,12 +2,14 @@ package operations
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -25,9 +27,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 	dir := t.TempDir()
 	allowed := filepath.Join(dir, "allowed")
 	hook := filepath.Join(dir, "hook")
-	if err := os.WriteFile(hook, []byte("#!/bin/sh\ntest -e "+allowed+" && exit 0\necho the backup was refused\nexit 3\n"), 0o700); err != nil { //nolint:gosec // a program
-		t.Fatal(err)
-	}
+	box.Program(t, hook, "#!/bin/sh\ntest -e "+allowed+" && exit 0\necho the backup was refused\nexit 3\n")
 	b.Configure(nil, func(*drill.Member) string {
 		return upgrades("auto_install = true", fmt.Sprintf("source = %q", s.source()), fmt.Sprintf("hook = %q", hook))
 	})
@@ -50,21 +50,21 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 
 	for _, c := range []struct {
 		name   string
-		body   box.Fields
+		body   wire.UpgradeRequest
 		reason []string // all of them
 		step   string
 		root   bool
 	}{
-		{name: "an asset that is not there", body: box.Fields{"tag": "v2.0.0"}, reason: []string{"404", "v2.0.0/nodeos.zip"}},
-		{name: "another checksum than the operator says", body: box.Fields{"tag": "v2.0.1", "sha256": sum([]byte("x"))}, reason: []string{"SHA-256", sum([]byte("x"))}},
-		{name: "another checksum than the one beside it", body: box.Fields{"tag": "v2.0.2"}, reason: []string{"SHA-256", sum([]byte("another file"))}},
-		{name: "no checksum", body: box.Fields{"tag": "v2.0.3"}, reason: []string{"no SHA-256 of", "v2.0.3/nodeos.zip"}},
-		{name: "an archive that leaves its folder", body: box.Fields{"tag": "v2.0.4"}, reason: []string{"../../../escaped"}},
-		{name: "a version that lies", body: box.Fields{"tag": "v2.0.5"}, reason: []string{"v2.0.5", "v9.0.0"}},
-		{name: "a full disk", body: box.Fields{"tag": "v2.0.6"}, reason: []string{b.Members[1].ID, "room"}, root: true},
-		{name: "an archive without nodeos", body: box.Fields{"tag": "v2.0.7"}, reason: []string{"nodeos"}},
-		{name: "what is no archive", body: box.Fields{"tag": "v2.0.8"}, reason: []string{"archive"}},
-		{name: "a hook that fails", body: box.Fields{"tag": next}, reason: []string{"the backup was refused", "exit code 3"}, step: "switch"},
+		{name: "an asset that is not there", body: wire.UpgradeRequest{Tag: "v2.0.0"}, reason: []string{"404", "v2.0.0/nodeos.zip"}},
+		{name: "another checksum than the operator says", body: wire.UpgradeRequest{Tag: "v2.0.1", SHA256: sum([]byte("x"))}, reason: []string{"SHA-256", sum([]byte("x"))}},
+		{name: "another checksum than the one beside it", body: wire.UpgradeRequest{Tag: "v2.0.2"}, reason: []string{"SHA-256", sum([]byte("another file"))}},
+		{name: "no checksum", body: wire.UpgradeRequest{Tag: "v2.0.3"}, reason: []string{"no SHA-256 of", "v2.0.3/nodeos.zip"}},
+		{name: "an archive that leaves its folder", body: wire.UpgradeRequest{Tag: "v2.0.4"}, reason: []string{"../../../escaped"}},
+		{name: "a version that lies", body: wire.UpgradeRequest{Tag: "v2.0.5"}, reason: []string{"v2.0.5", "v9.0.0"}},
+		{name: "a full disk", body: wire.UpgradeRequest{Tag: "v2.0.6"}, reason: []string{b.Members[1].ID, "room"}, root: true},
+		{name: "an archive without nodeos", body: wire.UpgradeRequest{Tag: "v2.0.7"}, reason: []string{"nodeos"}},
+		{name: "what is no archive", body: wire.UpgradeRequest{Tag: "v2.0.8"}, reason: []string{"archive"}},
+		{name: "a hook that fails", body: wire.UpgradeRequest{Tag: next}, reason: []string{"the backup was refused", "exit code 3"}, step: "switch"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.root && !root {
@@ -72,7 +72,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 			}
 			b := b.in(t)
 			nodes, tags := b.Nodes(), b.tags()
-			o := b.End(b.Order("/cluster/upgrade", c.body), endTime)
+			o := b.End(b.Begin(box.Upgrade(c.body)), endTime)
 			text := box.Told(o)
 			if o.Outcome != "failed" {
 				t.Errorf("it is %s: %s", o.Outcome, text)
@@ -82,10 +82,10 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 					t.Errorf("the reason does not say %q: %s", want, text)
 				}
 			}
-			if now := b.Nodes(); !box.Equal(nodes, now) {
+			if now := b.Nodes(); !maps.Equal(nodes, now) {
 				t.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 			}
-			if now := b.tags(); !box.Equal(tags, now) {
+			if now := b.tags(); !maps.Equal(tags, now) {
 				t.Errorf("versions were switched: %v became %v", tags, now)
 			}
 			t.Log(text)
@@ -96,7 +96,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 	}
 	// Without an error it succeeds, with a download from the same server.
 	box.Write(t, allowed, "")
-	o := b.Done("/cluster/upgrade", box.Fields{"tag": "v2.0.1"}, 2*endTime)
+	o := b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: "v2.0.1"}), 2*endTime)
 	if text := box.Told(o); !strings.Contains(text, sum(plain("v2.0.1"))) {
 		t.Errorf("the checksum is not shown: %s", text)
 	}
@@ -132,8 +132,8 @@ func TestAVersionThatFailsIsRolledBack(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			b := b.in(t)
-			nodes, tags, holder := b.Nodes(), b.tags(), b.View().Holder()
-			o := b.End(b.Order("/cluster/upgrade", box.Fields{"tag": c.tag, "limit": c.limit}), endTime)
+			before, tags := b.baseline(), b.tags()
+			o := b.End(b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: c.tag, Limit: c.limit})), endTime)
 			text := box.Told(o)
 			if o.Outcome != "failed" || len(o.Done) > 0 || len(o.Undone) != 1 {
 				t.Fatalf("it is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, text)
@@ -145,23 +145,21 @@ func TestAVersionThatFailsIsRolledBack(t *testing.T) {
 			}
 			b.Whole()
 			for id, pid := range b.Nodes() {
-				if (pid != nodes[id]) != (id == o.Undone[0]) {
-					t.Errorf("the node of %s: pid %d became %d; %s was rolled back", id, nodes[id], pid, o.Undone[0])
+				if (pid != before.nodes[id]) != (id == o.Undone[0]) {
+					t.Errorf("the node of %s: pid %d became %d; %s was rolled back", id, before.nodes[id], pid, o.Undone[0])
 				}
 				if err := b.Runs(t.Context(), b.Get(id), tags[id]); err != nil {
 					t.Error(err)
 				}
 			}
-			if now := b.tags(); !box.Equal(tags, now) {
+			if now := b.tags(); !maps.Equal(tags, now) {
 				t.Errorf("versions %v became %v", tags, now)
 			}
-			if now := b.View().Holder(); now != holder {
-				t.Errorf("production moved from %s to %s", holder, now)
-			}
+			b.holds(before.holder, before)
 			t.Log(text)
 		})
 	}
-	b.Done("/cluster/upgrade", box.Fields{"tag": next}, 2*endTime)
+	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: next}), 2*endTime)
 	b.Whole()
 	b.Judge(false)
 }
@@ -173,12 +171,12 @@ func TestAFailureOfTheLastTakesAllBack(t *testing.T) {
 	b := layOut(t, drill.Options{}).up()
 	before := b.tags()
 	failOnHolder(b)
-	o := b.End(b.Order("/cluster/upgrade", box.Fields{"tag": failed3, "undo": "all", "limit": limit}), 2*endTime)
+	o := b.End(b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: failed3, Undo: "all", Limit: limit})), 2*endTime)
 	if o.Outcome != "failed" || len(o.Undone) != len(b.Members) || len(o.Done) != 0 {
 		t.Errorf("it is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, box.Told(o))
 	}
 	b.Whole()
-	if now := b.tags(); !box.Equal(before, now) {
+	if now := b.tags(); !maps.Equal(before, now) {
 		t.Errorf("versions %v became %v", before, now)
 	}
 	b.Judge(false)

@@ -2,15 +2,13 @@ package operations
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -19,19 +17,8 @@ import (
 // starts one node after another, although there is no node that could take over production.
 func TestAllNodesAreDown(t *testing.T) {
 	t.Parallel()
-	b := layOut(t, drill.Options{})
-	for _, m := range b.Members {
-		if err := os.MkdirAll(filepath.Dir(template(m)), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		box.Write(t, template(m), "# nothing yet\n")
-	}
-	b.Configure(func(m *drill.Member) string { return fmt.Sprintf("config_template = %q\n", template(m)) },
-		func(*drill.Member) string { return upgrades(`rollout = "manual"`) })
-	b.up()
-	if err := b.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	b := withTemplates(t, `rollout = "manual"`).up()
+	box.Must(t, b.Kill())
 	for _, m := range b.Members {
 		rename(t, template(m), "no-such-option-at-all = 1\n")
 		_ = b.StartMember(m) // its node does not start
@@ -52,12 +39,12 @@ func TestAllNodesAreDown(t *testing.T) {
 		rename(t, template(m), "net-threads = 3\n")
 	}
 	b.Eventually(3*endTime, "nodes that run", func(ctx context.Context) error {
-		a, err := box.Ask(ctx, b.Running(), http.MethodPost, "/cluster/rollout", box.Fields{})
+		_, err := b.API().Rollout(ctx, wire.RolloutRequest{})
 		o, seen := b.Overview(ctx)
 		if seen == nil && o.Holder() != "" {
 			return nil
 		}
-		return fmt.Errorf("%d %s %w %w", a.Status, a.Body, err, seen)
+		return errors.Join(errors.New("no member holds the lease"), err, seen)
 	})
 	b.Whole()
 	if got := b.has("net-threads = 3"); len(got) != len(b.Members) {
@@ -73,12 +60,10 @@ func TestABrokenLink(t *testing.T) {
 	m := b.Other(b.View().Holder())
 	tag := b.otherVersion()
 	link := filepath.Join(m.Home, "current")
-	if err := errors.Join(b.KillManager(m), os.Remove(link), os.Symlink("versions/v9.9.9", link)); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, errors.Join(b.KillManager(m), os.Remove(link), os.Symlink("versions/v9.9.9", link)))
 	_ = b.StartMember(m) // its node does not start
 	b.Eventually(endTime, "its manager", func(ctx context.Context) error {
-		_, err := box.Ask(ctx, m, http.MethodGet, "/cluster", nil)
+		_, err := m.APIClient().Overview(ctx)
 		return err
 	})
 	var others []string
@@ -88,18 +73,18 @@ func TestABrokenLink(t *testing.T) {
 		}
 	}
 	for _, members := range [][]string{others, {m.ID}} {
-		var begun api.Started
-		b.Eventually(endTime, "an upgrade", func(ctx context.Context) error {
-			a, err := box.Ask(ctx, b.Get(others[0]), http.MethodPost, "/cluster/upgrade", box.Fields{"tag": tag, "members": members, "limit": limit})
-			if err == nil && a.Status != http.StatusAccepted {
-				err = fmt.Errorf("%d %s", a.Status, a.Body)
-			}
-			return errors.Join(err, json.Unmarshal(a.Body, &begun))
+		var begun wire.Started
+		b.Eventually(endTime, "an upgrade", func(ctx context.Context) (err error) {
+			begun, err = b.Get(others[0]).APIClient().Upgrade(ctx, wire.UpgradeRequest{Tag: tag, Members: members, Limit: limit})
+			return err
 		})
 		o := b.End(begun.Operation, 2*endTime)
 		if o.Outcome != "done" || len(o.Done) != len(members) {
 			t.Fatalf("the upgrade of %v is %s: %s", members, o.Outcome, box.Told(o))
 		}
+	}
+	if !m.Running() {
+		t.Error("its manager has exited")
 	}
 	b.Whole()
 	b.all(tag)

@@ -1,13 +1,12 @@
 package operations
 
 import (
-	"context"
-	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
+	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -18,41 +17,32 @@ func TestOneAtATime(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{}).up()
 	const held = "stop restart"
-	for _, m := range b.Members {
-		b.HoldAt(m, held)
-	}
+	b.HoldAll(held)
 	nodes := b.Nodes()
-	first := b.Order("/cluster/restart", box.Fields{"rolling": true, "limit": "3m"})
-	var at *drill.Member
-	b.Eventually(endTime, "the first member at work", func(context.Context) error {
-		i := slices.IndexFunc(b.Members, func(m *drill.Member) bool { return m.Held(held) })
-		if i < 0 {
-			return fmt.Errorf("nobody is at %q", held)
-		}
-		at = b.Members[i]
-		return nil
-	})
+	first := b.Begin(box.Restart(wire.RestartRequest{Rolling: true, Limit: "3m"}))
+	at := b.Reach(endTime, "the first member at work", first, held)
 	standby := b.Other(at.ID, b.View().Holder()).ID
-	a, err := box.Ask(t.Context(), at, http.MethodPost, "/cluster/restart", box.Fields{"member": standby})
-	if err != nil || a.Status != http.StatusConflict || !strings.Contains(string(a.Body), first) {
-		t.Errorf("another restart meanwhile: %d %s %v", a.Status, a.Body, err)
+	_, err := at.APIClient().Restart(t.Context(), wire.RestartRequest{Member: standby})
+	if !box.Refused(err, http.StatusConflict, first) {
+		t.Errorf("another restart meanwhile: %v", err)
 	}
-	a, err = box.Ask(t.Context(), at, http.MethodPost, "/cluster/handoff", box.Fields{"to": at.ID})
-	if err != nil || a.Status != http.StatusConflict || !strings.Contains(string(a.Body), at.ID) {
-		t.Errorf("a handoff to the one that is being restarted: %d %s %v", a.Status, a.Body, err)
+	_, err = at.APIClient().Handoff(t.Context(), wire.HandoffRequest{To: at.ID})
+	if !box.Refused(err, http.StatusConflict, at.ID) {
+		t.Errorf("a handoff to the one that is being restarted: %v", err)
 	}
-	impatient := b.Order("/cluster/restart", box.Fields{"member": standby, "queue": "1s", "limit": limit})
-	patient := b.Order("/cluster/restart", box.Fields{"member": standby, "queue": "5m", "limit": limit})
-	if o := b.End(impatient, endTime); o.Outcome == "done" || o.Reason == "" || o.Seconds > 5 {
+	queued := time.Now()
+	impatient := b.Begin(box.Restart(wire.RestartRequest{Member: standby, Queue: "1s", Limit: limit}))
+	patient := b.Begin(box.Restart(wire.RestartRequest{Member: standby, Queue: "5m", Limit: limit}))
+	if o := b.End(impatient, endTime); o.Outcome == "done" || o.Reason == "" {
 		t.Errorf("what was to wait for a second is %s after %.1f s: %s", o.Outcome, o.Seconds, o.Reason)
+	} else if o.Seconds > 5 {
+		box.ErrorUnlessStalled(t, queued, "what was to wait for a second waited %.1f s", o.Seconds)
 	}
 	if got := box.Changed(nodes, b.Nodes()); len(got) > 0 {
 		t.Errorf("%v were restarted while the first one was held", got)
 	}
-	b.Send(http.MethodDelete, "/cluster/operations/"+first, nil, http.StatusAccepted, nil)
-	for _, m := range b.Members {
-		b.LetGo(m)
-	}
+	box.Call(t, b.API().CancelOperation, first)
+	b.HoldAll("")
 	if o := b.End(first, endTime); o.Outcome != "canceled" || !slices.Equal(o.Done, []string{at.ID}) {
 		t.Errorf("the canceled one is %s, through: %v: %s", o.Outcome, o.Done, o.Reason)
 	}

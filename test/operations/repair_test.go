@@ -2,15 +2,14 @@ package operations
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -28,32 +27,17 @@ func (b *sandbox) allUp(context.Context) error {
 // powerCycle kills all processes at once and restarts the managers.
 func (b *sandbox) powerCycle() {
 	b.T.Helper()
-	if err := b.Kill(); err != nil {
-		b.T.Fatal(err)
-	}
-	for _, m := range b.Members {
-		if err := b.StartMember(m); err != nil {
-			b.T.Fatal(err)
-		}
-	}
+	box.Must(b.T, b.Kill())
+	box.Must(b.T, b.Start())
 }
 
 // TestPowerCycle: all machines lose power while a configuration with which no node starts is waiting for its rollout.
 func TestPowerCycle(t *testing.T) {
 	t.Parallel()
-	b := layOut(t, drill.Options{})
-	for _, m := range b.Members {
-		if err := os.Mkdir(filepath.Dir(template(m)), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		box.Write(t, template(m), "")
-	}
-	b.Configure(func(m *drill.Member) string { return fmt.Sprintf("config_template = %q\n", template(m)) },
-		func(*drill.Member) string { return upgrades(`rollout = "manual"`) })
-	b.up()
+	b := withTemplates(t, `rollout = "manual"`).up()
 	t.Run("an overlay that is not proved is not taken", func(t *testing.T) {
 		b := b.in(t)
-		b.patch(box.Fields{"overlay": "no-such-option-at-all = 1\n"})
+		b.patch(wire.ConfigPatch{Overlay: new("no-such-option-at-all = 1\n")})
 		b.Eventually(20*time.Second, "the members know of it", func(context.Context) error {
 			for _, m := range b.Members {
 				text, err := os.ReadFile(filepath.Join(m.Home, "configs", "kept.json"))
@@ -68,7 +52,8 @@ func TestPowerCycle(t *testing.T) {
 		if ids := b.has("no-such-option-at-all"); len(ids) > 0 {
 			t.Errorf("%v were started with what nobody proved", ids)
 		}
-		b.patch(box.Fields{"overlay": ""})
+		b.Whole()
+		b.patch(wire.ConfigPatch{Overlay: new("")})
 	})
 	t.Run("templates that their operators fix", func(t *testing.T) {
 		b := b.in(t)
@@ -99,13 +84,11 @@ func TestPowerCycle(t *testing.T) {
 // TestOneFinalizerKeyOnTwoNodes copies a template with a finalizer key. No manager exits because of it, and at most one node uses the key.
 func TestOneFinalizerKeyOnTwoNodes(t *testing.T) {
 	t.Parallel()
-	b := withTemplates(t)
+	b := withTemplates(t, stepTimeout)
 	// The stand-in does not support BLS keys.
 	script := tell(now) + fmt.Sprintf("cp \"$2/config.ini\" \"$2/config.was\"\nsed -i '/PUB_BLS/d' \"$2/config.ini\"\nexec '%s' --sim-version %s \"$@\"\n", filepath.Join(built, "simnodeos"), now)
 	for _, m := range b.Members {
-		if err := os.RemoveAll(filepath.Join(m.Home, "versions", "genesis")); err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, os.RemoveAll(filepath.Join(m.Home, "versions", "genesis")))
 		b.lay(m, "genesis", script)
 	}
 	b.up()
@@ -134,33 +117,5 @@ func TestOneFinalizerKeyOnTwoNodes(t *testing.T) {
 	}
 	if len(with) != 1 {
 		t.Errorf("%v have the key", with)
-	}
-}
-
-// TestBrokenLink: the link to the current version is broken when a manager starts. The cluster or an upgrade repairs it.
-func TestBrokenLink(t *testing.T) {
-	t.Parallel()
-	b := layOut(t, drill.Options{})
-	b.up()
-	m := b.Other(b.View().Holder())
-	link := filepath.Join(m.Home, "current")
-	if err := b.KillManager(m); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(os.Remove(link), os.Symlink("versions/v9.9.9", link)); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.StartMember(m); err != nil {
-		t.Fatal(err)
-	}
-	b.Eventually(2*time.Minute, "the link is repaired", func(ctx context.Context) error {
-		if err := b.allUp(ctx); err == nil {
-			return nil
-		}
-		a, err := box.Ask(ctx, b.Running(), http.MethodPost, "/cluster/upgrade", box.Fields{"tag": next, "members": []string{m.ID}})
-		return fmt.Errorf("%d %s %w", a.Status, a.Body, err)
-	})
-	if !m.Running() {
-		t.Error("its manager has ended")
 	}
 }

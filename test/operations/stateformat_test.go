@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -16,7 +17,7 @@ func TestUpgradeToAnotherStateFormat(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	b.layAll(tag, func(*drill.Member) string { return good(tag, "--sim-build", "other") })
 	b.up()
-	b.Done("/cluster/upgrade", box.Fields{"tag": tag}, 3*time.Minute)
+	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: tag}), 3*time.Minute)
 	for _, m := range b.Members {
 		kept, err := filepath.Glob(filepath.Join(m.Home, "node/data/snapshots/local/before-upgrade/*/snapshot-*.bin"))
 		if runs := b.tags()[m.ID]; err != nil || len(kept) != 1 || runs != tag {

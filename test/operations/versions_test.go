@@ -50,12 +50,8 @@ func dies(tag string) string { return good(tag, "--sim-exit-after", "1500ms") }
 func (b *sandbox) lay(m *drill.Member, tag, script string) {
 	b.T.Helper()
 	dir := filepath.Join(m.Home, "versions", tag)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		b.T.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "nodeos"), []byte(script), 0o700); err != nil { //nolint:gosec // a program
-		b.T.Fatal(err)
-	}
+	box.Must(b.T, os.MkdirAll(dir, 0o700))
+	box.Program(b.T, filepath.Join(dir, "nodeos"), script)
 	box.Write(b.T, filepath.Join(dir, "run.toml"), fmt.Sprintf("name = %q\n[node]\nbinary = \"nodeos\"\n", tag))
 }
 
@@ -122,15 +118,11 @@ func archive(t *testing.T, entries ...entry) []byte {
 		h := &zip.FileHeader{Name: e.name, Method: zip.Store}
 		h.SetMode(0o755)
 		w, err := z.CreateHeader(h)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		if _, err := w.Write([]byte(e.body)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := z.Close(); err != nil {
-		t.Fatal(err)
-	}
+	box.Must(t, z.Close())
 	return b.Bytes()
 }

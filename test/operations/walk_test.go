@@ -1,12 +1,13 @@
 package operations
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
 )
@@ -21,8 +22,7 @@ const limit = "30s"
 // walk is an operation with its steps.
 type walk struct {
 	name    string
-	path    string
-	body    func(b *sandbox) box.Fields
+	upgrade *wire.UpgradeRequest // AtBlock is relative to the head; nil for a rolling restart
 	prepare func(b *sandbox)
 	steps   []step
 }
@@ -73,21 +73,17 @@ func (b *sandbox) otherVersion() string {
 	return next
 }
 
-// upgrade builds the body of a request; at_block is relative to the head.
-func upgrade(more box.Fields) func(*sandbox) box.Fields {
-	return func(b *sandbox) box.Fields {
-		body := box.Fields{"limit": limit}
-		for k, v := range more {
-			body[k] = v
-		}
-		if body["tag"] == nil {
-			body["tag"] = b.otherVersion()
-		}
-		if after, ok := body["at_block"].(int); ok {
-			body["at_block"] = int(b.Head()) + after
-		}
-		return body
+// request returns the walk's request, and the version that it installs, if any.
+func (w walk) request(b *sandbox) (r box.Request, tag string) {
+	if w.upgrade == nil {
+		return box.Restart(wire.RestartRequest{Rolling: true, Limit: limit}), ""
 	}
+	u := *w.upgrade
+	u.Tag, u.Limit = cmp.Or(u.Tag, b.otherVersion()), limit
+	if u.AtBlock > 0 {
+		u.AtBlock += b.Head()
+	}
+	return box.Upgrade(u), u.Tag
 }
 
 const (
@@ -100,29 +96,29 @@ var handOver = []string{"plan hand over", "stop", "start"}
 
 var walks = []walk{
 	{
-		name: "restart", path: "/cluster/restart", body: func(*sandbox) box.Fields { return box.Fields{"rolling": true, "limit": limit} },
+		name:  "restart",
 		steps: []step{at("plan validate"), work("restart", 1), at("plan restart"), work("restart", 2), at(handOver...), work("restart", 3)},
 	},
 	{
-		name: "upgrade", path: "/cluster/upgrade", body: upgrade(nil),
+		name: "upgrade", upgrade: &wire.UpgradeRequest{},
 		steps: []step{at("plan validate"), at("stage", "after stage", "plan stage"), work("switch", 1), at("plan switch"), work("switch", 2), at(handOver...), work("switch", 3)},
 	},
 	{
-		name: "upgrade after a snapshot, at a block", path: "/cluster/upgrade", body: upgrade(box.Fields{"at_block": 8, "snapshot": true}),
+		name: "upgrade after a snapshot, at a block", upgrade: &wire.UpgradeRequest{AtBlock: 8, Snapshot: true},
 		steps: []step{at("await trigger", "after await trigger", "plan await trigger"), at("chain snapshot", "after chain snapshot", "plan chain snapshot")},
 	},
 	{
-		name: "upgrade that is rolled back", path: "/cluster/upgrade", body: upgrade(box.Fields{"tag": failing}),
+		name: "upgrade that is rolled back", upgrade: &wire.UpgradeRequest{Tag: failing},
 		prepare: func(b *sandbox) { b.layAll(failing, func(*drill.Member) string { return exits(failing) }) },
 		steps:   []step{work("roll back", 1), at("plan roll back")},
 	},
 	{
-		name: "upgrade that is rolled back everywhere", path: "/cluster/upgrade", body: upgrade(box.Fields{"tag": failed3, "undo": "all"}),
+		name: "upgrade that is rolled back everywhere", upgrade: &wire.UpgradeRequest{Tag: failed3, Undo: "all"},
 		prepare: failOnHolder,
 		steps:   []step{work("roll back", 2), {2, handOver[:1], "plan roll back"}, work("roll back", 3)},
 	},
 	{
-		name: "hard fork", path: "/cluster/upgrade", body: upgrade(box.Fields{"at_block": stageBlocks + 20, "hard_fork": true}),
+		name: "hard fork", upgrade: &wire.UpgradeRequest{AtBlock: stageBlocks + 20, HardFork: true},
 		steps: []step{at("arm", "after arm", "plan arm"), at("fork", "stop fork", "after fork"), at("plan resume")},
 	},
 }
@@ -161,7 +157,7 @@ func matrix(full bool) (cells []cell) {
 // nothing was signed twice. The steps are hit exactly: the managers wait at a step while a file requests it (manager.EnvHold).
 func TestKillAtEveryStep(t *testing.T) {
 	t.Parallel()
-	box.Walk(t, 4, matrix, func(t *testing.T, _ int) *sandbox { return layOut(t, drill.Options{}).up() }, (*sandbox).kill, func(*sandbox) {})
+	box.Walk(t, 6, matrix, func(t *testing.T, _ int) *sandbox { return layOut(t, drill.Options{}).up() }, (*sandbox).kill, func(*sandbox) {})
 }
 
 // kill performs one cell and returns how long after the restart the operation ended.
@@ -170,10 +166,10 @@ func (b *sandbox) kill(c cell) time.Duration {
 	if c.prepare != nil {
 		c.prepare(b)
 	}
-	b.holdAll(c.at.name)
+	b.HoldAll(c.at.name)
 	before := b.tags()
-	body := c.body(b)
-	id := b.Order(c.path, body)
+	request, tag := c.request(b)
+	id := b.Begin(request)
 	m := b.reach(c, id)
 	back := b.Fell(endTime, b.victim(c, id, m), c.victim == box.ItsNode, func() *drill.Member { // its node is being rolled back, so the lease holder's node counts
 		return b.Get(b.View().Holder())
@@ -184,20 +180,19 @@ func (b *sandbox) kill(c cell) time.Duration {
 		b.T.Errorf("%v: the operation is %s, and does not say why", c, o.Outcome)
 	}
 	b.Whole()
-	b.runs(c, o, body, before)
-	// The next operation succeeds.
-	b.Done("/cluster/restart", box.Fields{"member": b.Other(b.View().Holder()).ID, "limit": limit}, endTime)
+	b.runs(c, o, tag, before)
+	b.restart() // the next operation succeeds
 	b.T.Logf("%v: %s is %s after %v: %s", c, c.name, o.Outcome, took.Round(time.Millisecond), o.Reason)
 	return took
 }
 
 // runs compares the nodes' versions with the operation's result.
-func (b *sandbox) runs(c cell, o api.Operation, body box.Fields, before map[string]string) {
+func (b *sandbox) runs(c cell, o wire.Operation, installed string, before map[string]string) {
 	b.T.Helper()
 	for id, tag := range b.tags() {
 		want := before[id]
-		if t, ok := body["tag"].(string); ok && slices.Contains(o.Done, id) {
-			want = t
+		if installed != "" && slices.Contains(o.Done, id) {
+			want = installed
 		}
 		if tag != want {
 			b.T.Errorf("%v: %s runs %s and not %s; the operation is %s (%s), through: %v", c, id, tag, want, o.Outcome, o.Reason, o.Done)
@@ -205,14 +200,6 @@ func (b *sandbox) runs(c cell, o api.Operation, body box.Fields, before map[stri
 		if err := b.Runs(b.T.Context(), b.Get(id), tag); err != nil {
 			b.T.Errorf("%v: %v", c, err)
 		}
-	}
-}
-
-// holdAll makes every member wait at a step, and at no other one.
-func (b *sandbox) holdAll(step string) {
-	b.T.Helper()
-	for _, m := range b.Members {
-		b.HoldAt(m, step)
 	}
 }
 
@@ -226,9 +213,9 @@ func (b *sandbox) reach(c cell, id string) *drill.Member {
 			if !c.leads() {
 				b.LetGo(at)
 			} else { // the next leader reaches it again
-				b.holdAll(c.at.between)
+				b.HoldAll(c.at.between)
 				b.Reach(endTime, what, id, c.at.between)
-				b.holdAll(c.at.name)
+				b.HoldAll(c.at.name)
 			}
 		}
 		at = b.Reach(endTime, fmt.Sprintf("%v: reaching it, %d of %d", c, n+1, c.at.nth), id, c.at.name)
@@ -247,7 +234,7 @@ func (b *sandbox) victim(c cell, id string, m *drill.Member) *drill.Member {
 	case c.victim == box.TheLeader && c.leads():
 		return m
 	case c.victim == box.TheLeader && view.Leader == m.ID:
-		return b.LeadElsewhere(m, endTime)
+		return b.LeadElsewhere(m)
 	case c.victim == box.TheLeader:
 		return b.Get(view.Leader)
 	case c.at.name == "plan hand over" && c.victim == box.AtWork:
