@@ -2,7 +2,6 @@ package install
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 )
@@ -29,8 +28,9 @@ systemctl start nodeos`)
 	before := m.run("sha256sum /etc/nodeos/config.ini /etc/systemd/system/nodeos.service; stat -c '%U %a %Y' /etc/nodeos/config.ini; systemctl is-enabled nodeos")
 
 	m.until("nodeos answers", "roundtable attach --cluster prod --dry-run", "(?s)user eos, produces for mybp.*in the sandbox of roundtable.service.*stopped: nodeos.service, when our window ends")
-	began := time.Now() // the restart above may have cost slots
-	m.run("roundtable attach --cluster prod --advertise old.example.org --yes")
+	n.step("attach") // the restart above may have cost slots
+	t.Log(m.run("roundtable attach --cluster prod --advertise old.example.org --yes"))
+	n.step("the cluster produces")
 	m.until("the cluster produces", "roundtable status --check || true", "^ROUNDTABLE WARNING - there is only one member.*add two more$")
 	m.expect("ps -o user= -p $(systemctl show -P MainPID roundtable); systemctl is-enabled roundtable", "^eos\nenabled$")
 	m.expect("systemctl start nodeos 2>&1 || true; systemctl is-active nodeos || true", "(?s)Assertion failed.*inactive")
@@ -38,22 +38,22 @@ systemctl start nodeos`)
 	m.until("a window is signed", "roundtable round --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
 
 	// Neither an upgrade nor an attempt to remove the package disturbs the running manager. The count of missed slots covers both.
+	n.step("upgrade and purge of the package")
 	manager := m.run("systemctl show -P MainPID roundtable")
 	m.run("dpkg --install /root/roundtable_*.deb")
 	m.expect("dpkg --purge roundtable 2>&1 || echo refused", "(?s)roundtable detach.*refused$")
 	m.expect("stat -c %U /var/lib/roundtable; systemctl show -P MainPID roundtable", "^eos\n"+manager+"$")
-	m.run("sleep 12") // a round
+	m.until("our next window runs", "roundtable round", "ours: [1-8] of 12")
 
-	_, signed := n.missed(t) // detach returns in the middle of the old node's first window
+	n.step("detach")
+	signed := len(n.signed(t)) // detach returns in the middle of the old node's first window
 	m.expect("roundtable detach --yes 2>&1", "the old node produces: it signed the block")
+	n.step("the old node produces")
 	m.expect("sha256sum /etc/nodeos/config.ini /etc/systemd/system/nodeos.service; stat -c '%U %a %Y' /etc/nodeos/config.ini; systemctl is-enabled nodeos", "^"+before+"$")
 	m.expect("systemctl is-active nodeos; systemctl is-active roundtable || true; systemctl is-enabled roundtable || true", "^active\ninactive\ndisabled$")
 	m.expect("ls /etc/systemd/system /etc/tmpfiles.d | grep -c roundtable || true; stat -c '%U %a' /var/lib/roundtable", "^0\nroundtable 700$")
 	m.until("the old node produces", "journalctl -u nodeos -o cat --no-pager --since -15s | grep -c 'Produced block'", "^1[2-9]|[2-9][0-9]$")
-	missed, all := n.missed(t)
-	missed = slices.DeleteFunc(missed, func(at time.Time) bool { return at.Before(began) })
-	t.Logf("%d blocks of ours, %d of them since detach began", all, all-signed)
-	if len(missed) > 0 || all == signed {
-		t.Errorf("the chain misses our blocks of %v", missed)
+	if n.judge(t) == signed {
+		t.Error("the chain has no block of ours since detach began")
 	}
 }

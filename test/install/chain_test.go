@@ -14,6 +14,7 @@ import (
 	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/node/k1"
+	"roundtable/test/box"
 )
 
 // producers are the chain's. Ours is the first one, and has 12 of 48 slots.
@@ -24,7 +25,17 @@ type network struct {
 	key       string // our producer's
 	nodeos    string // the stand-in as a script at /usr/bin/nodeos
 	peer, old *machine
+	steps     []step
 }
+
+// step is a part of a test in which no slot of ours may be missed.
+type step struct {
+	name string
+	from time.Time
+}
+
+// step begins the next one.
+func (n *network) step(name string) { n.steps = append(n.steps, step{name, time.Now()}) }
 
 // nodeosUnit is how somebody without Roundtable runs nodeos.
 const nodeosUnit = `[Service]
@@ -103,30 +114,45 @@ func (n *network) snapshot(t *testing.T) string {
 
 var received = regexp.MustCompile(`Received block .* @ (\S+) signed by ` + producers[0] + ` `)
 
-// missed returns our slots from the first one that the peer has received up to now that it has not received.
-func (n *network) missed(t *testing.T) (missed []time.Time, signed int) {
+// signed returns the slots of ours whose blocks the peer has received, in order.
+func (n *network) signed(t *testing.T) (slots []uint64) {
 	t.Helper()
 	log, err := n.peer.try("journalctl -u nodeos -o cat --no-pager | grep 'signed by "+producers[0]+" '", "")
 	if err != nil {
 		t.Fatalf("the peer received no block of %s: %v", producers[0], err)
 	}
-	var slots []chain.Slot
 	for _, m := range received.FindAllStringSubmatch(log, -1) {
 		at, err := time.Parse("2006-01-02T15:04:05.000", m[1])
 		if err != nil {
 			t.Fatal(err)
 		}
-		slots = append(slots, chain.SlotAt(at.UnixMilli()))
+		slots = append(slots, uint64(chain.SlotAt(at.UnixMilli())))
 	}
 	slices.Sort(slots)
-	slots = slices.Compact(slots)
-	for slot := slots[0]; slot <= slots[len(slots)-1]; slot++ {
-		if slot.Owner(len(producers)) != 0 {
-			continue
-		}
-		if _, found := slices.BinarySearch(slots, slot); !found {
-			missed = append(missed, time.UnixMilli(slot.UnixMilli()).UTC())
+	return slices.Compact(slots)
+}
+
+// judge fails if the peer lacks a block of ours from one of the steps so far, unless the machine stalled. It ends those
+// steps, and returns the number of our blocks on the chain.
+func (n *network) judge(t *testing.T) int {
+	t.Helper()
+	signed := n.signed(t)
+	var missed []uint64
+	for slot := max(signed[0], uint64(chain.SlotAt(n.steps[0].from.UnixMilli()))+1); slot < signed[len(signed)-1]; slot++ {
+		if chain.Slot(slot).Owner(len(producers)) == 0 && !slices.Contains(signed, slot) {
+			missed = append(missed, slot)
 		}
 	}
-	return missed, len(slots)
+	for _, slot := range box.Unexcused(t, missed) {
+		at, in := time.UnixMilli(chain.Slot(slot).UnixMilli()), n.steps[0]
+		for _, s := range n.steps {
+			if s.from.Before(at) {
+				in = s
+			}
+		}
+		t.Errorf("the chain lacks our block of %s, number %d of its window, %v into the step %q",
+			at.UTC().Format("15:04:05.000"), slot%chain.WindowSlots+1, at.Sub(in.from).Round(time.Millisecond), in.name)
+	}
+	n.steps = nil
+	return len(signed)
 }

@@ -36,15 +36,17 @@ func TestThreeHosts(t *testing.T) {
 		n.install(m.up())
 		m.put(first.deb, "/root/")
 	}
+	n.step("setup, while the old node produces")
 	c.set(guide)
+	n.step("takeover")
 	c.produce(guide)
 	guide.complete()
+	n.step("Service")
 	t.Run("Service", func(t *testing.T) { c.in(t).service() })
+	n.step("Upgrade")
 	t.Run("Upgrade", func(t *testing.T) { c.in(t).upgrade(second) })
-	missed, signed := n.missed(t)
-	t.Logf("the chain has %d blocks of our producer, and misses %d", signed, len(missed))
-	if len(missed) > 0 || signed < 48 {
-		t.Errorf("the chain has %d blocks of our producer and misses those of %v", signed, missed)
+	if signed := n.judge(t); signed < 48 {
+		t.Errorf("the chain has only %d blocks of our producer", signed)
 	}
 	t.Run("Remove", func(t *testing.T) { c.in(t).remove() })
 	if t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() }) { // stop after a failure, so that the last log lines show it
@@ -197,6 +199,7 @@ func (m *machine) until(what, script, want string) {
 			err = fmt.Errorf("%q is not in it", want)
 		}
 		if err != nil {
+			time.Sleep(250 * time.Millisecond) // docker exec takes more CPU than the whole cluster
 			return fmt.Errorf("%w\n%s", err, out)
 		}
 		return nil

@@ -3,7 +3,6 @@ package install
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -52,7 +51,7 @@ func (c *cluster) replaceFounder() {
 func (c *cluster) leave() {
 	bp1, bp2 := c.hosts[0], c.hosts[1]
 	page := read(c.t, "troubleshooting.md", "## Go back to plain nodeos")
-	began := time.Now()
+	c.chain.step("Leave")
 	bp1.run("cp --remove-destination /usr/bin/roundtable " + standIn) // nodeos must outlive the package
 	bp1.run(page.take("", 0))
 	bp1.run(page.take("", 1))
@@ -63,9 +62,7 @@ func (c *cluster) leave() {
 	page.complete()
 	c.everywhere(read(c.t, "install.md", "## Uninstall").take("", 0))
 	bp1.until("nodeos signs a window", "journalctl -u nodeos -o cat --no-pager | grep -c 'Produced block'", `^(1[2-9]|[2-9]\d)$`)
-	if missed, _ := c.chain.missed(c.t); slices.ContainsFunc(missed, began.Before) {
-		c.t.Errorf("slots were missed after %s: %v", began, missed)
-	}
+	c.chain.judge(c.t)
 }
 
 // disasters are survived with the commands of the manual.

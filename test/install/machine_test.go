@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"roundtable/test/box"
 )
 
 const (
@@ -26,7 +28,7 @@ type machine struct {
 	name string // of the container, and its host name
 }
 
-// needDebian makes the image if the engine does not have it.
+// needDebian makes the image if the engine does not have it, and continues in parallel with the other tests.
 func needDebian(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -35,6 +37,13 @@ func needDebian(t *testing.T) {
 	if out, err := command(t, time.Minute, "docker", "info"); err != nil {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)
 	}
+	box.WatchStalls()
+	makeImage(t)
+	t.Parallel()
+}
+
+func makeImage(t *testing.T) {
+	t.Helper()
 	if _, err := command(t, time.Minute, "docker", "image", "inspect", debian); err == nil {
 		return
 	}
@@ -82,7 +91,7 @@ var hierarchy = sync.OnceValue(func() []string {
 func boot(t *testing.T, network, names string, options ...string) *machine {
 	t.Helper()
 	name, _, _ := strings.Cut(names, " ")
-	m := &machine{t, fmt.Sprintf("rt-install-%d-%s", os.Getpid(), name)}
+	m := &machine{t, fmt.Sprintf("rt-%d-%s-%s", os.Getpid(), t.Name(), name)}
 	args := []string{"run", "--detach", "--name", m.name, "--hostname", name, "--network", network, "--env", "container=docker", "--stop-signal", "SIGRTMIN+3",
 		"--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp:exec",
 		// A real file system for the data: on fuse-overlayfs, rename and unlink of a plain file can fail with ENOTDIR.

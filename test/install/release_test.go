@@ -6,13 +6,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
+
+	"roundtable/test/binaries"
 )
 
 // releases is the folder with the releases of this run.
 var releases string
 
 func TestMain(m *testing.M) {
+	binaries.Parallel(3)
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "rt-install-")
 		if err != nil {
@@ -28,13 +32,18 @@ func TestMain(m *testing.M) {
 // release is a version of the package, and its program.
 type release struct{ version, deb, archive, program string }
 
-// build makes a release of the working tree, each version once.
+var building sync.Mutex
+
+// build makes a release of the working tree, each version once. Strong compression would take most of the time.
 func build(t *testing.T, version string) release {
 	t.Helper()
+	building.Lock()
+	defer building.Unlock()
 	dir := filepath.Join(releases, version)
-	if _, err := os.Stat(dir); err != nil {
+	_, missing := os.Stat(dir)
+	if missing != nil {
 		cmd := exec.Command("packaging/release.sh", version, must(t, "go", "env", "GOHOSTARCH"))
-		cmd.Dir, cmd.Env = root, append(os.Environ(), "OUT="+dir)
+		cmd.Dir, cmd.Env = root, append(os.Environ(), "OUT="+dir, "DPKG_DEB_COMPRESSOR_LEVEL=0")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd, err, out)
 		}
@@ -47,6 +56,8 @@ func build(t *testing.T, version string) release {
 		}
 		*file = found[0]
 	}
-	must(t, "dpkg-deb", "--extract", r.deb, filepath.Join(dir, "tree"))
+	if missing != nil {
+		must(t, "dpkg-deb", "--extract", r.deb, filepath.Join(dir, "tree"))
+	}
 	return r
 }
