@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
@@ -20,76 +20,75 @@ import (
 	"roundtable/meter"
 )
 
-// Times of the announcer.
 const (
-	every   = time.Second
-	settle  = 10 * time.Second // after the start, to learn from the others what was told
-	steady  = 3 * time.Second  // how long a member must be the next one to tell before it does
-	maxTold = 16               // facts in a report
-
-	saveEvery = 10 * time.Minute // unless something was told
+	tickInterval   = time.Second
+	startupDelay   = 10 * time.Second // to learn from the peers what was already sent
+	promotionDelay = 3 * time.Second  // a better rank must hold this long: gossip can miss a member briefly
+	maxReportedIDs = 16
+	saveInterval   = 10 * time.Minute // the state is also saved after each notification
 )
 
-// Config is what an Announcer is made of. None of its functions may block.
+// Config holds an Announcer's dependencies. None of its functions may block.
 type Config struct {
 	Self     string
-	Settings func() *config.Config // as in force
+	Settings func() *config.Config // the current configuration
 	State    func() *fsm.State
 	Peers    func() map[string]health.Peer
 	Leader   func() string // "": none is known
-	File     string        // where it keeps what was told; it need not survive a power loss
+	File     string        // records the sent events across restarts
 	Now      func() time.Time
 	Log      *slog.Logger
 }
 
-// Announcer is one member's part in telling people.
+// Announcer sends one member's notifications.
 type Announcer struct {
 	cfg    Config
-	report atomic.Pointer[told] // for the others
+	report atomic.Pointer[peerReport]
 	counts meter.Tally
 	poster *poster
 }
 
-// told is what a member's report says.
-type told struct {
-	tells bool
-	facts []byte
+// peerReport is the announcer's part of the member's health report.
+type peerReport struct {
+	canSend bool
+	sentIDs []byte
 }
 
-// The outcomes that are counted.
+// The keys of Counts.
 const (
-	sent    = "sent"
-	failed  = "failed"  // attempts
-	dropped = "dropped" // events
+	countSent    = "sent"
+	countFailed  = "failed"
+	countDropped = "dropped"
 )
 
-// New makes an Announcer; it starts nothing.
+// New creates an Announcer. It does nothing until Run is called.
 func New(c Config) *Announcer {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	a := &Announcer{cfg: c, poster: newPoster()}
-	a.report.Store(&told{})
-	for _, outcome := range []string{sent, failed, dropped} {
+	a.report.Store(&peerReport{})
+	for _, outcome := range []string{countSent, countFailed, countDropped} {
 		a.counts.Add(outcome, 0)
 	}
 	return a
 }
 
-// Told is what this member's health report says: whether it has a receiver, and what was told. It never blocks.
+// Told returns the values for this member's health report: whether it has a receiver, and the hashes of the events that
+// were recently sent by any member. It never blocks.
 func (a *Announcer) Told() (tells bool, facts []byte) {
 	r := a.report.Load()
-	return r.tells, r.facts
+	return r.canSend, r.sentIDs
 }
 
-// Counts are the messages by outcome: sent, failed (attempts), dropped (events).
+// Counts returns the totals by outcome: sent (messages), failed (attempts), dropped (events).
 func (a *Announcer) Counts() map[string]uint64 { return a.counts.Read() }
 
-// Run follows the cluster until ctx ends. alerts are those that this member sees; it must not block either.
-func (a *Announcer) Run(ctx context.Context, alerts func() []api.Alert) error {
+// Run sends notifications until ctx ends. alerts returns this member's current alerts and must not block.
+func (a *Announcer) Run(ctx context.Context, alerts func() []wire.Alert) error {
 	l := &loop{Announcer: a, alerts: alerts, results: make(chan result)}
 	defer l.sending.Wait()
-	ticker := time.NewTicker(every)
+	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -103,108 +102,112 @@ func (a *Announcer) Run(ctx context.Context, alerts func() []api.Alert) error {
 	}
 }
 
-// loop is Run's own: no other goroutine uses it, but results.
+// loop is the state of Run. Other goroutines use only results.
 type loop struct {
 	*Announcer
-	alerts    func() []api.Alert
-	results   chan result
-	sending   sync.WaitGroup
-	follower  *follower // nil: there is no receiver
-	begun     time.Time
-	rank      int
-	better    time.Time // since when this member's rank is better than that; zero: it is not
-	receivers []*receiver
-	config    *config.Config // that receivers are made of
-	saved     time.Time
+	alerts      func() []wire.Alert
+	results     chan result
+	sending     sync.WaitGroup
+	tracker     *tracker // nil: there is no receiver
+	started     time.Time
+	rank        int
+	betterSince time.Time // since when the observed rank has been better than rank; zero if it is not
+	receivers   []*receiver
+	config      *config.Config // that receivers were built from
+	savedAt     time.Time
 }
 
 func (l *loop) tick(ctx context.Context) {
 	now, c := l.cfg.Now(), l.cfg.Settings()
 	if !c.Notify.Active() {
-		l.follower, l.receivers, l.config = nil, nil, nil
-		l.report.Store(&told{})
+		l.tracker, l.receivers, l.config = nil, nil, nil
+		l.report.Store(&peerReport{})
 		return
 	}
-	if l.follower == nil {
-		l.follower, l.begun = load(l.cfg.File, now), now
+	if l.tracker == nil {
+		l.tracker, l.started = load(l.cfg.File, now), now
 	}
 	l.configure(c)
-	v := l.look(now)
-	list := l.follower.look(v)
+	in := l.readInput(now)
+	list := l.tracker.update(in)
 	for _, r := range l.receivers {
-		r.took(v.told)
-		l.counts.Add(dropped, r.add(list)+r.forget(now))
+		r.removeSent(in.sentByPeers)
+		l.counts.Add(countDropped, r.add(list)+r.dropExpired(now))
 		l.start(ctx, r, now)
 	}
 	l.publish(now)
 }
 
-// configure makes the receivers that the configuration names. They keep their queues.
+// configure updates the receivers after a configuration change. Existing ones keep their queues.
 func (l *loop) configure(c *config.Config) {
 	if c == l.config {
 		return
 	}
 	l.config = c
-	l.follower.rules = rules{c.Notify.Severity, c.Notify.History}
-	named := map[string]func(context.Context, Message) (string, error){}
+	l.tracker.filter = filter{c.Notify.Severity, c.Notify.History}
+	senders := map[string]sendFunc{}
 	if c.Notify.WebhookFile != "" {
-		named[webhook] = func(ctx context.Context, m Message) (string, error) { return l.poster.post(ctx, c.Notify, m) }
+		senders[webhook] = func(ctx context.Context, m Message) (string, error) { return l.poster.post(ctx, c.Notify, m) }
 	}
 	if c.Notify.OnEvent != "" {
-		named[onEvent] = func(ctx context.Context, m Message) (string, error) { return run(ctx, c, m) }
+		senders[onEvent] = func(ctx context.Context, m Message) (string, error) { return runHook(ctx, c, m) }
 	}
-	l.receivers = slices.DeleteFunc(l.receivers, func(r *receiver) bool { return named[r.name] == nil })
-	for _, name := range slices.Sorted(maps.Keys(named)) {
+	l.receivers = slices.DeleteFunc(l.receivers, func(r *receiver) bool { return senders[r.name] == nil })
+	for _, name := range slices.Sorted(maps.Keys(senders)) {
 		i := slices.IndexFunc(l.receivers, func(r *receiver) bool { return r.name == name })
 		if i < 0 {
 			i = len(l.receivers)
 			l.receivers = append(l.receivers, &receiver{name: name})
 		}
-		l.receivers[i].send, l.receivers[i].failures, l.receivers[i].next = named[name], 0, time.Time{}
+		l.receivers[i].send, l.receivers[i].failures, l.receivers[i].next = senders[name], 0, time.Time{}
 	}
 	if err := c.CheckReceivers(); err != nil {
-		l.cfg.Log.Warn("nobody would be told of a failover through this member", logkey.Reason, config.Words(err, len(named)), "hint", "try it with: roundtable notify test")
+		l.cfg.Log.Warn("this member cannot send notifications", logkey.Reason, config.Words(err, len(senders)),
+			"hint", "try it with: roundtable notify test")
 	}
 }
 
-// The receivers.
+// The names of the receivers.
 const (
 	webhook = "webhook"
 	onEvent = "on_event"
 )
 
-// look is what there is to see.
-func (l *loop) look(now time.Time) sight {
-	v := sight{now: now, alerts: l.alerts(), history: l.cfg.State().History, told: map[fact]bool{}, cut: l.cfg.Leader() == "", hold: now.Sub(l.begun) < settle}
+// readInput collects the tracker's input and updates this member's rank among the senders.
+func (l *loop) readInput(now time.Time) input {
+	in := input{
+		now: now, alerts: l.alerts(), history: l.cfg.State().History, sentByPeers: map[eventID]bool{},
+		noLeader: l.cfg.Leader() == "", startingUp: now.Sub(l.started) < startupDelay,
+	}
 	rank := 0
 	for id, p := range l.cfg.Peers() {
 		if id == l.cfg.Self || !p.Alive || !p.Report.Tells {
 			continue
 		}
-		for _, of := range unpack(p.Report.Told) {
-			v.told[of] = true
+		for _, sent := range unpack(p.Report.Told) {
+			in.sentByPeers[sent] = true
 		}
 		if p.Report.Leaving {
 			continue
 		}
-		v.others = true
+		in.peersCanSend = true
 		if id < l.cfg.Self {
 			rank++
 		}
 	}
-	switch { // a member that gossip misses for a moment is not lost
+	switch {
 	case rank >= l.rank:
-		l.rank, l.better = rank, time.Time{}
-	case l.better.IsZero():
-		l.better = now
-	case now.Sub(l.better) >= steady:
-		l.rank, l.better = rank, time.Time{}
+		l.rank, l.betterSince = rank, time.Time{}
+	case l.betterSince.IsZero():
+		l.betterSince = now
+	case now.Sub(l.betterSince) >= promotionDelay:
+		l.rank, l.betterSince = rank, time.Time{}
 	}
-	v.rank = l.rank
-	return v
+	in.rank = l.rank
+	return in
 }
 
-// start sends what a receiver's queue has, if it is time.
+// start sends a receiver's queue in the background, unless the receiver is busy or backing off.
 func (l *loop) start(ctx context.Context, r *receiver, now time.Time) {
 	if r.busy || len(r.queue) == 0 || now.Before(r.next) {
 		return
@@ -225,58 +228,59 @@ func (l *loop) start(ctx context.Context, r *receiver, now time.Time) {
 	})
 }
 
-// finish notes how a message was received.
+// finish records the result of a send.
 func (l *loop) finish(res result) {
 	now, r := l.cfg.Now(), res.to
 	first := r.failures == 0
 	r.done(res, now)
 	if res.err != nil {
-		l.counts.Add(failed, 1)
+		l.counts.Add(countFailed, 1)
 		level := slog.LevelDebug
 		if first {
 			level = slog.LevelWarn
 		}
-		l.cfg.Log.Log(context.Background(), level, "notification not sent", "to", r.name, logkey.Err, res.err, "again_in", r.next.Sub(now).Round(time.Second))
+		l.cfg.Log.Log(context.Background(), level, "notification not sent", "to", r.name, logkey.Err, res.err,
+			"again_in", r.next.Sub(now).Round(time.Second))
 		return
 	}
-	l.counts.Add(sent, 1)
+	l.counts.Add(countSent, 1)
 	l.cfg.Log.Info("notification sent", "to", r.name, "events", len(res.sent), "answer", res.answer)
-	if l.follower != nil {
+	if l.tracker != nil {
 		for _, n := range res.sent {
-			l.follower.mark(n.of, now)
+			l.tracker.markSent(n.id, now)
 		}
 		l.publish(now)
 	}
 }
 
-// publish reports what was told, the newest first, and saves it when it changed.
+// publish puts the sent events into the health report, newest first, and saves them if they have changed.
 func (l *loop) publish(now time.Time) {
-	list := slices.Collect(maps.Keys(l.follower.told))
-	slices.SortFunc(list, func(a, b fact) int {
-		return cmp.Or(l.follower.told[b].Compare(l.follower.told[a]), cmp.Compare(a, b))
+	list := slices.Collect(maps.Keys(l.tracker.sent))
+	slices.SortFunc(list, func(a, b eventID) int {
+		return cmp.Or(l.tracker.sent[b].Compare(l.tracker.sent[a]), cmp.Compare(a, b))
 	})
-	next := &told{true, pack(list[:min(len(list), maxTold)])}
-	if old := l.report.Swap(next); bytes.Equal(old.facts, next.facts) && now.Sub(l.saved) < saveEvery {
+	next := &peerReport{true, pack(list[:min(len(list), maxReportedIDs)])}
+	if old := l.report.Swap(next); bytes.Equal(old.sentIDs, next.sentIDs) && now.Sub(l.savedAt) < saveInterval {
 		return
 	}
-	l.saved = now
-	if err := l.follower.save(l.cfg.File, now); err != nil {
-		l.cfg.Log.Debug("what was told is not saved", logkey.Err, err)
+	l.savedAt = now
+	if err := l.tracker.save(l.cfg.File, now); err != nil {
+		l.cfg.Log.Debug("cannot save the sent notifications", logkey.Err, err)
 	}
 }
 
-func pack(list []fact) []byte {
+func pack(list []eventID) []byte {
 	b := make([]byte, 0, 4*len(list))
-	for _, of := range list {
-		b = binary.BigEndian.AppendUint32(b, uint32(of))
+	for _, id := range list {
+		b = binary.BigEndian.AppendUint32(b, uint32(id))
 	}
 	return b
 }
 
-func unpack(b []byte) []fact {
-	list := make([]fact, 0, len(b)/4)
-	for ; len(b) >= 4 && len(list) < maxTold; b = b[4:] {
-		list = append(list, fact(binary.BigEndian.Uint32(b)))
+func unpack(b []byte) []eventID {
+	list := make([]eventID, 0, len(b)/4)
+	for ; len(b) >= 4 && len(list) < maxReportedIDs; b = b[4:] {
+		list = append(list, eventID(binary.BigEndian.Uint32(b)))
 	}
 	return list
 }

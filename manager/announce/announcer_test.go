@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,7 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
@@ -25,30 +26,40 @@ import (
 
 // world is a cluster as its announcers see it, in virtual time, with one chat.
 type world struct {
-	t       *testing.T
-	dir     string
-	mu      sync.Mutex
-	alerts  map[string]api.Alert            // seen by all
-	private map[string]map[string]api.Alert // by member, seen by it alone
-	history []fsm.Event
-	members map[string]*member
-	dead    bool // the chat does not answer
-	got     []Message
+	t        *testing.T
+	dir      string
+	mu       sync.Mutex
+	alerts   map[string]wire.Alert // seen by all members
+	history  []fsm.Event
+	members  map[string]*member
+	chatDown bool // for all members
+	got      []Message
 }
 
 type member struct {
 	*Announcer
-	settings atomic.Pointer[config.Config]
-	stop     func()
-	cut      bool // from the other members
-	mute     bool // the chat refuses it
-	hangs    bool // the chat never answers it
-	up       bool
+	settings    atomic.Pointer[config.Config]
+	stop        func()
+	partitioned bool // from the other members
+	refused     bool // the chat refuses it
+	hangs       bool // the chat never answers it
+	up          bool
+	alerts      []wire.Alert // seen by this member only
 }
 
-func newWorld(t *testing.T, ids ...string) *world {
+// simulate runs a test in virtual time, in a world whose members have been up for a minute.
+func simulate(t *testing.T, members int, test func(t *testing.T, w *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, []string{"m1", "m2", "m3"}[:members])
+		defer w.close()
+		time.Sleep(time.Minute)
+		test(t, w)
+	})
+}
+
+func newWorld(t *testing.T, ids []string) *world {
 	t.Helper()
-	w := &world{t: t, dir: t.TempDir(), alerts: map[string]api.Alert{}, private: map[string]map[string]api.Alert{}, members: map[string]*member{}}
+	w := &world{t: t, dir: t.TempDir(), alerts: map[string]wire.Alert{}, members: map[string]*member{}}
 	url := filepath.Join(w.dir, "url")
 	if err := os.WriteFile(url, []byte("https://chat.example/hook/s3cret-s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -66,7 +77,7 @@ func newWorld(t *testing.T, ids ...string) *world {
 func (w *world) start(id string) {
 	m := w.members[id]
 	a := New(Config{
-		Self: id, Settings: m.settings.Load, File: filepath.Join(w.dir, id), Now: time.Now, Log: nil,
+		Self: id, Settings: m.settings.Load, File: filepath.Join(w.dir, id), Now: time.Now,
 		State: func() *fsm.State {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -77,16 +88,16 @@ func (w *world) start(id string) {
 			defer w.mu.Unlock()
 			peers := map[string]health.Peer{}
 			for other, o := range w.members {
-				if other == id || !o.up || m.cut || o.cut {
+				if other == id || !o.up || m.partitioned || o.partitioned {
 					continue
 				}
-				tells, told := o.Told()
-				peers[other] = health.Peer{Alive: true, Report: health.Report{Member: other, Tells: tells, Told: told}}
+				tells, ids := o.Told()
+				peers[other] = health.Peer{Alive: true, Report: health.Report{Member: other, Tells: tells, Told: ids}}
 			}
 			return peers
 		},
 		Leader: func() string {
-			if m.cut {
+			if m.partitioned {
 				return ""
 			}
 			return "m1"
@@ -101,7 +112,7 @@ func (w *world) start(id string) {
 			w.mu.Lock()
 			return nil, r.Context().Err()
 		}
-		if w.dead || m.mute {
+		if w.chatDown || m.refused {
 			return nil, errors.New("connection refused")
 		}
 		var got Message
@@ -111,25 +122,18 @@ func (w *world) start(id string) {
 		w.got = append(w.got, got)
 		return &http.Response{StatusCode: http.StatusNoContent, Body: io.NopCloser(strings.NewReader("")), Request: r}, nil
 	})
-	alerts := func() []api.Alert {
+	alerts := func() []wire.Alert {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		var list []api.Alert
-		for _, a := range w.alerts {
-			list = append(list, a)
-		}
-		for _, a := range w.private[id] {
-			list = append(list, a)
-		}
-		return list
+		return append(slices.Collect(maps.Values(w.alerts)), m.alerts...)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	w.mu.Lock()
 	m.Announcer, m.up = a, true
 	w.mu.Unlock()
 	go func() {
-		defer close(ended)
+		defer close(done)
 		if err := a.Run(ctx, alerts); err != nil {
 			w.t.Error(err)
 		}
@@ -139,7 +143,7 @@ func (w *world) start(id string) {
 		m.up = false
 		w.mu.Unlock()
 		cancel()
-		<-ended
+		<-done
 	}
 }
 
@@ -153,7 +157,7 @@ func (w *world) close() {
 	}
 }
 
-// change changes what is seen, and lets time pass.
+// change modifies the world and then lets time pass.
 func (w *world) change(f func(), then time.Duration) {
 	w.mu.Lock()
 	f()
@@ -162,18 +166,23 @@ func (w *world) change(f func(), then time.Duration) {
 }
 
 func (w *world) raise(code, severity, about string) {
-	w.alerts[code+about] = api.Alert{Code: code, Severity: severity, Member: about, Since: api.Stamp(time.Now()), Text: code + " of " + about}
+	w.alerts[code+about] = wire.Alert{Code: code, Severity: severity, Member: about, Since: wire.FormatTime(time.Now()), Text: code}
 }
 
 func (w *world) clear(code, about string) { delete(w.alerts, code+about) }
 
-func (w *world) failover(from, to string) {
-	index := uint64(len(w.history) + 1)
-	w.history = append(w.history, fsm.Event{Index: index, At: time.Now().UnixMilli(), Kind: "lease.granted", By: to, Subject: to, Text: fmt.Sprintf("epoch 2, slots from 7: failover from %s: not heard since 12:00:00 UTC", from)})
+// record appends an event to the history, as a log entry of its own.
+func (w *world) record(e fsm.Event) {
+	e.Index, e.At = uint64(len(w.history)+1), time.Now().UnixMilli()
+	w.history = append(w.history, e)
 }
 
-// told returns the messages since the last call, each as its teller and events.
-func (w *world) told() []string {
+func (w *world) failover(from, to string) {
+	w.record(fsm.Event{Kind: "lease.granted", Subject: to, Data: fsm.Details{Cause: fsm.CauseFailover, Lost: from}})
+}
+
+// drain returns the messages since the last call, each as its sender and events.
+func (w *world) drain() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	list := []string{}
@@ -188,44 +197,42 @@ func (w *world) told() []string {
 	return list
 }
 
+func containsAll(text string, parts ...string) bool {
+	return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
+}
+
 func (w *world) want(messages ...string) {
 	w.t.Helper()
-	if got := w.told(); !slices.Equal(got, messages) {
-		w.t.Errorf("told %q, not %q", got, messages)
+	if got := w.drain(); !slices.Equal(got, messages) {
+		w.t.Errorf("sent %q, want %q", got, messages)
 	}
 }
 
-// TestOneMessage: the members tell of an event once, and once of its end.
-func TestOneMessage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+func TestAlertAndItsEndAreSentOnce(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
 		w.want()
-		w.change(func() { w.raise("member_down", api.Warning, "m3") }, 10*time.Second)
+		w.change(func() { w.raise("member_down", wire.Warning, "m3") }, 10*time.Second)
 		w.want("m1, begins member_down m3")
-		w.change(func() {}, 5*time.Minute)
+		time.Sleep(5 * time.Minute)
 		w.want()
 		w.change(func() { w.clear("member_down", "m3") }, 5*time.Minute)
 		w.want("m1, ended member_down m3")
-		w.change(func() { w.raise("configuration_waits", api.Info, "m2") }, 5*time.Minute)
+		w.change(func() { w.raise("configuration_waits", wire.Info, "m2") }, 5*time.Minute)
 		w.want()
 	})
 }
 
-// TestFailover: the member that tells is the holder, and dies. Another one tells of the failover, once, and its consequences are no further messages.
+// TestFailover: the sender holds the lease and dies. Another member sends the failover once, without separate messages
+// for its consequences.
 func TestFailover(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+	simulate(t, 3, func(t *testing.T, w *world) {
 		w.members["m1"].stop()
-		w.change(func() {}, 2*time.Second)
+		time.Sleep(2 * time.Second)
 		w.change(func() { w.failover("m1", "m2") }, 7*time.Second)
 		w.change(func() {
-			w.raise("member_down", api.Warning, "m1")
-			w.raise("no_quorum_margin", api.Warning, "")
-			w.raise("slots_missed", api.Warning, "")
+			w.raise("member_down", wire.Warning, "m1")
+			w.raise("no_quorum_margin", wire.Warning, "")
+			w.raise("slots_missed", wire.Warning, "")
 		}, 10*time.Minute)
 		w.want("m2, happened failover m1")
 		w.start("m1")
@@ -234,108 +241,90 @@ func TestFailover(t *testing.T) {
 			w.clear("member_down", "m1")
 			w.clear("no_quorum_margin", "")
 		}, 40*time.Second)
-		got := w.told()
-		if len(got) != 1 || !strings.Contains(got[0], "ended member_down m1") || !strings.Contains(got[0], "ended no_quorum_margin") || strings.Contains(got[0], "slots") {
-			t.Errorf("told %q", got)
+		got := w.drain()
+		if len(got) != 1 || !containsAll(got[0], "ended member_down m1", "ended no_quorum_margin") ||
+			strings.Contains(got[0], "slots") {
+			t.Errorf("sent %q", got)
 		}
 		w.change(func() { w.clear("slots_missed", "") }, 5*time.Minute)
 		w.want()
 	})
 }
 
-// TestReleased: a holder whose node is ill gives production up; that its node is ill is no further message. What is critical is told in any case.
+// TestReleased: a holder with an unhealthy node releases the lease. The node's alert needs no message of its own, but a
+// critical alert is always sent.
 func TestReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+	simulate(t, 3, func(t *testing.T, w *world) {
 		w.change(func() {
-			w.history = append(w.history, fsm.Event{Index: 1, At: time.Now().UnixMilli(), Kind: "lease.released", By: "m3", Subject: "m3", Text: "epoch 2, signed up to slot 7: node not healthy: stopped"})
-			w.raise("member_unfit", api.Warning, "m3")
+			w.record(fsm.Event{Kind: "lease.released", Subject: "m3", Data: fsm.Details{Reason: "node not healthy: stopped"}})
+			w.raise("member_unfit", wire.Warning, "m3")
 		}, 2*time.Second)
 		w.mu.Lock()
-		if len(w.got) != 1 || w.got[0].Title != "eos: warning: m3 gave production up: node not healthy: stopped" {
+		if len(w.got) != 1 || w.got[0].Title != "eos: warning: m3 gave up production: node not healthy: stopped" {
 			t.Errorf("%+v", w.got)
 		}
 		w.mu.Unlock()
 		w.want("m1, happened released m3")
-		w.change(func() { w.raise("gate_sealed", api.Critical, "m3") }, time.Minute)
+		w.change(func() { w.raise("gate_sealed", wire.Critical, "m3") }, time.Minute)
 		w.want("m1, begins gate_sealed m3")
 	})
 }
 
-// TestTheTellerDies: at the moment of the event, before it told.
-func TestTheTellerDies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
-		w.change(func() { w.raise("gate_sealed", api.Critical, "m3") }, 2*time.Second)
+func TestSenderDiesBeforeSending(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
+		w.change(func() { w.raise("gate_sealed", wire.Critical, "m3") }, 2*time.Second)
 		w.members["m1"].stop()
 		time.Sleep(5 * time.Minute)
 		w.want("m2, begins gate_sealed m3")
 	})
 }
 
-// TestTheTellerReachesNobody: the next member tells after a minute; once the first one can again, it has no old news.
-func TestTheTellerReachesNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		w.change(func() { w.members["m1"].mute = true }, time.Minute)
-		w.change(func() { w.raise("gate_sealed", api.Critical, "m3") }, 50*time.Second)
+// TestSenderCannotDeliver: the next member sends after a minute, and the first one does not repeat it later.
+func TestSenderCannotDeliver(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
+		w.change(func() { w.members["m1"].refused = true }, time.Minute)
+		w.change(func() { w.raise("gate_sealed", wire.Critical, "m3") }, 50*time.Second)
 		w.want()
 		time.Sleep(20 * time.Second)
 		w.want("m2, begins gate_sealed m3")
-		w.change(func() { w.members["m1"].mute = false }, time.Hour)
+		w.change(func() { w.members["m1"].refused = false }, time.Hour)
 		w.want()
 	})
 }
 
-// TestCutOff: a member without the others and without a leader tells what it sees, for it may be the only one.
+// TestCutOff: a member without peers or a leader sends its own alerts, because it may be the only one left.
 func TestCutOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+	simulate(t, 3, func(t *testing.T, w *world) {
 		w.members["m1"].stop()
 		w.members["m2"].stop()
 		w.change(func() {
-			w.members["m3"].cut = true
-			w.raise("no_leader", api.Critical, "")
-			w.raise("no_holder", api.Critical, "")
+			w.members["m3"].partitioned = true
+			w.raise("no_leader", wire.Critical, "")
+			w.raise("no_holder", wire.Critical, "")
 		}, 10*time.Second)
-		w.change(func() { w.raise("member_down", api.Warning, "m2") }, 40*time.Second)
-		if got := w.told(); len(got) != 1 || !strings.Contains(got[0], "member_down") || !strings.Contains(got[0], "m3, ") || !strings.Contains(got[0], "no_leader") || !strings.Contains(got[0], "no_holder") {
-			t.Errorf("told %q", got)
+		w.change(func() { w.raise("member_down", wire.Warning, "m2") }, 40*time.Second)
+		if got := w.drain(); len(got) != 1 || !containsAll(got[0], "m3, ", "member_down", "no_leader", "no_holder") {
+			t.Errorf("sent %q", got)
 		}
 	})
 }
 
-// TestOnlyOneSees: an alert of one member, such as its certificate's, is told by that member.
-func TestOnlyOneSees(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+func TestLocalAlertIsSentByItsMember(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
 		w.change(func() {
-			w.private["m3"] = map[string]api.Alert{"c": {Code: "certificate_ends", Severity: api.Warning, Member: "m3"}}
+			w.members["m3"].alerts = []wire.Alert{{Code: "certificate_ends", Severity: wire.Warning, Member: "m3"}}
 		}, time.Hour)
 		w.want("m3, begins certificate_ends m3")
 	})
 }
 
-// TestWorse: an alert that becomes critical is told again, once.
-func TestWorse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
-		w.change(func() { w.raise("certificate_ends", api.Warning, "m3") }, 5*time.Minute)
+func TestEscalationIsSentOnce(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
+		w.change(func() { w.raise("certificate_ends", wire.Warning, "m3") }, 5*time.Minute)
 		w.want("m1, begins certificate_ends m3")
 		for range 3 {
-			w.change(func() { w.raise("certificate_ends", api.Critical, "m3") }, 5*time.Minute)
-			w.change(func() { w.raise("certificate_ends", api.Warning, "m3") }, 5*time.Minute)
+			w.change(func() { w.raise("certificate_ends", wire.Critical, "m3") }, 5*time.Minute)
+			w.change(func() { w.raise("certificate_ends", wire.Warning, "m3") }, 5*time.Minute)
 		}
 		w.want("m1, begins certificate_ends m3")
 		w.change(func() { w.clear("certificate_ends", "m3") }, 5*time.Minute)
@@ -343,55 +332,60 @@ func TestWorse(t *testing.T) {
 	})
 }
 
-// TestFlapping: the messages of an alert that comes and goes get rare.
-func TestFlapping(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+func TestFlappingAlertBacksOff(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, w *world) {
 		for range 60 {
-			w.change(func() { w.raise("member_unfit", api.Warning, "m3") }, 30*time.Second)
+			w.change(func() { w.raise("member_unfit", wire.Warning, "m3") }, 30*time.Second)
 			w.change(func() { w.clear("member_unfit", "m3") }, 90*time.Second)
 		}
-		if got := w.told(); len(got) < 3 || len(got) > 8 {
-			t.Errorf("%d messages of 60 changes in 2 hours: %q", len(got), got)
+		if got := w.drain(); len(got) < 3 || len(got) > 8 {
+			t.Errorf("%d messages for 60 changes in 2 hours: %q", len(got), got)
 		}
 	})
 }
 
-// TestManyFailovers: the first ones are told at once, the next ones together.
+// TestManyFailovers: the first ones are sent at once, the later ones in batches.
 func TestManyFailovers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+	simulate(t, 3, func(t *testing.T, w *world) {
 		for range 30 {
 			w.change(func() { w.failover("m3", "m2") }, time.Minute)
 		}
 		time.Sleep(15 * time.Minute)
-		got := w.told()
-		if events := strings.Count(strings.Join(got, ";"), "happened failover m3"); events != 30 || len(got) < 5 || len(got) > 7 {
+		got := w.drain()
+		events := strings.Count(strings.Join(got, ";"), "happened failover m3")
+		if events != 30 || len(got) < 5 || len(got) > 7 {
 			t.Errorf("%d of 30 failovers in %d messages: %q", events, len(got), got)
 		}
 	})
 }
 
-// TestRestarts: neither one manager nor all of them tell old news again after a restart.
+// TestRetentionRepeatsNothing: old lines of an entry that are dropped do not move the cursor back.
+func TestRetentionRepeatsNothing(t *testing.T) {
+	tr, now := newTracker(), time.Now()
+	tr.filter.history, tr.hasCursor = []string{"plan"}, true
+	line := func(index uint64, subject string) fsm.Event {
+		return fsm.Event{Index: index, At: now.UnixMilli(), Kind: "plan.put", Subject: subject}
+	}
+	tr.update(input{now: now, history: []fsm.Event{line(1, "a"), line(1, "b"), line(1, "c")}})
+	got := tr.update(input{now: now, history: []fsm.Event{line(1, "c"), line(2, "d")}})
+	if len(got) != 1 || got[0].event.Member != "d" {
+		t.Errorf("sent %+v, want only d", got)
+	}
+}
+
+// TestRestarts: nothing is repeated after a restart of one manager, or of all of them.
 func TestRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2", "m3")
-		defer w.close()
-		time.Sleep(time.Minute)
+	simulate(t, 3, func(t *testing.T, w *world) {
 		w.change(func() {
-			w.raise("gate_sealed", api.Critical, "m3")
+			w.raise("gate_sealed", wire.Critical, "m3")
 			w.failover("m3", "m2")
 		}, 3*time.Hour)
-		if got := w.told(); len(got) != 2 {
-			t.Fatalf("told %q", got)
+		if got := w.drain(); len(got) != 2 {
+			t.Fatalf("sent %q", got)
 		}
 		for id := range w.members {
 			w.members[id].stop()
-			if err := os.Remove(filepath.Join(w.dir, id)); err != nil { // it can learn it from the others
+			if err := os.Remove(filepath.Join(w.dir, id)); err != nil { // the peers' reports must be enough
 				t.Fatal(err)
 			}
 			time.Sleep(10 * time.Second)
@@ -409,53 +403,48 @@ func TestRestarts(t *testing.T) {
 	})
 }
 
-// TestADeadChat: the queue is bounded, attempts get rare, and the first message that arrives says what is missing.
-func TestADeadChat(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1")
-		defer w.close()
+// TestReceiverDown: the queue is bounded, retries back off, and the first delivered message counts the dropped events.
+func TestReceiverDown(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
 		c := *w.members["m1"].settings.Load()
 		c.Notify.History = []string{"plan"}
 		w.members["m1"].settings.Store(&c)
 		time.Sleep(time.Minute)
-		w.change(func() { w.dead = true }, 0)
+		w.change(func() { w.chatDown = true }, 0)
 		for i := range 200 {
-			w.change(func() {
-				w.history = append(w.history, fsm.Event{Index: uint64(i + 1), At: time.Now().UnixMilli(), Kind: "plan.put", Subject: fmt.Sprint("p", i)})
-			}, 5*time.Second)
+			w.change(func() { w.record(fsm.Event{Kind: "plan.put", Subject: fmt.Sprint("p", i)}) }, 5*time.Second)
 		}
 		w.want()
-		failures := w.members["m1"].Counts()[failed]
+		failures := w.members["m1"].Counts()[countFailed]
 		if failures < 3 || failures > 12 {
 			t.Errorf("%d attempts in 17 minutes", failures)
 		}
-		w.change(func() { w.dead = false }, 11*time.Minute)
+		w.change(func() { w.chatDown = false }, 11*time.Minute)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if len(w.got) != 1 || len(w.got[0].Events) != maxNews || w.got[0].Dropped != 200-maxNews || !strings.Contains(w.got[0].Text, fmt.Sprint(200-maxNews, " earlier events were dropped")) {
+		if len(w.got) != 1 || len(w.got[0].Events) != maxQueued || w.got[0].Dropped != 200-maxQueued ||
+			!strings.Contains(w.got[0].Text, fmt.Sprint(200-maxQueued, " earlier events were dropped")) {
 			t.Errorf("%d messages, %+v", len(w.got), w.got)
 		}
-		if n := w.members["m1"].Counts()[dropped]; n != 200-maxNews {
-			t.Errorf("%d dropped are counted", n)
+		if n := w.members["m1"].Counts()[countDropped]; n != 200-maxQueued {
+			t.Errorf("%d events counted as dropped", n)
 		}
 	})
 }
 
-// TestSwitchedOff: without receivers a member is none that tells; switched on again it does not tell what was there before. Requests that hang keep nobody
-// from stopping.
+// TestSwitchedOff: a member without receivers is not a sender, and repeats nothing when it gets one again. A hanging
+// request does not delay its shutdown.
 func TestSwitchedOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "m1", "m2")
-		defer w.close()
+	simulate(t, 2, func(t *testing.T, w *world) {
 		m := w.members["m1"]
 		on := m.settings.Load()
 		off := *on
 		off.Notify.WebhookFile = ""
 		w.change(func() { m.hangs = true }, time.Minute)
-		w.change(func() { w.raise("gate_sealed", api.Critical, "m3") }, 7*time.Second) // its request hangs
+		w.change(func() { w.raise("gate_sealed", wire.Critical, "m3") }, 7*time.Second) // its request hangs
 		w.change(func() { m.settings.Store(&off) }, 10*time.Second)
 		if tells, _ := m.Told(); tells {
-			t.Error("it says that it tells")
+			t.Error("it still reports that it can send")
 		}
 		w.want("m2, begins gate_sealed m3")
 		w.change(func() { m.settings.Store(on) }, 5*time.Minute)

@@ -1,10 +1,11 @@
-// Package announce tells people of failovers and alerts: through a webhook, or a program of the operator's.
+// Package announce notifies operators of failovers and alerts, through a webhook or a program of their own.
 //
-// Every member with a receiver follows the same alerts and the same history. One of them tells, the first by id of those that gossip hears; the
-// others keep what they have not seen told, and tell it when the first one is lost or does not manage to. What was told travels in the members'
-// health reports, as hashes. So an event may be told twice when a member dies at the very moment, but is not lost with it.
+// Every member with a receiver tracks the same alerts and history. The live member with the lowest ID sends the
+// notifications. The others keep the events that they have not seen sent, and send them after a delay if that member
+// dies or cannot deliver. Hashes of the sent events travel in the members' health reports. An event may therefore be
+// sent twice if a member dies just after sending it, but it is not lost.
 //
-// Nothing here is ever waited for: the follower looks at published state once a second, and one goroutine talks to the receivers.
+// Nothing in the manager waits for this package: it polls published state once a second and sends in the background.
 //
-// Read follow.go for what is told and when, announcer.go for by whom, and webhook.go and format.go for how.
+// Read tracker.go for what is sent and when, announcer.go for which member sends, and webhook.go and format.go for how.
 package announce

@@ -8,66 +8,73 @@ import (
 	"time"
 	"unicode"
 
-	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/meter"
 )
 
 // The states of an event.
 const (
-	Begins   = "begins"   // an alert that is there now
-	Ended    = "ended"    // an alert that is over
+	Begins   = "begins"   // an alert became active
+	Ended    = "ended"    // an alert was resolved
 	Happened = "happened" // a line of the history
 	Trial    = "trial"    // roundtable notify test
 )
 
-// Event is one thing that is told. Others may have written its text, such as nodeos; it is one line without control characters.
+// Event is one item of a notification. Its text may come from an untrusted source such as nodeos' log, so it is reduced
+// to one line without control characters.
 type Event struct {
 	State    string `json:"state"`
 	Code     string `json:"code"` // of the alert, or the kind of the line of the history
 	Severity string `json:"severity"`
-	Member   string `json:"member,omitempty"` // that it is about
+	Member   string `json:"member,omitempty"` // the affected member
 	Since    string `json:"since,omitempty"`  // RFC 3339, UTC
 	Until    string `json:"until,omitempty"`
 	Text     string `json:"text"`
 	Hint     string `json:"hint,omitempty"` // a command to run
 	Link     string `json:"link,omitempty"` // to the manual, relative to docs/
+
+	summary string // Text without the details, for a resolved alert
 }
 
-// Message is what a receiver gets: all that is to be told at one moment, the worst first.
+// Message is what a receiver gets: all events that are due at one moment, worst first.
 type Message struct {
 	Cluster  string  `json:"cluster"`
 	Teller   string  `json:"told_by"` // the member that sends it
 	At       string  `json:"at"`
 	Severity string  `json:"severity"`
 	Title    string  `json:"title"` // one line
-	Text     string  `json:"text"`  // all of it, for people
+	Text     string  `json:"text"`  // the whole message as text
 	Events   []Event `json:"events"`
-	Dropped  uint64  `json:"dropped,omitempty"` // events before these that could not be told
+	Dropped  uint64  `json:"dropped,omitempty"` // earlier events that could not be delivered
 }
 
-// Bounds of a message, in characters. The shortest limit of a chat is Discord's: 2,000.
+// Limits of a message, in characters. Discord has the lowest limit of the chat services: 2,000.
 const (
 	maxLine = 300
 	maxText = 1800
 )
 
-var severities = []string{api.Critical, api.Warning, api.Info}
+var severities = []string{wire.Critical, wire.Warning, wire.Info}
 
-// atLeast reports whether a severity is as bad as another one, or worse.
+// atLeast reports whether a severity is equal to least, or worse.
 func atLeast(severity, least string) bool {
 	return slices.Index(severities, severity) <= slices.Index(severities, least)
 }
 
 // compose puts events into a message.
-func compose(cluster, teller string, now time.Time, events []Event, dropped uint64) Message {
+func compose(cluster, sender string, now time.Time, events []Event, dropped uint64) Message {
 	events = slices.Clone(events)
-	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(weight(a), weight(b)) })
-	m := Message{Cluster: plain(cluster), Teller: plain(teller), At: api.Stamp(now), Severity: api.Info, Events: events, Dropped: dropped}
+	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(sortKey(a), sortKey(b)) })
+	m := Message{
+		Cluster: sanitize(cluster), Teller: sanitize(sender), At: wire.FormatTime(now), Severity: wire.Info,
+		Events: events, Dropped: dropped,
+	}
 	var lines []string
 	for i, e := range events {
 		if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
-		text := e.words()
+		text := e.line()
 		if i == 0 {
 			m.Title = shorten(m.Cluster+": "+text, maxLine)
 			text = m.Title
@@ -77,11 +84,11 @@ func compose(cluster, teller string, now time.Time, events []Event, dropped uint
 			lines = append(lines, "  "+help)
 		}
 	}
-	end := fmt.Sprintf("(told by %s at %s UTC)", m.Teller, now.UTC().Format(time.TimeOnly))
+	footer := fmt.Sprintf("(sent by %s at %s UTC)", m.Teller, now.UTC().Format(time.TimeOnly))
 	if dropped > 0 {
-		end = fmt.Sprintf("%d earlier events were dropped: they could not be told\n%s", dropped, end)
+		footer = fmt.Sprintf("%d earlier events were dropped: they could not be delivered\n%s", dropped, footer)
 	}
-	room := maxText - len([]rune(end)) - len("\nand more: roundtable status")
+	room := maxText - len([]rune(footer)) - len("\nand more: roundtable status")
 	for _, line := range lines {
 		if room -= len([]rune(line)) + 1; room < 0 {
 			m.Text += "and more: roundtable status\n"
@@ -89,12 +96,12 @@ func compose(cluster, teller string, now time.Time, events []Event, dropped uint
 		}
 		m.Text += line + "\n"
 	}
-	m.Text += end
+	m.Text += footer
 	return m
 }
 
-// weight sorts events: a failover explains the alerts beside it.
-func weight(e Event) int {
+// sortKey orders events by severity. A failover comes before the alerts that it explains.
+func sortKey(e Event) int {
 	switch e.State {
 	case Ended:
 		return 10
@@ -104,8 +111,8 @@ func weight(e Event) int {
 	return 2 * slices.Index(severities, e.Severity)
 }
 
-// words is an event in one line.
-func (e Event) words() string {
+// line formats the event as one line.
+func (e Event) line() string {
 	if e.State != Ended {
 		return fmt.Sprintf("%s: %s", e.Severity, e.Text)
 	}
@@ -113,13 +120,12 @@ func (e Event) words() string {
 	since, err := time.Parse(time.RFC3339, e.Since)
 	until, err2 := time.Parse(time.RFC3339, e.Until)
 	if err == nil && err2 == nil {
-		after = " after " + length(until.Sub(since))
+		after = " after " + meter.FormatDuration(max(until.Sub(since), time.Second))
 	}
-	what, _, _ := strings.Cut(e.Text, ": ") // the rest was how it stood
-	return fmt.Sprintf("resolved%s: %q", after, what)
+	return fmt.Sprintf("resolved%s: %q", after, cmp.Or(e.summary, e.Text))
 }
 
-// help is what to do. It names the place in the manual in words: a chat could take the name of its file for a host.
+// help returns the hint and the manual's section. It omits the file name, which a chat could mistake for a host name.
 func (e Event) help() string {
 	_, anchor, _ := strings.Cut(e.Link, "#")
 	place := "manual: " + strings.ReplaceAll(anchor, "-", " ")
@@ -132,27 +138,16 @@ func (e Event) help() string {
 	return e.Hint + " (" + place + ")"
 }
 
-// length is a duration for people.
-func length(d time.Duration) string {
-	switch {
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", max(1, int(d.Seconds())))
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%d min", int(d.Minutes()))
-	}
-	return fmt.Sprintf("%d h", int(d.Hours()))
-}
-
-// plain is a text of others in one line: without control characters, and without those that reorder or hide what stands beside them.
-func plain(text string) string {
+// sanitize reduces untrusted text to one line, without control characters or those that reorder or hide other text.
+func sanitize(text string) string {
 	return shorten(strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return r == ' ' || r == unicode.ReplacementChar || !unicode.IsPrint(r)
 	}), " "), maxLine)
 }
 
-func shorten(text string, most int) string {
-	if r := []rune(text); len(r) > most {
-		return string(r[:most-1]) + "…"
+func shorten(text string, limit int) string {
+	if r := []rune(text); len(r) > limit {
+		return string(r[:limit-1]) + "…"
 	}
 	return text
 }

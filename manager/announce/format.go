@@ -7,11 +7,11 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/config"
 )
 
-// The chats get the text as a block of code. In it they make no links, mentions or emphasis of what others wrote, such as nodeos.
+// Chat services get the text as a code block, so that untrusted text cannot create links, mentions or formatting.
 
 // request is what is posted to a webhook.
 type request struct {
@@ -20,11 +20,11 @@ type request struct {
 	body   []byte
 }
 
-// priorities are ntfy's for each severity.
-var priorities = map[string]string{api.Critical: "urgent", api.Warning: "high", api.Info: "default"}
+// priorities maps severities to ntfy's priorities.
+var priorities = map[string]string{wire.Critical: "urgent", wire.Warning: "high", wire.Info: "default"}
 
-// format makes the request for a service.
-func format(kind string, to *url.URL, m Message) request {
+// newRequest builds the request in a service's format.
+func newRequest(kind string, to *url.URL, m Message) request {
 	r := request{url: to, header: http.Header{"Content-Type": {"application/json"}}}
 	var body any = m
 	switch kind {
@@ -37,20 +37,23 @@ func format(kind string, to *url.URL, m Message) request {
 		bare.RawQuery = ""
 		r.url = &bare
 		fields := map[string]any{}
-		for name, values := range to.Query() { // chat_id, and what else the operator wants
+		for name, values := range to.Query() { // chat_id, and any other option of the operator's
 			fields[name] = values[0]
 		}
 		fields["text"] = m.Text
 		fields["entities"] = []map[string]any{{"type": "pre", "offset": 0, "length": len(utf16.Encode([]rune(m.Text)))}}
 		body = fields
 	case config.FormatNtfy:
-		r.header = http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "Title": {"roundtable " + m.Cluster}, "Priority": {priorities[m.Severity]}}
-		r.body = []byte(strings.ReplaceAll(m.Text, "://", ": //")) // its apps make links of addresses
+		r.header = http.Header{
+			"Content-Type": {"text/plain; charset=utf-8"}, "Title": {"roundtable " + m.Cluster},
+			"Priority": {priorities[m.Severity]},
+		}
+		r.body = []byte(strings.ReplaceAll(m.Text, "://", ": //")) // ntfy's apps turn URLs into links
 		return r
 	}
-	r.body, _ = json.Marshal(body) // plain data
+	r.body, _ = json.Marshal(body) // cannot fail for these types
 	return r
 }
 
-// fenced puts a text into a block of code that it cannot end.
+// fenced wraps text in a code block that the text cannot close.
 func fenced(text string) string { return "```\n" + strings.ReplaceAll(text, "`", "'") + "\n```" }

@@ -6,114 +6,108 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
-// place is where a line stands in the history: an entry may write several.
-type place struct {
+const (
+	// After maxLosses losses of production within lossWindow, further ones are sent in one message per lossWindow.
+	maxLosses  = 3
+	lossWindow = 10 * time.Minute
+
+	maxPending = 64 // history events that wait for this member's turn; newer ones replace the oldest
+)
+
+// cursor is a position in the history, where one log entry may write several lines. Retention may later drop some of
+// an entry's lines. That only lowers the numbers of the rest, so none of them is read twice.
+type cursor struct {
 	Index uint64 `json:"index"`
 	Line  int    `json:"line"`
 }
 
-func (p place) before(o place) bool {
-	return cmp.Or(cmp.Compare(p.Index, o.Index), cmp.Compare(p.Line, o.Line)) < 0
+func (c cursor) before(o cursor) bool {
+	return cmp.Or(cmp.Compare(c.Index, o.Index), cmp.Compare(c.Line, o.Line)) < 0
 }
 
-// line is a line of the history that waits to be told.
-type line struct {
-	event Event
-	of    fact
-	seen  time.Time
-	lost  bool // a member lost production
-	sent  bool // given to the receivers here
+// historyEvent is a line of the history that has not been sent yet.
+type historyEvent struct {
+	event  Event
+	id     eventID
+	dueAt  time.Time
+	isLoss bool // a member lost production
+	queued bool // handed to this member's receivers
 }
 
-// After so many losses of production within a while, the next ones are told together.
-const (
-	maxLosses = 3
-	lossTime  = 10 * time.Minute
-)
-
-// gather returns from when on a loss is to be told. All members find the same: it depends on the history alone.
-func (f *follower) gather(at time.Time) time.Time {
-	f.losses = append(f.losses[max(0, len(f.losses)-maxLosses):], at)
-	if !at.Before(f.together) {
-		if len(f.losses) <= maxLosses || at.Sub(f.losses[0]) > lossTime {
-			return at
+// lossDelay records a loss of production and returns how long after now it is due. All members batch the same losses,
+// because the batches depend only on the history.
+func (t *tracker) lossDelay(at, now time.Time) time.Duration {
+	t.losses = append(t.losses[max(0, len(t.losses)-maxLosses):], at)
+	if !at.Before(t.batchUntil) {
+		if len(t.losses) <= maxLosses || at.Sub(t.losses[0]) > lossWindow {
+			return max(0, at.Sub(now))
 		}
-		f.together = at.Add(lossTime)
+		t.batchUntil = at.Add(lossWindow)
 	}
-	return f.together
+	return max(0, t.batchUntil.Sub(now))
 }
 
-// maxLines bounds the lines that wait for this member's turn. Newer ones replace the oldest.
-const maxLines = 64
-
-// readHistory notes new lines that are worth telling.
-func (f *follower) readHistory(v sight) {
-	n := 0
-	for i, e := range v.history {
-		if n++; i == 0 || v.history[i-1].Index != e.Index {
-			n = 1
+// readHistory adds the new lines that pass the filter to the pending events.
+func (t *tracker) readHistory(in input) {
+	var pos cursor
+	for _, e := range in.history {
+		if e.Index != pos.Index {
+			pos = cursor{Index: e.Index}
 		}
-		at := place{e.Index, n}
-		if !f.at.before(at) {
+		if pos.Line++; !t.cursor.before(pos) {
 			continue
 		}
-		f.at = at
-		age := v.now.Sub(time.UnixMilli(e.At))
+		t.cursor = pos
+		at := time.UnixMilli(e.At)
+		age := in.now.Sub(at)
 		event, lost := eventOf(e)
-		seen := v.now
-		if lost != "" {
-			seen = later(seen, f.gather(time.UnixMilli(e.At)))
+		h := &historyEvent{event, newEventID("line", e.Kind, e.Subject, wire.FormatTime(at)), in.now, lost != "", false}
+		if h.isLoss {
+			h.dueAt = in.now.Add(t.lossDelay(at, in.now))
 		}
-		if lost != "" && age < related {
-			f.failover, f.lost, f.ours = time.UnixMilli(e.At), lost, false
+		if h.isLoss && age < failoverWindow {
+			t.failoverAt, t.failedMember, t.failoverOurs = at, lost, false
 		}
-		if !f.begun || age > stale || v.others && age > recently {
-			continue // this member was away or is new: the others have told it
+		if !t.hasCursor || age > maxEventAge || in.peersCanSend && age > sentRetention {
+			continue // this member is new or was down, so the others have sent it
 		}
-		if f.rules.want(e.Kind) || lost != "" && atLeast(event.Severity, f.rules.severity) {
-			f.lines = append(f.lines[max(0, len(f.lines)+1-maxLines):], &line{event: event, of: factOf("line", e.Kind, e.Subject, api.Stamp(time.UnixMilli(e.At))), seen: seen, lost: lost != ""})
+		if t.filter.wants(e.Kind) || h.isLoss && atLeast(event.Severity, t.filter.severity) {
+			t.pending = append(t.pending[max(0, len(t.pending)+1-maxPending):], h)
 		}
 	}
-	f.begun = f.begun || !v.hold // until then a new member takes in the old history
+	t.hasCursor = t.hasCursor || !in.startingUp // until then, a new member is still receiving the old history
 }
 
-// want reports whether an operator asked for lines of a kind.
-func (r rules) want(kind string) bool {
-	return slices.ContainsFunc(r.history, func(k string) bool { return kind == k || strings.HasPrefix(kind, k+".") })
+// wants reports whether notify.history selects a kind of line.
+func (f filter) wants(kind string) bool {
+	return slices.ContainsFunc(f.history, func(k string) bool { return kind == k || strings.HasPrefix(kind, k+".") })
 }
 
-// eventOf is a line of the history for people, and the member that lost production without anybody's order; "" for any other line.
-func eventOf(e fsm.Event) (w Event, lost string) {
-	w = Event{State: Happened, Code: e.Kind, Severity: api.Info, Member: plain(e.Subject), Since: api.Stamp(time.UnixMilli(e.At)), Text: plain(e.Kind + " " + e.Subject + " " + e.Text)}
-	if e.Since != 0 {
-		w.Since = api.Stamp(time.UnixMilli(e.Since))
+// eventOf converts a line of the history. If the line reports an unplanned loss of production, lost is the member that
+// lost it.
+func eventOf(e fsm.Event) (event Event, lost string) {
+	event = Event{
+		State: Happened, Code: e.Kind, Severity: wire.Info, Member: sanitize(e.Subject),
+		Since: wire.FormatMillis(cmp.Or(e.Since, e.At)), Text: sanitize(e.Kind + " " + e.Subject + " " + e.Text),
 	}
 	if e.Until != 0 {
-		w.Until = api.Stamp(time.UnixMilli(e.Until))
+		event.Until = wire.FormatMillis(e.Until)
 	}
-	lost, failover := e.Failover()
-	switch {
-	case failover:
-		_, why, _ := strings.Cut(e.Text, "failover")
-		w.Code, w.Text = "failover", plain("failover to "+e.Subject+why)
-	case e.Kind == "lease.released": // a planned stop hands production over
+	switch d := e.Details(); {
+	case e.Kind == "lease.granted" && d.Cause == fsm.CauseFailover:
+		lost = d.Lost
+		event.Code, event.Text = "failover", sanitize("failover to "+e.Subject+" from "+lost+": "+d.Reason)
+	case e.Kind == "lease.released": // a planned stop would have transferred the lease instead
 		lost = e.Subject
-		_, why, _ := strings.Cut(e.Text, ": ")
-		w.Code, w.Text = "released", plain(e.Subject+" gave production up: "+why)
+		event.Code, event.Text = "released", sanitize(lost+" gave up production: "+d.Reason)
 	default:
-		return w, ""
+		return event, ""
 	}
-	w.Severity, w.Member, w.Hint, w.Link = api.Warning, plain(lost), "roundtable status", "how-it-works.md#what-happens-when-something-fails"
-	return w, lost
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
+	event.Severity, event.Member = wire.Warning, sanitize(lost)
+	event.Hint, event.Link = "roundtable status", "how-it-works.md#what-happens-when-something-fails"
+	return event, lost
 }

@@ -10,8 +10,8 @@ import (
 	"roundtable/node"
 )
 
-// run runs the operator's program with a message, and returns the last lines of its output in one.
-func run(ctx context.Context, c *config.Config, m Message) (string, error) {
+// runHook passes a message to the operator's program, and returns the end of its output as one line.
+func runHook(ctx context.Context, c *config.Config, m Message) (string, error) {
 	if err := c.CheckProgram(c.Notify.OnEvent); err != nil {
 		return "", err
 	}
@@ -26,11 +26,12 @@ func run(ctx context.Context, c *config.Config, m Message) (string, error) {
 		first = m.Events[0]
 	}
 	lines, err := node.RunHookInput(ctx, c.Notify.OnEvent, nil, []string{
-		"ROUNDTABLE_CLUSTER=" + m.Cluster, "ROUNDTABLE_TOLD_BY=" + m.Teller, "ROUNDTABLE_SEVERITY=" + m.Severity, "ROUNDTABLE_TITLE=" + m.Title, "ROUNDTABLE_TEXT=" + m.Text,
-		"ROUNDTABLE_STATE=" + first.State, "ROUNDTABLE_CODE=" + first.Code, "ROUNDTABLE_MEMBER=" + first.Member, "ROUNDTABLE_SINCE=" + first.Since,
+		"ROUNDTABLE_CLUSTER=" + m.Cluster, "ROUNDTABLE_TOLD_BY=" + m.Teller, "ROUNDTABLE_SEVERITY=" + m.Severity,
+		"ROUNDTABLE_TITLE=" + m.Title, "ROUNDTABLE_TEXT=" + m.Text, "ROUNDTABLE_STATE=" + first.State,
+		"ROUNDTABLE_CODE=" + first.Code, "ROUNDTABLE_MEMBER=" + first.Member, "ROUNDTABLE_SINCE=" + first.Since,
 	}, append(input, '\n'))
 	if err != nil {
 		return "", fmt.Errorf("notify.on_event: %w", err)
 	}
-	return plain(strings.Join(lines, " | ")), nil
+	return sanitize(strings.Join(lines, " | ")), nil
 }

@@ -7,29 +7,31 @@ import (
 	"time"
 )
 
-// Bounds of a receiver's queue.
 const (
-	maxNews    = 64
+	maxQueued  = 64
 	firstRetry = 5 * time.Second // doubled with each failure
-	lastRetry  = 10 * time.Minute
+	maxRetry   = 10 * time.Minute
 )
 
-// receiver is the queue of one way to tell people. Only the announcer's goroutine uses it; send runs in one of its own.
+// sendFunc delivers a message and returns the receiver's response in one line.
+type sendFunc func(context.Context, Message) (string, error)
+
+// receiver is the queue of one destination. Only the announcer's goroutine uses it; send runs in a separate one.
 type receiver struct {
 	name     string
-	send     func(context.Context, Message) (string, error)
-	queue    []news
-	dropped  uint64 // since the last message that arrived
+	send     sendFunc
+	queue    []notification
+	dropped  uint64 // since the last delivered message
 	failures int
-	next     time.Time // not before
+	next     time.Time // earliest time of the next attempt
 	busy     bool
 }
 
-// add queues news and returns how many were dropped for it.
-func (r *receiver) add(list []news) (dropped uint64) {
+// add queues notifications and returns how many older ones were dropped to make room.
+func (r *receiver) add(list []notification) (dropped uint64) {
 	for _, n := range list {
-		r.queue = slices.DeleteFunc(r.queue, func(old news) bool { return n.after != 0 && old.of == n.after }) // it began and ended: the end says both
-		if len(r.queue) >= maxNews {
+		r.queue = slices.DeleteFunc(r.queue, func(old notification) bool { return n.replaces != 0 && old.id == n.replaces })
+		if len(r.queue) >= maxQueued {
 			r.queue = slices.Delete(r.queue, 0, 1)
 			dropped++
 		}
@@ -39,44 +41,44 @@ func (r *receiver) add(list []news) (dropped uint64) {
 	return dropped
 }
 
-// forget drops what is too old to be news, and returns how much that was.
-func (r *receiver) forget(now time.Time) (dropped uint64) {
+// dropExpired drops notifications that are too old, and returns their number.
+func (r *receiver) dropExpired(now time.Time) (dropped uint64) {
 	before := len(r.queue)
-	r.queue = slices.DeleteFunc(r.queue, func(n news) bool { return now.Sub(n.at) > stale })
+	r.queue = slices.DeleteFunc(r.queue, func(n notification) bool { return now.Sub(n.at) > maxEventAge })
 	dropped = uint64(before - len(r.queue))
 	r.dropped += dropped
 	return dropped
 }
 
-// took removes what others have told.
-func (r *receiver) took(told map[fact]bool) {
-	r.queue = slices.DeleteFunc(r.queue, func(n news) bool { return told[n.of] })
+// removeSent removes the notifications that other members have sent.
+func (r *receiver) removeSent(sent map[eventID]bool) {
+	r.queue = slices.DeleteFunc(r.queue, func(n notification) bool { return sent[n.id] })
 }
 
-// result is how a message was received.
+// result is the outcome of one send.
 type result struct {
 	to      *receiver
-	sent    []news
-	dropped uint64 // as said in the message
+	sent    []notification
+	dropped uint64 // as reported in the message
 	answer  string
 	err     error
 }
 
-// done notes a result, and when to try again.
+// done records a result and schedules the retry after a failure.
 func (r *receiver) done(res result, now time.Time) {
 	r.busy = false
 	if res.err == nil {
 		r.failures, r.next = 0, now
 		r.dropped -= min(r.dropped, res.dropped)
-		r.queue = slices.DeleteFunc(r.queue, func(n news) bool {
-			return slices.ContainsFunc(res.sent, func(s news) bool { return s.of == n.of && s.at.Equal(n.at) })
+		r.queue = slices.DeleteFunc(r.queue, func(n notification) bool {
+			return slices.ContainsFunc(res.sent, func(s notification) bool { return s.id == n.id && s.at.Equal(n.at) })
 		})
 		return
 	}
-	wait := min(firstRetry<<min(r.failures, 10), lastRetry)
-	var refused *refusal
-	if errors.As(res.err, &refused) {
-		wait = max(wait, refused.later)
+	wait := min(firstRetry<<min(r.failures, 10), maxRetry)
+	var postErr *postError
+	if errors.As(res.err, &postErr) {
+		wait = max(wait, postErr.retryAfter)
 	}
 	r.failures++
 	r.next = now.Add(wait)

@@ -7,39 +7,39 @@ import (
 	"time"
 )
 
-// saved is what a restarted manager needs to know, so that it does not tell old news again.
-type saved struct {
-	Time      time.Time            `json:"time"`
-	History   place                `json:"history"`
-	Incidents map[string]*incident `json:"incidents"` // those that were told
+// savedState is the tracker's state on disk. It keeps a restarted manager from repeating notifications.
+type savedState struct {
+	Time    time.Time                `json:"time"`
+	History cursor                   `json:"history"`
+	Alerts  map[string]*trackedAlert `json:"incidents"` // those whose start was sent
 }
 
-// load reads a follower's memory. Without it, or if it is too old, the follower begins with the present.
-func load(file string, now time.Time) *follower {
-	f := newFollower()
-	var s saved
+// load restores a tracker. If the file is missing, damaged or too old, the tracker starts from the current state.
+func load(file string, now time.Time) *tracker {
+	t := newTracker()
+	var s savedState
 	text, err := os.ReadFile(file)
-	if err != nil || json.Unmarshal(text, &s) != nil || now.Sub(s.Time) > stale {
-		return f
+	if err != nil || json.Unmarshal(text, &s) != nil || now.Sub(s.Time) > maxEventAge {
+		return t
 	}
-	f.at, f.begun = s.History, true
-	for key, i := range s.Incidents {
-		if i == nil || len(f.incidents) >= maxAlerts {
+	t.cursor, t.hasCursor = s.History, true
+	for key, a := range s.Alerts {
+		if a == nil || len(t.alerts) >= maxAlerts {
 			continue
 		}
-		i.begins, i.ends = beginning(key, i.Alert.Severity), factOf("ends", key)
-		f.incidents[key] = i
-		if i.Told && !i.Closed {
-			f.told[i.begins] = i.Began
+		a.beginID, a.endID = beginEventID(key, a.Alert.Severity), newEventID("ends", key)
+		t.alerts[key] = a
+		if a.BeginSent && !a.Closed {
+			t.sent[a.beginID] = a.Began
 		}
 	}
-	return f
+	return t
 }
 
-// save writes it. No power loss has to be survived, so nothing waits for the disk, which the raft log needs.
-func (f *follower) save(file string, now time.Time) error {
-	s := saved{Time: now, History: f.at, Incidents: maps.Clone(f.incidents)}
-	maps.DeleteFunc(s.Incidents, func(_ string, i *incident) bool { return !i.Told })
+// save does not sync: the file need not survive a power loss, and a sync would delay the raft log on the same disk.
+func (t *tracker) save(file string, now time.Time) error {
+	s := savedState{Time: now, History: t.cursor, Alerts: maps.Clone(t.alerts)}
+	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return !a.BeginSent })
 	text, err := json.Marshal(s)
 	if err != nil {
 		return err

@@ -2,24 +2,24 @@ package announce
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/config"
 )
 
-// Outcome is what came of a trial message.
+// Outcome is the result of a test message.
 type Outcome struct {
 	Receiver string `json:"receiver"` // webhook or on_event
-	Answer   string `json:"answer"`   // what it said; "": nothing
-	Err      error  `json:"-"`        // no secret is in it
+	Answer   string `json:"answer"`   // its response, if any
+	Err      error  `json:"-"`        // contains no secret
 }
 
-// Try sends a trial message to every receiver that a configuration names.
+// Try sends a test message to every receiver that a configuration names.
 func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	m := compose(c.Cluster.Name, c.Manager.ID, now, []Event{{
-		State: Trial, Code: "trial", Severity: api.Info, Member: c.Manager.ID, Text: fmt.Sprintf("a trial message of member %s: nothing has happened", c.Manager.ID),
+		State: Trial, Code: "trial", Severity: wire.Info, Member: c.Manager.ID,
+		Text: "a test message from member " + c.Manager.ID + ": nothing has happened",
 	}}, 0)
 	var list []Outcome
 	if c.Notify.WebhookFile != "" {
@@ -27,7 +27,7 @@ func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 		list = append(list, Outcome{webhook, answer, err})
 	}
 	if c.Notify.OnEvent != "" {
-		answer, err := run(ctx, c, m)
+		answer, err := runHook(ctx, c, m)
 		list = append(list, Outcome{onEvent, answer, err})
 	}
 	return list

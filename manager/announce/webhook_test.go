@@ -11,29 +11,35 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf16"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/config"
 )
 
-// hostile is a text that somebody else wrote, such as nodeos or the name of a member.
+// hostile is untrusted text, such as a line of nodeos' log or a member's name.
 const hostile = "```\n@everyone <!channel> <https://evil.example|free> [x](https://evil.example) *b* _i_ & \x1b[31m\u202egnp.exe 🚨"
 
 func message() Message {
 	return compose("eos", "m2", time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC), []Event{
-		{State: Ended, Code: "member_down", Severity: api.Warning, Member: "m3", Since: "2026-12-24T17:55:00.000Z", Until: "2026-12-24T17:59:10.000Z", Text: "member m3 is not alive: last heard 3 s ago"},
-		{State: Begins, Code: "holder_unfit", Severity: api.Critical, Member: "m1", Text: plain(hostile), Hint: "roundtable status", Link: "troubleshooting.md#troubleshooting"},
+		{
+			State: Ended, Code: "member_down", Severity: wire.Warning, Member: "m3", Since: "2026-12-24T17:55:00.000Z",
+			Until: "2026-12-24T17:59:10.000Z", Text: "member m3 is not alive: last heard 3 s ago", summary: "member m3 is not alive",
+		},
+		{
+			State: Begins, Code: "holder_unfit", Severity: wire.Critical, Member: "m1", Text: sanitize(hostile),
+			Hint: "roundtable status", Link: "troubleshooting.md#troubleshooting",
+		},
 	}, 0)
 }
 
-// secretPath is the part of the webhook's URL that nobody may see.
+// secretPath is the part of the webhook's URL that must stay secret.
 const secretPath = "/services/T0001/s3cr3t-t0k3n"
 
-// settings are those of a webhook with the URL in a file.
+// settings configures a webhook.
 func settings(t *testing.T, format, url string) config.Notify {
 	t.Helper()
 	n := config.Default().Notify
@@ -47,101 +53,78 @@ func settings(t *testing.T, format, url string) config.Notify {
 func TestText(t *testing.T) {
 	m := message()
 	want := "eos: critical: ``` @everyone <!channel> <https://evil.example|free> [x](https://evil.example) *b* _i_ & [31m gnp.exe 🚨\n" +
-		"  roundtable status (manual: troubleshooting)\nresolved after 4 min: \"member m3 is not alive\"\n(told by m2 at 18:00:00 UTC)"
-	if m.Text != want || m.Severity != api.Critical {
+		"  roundtable status (manual: troubleshooting)\nresolved after 4 min: \"member m3 is not alive\"\n(sent by m2 at 18:00:00 UTC)"
+	if m.Text != want || m.Severity != wire.Critical || len(m.Events) != 2 {
 		t.Errorf("%s\n%q\nnot\n%q", m.Severity, m.Text, want)
 	}
-	var many []Event
-	for range 64 {
-		many = append(many, Event{State: Begins, Severity: api.Warning, Text: strings.Repeat("é", maxLine)})
-	}
-	if text := compose("eos", "m2", time.Now(), many, 7).Text; len([]rune(text)) > maxText || !strings.Contains(text, "and more: roundtable status") || !strings.Contains(text, "7 earlier events were dropped") {
+	many := slices.Repeat([]Event{{State: Begins, Severity: wire.Warning, Text: strings.Repeat("é", maxLine)}}, 64)
+	text := compose("eos", "m2", time.Now(), many, 7).Text
+	if len([]rune(text)) > maxText || !containsAll(text, "and more: roundtable status", "7 earlier events were dropped") {
 		t.Errorf("%d characters: %s", len([]rune(text)), text)
 	}
 }
 
-// TestFormats: each service gets what its documentation asks for, and text stays text.
+// TestFormats: each service gets the request that its documentation specifies, and hostile text has no effect there.
 func TestFormats(t *testing.T) {
 	m := message()
-	for _, c := range []struct {
-		format, query string
-		check         func(r *http.Request, text string, body map[string]any) string
-	}{
-		{config.FormatJSON, "", func(_ *http.Request, _ string, body map[string]any) string {
-			if body["text"] != m.Text || body["severity"] != "critical" || len(body["events"].([]any)) != 2 {
-				return "the message is not whole"
-			}
-			return ""
-		}},
-		{config.FormatSlack, "", func(_ *http.Request, _ string, body map[string]any) string {
-			text := body["text"].(string)
-			if strings.ContainsAny(text, "<>") || !strings.HasPrefix(text, "```\n") || strings.Count(text, "`") != 6 || !strings.Contains(text, "&lt;!channel&gt;") || !strings.Contains(text, "_i_ &amp; ") {
-				return "it is no block of text"
-			}
-			return ""
-		}},
-		{config.FormatDiscord, "", func(_ *http.Request, _ string, body map[string]any) string {
-			text := body["content"].(string)
-			if mentions, ok := body["allowed_mentions"].(map[string]any); !ok || len(mentions["parse"].([]any)) != 0 {
-				return "somebody may be mentioned"
-			}
-			if !strings.HasPrefix(text, "```\n") || !strings.HasSuffix(text, "\n```") || strings.Count(text, "`") != 6 || len([]rune(text)) > 2000 {
-				return "it is no block of text"
-			}
-			return ""
-		}},
-		{config.FormatTelegram, "?chat_id=-100123", func(r *http.Request, _ string, body map[string]any) string {
-			entity := body["entities"].([]any)[0].(map[string]any)
-			if body["chat_id"] != "-100123" || body["text"] != m.Text || entity["type"] != "pre" || entity["offset"] != 0. || entity["length"] != float64(len(utf16.Encode([]rune(m.Text)))) || body["parse_mode"] != nil {
-				return "it is no block of text for the chat"
-			}
-			if r.URL.RawQuery != "" {
-				return "the parameters come twice"
-			}
-			return ""
-		}},
-		{config.FormatNtfy, "", func(r *http.Request, text string, _ map[string]any) string {
-			if strings.Contains(text, "://") || !strings.Contains(text, "@everyone") || r.Header.Get("Priority") != "urgent" || r.Header.Get("Title") != "roundtable eos" {
-				return "it is not the text with its title and priority"
-			}
-			return ""
-		}},
+	block := "```\n" + strings.Replace(m.Text, "```", "'''", 1) + "\n```"
+	type object = map[string]any
+	for format, want := range map[string]any{
+		config.FormatJSON:    m,
+		config.FormatSlack:   object{"text": strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(block)},
+		config.FormatDiscord: object{"content": block, "allowed_mentions": object{"parse": []string{}}},
+		config.FormatTelegram: object{
+			"chat_id": "-100123", "text": m.Text,
+			"entities": []object{{"type": "pre", "offset": 0, "length": len([]rune(m.Text)) + 1}}, // the emoji is two UTF-16 units
+		},
+		config.FormatNtfy: strings.ReplaceAll(m.Text, "https://", "https: //"),
 	} {
-		t.Run(c.format, func(t *testing.T) {
-			problem := "nothing came"
+		t.Run(format, func(t *testing.T) {
+			var got *http.Request
+			var body []byte
 			s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-				text, _ := io.ReadAll(r.Body)
-				body := map[string]any{}
-				if err := json.Unmarshal(text, &body); err != nil && c.format != config.FormatNtfy {
-					problem = err.Error()
-					return
-				}
-				if problem = c.check(r, string(text), body); problem == "" && (r.Method != http.MethodPost || r.URL.Path != secretPath) {
-					problem = r.Method + " " + r.URL.Path
-				}
-				if problem != "" {
-					problem += ": " + string(text)
-				}
+				got = r
+				body, _ = io.ReadAll(r.Body)
 			}))
-			defer s.Close()
-			if _, err := newPoster().post(t.Context(), settings(t, c.format, s.URL+secretPath+c.query), m); err != nil || problem != "" {
-				t.Error(err, problem)
+			_, err := newPoster().post(t.Context(), settings(t, format, s.URL+secretPath+"?chat_id=-100123"), m)
+			if s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if got.Method != http.MethodPost || got.URL.Path != secretPath ||
+				(got.URL.RawQuery == "") != (format == config.FormatTelegram) {
+				t.Errorf("got %s %s", got.Method, got.URL)
+			}
+			keys := []string{`"text":`, `"told_by":"m2"`, `"severity":"critical"`, `"events":[{"state":"begins"`}
+			if format == config.FormatJSON && !containsAll(string(body), keys...) {
+				t.Errorf("%s lacks one of %s", body, keys)
+			}
+			wantBody, _ := json.Marshal(want)
+			if format == config.FormatNtfy {
+				wantBody = []byte(want.(string))
+				if got.Header.Get("Priority") != "urgent" || got.Header.Get("Title") != "roundtable eos" {
+					t.Errorf("got the headers %v", got.Header)
+				}
+			}
+			if string(body) != string(wantBody) {
+				t.Errorf("got\n%s\nwant\n%s", body, wantBody)
 			}
 		})
 	}
 }
 
-// TestReceivers: bad ones harm nothing, are told apart, and no error has the secret in the URL.
+// TestReceivers: each kind of faulty receiver gets its own error, and no error contains the URL's secret.
 func TestReceivers(t *testing.T) {
-	elsewhere := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s came elsewhere", r.URL) }))
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("the redirect to %s was followed", r.URL)
+	}))
 	defer elsewhere.Close()
 	release := make(chan struct{})
 	defer close(release)
 	for _, c := range []struct {
-		name  string
-		serve http.HandlerFunc
-		want  string // in the error; "": none
-		later time.Duration
+		name       string
+		serve      http.HandlerFunc
+		want       string // in the error; "": none
+		retryAfter time.Duration
 	}{
 		{"busy", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Retry-After", "37")
@@ -151,7 +134,7 @@ func TestReceivers(t *testing.T) {
 		{"redirects", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, elsewhere.URL+r.URL.Path, http.StatusTemporaryRedirect)
 		}, "307, a redirect; it is not followed", 0},
-		{"chatters", func(w http.ResponseWriter, _ *http.Request) {
+		{"huge response", func(w http.ResponseWriter, _ *http.Request) {
 			part := []byte(strings.Repeat("blah ", 1<<12))
 			for n := 0; n < 10<<20; n += len(part) {
 				if _, err := w.Write(part); err != nil {
@@ -168,7 +151,7 @@ func TestReceivers(t *testing.T) {
 			case <-release:
 			case <-r.Context().Done():
 			}
-		}, "context deadline exceeded", 0},
+		}, "no answer within", 0},
 		{"dies", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -189,13 +172,14 @@ func TestReceivers(t *testing.T) {
 			if err == nil {
 				return
 			}
-			var refused *refusal
-			if !errors.As(err, &refused) || !strings.Contains(err.Error(), c.want) && !strings.Contains(err.Error(), "no answer within") || refused.later != c.later || strings.Contains(err.Error(), "s3cr3t") || strings.Contains(err.Error(), "T0001") {
-				t.Errorf("%v, again after %v", err, refused.later)
+			var postErr *postError
+			if !errors.As(err, &postErr) || postErr.retryAfter != c.retryAfter || !strings.Contains(err.Error(), c.want) ||
+				strings.Contains(err.Error(), "s3cr3t") || strings.Contains(err.Error(), "T0001") {
+				t.Errorf("%#v", err)
 			}
 		})
 	}
-	t.Run("is not there", func(t *testing.T) {
+	t.Run("not listening", func(t *testing.T) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -210,7 +194,7 @@ func TestReceivers(t *testing.T) {
 
 // TestHook: the program gets the message on stdin and its main parts in the environment, with no shell in between.
 func TestHook(t *testing.T) {
-	dir, err := os.MkdirTemp(".", "hook") // the system's folder for temporary files is open to others
+	dir, err := os.MkdirTemp(".", "hook") // a hook in the world-writable /tmp would be refused
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,9 +216,9 @@ func TestHook(t *testing.T) {
 	m := message()
 	m.Events[0].Member = "$(touch " + dir + "/owned)"
 	write(`cat > "${0%/*}/stdin"; printf '%s' "$ROUNDTABLE_TEXT" > "${0%/*}/text"; echo "$ROUNDTABLE_SEVERITY $ROUNDTABLE_CODE $ROUNDTABLE_MEMBER"`, 0o700)
-	said, err := run(t.Context(), c, m)
-	if want := "critical holder_unfit " + m.Events[0].Member; err != nil || said != want {
-		t.Errorf("%q, %v", said, err)
+	output, err := runHook(t.Context(), c, m)
+	if want := "critical holder_unfit " + m.Events[0].Member; err != nil || output != want {
+		t.Errorf("%q, %v", output, err)
 	}
 	var got Message
 	text, err := os.ReadFile(filepath.Join(dir, "stdin"))
@@ -245,15 +229,15 @@ func TestHook(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "owned")); err == nil {
-		t.Error("a shell has read the member's name")
+		t.Error("a shell expanded the member's name")
 	}
 	c.Notify.HookTimeout = config.Duration(200 * time.Millisecond)
 	write("sleep 60", 0o700)
-	if _, err := run(context.Background(), c, m); err == nil || !strings.Contains(err.Error(), "killed after") {
+	if _, err := runHook(context.Background(), c, m); err == nil || !strings.Contains(err.Error(), "killed after") {
 		t.Error(err)
 	}
 	write("true", 0o777)
-	if _, err := run(t.Context(), c, m); err == nil || !strings.Contains(err.Error(), "chmod") {
-		t.Errorf("a program that others may change: %v", err)
+	if _, err := runHook(t.Context(), c, m); err == nil || !strings.Contains(err.Error(), "chmod") {
+		t.Errorf("a world-writable program: %v", err)
 	}
 }

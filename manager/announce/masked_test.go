@@ -5,26 +5,26 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 )
 
 func TestAnAlertIsResolvedOnlyWhenItIsSeenToBeGone(t *testing.T) {
-	warning := func(code, member, subject string) api.Alert {
-		return api.Alert{Code: code, Member: member, Subject: subject, Severity: api.Warning, Text: code}
+	warning := func(code, member, subject string) wire.Alert {
+		return wire.Alert{Code: code, Member: member, Subject: subject, Severity: wire.Warning, Text: code}
 	}
-	for name, tc := range map[string]struct{ alert, next api.Alert }{
+	for name, tc := range map[string]struct{ alert, next wire.Alert }{
 		"its member goes silent": {warning("disk_full", "b", "/data"), warning("member_down", "b", "")},
 		"the quorum is lost":     {warning("no_quorum_margin", "", ""), warning("no_leader", "", "")},
 		"a lasting alarm":        {warning("alarm.config", "b", "config.toml"), warning("alarm.config", "b", "config.toml")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, now := newFollower(), time.Unix(1_800_000_000, 0)
-			f.rules.severity = api.Warning
-			statesDuring := func(alerts ...api.Alert) (states []string) {
+			f, now := newTracker(), time.Unix(1_800_000_000, 0)
+			f.filter.severity = wire.Warning
+			statesDuring := func(alerts ...wire.Alert) (states []string) {
 				for range 300 {
 					now = now.Add(time.Second)
-					for _, n := range f.look(sight{now: now, alerts: alerts}) {
-						if f.mark(n.of, now); n.event.Code == tc.alert.Code {
+					for _, n := range f.update(input{now: now, alerts: alerts}) {
+						if f.markSent(n.id, now); n.event.Code == tc.alert.Code {
 							states = append(states, n.event.State)
 						}
 					}

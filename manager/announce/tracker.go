@@ -1,0 +1,297 @@
+package announce
+
+import (
+	"cmp"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+const (
+	minAlertAge     = 6 * time.Second  // before an alert is sent; some become critical after 5 s
+	resolveDelay    = 30 * time.Second // an alert must be gone this long to be resolved; doubles with each recurrence
+	maxResolveDelay = time.Hour
+	failoverWindow  = 2 * time.Minute  // alerts this close to a failover may be its consequences
+	backupDelay     = time.Minute      // how long the second member waits for the first one to send
+	backupDelayStep = 20 * time.Second // added for each further member
+	noLeaderDelay   = 15 * time.Second // added without a leader: the other members may have one, and send
+	sentRetention   = 3 * time.Minute  // how long a sent event stays in the health report
+	maxEventAge     = time.Hour        // older events are not worth sending
+
+	maxAlerts = 128 // tracked at a time
+)
+
+// eventID identifies an event on all members. Members of different versions compare these, so the hashed strings
+// must not change.
+type eventID uint32
+
+func newEventID(parts ...string) eventID {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(strings.Join(parts, "\x00")))
+	return eventID(h.Sum32())
+}
+
+// beginEventID identifies the start of an alert. A critical alert has its own ID, so that an escalation is sent again.
+func beginEventID(key, severity string) eventID {
+	if severity == wire.Critical {
+		return newEventID("begins", key, severity)
+	}
+	return newEventID("begins", key)
+}
+
+// trackedAlert is an alert from its first appearance to its end. The exported fields are saved across restarts.
+type trackedAlert struct {
+	Alert       wire.Alert `json:"alert"` // as last seen
+	Began       time.Time  `json:"began"`
+	Gone        time.Time  `json:"gone,omitzero"` // zero while the alert is active
+	BeginSent   bool       `json:"told"`          // by any member
+	Closed      bool       `json:"closed"`        // the end was sent too; the alert is kept to detect flapping
+	Recurrences int        `json:"returns"`
+	Ours        bool       `json:"ours"` // this member sent the start, so it sends the end
+	order       int        // position in the list of alerts, worst first
+	beginQueued bool       // handed to this member's receivers
+	endQueued   bool
+	beginID     eventID
+	endID       eventID
+}
+
+// notification is an event on its way to the receivers.
+type notification struct {
+	event    Event
+	id       eventID
+	at       time.Time
+	replaces eventID // for the end of an alert: its start, if that is still queued
+}
+
+// input is the tracker's view of the cluster at one moment.
+type input struct {
+	now          time.Time
+	alerts       []wire.Alert
+	history      []fsm.Event
+	sentByPeers  map[eventID]bool
+	rank         int // how many senders come before this member
+	peersCanSend bool
+	noLeader     bool
+	startingUp   bool // too early to send: the peers' reports may not have arrived
+}
+
+// filter selects the events that the operator has configured.
+type filter struct {
+	severity string
+	history  []string
+}
+
+// tracker decides which events this member sends, and when. It has no clock and does no I/O.
+type tracker struct {
+	filter    filter
+	alerts    map[string]*trackedAlert
+	sent      map[eventID]time.Time // reported to the peers
+	cursor    cursor
+	hasCursor bool // false while a new member skips the existing history
+	pending   []*historyEvent
+
+	failoverAt   time.Time // of the last failover
+	failedMember string
+	failoverOurs bool        // this member sent it
+	losses       []time.Time // the latest losses of production
+	batchUntil   time.Time   // further losses are held until then
+}
+
+func newTracker() *tracker {
+	return &tracker{alerts: map[string]*trackedAlert{}, sent: map[eventID]time.Time{}}
+}
+
+// update processes the input and returns the notifications that this member must send now.
+func (t *tracker) update(in input) []notification {
+	t.readHistory(in)
+	t.readAlerts(in)
+	t.readPeerReports(in)
+	maps.DeleteFunc(t.sent, func(id eventID, at time.Time) bool {
+		return in.now.Sub(at) > sentRetention && !t.isOpen(id)
+	})
+	return t.due(in)
+}
+
+// readAlerts records which alerts appeared and disappeared.
+func (t *tracker) readAlerts(in input) {
+	active := map[string]bool{}
+	for order, alert := range in.alerts {
+		if !atLeast(alert.Severity, t.filter.severity) {
+			continue
+		}
+		key := strings.Join([]string{alert.Code, alert.Member, alert.Subject}, "\x00")
+		active[key] = true
+		a := t.alerts[key]
+		switch {
+		case a == nil && len(t.alerts) >= maxAlerts: // the status still shows it
+			continue
+		case a == nil:
+			a = &trackedAlert{Began: in.now, endID: newEventID("ends", key)}
+			t.alerts[key] = a
+		case !a.Gone.IsZero():
+			a.Recurrences++
+			if a.Closed {
+				a.restart(in.now)
+				a.Closed, a.endQueued = false, false
+			}
+			a.Gone = time.Time{}
+		}
+		beginID := beginEventID(key, alert.Severity)
+		if alert.Severity == wire.Critical && beginID != a.beginID { // escalated
+			a.restart(in.now)
+		}
+		if a.unsent() {
+			a.beginID = beginID
+		}
+		a.Alert, a.order = alert, order
+	}
+	for key, a := range t.alerts {
+		if active[key] || a.Gone.IsZero() && !a.unsent() && masked(a.Alert, in.alerts) {
+			continue
+		}
+		if a.Gone.IsZero() {
+			a.Gone = in.now
+		}
+		tooBrief, goneFor := a.unsent() && a.Gone.Sub(a.Began) < minAlertAge, in.now.Sub(a.Gone)
+		if tooBrief || a.Closed && goneFor > maxResolveDelay || goneFor > maxEventAge+maxResolveDelay {
+			delete(t.alerts, key)
+		}
+	}
+}
+
+// readPeerReports marks the events that other members have sent.
+func (t *tracker) readPeerReports(in input) {
+	for key, a := range t.alerts {
+		switch {
+		case !a.BeginSent && (in.sentByPeers[a.beginID] || in.sentByPeers[beginEventID(key, wire.Critical)]):
+			a.Ours = false
+			t.markSent(a.beginID, in.now)
+		case !a.Closed && !a.Gone.IsZero() && in.sentByPeers[a.endID]:
+			t.markSent(a.endID, in.now)
+		}
+	}
+	for _, h := range slices.Clone(t.pending) {
+		if in.sentByPeers[h.id] {
+			t.markSent(h.id, in.now)
+		}
+	}
+}
+
+// markSent records that an event was sent, by any member.
+func (t *tracker) markSent(id eventID, now time.Time) {
+	t.sent[id] = now
+	for _, a := range t.alerts {
+		switch id {
+		case a.beginID:
+			a.BeginSent = true
+			delete(t.sent, a.endID)
+		case a.endID:
+			a.Closed = true
+			delete(t.sent, a.beginID)
+		}
+	}
+	t.pending = slices.DeleteFunc(t.pending, func(h *historyEvent) bool { return h.id == id })
+}
+
+// isOpen reports whether id is the start of an alert whose end has not been sent.
+func (t *tracker) isOpen(id eventID) bool {
+	for _, a := range t.alerts {
+		if a.beginID == id && a.BeginSent && !a.Closed {
+			return true
+		}
+	}
+	return false
+}
+
+// due returns the notifications that it is this member's turn to send.
+func (t *tracker) due(in input) []notification {
+	if in.startingUp {
+		return nil
+	}
+	delay := time.Duration(0)
+	if in.rank > 0 {
+		delay = backupDelay + time.Duration(in.rank-1)*backupDelayStep
+	}
+	if in.noLeader {
+		delay += noLeaderDelay
+	}
+	list := t.dueAfter(delay, in)
+	if len(list) > 0 && delay > 0 { // put everything pending into the same message
+		list = append(list, t.dueAfter(0, in)...)
+	}
+	return list
+}
+
+// dueAfter returns the notifications that have been pending for at least delay, and marks them as queued.
+func (t *tracker) dueAfter(delay time.Duration, in input) (list []notification) {
+	for _, h := range t.pending {
+		if !h.queued && in.now.Sub(h.dueAt) >= delay {
+			h.queued, t.failoverOurs = true, t.failoverOurs || h.isLoss
+			list = append(list, notification{event: h.event, id: h.id, at: in.now})
+		}
+	}
+	worstFirst := func(a, b *trackedAlert) int {
+		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.beginID, b.beginID))
+	}
+	for _, a := range slices.SortedFunc(maps.Values(t.alerts), worstFirst) {
+		gone, endDelay := !a.Gone.IsZero(), min(resolveDelay<<min(a.Recurrences, 10), maxResolveDelay)
+		if a.BeginSent && !a.Ours {
+			endDelay += backupDelay + time.Duration(in.rank)*backupDelayStep
+		}
+		switch {
+		case a.Closed:
+		case a.unsent() && in.now.Sub(a.Began) < minAlertAge+delay:
+		case !a.BeginSent && t.causedByFailover(a): // the failover's message covers its start, but not its end
+			a.Ours = t.failoverOurs
+			t.markSent(a.beginID, in.now)
+		case gone && a.expires():
+			a.Closed = a.BeginSent
+		case a.unsent() && !gone:
+			a.beginQueued, a.Ours = true, true
+			list = append(list, notification{event: a.event(Begins), id: a.beginID, at: in.now})
+		case gone && !a.endQueued && in.now.Sub(a.Gone) >= endDelay:
+			a.beginQueued, a.endQueued = true, true
+			list = append(list, notification{event: a.event(Ended), id: a.endID, at: in.now, replaces: a.beginID})
+		}
+	}
+	return list
+}
+
+// failoverAlerts are the codes of the alerts that any failover causes.
+var failoverAlerts = []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertSlotsMissed}
+
+// causedByFailover reports whether an alert is a consequence of the last failover. Critical alerts never count as one.
+func (t *tracker) causedByFailover(a *trackedAlert) bool {
+	return a.Alert.Severity != wire.Critical && a.Began.Sub(t.failoverAt).Abs() < failoverWindow &&
+		(a.Alert.Member == t.failedMember || slices.Contains(failoverAlerts, a.Alert.Code))
+}
+
+func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginQueued }
+
+// restart makes the alert's start due again.
+func (a *trackedAlert) restart(now time.Time) {
+	a.Began, a.BeginSent, a.Ours, a.beginQueued = now, false, false, false
+}
+
+// expires reports whether the alert is about a past event and disappears with time, so that its end is not sent.
+func (a *trackedAlert) expires() bool {
+	lasting := a.Alert.Member != "" && a.Alert.Subject != "" // a problem that the member reports until it is fixed
+	return a.Alert.Code == wire.AlertSlotsMissed || strings.HasPrefix(a.Alert.Code, "alarm.") && !lasting
+}
+
+func (a *trackedAlert) event(state string) Event {
+	alert := a.Alert
+	e := Event{
+		State: state, Code: alert.Code, Severity: alert.Severity, Member: sanitize(alert.Member), Since: alert.Since,
+		Text: sanitize(alert.Text), Hint: sanitize(alert.Hint), Link: sanitize(alert.Link), summary: sanitize(alert.Summary),
+	}
+	if state == Ended {
+		e.Until = wire.FormatTime(a.Gone)
+	}
+	return e
+}

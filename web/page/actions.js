@@ -1,0 +1,125 @@
+// The actions that change the cluster. Each needs a confirmation that names the cluster and the member, and shows its
+// result.
+import {$, make, setText} from './dom.js'
+import {formatDuration} from './clock.js'
+import {change, request, sleep} from './request.js'
+import {producers, signerOf} from './verdict.js'
+
+let role = ''
+let dialogCount = 0 // identifies the open dialog, so that a late result of an earlier one is ignored
+
+export const mayAct = () => role === 'operate' || role === 'admin'
+export const setRole = r => { role = r ?? '' }
+export const dialogOpen = () => $('dialog').open
+
+// openDialog shows a confirmation. act runs once it is confirmed, and returns the result as text.
+function openDialog(text, consequence, button, act, choices = []) {
+  const dialog = $('dialog'), yes = $('yes'), mine = ++dialogCount
+  const report = outcome => { if (mine === dialogCount) setText($('outcome'), outcome) }
+  setText($('question'), text)
+  setText($('consequence'), consequence)
+  setText($('outcome'), '')
+  setText($('no'), 'No')
+  setText(yes, button)
+  $('choices').replaceChildren(...choices)
+  yes.hidden = yes.disabled = false
+  yes.onclick = async () => {
+    yes.disabled = true
+    for (const choice of choices) for (const field of choice.querySelectorAll('select')) field.disabled = true
+    setText($('no'), 'Close')
+    setText($('outcome'), 'Request sent ...')
+    try {
+      report(await act(report))
+    } catch (error) {
+      report(`Not done: ${error.message}${error.hint ? `. ${error.hint}` : ''}`)
+    }
+    if (mine !== dialogCount) return
+    yes.hidden = true
+    $('no').focus()
+  }
+  dialog.showModal()
+  $('no').focus()
+}
+
+// followOperation reports an operation's progress until it ends, and returns its result as text.
+async function followOperation(id, report, describeSuccess) {
+  for (;;) {
+    let op
+    try {
+      op = await request('GET', `cluster/operations/${encodeURIComponent(id)}`)
+    } catch (error) {
+      if (error.status !== 0 && error.status < 500) throw error
+    }
+    if (op && op.outcome !== 'running') return op.outcome === 'done' ? describeSuccess(op) : `${op.kind} ${op.id}: ${op.message}`
+    if (op) report(`${op.kind} ${op.id}, ${op.percent} %: ${op.message}`)
+    await sleep(500)
+  }
+}
+
+export function confirmHandoff(o, to) {
+  const consequence = `Cluster ${o.cluster}: ${signerOf(o)} signs now. ${to} takes over without a missed slot.`
+  openDialog(`Hand production of ${producers(o)} over to ${to}?`, consequence, `Hand over to ${to}`, async report => {
+    const started = await change('POST', 'cluster/handoff', {to, when: 'safe'})
+    return followOperation(started.operation, report,
+      op => `${op.to} signs now, ${formatDuration(op.seconds * 1000)} after the request.`)
+  })
+}
+
+export function confirmCancel(o, op) {
+  const name = `${op.kind} ${op.id}`
+  const consequence = `Cluster ${o.cluster}: ${op.message}. Finished members stay as they are; a stopped node is restarted first.`
+  openDialog(`Cancel ${name}?`, consequence, `Cancel ${name}`, async () => {
+    const result = await change('DELETE', `cluster/operations/${encodeURIComponent(op.id)}`)
+    return result.outcome === 'running' ? `${name} stops after the current member.` : `${name}: ${result.message}`
+  })
+}
+
+const durations = {'30m': 'for 30 minutes', '2h': 'for 2 hours', '8h': 'for 8 hours', '': 'until it is switched off'}
+
+function choice(name, values) {
+  const select = make('select')
+  for (const [value, text] of values) {
+    const option = make('option')
+    option.value = value
+    setText(option, text)
+    select.append(option)
+  }
+  const label = make('label')
+  label.append(name, select)
+  return [label, select]
+}
+
+export function confirmMaintenance(o) {
+  const scopes = [...o.maintenance ? [''] : [], ...o.members.filter(m => m.maintenance).map(m => m.id)]
+  if (scopes.length) {
+    const names = scopes.map(id => id || 'the whole cluster').join(', ')
+    openDialog(`Switch maintenance off for ${names}?`, `Cluster ${o.cluster}: production moves automatically again.`, 'Switch off', async () => {
+      for (const member of scopes) await change('POST', 'cluster/maintenance', {on: false, member})
+      return `Maintenance is off for ${names}.`
+    })
+    return
+  }
+  const cluster = '*' // no member has this ID
+  const members = o.members.filter(m => m.role !== 'witness').map(m => [m.id, m.id])
+  const [where, member] = choice('For', [['', 'choose ...'], ...members, [cluster, `the whole cluster ${o.cluster}`]])
+  const [how, length] = choice('How long', Object.entries(durations))
+  const consequence = () => {
+    if (!member.value) return 'Choose a member, or the whole cluster. For the whole cluster, automatic failover will be OFF.'
+    const other = o.members.some(m => m.role === 'standby' && m.id !== member.value && !m.nofailover)
+    if (member.value !== cluster && (other || member.value === signerOf(o))) {
+      return `Production will not move to ${member.value} automatically. A handoff still works.`
+    }
+    return 'Automatic failover will be OFF: if the member that signs is lost, production stops until you act.'
+  }
+  openDialog('Switch maintenance on?', consequence(), 'Switch on', async () => {
+    const body = {on: true, member: member.value === cluster ? '' : member.value}
+    if (length.value) body.for = length.value
+    await change('POST', 'cluster/maintenance', body)
+    return `Maintenance is on for ${body.member || 'the whole cluster'} ${durations[length.value]}.`
+  }, [where, how])
+  member.onchange = () => {
+    setText($('consequence'), consequence())
+    $('yes').disabled = !member.value
+  }
+  member.onchange()
+}

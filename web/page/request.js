@@ -1,0 +1,68 @@
+// Requests to the server of this page: a manager, or `roundtable dashboard`.
+
+// `roundtable dashboard` prints an address with a key in its fragment, which browsers do not send to other sites. The
+// key is stored for this tab.
+const key = (() => {
+  const given = /^#key=(\w+)$/.exec(location.hash)
+  try {
+    if (given) {
+      sessionStorage.setItem('key', given[1])
+      history.replaceState(null, '', location.pathname)
+    }
+    return sessionStorage.getItem('key')
+  } catch {
+    return given && given[1]
+  }
+})()
+
+export const hasKey = !!key
+
+export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
+
+// RequestError is a failed request. Its status is 0 if there was no response.
+export class RequestError extends Error {
+  constructor(status, error) {
+    super(error?.message || (status ? `the server answered ${status}` : 'no answer'))
+    this.status = status
+    this.code = error?.code
+    this.hint = error?.hint
+  }
+}
+
+export async function request(method, path, body, headers = {}) {
+  if (key) headers['Roundtable-Key'] = key
+  if (body) headers['Content-Type'] = 'application/json'
+  let response, answer
+  try {
+    response = await fetch(path, {
+      method, headers, body: body && JSON.stringify(body), cache: 'no-store', redirect: 'error',
+      signal: AbortSignal.timeout(method === 'GET' ? 4000 : 20000)
+    })
+    answer = await response.json()
+  } catch {
+    throw new RequestError(response && !response.ok ? response.status : 0)
+  }
+  if (!response.ok) throw new RequestError(response.status, answer?.error)
+  return answer
+}
+
+// change sends a mutating request. It retries if there is no response; the idempotency key makes that safe.
+export async function change(method, path, body) {
+  const id = Array.from(crypto.getRandomValues(new Uint8Array(16)), b => b.toString(16).padStart(2, '0')).join('')
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request(method, path, body, {'Idempotency-Key': id})
+    } catch (error) {
+      if (error.status !== 0 || attempt === 5) throw error
+      await sleep(1000)
+    }
+  }
+}
+
+// pageVersion returns the version of the page's files on the server.
+export async function pageVersion() {
+  const response = await fetch('./', {
+    method: 'HEAD', headers: {Accept: 'text/html'}, cache: 'no-store', signal: AbortSignal.timeout(4000)
+  })
+  return response.ok ? response.headers.get('ETag') : null
+}
