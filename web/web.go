@@ -1,7 +1,7 @@
-// Package web has the page that shows a cluster in a browser: plain HTML, CSS and JavaScript, with the manual beside it.
+// Package web serves the dashboard and the manual: plain HTML, CSS and JavaScript, without a build step.
 //
-// The files are served as they are. The page finds the API relative to its own address, so it works behind a path of a proxy. Whoever serves it
-// answers GET cluster, GET cluster/history, GET session and the changes in page/ask.js.
+// The page finds the API relative to its own address, so it works behind a proxy with a path prefix. Its server must
+// handle GET cluster, GET cluster/history, the session routes and the requests in page/actions.js.
 package web
 
 import (
@@ -26,23 +26,24 @@ import (
 //go:embed page
 var files embed.FS
 
-// policy lets the page load its own files and ask its own server, and nothing else.
-const policy = "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; manifest-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types worker"
+// policy limits the page to its own files and its own server.
+const policy = "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; img-src 'self'; " +
+	"connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
+	"require-trusted-types-for 'script'; trusted-types worker"
 
 const index = "index.html"
 
-// file is ready to be sent.
 type file struct {
-	kind, tag     string
-	plain, packed []byte
+	contentType, etag string
+	plain, gzipped    []byte
 }
 
-// prepared has every file by its name. They are packed once, when the first one is asked for.
+// prepared returns all files by base name. They are compressed once, on the first request.
 var prepared = sync.OnceValue(func() map[string]file {
 	all := map[string]file{}
 	for _, source := range []fs.FS{files, docs.Pages} {
-		_ = fs.WalkDir(source, ".", func(name string, e fs.DirEntry, err error) error { // an embedded file can always be read
+		// Reading an embedded file cannot fail.
+		_ = fs.WalkDir(source, ".", func(name string, e fs.DirEntry, err error) error {
 			if err != nil || e.IsDir() {
 				return err
 			}
@@ -51,39 +52,39 @@ var prepared = sync.OnceValue(func() map[string]file {
 			return err
 		})
 	}
-	// The page's tag is that of all its files: one that stays open sees by it when the program is another one.
-	tags := ""
+	// The page's ETag covers all files, so that an open page can detect an upgrade of the program.
+	etags := ""
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		tags += all[name].tag
+		etags += all[name].etag
 	}
 	page := all[index]
-	page.tag = tag([]byte(tags))
+	page.etag = etag([]byte(etags))
 	all[index] = page
 	return all
 })
 
 func prepare(name string, text []byte) file {
-	kind := mime.TypeByExtension(path.Ext(name))
-	switch path.Ext(name) { // the machine's own table may say otherwise
+	contentType := mime.TypeByExtension(path.Ext(name))
+	switch path.Ext(name) { // the system's MIME table may have other types for these
 	case ".js":
-		kind = "text/javascript; charset=utf-8"
+		contentType = "text/javascript; charset=utf-8"
 	case ".md":
-		kind = "text/markdown; charset=utf-8"
+		contentType = "text/markdown; charset=utf-8"
 	}
-	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // fails only for another level
-	_, _ = w.Write(text)                                       // a buffer takes all
+	var gzipped bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&gzipped, gzip.BestCompression) // fails only for an invalid level
+	_, _ = w.Write(text)                                        // writing to a buffer cannot fail
 	_ = w.Close()
-	return file{kind, tag(text), text, packed.Bytes()}
+	return file{contentType, etag(text), text, gzipped.Bytes()}
 }
 
-func tag(text []byte) string {
+func etag(text []byte) string {
 	sum := sha256.Sum256(text)
 	return `W/"` + hex.EncodeToString(sum[:8]) + `"`
 }
 
-// Serve answers GET and HEAD for one of the page's files; "" is the page itself. It returns false, and writes nothing, where there is no such
-// file. A browser asks each time whether it has the newest, so that the page is never older than the program.
+// Serve answers GET and HEAD for one of the page's files; "" is the page itself. It returns false, and writes nothing,
+// if there is no such file. Browsers must revalidate each time, so that the page is never older than the program.
 func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if name == "" {
 		name = index
@@ -100,26 +101,26 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Cache-Control", "no-cache")
 	h.Add("Vary", "Accept, Accept-Encoding")
-	h.Set("ETag", f.tag)
-	if strings.Contains(r.Header.Get("If-None-Match"), f.tag) {
+	h.Set("ETag", f.etag)
+	if strings.Contains(r.Header.Get("If-None-Match"), f.etag) {
 		w.WriteHeader(http.StatusNotModified)
 		return true
 	}
 	body := f.plain
 	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
-		body = f.packed
+		body = f.gzipped
 		h.Set("Content-Encoding", "gzip")
 	}
-	h.Set("Content-Type", f.kind)
+	h.Set("Content-Type", f.contentType)
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(http.StatusOK)
 	if r.Method != http.MethodHead {
-		_, _ = w.Write(body) // the browser may be gone
+		_, _ = w.Write(body) // the browser may have disconnected
 	}
 	return true
 }
 
-// Wanted reports whether who asks is a browser that opens the address, not a program.
+// Wanted reports whether a request comes from a browser that is opening the page, not from an API client.
 func Wanted(r *http.Request) bool {
 	return strings.Contains(strings.Join(r.Header["Accept"], ","), "text/html")
 }

@@ -48,20 +48,23 @@ func TestServe(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := text(t, r); got != want || packed.Header.Get("Content-Encoding") != "gzip" {
-		t.Errorf("compressed it is another page: %.40s", got)
+		t.Errorf("the compressed page differs: %.40s", got)
 	}
-	if again := get(t, "", map[string]string{"If-None-Match": plain.Header.Get("ETag")}); again.StatusCode != http.StatusNotModified || text(t, again.Body) != "" {
-		t.Errorf("a browser that has it gets %d", again.StatusCode)
+	cached := map[string]string{"If-None-Match": plain.Header.Get("ETag")}
+	if again := get(t, "", cached); again.StatusCode != http.StatusNotModified || text(t, again.Body) != "" {
+		t.Errorf("a request with the current ETag gets %d", again.StatusCode)
 	}
-	if other := get(t, "app.js", map[string]string{"If-None-Match": plain.Header.Get("ETag")}); other.StatusCode != http.StatusOK || !strings.HasPrefix(other.Header.Get("Content-Type"), "text/javascript") {
+	other := get(t, "app.js", cached)
+	if other.StatusCode != http.StatusOK || !strings.HasPrefix(other.Header.Get("Content-Type"), "text/javascript") {
 		t.Errorf("another file: %d, %s", other.StatusCode, other.Header.Get("Content-Type"))
 	}
 	if Serve(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil), "../web.go") {
-		t.Error("a file that is not the page's is served")
+		t.Error("a file outside the page is served")
 	}
 }
 
-// TestPolicy: the browser runs the page's own scripts and loads nothing from elsewhere; the files need no more than that.
+// TestPolicy: the browser runs the page's own scripts and loads nothing from elsewhere; the files need no more than
+// that.
 func TestPolicy(t *testing.T) {
 	p := get(t, "", nil).Header.Get("Content-Security-Policy")
 	if !strings.HasPrefix(p, "default-src 'none';") || strings.Contains(p, "unsafe") || strings.Contains(p, "http") {
@@ -90,7 +93,7 @@ func TestNames(t *testing.T) {
 				return err
 			}
 			if other, taken := seen[path.Base(name)]; taken {
-				t.Errorf("%s and %s have one name", name, other)
+				t.Errorf("%s and %s have the same base name", name, other)
 			}
 			seen[path.Base(name)] = name
 			return nil

@@ -1,132 +1,136 @@
-// The page: it asks the cluster each second and shows what it says.
-import {$, make, put, rows, set} from './dom.js'
-import {ask, build} from './ask.js'
-import {hear, now, time} from './clock.js'
-import {producers, signs, soon, tell} from './verdict.js'
-import {askMaintenance, busy, mayAct, setRole} from './act.js'
+// The page's main loop: it polls the cluster once a second and renders the result.
+import {$, make, setText, syncRows, setAttr, setVisible} from './dom.js'
+import {pageVersion, request} from './request.js'
+import {formatTime, now, syncClock} from './clock.js'
+import {producers, signerOf, showVerdict, windowStatus} from './verdict.js'
+import {confirmMaintenance, dialogOpen, mayAct, setRole} from './actions.js'
 import * as login from './login.js'
-import * as table from './table.js'
+import * as round from './round.js'
 import * as windows from './windows.js'
 import * as members from './members.js'
-import * as happened from './happened.js'
+import * as incidents from './incidents.js'
 
-let overview = null // the newest answer
-let heard = performance.now() // when it came
-let trouble = '' // why there is no newer one
-let asking = false, second = 0, seen = '', history = 0, session = 0, version = null, byMember = false, known = false
+let overview = null // the newest response
+let receivedAt = performance.now()
+let lastError = '' // why there is no newer one
+let polling = false, lastSecond = 0
+let historyKey = '', historyAt = 0
+let sessionAt = 0, version = null
+let servedByMember = false, wasLoggedIn = false
 
-// look asks how the cluster is; not while there is nobody to ask as, which each member would log.
-async function look() {
-  if (asking || login.shown()) return
-  asking = true
+// poll fetches the overview. It pauses while the login form is shown: each member would log the refused requests.
+async function poll() {
+  if (polling || login.shown()) return
+  polling = true
   try {
     const sent = performance.now()
-    const o = await ask('GET', 'cluster')
-    heard = performance.now()
-    hear(o.at, sent, heard)
+    const o = await request('GET', 'cluster')
+    receivedAt = performance.now()
+    syncClock(o.at, sent, receivedAt)
     overview = o
-    trouble = ''
-    set($('waiting'), 'hidden', '')
-    set($('board'), 'hidden', null)
+    lastError = ''
+    setVisible($('waiting'), false)
+    setVisible($('board'), true)
     show()
-    await Promise.all([lookBack(), lookAtSelf()])
-  } catch (refusal) {
-    if (refusal.status === 401) {
-      known = overview !== null // its token was good
+    await Promise.all([pollHistory(), pollSession()])
+  } catch (error) {
+    if (error.status === 401) {
+      wasLoggedIn = overview !== null
       overview = null
-      session = 0
-      set($('waiting'), 'hidden', '')
-      login.open(refusal)
+      sessionAt = 0
+      setVisible($('waiting'), false)
+      login.open(error, wasLoggedIn)
     } else {
-      trouble = refusal.message
+      lastError = error.message
     }
   } finally {
-    asking = false
+    polling = false
   }
 }
 
-// lookBack asks for the history where something happened, and now and then.
-async function lookBack() {
+// pollHistory fetches the incidents when the overview suggests a new one, and otherwise every 15 s.
+async function pollHistory() {
   const o = overview
-  const key = JSON.stringify([o.lease.epoch, o.lease.released, o.maintenance, o.operations.map(op => op.id), (o.alerts ?? []).map(a => [a.code, a.member]), o.round.windows[0]?.first, o.members.map(m => [m.id, m.started])])
-  if (key === seen && performance.now() - history < 15000) return
+  const key = JSON.stringify([
+    o.lease.epoch, o.lease.released, o.maintenance, o.operations.map(op => op.id), o.round.windows[0]?.first,
+    (o.alerts ?? []).map(a => [a.code, a.member]), o.members.map(m => [m.id, m.started])
+  ])
+  if (key === historyKey && performance.now() - historyAt < 15000) return
   try {
-    happened.show(await ask('GET', 'cluster/history?incidents=true&limit=12'))
-  } catch (refusal) {
-    if (refusal.status !== 400) throw refusal
-    happened.show(null) // a member of an older version
+    incidents.show(await request('GET', 'cluster/history?incidents=true&limit=12'))
+  } catch (error) {
+    if (error.status !== 400) throw error
+    incidents.show(null) // a member of an older version
   }
-  seen = key
-  history = performance.now()
+  historyKey = key
+  historyAt = performance.now()
 }
 
-// lookAtSelf asks who we are, and whether the server has another page by now.
-async function lookAtSelf() {
-  if (session && performance.now() - session < 60000) return
-  session = performance.now()
-  const who = await ask('GET', 'session').catch(() => ({}))
-  setRole(who.role)
-  byMember = who.login ?? byMember
-  set($('logout'), 'hidden', who.login ? null : '')
-  const newest = await build().catch(() => null)
-  if (version && newest && newest !== version && !busy()) location.reload()
-  version = newest ?? version
+// pollSession fetches our role once a minute, and reloads the page if the server has a new version of it.
+async function pollSession() {
+  if (sessionAt && performance.now() - sessionAt < 60000) return
+  sessionAt = performance.now()
+  const session = await request('GET', 'session').catch(() => ({}))
+  setRole(session.role)
+  servedByMember = session.login ?? servedByMember
+  setVisible($('logout'), session.login)
   show()
+  const newest = await pageVersion().catch(() => null)
+  if (version && newest && newest !== version && !dialogOpen()) location.reload()
+  version = newest ?? version
 }
 
-// show draws all of it; a hidden tab has only its title.
+// showLive renders the parts that change with time alone. In a hidden tab, only the verdict is updated, for the title.
+function showLive() {
+  const stale = showVerdict(overview, performance.now() - receivedAt, lastError).tone === 'old'
+  offerOtherMembers(stale && servedByMember)
+  if (document.hidden) return
+  round.show(overview, windowStatus(overview.round), stale)
+  setText($('clock'), `${formatTime(now())} UTC`)
+}
+
 function show() {
   if (!overview) return
   const o = overview
-  const old = tell(o, performance.now() - heard, trouble).tone === 'old'
-  elsewhere(old && byMember)
+  showLive()
   if (document.hidden) return
-  put($('producer'), producers(o))
-  put($('cluster'), o.cluster && `on ${o.cluster}`)
-  put($('seen'), `${signs(o) ? `${signs(o)} signs · ` : ''}seen by ${o.member}`)
-  set($('maintenance'), 'hidden', mayAct() ? null : '')
-  put($('maintenance'), o.maintenance || o.members.some(m => m.maintenance) ? 'End maintenance' : 'Maintenance')
-  table.show(o, soon(o.round), old)
+  setText($('producer'), producers(o))
+  setText($('cluster'), o.cluster && `on ${o.cluster}`)
+  setText($('seen'), `${signerOf(o) ? `${signerOf(o)} signs · ` : ''}seen by ${o.member}`)
+  setVisible($('maintenance'), mayAct())
+  setText($('maintenance'), o.maintenance || o.members.some(m => m.maintenance) ? 'End maintenance' : 'Maintenance')
   windows.show(o)
   members.show(o)
-  put($('clock'), `${time(now())} UTC`)
 }
 
-// elsewhere offers the pages of the other members: the one that serves this page may be down.
-function elsewhere(offered) {
-  const others = offered ? overview.members.filter(m => m.id !== overview.member && m.alive && /^https:\/\/[^/]/.test(m.api)) : []
-  set($('elsewhere'), 'hidden', others.length ? null : '')
-  rows($('others'), others, m => m.id, () => make('a'), (a, m) => {
-    put(a, m.id)
-    set(a, 'href', m.api)
+// offerOtherMembers links to the pages of the other members: the one that serves this page may be down.
+function offerOtherMembers(offer) {
+  const others = overview.members.filter(m => offer && m.id !== overview.member && m.alive && /^https:\/\/[^/]/.test(m.api))
+  setVisible($('elsewhere'), others.length)
+  syncRows($('others'), others, m => m.id, () => make('a'), (a, m) => {
+    setText(a, m.id)
+    setAttr(a, 'href', m.api)
   })
 }
 
-// tick comes twice a second.
+// tick runs twice a second.
 function tick() {
-  const s = Math.floor(now() / 1000)
-  if (s !== second) {
-    second = s
-    look()
-    if (known) login.later(look)
+  const second = Math.floor(now() / 1000)
+  if (second !== lastSecond) {
+    lastSecond = second
+    poll()
+    if (wasLoggedIn) login.retryIfDue(poll)
   }
-  if (!overview) {
-    if (trouble) put($('waiting'), `The cluster does not answer: ${trouble}. The page goes on asking.`)
-    return
-  }
-  const old = tell(overview, performance.now() - heard, trouble).tone === 'old'
-  elsewhere(old && byMember)
-  if (document.hidden) return
-  table.show(overview, soon(overview.round), old)
-  put($('clock'), `${time(now())} UTC`)
+  if (overview) showLive()
+  else if (lastError) setText($('waiting'), `The cluster does not answer: ${lastError}. Retrying.`)
 }
 
-function theme() {
+function initThemeButton() {
   const root = document.documentElement, names = {auto: 'Theme: system', light: 'Theme: light', dark: 'Theme: dark'}
   const button = $('theme')
   const name = theme => {
-    set(button, 'aria-label', names[theme])
-    set(button, 'title', names[theme])
+    setAttr(button, 'aria-label', names[theme])
+    setAttr(button, 'title', names[theme])
   }
   name(root.dataset.theme ?? 'auto')
   button.addEventListener('click', () => {
@@ -137,17 +141,17 @@ function theme() {
     try {
       localStorage.setItem('theme', next)
     } catch {
-      // It holds until the page is closed.
+      // Without storage the choice lasts until the page is closed.
     }
   })
 }
 
-theme()
-login.prepare(look)
-addEventListener('focus', () => login.retry(look)) // another tab may have logged in
-$('maintenance').addEventListener('click', () => askMaintenance(overview))
+initThemeButton()
+login.init(poll)
+addEventListener('focus', () => login.retry(poll)) // another tab may have logged in
+$('maintenance').addEventListener('click', () => confirmMaintenance(overview))
 document.addEventListener('visibilitychange', show)
 const address = new URL('tick.js', import.meta.url).href
 const worker = globalThis.trustedTypes?.createPolicy('worker', {createScriptURL: () => address})
 new Worker(worker ? worker.createScriptURL('') : address).addEventListener('message', tick)
-look()
+poll()

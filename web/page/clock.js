@@ -1,43 +1,40 @@
-// Times are the server's: the browser's clock may be wrong.
+// The server's clock, because the browser's may be wrong, and the formats of times and durations.
 
-let offset = null // of the server's clock to performance.now()
+let offset = null // the server's clock minus performance.now()
 
-// hear takes the time in an answer that came between two moments. The clock moves only where the answer proves it wrong, so that it runs evenly.
-export function hear(at, sent, got) {
-  const measured = Date.parse(at) - (sent + got) / 2
-  const doubt = (got - sent) / 2 + 60 // an answer can be 50 ms old
-  if (offset === null || Math.abs(measured - offset) > doubt) offset = measured
+// syncClock takes the server's time from a response. It adjusts the clock only if the response proves it wrong, so that
+// countdowns run evenly.
+export function syncClock(at, sent, received) {
+  const measured = Date.parse(at) - (sent + received) / 2
+  const uncertainty = (received - sent) / 2 + 60 // the server caches a response for 50 ms
+  if (offset === null || Math.abs(measured - offset) > uncertainty) offset = measured
 }
 
-export const known = () => offset !== null
 export const now = () => performance.now() + (offset ?? 0)
 
 const pad = n => String(n).padStart(2, '0')
 
-// span is a time to wait: 0:47.
-export function span(ms) {
-  const s = Math.max(0, Math.ceil(ms / 1000))
-  return s < 3600 ? `${Math.floor(s / 60)}:${pad(s % 60)}` : `${Math.floor(s / 3600)}:${pad(Math.floor(s / 60) % 60)}:${pad(s % 60)}`
+// formatCountdown formats like a timer: 0:47.
+export function formatCountdown(ms) {
+  const s = Math.max(0, Math.ceil(ms / 1000)), min = Math.floor(s / 60)
+  return min < 60 ? `${min}:${pad(s % 60)}` : `${Math.floor(min / 60)}:${pad(min % 60)}:${pad(s % 60)}`
 }
 
-// time is the time of day in UTC: 14:40:13.
-export const time = at => new Date(at).toISOString().slice(11, 19)
+// formatTime formats the time of day in UTC: 14:40:13.
+export const formatTime = at => new Date(at).toISOString().slice(11, 19)
 
-// when is the time of day, with the date where it was not today.
-export function when(at) {
+// formatMoment is formatTime for today, and adds the date for other days.
+export function formatMoment(at) {
   const text = new Date(at).toISOString()
   const today = new Date(now()).toISOString().slice(0, 10)
-  return text.startsWith(today) ? text.slice(11, 19) : `${text.slice(5, 10)} ${text.slice(11, 16)}`
+  return text.startsWith(today) ? formatTime(at) : `${text.slice(5, 10)} ${text.slice(11, 16)}`
 }
 
-// plain writes the times in a text as people read them: without the date of today.
-export const plain = text => String(text ?? '').replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, at => `${when(at)} UTC`).replaceAll(`${new Date(now()).toISOString().slice(0, 10)} `, '')
-
-// age is how long something lasts or is ago: 12 s, 3 h.
-export function age(ms) {
-  const s = Math.max(0, ms / 1000)
-  if (s < 60) return `${Math.round(s)} s`
-  if (s < 3600) return `${Math.round(s / 60)} min`
-  if (s < 48 * 3600) return `${Math.round(s / 3600)} h`
-  return `${Math.round(s / 86400)} days`
+// formatDuration gives the same text as Go's meter.FormatDuration; test/page compares them.
+export function formatDuration(ms) {
+  const [s, min, h, d] = [1000, 60000, 3600000, 86400000].map(unit => Math.floor(ms / unit))
+  if (d > 0) return h % 24 ? `${d} d ${h % 24} h` : `${d} d`
+  if (h > 0) return min % 60 ? `${h} h ${min % 60} min` : `${h} h`
+  if (min > 0) return `${min} min`
+  return s > 0 ? `${s} s` : ms >= 1 ? `${Math.floor(ms)} ms` : '0 s'
 }

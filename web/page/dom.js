@@ -1,17 +1,18 @@
-// What the page shows comes from the cluster, and goes in as text only.
+// DOM helpers. Data from the cluster is untrusted, and only ever enters the page as text.
 
 export const $ = id => document.getElementById(id)
 
-// put changes a text only where it is another one: nothing is laid out again for nothing.
-export function put(node, text) {
+// setText and setAttr skip unchanged values, to avoid a new layout.
+export function setText(node, text) {
   text = String(text ?? '')
-  if (node.put !== text) node.textContent = node.put = text
+  if (node.lastText !== text) node.textContent = node.lastText = text
 }
 
-// count writes a number for people: 8,228.
-export const count = new Intl.NumberFormat('en').format
+export const formatCount = new Intl.NumberFormat('en').format // 8,228
 
-export function set(node, name, value) {
+export const setVisible = (node, visible) => node.toggleAttribute('hidden', !visible)
+
+export function setAttr(node, name, value) {
   if (value === null || value === undefined || value === false) {
     if (node.hasAttribute(name)) node.removeAttribute(name)
   } else if (node.getAttribute(name) !== String(value)) {
@@ -31,14 +32,14 @@ export function make(tag, kind, parts = {}) {
   return node
 }
 
-export function draw(tag, attributes) {
+export function makeSVG(tag, attributes) {
   const node = document.createElementNS('http://www.w3.org/2000/svg', tag)
   for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value)
   return node
 }
 
-// rows keeps one child for each item, so that focus and selection survive an update.
-export function rows(parent, items, key, build, fill) {
+// syncRows keeps one child for each item, so that focus and selection survive an update.
+export function syncRows(parent, items, key, build, fill) {
   const known = parent.known ??= new Map()
   const wanted = new Set(items.map(key))
   for (const [id, row] of known) {
@@ -58,9 +59,9 @@ export function rows(parent, items, key, build, fill) {
   }
 }
 
-// manual is the address of a paragraph of the manual: troubleshooting.md#lost-quorum.
-export function manual(link) {
+// manualURL returns the URL for a link into the manual, such as troubleshooting.md#lost-quorum.
+export function manualURL(link) {
   const [page, place] = String(link).split('#')
-  const name = page.split('/').pop()
-  return `page/manual.html?${encodeURIComponent(name || 'troubleshooting.md')}${place ? '#' + encodeURIComponent(place) : ''}`
+  const name = page.split('/').pop() || 'troubleshooting.md'
+  return `page/manual.html?${encodeURIComponent(name)}${place ? '#' + encodeURIComponent(place) : ''}`
 }

@@ -1,66 +1,67 @@
-// The form for a token, where the page's server wants one. The server keeps it in a cookie that no script can read.
-import {$, put, set} from './dom.js'
-import {ask, keyed} from './ask.js'
+// The login form, for a server that requires a token. The server keeps the token in a cookie that no script can read.
+import {$, setText, setVisible} from './dom.js'
+import {hasKey, request} from './request.js'
 
-let asked = false, since = 0, tried = 0
+let isOpen = false, openedAt = 0, triedAt = 0
 
-export const shown = () => asked
+export const shown = () => isOpen
 
-// open shows the form instead of the board. why: what was wrong with the token that there was.
-export function open(refusal) {
-  if (asked) return
-  asked = true
-  since = tried = performance.now()
-  const formless = keyed || refusal.code === 'page_key' // roundtable dashboard has a key, and no form
-  set($('login-form'), 'hidden', formless ? '' : null)
-  set($('login-hint'), 'hidden', formless ? '' : null)
-  put($('login-why'), formless ? `${refusal.message}. ${refusal.hint}` : /needs a token/.test(refusal.message) ? 'This page shows the cluster to whoever has a token for it.' : `Log in again: ${refusal.message}.`)
-  set($('board'), 'hidden', '')
-  set($('logout'), 'hidden', '')
-  put($('producer'), 'Roundtable')
-  for (const id of ['cluster', 'seen', 'clock']) put($(id), '')
-  set($('login'), 'hidden', null)
+// open shows the form instead of the board, after a request has failed with 401.
+export function open(error, wasLoggedIn) {
+  if (isOpen) return
+  isOpen = true
+  openedAt = triedAt = performance.now()
+  const formless = hasKey || error.code === 'page_key' // roundtable dashboard has a key, and no form
+  setVisible($('login-form'), !formless)
+  setVisible($('login-hint'), !formless)
+  const why = wasLoggedIn ? `Log in again: ${error.message}.` : 'Log in with a token to see the cluster.'
+  setText($('login-why'), formless ? `${error.message}. ${error.hint}` : why)
+  setVisible($('board'), false)
+  setVisible($('logout'), false)
+  setText($('producer'), 'Roundtable')
+  for (const id of ['cluster', 'seen', 'clock']) setText($(id), '')
+  setVisible($('login'), true)
   document.documentElement.dataset.tone = 'wait'
   document.title = 'Roundtable: log in'
   if (!formless) $('token').focus()
 }
 
 function close() {
-  asked = false
-  set($('login'), 'hidden', '')
+  isOpen = false
+  setVisible($('login'), false)
 }
 
-// later is retry, now and then: a member that has just started knows no tokens yet.
-export function later(done) {
+// retryIfDue retries periodically: a member that has just started refuses valid tokens until it has caught up.
+export function retryIfDue(done) {
   const now = performance.now()
-  if (asked && now - tried > (now - since < 120000 ? 5000 : 60000)) retry(done)
+  if (isOpen && now - triedAt > (now - openedAt < 120000 ? 5000 : 60000)) retry(done)
 }
 
-// retry asks whether there is a session by now.
+// retry closes the form if the session has become valid.
 export function retry(done) {
-  tried = performance.now()
-  if (asked) ask('GET', 'session').then(() => {
+  triedAt = performance.now()
+  if (isOpen) request('GET', 'session').then(() => {
     close()
     done()
   }, () => {})
 }
 
-export function prepare(done) {
+export function init(done) {
   $('login-form').addEventListener('submit', async event => {
     event.preventDefault()
     const field = $('token')
     try {
-      await ask('POST', 'session', {token: field.value.trim()})
+      await request('POST', 'session', {token: field.value.trim()})
       field.value = ''
       close()
       done()
-    } catch (refusal) {
-      put($('login-why'), refusal.status === 0 ? 'No answer. Try again.' : `Not accepted: ${refusal.message}.`)
+    } catch (error) {
+      setText($('login-why'), error.status === 0 ? 'No answer. Try again.' : `Not accepted: ${error.message}.`)
       field.select()
     }
   })
   $('logout').addEventListener('click', async () => {
-    await ask('DELETE', 'session').catch(() => {})
+    await request('DELETE', 'session').catch(() => {})
     location.reload()
   })
 }

@@ -1,5 +1,6 @@
-// Shows a page of the manual, which is Markdown, at the paragraph that the address names. It knows what those pages use, and builds elements of text only.
-import {$, make, manual, put} from './dom.js'
+// Renders a Markdown page of the manual and scrolls to the section in the URL. It supports only the syntax that the
+// manual uses, and never interprets HTML.
+import {$, make, manualURL, setText} from './dom.js'
 
 const name = decodeURIComponent(location.search.slice(1)) || 'troubleshooting.md'
 
@@ -12,20 +13,20 @@ function write(parent, text) {
     parent.append(text.slice(at, m.index))
     at = m.index + m[0].length
     const [, code, bold, label, link, anchor] = m
-    if (code) put(parent.appendChild(make('code')), code)
+    if (code) setText(parent.appendChild(make('code')), code)
     else if (bold) write(parent.appendChild(make('b')), bold)
     else if (anchor) parent.appendChild(make('a')).id = anchor
-    else write(parent.appendChild(refer(link)), label)
+    else write(parent.appendChild(makeLink(link)), label)
   }
   parent.append(text.slice(at))
   return parent
 }
 
-function refer(link) {
+function makeLink(link) {
   const local = /^(\.\.\/|reference\/)?[\w-]+\.md(#.*)?$/.test(link) && !link.startsWith('../README')
   if (!local && !/^(https:\/\/|#)/.test(link)) return make('span') // a file that is not in the manual
   const a = make('a')
-  a.href = local ? manual(link).replace('page/', '') : link
+  a.href = local ? manualURL(link).replace('page/', '') : link
   return a
 }
 
@@ -54,7 +55,7 @@ const item = /^(\s*)([-*]|\d+\.)\s+(.*)$/
 function list(lines) {
   const [, indent, mark] = item.exec(lines[0])
   const whole = make(/\d/.test(mark) ? 'ol' : 'ul')
-  if (/\d/.test(mark)) whole.start = parseInt(mark) // a list goes on after a block of code
+  if (/\d/.test(mark)) whole.start = parseInt(mark) // a list continues after a code block
   let own = null, deeper = []
   const end = () => {
     if (own) {
@@ -88,7 +89,7 @@ function show(text) {
     else if (fence.test(l)) {
       const indent = /^\s*/.exec(lines.shift())[0].length
       const code = make('code'), pre = make('pre')
-      put(code, take(next => !fence.test(next)).map(line => line.slice(indent)).join('\n'))
+      setText(code, take(next => !fence.test(next)).map(line => line.slice(indent)).join('\n'))
       lines.shift()
       pre.append(code)
       main.append(pre)
@@ -108,7 +109,7 @@ try {
   show(await response.text())
   document.title = document.querySelector('h1')?.textContent ?? name
   const place = document.getElementById(decodeURIComponent(location.hash.slice(1)))
-  if (place) location.replace(location.hash) // it is there only now
+  if (place) location.replace(location.hash) // the target did not exist when the page loaded
 } catch {
-  put($('text'), `The manual has no page ${name}, or the server does not answer.`)
+  setText($('text'), `The manual has no page ${name}, or the server does not answer.`)
 }

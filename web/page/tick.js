@@ -1,2 +1,2 @@
-// A worker's timer keeps its pace in a hidden tab; the page's own would run once a minute there.
+// A worker's timer is not throttled in a hidden tab, where the page's own would fire once a minute.
 setInterval(() => postMessage(0), 500)
