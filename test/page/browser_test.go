@@ -1,14 +1,14 @@
-// Package page_test drives the web page in a headless Chromium: with answers that are made up, and against a real cluster.
+// Package page_test drives the web page in a headless Chromium: against fake responses, and against a real cluster.
 package page_test
 
 import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,17 +24,18 @@ import (
 
 // browser is a headless Chromium, driven over the WebDriver protocol.
 type browser struct {
-	unread  []logLine // read from the console, but not yet by complaints
+	unread  []logLine // read from the console, but not yet checked
 	t       *testing.T
 	session string // URL
 }
 
-// browserTime bounds one command.
-const browserTime = 20 * time.Second
+// timeout limits one command or one wait. It is generous because it only has to end a test that has failed: no result
+// depends on how fast the machine is.
+const timeout = time.Minute
 
 var startedOn = regexp.MustCompile(`started successfully on port (\d+)`)
 
-// openBrowser starts Chromium, which reaches this machine only.
+// openBrowser starts Chromium, which can reach only this machine. The test fails if the page logs an error.
 func openBrowser(t *testing.T) *browser {
 	t.Helper()
 	driver, err := exec.LookPath("chromedriver")
@@ -45,7 +46,8 @@ func openBrowser(t *testing.T) *browser {
 		}
 		t.Skip(missing)
 	}
-	port, err := drill.FreePort() // with port 0 it binds one number on both IPv6 and IPv4, and exits if the second is taken
+	// With port 0, chromedriver binds the same number on IPv6 and IPv4, and exits if the second is taken.
+	port, err := drill.FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,22 +78,22 @@ func openBrowser(t *testing.T) *browser {
 	if b.session == "" {
 		t.Fatalf("chromedriver did not start: %v: %q", lines.Err(), printed)
 	}
-	go func() {
-		for lines.Scan() { // nobody must wait for a full pipe
-		}
-	}()
+	go func() { _, _ = io.Copy(io.Discard, out) }() // a full pipe would block chromedriver
 	var made struct {
 		Session string `json:"sessionId"`
 	}
 	b.call(http.MethodPost, "", map[string]any{"capabilities": map[string]any{"alwaysMatch": map[string]any{
 		"browserName": "chrome", "acceptInsecureCerts": true, "goog:loggingPrefs": map[string]string{"browser": "ALL"},
 		"goog:chromeOptions": map[string]any{"args": []string{
-			"--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", "--no-first-run", "--disable-sync",
-			"--disable-background-networking", "--disable-component-update", "--disable-default-apps", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+			"--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars",
+			"--no-first-run", "--disable-sync", "--disable-background-networking", "--disable-component-update",
+			"--disable-default-apps", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
 		}},
 	}}}, &made)
 	b.session += "/" + made.Session
 	t.Cleanup(func() { b.call(http.MethodDelete, "", nil, nil) })
+	t.Cleanup(b.checkConsole)
+	b.use(laptop, "dark")
 	return b
 }
 
@@ -104,7 +106,7 @@ func (b *browser) call(method, path string, body, v any) {
 }
 
 func (b *browser) try(method, path string, body, v any) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.t.Context()), browserTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.t.Context()), timeout)
 	defer cancel()
 	text := []byte("{}")
 	if body != nil {
@@ -170,26 +172,75 @@ func (b *browser) readLog() (lines []logLine) {
 // eval runs the body of a function in the page.
 func (b *browser) eval(script string, v any, args ...any) {
 	b.t.Helper()
-	b.call(http.MethodPost, "/execute/sync", map[string]any{"script": script, "args": append([]any{}, args...)}, v)
+	b.call(http.MethodPost, "/execute/sync", scriptCall(script, args), v)
 }
 
-// text is what an element shows.
+func scriptCall(script string, args []any) any {
+	return map[string]any{"script": script, "args": append([]any{}, args...)}
+}
+
+// await polls until check returns "".
+func (b *browser) await(what string, check func() string) {
+	b.t.Helper()
+	for deadline := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
+		expired := time.Now().After(deadline) // before the check, so that a stall cannot use up the last one
+		if wrong := check(); wrong == "" {
+			return
+		} else if expired {
+			b.t.Fatalf("%s, after %s: %s", what, timeout, wrong)
+		}
+	}
+}
+
+// awaitScript polls a script until it returns "". An error counts as "not yet": the page may be loading.
+func (b *browser) awaitScript(what, script string, args ...any) {
+	b.t.Helper()
+	b.await(what, func() (wrong string) {
+		if err := b.try(http.MethodPost, "/execute/sync", scriptCall(script, args), &wrong); err != nil {
+			return err.Error()
+		}
+		return wrong
+	})
+}
+
+// awaitText waits until the element with an ID is visible and contains a text.
+func (b *browser) awaitText(id, want string) {
+	b.t.Helper()
+	b.awaitScript(fmt.Sprintf("%q in #%s", want, id), `const e = document.getElementById(arguments[0])
+		return !e.checkVisibility() ? 'it is hidden' : e.textContent.includes(arguments[1]) ? '' : 'got ' + e.textContent`,
+		id, want)
+}
+
 func (b *browser) text(id string) (text string) {
 	b.t.Helper()
 	b.eval(`return document.getElementById(arguments[0]).textContent`, &text, id)
 	return text
 }
 
-// click finds a visible button by its text, and clicks it as a person does.
-func (b *browser) click(text string) {
+// click waits for a visible button with a label, and clicks it with the mouse. If member is not "", the button must be
+// in that member's row.
+func (b *browser) click(label, member string) {
 	b.t.Helper()
-	var found map[string]string
-	b.eval(`return [...document.querySelectorAll('button')].find(b => b.textContent === arguments[0] && b.checkVisibility()) ?? null`, &found, text)
-	for _, id := range found {
-		b.call(http.MethodPost, "/element/"+id+"/click", nil, nil)
-		return
+	b.await("the button "+label, func() string {
+		var found map[string]string
+		b.eval(`const [label, member] = arguments
+			return [...document.querySelectorAll('button')].find(b => b.textContent === label && b.checkVisibility() &&
+				(!member || b.closest('.member').querySelector('b').textContent === member)) ?? null`, &found, label, member)
+		for _, id := range found {
+			b.call(http.MethodPost, "/element/"+id+"/click", nil, nil)
+			return ""
+		}
+		return "it is not visible"
+	})
+}
+
+// expectNone runs a script that returns a list of defects, and fails the test if there are any.
+func (b *browser) expectNone(what, script string) {
+	b.t.Helper()
+	var found []string
+	if b.eval(script, &found); len(found) > 0 {
+		b.t.Errorf("%s:\n%s", what, strings.Join(found, "\n"))
 	}
-	b.t.Fatalf("there is no button %q", text)
 }
 
 // devtools sends a command of Chromium's own protocol.
@@ -198,7 +249,6 @@ func (b *browser) devtools(command string, params, v any) {
 	b.call(http.MethodPost, "/goog/cdp/execute", map[string]any{"cmd": command, "params": params}, v)
 }
 
-// screen is what the page is looked at with.
 type screen struct {
 	name          string
 	width, height int
@@ -210,14 +260,17 @@ var (
 	wall   = screen{"4k", 3840, 2160}
 )
 
-// use takes another screen and theme.
+// use switches to a screen and a theme.
 func (b *browser) use(s screen, theme string) {
 	b.t.Helper()
-	b.devtools("Emulation.setDeviceMetricsOverride", map[string]any{"width": s.width, "height": s.height, "deviceScaleFactor": 1, "mobile": s.width < 600}, nil)
-	b.devtools("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": theme}, {"name": "prefers-reduced-motion", "value": "reduce"}}}, nil)
+	b.devtools("Emulation.setDeviceMetricsOverride",
+		map[string]any{"width": s.width, "height": s.height, "deviceScaleFactor": 1, "mobile": s.width < 600}, nil)
+	b.devtools("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{
+		{"name": "prefers-color-scheme", "value": theme}, {"name": "prefers-reduced-motion", "value": "reduce"},
+	}}, nil)
 }
 
-// picture stores what the page looks like in the folder that ROUNDTABLE_SCREENSHOTS names; without one it does nothing.
+// picture saves a screenshot in the folder that ROUNDTABLE_SCREENSHOTS names, if it is set.
 func (b *browser) picture(name string, s screen, theme string) {
 	b.t.Helper()
 	dir := os.Getenv("ROUNDTABLE_SCREENSHOTS")
@@ -225,33 +278,26 @@ func (b *browser) picture(name string, s screen, theme string) {
 		return
 	}
 	b.use(s, theme)
-	err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%s-%s.png", name, s.name, theme)), b.shot(s == phone), 0o644))
-	if err != nil {
+	defer b.use(laptop, "dark")
+	file := filepath.Join(dir, fmt.Sprintf("%s-%s-%s.png", name, s.name, theme))
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, b.screenshot(s == phone), 0o644)); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// shot is the screen as a PNG; whole: with what one must scroll to.
-func (b *browser) shot(whole bool) []byte {
+// screenshot returns the viewport, or the whole page, as a PNG.
+func (b *browser) screenshot(whole bool) []byte {
 	b.t.Helper()
-	var shot struct{ Data string }
+	var shot struct{ Data []byte }
 	b.devtools("Page.captureScreenshot", map[string]any{"format": "png", "captureBeyondViewport": whole}, &shot)
-	text, err := base64.StdEncoding.DecodeString(shot.Data)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	return text
+	return shot.Data
 }
 
-// complaints are the errors in the browser's console, since the last call.
-func (b *browser) complaints() (list []string) {
-	b.t.Helper()
-	lines := slices.Concat(b.unread, b.readLog())
-	b.unread = nil
-	for _, l := range lines {
-		if l.Level == "SEVERE" && !strings.Contains(l.Message, "Failed to load resource") { // an answer that is no 200 is the page's affair
-			list = append(list, l.Message)
+// checkConsole fails the test for each error in the console, except failed requests: the page handles those.
+func (b *browser) checkConsole() {
+	for _, l := range slices.Concat(b.unread, b.readLog()) {
+		if l.Level == "SEVERE" && !strings.Contains(l.Message, "Failed to load resource") {
+			b.t.Errorf("the browser's console has an error: %s", l.Message)
 		}
 	}
-	return list
 }

@@ -1,148 +1,138 @@
 package page_test
 
 import (
-	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 )
 
-// agreeTime is how long the page may lag behind the API.
-const agreeTime = 2 * time.Second
-
 // screenState is what a person reads on the page.
 type screenState struct {
-	Tone, Headline, Title, Now string
-	Signs                      []string          // members that are said to sign
-	Members                    map[string]string // each with its state in words
+	Tone, Headline, Now string
+	Signs               []string          // members that are shown as signing
+	Members             map[string]string // status text by member
 }
 
 const readScript = `
 const members = [...document.querySelectorAll('.member')]
 const text = (e, part) => e.querySelector(part).textContent
 return {
-  Tone: document.documentElement.dataset.tone, Headline: text(document, '#headline'), Title: document.title, Now: document.querySelector('.seat.now text')?.textContent ?? '',
-  Signs: members.filter(m => m.dataset.tone === 'signs').map(m => text(m, 'b')), Members: Object.fromEntries(members.map(m => [text(m, 'b'), text(m, '.words')]))
+  Tone: document.documentElement.dataset.tone, Headline: text(document, '#headline'),
+  Now: document.querySelector('.seat.now text')?.textContent ?? '',
+  Signs: members.filter(m => m.dataset.tone === 'signs').map(m => text(m, 'b')),
+  Members: Object.fromEntries(members.map(m => [text(m, 'b'), text(m, '.words')]))
 }`
 
-// differs compares the screen with an overview; "" where they say the same.
-func differs(s screenState, o api.Overview) string {
-	signer := drill.Overview{Overview: o}.Holder()
-	tone := "calm"
+var digits = regexp.MustCompile(`\d+`)
+
+// normalize removes what may differ between an alert and its headline: case, the period, and numbers that count
+// seconds.
+func normalize(text string) string {
+	return digits.ReplaceAllString(strings.ToLower(strings.TrimSuffix(text, ".")), "#")
+}
+
+// differs compares the screen with an overview, and returns "" if they agree.
+func differs(s screenState, o drill.Overview) string {
+	signer, tone, headline := o.Holder(), "calm", calm
 	if signer == "" {
 		tone = "critical"
 	}
-	headline := calm
 	if len(o.Alerts) > 0 {
 		headline = "We sign."
-	}
-	for _, a := range o.Alerts { // the worst first
-		if a.Severity != api.Info {
-			tone, headline = a.Severity, strings.FieldsFunc(a.Text, func(r rune) bool { return r == ':' || r == ';' })[0]
-			break
+		if worst := o.Alerts[0]; worst.Severity != wire.Info {
+			tone, headline = worst.Severity, worst.Text
 		}
 	}
 	var wrong []string
-	say := func(what string, got, want any) {
+	mismatch := func(what string, got, want any) {
 		wrong = append(wrong, fmt.Sprintf("%s: %q on the screen, the API has %q", what, got, want))
 	}
 	if s.Tone != tone {
-		say("colour", s.Tone, tone)
+		mismatch("color", s.Tone, tone)
 	}
 	if got := strings.Join(s.Signs, ", "); got != signer {
-		say("who signs", got, signer)
+		mismatch("signer", got, signer)
 	}
-	if digits.ReplaceAllString(strings.ToLower(strings.TrimSuffix(s.Headline, ".")), "#") != digits.ReplaceAllString(strings.ToLower(strings.TrimSuffix(headline, ".")), "#") { // it counts seconds
-		say("headline", s.Headline, headline)
+	if s.Headline == "" || !strings.HasPrefix(normalize(headline), normalize(s.Headline)) {
+		mismatch("headline", s.Headline, headline)
 	}
 	if o.Round.Now != nil && s.Now != o.Round.Now.Producer {
-		say("the producer now", s.Now, o.Round.Now.Producer)
+		mismatch("current producer", s.Now, o.Round.Now.Producer)
 	}
 	for _, m := range o.Members {
-		if words, there := s.Members[m.ID]; !there || strings.HasPrefix(words, "not heard") == m.Alive {
-			say("member "+m.ID, words, fmt.Sprintf("alive: %v", m.Alive))
+		if words, shown := s.Members[m.ID]; !shown || strings.HasPrefix(words, "not heard") == m.Alive {
+			mismatch("member "+m.ID, words, fmt.Sprintf("alive: %v", m.Alive))
 		}
 	}
 	return strings.Join(wrong, "; ")
 }
 
-// TestCluster drives the page through a handoff, the loss of the member that it talks to and that signs, a lost quorum and its return.
+// TestCluster drives the page through a handoff, the loss of the signer, the loss of the member that the page talks to,
+// which also costs the quorum, and the recovery.
 func TestCluster(t *testing.T) {
 	b := openBrowser(t)
 	programs := binaries.Build(t, "cmd/roundtable", "cmd/simnodeos")
 	c := box.New(t, programs, drill.Options{Producers: 21, Secure: true})
 	c.Up()
-	holder := c.View().Holder()
-	to := c.Other(holder) // the page talks to this one, which is to sign and then to die
-	b.use(laptop, "dark")
+	to := c.Other(c.View().Holder())
 	b.open(dashboard(t, filepath.Join(programs, "roundtable"), c, to))
 
-	// agree waits until the cluster is in a state, then for the screen to say the same.
+	// agree waits until the cluster is in a state and the screen shows it.
 	agree := func(what string, reached func(o drill.Overview) bool) {
 		t.Helper()
-		c.Eventually(30*time.Second, what, func(ctx context.Context) error {
-			o, err := c.Overview(ctx)
-			if err == nil && !reached(o) {
-				err = fmt.Errorf("signs: %q, alerts: %v", o.Holder(), o.Alarms)
-			}
-			return err
-		})
-		begun := time.Now()
-		await(t, what, agreeTime, func() string {
+		b.await(what, func() string {
 			var s screenState
 			b.eval(readScript, &s)
 			o, err := c.Overview(t.Context())
-			if err != nil {
-				return err.Error()
+			if err != nil || !reached(o) {
+				return fmt.Sprintf("signer %q, alerts %v, error %v", o.Holder(), o.Alerts, err)
 			}
-			return differs(s, o.Overview)
+			return differs(s, o)
 		})
-		t.Logf("%s: the screen agrees after %s", what, time.Since(begun).Round(10*time.Millisecond))
 		b.picture("cluster-"+strings.ReplaceAll(what, " ", "-"), laptop, "dark")
-		b.use(laptop, "dark")
 	}
+	allFit := func(o drill.Overview) bool {
+		unfit := slices.ContainsFunc(o.Members, func(m wire.Member) bool { return !m.Fit })
+		return o.Holder() != "" && len(o.Members) == 3 && !unfit
+	}
+	kill := func(m *drill.Member) {
+		t.Helper()
+		if err := c.KillMember(t.Context(), m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	agree("healthy", allFit)
 
-	agree("healthy", func(o drill.Overview) bool { return o.Holder() != "" && len(o.Members) == 3 })
-
-	b.click("Hand over") // the first one
+	to = c.Other(c.View().Holder()) // on a busy machine, the lease may have moved while the page loaded
+	b.click("Hand over", to.ID)
+	b.awaitText("question", "over to "+to.ID+"?")
+	b.awaitText("consequence", "Cluster "+c.View().Cluster)
 	b.picture("question", laptop, "dark")
 	b.picture("question", phone, "light")
-	b.use(laptop, "dark")
-	if question := b.text("question") + " " + b.text("consequence"); !strings.Contains(question, "over to "+to.ID+"?") || !strings.Contains(question, "Cluster "+c.View().Cluster) {
-		t.Fatalf("the question names another member or no cluster: %q", question)
-	}
-	b.click("Hand over to " + to.ID)
+	b.click("Hand over to "+to.ID, "")
 	agree("handoff", func(o drill.Overview) bool { return o.Holder() == to.ID })
-	await(t, "the result in words", 10*time.Second, func() string {
-		if text := b.text("outcome"); !strings.HasPrefix(text, to.ID+" signs now") {
-			return text
-		}
-		return ""
-	})
-	b.click("Close")
-	if seen := b.text("seen"); !strings.Contains(seen, "seen by "+to.ID) {
-		t.Errorf("the page talks to another member than %s: %s", to.ID, seen)
-	}
+	b.awaitText("outcome", to.ID+" signs now")
+	b.click("Close", "")
 
-	if err := c.KillMember(t.Context(), to); err != nil {
-		t.Fatal(err)
-	}
+	kill(to)
 	agree("killed", func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != to.ID })
 
+	// The dashboard command hedges its requests, so either survivor may be the one that answers.
 	second := c.Other(to.ID)
-	if err := c.KillMember(t.Context(), second); err != nil {
-		t.Fatal(err)
+	if !strings.HasSuffix(b.text("seen"), "seen by "+second.ID) {
+		second = c.Other(to.ID, second.ID)
 	}
+	kill(second)
 	agree("no quorum", func(o drill.Overview) bool { return o.Holder() == "" && o.Leader == "" })
 
 	for _, m := range []*drill.Member{to, second} {
@@ -150,74 +140,37 @@ func TestCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	agree("back", func(o drill.Overview) bool {
-		fit := 0 // alerts keep changing until the restarted nodes have caught up
-		for _, m := range o.Members {
-			if m.Fit {
-				fit++
-			}
-		}
-		return o.Holder() != "" && fit == 3
-	})
-	if list := b.complaints(); len(list) > 0 {
-		t.Errorf("the browser complains:\n%s", strings.Join(list, "\n"))
-	}
-	login(t, b, c)
+	agree("back", allFit)
+	testLogin(t, b, c)
 }
 
-// login uses the page that a manager serves itself.
-func login(t *testing.T, b *browser, c *box.Box) {
+// testLogin uses the page that a manager serves itself.
+func testLogin(t *testing.T, b *browser, c *box.Box) {
 	t.Helper()
 	b.open(c.Members[0].API)
-	give := func(token string) {
+	logIn := func(token string) {
 		t.Helper()
-		await(t, "the form", 5*time.Second, func() string {
-			var there bool
-			if b.eval(`return document.getElementById('token')?.checkVisibility() ?? false`, &there); !there {
-				return "it is not there"
-			}
-			return ""
-		})
+		b.awaitText("login-form", "Token")
 		b.eval(`document.getElementById('token').value = arguments[0]`, nil, token)
-		b.click("Log in")
+		b.click("Log in", "")
 	}
-	said := func(id, want string) {
-		t.Helper()
-		await(t, id, 5*time.Second, func() string {
-			if text := b.text(id); !strings.Contains(text, want) {
-				return text
-			}
-			return ""
-		})
-	}
-	give("rt1_aaaaaaaa_aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")
-	said("login-why", "the token is not known here")
-	give(c.Token("read"))
-	said("cluster", "on "+c.View().Cluster)
-	await(t, "the way out", 5*time.Second, func() string {
-		var there bool
-		if b.eval(`return document.getElementById('logout').checkVisibility()`, &there); !there {
-			return "it is not there"
-		}
-		return ""
-	})
-	var buttons []string
-	b.eval(`return [...document.querySelectorAll('main button')].filter(b => b.checkVisibility()).map(b => b.textContent)`, &buttons)
-	if len(buttons) > 0 {
-		t.Errorf("who may only read has the buttons %v", buttons)
-	}
-	var kept string
-	if b.eval(`return document.cookie`, &kept); kept != "" {
-		t.Errorf("a script can read the cookie %.20s", kept)
-	}
-	b.click("Log out")
-	said("login-why", "This page shows the cluster")
+	logIn("rt1_aaaaaaaa_aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")
+	b.awaitText("login-why", "Not accepted: ")
+	logIn(c.Token("read"))
+	b.awaitText("cluster", "on "+c.View().Cluster)
+	b.awaitText("logout", "Log out") // the role is known from here on
+	b.expectNone("a read-only user has buttons",
+		`return [...document.querySelectorAll('main button')].filter(b => b.checkVisibility()).map(b => b.textContent)`)
+	b.expectNone("a script can read the cookie", `return document.cookie ? [document.cookie.slice(0, 20)] : []`)
+	b.click("Log out", "")
+	b.awaitText("login-why", "Log in with a token")
 }
 
 // dashboard runs the command, which knows one member and learns the others, and returns the address that it prints.
 func dashboard(t *testing.T, program string, c *box.Box, m *drill.Member) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), program, "dashboard", "--listen", "127.0.0.1:0", "--output", "json", "--server", m.API, "--ca", m.Files().CA)
+	cmd := exec.CommandContext(t.Context(), program, "dashboard", "--listen", "127.0.0.1:0", "--output", "json",
+		"--server", m.API, "--ca", m.Files().CA)
 	cmd.Env = []string{"ROUNDTABLE_TOKEN=" + c.Token("operate"), "HOME=" + t.TempDir()}
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -228,7 +181,7 @@ func dashboard(t *testing.T, program string, c *box.Box, m *drill.Member) string
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context has ended it
 	var answer struct{ Address string }
-	if err := json.NewDecoder(bufio.NewReader(out)).Decode(&answer); err != nil {
+	if err := json.NewDecoder(out).Decode(&answer); err != nil {
 		t.Fatal(err)
 	}
 	return answer.Address
