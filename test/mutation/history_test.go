@@ -27,3 +27,32 @@ var historyMutants = []mutant{
 		world: "after a change of leaders the same outage stands in the history again",
 	},
 }
+
+const incidentsStay = "routine lines evict no incident"
+
+var _ = register(
+	mutant{
+		name: "history: the oldest line is dropped whatever it is", guard: incidentsStay, file: "fsm/retention.go",
+		edits: []string{"case classOf(history[n-1]) == classRoutine:", "case true:"},
+		pkg:   "fsm", by: []string{"TestFloodsEvictNoIncident"},
+		world: "171 operations erase the alarm about a doubled block",
+	},
+	mutant{
+		name: "history: a flood of alarms evicts those of another kind", guard: incidentsStay, file: "fsm/retention.go",
+		edits: []string{"return perKind[r.lines[i].Kind] == most", "return most > 0"},
+		pkg:   "fsm", by: []string{"TestFloodsEvictNoIncident"},
+		world: "refused joins hide the alarm about a node that cannot start",
+	},
+	mutant{
+		name: "history: a failover loses its end", guard: incidentsStay, file: "fsm/retention.go",
+		edits: []string{"\t\tr.keepPresence(i, r.details[i].Lost)\n", ""},
+		pkg:   "fsm", by: []string{"TestFloodsEvictNoIncident"},
+		world: "the incident no longer says that the lost member came back",
+	},
+	mutant{
+		name: "history: details and old lines beside an older program", guard: allRead, file: "fsm/event.go",
+		edits: []string{"if s.Level < detailsVersion {", "if false {"},
+		pkg:   "fsm", by: []string{"TestNothingIsRetainedBelowVersion6", "TestEachVersionIsReadForEver"},
+		world: "replicas differ during an upgrade, and the older members cannot read a snapshot",
+	},
+)
