@@ -46,7 +46,7 @@ func (d *disk) writeCanary(ctx context.Context) {
 		}
 		d.began.Store(0)
 		for quiet := false; !quiet; {
-			if !sleep(ctx, clock.NextTick(canaryEvery)) {
+			if clock.Sleep(ctx, clock.NextTick(canaryEvery)) != nil {
 				return
 			}
 			quiet, written = d.watch.done.Load() == written, d.watch.done.Load()

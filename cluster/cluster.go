@@ -239,7 +239,7 @@ func (c *Cluster) close(ctx context.Context) error {
 	if !abrupt && c.IsLeader() && c.successor() {
 		tctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		err := c.TransferLeadership(tctx, "")
-		for err != nil && c.IsLeader() && c.successor() && sleep(tctx, retryPause) { // the chosen successor may be leaving too
+		for err != nil && c.IsLeader() && c.successor() && clock.Sleep(tctx, retryPause) == nil { // the chosen successor may be leaving too
 			err = c.TransferLeadership(tctx, "")
 		}
 		if err != nil {

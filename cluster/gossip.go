@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/logkey"
 )
@@ -215,7 +216,7 @@ func (g *gossip) beats(ctx context.Context) {
 		case <-g.publish:
 		case <-ticker.C:
 		}
-		if rest := beatPause - time.Since(sent); rest > 0 && !sleep(ctx, rest) {
+		if rest := beatPause - time.Since(sent); rest > 0 && clock.Sleep(ctx, rest) != nil {
 			return
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"roundtable/clock"
 )
 
 // join keeps looking for other managers: at configured addresses without a known manager, and at the addresses of known
@@ -41,7 +43,7 @@ func (g *gossip) join(ctx context.Context) {
 		if !g.alone() {
 			said = false
 		}
-		if !sleep(ctx, wait) {
+		if clock.Sleep(ctx, wait) != nil {
 			return
 		}
 		wait = min(wait*2, rejoinMost)

@@ -155,7 +155,7 @@ func (c *Cluster) Lead(ctx context.Context, fn func(ctx context.Context, since t
 				done = s.term
 				continue
 			}
-			if !sleep(ctx, retryPause) {
+			if clock.Sleep(ctx, retryPause) != nil {
 				return ctx.Err()
 			}
 			select {

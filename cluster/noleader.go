@@ -3,8 +3,9 @@ package cluster
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
+
+	"roundtable/clock"
 )
 
 const (
@@ -15,23 +16,23 @@ const (
 // diagnoseNoLeader asks the other members why this one has known no leader for some time. They may reject it: a member
 // that was removed while it was down, or belongs to another group, would otherwise wait forever without an explanation.
 func (c *Cluster) diagnoseNoLeader() {
-	since, said := time.Now(), ""
+	since, logged := time.Now(), ""
 	for {
 		s, changed := c.leadership.now.Watch()
 		if s.leader != "" {
-			since, said = time.Now(), ""
+			since, logged = time.Now(), ""
 			c.removed.Store(false) // it was invited again
 		}
 		if time.Since(since) >= noLeaderAfter {
-			why := c.refusal()
-			if strings.HasSuffix(why, errBanned.Error()) {
+			err := c.refusal()
+			if refusedWith(err, errBanned) {
 				c.removed.Store(true)
 			}
-			if why != "" && why != said {
-				said = why
-				c.log.Warn("no known leader, and the other members reject this one", "err", why)
+			if err != nil && err.Error() != logged {
+				logged = err.Error()
+				c.log.Warn("no known leader, and the other members reject this one", "err", err)
 			}
-			if !sleep(c.ctx, noLeaderRetry) {
+			if clock.Sleep(c.ctx, noLeaderRetry) != nil {
 				return
 			}
 			continue
@@ -52,8 +53,8 @@ func (c *Cluster) diagnoseNoLeader() {
 // rejects it. Such a member no longer learns of changes.
 func (c *Cluster) Removed() bool { return c.removed.Load() || c.banned(c.cfg.ID) }
 
-// refusal returns the answer of a member that rejects this one; "" if none does.
-func (c *Cluster) refusal() string {
+// refusal returns the answer of a member that rejects this one; nil if none does.
+func (c *Cluster) refusal() error {
 	for _, s := range c.servers() {
 		if string(s.ID) == c.cfg.ID {
 			continue
@@ -69,8 +70,8 @@ func (c *Cluster) refusal() string {
 			_ = conn.Close()
 		}
 		if refused := (*refusedError)(nil); errors.As(err, &refused) {
-			return err.Error()
+			return err
 		}
 	}
-	return ""
+	return nil
 }

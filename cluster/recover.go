@@ -132,7 +132,7 @@ func (r *Recovery) read() error {
 			err = m.Restore(source)
 		}
 		if err == nil {
-			f.Snapshot, f.Servers = Snapshot{meta.ID, meta.Index, meta.Term, meta.Size}, meta.Configuration.Servers
+			f.Snapshot, f.Servers = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size}, meta.Configuration.Servers
 			f.LastIndex, f.LastTerm = meta.Index, meta.Term
 			break
 		}

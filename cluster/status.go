@@ -86,7 +86,7 @@ func (c *Cluster) Raft() RaftStatus {
 	}
 	if list, err := c.stores.Snapshots.List(); err == nil {
 		for _, m := range list {
-			s.Snapshots = append(s.Snapshots, Snapshot{m.ID, m.Index, m.Term, m.Size})
+			s.Snapshots = append(s.Snapshots, Snapshot{ID: m.ID, Index: m.Index, Term: m.Term, Bytes: m.Size})
 		}
 	}
 	return s

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"roundtable/clock"
 	"roundtable/logkey"
 )
 
@@ -79,7 +80,7 @@ func (s *streams) serve() {
 					return
 				}
 				s.log.Warn("accept failed", "err", err)
-				if !sleep(s.ctx, 100*time.Millisecond) {
+				if clock.Sleep(s.ctx, 100*time.Millisecond) != nil {
 					return
 				}
 				continue
@@ -195,6 +196,8 @@ func (s *streams) check(h hello, conn net.Conn) error {
 		return errors.New("you belong to another raft group")
 	}
 }
+
+// The texts of errUnconfirmed and errBanned are their codes on the wire (refusedWith), so they must not change.
 
 // errUnconfirmed refuses raft's own messages from a member that was never given a vote: only a leader or a candidate sends any.
 var errUnconfirmed = errors.New("you have no vote, so you cannot lead")
@@ -408,16 +411,4 @@ func (l raftLayer) dialRaft(addr, id string, timeout time.Duration) (net.Conn, e
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)
 	defer cancel()
 	return l.dial(ctx, kindRaft, addr, id)
-}
-
-// sleep waits; false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"roundtable/clock"
 )
 
 // Raft accepts no entry while it transfers the leadership, so a transfer that hangs stops production. It can hang in two
@@ -75,7 +77,7 @@ func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 		if c.raft.State() != raft.Leader {
 			return raft.ErrNotLeader
 		}
-		if !sleep(ctx, catchUpPoll) {
+		if clock.Sleep(ctx, catchUpPoll) != nil {
 			return fmt.Errorf("%s has not stored the newest entries", s.ID)
 		}
 	}

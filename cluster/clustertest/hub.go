@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"roundtable/clock"
 	"roundtable/cluster"
 )
 
@@ -285,14 +286,7 @@ func (h *Hub) travel(ctx context.Context, from, to string) error {
 				return ctx.Err()
 			}
 		}
-		timer := time.NewTimer(h.latencyOf(from, to))
-		select {
-		case <-timer.C:
-			return nil
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
-		}
+		return clock.Sleep(ctx, h.latencyOf(from, to))
 	}
 }
 

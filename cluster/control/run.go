@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/fsm"
 )
 
@@ -89,16 +90,7 @@ func wait(ctx context.Context, timer <-chan time.Time, channels [mostWakes + 1]<
 }
 
 // Sleep waits for d and reports whether ctx is still active.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) bool { return clock.Sleep(ctx, d) == nil }
 
 // Propose proposes a controller's command and returns once it is applied here. Controllers return its error unchanged,
 // refusals included.

@@ -47,7 +47,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	s, _ = c.cluster.View()
 	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(c.cluster.Peers()))
 	switch {
-	case why == errNothing.Error():
+	case why == noBackup:
 		return dirtyEvery, c.complain(ctx, reason, why, "restore it by hand, or let it sync anew")
 	case why != "":
 		return dirtyEvery, nil
@@ -70,7 +70,8 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return dirtyEvery, nil
 }
 
-var errNothing = errors.New("there is no backup of this chain to restore from")
+// noBackup is the only reason of planDirty that waiting does not resolve.
+const noBackup = "there is no backup of this chain to restore from"
 
 // complain raises one alarm with the reason and a hint if the node is not restored.
 func (c *dirtyController) complain(ctx context.Context, reason, why, hint string) error {
@@ -113,7 +114,7 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 		return b.Of.ChainID == s.Cluster.ChainID && slices.Contains(repositories, b.Repository)
 	}, func(b fsm.Backup) bool { return failed[b.ID] || newest != 0 && b.Of.Head > newest })
 	if !ok {
-		return best, errNothing.Error()
+		return best, noBackup
 	}
 	return best, ""
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/cluster/control"
@@ -28,8 +27,8 @@ type UpgradeSnapshot struct {
 	Rebuild  bool   // the new version will build its state from the snapshot, next to the old state
 }
 
-// needsSnapshot starts the result of a member's staging if its switch will take a chain snapshot. The planner allows time
-// for it. Unlike a field of the entry, the text also works while members run different versions of Roundtable.
+// needsSnapshot starts the result of a member's staging if its switch will take a chain snapshot, for which the planner
+// allows time. It stands for fsm.CauseNeedsSnapshot while a member is older than entry version 6, so its wording is fixed.
 const needsSnapshot = "needs a chain snapshot"
 
 // errLimit is the cause of a context that ended because a member took longer than the operation's limit.
@@ -55,6 +54,7 @@ func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 			return "", err
 		}
 	}
+	j.resultCause = fsm.CauseNeedsSnapshot
 	return fmt.Sprintf("%s (%s): %s", needsSnapshot, reason, what), ctx.Err()
 }
 
@@ -107,7 +107,10 @@ func withinLimit(ctx context.Context, j *stepRun, work func(context.Context) (st
 	defer cancel()
 	what, err := work(limited)
 	if err != nil && errors.Is(context.Cause(limited), errLimit) {
-		return "", errors.New(strings.TrimSuffix(fmt.Sprintf("not done within %s: %s", limit, j.progress().text), ": "))
+		if last := j.progress().text; last != "" {
+			return "", fmt.Errorf("not done within %s: %s", limit, last)
+		}
+		return "", fmt.Errorf("not done within %s", limit)
 	}
 	return what, err
 }

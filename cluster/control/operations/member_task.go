@@ -77,8 +77,8 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		return c.report(ctx)
 	case !ok:
 		return c.keep(ctx), nil
-	case waits && part.Text != holdsReason:
-		return 0, c.inform(ctx, o.ID, o.Number(), progress{percent: part.Percent, text: holdsReason})
+	case waits && !part.Has(fsm.CauseHoldsLease):
+		return 0, c.inform(ctx, o.ID, o.Number(), progress{percent: part.Percent, text: holdsReason, cause: fsm.CauseHoldsLease})
 	case waits, !c.now().Before(time.UnixMilli(o.Deadline)): // the leader decides
 		return 0, nil
 	case c.hold(o.Current().Name):

@@ -449,7 +449,7 @@ func TestPlanDirty(t *testing.T) {
 			s.Operations = tasks(fsm.KindRestore, "", fsm.StepFetch, "b").listed()
 			s.Operations[0].Outcome, s.Operations[0].Task.Backup = fsm.Failed, "high"
 		}, "low", ""},
-		"none of the chain":          {func(s *fsm.State) { s.Cluster.ChainID = someStored.Manifest }, "", errNothing.Error()},
+		"none of the chain":          {func(s *fsm.State) { s.Cluster.ChainID = someStored.Manifest }, "", noBackup},
 		"a chain that is not known":  {func(s *fsm.State) { s.Cluster.ChainID = "" }, "", "the cluster's chain is not known"},
 		"it holds the lease":         {func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB }, "", "it holds the lease"},
 		"a process before it did":    {func(s *fsm.State) { s.Lease.Holder = "b" }, "high", ""},

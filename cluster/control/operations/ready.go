@@ -19,7 +19,7 @@ func (p *look) outage() bool {
 	l := p.state.Lease
 	heard := false
 	for _, id := range p.state.MemberIDs() {
-		if p.state.Members[id].Witness || !p.alive(id) {
+		if !p.state.Members[id].HasNode() || !p.alive(id) {
 			continue
 		}
 		if heard = true; p.fit(id) == "" {

@@ -195,7 +195,7 @@ func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""
 	}
-	if r, ok := s.Members[t.Member]; t.Member != "" && (!ok || r.Witness) {
+	if r, ok := s.Members[t.Member]; t.Member != "" && (!ok || !r.HasNode()) {
 		return ""
 	}
 	p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})

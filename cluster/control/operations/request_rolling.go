@@ -144,12 +144,12 @@ func (m *Coordinator) mayRoll(s *fsm.State, members []string) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""
 	}
-	if slices.ContainsFunc(members, func(id string) bool { r, ok := s.Members[id]; return !ok || r.Witness }) {
+	if slices.ContainsFunc(members, func(id string) bool { r, ok := s.Members[id]; return !ok || !r.HasNode() }) {
 		return ""
 	}
 	if len(members) == 0 {
 		for _, id := range s.MemberIDs() {
-			if !s.Members[id].Witness {
+			if s.Members[id].HasNode() {
 				members = append(members, id)
 			}
 		}

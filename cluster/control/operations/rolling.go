@@ -216,7 +216,7 @@ func (p *rollPlan) working() decision {
 		return p.lacks("%s holds the lease, and nobody can take it over", at[0])
 	}
 	// The holder is the last to take its snapshot for a hard fork.
-	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(at) == 1 && part.Ended == 0 && part.Text == holdsReason {
+	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(at) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
 		if fault := p.step.Faults(); fault != "" {
 			return p.finish(fsm.Failed, fault)
 		}
@@ -236,7 +236,7 @@ func (p *rollPlan) working() decision {
 	// Production is stopped, and a member that is gone would not resume it. Its node is fixed when it returns.
 	gone := func(id string) bool { return p.at.Sub(p.peers[id].Seen) > forkSilence }
 	if p.step.Name == fsm.StepFork && len(p.roll.Done) > 0 && p.at.Sub(p.since) > forkSilence && !slices.ContainsFunc(at, func(id string) bool { return !gone(id) }) {
-		return p.finish(fsm.Failed, fmt.Sprintf("not heard of for %s: %s; through: %s", forkSilence, strings.Join(at, ", "), strings.Join(p.roll.Done, ", ")))
+		return p.finish(fsm.Failed, fmt.Sprintf("not heard of for %s: %s; done: %s", forkSilence, strings.Join(at, ", "), strings.Join(p.roll.Done, ", ")))
 	}
 	for i, id := range at {
 		if !p.alive(id) {

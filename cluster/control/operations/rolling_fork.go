@@ -45,7 +45,7 @@ func (p *rollPlan) forked(fault string) decision {
 	case len(p.roll.Done) == 0:
 		return p.undo(fault)
 	}
-	return p.finish(fsm.Failed, fault+"; through: "+strings.Join(p.roll.Done, ", "))
+	return p.finish(fsm.Failed, fault+"; done: "+strings.Join(p.roll.Done, ", "))
 }
 
 // resume ends the operation once every node has a block after the hard fork.

@@ -50,7 +50,7 @@ func (p *rollPlan) relieveHolder(deadline int64) decision {
 func (p *rollPlan) takesSnapshot(id string) bool {
 	return slices.ContainsFunc(p.op.Steps, func(s fsm.Step) bool {
 		part, _ := s.Part(id)
-		return s.Name == fsm.StepStage && strings.HasPrefix(part.Text, needsSnapshot)
+		return s.Name == fsm.StepStage && part.Has(fsm.CauseNeedsSnapshot)
 	})
 }
 

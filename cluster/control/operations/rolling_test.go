@@ -393,14 +393,14 @@ func TestPlanRolling(t *testing.T) {
 			w.op.Steps = append(w.op.Steps[:2:2], fsm.Step{Name: fsm.StepHandOver, Since: w.at.Add(-time.Second).UnixMilli()})
 		}), "turn roll back of b for 1m0s"},
 		"nobody knows the way back":             {failed(func(w *rolled) { w.op.Roll.Before["b"] = fsm.Home{} }), "failed: b: exit code 1; not rolled back: nobody knows what b ran before"},
-		"nor that of one that is through":       {undone().with(all).with(func(w *rolled) { w.op.Roll.Before["c"] = fsm.Home{} }), "failed: b: exit code 1; rolled back: b; through: c"},
+		"nor that of one that is through":       {undone().with(all).with(func(w *rolled) { w.op.Roll.Before["c"] = fsm.Home{} }), "failed: b: exit code 1; rolled back: b; done: c"},
 		"the rollback goes on":                  {undoing(), "wait: roll back: b"},
-		"it is back":                            {undone(), "failed: b: exit code 1; rolled back: b; through: c"},
-		"it is not":                             {undoing().ended("b", "exit code 2"), "failed: b: exit code 1; through: c; not rolled back: b: exit code 2"},
-		"its time is over, too":                 {undoing().later(planTime), "failed: b: exit code 1; through: c; not rolled back: b did not come back within 1m0s"},
+		"it is back":                            {undone(), "failed: b: exit code 1; rolled back: b; done: c"},
+		"it is not":                             {undoing().ended("b", "exit code 2"), "failed: b: exit code 1; done: c; not rolled back: b: exit code 2"},
+		"its time is over, too":                 {undoing().later(planTime), "failed: b: exit code 1; done: c; not rolled back: b did not come back within 1m0s"},
 		"those through, too":                    {undone().with(all), "turn roll back of c for 1m0s"},
 		"not while what was rolled back is ill": {undone().with(all).sick("b"), "wait: b, which was rolled back, is sick"},
-		"ill for long":                          {undone().with(all).sick("b").later(planTime + time.Second), "failed: b: exit code 1; rolled back: b; through: c; b, which was rolled back, is sick"},
+		"ill for long":                          {undone().with(all).sick("b").later(planTime + time.Second), "failed: b: exit code 1; rolled back: b; done: c; b, which was rolled back, is sick"},
 		"nor while the holder is":               {undone().with(all).sick("a"), "wait: the holder, a, is sick"},
 		"the holder's after a handoff":          {undone().with(all).holder("c"), "turn hand over for 5m0s"},
 		"to one rolled back, or untouched": {undone().with(all).holder("c").with(func(w *rolled) {
@@ -408,7 +408,7 @@ func TestPlanRolling(t *testing.T) {
 		}), "handoff to a"},
 		"which fails": {undone().with(all).holder("c").with(func(w *rolled) {
 			w.op.Steps = append(w.op.Steps, fsm.Step{Name: fsm.StepHandOver, Since: w.at.Add(-time.Second).UnixMilli()})
-		}).tried(fsm.Failed, "a", "b", "a"), "failed: b: exit code 1; rolled back: b; through: c; production cannot be handed over: handoff 62 to a: no luck"},
+		}).tried(fsm.Failed, "a", "b", "a"), "failed: b: exit code 1; rolled back: b; done: c; production cannot be handed over: handoff 62 to a: no luck"},
 		"all are back": {undone().with(all).with(func(w *rolled) { w.op.Roll.Done, w.op.Roll.Undone = nil, []string{"b", "c"} }), "failed: b: exit code 1; rolled back: b, c"},
 
 		// a hard fork
@@ -423,10 +423,10 @@ func TestPlanRolling(t *testing.T) {
 		"to the fork":                      {forking(fsm.StepArm, everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn fork of a b c for 2m40s"},
 		"they are at it":                   {forking(fsm.StepFork, everybody...).ended("a", ""), "wait: fork: b, c"},
 		"they are through":                 {forking(fsm.StepFork, everybody...).done(everybody...).ended("a", "").ended("b", "").ended("c", ""), "turn resume for 2m0s"},
-		"some are not":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").ended("c", "exit"), "failed: c: exit; through: a, b"},
+		"some are not":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").ended("c", "exit"), "failed: c: exit; done: a, b"},
 		"some do not come back":            {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").later(planTime), "failed: c did not come back within"},
 		"one is gone, and none is through": {forking(fsm.StepFork, everybody...).gone("c", forkSilence+time.Second), "wait: fork: a, b, c (not alive)"},
-		"one is gone":                      {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence+time.Second), "failed: not heard of for 15s: c; through: a, b"},
+		"one is gone":                      {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence+time.Second), "failed: not heard of for 15s: c; done: a, b"},
 		"not for long":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence), "wait: fork: c (not alive)"},
 		"another one is not":               {forking(fsm.StepFork, everybody...).done("a").ended("a", "").gone("c", forkSilence+time.Second), "wait: fork: b, c (not alive)"},
 		"a new leader hears them first":    {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", time.Hour).with(func(w *rolled) { w.since = w.at.Add(-forkSilence) }), "wait: fork: c (not alive)"},

@@ -94,7 +94,7 @@ func (p *rollPlan) summary() string {
 		text += "; rolled back: " + strings.Join(p.roll.Undone, ", ")
 	}
 	if len(p.roll.Done) > 0 {
-		text += "; through: " + strings.Join(p.roll.Done, ", ")
+		text += "; done: " + strings.Join(p.roll.Done, ", ")
 	}
 	return text
 }

@@ -86,7 +86,7 @@ func (p *look) memberRollout(id string) RolloutStatus {
 	}
 	current := runs.Overlaid == s.Cluster.Overlaid
 	switch last, tried := lastRollout(s, id, runs.Offers); {
-	case s.Members[id].Witness:
+	case !s.Members[id].HasNode():
 		return RolloutStatus{State: RolloutApplied}
 	case current && runs.Offers == "":
 		if runs.Overlaid != 0 && runs.Config != s.Homes[id].Config && p.down(id) { // it took the overlay without a rollout
@@ -122,7 +122,7 @@ func (p *look) readingOverlay() []string {
 		return nil
 	}
 	return slices.DeleteFunc(p.state.MemberIDs(), func(id string) bool {
-		return p.state.Members[id].Witness || !p.alive(id) || p.state.Homes[id].Runs.Overlaid == p.state.Cluster.Overlaid
+		return !p.state.Members[id].HasNode() || !p.alive(id) || p.state.Homes[id].Runs.Overlaid == p.state.Cluster.Overlaid
 	})
 }
 

@@ -23,6 +23,8 @@ type stepRun struct {
 	given  time.Duration // time limit of the step
 	until  time.Time     // its deadline
 
+	resultCause fsm.Cause // reported with a successful end; only for the work's goroutine
+
 	mu   sync.Mutex
 	now  progress
 	stop context.CancelCauseFunc // cancels the work that can be canceled; nil: none yet
@@ -33,8 +35,10 @@ type stepRun struct {
 type progress struct {
 	percent int
 	text    string
+	cause   fsm.Cause
 	ended   bool
 	fault   string
+	summary string      // the fault without its hint and the node's output, if it has them
 	stored  *fsm.Stored // content of the backup, at the end of its last step
 	damaged bool        // the fault is that the backup is damaged
 }
@@ -49,7 +53,10 @@ func (j *stepRun) progress() progress {
 func (j *stepRun) say(percent int, text string) {
 	j.mu.Lock()
 	changed := j.now.text != text
-	j.now.percent, j.now.text = min(max(percent, 0), 100), text
+	j.now.percent, j.now.text, j.now.cause = min(max(percent, 0), 100), text, ""
+	if text == holdsReason {
+		j.now.cause = fsm.CauseHoldsLease
+	}
 	j.mu.Unlock()
 	if changed {
 		j.beat()
@@ -86,7 +93,7 @@ func (j *stepRun) ended(ctx context.Context, text string, err error) {
 	j.now = progress{percent: j.now.percent, text: text, ended: true, stored: j.now.stored, damaged: errors.Is(err, ErrDamaged)}
 	switch {
 	case err == nil:
-		j.now.percent = 100
+		j.now.percent, j.now.cause = 100, j.resultCause
 		return
 	case ctx.Err() != nil && last != "":
 		j.now.text, j.now.fault = last, j.lateFault()+": "+last
@@ -94,6 +101,10 @@ func (j *stepRun) ended(ctx context.Context, text string, err error) {
 		j.now.fault = j.lateFault()
 	default:
 		j.now.text, j.now.fault = last, err.Error()
+		var long interface{ Summary() string }
+		if errors.As(err, &long) {
+			j.now.summary = long.Summary()
+		}
 	}
 	j.now.stored = nil
 }

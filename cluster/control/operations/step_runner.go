@@ -151,7 +151,7 @@ func (j *stepRun) refused(err error) {
 func (c *stepRunner) inform(ctx context.Context, op uint64, number int, p progress) error {
 	return control.Propose(ctx, c.cluster, fsm.ReportOperation{
 		ID: op, Number: number, Member: c.id, Incarnation: c.incarnation, Percent: p.percent, Text: p.text, Ended: p.ended, Fault: p.fault,
-		Stored: p.stored, Damaged: p.damaged,
+		Stored: p.stored, Damaged: p.damaged, Cause: p.cause, Summary: p.summary,
 	}, "")
 }
 
@@ -211,7 +211,8 @@ func (c *stepRunner) free(ctx context.Context, j *stepRun, each func(reason stri
 	}
 }
 
-// holdsReason is the reported text while the lease delays a step.
+// holdsReason is the reported text while the lease delays a step. It stands for fsm.CauseHoldsLease while a member is older
+// than entry version 6, so its wording is fixed.
 const holdsReason = "waits: it holds the lease"
 
 func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {

@@ -124,7 +124,7 @@ func (p *look) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 	var may, not []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {
-		if t.Member != "" && t.Member != id || p.state.Members[id].Witness {
+		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() {
 			continue
 		}
 		if why := p.unable(kind, t, id); why != "" {
@@ -248,7 +248,7 @@ func (p *look) stoppable(id string) string {
 func (p *look) withoutStandby(id string) string {
 	nodes := 0
 	for _, m := range p.state.Members {
-		if !m.Witness {
+		if m.HasNode() {
 			nodes++
 		}
 	}

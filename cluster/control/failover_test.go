@@ -1,0 +1,39 @@
+package control
+
+import (
+	"testing"
+
+	"roundtable/fsm"
+)
+
+// While an older program is a member, a grant is stored without its details, and its reason must give the same ones.
+// Otherwise a late foreign block would count against a lease that an operator has taken over (grantedAfter).
+func TestGrantDetailsSurviveAnOlderMember(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*leaseInput)
+		want   fsm.Cause
+	}{
+		"failover": {func(*leaseInput) {}, fsm.CauseFailover},
+		"release":  {func(in *leaseInput) { in.state.Lease.Released = true }, fsm.CauseFailover},
+		"takeover": {func(in *leaseInput) { in.takeOver = true }, fsm.CauseTakeOver},
+		"reclaim":  {func(in *leaseInput) { in.takeOver, in.state.Yielded = true, &fsm.Yielded{From: 900} }, fsm.CauseTakeOver},
+		"renewal":  {func(in *leaseInput) { in.state.Lease.Holder = "b" }, ""},
+	} {
+		s, peers := world()
+		in := leaseInput{state: s, peers: peers, now: 105, at: testNow}
+		c.change(&in)
+		typed := *newGrant(in, "b")
+		plain := typed
+		plain.Details = fsm.Details{}
+		stored := func(g fsm.Grant) fsm.Details {
+			next, r := s.Apply(fsm.Entry{Index: s.Index + 1, Command: g})
+			if r.Err != nil {
+				t.Fatalf("%s: %v", name, r.Err)
+			}
+			return leaseDetails(next, "lease.granted", g.Epoch)
+		}
+		if typed.Details.Cause != c.want || stored(typed).Cause != c.want || stored(plain) != stored(typed) {
+			t.Errorf("%s: %+v is stored as %+v, and without details as %+v", name, typed, stored(typed), stored(plain))
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package operations
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"roundtable/fsm"
+)
+
+type longError struct{ error }
+
+func (longError) Summary() string { return "short" }
+
+func TestProgressIsTyped(t *testing.T) {
+	j := &stepRun{beat: func() {}, resultCause: fsm.CauseNeedsSnapshot}
+	if j.say(0, holdsReason); j.progress().cause != fsm.CauseHoldsLease {
+		t.Errorf("waiting for the lease: %+v", j.progress())
+	}
+	if j.say(0, "stopping"); j.progress().cause != "" {
+		t.Errorf("after the wait: %+v", j.progress())
+	}
+	if j.ended(t.Context(), "staged", nil); j.progress().cause != fsm.CauseNeedsSnapshot {
+		t.Errorf("done: %+v", j.progress())
+	}
+	j.ended(t.Context(), "", fmt.Errorf("start: %w", longError{errors.New("long")}))
+	if p := j.progress(); p.cause != "" || p.fault != "start: long" || p.summary != "short" {
+		t.Errorf("failed: %+v", p)
+	}
+	if !(fsm.Part{Text: holdsReason}).Has(fsm.CauseHoldsLease) || !(fsm.Part{Text: needsSnapshot}).Has(fsm.CauseNeedsSnapshot) {
+		t.Error("the texts do not give their causes while an older program is a member")
+	}
+}
