@@ -15,7 +15,7 @@ import (
 // the manager's user.
 func (c *Config) checkAccess(found *problems) {
 	paths := [][2]string{{"", c.file}, {"manager.home", c.Manager.Home}}
-	if !c.Manager.Witness {
+	if c.HasNode() {
 		if program, err := exec.LookPath(c.Node.Path); err == nil {
 			paths = append(paths, [2]string{"node.path", program})
 		}

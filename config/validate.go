@@ -61,7 +61,7 @@ func (c *Config) validate() error {
 	c.checkAccess(&found)
 	c.checkNotify(&found)
 	c.checkPublicAPI(&found)
-	if c.Manager.Witness {
+	if !c.HasNode() {
 		for _, section := range []string{"node", "signer", "finalizer", "upgrade", "backup", "bootstrap", "public_api"} {
 			if c.set[section] {
 				found.add(c, section, "take the ["+section+"] section out, or set manager.witness = false", "a witness votes and has no node")
@@ -69,8 +69,10 @@ func (c *Config) validate() error {
 		}
 	} else {
 		c.checkNode(&found)
-		c.checkSigner(&found)
-		c.checkFinalizer(&found)
+		if c.MaySign() {
+			c.checkSigner(&found)
+			c.checkFinalizer(&found)
+		}
 		c.checkUpgrade(&found)
 		c.checkBackup(&found)
 		c.checkBootstrap(&found)
@@ -130,7 +132,7 @@ func (c *Config) checkManager(found *problems) {
 // checkAddresses checks what is listened on and what is reached.
 func (c *Config) checkAddresses(found *problems) {
 	listen := map[string]string{"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip}
-	if !c.Manager.Witness {
+	if c.HasNode() {
 		listen["node.http"], listen["node.p2p"] = c.Node.HTTP, options.HostPort(c.Node.P2P)
 		c.checkP2P(found)
 	}

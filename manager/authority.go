@@ -45,10 +45,15 @@ const maxAlarms = 8
 
 // Alarm adds a line to the history without waiting, because the caller still has a request to answer.
 func (a authority) Alarm(name, subject, text string) {
+	a.raiseAlarm(fsm.RaiseAlarm{Name: name, Subject: subject, Text: text})
+}
+
+// raiseAlarm queues an alarm for the history. It never blocks.
+func (m *manager) raiseAlarm(c fsm.RaiseAlarm) {
 	select {
-	case a.alarms <- fsm.RaiseAlarm{Name: name, Subject: subject, Text: text}:
+	case m.alarms <- c:
 	default:
-		a.log.Warn("an alarm is not in the history: too many wait", "alarm", name, "subject", subject, "text", text)
+		m.log.Warn("an alarm is not in the history: too many wait", "alarm", c.Name, "subject", c.Subject, "text", c.Text)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/cluster/control"
 )
 
@@ -36,12 +37,7 @@ func (m *manager) leave(ctx context.Context, stopping func()) error {
 	err := m.control.StepAside(bounded)
 	delay = m.stopDelay()
 	m.mayDelay.Store(false)
-	timer := time.NewTimer(delay - time.Since(told))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	_ = clock.Sleep(ctx, delay-time.Since(told))
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/config"
+	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/watch"
 )
@@ -32,14 +33,20 @@ type reloader struct {
 	lacking atomic.Bool                   // a file for backup operations is missing
 	onLive  func(old, now *config.Config) // called by run's goroutine
 	onNode  func(now *config.Config)      // the same
-	alarm   func(name, subject, text string)
+	raise   func(fsm.RaiseAlarm)
 	log     *slog.Logger
 	refused string // the last reported problem; "": none
 	missing string // the last reported missing resource for backup operations; "": none
 }
 
 func newReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config), alarm func(name, subject, text string), log *slog.Logger) *reloader {
-	r := &reloader{started: c, onLive: onLive, onNode: onNode, alarm: alarm, log: log}
+	return newConfigReloader(c, onLive, onNode, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, log)
+}
+
+func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config),
+	raise func(fsm.RaiseAlarm), log *slog.Logger,
+) *reloader {
+	r := &reloader{started: c, onLive: onLive, onNode: onNode, raise: raise, log: log}
 	r.now.Store(c)
 	r.waiting.Store(&[]string{})
 	return r
@@ -144,7 +151,7 @@ func (r *reloader) miss() {
 		return
 	}
 	r.log.Warn(health.BackupFilesMissing, logkey.Reason, text)
-	r.alarm("backup", r.started.Manager.ID, health.BackupFilesMissing+": "+config.Words(err, 1))
+	r.alarm("backup", fsm.CauseBackupFileMissing, health.BackupFilesMissing+": "+config.Words(err, 1))
 }
 
 // wait logs, once, the keys that wait for the next start.
@@ -174,7 +181,11 @@ func (r *reloader) refuse(err error) {
 	r.ok.Store(false)
 	r.invalid.Store(true)
 	r.log.Error("changed configuration refused, the former one stays in force", logkey.Reason, text)
-	r.alarm("config", r.started.Manager.ID, health.ConfigRefused+": "+config.Words(err, 1))
+	r.alarm("config", fsm.CauseConfigInvalid, health.ConfigRefused+": "+config.Words(err, 1))
+}
+
+func (r *reloader) alarm(name string, cause fsm.Cause, text string) {
+	r.raise(fsm.RaiseAlarm{Name: name, Subject: r.started.Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 }
 
 // words formats keys for a log line.

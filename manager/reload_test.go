@@ -56,12 +56,12 @@ func newReloading(t *testing.T) *reloading {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.reloader = newReloader(c,
+	r.reloader = newConfigReloader(c,
 		func(old, now *config.Config) {
 			r.done = append(r.done, fmt.Sprintf("live %q", old.Changes(now, config.Live)))
 		},
 		func(now *config.Config) { r.done = append(r.done, fmt.Sprintf("node %q", now.Node.Args)) },
-		func(name, subject, text string) { r.alarms <- name + " " + subject + ": " + text },
+		func(c fsm.RaiseAlarm) { r.alarms <- c.Name + " " + c.Subject + ": " + c.Text },
 		slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey {
 				return slog.Attr{}
@@ -143,7 +143,7 @@ func TestReloadMissing(t *testing.T) {
 	if err != nil {
 		t.Fatalf("it does not start: %v", err)
 	}
-	r.reloader = newReloader(c, r.onLive, r.onNode, r.alarm, r.reloader.log)
+	r.reloader = newConfigReloader(c, r.onLive, r.onNode, r.raise, r.reloader.log)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.run(ctx); err != nil {
@@ -344,7 +344,7 @@ func TestRunningManagerReloads(t *testing.T) {
 	edit("priority = 1", "priority = high")
 	until("the alarm", func(s *fsm.State) bool {
 		return slices.ContainsFunc(s.History, func(e fsm.Event) bool {
-			return e.Kind == "alarm.config" && e.Subject == "w1" && strings.Contains(e.Text, "config.toml")
+			return e.Kind == "alarm.config" && e.Subject == "w1" && e.Details().Cause == fsm.CauseConfigInvalid && strings.Contains(e.Text, "config.toml")
 		})
 	})
 }

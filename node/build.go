@@ -47,10 +47,16 @@ type Settings struct {
 
 // Built is a finished config.ini.
 type Built struct {
-	Text    []byte   // contains private keys under FencePause, and BLS keys: write it with mode 0600 and never print it
-	BLSKeys []string // public BLS keys in the template; no two members may share one (fact 36)
-	K1Keys  []string // public keys in the template whose private keys nodeos holds (FencePause)
-	Notes   []string // replaced template settings, for the log
+	Text     []byte   // contains private keys under FencePause, and BLS keys: write it with mode 0600 and never print it
+	BLSKeys  []string // public BLS keys in the template; no two members may share one (fact 36)
+	K1Keys   []string // public keys in the template whose private keys nodeos holds (FencePause)
+	Notes    []string // replaced template settings, for the log
+	Replaced []string // the key of each note
+}
+
+// replace records that a setting of the template is not used as it is.
+func (b *Built) replace(key, how string) {
+	b.Notes, b.Replaced = append(b.Notes, key+": "+how), append(b.Replaced, key)
 }
 
 // ConfigError reports an invalid template, argument or setting. It never contains a private key.
@@ -61,8 +67,11 @@ type ConfigError struct {
 }
 
 // Error returns the option, the problem and a remedy.
-func (e *ConfigError) Error() string {
-	s := "node: config: " + e.Key + ": " + e.Text
+func (e *ConfigError) Error() string { return "node: config: " + e.Problem() }
+
+// Problem returns the same as Error without its prefix.
+func (e *ConfigError) Problem() string {
+	s := e.Key + ": " + e.Text
 	if e.Hint != "" {
 		s += " (" + e.Hint + ")"
 	}
@@ -79,7 +88,7 @@ var plugins = []string{
 func Build(s Settings) (Built, error) {
 	template, err := ParseINI(s.Template)
 	if err != nil {
-		return Built{}, &ConfigError{Key: "template", Text: strings.TrimPrefix(err.Error(), "node: ")}
+		return Built{}, &ConfigError{Key: "template", Text: "config template, " + errors.Unwrap(err).Error()}
 	}
 	if s.Fence == "" {
 		s.Fence = FenceGate
@@ -124,7 +133,7 @@ func Build(s Settings) (Built, error) {
 		default:
 			if i := slices.IndexFunc(owned, func(o Setting) bool { return o.Key == t.Key }); i >= 0 {
 				if !slices.Contains(owned, t) && t.Value != byCategory {
-					b.Notes = append(b.Notes, fmt.Sprintf("%s: %q is replaced by %s", t.Key, t.Value, owned[i].Value))
+					b.replace(t.Key, fmt.Sprintf("%q is replaced by %s", t.Value, owned[i].Value))
 				}
 				continue
 			}
@@ -144,14 +153,14 @@ func Build(s Settings) (Built, error) {
 		return Built{}, err
 	}
 	if note != "" {
-		b.Notes = append(b.Notes, note)
+		b.replace("p2p-listen-endpoint", note)
 	}
 	peers = union(peers, s.Peers)
 	out = slices.DeleteFunc(out, func(t Setting) bool { // nodeos refuses an address that is in both lists
 		_, address, _ := strings.Cut(t.Value, ",")
 		both := t.Key == "p2p-auto-bp-peer" && slices.Contains(peers, address)
 		if both {
-			b.Notes = append(b.Notes, fmt.Sprintf("%s: %q is left out: it is also a p2p-peer-address", t.Key, t.Value))
+			b.replace(t.Key, fmt.Sprintf("%q is left out: it is also a p2p-peer-address", t.Value))
 		}
 		return both
 	})
@@ -209,8 +218,8 @@ func union(a, b []string) []string {
 
 // check refuses settings that would bypass the fence or break nodeos.
 func (s Settings) check(template []Setting) error {
-	if err := CheckArgs(s.Args); err != nil {
-		return &ConfigError{Key: "node.args", Text: strings.TrimPrefix(err.Error(), "node: ")}
+	if err := checkArgs(s.Args); err != nil {
+		return &ConfigError{Key: "node.args", Text: err.Error()}
 	}
 	if err := checkHTTP("http-server-address", s.HTTP); err != nil {
 		return err

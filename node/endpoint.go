@@ -40,7 +40,7 @@ func listen(endpoints, addresses []string, ours string) (all, public []string, n
 		_, _, rest := options.SplitEndpoint(all[mine])
 		endpoint := ourHost + ":" + ourPort + cmp.Or(ourRest, rest)
 		if all[mine] != endpoint {
-			note = fmt.Sprintf("p2p-listen-endpoint: %q is replaced by %s", all[mine], endpoint)
+			note = fmt.Sprintf("%q is replaced by %s", all[mine], endpoint)
 		}
 		all[mine] = endpoint
 	}

@@ -46,6 +46,8 @@ const (
 	CauseCannotStart    Cause = "cannot_start"    // no process was created
 	CauseVotesLost      Cause = "votes_lost"      // the same, because the record of the node's votes is not the one that it had
 	CauseNoChain        Cause = "no_chain"        // the same, because nodeos would begin its default chain
+	CauseNoConfig       Cause = "no_config"       // the same, because the node's first configuration is not there yet
+	CauseSignerAway     Cause = "signer_away"     // the same, because the keys of an external signer are not known yet
 	CauseUnknown        Cause = "unknown"
 )
 

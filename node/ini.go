@@ -11,7 +11,7 @@ import (
 type Setting = options.Setting
 
 // ParseINI parses a config.ini as nodeos does, but accepts a leading byte order mark, which nodeos refuses: Roundtable writes none. An error
-// names the line.
+// wraps one that names the line.
 func ParseINI(text string) ([]Setting, error) {
 	all, err := options.Parse(strings.TrimPrefix(text, "\ufeff"))
 	if err != nil {

@@ -1,8 +1,8 @@
 package node
 
 import (
+	"errors"
 	"slices"
-	"strings"
 
 	"roundtable/node/options"
 )
@@ -20,7 +20,7 @@ func Lay(layers ...Layer) (string, error) {
 	for _, l := range layers {
 		over, err := ParseINI(l.Text)
 		if err != nil {
-			return "", &ConfigError{Key: l.Name, Text: strings.TrimPrefix(err.Error(), "node: config template, ")}
+			return "", &ConfigError{Key: l.Name, Text: errors.Unwrap(err).Error()}
 		}
 		all = slices.DeleteFunc(all, func(s Setting) bool {
 			return !slices.Contains(added, s.Key) && slices.ContainsFunc(over, func(o Setting) bool { return o.Key == s.Key })

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -39,10 +40,7 @@ type Proof struct {
 // See evaluates the node's current view and the best head of the other members (no slot: none is known). It returns whether the node has
 // recovered and, if not, its progress or what is missing. Repeating the same view is harmless and reveals a halted chain.
 func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, progress string) {
-	want := p.Blocks
-	if want == 0 {
-		want = proofBlocks
-	}
+	want := cmp.Or(p.Blocks, proofBlocks)
 	if !v.Running {
 		p.start(chain.Block{}, now, "")
 		return false, v.Reason
@@ -107,6 +105,9 @@ type ProveConfig struct {
 	Proof    Proof              // the requirements
 	Progress func(text string)  // receives each new text of See; may be nil
 	Now      func() time.Time   // the Monitor's; nil = time.Now
+
+	// Counted is like Progress, with the number of blocks that have arrived in time and the number required.
+	Counted func(blocks, required int, text string)
 }
 
 // Prove waits until the node has recovered. If ctx ends first, the error wraps ctx's and names what was missing. The caller must make sure
@@ -117,17 +118,20 @@ func Prove(ctx context.Context, cfg ProveConfig) error {
 	}
 	again := time.NewTicker(time.Second) // for changes by time alone, or of the best head
 	defer again.Stop()
-	for told := ""; ; {
+	for last := ""; ; {
 		v, changed := cfg.Monitor.View()
 		var best chain.Block
 		if cfg.Best != nil {
 			best = cfg.Best()
 		}
 		proved, text := cfg.Proof.See(v, best, cfg.Now())
-		if text != told && cfg.Progress != nil {
+		if text != last && cfg.Progress != nil {
 			cfg.Progress(text)
 		}
-		if told = text; proved {
+		if required := cmp.Or(cfg.Proof.Blocks, proofBlocks); text != last && cfg.Counted != nil {
+			cfg.Counted(min(cfg.Proof.count, required), required, text)
+		}
+		if last = text; proved {
 			return nil
 		}
 		select {

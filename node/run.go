@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/logkey"
 )
 
@@ -369,11 +370,7 @@ func (s *Supervisor) untilReady(ctx context.Context, ups uint64, ready chan stru
 			close(ready)
 			return
 		}
-		t := time.NewTimer(wait)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if clock.Sleep(ctx, wait) != nil {
 			return
 		}
 	}
@@ -383,13 +380,20 @@ func (s *Supervisor) untilReady(ctx context.Context, ups uint64, ready chan stru
 // providers. nodeos accepts abbreviated options, so every prefix of such a name is refused. It also parses `-ep x` as `-e -p x` (boost's
 // "sticky" style), so a short option must stand alone, without its value.
 func CheckArgs(args []string) error {
+	if err := checkArgs(args); err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
+	return nil
+}
+
+func checkArgs(args []string) error {
 	for _, a := range args {
 		if strings.HasPrefix(a, "-") && !strings.HasPrefix(a, "--") && len(a) > 1 {
 			if strings.ContainsRune("cdlpx", rune(a[1])) {
-				return fmt.Errorf("node: argument %s is refused: %w", a[:2], ErrOwned)
+				return fmt.Errorf("argument %s is refused: %w", a[:2], ErrOwned)
 			}
 			if len(a) > 2 {
-				return fmt.Errorf("node: an argument that begins with %s is refused: %w", a[:2], errSticky)
+				return fmt.Errorf("an argument that begins with %s is refused: %w", a[:2], errSticky)
 			}
 		}
 		name, ok := strings.CutPrefix(a, "--")
@@ -399,10 +403,10 @@ func CheckArgs(args []string) error {
 		name, _, _ = strings.Cut(name, "=")
 		for _, owned := range ownedArgs {
 			if owned == "delete-all-blocks" && strings.HasPrefix(owned, name) {
-				return fmt.Errorf("node: argument --%s is refused: %w", name, deletesBlocks{})
+				return fmt.Errorf("argument --%s is refused: %w", name, deletesBlocks{})
 			}
 			if strings.HasPrefix(owned, name) {
-				return fmt.Errorf("node: argument --%s is refused: %w", name, ErrOwned)
+				return fmt.Errorf("argument --%s is refused: %w", name, ErrOwned)
 			}
 		}
 	}

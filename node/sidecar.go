@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"roundtable/clock"
 )
 
 const (
@@ -91,12 +93,7 @@ func (s *Supervisor) keepSidecar(ctx context.Context, i int, sc Sidecar, env []s
 		}
 		log.Warn("sidecar ended and will be started again", "last", reason, "in", wait, "exits", len(exits))
 		s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = StateBackoff, 0, reason; st.Restarts++ })
-		t := time.NewTimer(wait)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-		}
+		_ = clock.Sleep(ctx, wait)
 	}
 }
 

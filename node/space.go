@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/meter"
 	"roundtable/node/options"
 )
 
@@ -26,7 +28,8 @@ func (s Space) Tight() bool { return s.Free < s.Least }
 
 // String formats the space for people.
 func (s Space) String() string {
-	return fmt.Sprintf("%s has %.1f GiB free, and nodeos wants %.1f GiB", s.Dir, float64(s.Free)/(1<<30), float64(s.Least)/(1<<30))
+	free, least := int64(min(s.Free, math.MaxInt64)), int64(min(s.Least, math.MaxInt64)) //nolint:gosec // bounded
+	return fmt.Sprintf("%s has %s free, and nodeos wants %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
 // fullDisk is the minimum if nodeos is configured not to stop: a mapped state on a full file system causes a SIGBUS.

@@ -24,9 +24,9 @@ type stream struct {
 	at       time.Time // of the last lines
 	parsed   LogLine   // the line at hand
 	counted  tally
-	other    []byte               // for consume
-	owned    strings.Builder      // texts of events
-	wants    [len(logLevels)]wish // of the manager's log, by level
+	other    []byte                     // for consume
+	owned    strings.Builder            // texts of events
+	wants    [len(logLevels)]levelState // of the manager's log, by level
 }
 
 // tally counts the lines of one read: the counters that all threads see change once for all of them.
@@ -35,13 +35,13 @@ type tally struct {
 	unknown, truncated, events uint64
 }
 
-// wish is whether the manager's log wants a level.
-type wish uint8
+// levelState caches whether the manager's log has a level enabled.
+type levelState uint8
 
 const (
-	unasked wish = iota
-	wanted
-	unwanted
+	levelUnknown levelState = iota
+	levelOn
+	levelOff
 )
 
 // stream returns the state of an output.
@@ -142,7 +142,7 @@ func (s *stream) begin() {
 		s.message = message{}
 	}
 	s.at = now
-	s.wants = [len(logLevels)]wish{}
+	s.wants = [len(logLevels)]levelState{}
 }
 
 func (s *stream) end(text string, lines int) {
@@ -265,11 +265,11 @@ func (s *stream) log(parsed bool, text string) {
 // wanted asks the manager's log once in each read.
 func (s *stream) wanted(level slog.Level) bool {
 	w := &s.wants[levelIndex(level)]
-	if *w == unasked {
-		*w = unwanted
+	if *w == levelUnknown {
+		*w = levelOff
 		if s.pipeline.cfg.Log.Enabled(context.Background(), level) {
-			*w = wanted
+			*w = levelOn
 		}
 	}
-	return *w == wanted
+	return *w == levelOn
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/clock"
 )
 
 // Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context ends, except on a file system that hangs.
@@ -144,17 +145,7 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 		if b.options.Retry != nil {
 			b.options.Retry(Retry{What: what, Err: p, Pause: wait})
 		}
-		rest(ctx, wait)
-	}
-}
-
-// rest returns after a time, or when the context ends.
-func rest(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+		_ = clock.Sleep(ctx, wait)
 	}
 }
 

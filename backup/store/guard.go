@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"roundtable/clock"
 )
 
 // guard is how a bucket is kept from replacing an object. A repository rests on that: two processes may make the same repository or the same
@@ -148,7 +150,7 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 			}
 			return errContended
 		}
-		rest(ctx, pause)
+		_ = clock.Sleep(ctx, pause)
 	}
 	return errContended
 }

@@ -9,6 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/options"
@@ -89,12 +90,7 @@ func (n *Node) unseen(head chain.Block) chain.Slot {
 }
 
 // StateText describes a state for people.
-func StateText(s node.State) string {
-	if s == node.StateBackoff {
-		return "waiting to be started again"
-	}
-	return string(s)
-}
+func StateText(s node.State) string { return health.NodeStateText(string(s)) }
 
 // Changed is closed at the next change of the monitor's view, which includes the process; new blocks do not count.
 func (n *Node) Changed() <-chan struct{} { return n.Monitor.Turned() }

@@ -32,7 +32,7 @@ func OpenFinalizer(c config.Finalizer, client *node.Client) (control.Finalizer, 
 	}
 	f := &finalizer{client: client, cfg: c}
 	if err := f.readKey(); err != nil {
-		return nil, fmt.Errorf("manager: %w", err)
+		return nil, err
 	}
 	return f, nil
 }

@@ -30,7 +30,7 @@ func openLedger(signer gate.Signer, member string) (*ledger, error) {
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("manager: ledger: %w", err)
+		return nil, fmt.Errorf("ledger: %w", err)
 	}
 	return &ledger{Signer: signer, file: file, member: member}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/node"
 )
 
@@ -17,7 +18,7 @@ func (n *Node) StartNode(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	text := "manager: the node did not start"
+	text := "the node did not start"
 	st := n.Supervisor.Status()
 	if exit := st.LastExit; exit != nil && !exit.Asked && (errors.Is(err, node.ErrExited) || errors.Is(err, node.ErrFailed)) {
 		return exited(text, exit, err)
@@ -40,12 +41,12 @@ func (n *Node) Answers(ctx context.Context) error {
 		case node.StateRunning:
 			return nil
 		case node.StateFailed, node.StateStopped:
-			return fmt.Errorf("manager: the node is %s: %s", st.State, st.Reason)
+			return fmt.Errorf("the node is %s: %s", st.State, st.Reason)
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("manager: the node is %s: %w", StateText(st.State), ctx.Err())
+			return fmt.Errorf("the node is %s: %w", StateText(st.State), ctx.Err())
 		}
 	}
 }
@@ -59,7 +60,7 @@ func (n *Node) Ended(ctx context.Context) error {
 		case !ran:
 			ran, before = st.State == node.StateRunning, st.LastExit
 		case st.LastExit != before && !st.LastExit.Asked:
-			return exited("manager: the node started, and then ended", st.LastExit, node.ErrExited)
+			return exited("the node started, and then ended", st.LastExit, node.ErrExited)
 		}
 		select {
 		case <-changed:
@@ -72,10 +73,8 @@ func (n *Node) Ended(ctx context.Context) error {
 // LockSnapshots waits until nodeos is not creating another chain snapshot, and locks Shooting.
 func (n *Node) LockSnapshots(ctx context.Context) error {
 	for !n.Shooting.TryLock() {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("manager: nodeos is at another chain snapshot: %w", context.Cause(ctx))
+		if clock.Sleep(ctx, 100*time.Millisecond) != nil {
+			return fmt.Errorf("nodeos is at another chain snapshot: %w", context.Cause(ctx))
 		}
 	}
 	return nil
@@ -100,23 +99,27 @@ func lastWords(exit *node.Exit) (lines []string) {
 // exited adds the node's exit and its last lines to a text.
 func exited(text string, exit *node.Exit, err error) error {
 	text += ": " + exit.String()
+	summary := text
 	if hint := exit.Hint(); hint != "" {
 		text += " (hint: " + hint + ")"
 	}
 	if lines := lastWords(exit); len(lines) > 0 {
 		text += "; its last lines: " + strings.Join(lines, " | ")
 	}
-	return &exitError{text, err}
+	return &exitError{text, summary, err}
 }
 
 // exitError is an error with its own text.
 type exitError struct {
-	text string
-	err  error
+	text, summary string
+	err           error
 }
 
 // Error returns the text.
 func (e *exitError) Error() string { return e.text }
+
+// Summary returns the text without the hint and the node's output.
+func (e *exitError) Summary() string { return e.summary }
 
 // Unwrap returns the underlying errors.
 func (e *exitError) Unwrap() error { return e.err }

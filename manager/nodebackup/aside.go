@@ -119,7 +119,7 @@ func (r *Runner) clearAway(name string) error {
 		entries, err = s.contents(name, dir)
 	}
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	entries = slices.DeleteFunc(entries, func(entry string) bool { return !exists(filepath.Join(dir, entry)) })
 	if len(entries) == 0 {
@@ -130,7 +130,7 @@ func (r *Runner) clearAway(name string) error {
 		return err
 	}
 	if err := r.prune(to, s.reproducible(name)); err != nil {
-		return fmt.Errorf("manager: what an unfinished start left: %w", err)
+		return fmt.Errorf("what an unfinished start left: %w", err)
 	}
 	_ = os.Remove(aside) // only if empty
 	return nil
@@ -142,7 +142,7 @@ func (r *Runner) setAside(dir string, entries []string, to string) error {
 		return nil
 	}
 	if err := errors.Join(os.MkdirAll(to, 0o755), r.sync(filepath.Dir(to))); err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	for _, entry := range entries {
 		if err := r.move(filepath.Join(dir, entry), filepath.Join(to, entry)); err != nil {

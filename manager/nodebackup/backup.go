@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/logkey"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -55,7 +56,7 @@ func (r *Runner) files(wanted func(node.DataFile) bool) (files []string, dir str
 	}
 	all, err := layout.Files()
 	if err != nil {
-		return nil, "", fmt.Errorf("manager: %w", err)
+		return nil, "", err
 	}
 	for _, f := range all {
 		if !wanted(f) {
@@ -63,7 +64,7 @@ func (r *Runner) files(wanted func(node.DataFile) bool) (files []string, dir str
 		}
 		name, err := filepath.Rel(layout.Data, f.Path)
 		if err != nil || !filepath.IsLocal(name) {
-			return nil, "", fmt.Errorf("manager: %s is not in the node's data folder (hint: %s)", f.Path, layoutHint)
+			return nil, "", fmt.Errorf("%s is not in the node's data folder (hint: %s)", f.Path, layoutHint)
 		}
 		files = append(files, filepath.ToSlash(name))
 	}
@@ -77,10 +78,10 @@ func (r *Runner) meta(ctx context.Context, t operations.BackupTask) (backup.Meta
 	}
 	info, err := r.node.Client.Info(ctx)
 	if err != nil {
-		return backup.Meta{}, fmt.Errorf("manager: the node does not say what it has: %w", err)
+		return backup.Meta{}, fmt.Errorf("the node does not say what it has: %w", err)
 	}
 	if t.ChainID != "" && info.ChainID != t.ChainID {
-		return backup.Meta{}, fmt.Errorf("manager: the node is on chain %s, the cluster's is %s", info.ChainID, t.ChainID)
+		return backup.Meta{}, fmt.Errorf("the node is on chain %s, the cluster's is %s", info.ChainID, t.ChainID)
 	}
 	m := backup.Meta{
 		Kind: t.Copies, Cluster: t.Cluster, ChainID: info.ChainID, Member: r.cfg().Manager.ID, NodeVersion: info.Version,
@@ -121,7 +122,7 @@ func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, say func(per
 	if err == nil {
 		err = r.copyStopped(ctx, t, j, say)
 	} else {
-		err = fmt.Errorf("manager: the node was not stopped: %w", err)
+		err = fmt.Errorf("the node was not stopped: %w", err)
 	}
 	if err != nil {
 		return errors.Join(err, r.start(ctx))
@@ -137,7 +138,7 @@ func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, say func(per
 // copyStopped copies the data of a stopped node. It refuses a dirty database.
 func (r *Runner) copyStopped(ctx context.Context, t operations.BackupTask, j *journal, say func(percent int, text string)) error {
 	if err := r.node.Supervisor.StoppedCleanly(); err != nil {
-		return fmt.Errorf("manager: nothing was copied: %w", err)
+		return fmt.Errorf("nothing was copied: %w", err)
 	}
 	if view, _ := r.node.Monitor.View(); view.ChainID == j.Meta.ChainID && view.Head.Num > j.Meta.Head && len(view.Head.ID) == len(j.Meta.HeadID) {
 		j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime = view.Head.Num, view.Head.ID, view.Head.Slot.UnixMilli()
@@ -212,7 +213,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	layout := r.node.Supervisor.Layout()
 	before, err := layout.Holds()
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	if !j.Asked { // otherwise new files come from an earlier attempt
 		for _, f := range before.Snapshots {
@@ -226,7 +227,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	there := j.Files
 	scheduled, err := r.node.Client.SnapshotRequests(ctx)
 	if err != nil {
-		return fmt.Errorf("manager: nodeos' own snapshots: %w", err)
+		return fmt.Errorf("nodeos' own snapshots: %w", err)
 	}
 	say(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg().Backup.SnapshotTimeout.D(), errSnapshotLate)
@@ -239,7 +240,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 		if errors.Is(context.Cause(ctx), errSnapshotLate) {
 			err = fmt.Errorf("%w in %s (hint: nodeos answers when the block is irreversible; on a chain that stands still it never does)", errSnapshotLate, r.cfg().Backup.SnapshotTimeout)
 		}
-		return fmt.Errorf("manager: chain snapshot: %w", err)
+		return fmt.Errorf("chain snapshot: %w", err)
 	}
 	r.step("nodeos made it")
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
@@ -285,7 +286,7 @@ func (r *Runner) Store(ctx context.Context, t operations.BackupTask, say func(pe
 		return *j.Stored, nil
 	case stageCopied, stageShot, stageWritten:
 	default:
-		return fsm.Stored{}, fmt.Errorf("manager: there is nothing to store of backup %s (hint: its copy is on the member that made it)", t.Backup)
+		return fsm.Stored{}, fmt.Errorf("there is nothing to store of backup %s (hint: its copy is on the member that made it)", t.Backup)
 	}
 	if j.Stage != stageWritten && j.Folder != "" {
 		if err := r.write(ctx, t, j, j.Folder, say, 0, 60); err != nil {
@@ -326,7 +327,7 @@ func (r *Runner) Store(ctx context.Context, t operations.BackupTask, say func(pe
 		return fsm.Stored{}, err
 	}
 	r.clear(ctx, j)
-	say(100, sizeText(s.Stored)+" stored")
+	say(100, meter.FormatSize(s.Stored)+" stored")
 	return s, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/clock"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/durable"
@@ -48,7 +49,7 @@ func readJSON(path string, v any) error {
 		err = json.Unmarshal(text, v)
 	}
 	if err != nil {
-		return fmt.Errorf("manager: %s: %w", path, err)
+		return fmt.Errorf("%s: %w", path, err)
 	}
 	return nil
 }
@@ -67,7 +68,7 @@ func (r *Runner) bootApplied(label string) error {
 	b.Applied = append(b.Applied, label)
 	text, _ := json.MarshalIndent(b, "", "  ") // cannot fail
 	if err := durable.Write(r.bootPath(), append(text, '\n')); err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	r.step("note the bootstrap")
 	return nil
@@ -148,19 +149,14 @@ func (r *Runner) bootstrap(ctx context.Context) {
 			r.node.Changing.Unlock()
 			return
 		}
-		text := strings.TrimPrefix(err.Error(), "manager: ")
+		text := err.Error()
 		r.blockStart("what it is to begin with could not be put in place: %s", text)
 		r.log.Error("the node is not started: what it is to begin with could not be put in place", logkey.Err, err, "again", pause)
 		if text != said && (!errors.Is(err, errNoChain) || r.now().Sub(began) > time.Minute) { // a manager that has just started does not know it yet
 			said = text
-			r.alarm("bootstrap", r.cfg().Manager.ID, "the node is not started: "+text)
+			r.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
-		again := time.NewTimer(pause)
-		select {
-		case <-again.C:
-		case <-ctx.Done():
-		}
-		if again.Stop(); ctx.Err() != nil {
+		if clock.Sleep(ctx, pause) != nil {
 			return
 		}
 	}
@@ -208,7 +204,7 @@ func (r *Runner) boot(ctx context.Context) error {
 	}
 	holds, err := r.node.Supervisor.Layout().Holds()
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	if !holds.Empty() {
 		r.log.Info("the node begins with the data that is there")
@@ -246,7 +242,7 @@ func (r *Runner) boot(ctx context.Context) error {
 	case b.Genesis != "":
 		label = "genesis " + b.Genesis
 		if _, err := os.Stat(b.Genesis); err != nil {
-			return fmt.Errorf("manager: bootstrap.genesis: %w", err)
+			return fmt.Errorf("bootstrap.genesis: %w", err)
 		}
 		return begin("bootstrap.genesis, and there is nothing else", "", "", b.Genesis)
 	}
@@ -254,7 +250,7 @@ func (r *Runner) boot(ctx context.Context) error {
 	return nil
 }
 
-var errNoChain = errors.New("manager: of which chain the cluster is is not known yet (hint: a majority of the members must be reachable)")
+var errNoChain = errors.New("of which chain the cluster is is not known yet (hint: a majority of the members must be reachable)")
 
 // chain is the cluster's chain id, "" if it has none yet. It fails if the cluster's state is unknown.
 func (r *Runner) chain() (string, error) {
@@ -283,7 +279,7 @@ func (r *Runner) bootBackup(ctx context.Context, id string, snapshot bool) (side
 		return "", "", err
 	}
 	if snapshot && info.Meta.Kind != fsm.CopiesSnapshot {
-		return "", "", fmt.Errorf("manager: backup %s is of the node's data and no chain snapshot (hint: name it in bootstrap.backup)", id)
+		return "", "", fmt.Errorf("backup %s is of the node's data and no chain snapshot (hint: name it in bootstrap.backup)", id)
 	}
 	file, err = fetchedSnapshot(side, info.Meta.Kind)
 	return side, file, err
@@ -323,7 +319,7 @@ func (r *Runner) latest(ctx context.Context) (string, error) {
 	})
 	for _, i := range all {
 		if i.Meta.ChainID != all[0].Meta.ChainID {
-			return "", fmt.Errorf("manager: there are chain snapshots of more than one chain in repository %q, and the cluster has none yet (hint: name one in bootstrap.snapshot)", repository)
+			return "", fmt.Errorf("there are chain snapshots of more than one chain in repository %q, and the cluster has none yet (hint: name one in bootstrap.snapshot)", repository)
 		}
 	}
 	slices.SortFunc(all, func(a, b backup.Info) int {
@@ -342,10 +338,10 @@ func (r *Runner) latest(ctx context.Context) (string, error) {
 // script runs an operator's executable to fill a folder.
 func (r *Runner) script(ctx context.Context, script, side string) (string, error) {
 	if err := r.cfg().CheckProgram(script); err != nil {
-		return "", fmt.Errorf("manager: bootstrap.script: %w", err)
+		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}
 	if err := errors.Join(os.RemoveAll(side), os.MkdirAll(side, 0o755)); err != nil { // the mode nodeos gives its own folders
-		return "", fmt.Errorf("manager: %w", err)
+		return "", err
 	}
 	c := r.cfg()
 	chain, _ := r.chain()
@@ -356,7 +352,7 @@ func (r *Runner) script(ctx context.Context, script, side string) (string, error
 		"ROUNDTABLE_CHAIN_ID=" + chain,
 	})
 	if err != nil {
-		return "", fmt.Errorf("manager: bootstrap.script: %w", err)
+		return "", fmt.Errorf("bootstrap.script: %w", err)
 	}
 	r.log.Info("bootstrap.script has run", "script", script, "said", strings.Join(lines, " | "))
 	dir, err := rootOf(side)
@@ -371,14 +367,14 @@ func rootOf(side string) (string, error) {
 	for dir := side; ; {
 		c, err := node.Holds(dir)
 		if err != nil {
-			return "", fmt.Errorf("manager: %w", err)
+			return "", err
 		}
 		if !c.Empty() {
 			return dir, nil
 		}
 		below := names(dir)
 		if len(below) != 1 {
-			return "", errors.New("manager: there is no chain in it (hint: it must have the folder blocks, or state, at its top)")
+			return "", errors.New("there is no chain in it (hint: it must have the folder blocks, or state, at its top)")
 		}
 		dir = filepath.Join(dir, below[0])
 	}

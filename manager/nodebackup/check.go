@@ -15,6 +15,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 	"roundtable/logkey"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -43,7 +44,7 @@ func (r *Runner) check(ctx context.Context, t operations.BackupTask, say func(pe
 	if err := r.do(ctx, job, say, 0, 100, nil); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("all %s of it are whole", sizeText(t.Record.Of.Data)), nil
+	return fmt.Sprintf("all %s of it are whole", meter.FormatSize(t.Record.Of.Data)), nil
 }
 
 // try restores a backup into a scratch folder and starts a nodeos on it.
@@ -51,11 +52,11 @@ func (r *Runner) try(ctx context.Context, t operations.BackupTask, say func(perc
 	dir := r.trialFolder(t.Backup)
 	data := filepath.Join(dir, "data")
 	if err := os.RemoveAll(dir); err != nil { // a nodeos may have changed it
-		return "", fmt.Errorf("manager: %w", err)
+		return "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	if err := os.MkdirAll(data, 0o700); err != nil {
-		return "", fmt.Errorf("manager: %w", err)
+		return "", err
 	}
 	info, err := r.info(ctx, t.Repository, t.Backup)
 	if err != nil {
@@ -89,13 +90,13 @@ func (r *Runner) try(ctx context.Context, t operations.BackupTask, say func(perc
 	got, err := node.Trial(bounded, node.TrialConfig{Program: program, Dir: dir, Snapshot: snapshot, StateMB: r.stateMB(data), Log: r.log})
 	switch {
 	case err != nil && bounded.Err() != nil && ctx.Err() == nil:
-		return "", fmt.Errorf("manager: no node came up on it in %s (hint: raise backup.trial_limit): %w", r.cfg().Backup.TrialLimit, err)
+		return "", fmt.Errorf("no node came up on it in %s (hint: raise backup.trial_limit): %w", r.cfg().Backup.TrialLimit, err)
 	case err != nil:
-		return "", fmt.Errorf("manager: %w", err)
+		return "", err
 	case got.ChainID != info.Meta.ChainID:
-		return "", fmt.Errorf("manager: the node that came up is on chain %s, the backup is said to be of %s", got.ChainID, info.Meta.ChainID)
+		return "", fmt.Errorf("the node that came up is on chain %s, the backup is said to be of %s", got.ChainID, info.Meta.ChainID)
 	}
-	return fmt.Sprintf("all %s of it are whole; nodeos %s came up on it at block #%d", sizeText(info.Data), got.Version, got.HeadNum), nil
+	return fmt.Sprintf("all %s of it are whole; nodeos %s came up on it at block #%d", meter.FormatSize(info.Data), got.Version, got.HeadNum), nil
 }
 
 // trialFolder is the scratch folder for a backup's trial.
@@ -164,7 +165,7 @@ func (r *Runner) Sweep(ctx context.Context, t operations.BackupTask, fate func(i
 			return "", err
 		}
 	}
-	what := fmt.Sprintf("%d backups are gone, %d packs of %s were removed", len(swept.Gone), swept.Packs, sizeText(swept.Bytes))
+	what := fmt.Sprintf("%d backups are gone, %d packs of %s were removed", len(swept.Gone), swept.Packs, meter.FormatSize(swept.Bytes))
 	if swept.Failed > 0 {
 		what += fmt.Sprintf("; %d objects could not be removed, the next sweep tries again: %s", swept.Failed, swept.Problem)
 	}
@@ -265,7 +266,7 @@ func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) er
 				continue // release has logged it
 			}
 			if j.Volume != "" || j.Image != "" || j.File != "" {
-				failed = errors.Join(failed, fmt.Errorf("manager: not all that %s %d left is gone", j.Kind, j.Operation))
+				failed = errors.Join(failed, fmt.Errorf("not all that %s %d left is gone", j.Kind, j.Operation))
 				continue
 			}
 			failed = errors.Join(failed, os.Remove(path))

@@ -15,6 +15,7 @@ import (
 	"roundtable/config"
 	"roundtable/download"
 	"roundtable/inflate"
+	"roundtable/meter"
 )
 
 const (
@@ -117,7 +118,7 @@ func (r *Runner) progress(name string) func(done, size int64, text string) {
 	return func(done, size int64, text string) {
 		if now := r.now(); text != said || now.Sub(last) > time.Minute {
 			last, said = now, text
-			r.log.Info("what the node is to begin with is on its way", "from", shown(name), "step", text, "done", sizeText(done), "of", sizeText(size))
+			r.log.Info("what the node is to begin with is on its way", "from", shown(name), "step", text, "done", meter.FormatSize(done), "of", meter.FormatSize(size))
 		}
 	}
 }
@@ -150,7 +151,7 @@ func (r *Runner) spare(dir string, bytes int64) error {
 
 func (r *Runner) tooSmall(dir string, bytes, room int64) error {
 	return download.NewProblem(download.ErrNoSpace, "free some room there; data that an earlier restore moved aside is in "+r.data(asideFolder),
-		"%s or more are wanted in %s, and %s may be used: %s stay free", sizeText(bytes), dir, sizeText(max(room, 0)), sizeText(max(givenHeadroom, r.reserve(dir)))).Because(errNoRoom)
+		"%s or more are wanted in %s, and %s may be used: %s stay free", meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)), meter.FormatSize(max(givenHeadroom, r.reserve(dir)))).Because(errNoRoom)
 }
 
 // disk bounds what is unpacked by the free space. When that gets short, the space of a download is given back as far as it was read.
@@ -218,7 +219,7 @@ func (r *Runner) unpacked(ctx context.Context, b config.Bootstrap, key, name str
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("manager: %s %s: %w", key, shown(name), hinted(err))
+		return "", fmt.Errorf("%s %s: %w", key, shown(name), hinted(err))
 	}
 	return path, nil
 }

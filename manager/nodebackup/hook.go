@@ -23,7 +23,7 @@ func (r *Runner) before(ctx context.Context, j *journal) error {
 	}
 	lines, err := r.runHook(ctx, hook, j, "")
 	if err != nil {
-		return fmt.Errorf("manager: nothing was stopped, for the hook failed: %w", err)
+		return fmt.Errorf("nothing was stopped, for the hook failed: %w", err)
 	}
 	r.log.Info("the hook before an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
 	j.Hooked = true
@@ -45,7 +45,7 @@ func (r *Runner) after(ctx context.Context, j *journal, outcome string) {
 	lines, err := r.runHook(context.WithoutCancel(ctx), hook, j, outcome)
 	if err != nil {
 		r.log.Error("the hook after an operation on a backup failed", logkey.Err, err)
-		r.alarm("backup", r.cfg().Manager.ID, fmt.Sprintf("the hook after %s %d failed: %v", j.Kind, j.Operation, err))
+		r.alarm("backup", "", fmt.Sprintf("the hook after %s %d failed: %v", j.Kind, j.Operation, err))
 		return
 	}
 	r.log.Info("the hook after an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))

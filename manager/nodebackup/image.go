@@ -11,6 +11,7 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/worker"
 	"roundtable/logkey"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -62,7 +63,7 @@ func (r *Runner) imageSizes(dir string, files []string) (sizes map[string]int64,
 	for _, name := range files {
 		info, err := os.Stat(filepath.Join(dir, name))
 		if err != nil {
-			return nil, 0, fmt.Errorf("manager: %w", err)
+			return nil, 0, err
 		}
 		if _, ok := sizes[name]; ok {
 			sizes[name] = info.Size()
@@ -81,15 +82,15 @@ const imageHeadroom = 11
 func (r *Runner) imageRoom(copied int64) error {
 	var s unix.Statfs_t
 	if err := unix.Statfs(r.data(), &s); err != nil {
-		return fmt.Errorf("manager: %w", &os.PathError{Op: "statfs", Path: r.data(), Err: err})
+		return &os.PathError{Op: "statfs", Path: r.data(), Err: err}
 	}
 	free, err := r.free(r.data())
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	need, keep := copied/10*imageHeadroom, int64(s.Blocks/10)*s.Bsize //nolint:gosec // a disk's size
 	if have := int64(min(free, 1<<62)); have < need+keep {            //nolint:gosec // bounded
-		return fmt.Errorf("manager: %w: an image wants %s in %s beside the %s that nodeos wants free; %s are free", errNoRoom, sizeText(need), r.data(), sizeText(keep), sizeText(have))
+		return fmt.Errorf("%w: an image wants %s in %s beside the %s that nodeos wants free; %s are free", errNoRoom, meter.FormatSize(need), r.data(), meter.FormatSize(keep), meter.FormatSize(have))
 	}
 	return nil
 }
@@ -101,11 +102,11 @@ func (r *Runner) grewOnly(j *journal) error {
 	}
 	files, err := node.DefaultLayout(j.Image).Files()
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	for _, f := range files {
 		if _, linked := j.Sizes[f.Name]; linked && f.Kind == node.FileChanged {
-			return fmt.Errorf("manager: %w: %s is pruned since the node was started again (hint: make another backup)", backup.ErrChanged, f.Name)
+			return fmt.Errorf("%w: %s is pruned since the node was started again (hint: make another backup)", backup.ErrChanged, f.Name)
 		}
 	}
 	return nil
@@ -117,7 +118,7 @@ func (r *Runner) dropImage(j *journal) error {
 		return nil
 	}
 	if err := os.RemoveAll(j.Image); err != nil {
-		return fmt.Errorf("manager: an image: %w", err)
+		return fmt.Errorf("an image: %w", err)
 	}
 	_ = os.Remove(filepath.Dir(j.Image)) // only if empty
 	j.Image, j.Sizes = "", nil

@@ -76,11 +76,11 @@ func (r *Runner) load(t operations.BackupTask) (*journal, error) {
 func readJournal(path string) (*journal, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("manager: journal: %w", err)
+		return nil, fmt.Errorf("journal: %w", err)
 	}
 	j := new(journal)
 	if err := json.Unmarshal(text, j); err != nil {
-		return nil, fmt.Errorf("manager: %s: %w (hint: remove it; the operation then begins anew)", path, err)
+		return nil, fmt.Errorf("%s: %w (hint: remove it; the operation then begins anew)", path, err)
 	}
 	return j, nil
 }
@@ -89,7 +89,7 @@ func readJournal(path string) (*journal, error) {
 func (r *Runner) save(j *journal, op string) error {
 	text, _ := json.MarshalIndent(j, "", "  ") // cannot fail
 	if err := durable.Write(r.journalPath(j.Backup, j.Kind), append(text, '\n')); err != nil {
-		return fmt.Errorf("manager: journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	r.step(op)
 	return nil

@@ -26,7 +26,7 @@ func (r *Runner) Program(ctx context.Context) (node.Program, error) {
 // mayStart returns an error while the node's data is not in place. The caller holds r.mu.
 func (r *Runner) mayStart() error {
 	if r.blocked != "" {
-		return fmt.Errorf("manager: the node is not started: %s", r.blocked)
+		return fmt.Errorf("the node is not started: %s", r.blocked)
 	}
 	return r.finishSwapLocked()
 }
@@ -41,7 +41,7 @@ func (r *Runner) launch(l node.Layout, args []string) ([]string, error) {
 	}
 	c, err := l.Holds()
 	if err != nil {
-		return nil, fmt.Errorf("manager: %w", err)
+		return nil, err
 	}
 	if once, err = r.applicable(once, c); err != nil {
 		return nil, err

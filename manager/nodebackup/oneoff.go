@@ -208,8 +208,5 @@ func (r *Runner) readReplays() (done []string, err error) {
 
 func (r *Runner) writeReplays(done []string) error {
 	text, _ := json.Marshal(done) // cannot fail
-	if err := durable.Write(r.replaysPath(), append(text, '\n')); err != nil {
-		return fmt.Errorf("manager: %w", err)
-	}
-	return nil
+	return durable.Write(r.replaysPath(), append(text, '\n'))
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -26,7 +27,7 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 		size += f.Size
 	}
 	if size > 0 {
-		removed = fmt.Sprintf("old chain snapshots, %s", sizeText(size))
+		removed = fmt.Sprintf("old chain snapshots, %s", meter.FormatSize(size))
 	}
 	return removed, err
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"roundtable/logkey"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -145,7 +146,7 @@ func (r *Runner) withoutLog(exit node.Exit, tried []string) (again bool, err err
 	}
 	r.log.Error("the node's block log cannot be used", "from", shots[0].Path, logkey.Reason, exit.String())
 	text := fmt.Sprintf("the node's block log cannot be used (%s): it begins anew with %s, and its former data is kept in %s", exit.String(), shots[0].Path, r.data(asideFolder))
-	r.alarm("blocks", r.cfg().Manager.ID, text)
+	r.alarm("blocks", "", text)
 	next := swap{Rescue: true, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}
 	return true, r.exchange(next, suffixBlocks)
 }
@@ -187,7 +188,7 @@ func (r *Runner) nodeLayout() node.Layout {
 func (r *Runner) holds() (node.Contents, error) {
 	c, err := r.nodeLayout().Holds()
 	if err != nil {
-		return c, fmt.Errorf("manager: %w", err)
+		return c, err
 	}
 	return c, nil
 }
@@ -238,5 +239,5 @@ func (r *Runner) stateRoom() string {
 		return ""
 	}
 	return fmt.Sprintf("nodeos cannot load its state, and there is too little room for a new one: %s of %s are free in %s (hint: free some room, or remove that state: it is of no use any more)",
-		sizeText(int64(min(free, 1<<62))), sizeText(allocated(info)), dir) //nolint:gosec // bounded
+		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(allocated(info)), dir) //nolint:gosec // bounded
 }

@@ -57,10 +57,10 @@ func (r *Runner) fetch(ctx context.Context, repository, id, chain, side string, 
 		return info, err
 	}
 	if chain != "" && info.Meta.ChainID != chain {
-		return info, fmt.Errorf("manager: %w: backup %s is of chain %s, here it is %s (hint: `roundtable backup list` shows those of this chain)", backup.ErrChain, id, info.Meta.ChainID, chain)
+		return info, fmt.Errorf("%w: backup %s is of chain %s, here it is %s (hint: `roundtable backup list` shows those of this chain)", backup.ErrChain, id, info.Meta.ChainID, chain)
 	}
 	if err := durable.MkdirAll(r.cfg().Node.DataDir); err != nil {
-		return info, fmt.Errorf("manager: %w", err)
+		return info, err
 	}
 	if err := r.room(r.cfg().Node.DataDir, info.Disk, sizeOf(side)); err != nil {
 		return info, err
@@ -72,7 +72,7 @@ func (r *Runner) fetch(ctx context.Context, repository, id, chain, side string, 
 	}
 	say(1, text)
 	if err := os.MkdirAll(side, 0o755); err != nil { // the mode nodeos gives its own folders
-		return info, fmt.Errorf("manager: %w", err)
+		return info, err
 	}
 	job, err := r.job(repository, worker.DoRestore, id)
 	if err != nil {
@@ -120,7 +120,7 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 	s, ok := r.unsettled()
 	switch { // an earlier process may have begun or even completed it
 	case j.Stage == stageReturned:
-		return errors.Join(fmt.Errorf("manager: the node does not run with backup %s: its former data comes back", t.Backup), r.startOnFormer(ctx, t))
+		return errors.Join(fmt.Errorf("the node does not run with backup %s: its former data comes back", t.Backup), r.startOnFormer(ctx, t))
 	case ok && s.Operation == t.Operation, j.Stage == stageKept:
 		return r.startSwapped(ctx, say)
 	}
@@ -136,7 +136,7 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 	}
 	side := r.data(sideFolder, t.Backup)
 	if id, done, _ := backup.Restored(side); j.Stage != stageFetched || !done || id != t.Backup {
-		return fmt.Errorf("manager: backup %s is not there yet (hint: start the restore again)", t.Backup)
+		return fmt.Errorf("backup %s is not there yet (hint: start the restore again)", t.Backup)
 	}
 	snapshot, err := fetchedSnapshot(side, j.Meta.Kind)
 	if err != nil {
@@ -156,7 +156,7 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 		err = r.swapData(t.Operation, t.Backup, side, snapshot, "")
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("manager: the node keeps its data: %w", err), r.start(ctx))
+		return errors.Join(fmt.Errorf("the node keeps its data: %w", err), r.start(ctx))
 	}
 	r.log.Info("the node's data was replaced", "backup", t.Backup, "head", j.Meta.Head)
 	return r.startSwapped(ctx, say)
@@ -173,12 +173,12 @@ func (r *Runner) stillDown(ctx context.Context) error {
 		case st.State == node.StateFailed, st.State == node.StateStopped:
 			return nil
 		case st.State == node.StateRunning, st.State == node.StateStarting && (st.Replaying || r.dirty.Load().tried):
-			return fmt.Errorf("manager: %w: its data is left as it is", errCameBack)
+			return fmt.Errorf("%w: its data is left as it is", errCameBack)
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("manager: the node is %s: %w", localnode.StateText(st.State), context.Cause(ctx))
+			return fmt.Errorf("the node is %s: %w", localnode.StateText(st.State), context.Cause(ctx))
 		}
 	}
 }
@@ -234,10 +234,10 @@ func (r *Runner) stopFor(ctx context.Context) error {
 	err := r.node.Supervisor.Stop(ctx)
 	r.step("stop")
 	if err != nil {
-		return fmt.Errorf("manager: the node was not stopped: %w", err)
+		return fmt.Errorf("the node was not stopped: %w", err)
 	}
 	if err := r.node.Supervisor.StoppedCleanly(); errors.Is(err, node.ErrInUse) {
-		return fmt.Errorf("manager: the node keeps its data: %w", err)
+		return fmt.Errorf("the node keeps its data: %w", err)
 	}
 	return nil
 }
@@ -246,15 +246,15 @@ func (r *Runner) stopFor(ctx context.Context) error {
 func fetchedSnapshot(side, kind string) (string, error) {
 	if kind != fsm.CopiesSnapshot {
 		if c, err := node.Holds(side); err != nil {
-			return "", fmt.Errorf("manager: %w", err)
+			return "", err
 		} else if c.Empty() {
-			return "", errors.New("manager: there is no chain in the backup")
+			return "", errors.New("there is no chain in the backup")
 		}
 		return "", nil
 	}
 	found, err := filepath.Glob(filepath.Join(side, "*", "*.bin"))
 	if err != nil || len(found) != 1 {
-		return "", fmt.Errorf("manager: %d chain snapshots in the backup, not one", len(found))
+		return "", fmt.Errorf("%d chain snapshots in the backup, not one", len(found))
 	}
 	return found[0], nil
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -41,7 +41,7 @@ type Updater interface {
 type Runner struct {
 	node    *localnode.Node
 	updater Updater
-	alarm   func(name, subject, text string)
+	raise   func(fsm.RaiseAlarm)
 	now     func() time.Time
 	log     *slog.Logger
 	step    func(op string)                                                     // called after each disk change; tests kill the process there
@@ -74,10 +74,15 @@ type Runner struct {
 // backupFolder in a home holds the journals.
 const backupFolder = "backup"
 
-// Open reads the files of an earlier process and completes an unfinished replacement of the node's data. It starts nothing. alarm adds a line to the
-// history without blocking.
+// Open is OpenRunner for a caller that needs no details of alarms.
 func Open(n *localnode.Node, u Updater, alarm func(name, subject, text string), now func() time.Time, log *slog.Logger) (*Runner, error) {
-	r := &Runner{node: n, updater: u, alarm: alarm, now: now, log: log, step: func(string) {}, runJob: runWorker, free: freeBytes, pause: bootPause, rename: os.Rename, sync: durable.Sync, wake: make(chan struct{}, 1)}
+	return OpenRunner(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, now, log)
+}
+
+// OpenRunner reads the files of an earlier process and completes an unfinished replacement of the node's data. It starts
+// nothing. raise adds an alarm to the history without blocking.
+func OpenRunner(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), now func() time.Time, log *slog.Logger) (*Runner, error) {
+	r := &Runner{node: n, updater: u, raise: raise, now: now, log: log, step: func(string) {}, runJob: runWorker, free: freeBytes, pause: bootPause, rename: os.Rename, sync: durable.Sync, wake: make(chan struct{}, 1)}
 	r.orphans = map[string]bool{}
 	r.dirty.Store(new(dirtyState))
 	r.kept.Store(new(Kept))
@@ -86,9 +91,14 @@ func Open(n *localnode.Node, u Updater, alarm func(name, subject, text string), 
 	}
 	if err := r.finishSwap(); err != nil { // the node's next start tries again
 		log.Error("the node is not started", logkey.Err, err)
-		r.alarm("backup", r.cfg().Manager.ID, "the node is not started: "+strings.TrimPrefix(err.Error(), "manager: "))
+		r.alarm("backup", fsm.CauseNodeNotStarted, "the node is not started: "+err.Error())
 	}
 	return r, nil
+}
+
+// alarm raises an alarm about this member. cause is "" for one that does not last.
+func (r *Runner) alarm(name string, cause fsm.Cause, text string) {
+	r.raise(fsm.RaiseAlarm{Name: name, Subject: r.cfg().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
 }
 
 func (r *Runner) cfg() *config.Config { return r.updater.Config() }
@@ -151,7 +161,7 @@ const layoutHint = "take blocks-dir, state-dir and blocks-retained-dir out of th
 func (r *Runner) layout() (node.Layout, error) {
 	l := r.node.Supervisor.Layout()
 	if d := node.DefaultLayout(l.Data); l.Blocks != d.Blocks || l.State != d.State || l.Retained != d.Retained {
-		return l, fmt.Errorf("manager: the node's blocks are in %s and its state in %s (hint: %s)", l.Blocks, l.State, layoutHint)
+		return l, fmt.Errorf("the node's blocks are in %s and its state in %s (hint: %s)", l.Blocks, l.State, layoutHint)
 	}
 	return l, nil
 }
@@ -181,28 +191,17 @@ func (r *Runner) reserve(dir string) int64 {
 func (r *Runner) room(dir string, bytes, have int64) error {
 	free, err := r.free(dir)
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	need := max(bytes/10*headroom+bytes%10*headroom/10, bytes+r.reserve(dir))
 	if missing := need - have - int64(min(free, 1<<62)); missing > 0 { //nolint:gosec // bounded
-		return fmt.Errorf("manager: %w: %s of data want %s of room in %s, %s are free: %s are missing (hint: free some room there; data that an earlier restore moved aside is in %s)",
-			errNoRoom, sizeText(bytes), sizeText(need), dir, sizeText(int64(free)), sizeText(missing), r.data(asideFolder)) //nolint:gosec // the same
+		return fmt.Errorf("%w: %s of data want %s of room in %s, %s are free: %s are missing (hint: free some room there; data that an earlier restore moved aside is in %s)",
+			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)), meter.FormatSize(missing), r.data(asideFolder)) //nolint:gosec // the same
 	}
 	return nil
 }
 
 var errNoRoom = errors.New("too little room")
-
-// sizeText formats a number of bytes for people.
-func sizeText(n int64) string {
-	switch {
-	case n >= 10<<30:
-		return fmt.Sprintf("%d GiB", n>>30)
-	case n >= 10<<20:
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%d KiB", (n+1023)>>10)
-}
 
 // damaged marks damage in a backup for the controllers.
 func damaged(err error) error {

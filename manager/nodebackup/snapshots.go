@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/clock"
 	"roundtable/fsm"
 	"roundtable/logkey"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -89,10 +91,7 @@ func (r *Runner) makeSnapshots(ctx context.Context) {
 			if text = err.Error(); text != failed {
 				r.log.Warn("no local chain snapshot: after a power loss the node restarts from an older one, or needs a manual restore", logkey.Err, err)
 			}
-			select {
-			case <-time.After(min(r.cfg().Node.SnapshotEvery.D(), 10*time.Minute)):
-			case <-ctx.Done():
-			}
+			_ = clock.Sleep(ctx, min(r.cfg().Node.SnapshotEvery.D(), 10*time.Minute))
 		}
 		failed = text
 	}
@@ -136,7 +135,7 @@ func (r *Runner) lookAround(takes time.Duration) snapshotTurn {
 // turnOf is a member's position among those with a node.
 func turnOf(s *fsm.State, id string) (turn, of int) {
 	for other, m := range s.Members {
-		if m.Witness {
+		if !m.HasNode() {
 			continue
 		}
 		of++
@@ -176,7 +175,7 @@ func (r *Runner) makeSnapshot(ctx context.Context) error {
 	defer cancel()
 	scheduled, err := r.node.Client.SnapshotRequests(ctx)
 	if err != nil {
-		return fmt.Errorf("manager: nodeos' own snapshots: %w", err)
+		return fmt.Errorf("nodeos' own snapshots: %w", err)
 	}
 	begun := time.Now()
 	s, err := r.node.Client.CreateSnapshot(ctx)
@@ -184,14 +183,14 @@ func (r *Runner) makeSnapshot(ctx context.Context) error {
 		return nil // the chain is not advancing
 	}
 	if err != nil {
-		return fmt.Errorf("manager: chain snapshot: %w", err)
+		return fmt.Errorf("chain snapshot: %w", err)
 	}
 	if err := r.keepSnapshot(ctx, s.Path); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(before.Snapshots, func(f node.SnapshotFile) bool { return f.Path == s.Path }) && !isScheduled(scheduled, s) {
 		if err := os.Remove(s.Path); err != nil {
-			return fmt.Errorf("manager: %w", err)
+			return err
 		}
 	}
 	r.log.Info("local chain snapshot made", "block", s.HeadNum, "took", time.Since(begun).Round(time.Millisecond))
@@ -200,7 +199,7 @@ func (r *Runner) makeSnapshot(ctx context.Context) error {
 		return nil
 	}
 	if err := os.Remove(r.bootSnapshot()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	return nil
 }
@@ -234,7 +233,7 @@ func (r *Runner) snapshotRoom() error {
 		case !is:
 			return nil
 		case n <= 1:
-			return fmt.Errorf("manager: %w: a chain snapshot wants %s, and %s", errNoRoom, sizeText(int64(need)), s) //nolint:gosec // a file's size
+			return fmt.Errorf("%w: a chain snapshot wants %s, and %s", errNoRoom, meter.FormatSize(int64(need)), s) //nolint:gosec // a file's size
 		}
 		r.expireSnapshots(n - 1)
 	}
@@ -260,12 +259,12 @@ func (r *Runner) keepSnapshot(ctx context.Context, path string) error {
 	}
 	info, err := r.node.Client.Info(ctx)
 	if err != nil {
-		return fmt.Errorf("manager: of which chain the node is: %w", err)
+		return fmt.Errorf("of which chain the node is: %w", err)
 	}
 	dir := r.localFolder()
 	if known, err := os.ReadFile(filepath.Join(dir, chainFile)); err != nil || string(known) != info.ChainID {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return fmt.Errorf("manager: %w", err)
+			return err
 		}
 		var foreign []string
 		if exists(r.upgradeFolder()) {
@@ -280,15 +279,12 @@ func (r *Runner) keepSnapshot(ctx context.Context, path string) error {
 			return err
 		}
 		if err := os.WriteFile(filepath.Join(dir, chainFile), []byte(info.ChainID), 0o600); err != nil {
-			return fmt.Errorf("manager: %w", err)
+			return err
 		}
 	}
 	to := filepath.Join(dir, filepath.Base(path))
 	if err := os.Link(path, to); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
-	if err := errors.Join(r.sync(to), r.sync(dir), r.sync(filepath.Dir(dir))); err != nil {
-		return fmt.Errorf("manager: %w", err)
-	}
-	return nil
+	return errors.Join(r.sync(to), r.sync(dir), r.sync(filepath.Dir(dir)))
 }

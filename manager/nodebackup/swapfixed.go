@@ -3,7 +3,6 @@ package nodebackup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -110,11 +109,11 @@ func (s *swap) asideOf(name string) string {
 func (r *Runner) empty(name string) error {
 	dir, aside := r.swap.Fixed[name], r.swap.asideOf(name)
 	if err := errors.Join(os.MkdirAll(aside, 0o755), r.sync(filepath.Dir(aside)), r.sync(dir)); err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	list, err := r.swap.contents(name, dir)
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	for _, entry := range list {
 		if err := r.move(filepath.Join(dir, entry), filepath.Join(aside, entry)); err != nil {
@@ -131,7 +130,7 @@ func (r *Runner) refill(name string) error {
 	dir, side := r.swap.Fixed[name], filepath.Join(r.swap.Side, name)
 	list, err := contentsOf(side)
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	for _, entry := range list {
 		err := r.move(filepath.Join(side, entry), filepath.Join(dir, entry))
@@ -140,7 +139,7 @@ func (r *Runner) refill(name string) error {
 			r.step("copy " + entry)
 		}
 		if err != nil {
-			return fmt.Errorf("manager: %w", err)
+			return err
 		}
 	}
 	return nil
@@ -153,7 +152,7 @@ func (r *Runner) restock(name string) error {
 	if slices.Contains(s.Emptied, name) {
 		list, err := s.contents(name, dir)
 		if err != nil {
-			return fmt.Errorf("manager: %w", err)
+			return err
 		}
 		for _, entry := range list {
 			at, to := filepath.Join(dir, entry), filepath.Join(s.Side, name, entry)
@@ -174,7 +173,7 @@ func (r *Runner) restock(name string) error {
 	}
 	list, err := contentsOf(aside)
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	for _, entry := range list {
 		if err := r.move(filepath.Join(aside, entry), filepath.Join(dir, entry)); err != nil {

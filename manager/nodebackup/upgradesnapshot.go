@@ -46,14 +46,14 @@ func (r *Runner) KeepForUpgrade(ctx context.Context, order operations.UpgradeSna
 		return f, err
 	}
 	if order.Rebuild && r.stateRoom() != "" {
-		return f, fmt.Errorf("manager: %w: the new version needs a second state in %s, as large as the present one",
+		return f, fmt.Errorf("%w: the new version needs a second state in %s, as large as the present one",
 			errNoRoom, r.nodeLayout().State)
 	}
 	if filepath.Dir(f.Path) != r.localFolder() { // only those expire
 		return f, nil
 	}
 	if f.Path, err = r.linkForUpgrade(f.Path, order); err != nil {
-		return f, fmt.Errorf("manager: keeping the chain snapshot: %w", err)
+		return f, fmt.Errorf("keeping the chain snapshot: %w", err)
 	}
 	r.log.Info("chain snapshot kept for the way back", "version", order.From, "file", f.Path)
 	return f, nil
@@ -68,7 +68,7 @@ func (r *Runner) newestUsable() (node.SnapshotFile, error) {
 	}
 	usable := r.usable(c)
 	if len(usable) == 0 {
-		return node.SnapshotFile{}, errors.New("manager: no chain snapshot fits the block log")
+		return node.SnapshotFile{}, errors.New("no chain snapshot fits the block log")
 	}
 	return usable[0], nil
 }
@@ -77,7 +77,7 @@ func (r *Runner) newestUsable() (node.SnapshotFile, error) {
 func (r *Runner) freshSnapshot(ctx context.Context) (node.SnapshotFile, error) {
 	info, err := r.node.Client.Info(ctx)
 	if err != nil {
-		return node.SnapshotFile{}, fmt.Errorf("manager: chain snapshot: %w", err)
+		return node.SnapshotFile{}, fmt.Errorf("chain snapshot: %w", err)
 	}
 	if err := r.node.LockSnapshots(ctx); err != nil { // makeSnapshot would not wait for one in progress
 		return node.SnapshotFile{}, err
@@ -88,7 +88,7 @@ func (r *Runner) freshSnapshot(ctx context.Context) (node.SnapshotFile, error) {
 	}
 	list := r.localSnapshots()
 	if len(list) == 0 || list[0].Num < info.LIBNum {
-		return node.SnapshotFile{}, errors.New("manager: nodeos made no new chain snapshot (hint: try again)")
+		return node.SnapshotFile{}, errors.New("nodeos made no new chain snapshot (hint: try again)")
 	}
 	return list[0], nil
 }

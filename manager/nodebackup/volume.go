@@ -14,12 +14,12 @@ import (
 // first, because the node has run since.
 func (r *Runner) takeVolume(ctx context.Context, driver, dir string, j *journal) error {
 	if err := r.cfg().CheckProgram(driver); err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	volume := node.Volume{Path: driver}
 	if j.Volume != "" {
 		if err := volume.Release(ctx, j.Volume); err != nil {
-			return fmt.Errorf("manager: an image of an earlier try: %w", err)
+			return fmt.Errorf("an image of an earlier try: %w", err)
 		}
 	}
 	j.Volume = j.Backup
@@ -28,7 +28,7 @@ func (r *Runner) takeVolume(ctx context.Context, driver, dir string, j *journal)
 	}
 	folder, err := volume.Take(ctx, j.Volume, dir)
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	r.step("take the image")
 	j.Folder = folder
@@ -52,7 +52,7 @@ func (r *Runner) inImage(folder string) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("manager: the image in %s does not have all of the node's data: %w (hint: the driver must take each volume that blocks or state are on)", folder, err)
+		return fmt.Errorf("the image in %s does not have all of the node's data: %w (hint: the driver must take each volume that blocks or state are on)", folder, err)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/logkey"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -29,7 +30,7 @@ const ownProgram = "/proc/self/exe"
 func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	text, err := json.Marshal(j)
 	if err != nil {
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	var said, broken error
 	err = node.RunWorker(ctx, node.WorkerConfig{
@@ -52,7 +53,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	case said != nil:
 		return said
 	case err != nil:
-		return fmt.Errorf("manager: %w", err)
+		return err
 	}
 	return broken
 }
@@ -66,7 +67,7 @@ func (r *Runner) job(repository, do, id string) (worker.Job, error) {
 	b := r.cfg().Backup
 	conf, ok := b.Repositories[repository]
 	if !ok {
-		return worker.Job{}, fmt.Errorf("manager: repository %q is not configured on this member (hint: known here are: %s)", repository, strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
+		return worker.Job{}, fmt.Errorf("repository %q is not configured on this member (hint: known here are: %s)", repository, strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
 	}
 	j := worker.Job{Do: do, ID: id, Parallel: b.Parallel, Outage: outage, Cache: r.dir("cache", repository), Repository: worker.Repository{
 		URL: conf.URL, Recipients: conf.Recipients, Upload: int64(conf.UploadLimit), Download: int64(conf.DownloadLimit),
@@ -81,7 +82,7 @@ func (r *Runner) job(repository, do, id string) (worker.Job, error) {
 	if conf.EnvFile != "" {
 		env, err := store.ReadEnv(conf.EnvFile)
 		if err != nil {
-			return j, fmt.Errorf("manager: repository %q: %w (hint: %s)", repository, err, store.Hint(err))
+			return j, fmt.Errorf("repository %q: %w (hint: %s)", repository, err, store.Hint(err))
 		}
 		j.Repository.Env = env
 	}
@@ -91,7 +92,7 @@ func (r *Runner) job(repository, do, id string) (worker.Job, error) {
 			err = fmt.Errorf("%w (hint: the user that runs roundtable must be able to read it; without it no backup there can be read)", err)
 		}
 		if err != nil {
-			return j, fmt.Errorf("manager: repository %q: encryption_key_file: %w", repository, err)
+			return j, fmt.Errorf("repository %q: encryption_key_file: %w", repository, err)
 		}
 		j.Repository.Key = text
 	}
@@ -111,7 +112,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 			percent = from + l.Progress.Percent*(to-from)/100
 			say(percent, progressText(*l.Progress))
 		case l.Say != "":
-			r.log.Warn("a repository is tried again", "job", j.Do, "backup", j.ID, "text", l.Say)
+			r.log.Warn("retrying repository", "job", j.Do, "backup", j.ID, "text", l.Say)
 			if say != nil {
 				say(percent, l.Say)
 			}
@@ -140,7 +141,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 		lost.Hint, err = lostHint, &lost
 	}
 	if err != nil {
-		return fmt.Errorf("manager: %s: %w", jobWords[j.Do], err)
+		return fmt.Errorf("%s: %w", jobWords[j.Do], err)
 	}
 	return nil
 }
@@ -158,10 +159,10 @@ var jobWords = map[string]string{
 func progressText(p backup.Progress) string {
 	text := p.Text
 	if p.Total > 0 {
-		text = strings.TrimSpace(text + " " + sizeText(p.Done) + " of " + sizeText(p.Total))
+		text = strings.TrimSpace(text + " " + meter.FormatSize(p.Done) + " of " + meter.FormatSize(p.Total))
 	}
 	if p.Stored > 0 {
-		text += ", stored " + sizeText(p.Stored)
+		text += ", stored " + meter.FormatSize(p.Stored)
 	}
 	return text
 }
@@ -188,7 +189,7 @@ func (r *Runner) info(ctx context.Context, repository, id string) (info backup.I
 		}
 	})
 	if err == nil && info.ID != id {
-		err = fmt.Errorf("manager: the repository does not tell of %s", id)
+		err = fmt.Errorf("the repository does not tell of %s", id)
 	}
 	return info, err
 }

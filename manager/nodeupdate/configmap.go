@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/durable"
+	"roundtable/fsm"
 	"roundtable/kube"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -41,7 +42,7 @@ func (u *Updater) template() (text, key string, err error) {
 		err = &unreadError{m, u.mapped.problem}
 	}
 	if err != nil {
-		return "", key, fmt.Errorf("manager: %s: %w", key, err)
+		return "", key, fmt.Errorf("%s: %w", key, err)
 	}
 	return string(b), key, nil
 }
@@ -69,7 +70,7 @@ func (u *Updater) keepMapped() error {
 		return nil
 	}
 	if err := durable.Write(file, u.mapped.text); err != nil {
-		return fmt.Errorf("manager: node.config_map: %w", err)
+		return fmt.Errorf("node.config_map: %w", err)
 	}
 	return nil
 }
@@ -158,7 +159,7 @@ func (u *Updater) sayMapped(m kube.ConfigMap, err error) {
 	var known *kube.Error
 	if _, _, none := u.template(); none == nil && errors.As(err, &known) && known.Hint != "" { // somebody has to do something; checkDisk reports a missing text
 		u.unreadable.Store(true)
-		u.Alarm("config", u.Config().Manager.ID, "node.config_map: the last known text counts: "+err.Error())
+		u.alarm("config", fsm.CauseConfigMapUnreadable, "node.config_map: the last known text counts: "+err.Error())
 	}
 }
 

@@ -84,7 +84,7 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 	}
 	text, err := textfile.Read(loggingFile(c))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return here, b, fmt.Errorf("manager: logging.json: %w", err)
+		return here, b, fmt.Errorf("logging.json: %w", err)
 	}
 	here.Logging = string(text)
 	b, err = here.build(u.Settings, v)
@@ -139,7 +139,10 @@ func keyIn(lines string) string {
 
 // reason briefly describes why a configuration is rejected; it contains no key.
 func reason(err error) string {
-	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), "manager: "), "node: config: ")
+	if c, ok := err.(*node.ConfigError); ok { //nolint:errorlint // a wrapper's context must stay
+		return c.Problem()
+	}
+	return err.Error()
 }
 
 // configs is the folder of a member's stored configurations, by hash, with the one its node runs. It is not safe for concurrent use.
@@ -185,10 +188,10 @@ func openConfigs(dir string) (*configs, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
 	} else if err != nil {
-		return nil, fmt.Errorf("manager: configurations: %w", err)
+		return nil, fmt.Errorf("configurations: %w", err)
 	}
 	if err := json.Unmarshal(text, &c.kept); err != nil {
-		return nil, fmt.Errorf("manager: %s: %w (hint: remove it; the node then starts with the configuration on disk)", filepath.Join(dir, keptFile), err)
+		return nil, fmt.Errorf("%s: %w (hint: remove it; the node then starts with the configuration on disk)", filepath.Join(dir, keptFile), err)
 	}
 	return c, nil
 }
@@ -201,7 +204,7 @@ func (c *configs) note(change func(*kept)) error {
 	}
 	text, _ := json.MarshalIndent(next, "", "  ") // cannot fail
 	if err := durable.Write(filepath.Join(c.dir, keptFile), append(text, '\n')); err != nil {
-		return fmt.Errorf("manager: configurations: %w", err)
+		return fmt.Errorf("configurations: %w", err)
 	}
 	c.kept = next
 	return nil
@@ -216,7 +219,7 @@ func (c *configs) put(conf configuration) (string, error) {
 		return hash, nil
 	}
 	if err := durable.Write(c.path(hash), conf.encode()); err != nil {
-		return "", fmt.Errorf("manager: configurations: %w", err)
+		return "", fmt.Errorf("configurations: %w", err)
 	}
 	return hash, nil
 }
@@ -228,12 +231,12 @@ func (c *configs) get(hash string) (conf configuration, err error) {
 	text, err := os.ReadFile(c.path(hash))
 	switch {
 	case errors.Is(err, fs.ErrNotExist), filepath.Base(hash) != hash:
-		return conf, fmt.Errorf("manager: configuration %s: %w", hash, errNoConfig)
+		return conf, fmt.Errorf("configuration %s: %w", hash, errNoConfig)
 	case err != nil:
-		return conf, fmt.Errorf("manager: configuration %s: %w", hash, err)
+		return conf, fmt.Errorf("configuration %s: %w", hash, err)
 	}
 	if json.Unmarshal(text, &conf) != nil || conf.hash() != hash {
-		return conf, fmt.Errorf("manager: configuration %s: the file is damaged: %w", hash, errNoConfig)
+		return conf, fmt.Errorf("configuration %s: the file is damaged: %w", hash, errNoConfig)
 	}
 	return conf, nil
 }

@@ -31,7 +31,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	u.Node.OrderStart()
 	if err != nil {
 		u.mu.Lock()
-		u.report("the node cannot start, and nothing else can be tried: " + reason(err))
+		u.report("", "the node cannot start, and nothing else can be tried: "+reason(err))
 		u.mu.Unlock()
 	}
 }

@@ -50,7 +50,7 @@ func (u *Updater) Clash(s *fsm.State) bool {
 	if err == nil {
 		return false
 	}
-	u.report(notStarted + reason(err))
+	u.reportNotStarted(err)
 	select {
 	case u.clashed <- struct{}{}:
 	default:

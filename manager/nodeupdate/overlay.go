@@ -3,7 +3,6 @@ package nodeupdate
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"roundtable/fsm"
 	"roundtable/node"
@@ -36,9 +35,8 @@ func checkOverlay(lines string, sendsTransactions bool) error {
 		return refuse(reason(err), "")
 	case slices.ContainsFunc(all, func(s node.Setting) bool { return s.Key == "finalizers-dir" }):
 		return refuse("finalizers-dir would take the record of its votes from every node", "without it a node may vote against itself; to move one node's record, stop the node, move the folder, and name it in that node's own node.config_template")
-	case len(b.Notes) > 0:
-		key, _, _ := strings.Cut(b.Notes[0], ":")
-		return refuse(key+" is set by the managers", "each has it from its config.toml or from what the cluster has agreed on: roundtable config get")
+	case len(b.Replaced) > 0:
+		return refuse(b.Replaced[0]+" is set by the managers", "each has it from its config.toml or from what the cluster has agreed on: roundtable config get")
 	}
 	return nil
 }

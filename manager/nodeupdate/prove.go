@@ -36,7 +36,7 @@ func (u *Updater) Prove(ctx context.Context, best func() chain.Slot, peers func(
 func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
 	err := node.Prove(ctx, node.ProveConfig{
 		Monitor: u.Node.Monitor, Now: u.Now, Best: func() chain.Block { return chain.Block{Slot: best()} },
-		Progress: func(text string) { say(proofPercent(text), text) },
+		Counted: func(blocks, required int, text string) { say(blocks*90/required, text) },
 	})
 	if err != nil {
 		return err
@@ -48,23 +48,14 @@ func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func(
 		select {
 		case <-again.C:
 		case <-ctx.Done():
-			return fmt.Errorf("manager: the node has not recovered: it has no p2p peers: %w", ctx.Err())
+			return fmt.Errorf("the node has not recovered: it has no p2p peers: %w", ctx.Err())
 		}
 	}
 	if problem := u.Node.Gate.LogProblem(); problem != "" {
-		return fmt.Errorf("manager: the node runs, but %w: %s", node.ErrGateUnsupported, problem)
+		return fmt.Errorf("the node runs, but %w: %s", node.ErrGateUnsupported, problem)
 	}
 	say(100, "it is back")
 	return nil
-}
-
-// proofPercent converts a proof's progress, such as "block 3 of 5".
-func proofPercent(text string) int {
-	var n, of int
-	if _, err := fmt.Sscanf(text, "block %d of %d", &n, &of); err != nil || of <= 0 {
-		return 0
-	}
-	return min(max(n*90/of, 0), 90)
 }
 
 // snapshotWait limits a chain snapshot: nodeos answers once its block is irreversible, which never happens on a halted chain.
@@ -83,7 +74,7 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	defer u.Node.Shooting.Unlock()
 	s, err := u.Node.Client.CreateSnapshot(ctx)
 	if err != nil {
-		return "", fmt.Errorf("manager: chain snapshot: %w", err)
+		return "", fmt.Errorf("chain snapshot: %w", err)
 	}
 	return fmt.Sprintf("%s of block #%d", s.Path, s.HeadNum), nil
 }
@@ -139,11 +130,11 @@ func says(rows []json.RawMessage, want fsm.TableRow) (bool, string, error) {
 	}
 	var row map[string]json.RawMessage
 	if err := json.Unmarshal(rows[0], &row); err != nil {
-		return false, "", fmt.Errorf("manager: a row of %s that is not an object: is the contract's ABI there? %w", want.Table, err)
+		return false, "", fmt.Errorf("a row of %s that is not an object: is the contract's ABI there? %w", want.Table, err)
 	}
 	raw, ok := row[want.Field]
 	if !ok {
-		return false, "", fmt.Errorf("manager: the rows of %s have no field %q", want.Table, want.Field)
+		return false, "", fmt.Errorf("the rows of %s have no field %q", want.Table, want.Field)
 	}
 	value := string(raw)
 	if text := new(string); raw[0] == '"' && json.Unmarshal(raw, text) == nil {

@@ -44,14 +44,6 @@ func TestRowSays(t *testing.T) {
 	}
 }
 
-func TestProofPercent(t *testing.T) {
-	for text, want := range map[string]int{"block 0 of 5": 0, "block 2 of 5": 36, "block 5 of 5": 90, "block 9 of 5": 90, "block 1 of 0": 0, "HTTP does not answer": 0, "block 3 of 5: late": 54} {
-		if got := proofPercent(text); got != want {
-			t.Errorf("%s: %d, want %d", text, got, want)
-		}
-	}
-}
-
 // TestTheNodeOfAMember covers the controllers' requests to a running, signing node.
 func TestTheNodeOfAMember(t *testing.T) {
 	if testing.Short() {
@@ -85,7 +77,7 @@ func TestTheNodeOfAMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := strings.Join(told, "\n")
-	for _, want := range []string{"block 3 of 5", "it has no p2p peers yet", "100 it is back"} {
+	for _, want := range []string{"54 block 3 of 5", "it has no p2p peers yet", "100 it is back"} {
 		if !strings.Contains(all, want) {
 			t.Errorf("it did not say %q:\n%s", want, all)
 		}

@@ -43,7 +43,7 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 	case errors.Is(obstacle, errNodeDown):
 		return "no chain snapshot: " + obstacle.Error(), nil
 	default:
-		return "", fmt.Errorf("manager: %w, so nodeos cannot finish one (hint: put a snapshot of this chain into %s, "+
+		return "", fmt.Errorf("%w, so nodeos cannot finish one (hint: put a snapshot of this chain into %s, "+
 			"with the name that nodeos gave it)", obstacle, u.Node.Supervisor.Layout().Snapshots)
 	}
 	kept, err := u.KeepSnapshot(ctx, order)

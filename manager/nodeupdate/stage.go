@@ -109,7 +109,7 @@ func (u *Updater) checkGate(ctx context.Context, v version) (note string, err er
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case errors.Is(err, node.ErrGateUnsupported):
-		return "", fmt.Errorf("manager: %s is refused: %w", v.Tag, err)
+		return "", fmt.Errorf("%s is refused: %w", v.Tag, err)
 	case err != nil:
 		u.Log.Warn("it is not known whether the gate can sign for the new version", "tag", v.Tag, logkey.Err, err)
 		return "not checked against the gate (its trial failed): ", nil
@@ -148,7 +148,7 @@ func (u *Updater) Ready(ctx context.Context, up fsm.Upgrade) error {
 		fmt.Sprintf("ROUNDTABLE_BLOCK=%d", v.Head.Num),
 	})
 	if err != nil {
-		return fmt.Errorf("manager: nothing was stopped, for the hook failed: %w", err)
+		return fmt.Errorf("nothing was stopped, for the hook failed: %w", err)
 	}
 	u.Log.Info("the hook before an upgrade has run", "hook", hook, "said", strings.Join(lines, " | "))
 	return nil

@@ -71,7 +71,7 @@ func (u *Updater) Prepare(context.Context, node.Program) error {
 	if err := u.configs.checkKeys(b.BLSKeys); err != nil {
 		u.finalizers.Store(new([]string)) // no node votes with these keys here
 		u.keyTaken = true
-		u.report(notStarted + reason(err))
+		u.reportNotStarted(err)
 		return err
 	}
 	u.finalizers.Store(&b.BLSKeys)
@@ -106,7 +106,7 @@ func (u *Updater) version(tag string) (version, error) {
 	if v.Config != "" {
 		text, err := textfile.Read(v.Config)
 		if err != nil {
-			return out, fmt.Errorf("manager: config of run.toml, version %s: %w", v.Tag, err)
+			return out, fmt.Errorf("config of run.toml, version %s: %w", v.Tag, err)
 		}
 		out.Overlay = string(text)
 	}
@@ -123,7 +123,16 @@ func (u *Updater) version(tag string) (version, error) {
 // hinted adds the hint to an error of package versions.
 func hinted(err error) error {
 	if hint := versions.Hint(err); hint != "" {
-		return fmt.Errorf("manager: %w (hint: %s)", err, hint)
+		return &hintedError{err, hint}
 	}
-	return fmt.Errorf("manager: %w", err)
+	return err
 }
+
+type hintedError struct {
+	err  error
+	hint string
+}
+
+func (e *hintedError) Error() string   { return e.Summary() + " (hint: " + e.hint + ")" }
+func (e *hintedError) Summary() string { return e.err.Error() }
+func (e *hintedError) Unwrap() error   { return e.err }

@@ -15,6 +15,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/config"
+	"roundtable/fsm"
 	"roundtable/kube"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -85,7 +86,8 @@ type Options struct {
 	Node       *localnode.Node
 	Settings   node.Settings                    // roundtable's own settings in config.ini
 	Restorable func() bool                      // reports whether the node can start from a local chain snapshot
-	Alarm      func(name, subject, text string) // adds a line to the history without blocking
+	Alarm      func(name, subject, text string) // adds an alarm to the history without blocking
+	Raise      func(fsm.RaiseAlarm)             // the same with its details; if set, it replaces Alarm
 	Now        func() time.Time
 	Log        *slog.Logger
 
@@ -173,7 +175,7 @@ func (u *Updater) open() error {
 	case err != nil && lost != nil:
 		return err // a bad template must stop the manager's start, not only nodeos'
 	case err != nil:
-		u.report(rejected + reason(err))
+		u.report("", rejected+reason(err))
 	case lost == nil && here.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
 		u.onDisk = u.configs.Refused
 		u.Log.Warn("new configuration failed before, the node keeps the previous one", "config", u.onDisk)
@@ -200,15 +202,30 @@ const (
 )
 
 // report notifies the operator of a problem once; "" means that there is none. The caller holds u.mu, or nothing is running yet.
-func (u *Updater) report(text string) {
+func (u *Updater) report(cause fsm.Cause, text string) {
 	if u.problem == text {
 		return
 	}
 	u.invalid.Store(text != "")
 	if u.problem = text; text != "" {
 		u.Log.Error("configuration", logkey.Reason, text)
-		u.Alarm("config", u.Config().Manager.ID, text)
+		u.alarm("config", cause, text)
 	}
+}
+
+// reportNotStarted reports why the node cannot be started with its configuration.
+func (u *Updater) reportNotStarted(err error) {
+	u.report(fsm.CauseNodeNotStarted, notStarted+reason(err))
+}
+
+// alarm raises an alarm about this member.
+func (u *Updater) alarm(name string, cause fsm.Cause, text string) {
+	id := u.Config().Manager.ID
+	if u.Raise == nil {
+		u.Alarm(name, id, text)
+		return
+	}
+	u.Raise(fsm.RaiseAlarm{Name: name, Subject: id, Text: text, Details: fsm.Details{Cause: cause}})
 }
 
 // Problems returns what is wrong with the node's configuration at the moment. It does not block.
@@ -256,7 +273,7 @@ func (u *Updater) configOf(hash string) (configuration, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.configs.Adopted == "" {
-		return configuration{}, errors.New("manager: the node waits for its first configuration")
+		return configuration{}, errors.New("the node waits for its first configuration")
 	}
 	if hash == "" || hash == u.configs.Adopted {
 		return u.adopted, nil
@@ -280,7 +297,7 @@ func (u *Updater) become(ctx context.Context, tag, config string, say func(perce
 	}
 	say(0, "stopping the node")
 	if err := u.Node.Supervisor.Stop(ctx); err != nil {
-		return errors.Join(fmt.Errorf("manager: the node was not stopped: %w", err), u.Node.StartNode(ctx))
+		return errors.Join(fmt.Errorf("the node was not stopped: %w", err), u.Node.StartNode(ctx))
 	}
 	if err := u.turn(v, conf); err != nil {
 		return errors.Join(err, u.Node.StartNode(ctx))

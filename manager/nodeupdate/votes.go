@@ -15,6 +15,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/durable"
+	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -53,7 +54,7 @@ func openVotes(home string) (*votes, error) {
 		err = json.Unmarshal(text, &v.keys)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("manager: %s: %w (hint: if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is written again)", v.path, err)
+		return nil, fmt.Errorf("%s: %w (hint: if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is written again)", v.path, err)
 	}
 	return v, nil
 }
@@ -61,7 +62,7 @@ func openVotes(home string) (*votes, error) {
 func (v *votes) write(keys map[string]voted) error {
 	text, _ := json.MarshalIndent(keys, "", "  ") // cannot fail
 	if err := durable.Write(v.path, append(text, '\n')); err != nil {
-		return fmt.Errorf("manager: votes: %w", err)
+		return fmt.Errorf("votes: %w", err)
 	}
 	v.keys = keys
 	return nil
@@ -219,7 +220,7 @@ func (u *Updater) checkVotes(keys []string) error {
 	}
 	if u.votesLost != reason {
 		u.votesLost = reason
-		u.Alarm("votes", u.Config().Manager.ID, fmt.Sprintf("%s%.*s: %s", notStarted, reasonSize, reason, decide))
+		u.alarm("votes", fsm.CauseNodeNotStarted, fmt.Sprintf("%s%.*s: %s", notStarted, reasonSize, reason, decide))
 	}
 	return &node.HeldError{Cause: node.CauseVotesLost, Text: reason, Why: func() string {
 		reason, _ := u.votes.lost(layout, keys)
@@ -277,6 +278,6 @@ func (u *Updater) ResetFinalizer() ([]string, error) {
 	}
 	const said = "an operator lets the node vote without the record of its former votes"
 	u.Log.Warn(said, "keys", keys)
-	u.Alarm("votes", u.Config().Manager.ID, said)
+	u.alarm("votes", "", said)
 	return keys, nil
 }

@@ -143,15 +143,15 @@ func (u *Updater) checkDisk() {
 	v, _ := u.version("") // a broken version is not the configuration's fault
 	here, b, err := u.read(u.configs.Overlay, u.adopted, v)
 	if u.configs.Adopted == "" { // begin takes it
-		if u.report(""); err != nil {
-			u.report(notStarted + reason(err))
+		if u.report("", ""); err != nil {
+			u.reportNotStarted(err)
 		}
 		return
 	}
-	text := rejected
+	text, cause := rejected, fsm.Cause("")
 	if err == nil {
 		if err = u.configs.checkKeys(b.BLSKeys); err != nil && here.hash() == u.configs.Adopted {
-			text = notStarted
+			text, cause = notStarted, fsm.CauseNodeNotStarted
 		}
 	}
 	if err == nil {
@@ -163,10 +163,10 @@ func (u *Updater) checkDisk() {
 		if u.adopted.Overlay != u.configs.Overlay { // "nothing to roll out" must not read as "the node has the overlay"
 			u.overlaid = accepted
 		}
-		u.report(text + reason(err))
+		u.report(cause, text+reason(err))
 		return
 	}
-	u.report("")
+	u.report("", "")
 	switch u.onDisk {
 	case known, u.configs.Adopted:
 	case u.configs.Refused:

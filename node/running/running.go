@@ -4,6 +4,7 @@ package running
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -216,7 +217,7 @@ func (p Proc) program(n *Node, called string) string {
 	exe, _ := os.Readlink(p.path(n.PID, "exe"))
 	exe = strings.TrimSuffix(exe, deleted)
 	if n.mounted != nil {
-		return firstOf(exe, called)
+		return cmp.Or(exe, called)
 	}
 	candidates := []string{called}
 	if !strings.Contains(called, "/") {
@@ -233,14 +234,7 @@ func (p Proc) program(n *Node, called string) string {
 			return c
 		}
 	}
-	return firstOf(exe, called)
-}
-
-func firstOf(a, b string) string {
-	if a != "" {
-		return a
-	}
-	return b
+	return cmp.Or(exe, called)
 }
 
 // env is a variable of the process; "" if it is not set.
@@ -284,7 +278,7 @@ func (p Proc) configured(n *Node) error {
 		return standard
 	}
 	n.config, n.data = place("config-dir", filepath.Join(base, "config")), place("data-dir", filepath.Join(base, "data"))
-	config := under(n.config, firstOf(last(given, "config"), "config.ini"))
+	config := under(n.config, cmp.Or(last(given, "config"), "config.ini"))
 	readable := config
 	if n.mounted != nil {
 		n.root = p.path(n.PID, "root")
@@ -302,7 +296,7 @@ func (p Proc) configured(n *Node) error {
 	}
 	fromFile, err := node.ParseINI(string(text))
 	if err != nil {
-		return fmt.Errorf("running: %s, %s", config, strings.TrimPrefix(err.Error(), "node: config template, "))
+		return fmt.Errorf("running: %s, %w", config, errors.Unwrap(err))
 	}
 	n.Settings = merge(given, fromFile)
 	n.Managed = p.managed(n.PID, n.DataDir)

@@ -1,9 +1,11 @@
 package versions
 
 import (
-	"fmt"
+	"math"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/meter"
 )
 
 const (
@@ -33,10 +35,10 @@ func (h *Home) room(what string, need int64) error {
 	}
 	if want := uint64(max(need, 0)) + max(reserve, h.cfg.Reserved(h.dir)); have < want {
 		return problem(ErrNoSpace, "free some room there, or remove versions that are no longer needed", "%s needs %s of room in %s, and %s are free",
-			what, mebibytes(want), h.dir, mebibytes(have))
+			what, formatSize(want), h.dir, formatSize(have))
 	}
 	return nil
 }
 
-// mebibytes formats a size for people.
-func mebibytes(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+// formatSize formats a size for people.
+func formatSize(n uint64) string { return meter.FormatSize(int64(min(n, math.MaxInt64))) } //nolint:gosec // bounded

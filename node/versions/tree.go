@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"roundtable/meter"
 )
 
 // Limits for names, in bytes.
@@ -264,7 +266,7 @@ func (t *tree) file(name string, e entry) (err error) {
 		n, err := e.body.Read(buffer)
 		t.total += int64(n)
 		if t.total > t.limits.unpacked || t.total > t.limits.slack && t.total/t.limits.ratio > t.packed {
-			return refuse("the archive of %s unpacks to more than %s: a bomb", mebibytes(uint64(t.packed)), mebibytes(uint64(t.total))) //nolint:gosec // both are positive
+			return refuse("the archive of %s unpacks to more than %s: a bomb", meter.FormatSize(t.packed), meter.FormatSize(t.total))
 		}
 		if n > 0 {
 			t.report(t.total)
