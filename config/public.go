@@ -27,7 +27,7 @@ type PublicAPI struct {
 	// largest request body; nodeos' max-body-size must allow it, too
 	MaxBody Size `toml:"max_body" change:"live"`
 
-	MaxConnections int      `toml:"max_connections" change:"live"` // maximum open connections; extra ones are closed immediately
+	MaxConnections int      `toml:"max_connections" change:"live"` // maximum busy connections; further requests get 503
 	MaxRequests    int      `toml:"max_requests" change:"manager"` // maximum concurrent nodeos requests; others wait
 	Timeout        Duration `toml:"timeout" change:"live"`         // time limit for nodeos to answer and the client to read it; at most 1m
 	Cache          Size     `toml:"cache" change:"live"`           // response cache size; keeps get_info for 100 ms, irreversible blocks for 10 minutes; 0: off
