@@ -56,7 +56,9 @@ func TestNewRejectsBadInputWithoutLeakingSecrets(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "{}")
+	}))
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
 	s.StartTLS()
 	defer s.Close()
@@ -82,7 +84,8 @@ func TestDiscoverSkipsUnsafeAddresses(t *testing.T) {
 // localClient returns a client of m1's socket, whose home lists m2 at https://b.
 func localClient(t *testing.T) (c *Client, n *network, socket string) {
 	socket = filepath.Join(t.TempDir(), "api.sock")
-	c, n = connect(t, Config{Servers: []string{"unix://" + socket}, Home: func(dir string) (Home, error) {
+	cfg := Config{Servers: []string{"unix://" + socket}, Timeout: time.Minute}
+	cfg.Home = func(dir string) (Home, error) {
 		if dir != filepath.Dir(socket) {
 			t.Errorf("home %s", dir)
 		}
@@ -90,7 +93,8 @@ func localClient(t *testing.T) (c *Client, n *network, socket string) {
 			Member: "m1", APIs: map[string]string{"m1": "https://a", "m2": "https://b"},
 			Transport: func(map[string]string) http.RoundTripper { return n },
 		}, nil
-	}}, hangUp, member(`[{"id":"m3","api":"https://c"}]`, reply(200, `{"member":"m2"}`)), hangUp)
+	}
+	c, n = connect(t, cfg, hangUp, member(`[{"id":"m3","api":"https://c"}]`, reply(200, `{"member":"m2"}`)), hangUp)
 	return c, n, socket
 }
 

@@ -14,7 +14,8 @@ var (
 	// request but did not answer, or could not confirm the commit. It accompanies the call's other error, even a
 	// rejection by a second server. Repeating the call with the same IdempotencyKey is safe.
 	//
-	// If the error of a change does not match it, the call changed nothing, unless Error.Operation is set.
+	// If the error of a change does not match it, every server that got the request rejected it. The exception is an
+	// Error with an Operation, which started and then failed.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
 	// ErrBadResponse means that a successful response or an event could not be decoded.
 	ErrBadResponse = errors.New("cannot decode the response")

@@ -36,7 +36,7 @@ func Example() {
 	case errors.Is(err, client.ErrUnknownOutcome):
 		log.Fatalf("run this again, which is safe with the same key: %v", err)
 	case err != nil:
-		log.Fatalf("nothing was changed: %v", err)
+		log.Fatalf("the handoff was not started: %v", err)
 	}
 	op, err := c.Wait(ctx, started.Operation, nil)
 	if err != nil {

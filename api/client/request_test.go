@@ -189,7 +189,8 @@ func TestOptionsAndRawBodies(t *testing.T) {
 	const body = `{"operation":"7","future":true}`
 	c, n := connect(t, Config{}, reply(202, body))
 	var raw []byte
-	if _, err := c.RunPlan(t.Context(), "a/b?c", IdempotencyKey("mine"), RawBody(&raw)); err != nil || string(raw) != body {
+	_, err := c.RunPlan(t.Context(), "a/b?c", IdempotencyKey("mine"), RawBody(&raw))
+	if err != nil || string(raw) != body {
 		t.Errorf("%s, %v", raw, err)
 	}
 	r := n.requests[0]
@@ -228,7 +229,9 @@ func TestHealthIsOfTheFirstServerOnly(t *testing.T) {
 	first := inTurn(reply(200, "ok"), reply(503, "not synced\n"), reject(404, "unknown_path"), hangUp)
 	c, _ := connect(t, Config{}, first, reply(200, "ok"))
 	c.Prefer(Server{URL: "https://b"})
-	for _, want := range []string{"true  <nil>", "false not synced <nil>", "false  404unknown_path", "false  unreachable"} {
+	for _, want := range []string{
+		"true  <nil>", "false not synced <nil>", "false  404unknown_path", "false  unreachable",
+	} {
 		ok, reason, err := c.Health(t.Context(), "synced")
 		if got := fmt.Sprint(ok, " ", reason, " ", classify(err)); got != want {
 			t.Errorf("%q, want %q", got, want)

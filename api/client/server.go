@@ -46,7 +46,7 @@ func parseEndpoint(address string, secure bool) (*endpoint, error) {
 	switch {
 	case err == nil && u.User != nil:
 		return nil, ErrURLCredentials
-	case strings.Contains(address, "rt1_") && !strings.Contains(address, "://"): // a token given as the address
+	case strings.HasPrefix(address, "rt1_"): // a token given as the address
 		return nil, fmt.Errorf("a token is %w", ErrBadURL)
 	case err == nil && u.Scheme == "unix" && u.Host == "" && len(u.Path) > 1:
 		return &endpoint{Server: Server{URL: "unix://" + u.Path}}, nil
