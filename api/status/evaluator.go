@@ -3,7 +3,9 @@ package status
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"roundtable/api/wire"
@@ -30,6 +32,7 @@ type Evaluator struct {
 	read    func() *Snapshot
 	rules   []Rule
 	tracker *Tracker
+	latest  atomic.Pointer[[]wire.Alert]
 
 	mu       sync.Mutex
 	cached   []wire.Alert
@@ -72,11 +75,22 @@ func (e *Evaluator) Snapshot() *Snapshot { return e.read() }
 func (e *Evaluator) Alerts() []wire.Alert { return e.evaluate(e.read()) }
 
 func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
-	return e.tracker.Evaluate(s.Now, func(alerts *Alerts) {
+	list := e.tracker.Evaluate(s.Now, func(alerts *Alerts) {
 		for _, r := range e.rules {
 			r.Check(s, alerts)
 		}
 	})
+	e.latest.Store(new(slices.Clone(list)))
+	return list
+}
+
+// LatestAlerts returns the result of the last evaluation, or nil before the first. It never waits for a snapshot.
+// The result is shared and must not be modified.
+func (e *Evaluator) LatestAlerts() []wire.Alert {
+	if list := e.latest.Load(); list != nil {
+		return *list
+	}
+	return nil
 }
 
 // CachedAlerts is Alerts for frequent callers such as event streams. The result may be a fraction of a second old.

@@ -1,0 +1,85 @@
+package status
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+func TestAlertKeepsItsStart(t *testing.T) {
+	f := newFixture(t)
+	f.unfit("its head is 9 slots behind", "b")
+	f.keepFor(20 * time.Second)
+	f.unfit("its head is 30 slots behind", "b")
+	f.wantAge(wire.AlertMemberUnfit, "b", 0)
+
+	clearFor := func(d time.Duration) {
+		f.Candidates[1].Fit = true
+		f.keepFor(d)
+		f.want()
+		f.unfit("no peers", "b")
+	}
+	clearFor(flapWindow)
+	f.wantAge(wire.AlertMemberUnfit, "b", 0)
+	clearFor(flapWindow + time.Second)
+	f.wantAge(wire.AlertMemberUnfit, "b", now.Sub(f.Now))
+
+	f.keepFor(time.Minute - time.Second)
+	f.want("info member_unfit")
+	f.keepFor(time.Second)
+	f.want("warning member_unfit")
+}
+
+func TestFeatureAddsAnAlert(t *testing.T) {
+	f := newFixture(t, Rule{
+		Types: []AlertType{{Code: "job_failed", Severity: wire.Critical, Grace: time.Second, Hint: "roundtable jobs"}},
+		Check: func(s *Snapshot, alerts *Alerts) { alerts.Add("job_failed", "a job failed").Detail(" on %s", s.Self) },
+	})
+	f.lead("")
+	f.want("warning no_leader", "warning job_failed: a job failed on a; hint: roundtable jobs")
+	f.keepFor(time.Second)
+	f.want("critical job_failed", "warning no_leader")
+}
+
+func TestInvalidRules(t *testing.T) {
+	declare := func(code, severity string) Rule {
+		return Rule{Types: []AlertType{{Code: code, Severity: severity}}, Check: func(*Snapshot, *Alerts) {}}
+	}
+	for want, rule := range map[string]Rule{
+		"no Check":           {},
+		"invalid alert code": declare("Job failed", wire.Info),
+		"declared twice":     declare(wire.AlertNoHolder, wire.Info),
+		`severity "fatal"`:   declare("job_failed", "fatal"),
+	} {
+		_, err := NewEvaluator(func() *Snapshot { return nil }, rule)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestRunNoticesAlertsWithoutRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, start := newFixture(t), time.Now()
+		f.Doubled = 1
+		e, err := NewEvaluator(func() *Snapshot {
+			s := f.Snapshot
+			s.Now = now.Add(time.Since(start))
+			return &s
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if list := e.LatestAlerts(); list != nil {
+			t.Errorf("before the first evaluation: %+v", list)
+		}
+		go e.Run(t.Context())
+		time.Sleep(time.Minute)
+		if a := e.LatestAlerts()[0]; a.Since > wire.FormatTime(now.Add(2*time.Second)) {
+			t.Errorf("%+v", a)
+		}
+	})
+}

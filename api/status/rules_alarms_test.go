@@ -1,0 +1,78 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// alarm has a text that no rule could recognize.
+func alarm(name, subject string, cause fsm.Cause) fsm.RaiseAlarm {
+	return fsm.RaiseAlarm{Name: name, Subject: subject, Text: "oops", Details: fsm.Details{Cause: cause}}
+}
+
+func TestAlarmAlerts(t *testing.T) {
+	run(t, map[string]func(*fixture){
+		"critical": func(f *fixture) {
+			f.apply(alarm("doubled", "alice", ""), alarm("new", "b", ""))
+			f.apply(fsm.RaiseAlarm{Name: "newer", Subject: "b", Details: fsm.Details{Critical: true}})
+			f.want("critical alarm.newer", "critical alarm.doubled: DOUBLED at 2026-11-21 12:00:00Z: alice oops",
+				"warning alarm.new: NEW at")
+		},
+		"a fixed config.toml clears only its own alarms": func(f *fixture) {
+			f.apply(alarm("backup", "b", ""), alarm("backup", "b", fsm.CauseBackupFileMissing),
+				alarm("config", "b", fsm.CauseConfigInvalid), alarm("config", "removed", fsm.CauseConfigInvalid))
+			f.want("warning alarm.config: CONFIG at*b oops", "warning alarm.backup*config check", "warning alarm.backup")
+			f.report(func(r *health.Report) { r.ConfigOK = true }, "b")
+			f.want("warning alarm.backup: BACKUP at 2026-11-21 12:00:00Z: b oops")
+		},
+		"an old alarm does not return when the node restarts": func(f *fixture) {
+			f.apply(alarm("dirty", "b", fsm.CauseNodeNotStarted))
+			f.report(func(r *health.Report) { r.Head.Slot += 2 }, "b")
+			f.want()
+			f.report(func(r *health.Report) { r.Node, r.Head.Slot = "starting", 0 }, "b")
+			f.want()
+		},
+	})
+}
+
+func TestAlarmLastsAsLongAsItsCause(t *testing.T) {
+	invalid, rejected := alarm("config", "b", fsm.CauseConfigInvalid), alarm("config", "b", "")
+	legacy := fsm.RaiseAlarm{Name: "config", Subject: "b", Text: "refused, the former one stays in force: line 3"}
+	dirty := alarm("dirty", "b", fsm.CauseNodeNotStarted)
+	problem := func(p health.Problems) func(*health.Peer) { return func(b *health.Peer) { b.Report.Problems = p } }
+	dead := func(p *health.Peer) { p.Alive, p.Report.Problems = false, health.ConfigInvalid }
+	for name, tc := range map[string]struct {
+		alarm      fsm.RaiseAlarm // not in the history if it has no text
+		version    uint32         // of member b
+		peer       func(*health.Peer)
+		soon, late bool // whether it is shown after a minute, and after a day
+	}{
+		"invalid config.toml":       {invalid, 6, problem(health.ConfigInvalid), true, true},
+		"not in the history":        {fsm.RaiseAlarm{Name: "config"}, 6, problem(health.ConfigInvalid), true, true},
+		"member dead":               {invalid, 6, dead, true, true},
+		"fixed":                     {invalid, 6, func(p *health.Peer) { p.Report.ConfigOK = true }, false, false},
+		"only another problem":      {invalid, 6, problem(health.BackupFileMissing), false, false},
+		"previous release":          {legacy, 5, problem(0), true, true},
+		"release without ConfigOK":  {legacy, 4, problem(0), true, false},
+		"invalid node config":       {rejected, 6, problem(health.NodeConfigInvalid), true, true},
+		"node config fixed":         {rejected, 6, problem(0), false, false},
+		"node still down":           {dirty, 6, func(p *health.Peer) { p.Report.Node = "failed" }, true, true},
+		"node has a head after all": {dirty, 6, func(p *health.Peer) { p.Report.Head.Slot += 10 }, false, false},
+	} {
+		f := newFixture(t)
+		f.member("b", func(m *fsm.Member) { m.EntryVersion = tc.version })
+		if tc.alarm.Text != "" {
+			f.apply(tc.alarm)
+		}
+		f.report(func(r *health.Report) { r.At++ }, "b")
+		f.peer("b", tc.peer)
+		for after, want := range map[time.Duration]bool{time.Minute: tc.soon, day: tc.late} {
+			if f.Now = now.Add(after); f.hasAlert("alarm."+tc.alarm.Name) != want {
+				t.Errorf("%s, after %s: %v", name, after, f.alerts())
+			}
+		}
+	}
+}
