@@ -5,27 +5,55 @@ package config
 
 import "roundtable/config"
 
-// Deprecated: use the types of roundtable/config.
-type (
-	Backup     = config.Backup
-	Bootstrap  = config.Bootstrap
-	Class      = config.Class
-	Cluster    = config.Cluster
-	Config     = config.Config
-	Duration   = config.Duration
-	Lease      = config.Lease
-	Manager    = config.Manager
-	Node       = config.Node
-	Problem    = config.Problem
-	Raft       = config.Raft
-	Repository = config.Repository
-	Signer     = config.Signer
-	Size       = config.Size
-	TLS        = config.TLS
-	Upgrade    = config.Upgrade
-)
+// Backup is config.Backup.
+type Backup = config.Backup
 
-// Deprecated: use the constants of roundtable/config.
+// Bootstrap is config.Bootstrap.
+type Bootstrap = config.Bootstrap
+
+// Class is config.Class.
+type Class = config.Class
+
+// Cluster is config.Cluster.
+type Cluster = config.Cluster
+
+// Config is config.Config.
+type Config = config.Config
+
+// Duration is config.Duration.
+type Duration = config.Duration
+
+// Lease is config.Lease.
+type Lease = config.Lease
+
+// Manager is config.Manager.
+type Manager = config.Manager
+
+// Node is config.Node.
+type Node = config.Node
+
+// Problem is config.Problem.
+type Problem = config.Problem
+
+// Raft is config.Raft.
+type Raft = config.Raft
+
+// Repository is config.Repository.
+type Repository = config.Repository
+
+// Signer is config.Signer.
+type Signer = config.Signer
+
+// Size is config.Size.
+type Size = config.Size
+
+// TLS is config.TLS.
+type TLS = config.TLS
+
+// Upgrade is config.Upgrade.
+type Upgrade = config.Upgrade
+
+// The constants of roundtable/config.
 const (
 	AtManager     = config.AtManager
 	AtNode        = config.AtNode
