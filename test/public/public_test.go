@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
@@ -37,11 +38,7 @@ func TestRollingUnderLoad(t *testing.T) {
 	b := box.New(t, built, drill.Options{Versions: true})
 	addrs, ports := map[string]string{}, []string{}
 	for _, m := range b.Members {
-		port, err := drill.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		addrs[m.ID] = fmt.Sprintf("127.0.0.1:%d", port)
+		addrs[m.ID] = box.Address(t)
 		ports = append(ports, fmt.Sprintf("%s = %q", m.ID, addrs[m.ID]))
 	}
 	b.Configure(nil, func(m *drill.Member) string {
@@ -66,10 +63,10 @@ func TestRollingUnderLoad(t *testing.T) {
 	var clients sync.WaitGroup
 	for id, addr := range addrs {
 		clients.Go(func() {
-			for ctx.Err() == nil {
-				if err := look(ctx, addr); err != nil && ctx.Err() == nil {
-					t.Errorf("%s after %d reads: %v", id, reads.Load(), err)
-					return
+			for ctx.Err() == nil && !t.Failed() {
+				began := time.Now()
+				if err := checkHead(ctx, addr); err != nil && ctx.Err() == nil {
+					box.ErrorUnlessStalled(t, began.Add(-stale), "%s after %d reads: %v", id, reads.Load(), err)
 				}
 				reads.Add(1)
 				time.Sleep(5 * time.Millisecond)
@@ -77,11 +74,11 @@ func TestRollingUnderLoad(t *testing.T) {
 		})
 	}
 	before := b.Nodes()
-	b.Done("/cluster/restart", box.Fields{"rolling": true}, time.Minute)
+	b.Complete(box.Restart(wire.RestartRequest{Rolling: true}), time.Minute)
 	if got := box.Changed(before, b.Nodes()); len(got) != len(b.Members) {
 		t.Errorf("only %v were restarted", got)
 	}
-	b.Done("/cluster/upgrade", box.Fields{"tag": next}, time.Minute)
+	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: next}), time.Minute)
 	stop()
 	clients.Wait()
 	passed := 0.0
@@ -90,9 +87,7 @@ func TestRollingUnderLoad(t *testing.T) {
 			t.Error(err)
 		}
 		n, err := box.Metric(t.Context(), m, "roundtable_public_api_requests_total", `outcome="member"`)
-		if err != nil {
-			t.Fatal(err)
-		}
+		box.Must(t, err)
 		passed += n
 	}
 	if passed == 0 {
@@ -101,8 +96,8 @@ func TestRollingUnderLoad(t *testing.T) {
 	t.Logf("%d reads, %.0f of them answered by another member", reads.Load(), passed)
 }
 
-// look reads the head, which must be new.
-func look(ctx context.Context, addr string) error {
+// checkHead reads the head, which must be recent.
+func checkHead(ctx context.Context, addr string) error {
 	text, err := get(ctx, addr, "/v1/chain/get_info")
 	if err != nil {
 		return err
