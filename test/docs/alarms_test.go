@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -13,9 +12,10 @@ import (
 var (
 	// raised matches the names of alarms in the history, which `status` shows in capitals.
 	raised = regexp.MustCompile(`(?:\b[aA]larm\(|\bRaiseAlarm\{Name: )"([a-z]+)"`)
-	// said matches the texts of alarms that package api derives.
-	said = regexp.MustCompile(`\bsay\(\w+, ("(?:[^"\\]|\\.)*")`)
-	verb = regexp.MustCompile(`%[.\d]*[a-z]`)
+	// added matches a statement that adds an alert, with its continuation lines.
+	added   = regexp.MustCompile(`\balerts\.Add\((?:.*[.,+]\n)*.*`)
+	literal = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+	verb    = regexp.MustCompile(`%[.\d]*[a-z]`)
 )
 
 // alarmNames returns the history's alarms as written by `status`.
@@ -64,21 +64,22 @@ func TestEveryAlarmIsExplained(t *testing.T) {
 			return true
 		})
 	}
-	files, err := filepath.Glob(filepath.Join(root, "api", "*.go"))
+	files, err := filepath.Glob(filepath.Join(root, "api", "status", "rules*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	alarms := 0
 	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
 		content, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range said.FindAllStringSubmatch(string(content), -1) {
-			text, err := strconv.Unquote(m[1])
-			if err != nil {
-				t.Fatalf("%s: %s: %v", file, m[1], err)
-			}
+		for _, statement := range added.FindAllString(string(content), -1) {
+			statement, _, _ = strings.Cut(statement, "Hint(")
+			text := strings.ReplaceAll(strings.Join(literal.FindAllString(statement, -1), ""), `"`, "")
 			if len(strings.Fields(verb.ReplaceAllString(text, ""))) < 3 {
 				continue // the text comes from elsewhere
 			}
