@@ -147,17 +147,27 @@ var leaseModel = porcupine.NondeterministicModel{
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %+v", input, output) },
 }
 
-// patience limits a check; a history without a result in time does not pass.
+// patience limits the CPU time of a check; a history without a result by then does not pass. Wall time would fail on a busy
+// machine, where the simulation runs at the lowest priority.
 const patience = 20 * time.Second
 
 // linearizable checks a history against the model.
 func linearizable(ops []porcupine.Operation) error {
 	model := leaseModel.ToModel()
-	switch porcupine.CheckOperationsTimeout(model, ops, patience) {
-	case porcupine.Ok:
+	step, limit, steps, exhausted := model.Step, cpuTime()+patience, 0, false
+	model.StepContext = nil // it would take precedence
+	model.Step = func(state, input, output any) (bool, any) { // one goroutine: the model has no partitions
+		if steps++; exhausted || steps%1024 == 0 && cpuTime() > limit {
+			exhausted = true
+			return false, state
+		}
+		return step(state, input, output)
+	}
+	switch {
+	case porcupine.CheckOperations(model, ops):
 		return nil
-	case porcupine.Unknown:
-		return fmt.Errorf("lease history: not decided within %v, %d operations", patience, len(ops))
+	case exhausted:
+		return fmt.Errorf("lease history: not decided within %v of CPU time, %d operations", patience, len(ops))
 	}
 	return fmt.Errorf("lease history: the %d operations cannot be put into an order that the lease allows", len(ops))
 }
