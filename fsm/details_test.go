@@ -104,7 +104,8 @@ func failoverTo(s *State, id string) Grant {
 
 func TestDetailsDoNotDependOnTheText(t *testing.T) {
 	s := must(t, leased(t), failoverTo(leased(t), "b"))
-	if got, want := history(s).Details(), (Details{Cause: CauseFailover, Epoch: 2, Lost: "a", Reason: "silent"}); got != want {
+	want := Details{Cause: CauseFailover, Epoch: 2, Lost: "a", Reason: "silent"}
+	if got := history(s).Details(); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	s = play(t, must(t, s, restart("c")), "restart c")

@@ -32,7 +32,7 @@ func (s *State) note(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Below level 6 an older program may share the log, so the result must be the same as
+// record adds a line to the history. Below level 6 an older program may share the log, so the result must equal
 // its own: no details, and no line beyond the recent ones.
 func (s *State) record(e Entry, line Event) {
 	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)

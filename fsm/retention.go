@@ -33,8 +33,8 @@ const (
 	lostWithin   = 600_000 // the holder is noted as lost within this time, if at all
 )
 
-// Recent returns the end of the history, from which no line was dropped. complete is false if lines may have been dropped
-// before it, even lines of the same entry as its first one.
+// Recent returns the end of the history, from which no line was dropped. complete is false if lines may have been
+// dropped before it, even lines of the same entry as its first one.
 func (s *State) Recent() (lines []Event, complete bool) {
 	return s.History[max(0, len(s.History)-maxHistory):], len(s.History) < maxHistory
 }
@@ -171,8 +171,8 @@ func (r *retention) keepAlarms(lines []int, limit int) {
 	}
 }
 
-// keepPresence keeps the lines about a member from an incident's position up to its return, unless they are about a later
-// loss.
+// keepPresence keeps the lines about a member from an incident's position up to its return, unless they are about a
+// later loss.
 func (r *retention) keepPresence(incident int, member string) {
 	kept := 0
 	for i := incident; i < len(r.lines) && kept < maxPresenceLines; i++ {

@@ -30,9 +30,9 @@ var floods = map[string]func(s *State, i int) []Command{
 		start := StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "c", When: "now"}, Deadline: int64(s.Index+9) * 1000}
 		return []Command{start, FinishOperation{ID: s.Index + 1, Step: StepValidate, Outcome: Failed}}
 	},
-	"warnings":                  func(_ *State, i int) []Command { return []Command{alarmOf("join", fmt.Sprint(i), "")} },
-	"critical of another kind":  func(_ *State, i int) []Command { return []Command{critical("superseded", fmt.Sprint(i))} },
-	"critical of the same kind": func(*State, int) []Command { return []Command{critical("doubled", "bob")} },
+	"warnings":       func(_ *State, i int) []Command { return []Command{alarmOf("join", fmt.Sprint(i), "")} },
+	"other critical": func(_ *State, i int) []Command { return []Command{critical("superseded", fmt.Sprint(i))} },
+	"same critical":  func(*State, int) []Command { return []Command{critical("doubled", "bob")} },
 	"missed slots": func(s *State, _ int) []Command {
 		return []Command{PutWindow{missedWindow(s.Round.next()+1200, 1)}}
 	},
@@ -109,7 +109,8 @@ func TestRetainedLinesStayConsistent(t *testing.T) {
 			}
 			all, kept = append(all, e), retain(append(kept, e))
 		}
-		if len(kept) > maxRetained || !slices.IsSortedFunc(kept, func(a, b Event) int { return cmp.Compare(a.Index, b.Index) }) {
+		sorted := slices.IsSortedFunc(kept, func(a, b Event) int { return cmp.Compare(a.Index, b.Index) })
+		if len(kept) > maxRetained || !sorted {
 			t.Fatalf("%d lines: %v", len(kept), kept)
 		}
 		for _, e := range kept {

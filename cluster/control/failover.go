@@ -16,7 +16,7 @@ const (
 	takenOver = "taken over by an operator"
 )
 
-// grantReason returns why the lease is granted to a member, for the history. Only a takeover and a failover have details.
+// grantReason returns why the lease is granted to a member. Only takeovers and failovers have details.
 func grantReason(in leaseInput, id string) (string, fsm.Details) {
 	l := in.state.Lease
 	text := "the holder's range was used up"

@@ -9,6 +9,7 @@ import (
 // While an older program is a member, a grant is stored without its details, and its reason must give the same ones.
 // Otherwise a late foreign block would count against a lease that an operator has taken over (grantedAfter).
 func TestGrantDetailsSurviveAnOlderMember(t *testing.T) {
+	away := &fsm.Yielded{From: 900}
 	for name, c := range map[string]struct {
 		change func(*leaseInput)
 		want   fsm.Cause
@@ -16,7 +17,7 @@ func TestGrantDetailsSurviveAnOlderMember(t *testing.T) {
 		"failover": {func(*leaseInput) {}, fsm.CauseFailover},
 		"release":  {func(in *leaseInput) { in.state.Lease.Released = true }, fsm.CauseFailover},
 		"takeover": {func(in *leaseInput) { in.takeOver = true }, fsm.CauseTakeOver},
-		"reclaim":  {func(in *leaseInput) { in.takeOver, in.state.Yielded = true, &fsm.Yielded{From: 900} }, fsm.CauseTakeOver},
+		"reclaim":  {func(in *leaseInput) { in.takeOver, in.state.Yielded = true, away }, fsm.CauseTakeOver},
 		"renewal":  {func(in *leaseInput) { in.state.Lease.Holder = "b" }, ""},
 	} {
 		s, peers := world()

@@ -27,7 +27,8 @@ func TestProgressIsTyped(t *testing.T) {
 	if p := j.progress(); p.cause != "" || p.fault != "start: long" || p.summary != "short" {
 		t.Errorf("failed: %+v", p)
 	}
-	if !(fsm.Part{Text: holdsReason}).Has(fsm.CauseHoldsLease) || !(fsm.Part{Text: needsSnapshot}).Has(fsm.CauseNeedsSnapshot) {
+	waiting, staged := fsm.Part{Text: holdsReason}, fsm.Part{Text: needsSnapshot}
+	if !waiting.Has(fsm.CauseHoldsLease) || !staged.Has(fsm.CauseNeedsSnapshot) {
 		t.Error("the texts do not give their causes while an older program is a member")
 	}
 }
