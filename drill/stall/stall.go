@@ -23,7 +23,8 @@ import (
 
 const (
 	probeTime     = 250 * time.Millisecond // one round on an idle machine
-	minStall      = 2 * probeTime          // a round this long was stalled; nodeos waits 300 ms for a signature
+	minStall      = probeTime + maxDelay   // a round this long was stalled
+	maxDelay      = 100 * time.Millisecond // a handoff within a window has little more to spare
 	longStall     = time.Second            // may outlast the lease
 	failoverSlots = 7                      // the most that a failover may cost
 	maxCPUs       = 4                      // probed
