@@ -12,34 +12,32 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/api/client"
 	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/security"
 )
 
-// attachCommand is `roundtable attach`.
-func (a *app) attachCommand() *cobra.Command {
-	var l layout
+func attachCommand() *cobra.Command {
+	var l initOptions
 	var o attach.Options
 	dry := false
-	c := &cobra.Command{
+	c := interactive(&cobra.Command{
 		Use:   "attach",
 		Short: "Add a running local nodeos to a cluster, keeping its data and production",
 		Long: `Moves a local nodeos into a cluster, whether systemd, a container or a script runs it. Shows the
 changes first. The data stays where it is. If the node produces, it is replaced in the gap after its
 window. Succeeds when the cluster has signed a block or, if our window is far away, is ready to.
 Otherwise it goes back to the old node. Safe to rerun if interrupted; roundtable detach undoes it.`,
-		Example: "roundtable attach --cluster prod --dry-run\nroundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos",
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.prepare(); err != nil {
-				return err
-			}
-			return explain(a.attach(cmd.Context(), l, o, dry))
-		},
-	}
+		Example: "roundtable attach --cluster prod --dry-run\n" +
+			"roundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos",
+		Args: cobra.NoArgs,
+	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		return explainAttach(runAttach(cmd.Context(), con, l, o, dry))
+	})
 	d := config.Default()
-	f := a.mayAsk(c).Flags()
+	f := withYes(c).Flags()
 	f.StringVar(&o.Unit, "unit", "", "`NAME` of nodeos' systemd unit (default: the only local nodeos)")
 	f.IntVar(&o.PID, "pid", 0, "`PID` of nodeos")
 	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` to start nodeos without a unit or container")
@@ -53,26 +51,30 @@ Otherwise it goes back to the old node. Safe to rerun if interrupted; roundtable
 	f.StringVar(&l.home, "home", filepath.Dir(localSocket), "home `DIR` to create")
 	f.StringVar(&l.nodeos, "nodeos", "", "`PATH` of nodeos (default: the running binary)")
 	f.StringVar(&l.keyFile, "key-file", "", "producer's private key `FILE` (mode 0600), if nodeos has no key")
-	f.StringVar(&l.api, "api", everywhere(d.Manager.API), "API listen `HOST:PORT`")
-	f.StringVar(&l.raft, "raft", everywhere(d.Manager.Raft), "raft listen `HOST:PORT`")
-	f.StringVar(&l.gossip, "gossip", everywhere(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
-	f.StringVar(&o.ManagerStart, "manager-start", "", "`COMMAND` that starts the manager and returns (default: systemctl enable --now roundtable)")
+	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "API listen `HOST:PORT`")
+	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "raft listen `HOST:PORT`")
+	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
+	f.StringVar(&o.ManagerStart, "manager-start", "",
+		"`COMMAND` that starts the manager and returns (default: systemctl enable --now roundtable)")
 	f.StringVar(&o.ManagerStop, "manager-stop", "", "`COMMAND` that stops the manager")
 	f.BoolVar(&dry, "dry-run", false, "only show what would change")
 	return c
 }
 
-func (a *app) attach(ctx context.Context, l layout, o attach.Options, dry bool) error {
+func runAttach(ctx context.Context, con *console, l initOptions, o attach.Options, dry bool) error {
 	home, err := filepath.Abs(l.home)
 	if err != nil {
 		return err
 	}
 	l.home, o.Home, o.Cluster, o.Producers, o.Program, o.KeyFile = home, home, l.cluster, l.producers, l.nodeos, l.keyFile
-	steps, done := a.steps(home)
+	steps, done, err := newSteps(con, home)
+	if err != nil {
+		return err
+	}
 	defer done()
 	if r, err := attach.ReadRecord(home); err == nil && r.Step != attach.Preparing {
 		if dry {
-			a.printf("An attach was interrupted at the step %q; without --dry-run it goes on.", r.Step)
+			con.printf("An attach was interrupted at the step %q; run without --dry-run to resume it.", r.Step)
 			return nil
 		}
 		return exclusively(ctx, steps, func(ctx context.Context) error {
@@ -82,7 +84,7 @@ func (a *app) attach(ctx context.Context, l layout, o attach.Options, dry bool) 
 			return steps.Resume(ctx, r)
 		}, home, r.Data)
 	} else if errors.Is(err, fs.ErrNotExist) {
-		if err := untouched(home); err != nil {
+		if err := checkUnused(home); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -91,13 +93,13 @@ func (a *app) attach(ctx context.Context, l layout, o attach.Options, dry bool) 
 	if err := checkAttach(&l, &o); err != nil {
 		return err
 	}
-	if l.join != "" { // read once
-		if l.join, err = a.joinText(l.join); err != nil {
+	if l.join != "" { // stdin can be read only once
+		if l.join, err = readJoinString(con.machine, l.join); err != nil {
 			return err
 		}
 		join, err := security.ParseJoin(l.join)
 		if err != nil {
-			return usagef("copy what roundtable member add printed, all of it", "%v", err)
+			return exit.Usagef("copy the whole string that roundtable member add printed", "%v", err)
 		}
 		o.Member = join.Member
 	}
@@ -106,42 +108,44 @@ func (a *app) attach(ctx context.Context, l layout, o attach.Options, dry bool) 
 		return err
 	}
 	text := "- " + strings.Join(plan.Lines(), "\n- ")
-	if dry || a.flags.yes {
-		a.printf("%s", text)
+	if dry || con.yes {
+		con.printf("%s", text)
 	}
 	if dry {
 		return nil
 	}
-	if err := a.confirm("attach nodeos", func() (string, error) { return text + "\nGo on?", nil }); err != nil {
+	if err := con.confirm("attach nodeos", func() (string, error) { return text + "\nContinue?", nil }); err != nil {
 		return err
 	}
-	l.keyFile = "" // the plan has its keys: the manager runs as another user
-	l.attached, l.http, l.p2p, l.nodeos, l.nodeArgs, l.producers = plan, plan.HTTP, plan.P2P, plan.Program, plan.Settings.Args, plan.Producers
+	l.keyFile = "" // the plan copies the keys, since the manager runs as another user
+	l.attached, l.http, l.p2p, l.nodeos, l.nodeArgs, l.producers = plan, plan.HTTP, plan.P2P, plan.Program,
+		plan.Settings.Args, plan.Producers
 	err = exclusively(ctx, steps, func(ctx context.Context) error {
 		return steps.Attach(ctx, plan, func() error {
 			if l.join != "" {
-				return a.joinCluster(ctx, l)
+				return joinCluster(ctx, con.machine, l)
 			}
-			return a.found(l)
+			return initFounder(con.machine, l)
 		})
 	}, home, plan.Node.DataDir)
 	if err == nil {
-		a.printf("nodeos belongs to the cluster now: roundtable status. The way back: roundtable detach")
+		con.printf("nodeos belongs to the cluster now: roundtable status. To undo it: roundtable detach")
 	}
 	return err
 }
 
-// checkAttach refuses what makes no sense together.
-func checkAttach(l *layout, o *attach.Options) error {
+// checkAttach validates the flags and fills in defaults.
+func checkAttach(l *initOptions, o *attach.Options) error {
 	switch {
 	case (l.cluster == "") == (l.join == ""):
-		return usagef("--cluster NAME founds one with this node, --join - joins one: roundtable member add", "name either --cluster or --join")
+		return exit.Usagef("--cluster NAME founds one with this node, --join - joins one: roundtable member add",
+			"name either --cluster or --join")
 	case (o.StartCommand == "") != (o.StopCommand == ""), (o.ManagerStart == "") != (o.ManagerStop == ""):
-		return usagef("the way back needs both", "a command that starts and one that stops go together")
+		return exit.Usagef("a rollback needs both", "start and stop commands must be given together")
 	case o.Unit != "" && o.StartCommand != "":
-		return usagef("the unit starts and stops it", "--unit goes without --start-command")
+		return exit.Usagef("the unit starts and stops it", "--unit cannot be combined with --start-command")
 	case o.ManagerStart == "" && os.Geteuid() != 0:
-		return usagef("run it as root: sudo roundtable attach ...", "only root can change services")
+		return exit.Usagef("run it as root: sudo roundtable attach ...", "only root can change services")
 	}
 	if l.join != "" {
 		l.id = ""
@@ -149,7 +153,7 @@ func checkAttach(l *layout, o *attach.Options) error {
 		o.Member = l.id
 	}
 	if l.producers == nil {
-		l.producers = []string{"any"} // the plan has them
+		l.producers = []string{"any"} // a placeholder; the plan finds them
 	}
 	given := *l
 	if l.join != "" {
@@ -162,7 +166,7 @@ func checkAttach(l *layout, o *attach.Options) error {
 	return nil
 }
 
-// exclusively runs steps that neither a second attach or detach nor a signal may disturb.
+// exclusively runs do while holding the lock on dirs, with signals turned into cancellation.
 func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Context) error, dirs ...string) error {
 	release, err := attach.Lock(dirs...)
 	if err != nil {
@@ -174,28 +178,32 @@ func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Conte
 	return do(ctx)
 }
 
-// explain gives an error its hint.
-func explain(err error) error {
+// explainAttach adds the hint that an error of package attach carries.
+func explainAttach(err error) error {
 	var p *attach.Problem
 	var s *attach.Stopped
 	switch {
 	case errors.As(err, &s):
-		return &failure{exitFailed, err.Error(), s.Hint}
+		return exit.New(exit.Failed, err.Error(), s.Hint)
 	case errors.As(err, &p):
-		return &failure{exitFailed, p.Text, p.Hint}
+		return exit.New(exit.Failed, p.Text, p.Hint)
 	}
 	return err
 }
 
-// steps works on this machine, with the manager of a home. Call done at the end.
-func (a *app) steps(home string) (steps *attach.Steps, done func()) {
-	var mu sync.Mutex // a signal is answered at any time
-	say := func(format string, args ...any) {
+// newSteps returns the steps for this machine and the manager of a home. Call done afterward.
+func newSteps(con *console, home string) (steps *attach.Steps, done func(), err error) {
+	cl, err := client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
+	if err != nil {
+		return nil, nil, err
+	}
+	var mu sync.Mutex // the signal handler logs concurrently
+	logf := func(format string, args ...any) {
 		mu.Lock()
 		defer mu.Unlock()
-		a.err.line("%s", fmt.Sprintf(format, args...))
+		con.err.Line("%s", fmt.Sprintf(format, args...))
 	}
 	r := new(runner)
-	steps = &attach.Steps{System: attach.ThisSystem(r.run), Cluster: &localMember{a: a, home: home}, Now: a.now, Say: say}
-	return steps, func() { r.close(say) }
+	steps = &attach.Steps{System: attach.ThisSystem(r.run), Cluster: &localMember{cl: cl, home: home}, Now: con.now, Say: logf}
+	return steps, func() { r.close(logf) }, nil
 }

@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
@@ -13,38 +11,24 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/chain"
 	"roundtable/config"
 )
 
-// localMember is the manager of a home on this machine, and no other member.
+// localMember implements attach.Cluster with the manager of a local home. It never falls back to other members.
 type localMember struct {
-	a    *app
+	cl   *client.Client
 	home string
-	node attach.Endpoint // of its nodeos, once that is known
+	node attach.Endpoint // cached by nodeAPI
 }
 
-func (m *localMember) ask(ctx context.Context, method, path string, body, v any) error {
-	servers, err := m.a.open(profile{Home: m.home})
-	if err != nil {
-		return err
-	}
-	r, err := servers[0].send(ctx, method, path, rand.Text(), body)
-	switch {
-	case err != nil:
-		return err
-	case r.status >= http.StatusMultipleChoices:
-		return refused(r)
-	}
-	return json.Unmarshal(r.body, v)
-}
-
-// State is what it knows of the cluster.
+// State returns the manager's view of the cluster.
 func (m *localMember) State(ctx context.Context) (attach.State, error) {
-	var o api.Overview
-	if err := m.ask(ctx, http.MethodGet, "/cluster", nil, &o); err != nil {
+	o, err := m.cl.Overview(ctx)
+	if err != nil {
 		return attach.State{}, err
 	}
 	if len(o.Members) == 0 {
@@ -55,7 +39,7 @@ func (m *localMember) State(ctx context.Context) (attach.State, error) {
 	return s, nil
 }
 
-// nodeAPI is the address of the member's nodeos; none if config.toml cannot be read.
+// nodeAPI returns the address of the member's nodeos, which is empty if config.toml cannot be read.
 func (m *localMember) nodeAPI() attach.Endpoint {
 	if m.node.Address != "" {
 		return m.node
@@ -69,8 +53,8 @@ func (m *localMember) nodeAPI() attach.Endpoint {
 	return m.node
 }
 
-// stateOf picks from an overview what attach and detach need.
-func stateOf(o api.Overview) attach.State {
+// stateOf extracts what attach and detach need from an overview.
+func stateOf(o wire.Overview) attach.State {
 	s := attach.State{
 		Members: len(o.Members), Round: attach.Round{Schedule: o.Round.Schedule, Ours: o.Producers},
 		Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSigned(o.Round)},
@@ -82,29 +66,29 @@ func stateOf(o api.Overview) attach.State {
 		s.Lease.Yielded = y.From
 	}
 	voters, otherVotes := 0, 0
-	for _, one := range o.Members {
-		if one.Fit {
-			s.Fit, s.Lease.Fit = one.ID, s.Lease.Fit || one.ID == s.Lease.Holder
+	for _, peer := range o.Members {
+		if peer.Fit {
+			s.Fit, s.Lease.Fit = peer.ID, s.Lease.Fit || peer.ID == s.Lease.Holder
 		}
-		votes := one.Suffrage == "voter"
-		if votes || one.ID == o.Member { // a new member is about to get its vote
+		votes := peer.Suffrage == "voter"
+		if votes || peer.ID == o.Member { // a new member is about to get its vote
 			voters++
 		}
-		if one.ID == o.Member {
-			s.Voter, s.Node, s.Ready, s.Reason = votes, one.Node, one.Fit, one.Reason
+		if peer.ID == o.Member {
+			s.Voter, s.Node, s.Ready, s.Reason = votes, peer.Node, peer.Fit, peer.Reason
 			continue
 		}
-		if votes && one.Alive {
+		if votes && peer.Alive {
 			otherVotes++
 		}
-		s.APIs, s.Finalizers[one.ID] = append(s.APIs, one.API), o.FinalizerKeys[one.ID]
+		s.APIs, s.Finalizers[peer.ID] = append(s.APIs, peer.API), o.FinalizerKeys[peer.ID]
 	}
 	s.Needed = s.Node != "" && len(o.Members) > 1 && otherVotes <= voters/2
 	return s
 }
 
 // newestSigned returns the newest slot that a member is known to have signed, or 0.
-func newestSigned(r api.Round) (newest chain.Slot) {
+func newestSigned(r wire.Round) (newest chain.Slot) {
 	windows := slices.Clone(r.Windows)
 	if r.Current != nil {
 		windows = append(windows, *r.Current)
@@ -119,67 +103,66 @@ func newestSigned(r api.Round) (newest chain.Slot) {
 
 // Yield gives production to a node outside of the cluster.
 func (m *localMember) Yield(ctx context.Context, reason string) (next string, err error) {
-	var v api.YieldedTo
-	err = m.ask(ctx, http.MethodPost, "/cluster/yield", map[string]string{"reason": reason}, &v)
+	v, err := m.cl.Yield(ctx, wire.YieldRequest{Reason: reason})
 	return v.NextAt, err
 }
 
-// TakeOver ends that.
+// TakeOver ends a yield.
 func (m *localMember) TakeOver(ctx context.Context) error {
-	var v api.TakenOver
-	return m.ask(ctx, http.MethodPost, "/cluster/takeover", map[string]any{}, &v)
-}
-
-// HandOver gives production to another member, and keeps it from coming back here.
-func (m *localMember) HandOver(ctx context.Context) error {
-	servers, err := m.a.open(profile{Home: m.home})
-	if err != nil {
-		return err
-	}
-	r, err := servers[0].send(ctx, http.MethodPost, "/v1/safely_pause_production?sync=true", rand.Text(), nil)
-	if err == nil && r.status != http.StatusOK {
-		err = errors.New(strings.TrimSpace(string(r.body)))
-	}
+	_, err := m.cl.TakeOver(ctx)
 	return err
 }
 
-// removeTime is for one attempt at a member's own removal.
-const removeTime = 5 * time.Second
+// removeTimeout limits one call of Remove.
+const removeTimeout = 5 * time.Second
 
-// Remove takes this member out of the cluster. The answer to the request may never come, since the others no longer speak to a member that is
-// removed; then its own state shows it. A refusal is tried again: the end of its lease may not be known yet.
+// Remove takes this member out of the cluster. The response may never arrive, because the others drop their connections
+// to a removed member, so its own state is polled too. A refusal is retried, since the end of its lease may not be
+// known yet.
 func (m *localMember) Remove(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, removeTime)
+	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
-	var o api.Overview
-	if err := m.ask(ctx, http.MethodGet, "/cluster", nil, &o); err != nil {
+	o, err := m.cl.Overview(ctx)
+	if err != nil {
 		return err
 	}
-	self, answer := o.Member, make(chan error, 1)
-	remove := func() { answer <- m.ask(ctx, http.MethodDelete, memberPath(self), nil, new(api.Removed)) }
+	self, result := o.Member, make(chan error, 1)
+	remove := func() {
+		_, err := m.cl.RemoveMember(ctx, self)
+		result <- err
+	}
 	go remove()
-	tick := time.NewTicker(pollTime)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	var refused error
-	waits := true // for an answer
+	pending := true
 	for {
 		select {
-		case err := <-answer:
+		case err := <-result:
 			if err == nil {
 				return nil
 			}
-			refused, waits = err, false
+			refused, pending = err, false
 		case <-tick.C:
-			var now api.Overview
-			if err := m.ask(ctx, http.MethodGet, "/cluster", nil, &now); err == nil && !slices.ContainsFunc(now.Members, func(one api.Member) bool { return one.ID == self }) {
+			now, err := m.cl.Overview(ctx)
+			if err == nil && !slices.ContainsFunc(now.Members, func(peer wire.Member) bool { return peer.ID == self }) {
 				return nil
 			}
-			if !waits {
-				waits = true
+			if !pending {
+				pending = true
 				go remove()
 			}
 		case <-ctx.Done():
 			return errors.Join(refused, ctx.Err())
 		}
 	}
+}
+
+// HandOver moves production to another member and keeps it from returning.
+func (m *localMember) HandOver(ctx context.Context) error {
+	r, err := m.cl.Do(ctx, http.MethodPost, "/v1/safely_pause_production?sync=true", nil)
+	if err == nil && r.Status != http.StatusOK {
+		err = errors.New(strings.TrimSpace(string(r.Body)))
+	}
+	return err
 }

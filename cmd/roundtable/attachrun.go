@@ -26,14 +26,14 @@ func (r *runner) run(ctx context.Context, program string, args ...string) (strin
 		return "", err
 	}
 	defer out.Close()
-	r.note(out.Name(), line)
+	r.track(out.Name(), line)
 	c := exec.CommandContext(ctx, program, args...)
 	c.Stdout, c.Stderr, c.SysProcAttr = out, out, &syscall.SysProcAttr{Setsid: true}
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	failed := c.Run()
 	text, err := os.ReadFile(out.Name())
 	forget := func() {
-		r.note(out.Name(), "")
+		r.track(out.Name(), "")
 		_ = os.Remove(out.Name())
 	}
 	if c.Process != nil && syscall.Kill(-c.Process.Pid, 0) == nil {
@@ -47,7 +47,7 @@ func (r *runner) run(ctx context.Context, program string, args ...string) (strin
 	return string(text), err
 }
 
-func (r *runner) note(file, line string) {
+func (r *runner) track(file, line string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.open == nil {
@@ -59,12 +59,12 @@ func (r *runner) note(file, line string) {
 }
 
 // close deletes the output files that have stayed empty, and names the others: a node may be logging to them.
-func (r *runner) close(say func(format string, args ...any)) {
+func (r *runner) close(logf func(format string, args ...any)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for file, line := range r.open {
 		if info, err := os.Stat(file); err == nil && info.Size() > 0 {
-			say("the output of `%s` goes to %s", line, file)
+			logf("the output of `%s` goes to %s", line, file)
 		} else {
 			_ = os.Remove(file)
 		}
@@ -72,24 +72,24 @@ func (r *runner) close(say func(format string, args ...any)) {
 }
 
 func lastLines(text string) string {
-	const most = 10
+	const maxLines = 10
 	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return strings.Join(lines[max(0, len(lines)-most):], "\n")
+	return strings.Join(lines[max(0, len(lines)-maxLines):], "\n")
 }
 
 // surviveSignals turns the signals of a terminal, a dropped session and a closed pipe into the end of a context, so
 // that the steps decide where they can stop. It catches them instead of ignoring them, which children would inherit.
-func surviveSignals(ctx context.Context, say func(format string, args ...any)) (context.Context, func()) {
+func surviveSignals(ctx context.Context, logf func(format string, args ...any)) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGTSTP)
-	signal.Notify(pipes, syscall.SIGPIPE) // nobody reads any more, which is no reason to stop
+	signal.Notify(pipes, syscall.SIGPIPE) // a closed output is no reason to stop
 	go func() {
 		for {
 			select {
 			case s := <-signals:
 				cancel()
-				say("%s: stopping as soon as one side can sign; a move that has begun is finished first", s)
+				logf("%s: stopping as soon as one side can sign; a move that has begun is finished first", s)
 			case <-done:
 				return
 			}

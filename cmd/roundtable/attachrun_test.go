@@ -10,16 +10,14 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/attach"
 )
 
-// TestRunnerEndsWhatAScriptLeft: a stop script's background job must not live to see the manager's nodeos.
-func TestRunnerEndsWhatAScriptLeft(t *testing.T) {
+// TestRunnerKillsBackgroundJobs: a stop script's background job must be killed before the manager starts its nodeos.
+func TestRunnerKillsBackgroundJobs(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
-	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, syscall.Mkfifo(pipe, 0o600))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r := new(runner)
@@ -28,9 +26,7 @@ func TestRunnerEndsWhatAScriptLeft(t *testing.T) {
 		t.Fatalf("%q, %v", out, err)
 	}
 	f, err := os.Open(pipe)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer f.Close()
 	cancel()
 	if text, err := io.ReadAll(f); err != nil || len(text) > 0 {
@@ -42,27 +38,25 @@ func TestRunnerEndsWhatAScriptLeft(t *testing.T) {
 func TestSignalsOnlyCancel(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM} {
 		ctx, stop := surviveSignals(t.Context(), func(string, ...any) {})
-		if err := syscall.Kill(os.Getpid(), s); err != nil {
-			t.Fatal(err)
-		}
+		must(t, syscall.Kill(os.Getpid(), s))
 		<-ctx.Done()
 		stop()
 	}
 }
 
 func TestStateOfAnOverview(t *testing.T) {
-	o := api.Overview{
+	o := wire.Overview{
 		Member: "m1",
-		Members: []api.Member{
+		Members: []wire.Member{
 			{ID: "m1", Node: "backoff", Suffrage: "voter", Alive: true},
 			{ID: "m2", Suffrage: "voter", Alive: true, Fit: true},
 			{ID: "m3", Suffrage: "voter", Alive: true},
 		},
 		FinalizerKeys: map[string][]string{"m1": {"own"}, "m2": {"other"}},
-		Lease:         api.Lease{Epoch: 3, Holder: "m2"},
-		Round: api.Round{
-			Windows: []api.Window{{First: 120, Slots: "sssm........"}},
-			Current: &api.Window{First: 156, Slots: "mm.........."},
+		Lease:         wire.Lease{Epoch: 3, Holder: "m2"},
+		Round: wire.Round{
+			Windows: []wire.Window{{First: 120, Slots: "sssm........"}},
+			Current: &wire.Window{First: 156, Slots: "mm.........."},
 		},
 	}
 	s := stateOf(o)
@@ -75,7 +69,7 @@ func TestStateOfAnOverview(t *testing.T) {
 	}
 }
 
-// TestOthersYielded: silence is no confirmation.
+// TestOthersYielded: an unreachable member is not a confirmation.
 func TestOthersYielded(t *testing.T) {
 	member := func(status int) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
@@ -87,7 +81,7 @@ func TestOthersYielded(t *testing.T) {
 		urls []string
 		want bool
 	}{{[]string{gone, yielded}, true}, {[]string{yielded, signs}, false}, {[]string{gone}, false}} {
-		if got := allYielded(t.Context(), new(http.Client), c.urls); got != c.want {
+		if got := allYielded(t.Context(), nil, c.urls); got != c.want {
 			t.Errorf("case %d: %t", i, got)
 		}
 	}

@@ -1,11 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,15 +11,17 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/backup/worker"
-	"roundtable/config"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
 )
 
-// checkView is what `roundtable backup check` finds out about one repository.
-type checkView struct {
+// repositoryCheck is the result of backup check for one repository.
+type repositoryCheck struct {
 	Repository string `json:"repository"`
 	URL        string `json:"url"` // without secrets
 	Store      string `json:"store"`
-	State      string `json:"state"` // empty, or what is there
+	State      string `json:"state"` // whether the repository exists
 	Encrypted  bool   `json:"encrypted"`
 	Backups    int    `json:"backups"`
 	// variables of its env_file that have no effect
@@ -30,70 +30,64 @@ type checkView struct {
 	Hint    string   `json:"hint,omitempty"`
 }
 
-func (a *app) backupCheckCommand() *cobra.Command {
-	var from repositoryFlags
-	cmd := a.atHome(&cobra.Command{
-		Use: "check [REPOSITORY]", Short: "Test repository access from this machine: write, read, list, delete, decrypt", Args: cobra.MaximumNArgs(1),
+func backupCheckCommand() *cobra.Command {
+	var from directRepository
+	cmd := atHome(&cobra.Command{
+		Use: "check [REPOSITORY]", Short: "Test repository access from this machine: write, read, list, delete, decrypt",
+		Args: cobra.MaximumNArgs(1),
 		Long: `Tests the repositories of a home's config.toml, the named one, or with --url any: writes a small
 object, reads, lists and deletes it, and opens the repository with its key. For a home it also lists
 hooks that cannot be run. It needs no manager and changes no existing data. Run it on every member,
 as the manager's user. The service may have different credentials than this shell, and systemd may
 deny it folders that this shell can write to.`,
-		Example: "roundtable backup check --home /var/lib/roundtable\nroundtable backup check far\nroundtable backup check --url s3://backups/eos --env-file s3.env",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, stop := interruptible(cmd)
-			defer stop()
-			if err := from.fit(cmd); err != nil {
-				return err
+		Example: "roundtable backup check --home /var/lib/roundtable\nroundtable backup check far\n" +
+			"roundtable backup check --url s3://backups/eos --env-file s3.env",
+	}, func(cmd *cobra.Command, args []string, con *console) error {
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		if err := from.validate(cmd); err != nil {
+			return err
+		}
+		list, missing, err := selectRepositories(homeOf(cmd), from, args)
+		if err != nil {
+			return err
+		}
+		views, bad := []repositoryCheck{}, 0
+		for _, r := range list {
+			v := checkRepository(ctx, r)
+			if v.Problem != "" {
+				bad++
 			}
-			list, missing, err := a.toCheck(from, args)
-			if err != nil {
-				return err
-			}
-			views, bad := []checkView{}, 0
-			for _, r := range list {
-				v := checkRepository(ctx, r)
-				if v.Problem != "" {
-					bad++
-				}
-				views = append(views, v)
-			}
-			raw, err := json.Marshal(views)
-			if err != nil {
-				return err
-			}
-			if err := a.show(raw, func(w *printer) { printChecks(w, views) }); err != nil {
-				return err
-			}
-			if bad == 0 {
-				return missing
-			}
-			return &failure{exitFailed, count(bad, "repository") + " cannot be used", "fix what is listed above, and check again"}
-		},
+			views = append(views, v)
+		}
+		if err := con.showValue(views, func(w *term.Printer) { printChecks(w, views) }); err != nil {
+			return err
+		}
+		if bad == 0 {
+			return missing
+		}
+		return exit.New(exit.Failed, view.Plural(bad, "repository")+" cannot be used", "fix what is listed above, and check again")
 	})
-	from.flags(cmd)
+	from.addFlags(cmd)
 	return cmd
 }
 
-// toCheck are the repositories that are meant, and what the home's config.toml names besides that is not there.
-func (a *app) toCheck(from repositoryFlags, args []string) (list []checked, missing, err error) {
+// selectRepositories returns the repositories to check. missing reports other files that the home's config.toml names
+// and that do not exist.
+func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, missing, err error) {
 	if from.url != "" {
 		if len(args) > 0 {
-			return nil, nil, usagef("take one of them out", "a repository is named, and --url is given, too")
+			return nil, nil, exit.Usagef("use only one", "both a repository name and --url are given")
 		}
-		return []checked{{"", from}}, nil, nil
+		return []namedRepository{{"", from}}, nil, nil
 	}
-	home := firstOf(a.flags.home, a.environ("ROUNDTABLE_HOME"))
-	if home == "" {
-		home = filepath.Dir(a.socket)
-	}
-	c, err := config.Load(filepath.Join(home, "config.toml"), os.Environ(), nil)
+	c, err := loadConfig(home)
 	if c == nil {
 		return nil, nil, err
 	}
 	for _, name := range c.Backup.RepositoryNames() {
 		if r := c.Backup.Repositories[name]; len(args) == 0 || args[0] == name {
-			list = append(list, checked{name, repositoryFlags{r.URL, r.EncryptionKeyFile, r.EnvFile}})
+			list = append(list, namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}})
 		}
 	}
 	switch {
@@ -102,25 +96,25 @@ func (a *app) toCheck(from repositoryFlags, args []string) (list []checked, miss
 	case len(list) > 0:
 		return list, c.Missing(), nil
 	case len(args) > 0:
-		return nil, nil, usagef("there are: "+dash(strings.Join(c.Backup.RepositoryNames(), ", ")), "no repository %q in the config.toml of %s", args[0], home)
+		return nil, nil, exit.Usagef("there are: "+view.OrDash(strings.Join(c.Backup.RepositoryNames(), ", ")),
+			"no repository %q in the config.toml of %s", args[0], home)
 	}
-	return nil, nil, &failure{exitFailed, "the config.toml of " + home + " names no repository", "write a section [backup.repositories.NAME] with its url: docs/reference/config.md"}
+	return nil, nil, exit.New(exit.Failed, "the config.toml of "+home+" names no repository",
+		"add a section [backup.repositories.NAME] with its url: docs/reference/config.md")
 }
 
-// checked is one repository that is to be tried.
-type checked struct {
+type namedRepository struct {
 	name  string
-	flags repositoryFlags
+	flags directRepository
 }
 
-// checkRepository tries one.
-func checkRepository(ctx context.Context, c checked) checkView {
-	v := checkView{Repository: c.name, URL: store.Mask(c.flags.url), Store: "not reached"}
-	fail := func(err error) checkView {
-		var f *failure
+func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
+	v := repositoryCheck{Repository: c.name, URL: store.Mask(c.flags.url), Store: "not reached"}
+	fail := func(err error) repositoryCheck {
+		var f *exit.Error
 		v.Problem, v.Hint = err.Error(), store.Hint(err)
 		if errors.As(err, &f) {
-			v.Hint = f.hint
+			v.Hint = f.Hint
 		}
 		return v
 	}
@@ -149,7 +143,7 @@ func checkRepository(ctx context.Context, c checked) checkView {
 	case errors.Is(err, backup.ErrNoRepository):
 		v.State = "empty: the first backup makes the repository"
 	case failed:
-		return fail(&failure{exitFailed, f.Text, f.Hint})
+		return fail(exit.New(exit.Failed, f.Text, f.Hint))
 	case err != nil:
 		return fail(err)
 	default:
@@ -158,30 +152,30 @@ func checkRepository(ctx context.Context, c checked) checkView {
 	return v
 }
 
-func printChecks(w *printer, views []checkView) {
+func printChecks(w *term.Printer, views []repositoryCheck) {
 	for _, v := range views {
-		w.line("%s", firstOf(v.Repository, v.URL))
-		w.line("  url        %s", v.URL)
-		w.line("  store      %s", v.Store)
+		w.Line("%s", cmp.Or(v.Repository, v.URL))
+		w.Line("  url        %s", v.URL)
+		w.Line("  store      %s", v.Store)
 		if len(v.Unused) > 0 {
-			w.para("33", "  unused     ", "variables of env_file without effect: "+strings.Join(v.Unused, ", "))
+			w.Para(term.Yellow, "  unused     ", "variables of env_file without effect: "+strings.Join(v.Unused, ", "))
 		}
 		switch {
 		case v.Problem != "":
-			w.para("31", "  problem    ", v.Problem)
+			w.Para(term.Red, "  problem    ", v.Problem)
 			if v.Hint != "" {
-				w.para("", "  hint       ", v.Hint)
+				w.Para("", "  hint       ", v.Hint)
 			}
 			continue
 		case v.Backups > 0:
-			w.line("  repository %s in it", count(v.Backups, "backup"))
+			w.Line("  repository %s in it", view.Plural(v.Backups, "backup"))
 		default:
-			w.line("  repository %s", v.State)
+			w.Line("  repository %s", v.State)
 		}
 		encrypted := "no"
 		if v.Encrypted {
 			encrypted = "yes"
 		}
-		w.line("  encrypted  %s", encrypted)
+		w.Line("  encrypted  %s", encrypted)
 	}
 }

@@ -2,18 +2,21 @@ package main
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/manager"
 	"roundtable/security"
@@ -27,10 +30,10 @@ type certificateView struct {
 	NotBefore string   `json:"not_before"`
 	NotAfter  string   `json:"not_after"`
 	RenewAt   string   `json:"renew_at"`
-	Issuer    string   `json:"issuer"` // fingerprint; "" where that CA is not believed
+	Issuer    string   `json:"issuer"` // fingerprint; "" if that CA is not trusted
 	CAs       []caView `json:"cas"`
-	CAKey     bool     `json:"ca_key"`            // the CA's key is here
-	Problem   string   `json:"problem,omitempty"` // why the others refuse it
+	CAKey     bool     `json:"ca_key"`            // this home has the CA's key
+	Problem   string   `json:"problem,omitempty"` // why other members reject it
 }
 
 type caView struct {
@@ -39,145 +42,141 @@ type caView struct {
 	NotAfter    string `json:"not_after"`
 }
 
-func (a *app) certificateCommand() *cobra.Command {
+func certificateCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "certificate", Aliases: []string{"cert"}, Short: "Show or renew a manager's certificate", Args: only(), Example: "roundtable certificate show",
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use: "certificate", Aliases: []string{"cert"}, Short: "Show or renew a manager's certificate", Args: onlyArgs(),
+		Example: "roundtable certificate show",
+		RunE:    showHelp,
 	}
-	cmd.AddCommand(a.certificateShowCommand(), a.certificateRenewCommand(), a.certificateCACommand())
+	cmd.AddCommand(certificateShowCommand(), certificateRenewCommand(), certificateCACommand())
 	return cmd
 }
 
-// atHome adds the flag of the commands that read a home's files and ask no manager.
-func (a *app) atHome(cmd *cobra.Command) *cobra.Command {
-	a.prints(cmd)
-	cmd.Flags().StringVar(&a.flags.home, "home", "", "manager's home `DIR` (ROUNDTABLE_HOME)")
-	return cmd
-}
-
-// homeConfig reads the configuration of a home, good or not: a certificate can be looked at in either case.
-func (a *app) homeConfig() (*config.Config, error) {
-	home := firstOf(a.flags.home, a.environ("ROUNDTABLE_HOME"))
-	if home == "" {
-		home = filepath.Dir(a.socket)
-	}
-	c, err := config.Load(filepath.Join(home, "config.toml"), os.Environ(), nil)
+// homeConfig reads a home's configuration even if it is invalid, since the certificate can be inspected either way.
+func homeConfig(home string) (*config.Config, error) {
+	c, err := loadConfig(home)
 	switch {
 	case c == nil:
 		return nil, err
 	case c.Plain():
-		return nil, &failure{exitFailed, home + " is of a cluster without TLS: there is no certificate", ""}
+		return nil, exit.New(exit.Failed, home+" belongs to a cluster without TLS: there is no certificate", "")
 	}
 	return c, nil
 }
 
-func (a *app) certificateShowCommand() *cobra.Command {
-	return a.atHome(&cobra.Command{
+func certificateShowCommand() *cobra.Command {
+	return atHome(&cobra.Command{
 		Use: "show", Short: "Show the certificate's expiration, hosts and CA", Args: cobra.NoArgs,
 		Example: "roundtable certificate show --home /var/lib/roundtable",
-		RunE: func(*cobra.Command, []string) error {
-			c, err := a.homeConfig()
-			if err != nil {
-				return err
-			}
-			info, problem, err := security.Inspect(manager.Files(c), c.Manager.ID, a.now())
-			if err != nil {
-				return err
-			}
-			_, noKey := os.Stat(c.TLS.CAKey)
-			v := certificateView{
-				Member: info.Member, Hosts: info.Hosts, Serial: info.Serial, NotBefore: stamp(info.NotBefore), NotAfter: stamp(info.NotAfter),
-				RenewAt: stamp(info.RenewAt()), Issuer: info.Issuer, CAKey: noKey == nil,
-			}
-			for _, ca := range info.CAs {
-				v.CAs = append(v.CAs, caView{ca.Name, ca.Fingerprint, stamp(ca.NotAfter)})
-			}
-			if problem != nil {
-				v.Problem = problem.Error()
-			}
-			raw, err := json.Marshal(v)
-			if err != nil {
-				return err
-			}
-			return a.show(raw, func(w *printer) { printCertificate(w, v, a.now()) })
-		},
+	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		c, err := homeConfig(homeOf(cmd))
+		if err != nil {
+			return err
+		}
+		info, problem, err := security.Inspect(manager.Files(c), c.Manager.ID, con.now())
+		if err != nil {
+			return err
+		}
+		_, noKey := os.Stat(c.TLS.CAKey)
+		v := certificateView{
+			Member: info.Member, Hosts: info.Hosts, Serial: info.Serial, NotBefore: view.Stamp(info.NotBefore),
+			NotAfter: view.Stamp(info.NotAfter),
+			RenewAt:  view.Stamp(info.RenewAt()), Issuer: info.Issuer, CAKey: noKey == nil,
+		}
+		for _, ca := range info.CAs {
+			v.CAs = append(v.CAs, caView{ca.Name, ca.Fingerprint, view.Stamp(ca.NotAfter)})
+		}
+		if problem != nil {
+			v.Problem = problem.Error()
+		}
+		return con.showValue(v, func(w *term.Printer) { printCertificate(w, v, con.now()) })
 	})
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-func printCertificate(w *printer, v certificateView, now time.Time) {
+func printCertificate(w *term.Printer, v certificateView, now time.Time) {
 	if v.Problem != "" {
-		w.line("%s", red("the others refuse it: "+v.Problem))
+		w.Line("%s", term.Red.Paint("other members reject it: "+v.Problem))
 	}
-	w.line("member    %s", v.Member)
-	w.para("", "hosts     ", strings.Join(v.Hosts, ", "))
-	w.line("until     %s (%s)", moment(v.NotAfter), since(v.NotAfter, now))
-	w.line("renewed   %s (%s), by the running manager", moment(v.RenewAt), since(v.RenewAt, now))
-	w.line("serial    %s", v.Serial)
+	w.Line("member    %s", v.Member)
+	w.Para("", "hosts     ", strings.Join(v.Hosts, ", "))
+	w.Line("until     %s (%s)", view.DateTime(v.NotAfter), view.Relative(v.NotAfter, now))
+	w.Line("renewed   %s (%s), by the running manager", view.DateTime(v.RenewAt), view.Relative(v.RenewAt, now))
+	w.Line("serial    %s", v.Serial)
 	for _, ca := range v.CAs {
-		role := "believed"
+		role := "trusted"
 		if ca.Fingerprint == v.Issuer {
 			role = "signed it"
 			if v.CAKey {
 				role = "signed it, its key is here"
 			}
 		}
-		w.line("CA        %s, %s, until %s", ca.Name, role, moment(ca.NotAfter))
-		w.line("          sha256 %s", ca.Fingerprint)
+		w.Line("CA        %s, %s, until %s", ca.Name, role, view.DateTime(ca.NotAfter))
+		w.Line("          sha256 %s", ca.Fingerprint)
 	}
 }
 
-// renewTime bounds a renewal by hand.
-const renewTime = 30 * time.Second
+const renewTimeout = 30 * time.Second
 
-func (a *app) certificateRenewCommand() *cobra.Command {
+func certificateRenewCommand() *cobra.Command {
 	var servers []string
-	cmd := a.atHome(&cobra.Command{
+	cmd := atHome(&cobra.Command{
 		Use: "renew", Short: "Renew the certificate now, even if the manager is stopped", Args: cobra.NoArgs,
 		Long: `Gets a new certificate now: signed here, where the CA's key is (tls.ca_key), or by the member that
 has it (--server). A running manager uses it at once, and connections stay open. Running managers
 renew automatically: this is for a manager that was off for a long time, or for a new CA. If the old
 certificate has expired, renewal needs the CA key on this host.`,
-		Example: "roundtable certificate renew --home /var/lib/roundtable\nroundtable certificate renew --home /var/lib/roundtable --server https://bp1.example.org:9080",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.homeConfig()
-			if err != nil {
-				return err
-			}
-			var keeper *security.CertManager
-			ask := func(ctx context.Context, request []byte) (security.Issued, error) {
-				return askServers(ctx, &http.Client{Transport: &http.Transport{TLSClientConfig: keeper.Client(""), DisableKeepAlives: true}, CheckRedirect: stay}, servers, request)
-			}
-			if keeper, err = security.Open(security.Config{Files: manager.Files(c), Member: c.Manager.ID, Hosts: c.Hosts(), Ask: ask, Now: a.now}); err != nil {
-				return err
-			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), renewTime)
-			defer cancel()
-			if err := keeper.Renew(ctx); err != nil {
-				return err
-			}
-			a.out.line("the certificate of %s is good until %s", c.Manager.ID, moment(stamp(keeper.Status().NotAfter)))
-			return nil
-		},
+		Example: "roundtable certificate renew --home /var/lib/roundtable\n" +
+			"roundtable certificate renew --home /var/lib/roundtable --server https://bp1.example.org:9080",
+	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		c, err := homeConfig(homeOf(cmd))
+		if err != nil {
+			return err
+		}
+		var certs *security.CertManager
+		sign := func(ctx context.Context, request []byte) (security.Issued, error) {
+			return requestCertificate(ctx, memberClient(certs.Client("")), servers, request)
+		}
+		if certs, err = security.Open(security.Config{
+			Files: manager.Files(c), Member: c.Manager.ID, Hosts: c.Hosts(), Ask: sign, Now: con.now,
+		}); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), renewTimeout)
+		defer cancel()
+		if err := certs.Renew(ctx); err != nil {
+			return err
+		}
+		con.out.Line("the certificate of %s is valid until %s", c.Manager.ID, view.DateTime(view.Stamp(certs.Status().NotAfter)))
+		return nil
 	})
 	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members with the CA key, if it is not local")
 	return cmd
 }
 
-// askServers has one of some members sign a request.
-func askServers(ctx context.Context, client *http.Client, servers []string, request []byte) (security.Issued, error) {
+// requestCertificate gets a certificate request signed by the first member that can.
+func requestCertificate(ctx context.Context, client *http.Client, servers []string, request []byte) (security.Issued, error) {
 	if len(servers) == 0 {
-		return security.Issued{}, &failure{exitFailed, "the key of the cluster's CA is not here", "name the API of the member that has it: --server https://HOST:9080"}
+		return security.Issued{}, exit.New(exit.Failed, "this home does not have the cluster's CA key",
+			"name the API of the member that has it: --server https://HOST:9080")
 	}
 	var all []error
 	for _, url := range servers {
-		var c api.Certificate
-		err := api.AskMember(ctx, client, url, "/cluster/certificate", api.CertificateRequest{CSR: string(request)}, &c)
+		var c wire.Certificate
+		err := api.AskMember(ctx, client, url, "/cluster/certificate", wire.CertificateRequest{CSR: string(request)}, &c)
 		if err == nil {
 			return security.Issued{Cert: []byte(c.Certificate), CA: []byte(c.CA)}, nil
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}
-	return security.Issued{}, &failure{exitFailed, fmt.Sprintf("no member signed it:\n%v", errors.Join(all...)), "ask the member that has tls/ca.key"}
+	return security.Issued{}, exit.New(exit.Failed, fmt.Sprintf("no member signed it:\n%v", errors.Join(all...)),
+		"use the member that has tls/ca.key")
+}
+
+// memberClient returns an HTTP client for api.AskMember. It follows no redirects, so that secrets go only where they
+// were addressed.
+func memberClient(cfg *tls.Config) *http.Client {
+	return &http.Client{
+		Transport:     &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }

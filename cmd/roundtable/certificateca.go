@@ -3,14 +3,14 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/manager"
 	"roundtable/security"
 )
 
-// certificateCACommand changes the cluster's CA, step by step, while the cluster runs.
-func (a *app) certificateCACommand() *cobra.Command {
+func certificateCACommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ca", Short: "Rotate the cluster's CA without downtime", Args: only(),
+		Use: "ca", Short: "Rotate the cluster's CA without downtime", Args: onlyArgs(),
 		Long: `Changes the cluster's CA while the cluster runs. No manager is restarted, and connections stay
 open:
 
@@ -23,46 +23,49 @@ open:
 Between the steps roundtable certificate show lists which CAs a member trusts and which one signed
 its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
 		Example: "roundtable certificate ca new --home /var/lib/roundtable",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE:    showHelp,
 	}
-	step := func(use, short string, do func(f security.Files, cluster string) error) *cobra.Command {
-		return a.atHome(&cobra.Command{
+	step := func(use, short string, do func(con *console, f security.Files, cluster string) error) *cobra.Command {
+		return atHome(&cobra.Command{
 			Use: use, Short: short, Args: cobra.NoArgs, Example: "roundtable certificate ca " + use + " --home /var/lib/roundtable",
-			RunE: func(*cobra.Command, []string) error {
-				c, err := a.homeConfig()
-				if err != nil {
-					return err
-				}
-				return do(manager.Files(c), c.Cluster.Name)
-			},
-		})
-	}
-	cmd.AddCommand(
-		step("new", "Generate a new CA and trust it alongside the current one", func(f security.Files, cluster string) error {
-			if err := f.NewCA(cluster, a.now()); err != nil {
-				return err
-			}
-			a.out.line("the next CA is in %s beside the one that signs; now renew the certificates of all other members: they learn of it so", f.CA)
-			return nil
-		}),
-		step("use", "Sign with the new CA, once every member trusts it", func(f security.Files, _ string) error {
-			if err := f.UseCA(); err != nil {
-				return err
-			}
-			a.out.line("the next CA signs now; renew the certificates of all members, this one's first")
-			return nil
-		}),
-		step("forget", "Trust only the CA of this home's certificate, once no other is in use", func(f security.Files, _ string) error {
-			gone, err := f.ForgetCAs()
+		}, func(cmd *cobra.Command, _ []string, con *console) error {
+			c, err := homeConfig(homeOf(cmd))
 			if err != nil {
 				return err
 			}
-			a.out.line("%s taken out of %s", count(len(gone), "CA"), f.CA)
-			if last := f.LastCA(); last != "" {
-				a.out.line("the old CA's key is still in %s: remove it", last)
-			}
-			return nil
-		}),
+			return do(con, manager.Files(c), c.Cluster.Name)
+		})
+	}
+	cmd.AddCommand(
+		step("new", "Generate a new CA and trust it alongside the current one",
+			func(con *console, f security.Files, cluster string) error {
+				if err := f.NewCA(cluster, con.now()); err != nil {
+					return err
+				}
+				con.out.Line("the next CA is in %s alongside the current one; "+
+					"now renew all other members' certificates so that they trust it", f.CA)
+				return nil
+			}),
+		step("use", "Sign with the new CA, once every member trusts it",
+			func(con *console, f security.Files, _ string) error {
+				if err := f.UseCA(); err != nil {
+					return err
+				}
+				con.out.Line("the next CA signs now; renew the certificates of all members, this one's first")
+				return nil
+			}),
+		step("forget", "Trust only the CA of this home's certificate, once no other is in use",
+			func(con *console, f security.Files, _ string) error {
+				gone, err := f.ForgetCAs()
+				if err != nil {
+					return err
+				}
+				con.out.Line("%s removed from %s", view.Plural(len(gone), "CA"), f.CA)
+				if last := f.LastCA(); last != "" {
+					con.out.Line("the old CA's key is still in %s: remove it", last)
+				}
+				return nil
+			}),
 	)
 	return cmd
 }

@@ -2,68 +2,110 @@ package main
 
 import (
 	"context"
-	"net/http"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/cmd/roundtable/internal/view"
 )
 
-// completionTime is how long completion waits for the cluster; tests set more.
+// completionTime is how long completion waits for the cluster. Tests raise it.
 var completionTime = time.Second
 
-// complete asks the cluster for completions: v points to the list at the path, and words makes them of it. They come for
-// one argument only. Errors print nothing: a shell would take them for an answer.
-func (a *app) complete(cmd *cobra.Command, args []string, path string, v any, words func() []string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
+func completeFlag(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
+	_ = cmd.RegisterFlagCompletionFunc(flag, f) // fails only if the flag does not exist
+}
+
+func oneOf(words ...string) cobra.CompletionFunc {
+	return cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)
+}
+
+// fromCluster completes with words from a response. It prints no errors, since a shell would offer them as completions.
+func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
+	words func(T) []string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		cl, err := connect(cmd, client.Config{})
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		defer cl.Close()
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
+		defer cancel()
+		v, err := fetch(cl, ctx)
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return words(v), cobra.ShellCompDirectiveNoFileComp
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
-	defer cancel()
-	err := a.prepare()
-	if err == nil {
-		a.servers, err = a.target()
+}
+
+// each offers one word, with its description, for each element of a list.
+func each[T any](describe func(T) (word, description string)) func([]T) []string {
+	return func(list []T) (words []string) {
+		for _, v := range list {
+			words = append(words, cobra.CompletionWithDesc(describe(v)))
+		}
+		return words
 	}
-	if err == nil {
-		_, err = a.call(ctx, http.MethodGet, path, nil, v)
+}
+
+// firstArg limits a completion to the first argument.
+func firstArg(f cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return f(cmd, args, word)
 	}
+}
+
+var (
+	completeMembers = fromCluster((*client.Client).Members, each(func(m wire.Member) (string, string) {
+		return m.ID, m.Role
+	}))
+	completeOperations = fromCluster((*client.Client).Operations, each(func(o wire.Operation) (string, string) {
+		return o.ID, o.Kind + " " + view.Purpose(o) + ", " + string(o.Outcome)
+	}))
+	completeTokens = fromCluster((*client.Client).Tokens, each(func(t wire.Token) (string, string) {
+		return t.ID, t.Name + ", " + t.Role
+	}))
+	completePlans = fromCluster((*client.Client).Plans, each(func(p wire.Plan) (string, string) {
+		return p.ID, view.PlanSummary(p)
+	}))
+	completeBackups = fromCluster(allBackups, each(func(b wire.Backup) (string, string) {
+		return b.ID, fmt.Sprintf("%s, %s, block %s", b.Kind, b.State, view.HeadBlock(b))
+	}))
+	completeRepositories = fromCluster((*client.Client).Overview, func(o wire.Overview) (names []string) {
+		for _, b := range o.Backups {
+			names = append(names, b.Repository)
+		}
+		return slices.Compact(names)
+	})
+	completeVersions = fromCluster((*client.Client).Members, func(list []wire.Member) (tags []string) {
+		for _, m := range list {
+			if m.Home != nil {
+				tags = append(tags, m.Home.Tag, m.Home.RunsTag)
+			}
+		}
+		slices.Sort(tags)
+		return slices.DeleteFunc(slices.Compact(tags), func(tag string) bool { return tag == "" })
+	})
+)
+
+//nolint:revive // the client comes first, as in a method expression
+func allBackups(cl *client.Client, ctx context.Context, opts ...client.Option) ([]wire.Backup, error) {
+	return cl.Backups(ctx, client.BackupFilter{}, opts...)
+}
+
+func completeContexts(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	all, err := target.LoadContexts(machineOf(cmd).environ)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return words(), cobra.ShellCompDirectiveNoFileComp
-}
-
-func (a *app) completeMembers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	var list []api.Member
-	return a.complete(cmd, args, "/cluster/members", &list, func() (words []string) {
-		for _, m := range list {
-			words = append(words, cobra.CompletionWithDesc(m.ID, m.Role))
-		}
-		return words
-	})
-}
-
-// completeMember completes a flag's value, whatever arguments there are.
-func (a *app) completeMember(cmd *cobra.Command, _ []string, text string) ([]string, cobra.ShellCompDirective) {
-	return a.completeMembers(cmd, nil, text)
-}
-
-func (a *app) completeOperations(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	var list []api.Operation
-	return a.complete(cmd, args, "/cluster/operations", &list, func() (words []string) {
-		for _, o := range list {
-			words = append(words, cobra.CompletionWithDesc(o.ID, o.Kind+" "+aim(o)+", "+string(o.Outcome)))
-		}
-		return words
-	})
-}
-
-func (a *app) completeContexts(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	all, err := a.contexts()
-	if err != nil || len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return slices.Clip(all.names()), cobra.ShellCompDirectiveNoFileComp
+	return all.Names(), cobra.ShellCompDirectiveNoFileComp
 }

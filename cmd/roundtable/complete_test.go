@@ -5,26 +5,31 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
 )
 
-// TestCompletion: what a shell is offered, by what cobra's scripts call.
+// TestCompletion: calls the hidden command that cobra's shell scripts use.
 func TestCompletion(t *testing.T) {
 	defer func(d time.Duration) { completionTime = d }(completionTime)
 	completionTime = time.Minute
 	noLeaks(t)
 	f := newFakeAPI(t)
 	list := exampleMembers()
-	list[0].Home, list[1].Home = &api.Home{Tag: "v1.2.2", RunsTag: "genesis"}, &api.Home{RunsTag: "v1.2.2"}
+	list[0].Home, list[1].Home = &wire.Home{Tag: "v1.2.2", RunsTag: "genesis"}, &wire.Home{RunsTag: "v1.2.2"}
 	f.on("GET /cluster/members", list)
-	f.on("GET /cluster/operations", []api.Operation{exampleOperation()})
-	f.on("GET /cluster/tokens", []api.Token{{ID: "k1", Name: "alice", Role: "admin"}})
-	f.on("GET /cluster/backups", []api.Backup{exampleBackup()})
-	f.on("GET /cluster/plans", []api.Plan{examplePlan()})
-	f.on("GET /cluster", api.Overview{Backups: []api.BackupStanding{{Repository: "default", Kind: "data"}, {Repository: "default", Kind: "snapshot"}, {Repository: "far", Kind: "data"}}})
+	f.on("GET /cluster/operations", []wire.Operation{exampleOperation()})
+	f.on("GET /cluster/tokens", []wire.Token{{ID: "k1", Name: "alice", Role: "admin"}})
+	f.on("GET /cluster/backups", []wire.Backup{exampleBackup()})
+	f.on("GET /cluster/plans", []wire.Plan{examplePlan()})
+	f.on("GET /cluster", wire.Overview{
+		Backups: []wire.BackupStanding{
+			{Repository: "default", Kind: "data"}, {Repository: "default", Kind: "snapshot"}, {Repository: "far", Kind: "data"},
+		},
+	})
 	backups, plans := exampleID+"\tdata, done, block 412345678\n:4\n", "nightly\tbackup of data in default, cron 30 3 * * *\n:4\n"
 	file := configHome(t)
-	put(t, file, "current = \"prod\"\n[contexts.prod]\nservers = [\""+f.URL+"\"]\n[contexts.test]\nhome = \"/h\"\n")
+	writeFile(t, file, "current = \"prod\"\n[contexts.prod]\nservers = [\""+f.URL+"\"]\n[contexts.test]\nhome = \"/h\"\n")
 	members := "a\tholder\nb\tstandby\nc\tstandby\nw\twitness\n:4\n"
 	for args, want := range map[string]string{
 		"handoff ":                        members,
@@ -60,31 +65,31 @@ func TestCompletion(t *testing.T) {
 		"status --context ":               "prod\ntest\n:4\n",
 		"context use ":                    "prod\ntest\n:4\n",
 		"config get s":                    "slots\n:4\n",
-		"handoff --context test --to ":    ":4\n", // nobody there
+		"handoff --context test --to ":    ":4\n", // no manager
 		"handoff --context nowhere ":      ":4\n",
 		"handoff --server 127.0.0.1:1 ":   ":4\n",
 		"members promote --token x\x00y ": ":4\n",
 	} {
 		fields := strings.Split(args, " ")
 		code, out, _ := command(append([]string{"__complete"}, fields...)...)
-		if code != exitDone || out != want {
+		if code != exit.OK || out != want {
 			t.Errorf("%q: exit %d: %q, want %q", args, code, out, want)
 		}
 	}
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
-		if code, out, errs := command("completion", shell); code != exitDone || !strings.Contains(out, "__complete") {
+		if code, out, errs := command("completion", shell); code != exit.OK || !strings.Contains(out, "__complete") {
 			t.Errorf("%s: exit %d: %s", shell, code, errs)
 		}
 	}
 }
 
-// TestCompletionIsQuick: who presses TAB does not wait for a cluster that does not answer.
+// TestCompletionIsQuick: completion does not hang on an unresponsive cluster.
 func TestCompletionIsQuick(t *testing.T) {
 	noLeaks(t)
 	configHome(t)
 	begun := time.Now()
 	code, out, _ := command("__complete", "handoff", "--server", frozen(t), "")
-	if took := time.Since(begun); code != exitDone || out != ":4\n" || took > 2*completionTime {
+	if took := time.Since(begun); code != exit.OK || out != ":4\n" || took > 2*completionTime {
 		t.Errorf("exit %d after %s: %q", code, took, out)
 	}
 }

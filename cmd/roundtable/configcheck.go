@@ -2,13 +2,13 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 )
 
@@ -25,8 +25,8 @@ type configProblem struct {
 	Hint    string `json:"hint,omitempty"`
 }
 
-func (a *app) configCheckCommand() *cobra.Command {
-	return a.atHome(&cobra.Command{
+func configCheckCommand() *cobra.Command {
+	return atHome(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
 		Long: `Reads the home's config.toml, or FILE, as a starting manager would, and lists every problem. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply. The exit code
@@ -35,37 +35,32 @@ is 0 for a valid file and 1 otherwise.
 Run it as the manager's user, since file permissions are checked for the caller. It does not check
 nodeos' own options: a rollout tries those on a standby first.`,
 		Example: "roundtable config check\nroundtable config check /var/lib/roundtable/config.toml.new",
-		RunE: func(_ *cobra.Command, args []string) error {
-			file := filepath.Join(cmp.Or(a.flags.home, a.environ("ROUNDTABLE_HOME"), filepath.Dir(a.socket)), "config.toml")
-			if len(args) == 1 {
-				file = args[0]
-			}
-			return a.checkConfig(file)
-		},
+	}, func(cmd *cobra.Command, args []string, con *console) error {
+		file := filepath.Join(homeOf(cmd), "config.toml")
+		if len(args) == 1 {
+			file = args[0]
+		}
+		return checkConfig(con, file)
 	})
 }
 
-func (a *app) checkConfig(file string) error {
-	c, found := config.Load(file, os.Environ(), nil)
-	if found == nil {
-		found = errors.Join(c.Missing(), c.CheckReceivers())
+func checkConfig(con *console, file string) error {
+	c, problems := config.Load(file, os.Environ(), nil)
+	if problems == nil {
+		problems = errors.Join(c.Missing(), c.CheckReceivers())
 	}
-	verdict := configVerdict{File: file, OK: found == nil, Problems: []configProblem{}}
-	for _, p := range config.Problems(found) {
+	verdict := configVerdict{File: file, OK: problems == nil, Problems: []configProblem{}}
+	for _, p := range config.Problems(problems) {
 		verdict.Problems = append(verdict.Problems, configProblem{p.Key, p.Error(), p.Hint})
 	}
-	raw, err := json.Marshal(verdict)
-	if err != nil {
-		return err
-	}
-	err = a.show(raw, func(w *printer) {
+	err := con.showValue(verdict, func(w *term.Printer) {
 		if !verdict.OK {
 			return
 		}
-		w.line("%s is valid", file)
+		w.Line("%s is valid", file)
 		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
-			w.line("not checked: whether the home's owner can read the files; for that, use sudo -u '#%d'", owner)
+			w.Line("not checked: whether the home's owner can read the files; for that, use sudo -u '#%d'", owner)
 		}
 	})
-	return cmp.Or(found, err)
+	return cmp.Or(problems, err)
 }

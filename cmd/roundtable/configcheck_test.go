@@ -2,10 +2,11 @@ package main
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"roundtable/cmd/roundtable/internal/exit"
 )
 
 func TestConfigCheck(t *testing.T) {
@@ -19,13 +20,10 @@ func TestConfigCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			home := t.TempDir()
-			file := filepath.Join(home, "config.toml")
-			if err := os.WriteFile(file, []byte(tc.text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			file := writeFile(t, filepath.Join(home, "config.toml"), tc.text)
 			valid := tc.problem == ""
 			code, out, errs := command("config", "check", "--home", home)
-			if (code == exitDone) != valid || strings.Contains(out, "is valid") != valid || !strings.Contains(errs, tc.problem) {
+			if (code == exit.OK) != valid || strings.Contains(out, "is valid") != valid || !strings.Contains(errs, tc.problem) {
 				t.Errorf("exit %d: %s%s", code, out, errs)
 			}
 			var verdict configVerdict

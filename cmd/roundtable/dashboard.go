@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -19,61 +19,66 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/web"
 )
 
-// dashboardAddress is tried first, so that a tunnel to it can stay as it is. No manager listens there by default.
+// dashboardAddress is tried first, so that an SSH tunnel to it keeps working. No manager listens there by default.
 const dashboardAddress = "127.0.0.1:9085"
 
-func (a *app) dashboardCommand() *cobra.Command {
+// readTimeout limits how long the dashboard and watch servers read a request.
+const readTimeout = 4 * time.Second
+
+func dashboardCommand() *cobra.Command {
 	listen := ""
-	cmd := a.asks(&cobra.Command{
+	cmd := local(withConnection(&cobra.Command{
 		Use: "dashboard", Short: "Show the cluster in a local browser", Args: cobra.NoArgs,
 		Long: `Serves a web page that shows the cluster, and prints its address. The page uses this command's
 credentials and switches members if one stops responding. Access requires the full URL. Ctrl-C stops
 it.`,
 		Example: "roundtable dashboard\nroundtable dashboard --context prod --listen 127.0.0.1:9086",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := interruptible(cmd)
-			defer stop()
-			l, err := listenPage(ctx, listen)
-			if err != nil {
-				return err
-			}
-			defer l.Close()
-			var o api.Overview
-			_, err = a.call(ctx, http.MethodGet, "/cluster", nil, &o)
-			var no *refusal
-			switch {
-			case errors.As(err, &no):
-				return err
-			case err != nil: // the page says so as well, and goes on asking
-				a.err.line("the cluster does not answer yet: %v", err)
-			}
-			d := newDashboard(a, a.servers)
-			raw, err := json.Marshal(map[string]string{"address": d.address(l)})
-			if err != nil {
-				return err
-			}
-			if err := a.show(raw, func(w *printer) {
-				w.line("%s", d.address(l))
-				a.err.line("open this address in a browser; it is yours alone. ^C ends it")
-			}); err != nil {
-				return err
-			}
-			return d.serve(ctx, l)
-		},
+	}), func(cmd *cobra.Command, _ []string, con *console) error {
+		cl, err := connect(cmd, client.Config{KeepAlive: true}) // the page polls every second
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		l, err := listenPage(ctx, listen)
+		if err != nil {
+			return err
+		}
+		defer l.Close()
+		if _, err := cl.Overview(ctx); errors.As(err, new(*client.Error)) {
+			return explain(err)
+		} else if err != nil { // the page shows it too, and keeps trying
+			con.err.Line("the cluster does not answer yet: %v", err)
+		}
+		d := newDashboard(cl)
+		result := struct {
+			Address string `json:"address"`
+		}{d.address(l)}
+		if err := con.showValue(result, func(w *term.Printer) {
+			w.Line("%s", d.address(l))
+			con.err.Line("open this address in a browser; keep it private. ^C stops the server")
+		}); err != nil {
+			return err
+		}
+		return d.serve(ctx, l)
 	})
 	cmd.Flags().StringVar(&listen, "listen", "", "local listen `ADDRESS` (default: "+dashboardAddress+", or a free port if taken)")
 	return cmd
 }
 
-// servePage serves the web page of the cluster that the servers belong to, on loopback at a free port, until ctx ends. It returns its address, which
-// has the key to it.
+// servePage serves the page for the cluster of servers on a free loopback port until ctx ends. It returns the page's
+// URL, including the key.
 func servePage(ctx context.Context, m machine, servers ...string) (address string, err error) {
-	a := &app{machine: m}
-	list, err := a.open(profile{Servers: servers})
+	cl, err := target.Profile{Servers: servers}.Connect(client.Config{KeepAlive: true}, m.stdin, m.now)
 	if err != nil {
 		return "", err
 	}
@@ -81,17 +86,18 @@ func servePage(ctx context.Context, m machine, servers ...string) (address strin
 	if err != nil {
 		return "", err
 	}
-	d := newDashboard(a, list)
-	go func() { _ = d.serve(ctx, l) }() // what goes wrong shows in the browser
+	d := newDashboard(cl)
+	go func() { _ = d.serve(ctx, l) }() // a failure shows in the browser
 	return d.address(l), nil
 }
 
-// listenPage listens on this machine only.
+// listenPage listens on a loopback address.
 func listenPage(ctx context.Context, address string) (net.Listener, error) {
-	wanted := firstOf(address, dashboardAddress)
+	wanted := cmp.Or(address, dashboardAddress)
 	host, _, err := net.SplitHostPort(wanted)
 	if err != nil || !onLoopback(host) {
-		return nil, usagef("such as 127.0.0.1:9085; for others each manager serves the page itself, with a login", "--listen %q is no address of this machine alone", address)
+		return nil, exit.Usagef("such as 127.0.0.1:9085; for remote access, each manager serves the page with a login",
+			"--listen %q is not a loopback address", address)
 	}
 	var on net.ListenConfig
 	l, err := on.Listen(ctx, "tcp", wanted)
@@ -99,7 +105,8 @@ func listenPage(ctx context.Context, address string) (net.Listener, error) {
 		l, err = on.Listen(ctx, "tcp", "127.0.0.1:0")
 	}
 	if err != nil {
-		return nil, &failure{exitFailed, fmt.Sprintf("the page cannot be served: %v", err), "name another port: --listen 127.0.0.1:0 takes a free one"}
+		return nil, exit.New(exit.Failed, fmt.Sprintf("the page cannot be served: %v", err),
+			"choose another port; --listen 127.0.0.1:0 picks a free one")
 	}
 	return l, nil
 }
@@ -109,45 +116,24 @@ func onLoopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// dashboard serves the page, and passes on what it asks the cluster.
+// dashboard serves the page and forwards its requests to the cluster.
 type dashboard struct {
-	app  *app
-	idle []func() // close the connections that are kept
-	key  string   // which every request for the cluster must have: others on this machine can reach the port as well
+	cl  *client.Client
+	key string // required in forwarded requests, because other local users can reach the port
 
-	mu      sync.Mutex
-	servers []*server // the one that answered last first
-	learned time.Time // when the members were added to them
+	mu         sync.Mutex
+	discovered time.Time // when the member list was last refreshed
 }
 
-func newDashboard(a *app, servers []*server) *dashboard {
-	lasting := map[*http.Client]*http.Client{}
-	d := &dashboard{app: a, key: rand.Text()}
-	for _, s := range servers { // it asks every second: connections stay
-		if lasting[s.client] == nil {
-			client := *s.client
-			if t, ok := client.Transport.(*http.Transport); ok {
-				t = t.Clone()
-				t.DisableKeepAlives, t.IdleConnTimeout = false, time.Minute
-				client.Transport = t
-			}
-			lasting[s.client] = &client
-			d.idle = append(d.idle, client.CloseIdleConnections)
-		}
-		one := *s
-		one.client = lasting[s.client]
-		d.servers = append(d.servers, &one)
-	}
-	return d
-}
+func newDashboard(cl *client.Client) *dashboard { return &dashboard{cl: cl, key: rand.Text()} }
 
-// address has the key where no server and no other page sees it.
+// address returns the page's URL. The key is in the fragment, which browsers send to no server.
 func (d *dashboard) address(l net.Listener) string {
 	return fmt.Sprintf("http://%s/#key=%s", l.Addr(), d.key)
 }
 
-// passed are the requests that the page needs, and no others.
-var passed = []string{
+// forwarded lists the requests that the page needs. No others reach the cluster.
+var forwarded = []string{
 	"GET /cluster", "GET /cluster/history", "GET /cluster/operations/{id}", "GET /session",
 	"POST /cluster/handoff", "POST /cluster/maintenance", "DELETE /cluster/operations/{id}",
 }
@@ -160,8 +146,8 @@ func (d *dashboard) handler() http.Handler {
 			http.NotFound(w, r)
 		}
 	})
-	for _, pattern := range passed {
-		mux.HandleFunc(pattern, d.pass)
+	for _, pattern := range forwarded {
+		mux.HandleFunc(pattern, d.forward)
 	}
 	guarded := http.NewCrossOriginProtection().Handler(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -169,163 +155,129 @@ func (d *dashboard) handler() http.Handler {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
-		if !onLoopback(strings.Trim(host, "[]")) { // another site's page, whose name leads here
-			refuse(w, http.StatusForbidden, api.Error{Code: "cross_origin", Message: "this page answers to localhost and 127.0.0.1 alone", Hint: "open the address that roundtable dashboard printed"})
+		if !onLoopback(strings.Trim(host, "[]")) { // DNS rebinding
+			writeError(w, http.StatusForbidden, wire.Error{
+				Code: wire.CodeCrossOrigin, Message: "this page is served only as localhost or 127.0.0.1",
+				Hint: "open the address that roundtable dashboard printed",
+			})
 			return
 		}
 		guarded.ServeHTTP(w, r)
 	})
 }
 
-func refuse(w http.ResponseWriter, status int, e api.Error) {
+func writeError(w http.ResponseWriter, status int, e wire.Error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]api.Error{"error": e}) // the browser may be gone
+	_ = json.NewEncoder(w).Encode(wire.ErrorBody{Error: &e}) // the browser may have disconnected
 }
 
-// serve ends with ctx.
+// serve runs until ctx ends.
 func (d *dashboard) serve(ctx context.Context, l net.Listener) error {
-	srv := &http.Server{Handler: d.handler(), ReadHeaderTimeout: readTime, ReadTimeout: readTime, IdleTimeout: time.Minute, BaseContext: func(net.Listener) context.Context { return ctx }}
+	srv := &http.Server{Handler: d.handler(), ReadTimeout: readTimeout, IdleTimeout: time.Minute,
+		BaseContext: func(net.Listener) context.Context { return ctx }}
 	stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
-	defer func() {
-		stop()
-		for _, done := range d.idle {
-			done()
-		}
-	}()
+	defer d.cl.Close()
+	defer stop()
 	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
 
-// maxAsked is how many bytes a request of the page may have.
-const maxAsked = 64 << 10
+const maxRequestBytes = 64 << 10
 
-// pass passes a request on to the cluster, and the answer back.
-func (d *dashboard) pass(w http.ResponseWriter, r *http.Request) {
+// forward checks the key, sends a request to the cluster and copies the response.
+func (d *dashboard) forward(w http.ResponseWriter, r *http.Request) {
 	if subtle.ConstantTimeCompare([]byte(r.Header.Get("Roundtable-Key")), []byte(d.key)) != 1 {
-		refuse(w, http.StatusUnauthorized, api.Error{Code: "page_key", Message: "this is not the page's whole address, or the command was started again", Hint: "Open the address that roundtable dashboard printed, with all that follows the #."})
+		writeError(w, http.StatusUnauthorized, wire.Error{
+			Code: "page_key", Message: "the page's address is incomplete, or the command was restarted",
+			Hint: "Open the address that roundtable dashboard printed, including the part after #.",
+		})
 		return
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxAsked))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err != nil || len(body) > 0 && !json.Valid(body) {
-		refuse(w, http.StatusBadRequest, api.Error{Code: "bad_input", Message: "the request holds no JSON", Hint: "load the page again"})
+		writeError(w, http.StatusBadRequest,
+			wire.Error{Code: wire.CodeBadInput, Message: "the request is not valid JSON", Hint: "reload the page"})
 		return
 	}
-	var given any
+	var payload any
 	if len(body) > 0 {
-		given = json.RawMessage(body)
+		payload = json.RawMessage(body)
 	}
-	answer, err := d.ask(r, given)
+	resp, err := d.send(r, payload)
 	if err != nil {
 		hint := ""
-		var f *failure
-		if errors.As(err, &f) {
-			hint = f.hint
+		var f *exit.Error
+		if errors.As(explain(err), &f) {
+			hint = f.Hint
 		}
-		refuse(w, http.StatusBadGateway, api.Error{Code: "unreachable", Message: err.Error(), Hint: hint})
+		writeError(w, http.StatusBadGateway, wire.Error{Code: "unreachable", Message: err.Error(), Hint: hint})
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(answer.status)
-	_, _ = w.Write(answer.body)
+	w.WriteHeader(resp.Status)
+	_, _ = w.Write(resp.Body)
 }
 
-// ask asks as any command does: the next member when one fails or is slow.
-func (d *dashboard) ask(r *http.Request, body any) (reply, error) {
-	d.learn(r.Context())
-	one := *d.app
-	one.err = &printer{Writer: io.Discard}
-	d.mu.Lock()
-	one.servers = d.servers
-	d.mu.Unlock()
-	var answer reply
-	var err error
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		answer, err = one.try(r.Context(), http.MethodGet, r.URL.RequestURI(), nil)
-	} else {
-		answer, err = one.tryKeyed(r.Context(), r.Method, r.URL.RequestURI(), firstOf(r.Header.Get("Idempotency-Key"), rand.Text()), body)
-	}
-	if err != nil {
-		return answer, err
-	}
-	first := one.servers[0]
-	if r.URL.Path == "/cluster" && (leaderless(answer) || answer.status == http.StatusUnauthorized) { // one that has just started knows no tokens yet
-		if s, better, ok := second(r.Context(), one.servers[1:]); ok {
-			first, answer = s, better
-		}
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.servers = join([]*server{first}, one.servers, d.servers)
-	return answer, nil
-}
-
-// join has each server once, by its name, where it comes first.
-func join(lists ...[]*server) (all []*server) {
-	for _, s := range slices.Concat(lists...) {
-		if !slices.ContainsFunc(all, func(o *server) bool { return o.name == s.name }) {
-			all = append(all, s)
-		}
-	}
-	return all
-}
-
-// leaderless reports an overview by a member that knows no leader.
-func leaderless(r reply) bool {
+// leaderless reports whether r is an overview from a member that knows no leader.
+func leaderless(r *client.Response) bool {
 	var o struct{ Leader *string }
-	return r.status == http.StatusOK && json.Unmarshal(r.body, &o) == nil && o.Leader != nil && *o.Leader == ""
+	return r.Status == http.StatusOK && json.Unmarshal(r.Body, &o) == nil && o.Leader != nil && *o.Leader == ""
 }
 
-// second asks the other members at once for an overview by one that knows a leader: the first one may be cut off from the rest.
-func second(ctx context.Context, others []*server) (from *server, r reply, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, 2*readHedge)
-	defer cancel()
-	type result struct {
-		server *server
-		reply  reply
-		err    error
+func (d *dashboard) send(r *http.Request, body any) (*client.Response, error) {
+	ctx, uri := r.Context(), r.URL.RequestURI()
+	d.discover(ctx)
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return d.cl.Do(ctx, r.Method, uri, body, client.IdempotencyKey(cmp.Or(r.Header.Get("Idempotency-Key"), rand.Text())))
 	}
-	results := make(chan result, len(others))
-	for _, s := range others {
+	resp, err := d.cl.Do(ctx, http.MethodGet, uri, nil)
+	// A member without a leader may be partitioned, and one that has just started knows no tokens yet.
+	if err == nil && r.URL.Path == "/cluster" && (leaderless(resp) || resp.Status == http.StatusUnauthorized) {
+		return cmp.Or(d.betterOverview(ctx, resp.Server), resp), nil
+	}
+	return resp, err
+}
+
+// betterOverview returns the first overview from another member that knows a leader, and prefers that member from then
+// on. It returns nil if there is none.
+func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *client.Response {
+	ctx, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
+	defer cancel()
+	others := slices.DeleteFunc(d.cl.Split(), func(c *client.Client) bool { return c.Servers()[0].URL == except.URL })
+	responses := make(chan *client.Response, len(others))
+	for _, c := range others {
 		go func() {
-			r, err := s.send(ctx, http.MethodGet, "/cluster", "", nil)
-			results <- result{s, r, err}
+			resp, _ := c.Do(ctx, http.MethodGet, "/cluster", nil) // nil on failure
+			responses <- resp
 		}()
 	}
 	for range others {
-		if r := <-results; r.err == nil && r.reply.status == http.StatusOK && !leaderless(r.reply) && !bytes.Contains(r.reply.body, []byte(`"error"`)) {
-			return r.server, r.reply, true
+		if resp := <-responses; resp != nil && resp.Status == http.StatusOK && !leaderless(resp) {
+			d.cl.Prefer(resp.Server)
+			return resp
 		}
 	}
-	return nil, reply{}, false
+	return nil
 }
 
-// learnTime is between two looks at who is in the cluster.
-const learnTime = time.Minute
-
-// learn adds the members to those that can be asked.
-func (d *dashboard) learn(ctx context.Context) {
+// discover refreshes the member list in the background, once a minute or until that succeeds.
+func (d *dashboard) discover(ctx context.Context) {
 	d.mu.Lock()
-	list, due := d.servers, time.Since(d.learned) > learnTime
-	if due {
-		d.learned = time.Now()
-	}
-	d.mu.Unlock()
-	if !due {
+	defer d.mu.Unlock()
+	if time.Since(d.discovered) < time.Minute {
 		return
 	}
+	d.discovered = time.Now()
 	go func() {
-		all, learned := d.app.withMembers(context.WithoutCancel(ctx), list, list[0])
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		if !learned {
-			d.learned = time.Time{}
-			return
+		if d.cl.Discover(context.WithoutCancel(ctx)) != nil {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.discovered = time.Time{}
 		}
-		d.servers = join(d.servers, all)
 	}()
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -10,7 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/api/client"
 	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/security"
 )
 
@@ -19,10 +23,9 @@ type detachOptions struct {
 	keep, noSigner, allowOneStart bool
 }
 
-// detachCommand is `roundtable detach`.
-func (a *app) detachCommand() *cobra.Command {
+func detachCommand() *cobra.Command {
 	var o detachOptions
-	c := &cobra.Command{
+	c := interactive(&cobra.Command{
 		Use:   "detach",
 		Short: "Undo attach: restore nodeos' unit, container or scripts, config.ini and production",
 		Long: `Undoes roundtable attach. The cluster produces until the end of our window, then the old node
@@ -31,16 +34,13 @@ away, is ready to. Otherwise production goes back to the cluster. The manager's 
 another name. Safe to rerun if interrupted.`,
 		Example: "roundtable detach\nroundtable detach --keep-production",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.prepare(); err != nil {
-				return err
-			}
-			return explain(a.detach(cmd.Context(), o))
-		},
-	}
-	f := a.mayAsk(c).Flags()
+	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		return explainAttach(runDetach(cmd.Context(), con, o))
+	})
+	f := withYes(c).Flags()
 	f.StringVar(&o.home, "home", filepath.Dir(localSocket), "manager's home `DIR`")
-	f.BoolVar(&o.keep, "keep-production", false, "the other members keep producing; the old node stays stopped because it has the key")
+	f.BoolVar(&o.keep, "keep-production", false,
+		"the other members keep producing; the old node stays stopped because it has the key")
 	f.BoolVar(&o.noSigner, "confirm-no-signer", false,
 		"confirm that the cluster has yielded or is stopped, if this host cannot reach it")
 	f.BoolVar(&o.allowOneStart, "allow-one-start-options", false,
@@ -48,7 +48,7 @@ another name. Safe to rerun if interrupted.`,
 	return c
 }
 
-func (a *app) detach(ctx context.Context, o detachOptions) error {
+func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	home, err := filepath.Abs(o.home)
 	if err != nil {
 		return err
@@ -57,19 +57,23 @@ func (a *app) detach(ctx context.Context, o detachOptions) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		hint := "for another home: roundtable detach --home DIR"
-		if complete(home) {
-			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID; to go back to plain nodeos, see \"Go back to plain nodeos\" in the manual"
+		if isComplete(home) {
+			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID; " +
+				"to go back to plain nodeos, see \"Go back to plain nodeos\" in the manual"
 		}
-		return &failure{exitFailed, "no node was attached here: " + filepath.Join(home, attach.RecordName) + " is missing", hint}
+		return exit.New(exit.Failed, "no node was attached here: "+filepath.Join(home, attach.RecordName)+" is missing", hint)
 	case err != nil:
 		return err
 	case r.Manager.Start == "" && os.Geteuid() != 0:
-		return usagef("run it as root: sudo roundtable detach", "only root can change services")
+		return exit.Usagef("run it as root: sudo roundtable detach", "only root can change services")
 	}
-	if err := a.confirm("detach nodeos", func() (string, error) { return r.Back(o.keep) + "\nGo on?", nil }); err != nil {
+	if err := con.confirm("detach nodeos", func() (string, error) { return r.Back(o.keep) + "\nContinue?", nil }); err != nil {
 		return err
 	}
-	steps, done := a.steps(home)
+	steps, done, err := newSteps(con, home)
+	if err != nil {
+		return err
+	}
 	defer done()
 	steps.NoSigner, steps.AllowOneStart = o.noSigner || othersYielded(ctx, r), o.allowOneStart
 	to := ""
@@ -84,41 +88,36 @@ func (a *app) detach(ctx context.Context, o detachOptions) error {
 		return err
 	}
 	if r.Step == attach.Kept {
-		a.printf("The cluster goes on without this host, and the old node stays stopped.")
-		a.printf("To start it, run roundtable yield on a member, then here: roundtable detach --home %s", to)
+		con.printf("The cluster continues without this host, and the old node stays stopped.")
+		con.printf("To start it, run roundtable yield on a member, then here: roundtable detach --home %s", to)
 		return nil
 	}
-	a.printf("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
+	con.printf("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
 	return nil
 }
 
-// othersYielded asks the cluster that this member has left whether it has yielded. A former member has no credentials,
-// so it uses the health check.
+// othersYielded checks whether the cluster that this member left has yielded. A former member has no credentials, so it
+// uses the health check.
 func othersYielded(ctx context.Context, r *attach.Record) bool {
 	if !r.Others || len(r.APIs) == 0 {
 		return false
 	}
-	client, err := trust(security.InHome(r.Home).CA)
-	if err != nil {
-		return false
-	}
-	client.Timeout = readTime
-	return allYielded(ctx, client, r.APIs)
+	cfg, err := target.TLSConfig(security.InHome(r.Home).CA)
+	return err == nil && allYielded(ctx, cfg, r.APIs)
 }
 
-// allYielded reports whether one member confirms the yield, and none contradicts.
-func allYielded(ctx context.Context, client *http.Client, urls []string) (confirmed bool) {
+// allYielded reports whether at least one member confirms the yield and none contradicts it.
+func allYielded(ctx context.Context, cfg *tls.Config, urls []string) (confirmed bool) {
 	for _, url := range urls {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/health/yielded", nil)
+		cl, err := client.New(client.Config{Servers: []string{url}, TLS: cfg, Direct: true})
 		if err != nil {
 			continue
 		}
-		resp, err := client.Do(req)
+		resp, err := cl.Do(ctx, http.MethodGet, "/health/yielded", nil)
 		if err != nil {
 			continue
 		}
-		_ = resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
+		if resp.Status != http.StatusOK {
 			return false
 		}
 		confirmed = true

@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
 )
 
-// errDrill ends a drill that ran and found something.
+// errDrill is returned by a drill that ran and found a problem.
 var errDrill = errors.New("the drill did not pass")
 
-// drillCommand is `roundtable drill SCENARIO`.
 func drillCommand() *cobra.Command {
 	var p drill.Plan
 	var file, page string
@@ -35,6 +35,7 @@ Exit code 0 if nothing was signed twice, every run recovered, planned operations
 production never moved without cause; 1 otherwise, 2 for a usage error. Slots missed during faults
 are reported but do not affect it.`,
 		Args:      cobra.MinimumNArgs(1),
+		Example:   "roundtable drill handoff --runs 50",
 		ValidArgs: append(drill.Scenarios(), "all"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && args[0] == "all" {
@@ -76,14 +77,11 @@ are reported but do not affect it.`,
 					writeReport(file, func(w io.Writer) error { return drill.WriteJSON(w, reports) }),
 					writeReport(page, func(w io.Writer) error { return drill.WriteHTML(w, reports) }))
 			}
-			for _, r := range reports {
-				if !r.Passed() {
-					failed = errors.Join(failed, errDrill)
-					break
-				}
+			if anyFailed(reports) {
+				failed = errors.Join(failed, errDrill)
 			}
-			if !keep && os.Remove(p.Sandbox.Dir) != nil { // what was found to be in order has been removed
-				fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers of what was not in order are left in %s\n", p.Sandbox.Dir)
+			if !keep && os.Remove(p.Sandbox.Dir) != nil { // not empty: runs that pass remove their files
+				fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers of failed runs are left in %s\n", p.Sandbox.Dir)
 			}
 			return failed
 		},
@@ -96,7 +94,8 @@ are reported but do not affect it.`,
 	f.IntVar(&p.Parallel, "parallel", 1, "parallel clusters sharing the runs")
 	f.BoolVar(&p.Baselines, "baselines", false, "compare with conventional setups")
 	f.Int64Var(&p.Seed, "seed", 0, "random seed, to repeat a drill (default: the clock)")
-	f.BoolVar(&p.Sandbox.Namespaces, "netns", false, "one network namespace per member, with kernel-level partitions (needs root, iproute2 and nftables)")
+	f.BoolVar(&p.Sandbox.Namespaces, "netns", false,
+		"one network namespace per member, with kernel-level partitions (needs root, iproute2 and nftables)")
 	f.StringVar(&file, "json", "", "JSON report file")
 	f.StringVar(&page, "html", "", "HTML report file, with each run's timeline")
 	sandboxFlags(c, &p.Sandbox)
@@ -104,25 +103,25 @@ are reported but do not affect it.`,
 	return c
 }
 
-// checkDrill finds wrong flags before anything is started.
+// checkDrill validates the flags before anything is started.
 func checkDrill(names []string, p drill.Plan) error {
 	for _, name := range names {
 		if !slices.Contains(drill.Scenarios(), name) {
-			return usagef("there are: "+strings.Join(drill.Scenarios(), ", ")+"; or all", "no scenario %q", name)
+			return exit.Usagef("there are: "+strings.Join(drill.Scenarios(), ", ")+"; or all", "no scenario %q", name)
 		}
 	}
 	switch {
 	case p.Runs < 1:
-		return usagef("how often it is done", "--runs %d", p.Runs)
+		return exit.Usagef("the number of runs, at least 1", "--runs %d", p.Runs)
 	case p.Only < 0 || p.Only > p.Runs:
-		return usagef("the number of a run, with the --runs and --seed of that drill", "--only %d of %d runs", p.Only, p.Runs)
+		return exit.Usagef("the number of a run, with the --runs and --seed of that drill", "--only %d of %d runs", p.Only, p.Runs)
 	case p.Length < 0 || p.Longest < 0:
-		return usagef("such as 5s", "a fault cannot last %s", min(p.Length, p.Longest))
+		return exit.Usagef("such as 5s", "a fault cannot last %s", min(p.Length, p.Longest))
 	}
 	return nil
 }
 
-// writeReport writes a file; an empty name is none.
+// writeReport writes a report to file, unless file is empty.
 func writeReport(file string, write func(io.Writer) error) error {
 	if file == "" {
 		return nil
@@ -134,7 +133,7 @@ func writeReport(file string, write func(io.Writer) error) error {
 	return errors.Join(write(f), f.Close())
 }
 
-// sandboxFlags are the flags of everything that starts a sandbox.
+// sandboxFlags adds the flags of the commands that start a sandbox.
 func sandboxFlags(c *cobra.Command, o *drill.Options) {
 	f := c.Flags()
 	f.IntVar(&o.Managers, "managers", 3, "number of managers")
@@ -142,8 +141,52 @@ func sandboxFlags(c *cobra.Command, o *drill.Options) {
 	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on real nodeos (always on with several producers or network faults)")
 	f.StringVar(&o.Dir, "dir", "", "working directory (default: temporary, removed on exit)")
 	f.StringVar(&o.Nodeos, "nodeos", "", "nodeos binary (default: the built-in simulator)")
-	f.StringVar(&o.NodeosNext, "nodeos-next", "", "nodeos to upgrade to (default: another simulator version, or the same nodeos retagged)")
+	f.StringVar(&o.NodeosNext, "nodeos-next", "",
+		"nodeos to upgrade to (default: another simulator version, or the same nodeos retagged)")
 	f.BoolVar(&o.Secure, "tls", false, "use TLS, tokens and encrypted gossip, as in production")
 	f.DurationVar(&o.Latency, "latency", 0, "one-way latency between members")
 	f.StringVar(&o.LogLevel, "log-level", "info", "manager log level: debug, info, warn, error")
+}
+
+func drillReportCommand() *cobra.Command {
+	var markdown bool
+	c := &cobra.Command{
+		Use:   "report FILE...",
+		Short: "Combine drill --json reports into one table",
+		Args:  cobra.MinimumNArgs(1), Example: "roundtable drill report bin/drills/*.json --markdown",
+		RunE: func(cmd *cobra.Command, files []string) error {
+			var reports []drill.Report
+			for _, file := range files {
+				list, err := readReports(file)
+				if err != nil {
+					return fmt.Errorf("%s: %w", file, err)
+				}
+				reports = append(reports, list...)
+			}
+			if !markdown {
+				drill.WriteTable(cmd.OutOrStdout(), reports)
+			} else if err := drill.WriteMarkdown(cmd.OutOrStdout(), reports); err != nil {
+				return err
+			}
+			if anyFailed(reports) {
+				return errDrill
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&markdown, "markdown", false, "print Markdown")
+	return c
+}
+
+func readReports(file string) ([]drill.Report, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return drill.ReadJSON(f)
+}
+
+func anyFailed(reports []drill.Report) bool {
+	return slices.ContainsFunc(reports, func(r drill.Report) bool { return !r.Passed() })
 }

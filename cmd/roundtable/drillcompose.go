@@ -10,7 +10,6 @@ import (
 	"roundtable/drill"
 )
 
-// drillComposeCommand is `roundtable drill compose`.
 func drillComposeCommand() *cobra.Command {
 	var o drill.Compose
 	var file string
@@ -23,7 +22,7 @@ Then checks the nodes' ledgers, the chains and the raft logs, and removes everyt
 
 Requires the image from "make image", a Docker engine, and docker compose or docker-compose. Exit
 code 0 if nothing was signed twice, handoff and restarts missed no slot, and kill and disconnect at
-most 7 each.`,
+most 7 each. Slots missed while this machine stalls are shown but not judged.`,
 		Args: cobra.NoArgs, Example: "roundtable drill compose --json compose.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
@@ -46,12 +45,13 @@ most 7 each.`,
 	return c
 }
 
-// drillChainCommand is `roundtable drill chain`: what the checker reads of a node that only its own container can ask.
+// drillChainCommand lets the checker read a node that is reachable only from its own container.
 func drillChainCommand() *cobra.Command {
 	var node string
 	var from uint32
 	c := &cobra.Command{
-		Use: "chain", Short: "Print a node's blocks as JSON for the checker", Args: cobra.NoArgs, Example: "roundtable drill chain --node http://127.0.0.1:8888",
+		Use: "chain", Short: "Print a node's blocks as JSON for the checker", Args: cobra.NoArgs,
+		Example: "roundtable drill chain --node http://127.0.0.1:8888",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
 			defer stop()

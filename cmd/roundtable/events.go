@@ -1,145 +1,160 @@
 package main
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
 )
 
-// cursor is a place in the history: the n-th line of an index. It is the same on every member.
-type cursor struct {
-	index uint64
-	line  int
+// eventFilter selects events by --since and --kind.
+type eventFilter struct {
+	after wire.Cursor
+	from  time.Time
+	kind  string // a prefix
 }
 
-// parseCursor reads the id of an event; an index alone is the place after all its lines.
-func parseCursor(text string) (cursor, bool) {
-	index, line, two := strings.Cut(text, ".")
-	if !two {
-		line = strconv.Itoa(math.MaxInt32)
-	}
-	i, err := strconv.ParseUint(index, 10, 64)
-	n, err2 := strconv.ParseInt(line, 10, 32)
-	return cursor{i, int(n)}, err == nil && err2 == nil && n > 0
+func (f eventFilter) matches(id wire.Cursor, e wire.Event) bool {
+	at, err := time.Parse(time.RFC3339, e.At)
+	return id.Compare(f.after) > 0 && strings.HasPrefix(e.Kind, f.kind) && (f.from.IsZero() || err == nil && !at.Before(f.from))
 }
 
-func (c cursor) String() string { return fmt.Sprintf("%d.%d", c.index, c.line) }
-
-func (c cursor) after(o cursor) bool {
-	return cmp.Or(cmp.Compare(c.index, o.index), cmp.Compare(c.line, o.line)) > 0
+func addFilterFlags(cmd *cobra.Command, since, kind *string) {
+	cmd.Flags().StringVar(since, "since", "",
+		"start from a duration ago (1h), a time (2026-11-21T12:00:00Z), or after an event `ID` (1520.1)")
+	cmd.Flags().StringVar(kind, "kind", "", "filter by prefix, such as lease, lease.granted or alarm")
 }
 
-// event is a line of the history with its id.
-type event struct {
-	id   cursor
-	line api.Event
-	raw  json.RawMessage
-}
-
-// wanted selects the events to show.
-type wanted struct {
-	after cursor    // only later ones
-	from  time.Time // only from then on
-	kind  string    // only what begins so
-}
-
-func (w wanted) has(e event) bool {
-	at, err := time.Parse(time.RFC3339, e.line.At)
-	return e.id.after(w.after) && strings.HasPrefix(e.line.Kind, w.kind) && (w.from.IsZero() || err == nil && !at.Before(w.from))
-}
-
-func (a *app) eventsCommand() *cobra.Command {
-	var follow bool
-	var from, kind string
-	cmd := a.asks(&cobra.Command{
-		Use: "events", Short: "Show live cluster events", Args: cobra.NoArgs,
-		Long: `Shows the cluster's history, oldest first. With --follow it shows new events until Ctrl-C, starting
-now or at --since. If the member goes down, it switches to another: no line is lost or repeated.
-With --output json each line is an object.`,
-		Example: "roundtable events --follow\nroundtable events --since 1h --kind lease\nroundtable events --follow --since 1520.1 --output json",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			w, err := a.wanted(from, kind)
-			if err != nil {
-				return err
-			}
-			if !follow {
-				return a.past(cmd.Context(), w)
-			}
-			ctx, stop := interruptible(cmd)
-			defer stop()
-			f := &follower{app: a, wanted: w, silence: silenceTime}
-			var o api.Overview
-			if _, err := a.call(ctx, http.MethodGet, "/cluster", nil, &o); err != nil { // it finds other members where the manager of this host is down
-				return err
-			}
-			if from == "" {
-				f.wanted.after = cursor{o.Index, math.MaxInt32}
-			}
-			return f.run(ctx)
-		},
-	})
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "stream events until ^C")
-	cmd.Flags().StringVar(&from, "since", "", "start from a duration ago (1h), a time (2026-11-21T12:00:00Z), or after an event `ID` (1520.1)")
-	cmd.Flags().StringVar(&kind, "kind", "", "filter by prefix, such as lease, lease.granted or alarm")
-	return cmd
-}
-
-// wanted reads --since and --kind.
-func (a *app) wanted(from, kind string) (wanted, error) {
-	w := wanted{kind: kind}
+func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
+	w := eventFilter{kind: kind}
 	if from == "" {
 		return w, nil
 	}
-	if c, ok := parseCursor(from); ok {
+	if c, ok := wire.ParseCursor(from); ok {
 		w.after = c
 		return w, nil
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00", "2006-01-02"} { // as they are printed as well
+	// includes the formats that commands print
+	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00", "2006-01-02"} {
 		if at, err := time.Parse(layout, from); err == nil {
 			w.from = at
 			return w, nil
 		}
 	}
-	text, err := span("--since", from)
+	text, err := apiDuration("--since", from)
 	if err != nil {
-		return w, usagef("such as 1h, 3d, 2026-11-21, 2026-11-21T12:00:00Z, or the id of an event such as 1520.1", "--since %q is no time and no event", from)
+		return w, exit.Usagef("such as 1h, 3d, 2026-11-21, 2026-11-21T12:00:00Z, or the id of an event such as 1520.1",
+			"--since %q is neither a time nor an event id", from)
 	}
 	length, err := time.ParseDuration(text)
-	w.from = a.now().Add(-length)
+	w.from = now.Add(-length)
 	return w, err
 }
 
-// past shows what the cluster remembers.
-func (a *app) past(ctx context.Context, w wanted) error {
-	var raw []json.RawMessage
-	if _, err := a.call(ctx, http.MethodGet, "/cluster/history", nil, &raw); err != nil {
-		return err
+// fetchHistory returns all events or incidents, newest first, both decoded and as received.
+func fetchHistory(ctx context.Context, fetch request[[]wire.Event]) (list []wire.Event, raw []json.RawMessage, err error) {
+	var body []byte
+	if list, err = fetch(ctx, client.RawBody(&body)); err == nil {
+		err = json.Unmarshal(body, &raw)
 	}
-	slices.Reverse(raw) // oldest first
-	var last cursor
-	for _, r := range raw {
-		e := event{raw: r}
-		if err := json.Unmarshal(r, &e.line); err != nil {
+	return list, raw, err
+}
+
+func historyCommand() *cobra.Command {
+	limit, kind, from, incidents := 20, "", "", false
+	cmd := remote(&cobra.Command{
+		Use: "history", Short: "Show cluster history, newest first", Args: onlyArgs("list"),
+		Long: `Shows what happened in the cluster, newest first. --incidents shows only unplanned events, such as
+a failover or lost quorum, one per line.`,
+		Example: "roundtable history --limit 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		if limit < 1 {
+			return exit.Usagef("", "--limit must be 1 or more, not %d", limit)
+		}
+		filter, err := parseFilter(from, kind, con.now())
+		if err != nil {
 			return err
 		}
-		if e.line.Index != last.index {
-			last = cursor{index: e.line.Index}
+		fetch := cl.History
+		if incidents {
+			fetch = cl.Incidents
 		}
-		last.line++
-		e.id = last
-		if w.has(e) {
-			if err := a.showEvent(e); err != nil {
+		all, raw, err := fetchHistory(cmd.Context(), bind(fetch, 0))
+		if err != nil {
+			return err
+		}
+		list, lines := []wire.Event{}, []json.RawMessage{}
+		for i, e := range all {
+			if len(list) < limit && filter.matches(wire.Cursor{Index: e.Index, Line: math.MaxInt32}, e) {
+				list, lines = append(list, e), append(lines, raw[i])
+			}
+		}
+		return con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
+	})
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum lines")
+	addFilterFlags(cmd, &from, &kind)
+	cmd.Flags().BoolVar(&incidents, "incidents", false, "one line per incident")
+	return cmd
+}
+
+func eventsCommand() *cobra.Command {
+	var follow bool
+	var from, kind string
+	cmd := remote(&cobra.Command{
+		Use: "events", Short: "Show live cluster events", Args: cobra.NoArgs,
+		Long: `Shows the cluster's history, oldest first. With --follow it shows new events until Ctrl-C, starting
+now or at --since. If the member goes down, it switches to another: no line is lost or repeated.
+With --output json each line is an object.`,
+		Example: "roundtable events --follow\nroundtable events --since 1h --kind lease\n" +
+			"roundtable events --follow --since 1520.1 --output json",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		filter, err := parseFilter(from, kind, con.now())
+		if err != nil {
+			return err
+		}
+		if !follow {
+			return showPastEvents(cmd.Context(), con, cl, filter)
+		}
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		o, err := cl.Overview(ctx) // unlike Follow, this finds other members if the local manager is down
+		if err != nil {
+			return err
+		}
+		if from == "" {
+			filter.after = wire.Cursor{Index: o.Index, Line: math.MaxInt32}
+		}
+		return followEvents(ctx, con, cl, filter)
+	})
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "stream events until ^C")
+	addFilterFlags(cmd, &from, &kind)
+	return cmd
+}
+
+func showPastEvents(ctx context.Context, con *console, cl *client.Client, filter eventFilter) error {
+	all, raw, err := fetchHistory(ctx, bind(cl.History, 0))
+	if err != nil {
+		return err
+	}
+	var id wire.Cursor
+	for i, e := range slices.Backward(all) {
+		if e.Index != id.Index {
+			id = wire.Cursor{Index: e.Index}
+		}
+		if id.Line++; filter.matches(id, e) {
+			if err := showEvent(con, id, e, raw[i]); err != nil {
 				return err
 			}
 		}
@@ -147,47 +162,31 @@ func (a *app) past(ctx context.Context, w wanted) error {
 	return nil
 }
 
-// showEvent prints one line, or one document.
-func (a *app) showEvent(e event) error {
-	if a.flags.output != "table" {
-		raw, err := withID(e)
-		if err != nil {
-			return err
+func followEvents(ctx context.Context, con *console, cl *client.Client, filter eventFilter) error {
+	err := cl.Follow(ctx, filter.after, func(e client.Event) error {
+		switch {
+		case e.Gap != nil:
+			con.err.Para(term.Red, "!   ", "the history no longer goes back to event "+e.Gap.After+": some events are missing here")
+		case e.History != nil && filter.matches(e.ID, *e.History):
+			return showEvent(con, e.ID, *e.History, e.Data)
 		}
-		if a.flags.output == "json" {
-			_, err = fmt.Fprintf(a.out, "%s\n", raw)
-			return err
-		}
-		if raw, err = toYAML(raw); err == nil {
-			_, err = fmt.Fprintf(a.out, "---\n%s", raw)
-		}
-		return err
+		return nil
+	})
+	if ctx.Err() != nil {
+		return nil //nolint:nilerr // Ctrl-C is the normal end
 	}
-	kind := inked{"", fmt.Sprintf("%-17s", e.line.Kind)}
-	switch first, last, _ := strings.Cut(e.line.Kind, "."); {
-	case first == "alarm" || last == "failed" || last == "expired":
-		kind.ink = red("").ink
-	case first == "lease":
-		kind.ink = green("").ink
-	}
-	a.out.line("%s  %-6s  %s  %-8s  %s", moment(e.line.At), e.id, kind, dash(e.line.Subject), dash(details(e.line)))
-	return nil
+	return err
 }
 
-// doer is on whose behalf and by which member something was done; actor is empty for what the cluster did automatically.
-func doer(actor, by string) string {
-	if actor != "" && by != "" {
-		return actor + " at " + by
+// showEvent prints one event. For programs that is the object as received, with its id as the first field.
+func showEvent(con *console, id wire.Cursor, e wire.Event, raw []byte) error {
+	if con.human() {
+		view.Event(con.out, id.String(), e)
+		return nil
 	}
-	return firstOf(actor, by)
-}
-
-// withID is the line as the API has it, with its id in front.
-func withID(e event) (json.RawMessage, error) {
-	id := fmt.Sprintf(`{"id":%q,`, e.id)
-	text, ok := strings.CutPrefix(strings.TrimSpace(string(e.raw)), "{")
-	if !ok || !json.Valid([]byte(id+text)) {
-		return nil, &failure{exitFailed, "an event of the server's is not understood", "is it of this version? see: roundtable version"}
+	record := fmt.Appendf(nil, `{"id":%q,%s`, id, bytes.TrimPrefix(bytes.TrimSpace(raw), []byte("{")))
+	if !json.Valid(record) {
+		return fmt.Errorf("%w: event %s", client.ErrBadResponse, id)
 	}
-	return json.RawMessage(id + text), nil
+	return con.showRecord(record)
 }

@@ -1,43 +1,46 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"roundtable/cmd/roundtable/internal/term"
 )
 
-// The groups of commands in the help.
 var groups = []*cobra.Group{
-	{ID: "look", Title: "See how the cluster is:"},
-	{ID: "act", Title: "Change something:"},
+	{ID: "inspect", Title: "Inspect the cluster:"},
+	{ID: "change", Title: "Change the cluster:"},
 	{ID: "run", Title: "Run a manager:"},
-	{ID: "prove", Title: "Try and prove it on this machine:"},
+	{ID: "try", Title: "Try and test it on this machine:"},
 	{ID: "self", Title: "This program:"},
 }
 
-// helpWidth is the width of the help where there is no terminal, and the most elsewhere.
+// helpWidth is the maximum width of the help, and its width without a terminal.
 const helpWidth = 100
 
-// printHelp is --help, to the width of the terminal.
+// printHelp prints --help, wrapped to the terminal.
 func printHelp(cmd *cobra.Command, _ []string) {
 	w := cmd.OutOrStdout()
 	width := helpWidth
-	if n := columns(w); n > 0 {
+	if n := term.Columns(w); n > 0 {
 		width = min(n, helpWidth)
 	}
-	fmt.Fprintf(w, "%s\n\n%s", reflow(firstOf(cmd.Long, cmd.Short), width), usage(cmd, true, width))
+	fmt.Fprintf(w, "%s\n\n%s", reflow(cmp.Or(cmd.Long, cmd.Short), width), usage(cmd, width))
 }
 
-// reflow wraps a text that is already in lines: those that its author broke for their length are joined first. Indented ones are
-// wrapped below their second column.
+// reflow rewraps a text. Lines that were broken only for their length are joined first; indented lines hang below their
+// second column.
 func reflow(text string, width int) string {
-	const full = 80 // a shorter line ends where it is meant to
+	const full = 80 // a shorter line was broken on purpose
 	var lines []string
 	for l := range strings.SplitSeq(text, "\n") {
 		first, _, _ := strings.Cut(l, " ")
-		if n := len(lines) - 1; n >= 0 && l != "" && l[0] != ' ' && lines[n] != "" && lines[n][0] != ' ' && length(lastLine(lines[n]))+1+length(first) > full {
+		if n := len(lines) - 1; n >= 0 && l != "" && l[0] != ' ' && lines[n] != "" && lines[n][0] != ' ' &&
+			length(lastLine(lines[n]))+1+length(first) > full {
 			lines[n] += "\n" + l
 			continue
 		}
@@ -60,17 +63,17 @@ func lastLine(s string) string { return s[strings.LastIndexByte(s, '\n')+1:] }
 
 func length(s string) int { return len([]rune(s)) }
 
-// hanging wraps a line; what follows the first one is indented.
+// hanging wraps a line and indents its continuation.
 func hanging(l string, indent, width int) string {
 	if length(l) <= width {
 		return l
 	}
 	head, rest := l[:indent], l[indent:]
-	return head + strings.Join(wrap(rest, width-indent, width-indent), "\n"+strings.Repeat(" ", indent))
+	return head + strings.Join(term.Wrap(rest, width-indent, width-indent), "\n"+strings.Repeat(" ", indent))
 }
 
-// usage is how a command is called; shared adds the flags that most commands have.
-func usage(cmd *cobra.Command, shared bool, width int) string {
+// usage returns the part of the help below the description.
+func usage(cmd *cobra.Command, width int) string {
 	var b strings.Builder
 	b.WriteString("Usage:\n")
 	if cmd.Runnable() && cmd.HasParent() {
@@ -89,14 +92,14 @@ func usage(cmd *cobra.Command, shared bool, width int) string {
 		}
 	}
 	list := func(title, group string) {
-		any := false
+		titled := false
 		for _, c := range cmd.Commands() {
 			if c.GroupID != group || !c.IsAvailableCommand() && c.Name() != "help" {
 				continue
 			}
-			if !any {
+			if !titled {
 				fmt.Fprintf(&b, "\n%s\n", title)
-				any = true
+				titled = true
 			}
 			b.WriteString(hanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4, width) + "\n")
 		}
@@ -108,8 +111,8 @@ func usage(cmd *cobra.Command, shared bool, width int) string {
 	if own := flagUsage(cmd, false, width); own != "" {
 		fmt.Fprintf(&b, "\nFlags:\n%s", own)
 	}
-	if common := flagUsage(cmd, true, width); shared && common != "" {
-		fmt.Fprintf(&b, "\nFlags of most commands:\n%s", common)
+	if common := flagUsage(cmd, true, width); common != "" {
+		fmt.Fprintf(&b, "\nCommon flags:\n%s", common)
 	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(&b, "\nMore about a command: %s COMMAND --help\n", cmd.CommandPath())
@@ -150,3 +153,5 @@ func flagUsage(cmd *cobra.Command, common bool, width int) string {
 	}
 	return set.FlagUsagesWrapped(width)
 }
+
+func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }

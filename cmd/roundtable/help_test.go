@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"go/ast"
 	"go/parser"
@@ -13,9 +14,11 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/exit"
 )
 
-// commands are all there are but cobra's own, each before those below it.
+// commands lists c and its visible subcommands, parents first, without cobra's own.
 func commands(c *cobra.Command) []*cobra.Command {
 	list := []*cobra.Command{c}
 	for _, below := range c.Commands() {
@@ -26,19 +29,19 @@ func commands(c *cobra.Command) []*cobra.Command {
 	return list
 }
 
-// TestHelp: every command's help has an example that works as far as the command line goes, and the exit codes.
+// TestHelp: every command's help fits the width, lists the exit codes and has examples that parse.
 func TestHelp(t *testing.T) {
-	for _, c := range commands(rootCommand(thisMachine()))[1:] {
+	for _, c := range commands(rootCommand())[1:] {
 		path := strings.Fields(c.CommandPath())[1:]
 		code, out, errs := command(append(path, "--help")...)
-		if code != exitDone || errs != "" || !strings.Contains(out, exitHelp) {
+		if code != exit.OK || errs != "" || !strings.Contains(out, exitHelp) {
 			t.Errorf("%s: exit %d: %s%s", c.CommandPath(), code, out, errs)
 		}
 		if !strings.Contains(out, "Examples:\n  roundtable ") {
 			t.Errorf("%s has no example", c.CommandPath())
 		}
 		for _, width := range []int{helpWidth, 80} {
-			for l := range strings.SplitSeq(reflow(firstOf(c.Long, c.Short), width)+"\n"+usage(c, true, width), "\n") {
+			for l := range strings.SplitSeq(reflow(cmp.Or(c.Long, c.Short), width)+"\n"+usage(c, width), "\n") {
 				if length(l) > width {
 					t.Errorf("%s: %d characters, not %d: %s", c.CommandPath(), length(l), width, l)
 				}
@@ -48,7 +51,7 @@ func TestHelp(t *testing.T) {
 			example, _, _ = strings.Cut(example, " >")
 			example, _, _ = strings.Cut(example, " #")
 			args := strings.Fields(strings.TrimPrefix(example, "roundtable "))
-			found, rest, err := rootCommand(thisMachine()).Find(args)
+			found, rest, err := rootCommand().Find(args)
 			if err == nil {
 				err = found.ParseFlags(rest)
 			}
@@ -71,12 +74,12 @@ var mention = regexp.MustCompile(`\broundtable ([a-z]+)(?: ([a-z]+))?`)
 // prose are words that follow "roundtable" in a sentence.
 var prose = strings.Fields("sets may can must is was on runs binary process manager managers command commands program before cluster owns")
 
-// notCommands are texts that begin like one.
+// notCommands look like commands but are not.
 var notCommands = []string{"roundtable backup repository"} // the first words of a repository's format
 
-// TestNamedCommands: what the messages and hints of the whole program tell an operator to type exists.
+// TestNamedCommands: every command that a message or hint mentions exists.
 func TestNamedCommands(t *testing.T) {
-	root := rootCommand(thisMachine())
+	root := rootCommand()
 	root.InitDefaultCompletionCmd("")
 	found := 0
 	for _, folder := range []string{"api", "backup", "cluster", "cmd/roundtable", "drill", "fsm", "manager", "node", "security"} {
@@ -100,7 +103,7 @@ func TestNamedCommands(t *testing.T) {
 					found++
 					c, rest, err := root.Find(slices.DeleteFunc(m[1:], func(s string) bool { return s == "" }))
 					if err != nil || c == root || c.HasSubCommands() && c.Args(c, rest) != nil {
-						t.Errorf("%s names %q, which is no command", file, m[0])
+						t.Errorf("%s names %q, which is not a command", file, m[0])
 					}
 				}
 				return true

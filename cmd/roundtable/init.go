@@ -2,10 +2,12 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,43 +15,45 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/manager"
+	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/security"
 )
 
-// layout is what `roundtable init` was asked for.
-type layout struct {
-	home, dir      string
-	mounted        string // where the manager of a home in dir finds it
-	id, cluster    string
-	producers      []string
-	join           string
-	members        []string // ID=HOST each
-	witnesses      []string
-	witness        bool
-	advertise      string
-	hosts          []string
-	nodeos         string
-	nodeArgs       []string
-	keyFile        string
-	tokenDir       string
-	scraperDir     string
-	from           string
-	demoChain      bool
-	api, raft      string
-	gossip         string
-	http, p2p      string
-	nodeosWasGiven bool
-	attached       *attach.Plan // the node that the home is for runs already; nil: a new one
+// initOptions holds the flags of roundtable init, and what attach passes in their place.
+type initOptions struct {
+	home, dir   string
+	mounted     string // where each home of dir is mounted when its manager runs
+	id, cluster string
+	producers   []string
+	join        string
+	members     []string // ID=HOST each
+	witnesses   []string
+	witness     bool
+	advertise   string
+	hosts       []string
+	nodeos      string
+	nodeArgs    []string
+	keyFile     string
+	tokenDir    string
+	scraperDir  string
+	from        string
+	demoChain   bool
+	api, raft   string
+	gossip      string
+	http, p2p   string
+	nodeosGiven bool
+	attached    *attach.Plan // set if the node is already running
 }
 
-// initCommand is `roundtable init`.
-func (a *app) initCommand() *cobra.Command {
-	var l layout
+func initCommand() *cobra.Command {
+	var l initOptions
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Create a home (configuration, certificates, keys) for the first member, a joining member, or all members",
@@ -63,28 +67,30 @@ func (a *app) initCommand() *cobra.Command {
       roundtable init --dir DIR --members m1=host1,m2=host2,m3=host3 --cluster NAME --producers ACCOUNT
   Copy one of those homes into place, for example from a Kubernetes Secret:
       roundtable init --home DIR --from DIR`,
-		Example: "roundtable init --home /var/lib/roundtable --id m1 --cluster prod --producers mybp --advertise bp1.example.org --nodeos /usr/bin/nodeos\n" +
+		Example: "roundtable init --home /var/lib/roundtable --id m1 --cluster prod --producers mybp " +
+			"--advertise bp1.example.org --nodeos /usr/bin/nodeos\n" +
 			"roundtable init --home /var/lib/roundtable --join - --advertise bp2.example.org\n" +
 			"roundtable init --dir /homes --members m1,m2,m3 --cluster demo --producers bp --demo-chain",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l.nodeosWasGiven = cmd.Flags().Changed("nodeos")
+			host := machineOf(cmd)
+			l.nodeosGiven = cmd.Flags().Changed("nodeos")
 			if l.from != "" {
-				return a.moveIn(l)
+				return copyHome(host, l)
 			}
 			if err := l.check(); err != nil {
 				return err
 			}
-			if err := a.checkNodeos(cmd.Context(), l); err != nil {
+			if err := checkNodeos(cmd.Context(), host, l); err != nil {
 				return err
 			}
 			switch {
 			case l.dir != "":
-				return a.layOutAll(l)
+				return initAll(host, l)
 			case l.join != "":
-				return a.joinCluster(cmd.Context(), l)
+				return joinCluster(cmd.Context(), host, l)
 			}
-			return a.found(l)
+			return initFounder(host, l)
 		},
 	}
 	f := c.Flags()
@@ -102,26 +108,28 @@ func (a *app) initCommand() *cobra.Command {
 	f.StringVar(&l.mounted, "at", "", "with --dir: each manager's home `DIR` once deployed (default: where created)")
 	f.StringVar(&l.nodeos, "nodeos", "nodeos", "`PATH` of nodeos")
 	f.StringArrayVar(&l.nodeArgs, "node-arg", nil, "`ARGUMENT` for nodeos, repeatable")
-	f.StringVar(&l.keyFile, "key-file", "", "producer's private key `FILE`, mode 0600; --home uses it in place, --dir copies it to each home")
-	f.StringVar(&l.tokenDir, "token-dir", "", "write tokens to `DIR`/admin.token, operate.token and read.token instead of printing them")
+	f.StringVar(&l.keyFile, "key-file", "",
+		"producer's private key `FILE`, mode 0600; --home uses it in place, --dir copies it to each home")
+	f.StringVar(&l.tokenDir, "token-dir", "",
+		"write tokens to `DIR`/admin.token, operate.token and read.token instead of printing them")
 	f.StringVar(&l.from, "from", "", "with --home alone: copy a home created by --dir from `DIR`, once; keeps existing files")
 	f.StringVar(&l.scraperDir, "scraper-dir", "", "with --dir: write ca.pem and a read token to `DIR` for deploy/prometheus")
 	f.BoolVar(&l.demoChain, "demo-chain", false, "with --dir: generate a producer key and a new simnodeos chain")
 	d := config.Default()
-	f.StringVar(&l.api, "api", everywhere(d.Manager.API), "API listen `HOST:PORT`")
-	f.StringVar(&l.raft, "raft", everywhere(d.Manager.Raft), "raft listen `HOST:PORT`")
-	f.StringVar(&l.gossip, "gossip", everywhere(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
+	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "API listen `HOST:PORT`")
+	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "raft listen `HOST:PORT`")
+	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
 	f.StringVar(&l.http, "http", d.Node.HTTP, "`HOST:PORT` of nodeos' API, loopback only")
-	f.StringVar(&l.p2p, "p2p", everywhere(d.Node.P2P), "nodeos p2p listen `HOST:PORT`")
+	f.StringVar(&l.p2p, "p2p", allInterfaces(d.Node.P2P), "nodeos p2p listen `HOST:PORT`")
 	return c
 }
 
-// everywhere is a default address with all of the machine's addresses instead of loopback.
-func everywhere(addr string) string { return strings.Replace(addr, "127.0.0.1", "0.0.0.0", 1) }
+// allInterfaces turns a default loopback address into one that listens on all interfaces.
+func allInterfaces(addr string) string { return strings.Replace(addr, "127.0.0.1", "0.0.0.0", 1) }
 
-// check refuses what makes no sense together, before anything is done.
-func (l *layout) check() error {
-	three := "see: roundtable init --help"
+// check validates the flags and fills in defaults, before anything is written.
+func (l *initOptions) check() error {
+	seeHelp := "see: roundtable init --help"
 	forms := 0
 	for _, given := range []bool{l.dir != "" || len(l.members) > 0, l.join != "", l.id != ""} {
 		if given {
@@ -130,42 +138,47 @@ func (l *layout) check() error {
 	}
 	switch {
 	case forms != 1:
-		return usagef(three, "name either --id (the first member), or --join (one that was invited), or --dir and --members (all at once)")
+		return exit.Usagef(seeHelp,
+			"name either --id (the first member), or --join (an invited one), or --dir and --members (all at once)")
 	case l.dir == "" != (len(l.members) == 0):
-		return usagef(three, "--dir and --members go together")
+		return exit.Usagef(seeHelp, "--dir and --members go together")
 	case l.dir == "" && l.home == "":
-		return usagef("such as --home /var/lib/roundtable", "--home is missing: the folder to make")
+		return exit.Usagef("such as --home /var/lib/roundtable", "--home is missing: the directory to create")
 	case l.dir != "" && (l.home != "" || l.advertise != "" || l.witness):
-		return usagef("hosts stand in --members, witnesses in --witnesses", "--home, --advertise and --witness are for one member, not for --dir")
+		return exit.Usagef("put hosts in --members and witnesses in --witnesses",
+			"--home, --advertise and --witness are for one member, not for --dir")
 	case l.join == "" && (l.cluster == "" || len(l.producers) == 0):
-		return usagef(three, "--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
+		return exit.Usagef(seeHelp, "--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
 	case l.join != "" && (l.cluster != "" || len(l.producers) > 0 || l.tokenDir != ""):
-		return usagef("leave them out", "--cluster, --producers and --token-dir are the founder's: a member that joins gets them from the cluster")
+		return exit.Usagef("leave them out",
+			"--cluster, --producers and --token-dir are for the first member; a joining member gets them from the cluster")
 	case l.demoChain && (l.dir == "" || l.keyFile != ""):
-		return usagef("for trying things out on this machine there is: roundtable sandbox", "--demo-chain goes with --dir, and draws its own key")
+		return exit.Usagef("to try things out on this machine, use: roundtable sandbox",
+			"--demo-chain goes with --dir, and generates its own key")
 	case l.dir == "" && (l.mounted != "" || len(l.witnesses) > 0 || l.scraperDir != ""):
-		return usagef(three, "--at, --witnesses and --scraper-dir go with --dir")
+		return exit.Usagef(seeHelp, "--at, --witnesses and --scraper-dir go with --dir")
 	}
 	for _, h := range l.hosts {
 		if err := security.CheckHost(h); err != nil {
-			return usagef("names and addresses, without ports and wildcards", "--host: %v", err)
+			return exit.Usagef("names and addresses, without ports and wildcards", "--host: %v", err)
 		}
 	}
-	if l.demoChain && !l.nodeosWasGiven {
+	if l.demoChain && !l.nodeosGiven {
 		l.nodeos = "simnodeos"
 	}
 	if l.dir == "" && l.advertise == "" {
 		name, err := os.Hostname()
 		if err != nil || security.CheckHost(name) != nil {
-			return usagef("such as --advertise bp1.example.org", "--advertise is missing: this machine's name is no host")
+			return exit.Usagef("such as --advertise bp1.example.org",
+				"--advertise is missing: this machine's hostname is not a valid host")
 		}
 		l.advertise = name
 	}
 	return l.checkKeyFile()
 }
 
-// checkKeyFile reads the key file as a manager will.
-func (l *layout) checkKeyFile() (err error) {
+// checkKeyFile reads the key file the way a manager will.
+func (l *initOptions) checkKeyFile() (err error) {
 	if l.keyFile == "" {
 		return nil
 	}
@@ -176,42 +189,44 @@ func (l *layout) checkKeyFile() (err error) {
 	return err
 }
 
-// untouched refuses a home that is in use.
-func untouched(home string) error {
+// checkUnused fails if home is already in use.
+func checkUnused(home string) error {
 	switch _, err := os.Stat(filepath.Join(home, "config.toml")); {
 	case err == nil:
-		return &failure{exitFailed, home + " is a manager's home already: nothing was changed", "start it with: roundtable run --home " + home + "; or choose another folder"}
+		return exit.New(exit.Failed, home+" is a manager's home already: nothing was changed",
+			"start it with: roundtable run --home "+home+"; or choose another folder")
 	case !errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("look into %s: %w", home, err)
+		return fmt.Errorf("check %s: %w", home, err)
 	}
 	if _, err := os.Stat(filepath.Join(home, "raft")); err == nil {
-		return &failure{exitFailed, home + " holds the raft log of a member, and no config.toml: nothing was changed", "put its config.toml back; for a new member choose an empty folder"}
+		return exit.New(exit.Failed, home+" holds the raft log of a member, and no config.toml: nothing was changed",
+			"put its config.toml back; for a new member choose an empty folder")
 	}
 	return nil
 }
 
-// found makes the first member's home.
-func (a *app) found(l layout) error {
+// initFounder creates the first member's home.
+func initFounder(host machine, l initOptions) error {
 	home, err := filepath.Abs(l.home)
 	if err != nil {
 		return err
 	}
-	if err := untouched(home); err != nil {
+	if err := checkUnused(home); err != nil {
 		return err
 	}
-	m := l.member(home, l.id, l.advertise)
+	m := l.spec(home, l.id, l.advertise)
 	if err := m.check(); err != nil {
 		return err
 	}
 	files := security.InHome(home)
-	ca, gossipKey, err := security.Found(files, l.cluster, a.now())
+	ca, gossipKey, err := security.Found(files, l.cluster, host.now())
 	if err != nil {
 		return err
 	}
-	if err := ca.Admit(files, m.id, m.sans(), gossipKey, a.now()); err != nil {
+	if err := ca.Admit(files, m.id, m.sans(), gossipKey, host.now()); err != nil {
 		return err
 	}
-	tokens, err := a.firstTokens(home, l.tokenDir)
+	tokens, err := firstTokens(host, home, l.tokenDir)
 	if err != nil {
 		return err
 	}
@@ -221,24 +236,24 @@ func (a *app) found(l layout) error {
 	if err := m.complete(); err != nil {
 		return err
 	}
-	a.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.", home, m.id, m.cluster, m.advertise)
-	a.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
+	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.", home, m.id, m.cluster, m.advertise)
+	host.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
 	tokens()
 	if m.attached != nil {
 		return nil
 	}
-	a.nextSteps(m)
+	printNextSteps(host, m)
 	add := "roundtable member add ID"
-	if home != filepath.Dir(a.socket) {
+	if home != filepath.Dir(host.socket) {
 		add += " --home " + home
 	}
-	a.printf("  For each further member: %s", add)
+	host.printf("  For each further member: %s", add)
 	return nil
 }
 
-// firstTokens draws a token of each role. Their hashes stay in the founder's home, until it has put them into the cluster's
-// state; shown prints the texts.
-func (a *app) firstTokens(home, dir string, more ...fsm.Token) (shown func(), err error) {
+// firstTokens creates one token per role. Their hashes stay in the founder's home until it has stored them in the
+// cluster's state. printTokens prints the tokens, or where they are.
+func firstTokens(host machine, home, dir string, more ...fsm.Token) (printTokens func(), err error) {
 	kept := slices.Clone(more)
 	var texts [][2]string
 	for _, role := range []string{fsm.RoleAdmin, fsm.RoleOperate, fsm.RoleRead} {
@@ -258,68 +273,67 @@ func (a *app) firstTokens(home, dir string, more ...fsm.Token) (shown func(), er
 	}
 	return func() {
 		if dir != "" {
-			a.printf("The tokens are in %s, one file for each role.", dir)
+			host.printf("The tokens are in %s, one file for each role.", dir)
 			return
 		}
-		a.printf("")
-		a.printf("Tokens for the API, shown this once (the cluster keeps only their hashes; roundtable token create makes more):")
+		host.printf("")
+		host.printf("Tokens for the API, shown only once (the cluster keeps only their hashes; for more: roundtable token create):")
 		for _, t := range texts {
-			a.printf("  %-8s %s", t[0], t[1])
+			host.printf("  %-8s %s", t[0], t[1])
 		}
-		a.printf("")
+		host.printf("")
 	}, nil
 }
 
-// printf prints a line for people.
-func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.stdout, format+"\n", args...) }
-
-// nextSteps prints what is left to do before a manager can run.
-func (a *app) nextSteps(m member) {
-	a.printf("Next:")
+// printNextSteps prints what is left to do before a manager can run.
+func printNextSteps(host machine, m homeSpec) {
+	host.printf("Next:")
 	if !m.witness && m.keyFile == "" {
-		a.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").", filepath.Join(m.home, "keys"))
+		host.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").",
+			filepath.Join(m.home, "keys"))
 	} else if m.keyFile != "" {
-		a.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
+		host.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
 	}
 	if !m.witness {
-		a.printf("  Give the node its chain: name a chain snapshot or the genesis in [bootstrap] of %s,",
+		host.printf("  Give the node its chain: name a chain snapshot or the genesis in [bootstrap] of %s,",
 			filepath.Join(m.home, "config.toml"))
-		a.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
+		host.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
 	}
 	if !m.witness && len(m.peers) == 0 {
-		a.printf("  Name the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
+		host.printf("  Name the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
 	}
 	if _, err := config.Load(filepath.Join(m.home, "config.toml"), os.Environ(), nil); err != nil {
 		for _, p := range config.Problems(err) {
 			if p.Key != "signer.key_file" || m.keyFile != "" {
-				a.printf("  %s: %s (%s)", p.Key, p.Message, p.Hint)
+				host.printf("  %s: %s (%s)", p.Key, p.Message, p.Hint)
 			}
 		}
 	}
-	if _, err := os.Stat("/run/systemd/system"); err == nil && m.home == filepath.Dir(a.socket) {
-		a.printf("  Start it: systemctl enable --now roundtable")
+	if _, err := os.Stat("/run/systemd/system"); err == nil && m.home == filepath.Dir(host.socket) {
+		host.printf("  Start it: systemctl enable --now roundtable")
 		return
 	}
-	a.printf("  Start it: roundtable run --home %s", m.home)
+	host.printf("  Start it: roundtable run --home %s", m.home)
 }
 
-// joinText reads the join string; it is better kept out of the command line, which others on the machine can see.
-func (a *app) joinText(given string) (string, error) {
+// readJoinString returns the join string, read from stdin if given is "-". That keeps it off the command line, which
+// other users can see.
+func readJoinString(host machine, given string) (string, error) {
 	if given != "-" {
 		return given, nil
 	}
-	if columns(a.stdin) > 0 {
-		fmt.Fprint(a.err, "Paste the join string: ")
+	if term.Columns(host.stdin) > 0 {
+		fmt.Fprint(host.stderr, "Paste the join string: ")
 	}
-	line, err := bufio.NewReader(a.stdin).ReadString('\n')
+	line, err := bufio.NewReader(host.stdin).ReadString('\n')
 	if err != nil && line == "" {
-		return "", usagef("such as: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)
+		return "", exit.Usagef("such as: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)
 	}
 	return line, nil
 }
 
-// memberList reads --members.
-func (l layout) memberList() ([][2]string, error) {
+// memberList parses --members into pairs of id and host.
+func (l initOptions) memberList() ([][2]string, error) {
 	var list [][2]string
 	for _, text := range l.members {
 		id, host, given := strings.Cut(text, "=")
@@ -327,17 +341,37 @@ func (l layout) memberList() ([][2]string, error) {
 			host = id
 		}
 		if slices.ContainsFunc(list, func(o [2]string) bool { return o[0] == id }) {
-			return nil, usagef("give each member its own id", "--members: %q stands there twice", id)
+			return nil, exit.Usagef("give each member its own id", "--members: %q is listed twice", id)
 		}
 		if err := security.CheckHost(host); err != nil {
-			return nil, usagef("such as --members m1=bp1.example.org,m2=bp2.example.org", "--members: %v", err)
+			return nil, exit.Usagef("such as --members m1=bp1.example.org,m2=bp2.example.org", "--members: %v", err)
 		}
 		list = append(list, [2]string{id, host})
 	}
 	for _, w := range l.witnesses {
 		if !slices.ContainsFunc(list, func(o [2]string) bool { return o[0] == w }) {
-			return nil, usagef("", "--witnesses: %q is none of --members", w)
+			return nil, exit.Usagef("", "--witnesses: %q is not in --members", w)
 		}
 	}
 	return list, nil
+}
+
+// checkNodeos rejects a nodeos whose blocks the gate could not sign. One that is not installed yet, or whose trial run
+// is inconclusive, passes with a note; if the gate cannot follow it, its member is unfit later.
+func checkNodeos(ctx context.Context, host machine, l initOptions) error {
+	if l.witness || l.dir != "" && len(l.witnesses) >= len(l.members) {
+		return nil
+	}
+	path, err := exec.LookPath(l.nodeos)
+	if err != nil {
+		host.printf("Not checked: whether %s works with the signing gate. It is not installed here.", l.nodeos)
+		return nil //nolint:nilerr // homes are often created before nodeos is installed, or on another machine
+	}
+	switch err := node.CheckGate(ctx, path); {
+	case errors.Is(err, node.ErrGateUnsupported):
+		return exit.New(exit.Failed, err.Error(), "nothing was changed; name another program with --nodeos")
+	case err != nil && ctx.Err() == nil:
+		host.printf("Not checked: %v", err)
+	}
+	return ctx.Err()
 }

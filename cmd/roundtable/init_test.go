@@ -12,12 +12,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/security"
+	"roundtable/test/noderig"
 )
 
-// tree is every file below a folder with its text.
+// tree returns the contents of every file below dir, and checks their modes.
 func tree(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -47,44 +49,31 @@ func tree(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// done runs a command line that must succeed.
-func done(t *testing.T, args ...string) string {
-	t.Helper()
-	code, out, errs := command(args...)
-	if code != exitDone {
-		t.Fatalf("roundtable %s: exit %d: %s%s", strings.Join(args, " "), code, out, errs)
-	}
-	return out
-}
-
 const producerKey = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
 
 func keyFile(t *testing.T, mode os.FileMode) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "producer.key")
-	if err := os.WriteFile(file, []byte(producerKey+"\n"), mode); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, []byte(producerKey+"\n"), mode))
 	return file
 }
 
-// TestInitFounder: what is made is a home that a manager starts with, and the tokens are in the output alone.
+// TestInitFounder: the result is a valid home, and the tokens appear only in the output.
 func TestInitFounder(t *testing.T) {
 	home, key := filepath.Join(t.TempDir(), "m1"), keyFile(t, 0o600)
-	args := []string{"init", "--home", home, "--id", "m1", "--cluster", "prod", "--producers", "bp,bp2", "--advertise", "bp1.example.org", "--host", "lb.example.org", "--nodeos", "/bin/true", "--key-file", key}
-	out := done(t, args...)
+	args := []string{"init", "--home", home, "--id", "m1", "--cluster", "prod", "--producers", "bp,bp2", "--advertise",
+		"bp1.example.org", "--host", "lb.example.org", "--nodeos", "/bin/true", "--key-file", key}
+	out := mustRun(t, args...)
 	c, err := config.Load(filepath.Join(home, "config.toml"), nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c.Manager.ID != "m1" || c.APIURL() != "https://bp1.example.org:9080" || len(c.Manager.Join) != 0 || !slices.Equal(c.Node.Producers, []string{"bp", "bp2"}) || c.Signer.KeyFile != key {
+	must(t, err)
+	if c.Manager.ID != "m1" || c.APIURL() != "https://bp1.example.org:9080" || len(c.Manager.Join) != 0 ||
+		!slices.Equal(c.Node.Producers, []string{"bp", "bp2"}) || c.Signer.KeyFile != key {
 		t.Errorf("%+v", c)
 	}
 	k, err := security.Open(security.Config{Files: security.InHome(home), Member: "m1", Now: func() time.Time { return testNow }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if hosts := k.Status().Hosts; !slices.Contains(hosts, "bp1.example.org") || !slices.Contains(hosts, "lb.example.org") || !slices.Equal(c.Hosts(), []string{"bp1.example.org", "lb.example.org"}) {
+	must(t, err)
+	if hosts := k.Status().Hosts; !slices.Contains(hosts, "bp1.example.org") ||
+		!slices.Contains(hosts, "lb.example.org") || !slices.Equal(c.Hosts(), []string{"bp1.example.org", "lb.example.org"}) {
 		t.Errorf("hosts %q, configured %q", hosts, c.Hosts())
 	}
 	if tree(t, home)["found"] == "" {
@@ -110,12 +99,12 @@ func TestInitFounder(t *testing.T) {
 		}
 	}
 	if !strings.Contains(out, key) || strings.Contains(out, producerKey) {
-		t.Errorf("what is said of the producer's key: %s", out)
+		t.Errorf("the output must name the key file but not the key: %s", out)
 	}
 
 	before := tree(t, home)
 	code, _, errs := command(args...)
-	if code != exitFailed || !strings.Contains(errs, "nothing was changed") || !strings.Contains(errs, "hint: ") {
+	if code != exit.Failed || !strings.Contains(errs, "nothing was changed") || !strings.Contains(errs, "hint: ") {
 		t.Errorf("again: exit %d: %s", code, errs)
 	}
 	if d := cmp.Diff(before, tree(t, home)); d != "" {
@@ -123,44 +112,42 @@ func TestInitFounder(t *testing.T) {
 	}
 }
 
-// TestInitShowsHowToUpgrade: the section that config.toml shows is one, as soon as it is no comment any more.
+// TestInitShowsHowToUpgrade: the commented [upgrade] section is valid once uncommented.
 func TestInitShowsHowToUpgrade(t *testing.T) {
 	home := filepath.Join(t.TempDir(), "m1")
-	done(t, "init", "--home", home, "--id", "m1", "--cluster", "prod", "--producers", "bp", "--advertise", "h1", "--nodeos", "/bin/true", "--key-file", keyFile(t, 0o600))
+	mustRun(t, "init", "--home", home, "--id", "m1", "--cluster", "prod", "--producers", "bp", "--advertise", "h1",
+		"--nodeos", "/bin/true", "--key-file", keyFile(t, 0o600))
 	file := filepath.Join(home, "config.toml")
-	before, after, found := strings.Cut(contentOf(t, file), "# [upgrade]\n")
+	before, after, found := strings.Cut(readFile(t, file), "# [upgrade]\n")
 	section, rest, _ := strings.Cut(after, "\n\n")
 	if !found || rest == "" {
-		t.Fatalf("no section:\n%s", contentOf(t, file))
+		t.Fatalf("no section:\n%s", readFile(t, file))
 	}
 	text := before + "[upgrade]\n" + strings.ReplaceAll("\n"+section, "\n# ", "\n") + "\n\n" + rest
-	plant(t, file, text)
-	if err := os.WriteFile(filepath.Join(home, "before-upgrade"), []byte("#!/bin/sh\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, text)
+	must(t, os.WriteFile(filepath.Join(home, "before-upgrade"), []byte("#!/bin/sh\n"), 0o700))
 	c, err := config.Load(file, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if u := c.Upgrade; !u.AutoInstall || u.Source == "" || u.Asset == "" || u.Rollout != config.RolloutManual || u.Hook != filepath.Join(home, "before-upgrade") {
+	must(t, err)
+	if u := c.Upgrade; !u.AutoInstall || u.Source == "" || u.Asset == "" || u.Rollout != config.RolloutManual ||
+		u.Hook != filepath.Join(home, "before-upgrade") {
 		t.Errorf("%+v", u)
 	}
 }
 
-// TestInitInterrupted: whatever was there before, the next run makes a home of it, with the same CA.
+// TestInitInterrupted: a rerun completes a home from any intermediate state, and keeps its CA.
 func TestInitInterrupted(t *testing.T) {
 	whole := filepath.Join(t.TempDir(), "m1")
 	args := func(home string) []string {
 		return []string{"init", "--home", home, "--id", "m1", "--cluster", "prod", "--producers", "bp", "--advertise", "h1", "--witness"}
 	}
-	done(t, args(whole)...)
+	mustRun(t, args(whole)...)
 	order := []string{"tls/ca.key", "tls/ca.pem", "tls/gossip.key", "tls/key.pem", "tls/cert.pem", "tokens.json"}
 	for n := range len(order) + 1 {
 		home := filepath.Join(t.TempDir(), "m1")
 		for _, name := range order[:n] {
-			plant(t, filepath.Join(home, name), tree(t, whole)[name])
+			writeFile(t, filepath.Join(home, name), tree(t, whole)[name])
 		}
-		done(t, args(home)...)
+		mustRun(t, args(home)...)
 		got := tree(t, home)
 		for _, name := range order[:min(n, 5)] {
 			if got[name] != tree(t, whole)[name] {
@@ -173,21 +160,11 @@ func TestInitInterrupted(t *testing.T) {
 	}
 }
 
-func plant(t *testing.T, file, text string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// TestInitBadInput: a clear error, a hint, and nothing made.
+// TestInitBadInput: invalid input gets a clear error and creates nothing.
 func TestInitBadInput(t *testing.T) {
-	open, rubbish, member := keyFile(t, 0o644), filepath.Join(t.TempDir(), "x"), filepath.Join(t.TempDir(), "member")
-	plant(t, rubbish, "5KnotAKey")
-	plant(t, filepath.Join(member, "raft", "log"), "")
+	open, garbage, member := keyFile(t, 0o644), filepath.Join(t.TempDir(), "x"), filepath.Join(t.TempDir(), "member")
+	writeFile(t, garbage, "5KnotAKey")
+	writeFile(t, filepath.Join(member, "raft", "log"), "")
 	founder := []string{"--id", "m1", "--cluster", "c", "--producers", "bp", "--advertise", "h"}
 	all := []string{"--cluster", "c", "--producers", "bp"}
 	for name, tc := range map[string]struct {
@@ -195,29 +172,38 @@ func TestInitBadInput(t *testing.T) {
 		code int
 		want string
 	}{
-		"nothing":             {nil, exitUsage, "name either"},
-		"two forms":           {append([]string{"--home", "H", "--join", "x"}, founder...), exitUsage, "name either"},
-		"no home":             {founder, exitUsage, "--home is missing"},
-		"no cluster":          {[]string{"--home", "H", "--id", "m1", "--advertise", "h"}, exitUsage, "--cluster and --producers"},
-		"a bad id":            {[]string{"--home", "H", "--id", "m 1", "--cluster", "c", "--producers", "bp", "--advertise", "h"}, exitFailed, "manager.id"},
-		"a bad account":       {[]string{"--home", "H", "--id", "m1", "--cluster", "c", "--producers", "BP", "--advertise", "h"}, exitFailed, "account"},
-		"a port to advertise": {[]string{"--home", "H", "--id", "m1", "--cluster", "c", "--producers", "bp", "--advertise", "h:1"}, exitFailed, "manager.advertise"},
-		"an open nodeos":      {append([]string{"--home", "H", "--http", "0.0.0.0:8888"}, founder...), exitFailed, "node.http"},
-		"one port twice":      {append([]string{"--home", "H", "--api", "0.0.0.0:9070"}, founder...), exitFailed, "manager.raft"},
-		"a wildcard":          {append([]string{"--home", "H", "--host", "*.example"}, founder...), exitUsage, "--host"},
-		"a second signer":     {append([]string{"--home", "H", "--node-arg", "--signature-provider=EOS1=KEY:5K"}, founder...), exitFailed, "node.args"},
-		"an open key":         {append([]string{"--home", "H", "--key-file", open}, founder...), exitFailed, "key file"},
-		"no key":              {append([]string{"--home", "H", "--key-file", rubbish}, founder...), exitFailed, "line 1"},
-		"a member's home":     {append([]string{"--home", member}, founder...), exitFailed, "raft log"},
-		"no members":          {append([]string{"--dir", "H"}, all...), exitUsage, "go together"},
-		"no dir":              {append([]string{"--members", "m1"}, all...), exitUsage, "go together"},
-		"an id twice":         {append([]string{"--dir", "H", "--members", "m1,m1=h"}, all...), exitUsage, "twice"},
-		"a bad host":          {append([]string{"--dir", "H", "--members", "m1=a:b"}, all...), exitUsage, "--members"},
-		"an unknown witness":  {append([]string{"--dir", "H", "--members", "m1", "--witnesses", "m2"}, all...), exitUsage, "none of --members"},
-		"a demo's own key":    {append([]string{"--dir", "H", "--members", "m1", "--demo-chain", "--key-file", keyFile(t, 0o600)}, all...), exitUsage, "draws its own key"},
-		"a demo of one":       {append([]string{"--home", "H", "--demo-chain"}, founder...), exitUsage, "--demo-chain goes with --dir"},
-		"no join string":      {[]string{"--home", "H", "--join", "rtj1_x", "--advertise", "h"}, exitUsage, "not copied whole"},
-		"a join and a name":   {[]string{"--home", "H", "--join", "rtj1_x", "--cluster", "c"}, exitUsage, "from the cluster"},
+		"nothing":    {nil, exit.Usage, "name either"},
+		"two forms":  {append([]string{"--home", "H", "--join", "x"}, founder...), exit.Usage, "name either"},
+		"no home":    {founder, exit.Usage, "--home is missing"},
+		"no cluster": {[]string{"--home", "H", "--id", "m1", "--advertise", "h"}, exit.Usage, "--cluster and --producers"},
+		"a bad id": {[]string{
+			"--home", "H", "--id", "m 1", "--cluster", "c", "--producers", "bp", "--advertise", "h",
+		}, exit.Failed, "manager.id"},
+		"a bad account": {[]string{
+			"--home", "H", "--id", "m1", "--cluster", "c", "--producers", "BP", "--advertise", "h",
+		}, exit.Failed, "account"},
+		"a port to advertise": {[]string{
+			"--home", "H", "--id", "m1", "--cluster", "c", "--producers", "bp", "--advertise", "h:1",
+		}, exit.Failed, "manager.advertise"},
+		"an open nodeos": {append([]string{"--home", "H", "--http", "0.0.0.0:8888"}, founder...), exit.Failed, "node.http"},
+		"one port twice": {append([]string{"--home", "H", "--api", "0.0.0.0:9070"}, founder...), exit.Failed, "manager.raft"},
+		"a wildcard":     {append([]string{"--home", "H", "--host", "*.example"}, founder...), exit.Usage, "--host"},
+		"a second signer": {append([]string{"--home", "H", "--node-arg", "--signature-provider=EOS1=KEY:5K"}, founder...),
+			exit.Failed, "node.args"},
+		"an open key":        {append([]string{"--home", "H", "--key-file", open}, founder...), exit.Failed, "key file"},
+		"no key":             {append([]string{"--home", "H", "--key-file", garbage}, founder...), exit.Failed, "line 1"},
+		"a member's home":    {append([]string{"--home", member}, founder...), exit.Failed, "raft log"},
+		"no members":         {append([]string{"--dir", "H"}, all...), exit.Usage, "go together"},
+		"no dir":             {append([]string{"--members", "m1"}, all...), exit.Usage, "go together"},
+		"an id twice":        {append([]string{"--dir", "H", "--members", "m1,m1=h"}, all...), exit.Usage, "twice"},
+		"a bad host":         {append([]string{"--dir", "H", "--members", "m1=a:b"}, all...), exit.Usage, "--members"},
+		"an unknown witness": {append([]string{"--dir", "H", "--members", "m1", "--witnesses", "m2"}, all...), exit.Usage, "not in --members"},
+		"a demo's own key": {append([]string{
+			"--dir", "H", "--members", "m1", "--demo-chain", "--key-file", keyFile(t, 0o600),
+		}, all...), exit.Usage, "generates its own key"},
+		"a demo of one":     {append([]string{"--home", "H", "--demo-chain"}, founder...), exit.Usage, "--demo-chain goes with --dir"},
+		"no join string":    {[]string{"--home", "H", "--join", "rtj1_x", "--advertise", "h"}, exit.Usage, "not copied whole"},
+		"a join and a name": {[]string{"--home", "H", "--join", "rtj1_x", "--cluster", "c"}, exit.Usage, "from the cluster"},
 	} {
 		dir := t.TempDir()
 		args := []string{"init"}
@@ -237,11 +223,12 @@ func TestInitBadInput(t *testing.T) {
 	}
 }
 
-// TestInitAll: every home of a cluster at once; again there is nothing to do, and what is missing is completed.
+// TestInitAll: --dir creates every home. A rerun adds only what is missing.
 func TestInitAll(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "homes")
-	base := []string{"init", "--dir", dir, "--members", "m1=h1,m2=h2,w", "--witnesses", "w", "--cluster", "prod", "--producers", "bp", "--demo-chain", "--nodeos", "/bin/true", "--at", "/var/lib/roundtable"}
-	out := done(t, base...)
+	base := []string{"init", "--dir", dir, "--members", "m1=h1,m2=h2,w", "--witnesses", "w", "--cluster", "prod",
+		"--producers", "bp", "--demo-chain", "--nodeos", "/bin/true", "--at", "/var/lib/roundtable"}
+	out := mustRun(t, base...)
 	if !strings.Contains(out, "admin ") {
 		t.Errorf("no tokens: %s", out)
 	}
@@ -249,72 +236,73 @@ func TestInitAll(t *testing.T) {
 	wantJoin := map[string][]string{"m1": {"h2:9060", "w:9060"}, "m2": {"h1:9060", "w:9060"}, "w": {"h1:9060", "h2:9060"}}
 	for id, join := range wantJoin {
 		c, err := config.Load(filepath.Join(dir, id, "config.toml"), nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if !slices.Equal(c.Manager.Join, join) || c.Manager.Witness != (id == "w") || c.Manager.Home != filepath.Join(dir, id) {
 			t.Errorf("%s: %+v", id, c.Manager)
 		}
-		if _, err := security.Open(security.Config{Files: security.InHome(filepath.Join(dir, id)), Member: id, Now: func() time.Time { return testNow }}); err != nil {
+		if _, err := security.Open(security.Config{
+			Files: security.InHome(filepath.Join(dir, id)), Member: id, Now: func() time.Time { return testNow },
+		}); err != nil {
 			t.Error(err)
 		}
 		if (whole[id+"/found"] != "") != (id == "m1") {
 			t.Errorf("%s: the permission to found the cluster is one member's: %q", id, whole[id+"/found"])
 		}
-		if id != "m1" && (whole[id+"/tls/ca.key"] != "" || whole[id+"/tokens.json"] != "" || whole[id+"/tls/gossip.key"] != whole["m1/tls/gossip.key"]) {
-			t.Errorf("%s has what is the founder's, or another gossip key", id)
+		if id != "m1" && (whole[id+"/tls/ca.key"] != "" || whole[id+"/tokens.json"] != "" ||
+			whole[id+"/tls/gossip.key"] != whole["m1/tls/gossip.key"]) {
+			t.Errorf("%s has the founder's secrets, or a different gossip key", id)
 		}
 	}
 	if whole["w/current"] != "" || whole["m2/current"] != "versions/genesis" {
 		t.Errorf("versions: of the witness %q, of another %q", whole["w/current"], whole["m2/current"])
 	}
-	if whole["m1/keys"] == "" || whole["m1/keys"] != whole["m2/keys"] || whole["m1/genesis.json"] != whole["m2/genesis.json"] || whole["w/keys"] != "" {
+	if whole["m1/keys"] == "" || whole["m1/keys"] != whole["m2/keys"] ||
+		whole["m1/genesis.json"] != whole["m2/genesis.json"] || whole["w/keys"] != "" {
 		t.Error("the demo chain's key or genesis is not in both homes with a node, or in the witness'")
 	}
 	if !strings.Contains(whole["m2/config.toml"], `"/var/lib/roundtable/genesis.json"`) {
-		t.Errorf("where the home will be found does not count:\n%s", whole["m2/config.toml"])
+		t.Errorf("--at is ignored:\n%s", whole["m2/config.toml"])
 	}
 
-	if out := done(t, base...); !strings.Contains(out, "nothing to do") {
+	if out := mustRun(t, base...); !strings.Contains(out, "nothing to do") {
 		t.Errorf("again: %s", out)
 	}
 	if d := cmp.Diff(whole, tree(t, dir)); d != "" {
 		t.Errorf("again: %s", d)
 	}
-	for _, lost := range [][]string{{"m2/config.toml", "m2/tls/cert.pem"}, {"m1/config.toml"}, {"w/config.toml", "m2/config.toml", "m2/keys"}} {
+	for _, lost := range [][]string{
+		{"m2/config.toml", "m2/tls/cert.pem"}, {"m1/config.toml"}, {"w/config.toml", "m2/config.toml", "m2/keys"},
+	} {
 		for _, name := range lost {
-			if err := os.Remove(filepath.Join(dir, name)); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.Remove(filepath.Join(dir, name)))
 		}
-		done(t, base...)
+		mustRun(t, base...)
 		got := tree(t, dir)
 		for name, text := range whole {
 			if got[name] == "" || got[name] != text && name != "m2/tls/cert.pem" && name != "m1/tokens.json" {
-				t.Errorf("after the loss of %v: %s is another one", lost, name)
+				t.Errorf("after the loss of %v: %s changed", lost, name)
 			}
 		}
 	}
 
 	four := slices.Clone(base)
 	four[4] = "m1=h1,m2=h2,w,m4"
-	out = done(t, four...)
+	out = mustRun(t, four...)
 	if got := tree(t, dir); got["m4/config.toml"] == "" || got["m1/config.toml"] != whole["m1/config.toml"] || strings.Contains(out, "rt1_") {
 		t.Errorf("one more: %s", out)
 	}
-	if err := os.Remove(filepath.Join(dir, "m1/tls/ca.key")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(filepath.Join(dir, "m1/tls/ca.key")))
 	four[4] = "m1=h1,m2=h2,w,m4,m5"
-	if code, _, errs := command(four...); code != exitFailed || !strings.Contains(errs, "roundtable member add") {
+	if code, _, errs := command(four...); code != exit.Failed || !strings.Contains(errs, "roundtable member add") {
 		t.Errorf("without the CA's key: exit %d: %s", code, errs)
 	}
 }
 
-// TestInitTokenDir writes the tokens to files, and shows none.
+// TestInitTokenDir: the tokens are written to files and not printed.
 func TestInitTokenDir(t *testing.T) {
 	dir := t.TempDir()
-	out := done(t, "init", "--home", filepath.Join(dir, "m1"), "--id", "m1", "--cluster", "c", "--producers", "bp", "--advertise", "h", "--witness", "--token-dir", filepath.Join(dir, "tokens"))
+	out := mustRun(t, "init", "--home", filepath.Join(dir, "m1"), "--id", "m1", "--cluster", "c", "--producers", "bp",
+		"--advertise", "h", "--witness", "--token-dir", filepath.Join(dir, "tokens"))
 	files := tree(t, filepath.Join(dir, "tokens"))
 	for _, role := range []string{"admin", "operate", "read"} {
 		if _, err := security.ParseToken(strings.TrimSpace(files[role+".token"])); err != nil {
@@ -322,6 +310,23 @@ func TestInitTokenDir(t *testing.T) {
 		}
 	}
 	if strings.Contains(out, "rt1_") || len(files) != 3 {
-		t.Errorf("%d files, said: %s", len(files), out)
+		t.Errorf("%d files, output: %s", len(files), out)
+	}
+}
+
+// TestInitRefusesANodeosWithoutSlots in each of its forms, before it writes a file or uses an invitation.
+func TestInitRefusesANodeosWithoutSlots(t *testing.T) {
+	r := noderig.New(t)
+	leap := r.File("leap", "#!/bin/sh\nexec '"+r.Bin+"' --sim-start-line leap5 \"$@\"\n")
+	home := filepath.Join(t.TempDir(), "home")
+	for _, form := range [][]string{
+		{"--home", home, "--id", "m1", "--cluster", "c", "--producers", "bp", "--advertise", "h"},
+		{"--home", home, "--join", "unused", "--advertise", "h"},
+		{"--dir", home, "--members", "m1,m2", "--cluster", "c", "--producers", "bp"},
+	} {
+		code, _, errs := command(append([]string{"init", "--nodeos", leap}, form...)...)
+		if _, err := os.Stat(home); code != exit.Failed || !strings.Contains(errs, "signing gate") || err == nil {
+			t.Errorf("%q: exit %d: %s", form, code, errs)
+		}
 	}
 }

@@ -9,63 +9,68 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
 	"roundtable/durable"
+	"roundtable/fsm"
 	"roundtable/manager"
 	"roundtable/node/k1"
 	"roundtable/security"
 )
 
-// layOutAll makes the homes of all members. A home that is complete stays as it is.
-func (a *app) layOutAll(l layout) error {
+// initAll creates the homes of all members. Complete homes are left unchanged.
+func initAll(host machine, l initOptions) error {
 	dir, err := filepath.Abs(l.dir)
 	if err != nil {
 		return err
 	}
-	all, err := l.all(dir)
+	all, err := l.planHomes(dir)
 	if err != nil {
 		return err
 	}
-	var missing []member
+	var missing []homeSpec
 	for _, m := range all {
-		switch err := untouched(m.home); {
+		switch err := checkUnused(m.home); {
 		case err == nil:
 			missing = append(missing, m)
-		case !complete(m.home):
+		case !isComplete(m.home):
 			return err
 		}
 	}
 	if len(missing) == 0 {
-		a.printf("nothing to do: the homes of all %d members are in %s already", len(all), dir)
+		host.printf("nothing to do: the homes of all %d members are in %s already", len(all), dir)
 		return nil
 	}
 	founder := all[0]
-	founded := complete(founder.home)
-	if founded { // its CA signs for who comes later
+	founded := isComplete(founder.home)
+	if founded { // its CA signs the new members' certificates
 		if _, err := os.Stat(security.InHome(founder.home).CAKey); err != nil {
-			return &failure{exitFailed, fmt.Sprintf("the CA's key is not in the home of %s: %v", founder.id, err), "invite further members with: roundtable member add"}
+			return exit.New(exit.Failed, fmt.Sprintf("the CA's key is not in the home of %s: %v", founder.id, err),
+				"invite further members with: roundtable member add")
 		}
 	}
-	ca, gossipKey, err := security.Found(security.InHome(founder.home), l.cluster, a.now())
+	ca, gossipKey, err := security.Found(security.InHome(founder.home), l.cluster, host.now())
 	if err != nil {
 		return err
 	}
 	for _, m := range missing {
-		if err := errors.Join(ca.Admit(security.InHome(m.home), m.id, m.sans(), gossipKey, a.now()), l.giveKeys(founder, m, a)); err != nil {
+		if err := errors.Join(ca.Admit(security.InHome(m.home), m.id, m.sans(), gossipKey, host.now()),
+			l.writeKeys(founder, m, host.now())); err != nil {
 			return err
 		}
 	}
-	shown := func() {}
+	printTokens := func() {}
 	if !founded {
-		scraper, err := l.scraper(ca)
+		scraper, err := l.writeScraperFiles(ca)
 		if err != nil {
 			return err
 		}
-		if shown, err = a.firstTokens(founder.home, l.tokenDir, scraper...); err != nil {
+		if printTokens, err = firstTokens(host, founder.home, l.tokenDir, scraper...); err != nil {
 			return err
 		}
-		if err := manager.PermitFounding(founder.home); err != nil { // it looks for the others first
+		if err := manager.PermitFounding(founder.home); err != nil { // it first tries to join the others
 			return err
 		}
 	}
@@ -73,34 +78,34 @@ func (a *app) layOutAll(l layout) error {
 		if err := m.complete(); err != nil {
 			return err
 		}
-		a.printf("%s is the home of %s, which the others reach at %s.", m.home, m.id, m.advertise)
+		host.printf("%s is the home of %s, which the others reach at %s.", m.home, m.id, m.advertise)
 	}
-	a.printf("The cluster's CA is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
-	shown()
+	host.printf("The cluster's CA is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
+	printTokens()
 	if l.keyFile == "" && !l.demoChain {
-		a.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")
+		host.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")
 	}
-	if !l.demoChain && slices.ContainsFunc(missing, func(m member) bool { return !m.witness }) {
-		a.printf("Next: give each node its chain: name a chain snapshot or the genesis in [bootstrap] of its config.toml.")
+	if !l.demoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
+		host.printf("Next: give each node its chain: name a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
 	return nil
 }
 
-// complete reports whether a home was finished: its config.toml is written last.
-func complete(home string) bool {
+// isComplete reports whether a home is finished. Its config.toml is written last.
+func isComplete(home string) bool {
 	_, err := os.Stat(filepath.Join(home, "config.toml"))
 	return err == nil
 }
 
-// all are the plans of all homes, the founder's first.
-func (l layout) all(dir string) ([]member, error) {
+// planHomes plans all homes, the founder's first.
+func (l initOptions) planHomes(dir string) ([]homeSpec, error) {
 	list, err := l.memberList()
 	if err != nil {
 		return nil, err
 	}
-	var all []member
+	var all []homeSpec
 	for _, m := range list {
-		all = append(all, l.member(filepath.Join(dir, m[0]), m[0], m[1]))
+		all = append(all, l.spec(filepath.Join(dir, m[0]), m[0], m[1]))
 	}
 	var bad []error
 	for i := range all {
@@ -125,33 +130,35 @@ func (l layout) all(dir string) ([]member, error) {
 	return all, errors.Join(bad...)
 }
 
-// demoLag is how many blocks it takes to make one irreversible on a demo chain, as on a real one: else a producer that is
-// cut off makes its own blocks irreversible, and its node could never follow the others again.
+// demoLag is how many blocks a demo chain takes to make one irreversible, as on a real chain. Without it a partitioned
+// producer would finalize its own blocks, and its node could never rejoin.
 const demoLag = "200"
 
-// demoArgs begin the demo chain, and keep a ledger of what was signed where the node is the stand-in.
-func (m member) demoArgs() []string {
+// demoArgs returns the nodeos arguments that start the demo chain and, for the simulator, record signed blocks in a
+// ledger.
+func (m homeSpec) demoArgs() []string {
 	home := m.home
 	if m.mounted != "" {
 		home = m.mounted
 	}
 	args := []string{"--genesis-json", filepath.Join(home, "genesis.json")}
 	if filepath.Base(m.nodeos) == "simnodeos" {
-		args = append(args, "--sim-ledger", filepath.Join(home, "ledger.jsonl"), "--sim-schedule", strings.Join(m.producers, ","), "--sim-lib-lag", demoLag)
+		args = append(args, "--sim-ledger", filepath.Join(home, "ledger.jsonl"), "--sim-schedule",
+			strings.Join(m.producers, ","), "--sim-lib-lag", demoLag)
 	}
 	return args
 }
 
-// giveKeys puts the producer's key, and the demo chain's beginning, into a member's home. The founder's are the first: a run
-// that was interrupted goes on with them.
-func (l layout) giveKeys(founder, m member, a *app) error {
+// writeKeys writes the producer's key and the demo chain's genesis into a member's home. They are created in the
+// founder's home first, so that a rerun reuses them.
+func (l initOptions) writeKeys(founder, m homeSpec, now time.Time) error {
 	if m.witness || l.keyFile == "" && !l.demoChain {
 		return nil
 	}
 	var key []byte
 	var err error
 	if l.demoChain {
-		key, err = once(filepath.Join(founder.home, "keys"), func() ([]byte, error) {
+		key, err = readOrCreate(filepath.Join(founder.home, "keys"), func() ([]byte, error) {
 			k, err := k1.Generate(rand.Reader)
 			if err != nil {
 				return nil, err
@@ -164,34 +171,50 @@ func (l layout) giveKeys(founder, m member, a *app) error {
 	if err != nil {
 		return err
 	}
-	if _, err := once(filepath.Join(m.home, "keys"), func() ([]byte, error) { return key, nil }); err != nil {
+	if _, err := readOrCreate(filepath.Join(m.home, "keys"), func() ([]byte, error) { return key, nil }); err != nil {
 		return err
 	}
 	if !l.demoChain {
 		return nil
 	}
-	genesis, err := once(filepath.Join(founder.home, "genesis.json"), func() ([]byte, error) {
+	genesis, err := readOrCreate(filepath.Join(founder.home, "genesis.json"), func() ([]byte, error) {
 		private, err := k1.ParsePrivate(strings.TrimSpace(string(key)))
 		if err != nil {
 			return nil, errors.New("the demo chain's key is damaged")
 		}
-		return drill.Genesis(private.Public().String(), a.now())
+		return drill.Genesis(private.Public().String(), now)
 	})
 	if err != nil {
 		return err
 	}
-	_, err = once(filepath.Join(m.home, "genesis.json"), func() ([]byte, error) { return genesis, nil })
+	_, err = readOrCreate(filepath.Join(m.home, "genesis.json"), func() ([]byte, error) { return genesis, nil })
 	return err
 }
 
-// once reads a file, or makes it.
-func once(file string, make func() ([]byte, error)) ([]byte, error) {
+// readOrCreate reads a file, or creates it with the result of generate.
+func readOrCreate(file string, generate func() ([]byte, error)) ([]byte, error) {
 	b, err := os.ReadFile(file)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return b, err
 	}
-	if b, err = make(); err != nil {
+	if b, err = generate(); err != nil {
 		return nil, err
 	}
 	return b, durable.Create(file, b)
+}
+
+// writeScraperFiles writes the CA and a read token for Prometheus, if --scraper-dir is set, and returns the token to
+// store.
+func (l initOptions) writeScraperFiles(ca *security.CA) ([]fsm.Token, error) {
+	if l.scraperDir == "" {
+		return nil, nil
+	}
+	text, id, hash := security.NewToken()
+	// This overwrites any token from an interrupted run, whose hash was never stored.
+	for name, content := range map[string][]byte{"ca.pem": ca.Cert(), "token": []byte(text + "\n")} {
+		if err := durable.Write(filepath.Join(l.scraperDir, name), content); err != nil {
+			return nil, err
+		}
+	}
+	return []fsm.Token{{ID: id, Name: "prometheus", Role: fsm.RoleRead, Hash: hash}}, nil
 }

@@ -9,20 +9,21 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/durable"
 	"roundtable/security"
 )
 
-// moveIn copies a home that was laid out elsewhere to where its manager will find it, once: the manager renews its certificate,
-// and removes the first tokens, so a second copy would bring back what is over. The member's own key comes last and shows
-// that all of it is there.
-func (a *app) moveIn(l layout) error {
+// copyHome copies a home that was created elsewhere into place, once. The manager later renews its certificate and
+// removes the first tokens, which a second copy would undo. The member's key is copied last and marks the copy as
+// complete.
+func copyHome(host machine, l initOptions) error {
 	if l.home == "" || l.id != "" || l.join != "" || l.dir != "" || len(l.members) > 0 {
-		return usagef("such as --home /var/lib/roundtable --from /seed", "--from goes with --home alone")
+		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from goes with --home alone")
 	}
 	last := security.InHome("").Key
 	if _, err := os.Stat(filepath.Join(l.home, last)); err == nil {
-		a.printf("nothing to do: %s is a manager's home already", l.home)
+		host.printf("nothing to do: %s is a manager's home already", l.home)
 		return nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -33,7 +34,8 @@ func (a *app) moveIn(l layout) error {
 	}
 	i := slices.Index(files, last)
 	if i < 0 {
-		return &failure{exitFailed, l.from + " holds no member's home: it has no " + last, "make one with: roundtable init --dir DIR --members ..."}
+		return exit.New(exit.Failed, l.from+" holds no member's home: it has no "+last,
+			"create one with: roundtable init --dir DIR --members ...")
 	}
 	for _, name := range append(slices.Delete(files, i, i+1), last) {
 		content, err := os.ReadFile(filepath.Join(l.from, name))
@@ -44,12 +46,12 @@ func (a *app) moveIn(l layout) error {
 			return err
 		}
 	}
-	a.printf("%s is laid out from %s", l.home, l.from)
+	host.printf("%s was copied from %s", l.home, l.from)
 	return nil
 }
 
-// filesBelow names the files of a home and of the folders in it. A link counts as what it leads to; what begins with two dots is
-// Kubernetes' own.
+// filesBelow lists the files of a home recursively, following links. Names that start with two dots belong to
+// Kubernetes' volume mounts.
 func filesBelow(root, dir string) ([]string, error) {
 	entries, err := os.ReadDir(filepath.Join(root, dir))
 	if err != nil {
@@ -58,7 +60,7 @@ func filesBelow(root, dir string) ([]string, error) {
 	var list []string
 	for _, e := range entries {
 		name := filepath.Join(dir, e.Name())
-		if strings.HasPrefix(e.Name(), "..") || name == "current" { // a link to a version: the manager makes its own
+		if strings.HasPrefix(e.Name(), "..") || name == "current" { // the manager creates its own link to a version
 			continue
 		}
 		info, err := os.Stat(filepath.Join(root, name))
@@ -74,7 +76,7 @@ func filesBelow(root, dir string) ([]string, error) {
 		case info.Mode().IsRegular():
 			list = append(list, name)
 		default:
-			return nil, fmt.Errorf("%s is no file", filepath.Join(root, name))
+			return nil, fmt.Errorf("%s is not a regular file", filepath.Join(root, name))
 		}
 	}
 	return list, nil

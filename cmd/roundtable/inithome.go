@@ -16,9 +16,9 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// member is one home to be made.
-type member struct {
-	layout
+// homeSpec describes one home to create.
+type homeSpec struct {
+	initOptions
 	home      string
 	id        string
 	advertise string
@@ -29,26 +29,27 @@ type member struct {
 	keyFile   string // "": the default, keys in the home
 }
 
-// member is the plan for one home.
-func (l layout) member(home, id, advertise string) member {
-	return member{layout: l, home: home, id: id, advertise: advertise, witness: l.witness || slices.Contains(l.witnesses, id), nodeArgs: l.nodeArgs, keyFile: l.keyFile}
+func (l initOptions) spec(home, id, advertise string) homeSpec {
+	return homeSpec{initOptions: l, home: home, id: id, advertise: advertise,
+		witness: l.witness || slices.Contains(l.witnesses, id), nodeArgs: l.nodeArgs, keyFile: l.keyFile}
 }
 
-// sans are the hosts that the certificate is to be good for.
-func (m member) sans() []string { return append([]string{m.advertise}, m.hosts...) }
+// sans returns the hosts that the certificate must be valid for.
+func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.hosts...) }
 
-// made are the keys whose files init makes, or leaves to the operator, and which are not there when the plan is checked.
-var made = []string{"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path"}
+// createdLater lists the keys whose files do not exist yet when a home is checked: init or the operator creates them
+// later.
+var createdLater = []string{"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path"}
 
-// check refuses what `roundtable run` would refuse, but for what is not there yet.
-func (m member) check() error {
+// check rejects what `roundtable run` would reject, except for files that do not exist yet.
+func (m homeSpec) check() error {
 	c, err := config.Parse(filepath.Join(m.home, "config.toml"), m.render(), nil, nil)
 	if err == nil {
 		err = c.Finish()
 	}
 	var bad []error
 	for _, p := range config.Problems(err) {
-		if !slices.Contains(made, p.Key) {
+		if !slices.Contains(createdLater, p.Key) {
 			p.File = "init"
 			bad = append(bad, p)
 		}
@@ -56,8 +57,8 @@ func (m member) check() error {
 	return errors.Join(bad...)
 }
 
-// complete lays out the rest of the home, and writes config.toml last: then it is a home.
-func (m member) complete() error {
+// complete creates the rest of the home. config.toml comes last and marks it as complete.
+func (m homeSpec) complete() error {
 	if !m.witness {
 		if err := nodeupdate.LayOut(m.home); err != nil {
 			return err
@@ -66,34 +67,34 @@ func (m member) complete() error {
 	return durable.Create(filepath.Join(m.home, "config.toml"), m.render())
 }
 
-// at is the address of one of this member's ports for others.
-func (m member) at(listen string) string {
-	_, port, _ := net.SplitHostPort(listen) // check has seen it
+// at returns the address at which others reach one of this member's ports.
+func (m homeSpec) at(listen string) string {
+	_, port, _ := net.SplitHostPort(listen) // validated by check
 	return net.JoinHostPort(m.advertise, port)
 }
 
-// render writes the config.toml: what was chosen, and why.
-func (m member) render() []byte {
+// render returns the home's config.toml, with comments.
+func (m homeSpec) render() []byte {
 	var b strings.Builder
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	p("# One manager of the cluster %q, made by roundtable init. All keys: docs/reference/config.md.", m.cluster)
-	p("# A variable ROUNDTABLE_SECTION_KEY wins over this file. A change is noticed; that page also has when each key takes effect.")
+	p("# One manager of the cluster %q, created by roundtable init. All keys: docs/reference/config.md.", m.cluster)
+	p("# ROUNDTABLE_SECTION_KEY variables override this file. Edits are picked up; see that page for when they apply.")
 	p("")
 	p("[manager]")
-	p("# Who this member is, for good: certificate, vote and history go by it.")
+	p("# This member's permanent id, used in its certificate, its vote and the history.")
 	p("id = %q", m.id)
-	p("# Listened on: TLS and tokens or certificates protect the API and raft, encryption protects gossip (TCP and UDP).")
+	p("# Listen addresses. The API and raft use TLS with tokens or certificates; gossip (TCP and UDP) is encrypted.")
 	p("api = %q", m.api)
 	p("raft = %q", m.raft)
 	p("gossip = %q", m.gossip)
-	p("# The host by which the others reach all of them. Where it changes: change it here, and restart the manager.")
+	p("# The host at which other members reach these ports. If it changes, edit it here and restart the manager.")
 	p("advertise = %q", m.advertise)
 	if len(m.joins) == 0 {
-		p("# This member founds the cluster. Later it finds the others by what is in its raft folder; should that be lost, it must be")
-		p("# given their addresses, and joins them. Name them when you have them:")
+		p("# This member founds the cluster. Later it finds the others through its raft folder. If that is lost,")
+		p("# it needs their addresses to rejoin, so add them once you have them:")
 		p("# join = [\"bp2.example.org:9060\"]")
 	} else {
-		p("# Gossip addresses of others. One that answers is enough; later it finds them automatically.")
+		p("# Gossip addresses of other members. One that answers is enough; the rest are discovered.")
 		p("join = %s", tomlList(m.joins))
 	}
 	if m.witness {
@@ -105,40 +106,40 @@ func (m member) render() []byte {
 	p("")
 	p("[cluster]")
 	p("name = %q", m.cluster)
-	p("# The accounts that are signed for. The founder writes them into the cluster's state at its first start; later they are")
-	p("# changed there: roundtable config set")
+	p("# The accounts to sign for. The founder stores them in the cluster's state at its first start.")
+	p("# To change them later: roundtable config set")
 	p("producers = %s", tomlList(m.producers))
 	if !m.witness {
 		m.renderNode(p)
 	}
 	p("")
-	p("# [tls]: ca.pem, cert.pem, key.pem and gossip.key are in the folder tls. The certificate is renewed automatically when a third")
-	p("# of its life is left: by the member that has tls/ca.key, which the others ask.")
+	p("# [tls]: ca.pem, cert.pem, key.pem and gossip.key are in the folder tls. The member that has tls/ca.key")
+	p("# renews the certificate automatically when a third of its lifetime is left.")
 	if len(m.hosts) > 0 {
 		p("[tls]")
-		p("# Further names that clients reach the API by.")
+		p("# Additional names under which clients reach the API.")
 		p("hosts = %s", tomlList(m.hosts))
 	}
 	return []byte(b.String())
 }
 
-func (m member) renderNode(p func(format string, args ...any)) {
+func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("")
 	p("[node]")
 	p("path = %q", m.nodeos)
-	p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. What roundtable owns")
-	p("# (addresses, producer, signer, plugins for them) it writes itself.")
+	p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. The manager adds")
+	p("# the addresses, the producer, the signer and their plugins.")
 	if m.attached == nil {
 		p("# config_template = \"nodeos.ini\"")
 	} else {
 		p("config_template = %q", attach.Template)
-		p("# It stays where nodeos had it before: roundtable detach.")
+		p("# The data stays where nodeos had it, so that roundtable detach can go back.")
 		p("data_dir = %q", m.attached.Node.DataDir)
 	}
 	if len(m.nodeArgs) > 0 {
 		p("args = %s", tomlList(m.nodeArgs))
 	}
-	p("# It can pause production and asks for no password: loopback only.")
+	p("# This API can pause production and has no authentication: keep it on loopback.")
 	p("http = %q", m.http)
 	p("p2p = %q", m.p2p)
 	p("# Nodes to connect to: the other members' and some of the network's.")
@@ -150,7 +151,7 @@ func (m member) renderNode(p func(format string, args ...any)) {
 	}
 	p("")
 	p("[signer]")
-	p("# The producer's private key is here and nowhere else: never in nodeos' configuration. One key on a line, mode 0600.")
+	p("# The producer's private key goes only here, never in nodeos' configuration. One key per line, mode 0600.")
 	if m.attached != nil && m.attached.Settings.Keosd != "" {
 		p("kind = \"keosd\"")
 		p("url = %q", m.attached.Settings.Keosd)
@@ -161,7 +162,7 @@ func (m member) renderNode(p func(format string, args ...any)) {
 	}
 	p("")
 	if m.attached != nil && m.attached.Public != "" {
-		p("# Where everybody reads the chain, as before. nodeos itself listens on loopback only.")
+		p("# The public chain API, at its former address. nodeos itself listens on loopback only.")
 		p("[public_api]")
 		p("listen = %q", m.attached.Public)
 		renderPublic(p, m.attached.PublicSettings)
@@ -171,13 +172,13 @@ func (m member) renderNode(p func(format string, args ...any)) {
 	p("# [bootstrap]")
 	p("# snapshot = \"/var/lib/roundtable/snapshot.bin\"")
 	p("")
-	p("# Where versions of nodeos come from that are not in the folder versions: roundtable upgrade TAG. Without this an operator puts")
-	p("# the folder versions/TAG there, on each member: its run.toml and its binaries.")
+	p("# Where roundtable upgrade TAG downloads nodeos. Without this, put versions/TAG, with its run.toml and")
+	p("# binaries, on each member yourself.")
 	p("# [upgrade]")
 	p("# auto_install = true")
 	p("# source = \"github.com/AntelopeIO/spring\"      # or file:///..., https://...; {tag}, {version}, {os}, {arch} are filled in")
 	p("# asset = \"antelope-spring_{version}_{arch}.deb\"")
-	p("# hook = \"before-upgrade\"     # run before this member's node is stopped for an upgrade; where it fails, nothing is stopped")
+	p("# hook = \"before-upgrade\"     # runs before this node stops for an upgrade; if it fails, nothing is stopped")
 	p("# rollout = \"manual\"         # a changed config_template waits for: roundtable rollout; \"auto\" does it automatically")
 }
 
@@ -195,7 +196,7 @@ func renderPublic(p func(format string, args ...any), s attach.PublicSettings) {
 	}
 }
 
-// tomlList writes a list of texts.
+// tomlList formats a TOML array of strings.
 func tomlList(list []string) string {
 	quoted := make([]string, len(list))
 	for i, s := range list {

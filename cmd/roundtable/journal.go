@@ -11,8 +11,8 @@ import (
 	"syscall"
 )
 
-// toJournal reports whether a writer goes to systemd's journal: it then is the file that JOURNAL_STREAM names by device and
-// inode.
+// toJournal reports whether w is connected to systemd's journal, that is, the file whose device and inode are in
+// JOURNAL_STREAM.
 func toJournal(w io.Writer, stream string) bool {
 	f, ok := w.(*os.File)
 	if !ok || stream == "" {
@@ -26,21 +26,21 @@ func toJournal(w io.Writer, stream string) bool {
 	return ok && stream == fmt.Sprintf("%d:%d", st.Dev, st.Ino)
 }
 
-// journalHandler puts the level before each line as the journal reads it ("<4>"), so that journalctl --priority finds it.
-// inner writes into line.
+// journalHandler prefixes each line with its priority ("<4>"), so that journalctl --priority works. inner writes to the
+// shared line buffer.
 type journalHandler struct {
 	inner slog.Handler
 	to    *journalWriter
 }
 
-// journalWriter is shared by all handlers made of one.
+// journalWriter is shared by a handler and those derived from it.
 type journalWriter struct {
 	mu   sync.Mutex
 	line bytes.Buffer
 	w    io.Writer
 }
 
-// newJournalHandler makes a handler that writes to the journal what the inner one, which make builds, writes.
+// newJournalHandler wraps the handler that build returns.
 func newJournalHandler(w io.Writer, build func(io.Writer) slog.Handler) slog.Handler {
 	to := &journalWriter{w: w}
 	return &journalHandler{build(&to.line), to}

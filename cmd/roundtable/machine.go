@@ -1,44 +1,59 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/spf13/cobra"
 
-	wall "roundtable/clock"
+	"roundtable/clock"
 )
 
-// localSocket is where a manager of the usual home listens (config.toml's manager.home of the packages and images).
+// localSocket is the manager's socket in the default home of the packages and images.
 const localSocket = "/var/lib/roundtable/api.sock"
 
-// machine is what commands see of the machine that they run on. The tests have their own.
+// machine is the process environment of a command. Tests replace it.
 type machine struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	environ        func(string) string // os.Getenv
 	now            func() time.Time
-	synced         func() (bool, error) // whether the kernel knows that the clock is right
-	socket         string               // asked where nothing names a server, if it is there
+	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
+	socket         string               // the default server, if it exists
 }
 
 func thisMachine() machine {
-	return machine{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, environ: os.Getenv, now: time.Now, synced: wall.Synchronised, socket: localSocket}
+	return machine{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, environ: os.Getenv, now: time.Now,
+		synced: clock.Synchronised, socket: localSocket}
 }
 
-// columns is the width of the terminal behind f; 0 where it is none.
-func columns(f any) int {
-	file, ok := f.(*os.File)
+type machineKey struct{}
+
+// machineOf returns the machine that run attached to the command.
+func machineOf(cmd *cobra.Command) machine { return cmd.Context().Value(machineKey{}).(machine) }
+
+// printf writes a line to stdout without wrapping or escaping it.
+func (m machine) printf(format string, args ...any) { fmt.Fprintf(m.stdout, format+"\n", args...) }
+
+// interruptible returns the command's context, which SIGINT and SIGTERM also cancel.
+func interruptible(cmd *cobra.Command) (context.Context, context.CancelFunc) {
+	return signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
+}
+
+// ownerOf returns the user ID of a file's owner.
+func ownerOf(path string) (uid int, ok bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0, false
+	}
+	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return 0
+		return 0, false
 	}
-	size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
-	switch {
-	case err != nil:
-		return 0
-	case size.Col == 0: // a terminal that does not know
-		return 80
-	}
-	return int(size.Col)
+	return int(stat.Uid), true
 }

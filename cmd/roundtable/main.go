@@ -1,12 +1,13 @@
-// Command roundtable runs one manager of a cluster, or asks a running one.
+// Command roundtable runs one manager of a cluster, or sends requests to a running one.
 //
-// This package owns flags, wiring and what people read on a terminal, one file per subcommand; it decides nothing. Read
-// run.go for a manager's life; client.go and output.go for the commands that ask one.
+// This package holds the commands. Most are built with local (console.go) or remote (remote.go), and none has state
+// beyond its own flags. wait.go follows operations. Below internal, target finds the cluster, view renders responses
+// and term writes to the terminal. Read run.go for a manager's lifecycle.
 package main
 
 import (
+	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/cluster"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/simnodeos/sim"
 	"roundtable/config"
 	"roundtable/drill"
@@ -22,130 +25,115 @@ import (
 	"roundtable/node/gate"
 )
 
-// The exit codes, a contract (docs/reference/cli.md).
-const (
-	exitDone        = 0
-	exitFailed      = 1 // refused or failed
-	exitUsage       = 2
-	exitUnreachable = 3
-	exitTimeout     = 4 // timed out, still running
-)
-
 const exitHelp = "Exit codes: 0 done, 1 refused or failed, 2 usage, 3 unreachable, 4 timed out (still running)"
 
-// failure is an error with an exit code and a hint for the operator.
-type failure struct {
-	code    int
-	message string
-	hint    string
-}
-
-// Error is the message.
-func (f *failure) Error() string { return f.message }
-
-func usagef(hint, format string, args ...any) error {
-	return &failure{exitUsage, fmt.Sprintf(format, args...), hint}
-}
-
 func main() {
-	// A sandbox starts this program by a link with that name as its nodes. No command and no flag does it.
+	// A sandbox runs its simulated nodes through a link to this program.
 	if filepath.Base(os.Args[0]) == drill.StandIn {
 		os.Exit(sim.Main(os.Args[1:]))
 	}
 	os.Exit(run(os.Args[1:], thisMachine()))
 }
 
-// run is the program: it executes a command line and returns the exit code.
+// run executes a command line and returns the exit code.
 func run(args []string, m machine) int {
 	started := false
-	root := rootCommand(m)
+	root := rootCommand()
+	root.SetIn(m.stdin)
+	root.SetOut(m.stdout)
+	root.SetErr(m.stderr)
 	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
 	root.SetArgs(args)
-	cmd, err := root.ExecuteC()
-	var f *failure
-	if err != nil && !started && !errors.As(err, &f) { // cobra's own errors come before the command's
-		err = usagef("see: "+cmd.CommandPath()+" --help", "%v", err)
+	cmd, err := root.ExecuteContextC(context.WithValue(context.Background(), machineKey{}, m))
+	var f *exit.Error
+	if err != nil && !started && !errors.As(err, &f) { // cobra rejected the command line
+		err = exit.Usagef("see: "+cmd.CommandPath()+" --help", "%v", err)
 	}
 	return report(err, m.stderr)
 }
 
-func rootCommand(m machine) *cobra.Command {
+func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "roundtable",
 		Short: "A cluster of block producing nodes that never signs a slot twice",
 		Long: "Roundtable keeps one producer account signing on one of several nodes, hands production over without a missed slot,\n" +
 			"fails over automatically, and never lets two nodes sign for the same slot.",
-		SilenceUsage: true, SilenceErrors: true, Args: only(),
+		SilenceUsage: true, SilenceErrors: true, Args: onlyArgs(),
 		Version: version,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE:    showHelp,
 	}
-	root.SetIn(m.stdin)
-	root.SetOut(m.stdout)
-	root.SetErr(m.stderr)
 	root.SetHelpFunc(printHelp)
-	a := &app{machine: m}
 	root.AddGroup(groups...)
 	for group, commands := range map[string][]*cobra.Command{
-		"look": {a.statusCommand(), a.watchNodeCommand(), a.dashboardCommand(), a.membersCommand(), a.leaseCommand(), a.roundCommand(), a.raftCommand(), a.operationsCommand(), a.historyCommand(), a.eventsCommand()},
-		"act":  {a.handoffCommand(), a.takeoverCommand(), a.yieldCommand(), a.restartCommand(), a.upgradeCommand(), a.rolloutCommand(), a.backupCommand(), a.planCommand(), a.maintenanceCommand(), a.leaderCommand(), a.configCommand(), a.finalizerCommand(), a.tokenCommand()},
-		"run": {
-			a.initCommand(), a.attachCommand(), a.detachCommand(), withExample(runCommand(), "roundtable run --home /var/lib/roundtable"), a.certificateCommand(), a.healthcheckCommand(), a.notificationsCommand(), a.recoverCommand(),
+		"inspect": {
+			statusCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
+			raftCommand(), operationsCommand(), historyCommand(), eventsCommand(),
 		},
-		"prove": {a.sandboxCommand(), withExample(drillCommand(), "roundtable drill handoff --runs 50")},
-		"self":  {a.contextCommand(), a.versionCommand()},
+		"change": {
+			handoffCommand(), takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),
+			backupCommand(), planCommand(), maintenanceCommand(), leaderCommand(), configCommand(), finalizerCommand(),
+			tokenCommand(),
+		},
+		"run": {
+			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),
+			notifyCommand(), recoverCommand(),
+		},
+		"try":  {sandboxCommand(), drillCommand()},
+		"self": {contextCommand(), versionCommand()},
 	} {
 		for _, c := range commands {
 			c.GroupID = group
 			root.AddCommand(c)
 		}
 	}
-	root.AddCommand(a.workerCommand(), manPagesCommand())
+	root.AddCommand(workerCommand(), manPagesCommand())
 	root.SetHelpCommandGroupID("self")
 	root.SetCompletionCommandGroupID("self")
 	return root
 }
 
-// withExample is for commands that have none of their own.
-func withExample(c *cobra.Command, example string) *cobra.Command {
-	if c.Example == "" {
-		c.Example = example
-	}
-	return c
-}
-
-// report prints an error for people and returns its exit code.
+// report prints an error with its hint and returns the exit code.
 func report(err error, stderr io.Writer) int {
 	if err == nil {
-		return exitDone
+		return exit.OK
 	}
 	if problems := config.Problems(err); len(problems) > 0 {
 		for _, p := range problems {
 			printError(stderr, p.Error(), p.Hint)
 		}
-		return exitFailed
+		return exit.Failed
 	}
-	var f *failure
+	var f *exit.Error
 	if errors.As(err, &f) {
-		if f.message != "" { // without one the exit code is the answer
-			printError(stderr, err.Error(), f.hint)
+		if f.Message != "" { // otherwise the exit code is the whole result
+			printError(stderr, err.Error(), f.Hint)
 		}
-		return f.code
+		return f.Code
 	}
-	var c *cluster.ConfigError
-	if errors.As(err, &c) {
-		printError(stderr, strings.ReplaceAll(err.Error(), c.Error(), c.Message), c.Hint)
-		return exitFailed
+	if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
+		printError(stderr, c.Message, c.Hint)
+		return exit.Failed
 	}
-	var n *node.ConfigError
-	if errors.As(err, &n) {
-		bare := &node.ConfigError{Key: n.Key, Text: n.Text}
-		printError(stderr, strings.ReplaceAll(err.Error(), n.Error(), bare.Error()), n.Hint)
-		return exitFailed
+	if n, ok := errors.AsType[*node.ConfigError](err); ok {
+		printError(stderr, (&node.ConfigError{Key: n.Key, Text: n.Text}).Error(), n.Hint)
+		return exit.Failed
 	}
 	if errors.Is(err, gate.ErrKeyFile) {
-		printError(stderr, err.Error(), "put one private key (5... or PVT_K1_...) on each line of signer.key_file, and see that only this user may read it")
-		return exitFailed
+		printError(stderr, err.Error(),
+			"put one private key (5... or PVT_K1_...) on each line of signer.key_file, readable only by this user")
+		return exit.Failed
 	}
 	printError(stderr, err.Error(), "")
-	return exitFailed
+	return exit.Failed
+}
+
+func printError(w io.Writer, message, hint string) {
+	p := &term.Printer{Writer: w, Width: term.Columns(w)}
+	text := "error: " + message
+	if hint != "" {
+		text += "\nhint: " + hint
+	}
+	for l := range strings.SplitSeq(exit.Scrub(text), "\n") {
+		p.Line("%s", l)
+	}
 }

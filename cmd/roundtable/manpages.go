@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,13 +12,16 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"roundtable/cmd/roundtable/internal/exit"
 )
 
 // manPagesCommand writes the manual pages that the packages install.
 func manPagesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "manpages DIR", Short: "Write a manual page for each command", Hidden: true, Args: cobra.ExactArgs(1),
-		Long: "Writes a manual page for each command into a folder: roundtable.1, roundtable-status.1 and so on. Their date is that of\n" +
+		Long: "Writes a manual page for each command into a folder: roundtable.1, roundtable-status.1 and so on. " +
+			"Their date is that of\n" +
 			"SOURCE_DATE_EPOCH, if it is set.",
 		Example: "roundtable manpages ~/.local/share/man/man1",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -25,11 +29,11 @@ func manPagesCommand() *cobra.Command {
 			if text := os.Getenv("SOURCE_DATE_EPOCH"); text != "" {
 				seconds, err := strconv.ParseInt(text, 10, 64)
 				if err != nil {
-					return usagef("seconds since 1970", "SOURCE_DATE_EPOCH is %q", text)
+					return exit.Usagef("seconds since 1970", "SOURCE_DATE_EPOCH is %q", text)
 				}
 				date = time.Unix(seconds, 0).UTC().Format(time.DateOnly)
 			}
-			if err := os.MkdirAll(args[0], 0o755); err != nil { //nolint:gosec // manual pages are for everybody
+			if err := os.MkdirAll(args[0], 0o755); err != nil { //nolint:gosec // manual pages are public
 				return err
 			}
 			return writeManPages(cmd.Root(), args[0], date)
@@ -52,12 +56,12 @@ func writeManPages(cmd *cobra.Command, dir, date string) error {
 	return nil
 }
 
-// manSubcommands are the commands below cmd that have a page.
+// manSubcommands returns the subcommands that have a page.
 func manSubcommands(cmd *cobra.Command) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() })
 }
 
-// manPage is the page of one command in the language of man(7).
+// manPage returns the page of one command in man(7) format.
 func manPage(cmd *cobra.Command, date string) string {
 	var b strings.Builder
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -73,7 +77,7 @@ func manPage(cmd *cobra.Command, date string) string {
 	} else {
 		p(".B %s", roff(cmd.UseLine()))
 	}
-	p(".SH DESCRIPTION\n%s", roffText(firstOf(cmd.Long, cmd.Short)))
+	p(".SH DESCRIPTION\n%s", roffText(cmp.Or(cmd.Long, cmd.Short)))
 	if subcommands := manSubcommands(cmd); len(subcommands) > 0 {
 		p(".SH COMMANDS")
 		for _, c := range subcommands {
@@ -91,8 +95,10 @@ func manPage(cmd *cobra.Command, date string) string {
 	}
 	p(".SH EXIT STATUS\n%s.", roff(strings.TrimPrefix(exitHelp, "Exit codes: ")))
 	if !cmd.HasParent() {
-		p(".SH FILES\n.TP\n.I /var/lib/roundtable\nThe home of this host's manager: its configuration\n.RI ( config.toml ),\nkeys, and nodeos' data.")
-		p(".TP\n.I /usr/share/doc/roundtable/troubleshooting.md\nWhat to do when something is wrong. The rest of the manual is beside it.")
+		p(".SH FILES\n.TP\n.I /var/lib/roundtable\nThe home of this host's manager: its configuration\n" +
+			".RI ( config.toml ),\nkeys, and nodeos' data.")
+		p(".TP\n.I /usr/share/doc/roundtable/troubleshooting.md\nWhat to do when something is wrong. " +
+			"The rest of the manual is in the same directory.")
 		return b.String()
 	}
 	p(".SH SEE ALSO\n.BR %s (1)", roff(strings.ReplaceAll(cmd.Parent().CommandPath(), " ", "-")))
@@ -123,7 +129,7 @@ func roffFlags(flags *pflag.FlagSet) string {
 	return b.String()
 }
 
-// roffText sets paragraphs; indented lines stay as they are.
+// roffText formats paragraphs and leaves indented lines unfilled.
 func roffText(text string) string {
 	var b strings.Builder
 	kept := false
@@ -149,7 +155,7 @@ func roffText(text string) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// roff makes text stay text: no character of it is a request.
+// roff escapes text so that none of it is read as a roff request.
 func roff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`, `"`, `\(dq`).Replace(text)
 	lines := strings.Split(text, "\n")

@@ -33,11 +33,11 @@ const referenceHead = `# Commands
 
 Commands find a manager through flags, then the environment, then the [context](#roundtable-context), then locally: the socket in
 /var/lib/roundtable, or 127.0.0.1:9080. If a server is slow or down, they try the next. If the local manager is down, read-only
-commands ask other members.
+commands query other members.
 `
 
-// line describes a flag, with or without its default.
-func line(f *pflag.Flag, withDefault bool) string {
+// flagRow describes a flag, with or without its default.
+func flagRow(f *pflag.Flag, withDefault bool) string {
 	kind, about := pflag.UnquoteUsage(f)
 	if kind != "" {
 		kind = " " + kind
@@ -48,7 +48,7 @@ func line(f *pflag.Flag, withDefault bool) string {
 	return fmt.Sprintf("| `--%s%s` | %s |\n", f.Name, kind, strings.ReplaceAll(about, "|", "\\|"))
 }
 
-// flagsOf are a command's own flags, without those of most commands.
+// flagsOf returns a command's common flags, or its own.
 func flagsOf(c *cobra.Command, common bool) (list []*pflag.Flag) {
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if _, is := f.Annotations[commonFlag]; is == common && !f.Hidden && f.Name != "help" {
@@ -58,13 +58,13 @@ func flagsOf(c *cobra.Command, common bool) (list []*pflag.Flag) {
 	return list
 }
 
-// sharedFlags picks the rows of the shared table: for each flag name, the description that most commands use, if several do.
-// Names in the common table are left out, so that no name has two rows.
+// sharedFlags picks the rows of the shared table: for each flag name, the description that most commands use, if
+// several do. Names in the common table are left out, so that no name has two rows.
 func sharedFlags(all []*cobra.Command, common []*pflag.Flag) map[string][]*pflag.Flag {
 	byLine, shared := map[string][]*pflag.Flag{}, map[string][]*pflag.Flag{}
 	for _, c := range all {
 		for _, f := range flagsOf(c, false) {
-			l := line(f, false)
+			l := flagRow(f, false)
 			byLine[l] = append(byLine[l], f)
 			if len(byLine[l]) > max(1, len(shared[f.Name])) {
 				shared[f.Name] = byLine[l]
@@ -85,23 +85,25 @@ func sameDefault(flags []*pflag.Flag) bool {
 func reference() string {
 	var b bytes.Buffer
 	b.WriteString(referenceHead)
-	all := commands(rootCommand(thisMachine()))
+	all := commands(rootCommand())
 	status := all[slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == "status" })]
 	common := flagsOf(status, true)
 	b.WriteString("\n## Common flags\n\nMost commands take these. A command's own table takes precedence.\n\n| flag | |\n|---|---|\n")
 	for _, f := range common {
-		b.WriteString(line(f, true))
+		b.WriteString(flagRow(f, true))
 	}
 	shared := sharedFlags(all, common)
-	b.WriteString("\nThese apply where a usage line lists them in brackets. A value there is that command's default.\n\n| flag | |\n|---|---|\n")
+	b.WriteString("\nThese apply where a usage line lists them in brackets. A value there is that command's default.\n" +
+		"\n| flag | |\n|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		b.WriteString(line(shared[name][0], sameDefault(shared[name])))
+		b.WriteString(flagRow(shared[name][0], sameDefault(shared[name])))
 	}
 	for _, c := range all {
 		if !c.HasParent() {
 			continue
 		}
-		fmt.Fprintf(&b, "\n%s %s\n\n%s.\n", strings.Repeat("#", min(1+strings.Count(c.CommandPath(), " "), 4)), c.CommandPath(), strings.TrimSuffix(c.Short, "."))
+		fmt.Fprintf(&b, "\n%s %s\n\n%s.\n", strings.Repeat("#", min(1+strings.Count(c.CommandPath(), " "), 4)),
+			c.CommandPath(), strings.TrimSuffix(c.Short, "."))
 		if c.Runnable() {
 			use := strings.TrimSuffix(c.UseLine(), " [flags]")
 			for _, f := range flagsOf(c, false) {
@@ -121,7 +123,7 @@ func reference() string {
 		head := "\n| flag | |\n|---|---|\n"
 		for _, f := range flagsOf(c, false) {
 			if !slices.Contains(shared[f.Name], f) {
-				b.WriteString(head + line(f, true))
+				b.WriteString(head + flagRow(f, true))
 				head = ""
 			}
 		}
@@ -129,20 +131,14 @@ func reference() string {
 	return b.String()
 }
 
-// TestReference: docs/reference/cli.md is what the commands say.
+// TestReference: docs/reference/cli.md matches the commands' help.
 func TestReference(t *testing.T) {
 	file := filepath.Join("..", "..", "docs", "reference", "cli.md")
 	got := reference()
 	if *rewrite {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(file, []byte(got), 0o644))
 	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(string(want), got); d != "" {
-		t.Errorf("%s is not what the commands say (go test ./cmd/roundtable -run Reference -rewrite):\n%s", file, d)
+	if d := cmp.Diff(readFile(t, file), got); d != "" {
+		t.Errorf("%s does not match the commands' help (go test ./cmd/roundtable -run Reference -rewrite):\n%s", file, d)
 	}
 }

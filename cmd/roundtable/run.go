@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"sync"
@@ -17,12 +16,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/backup/worker"
 	"roundtable/config"
 	"roundtable/manager"
+	"roundtable/node"
 	"roundtable/security"
 )
 
-// runCommand is `roundtable run`: one manager with its node.
 func runCommand() *cobra.Command {
 	var home string
 	c := &cobra.Command{
@@ -33,14 +33,14 @@ override the file.
 
 SIGTERM or SIGINT stops it cleanly: a holder hands production over first, then the node is stopped.
 A second signal shortens that. Exit code 0 after a clean stop, 1 when it could not start or had to
-give up, 2 for wrong usage. A crash ends it with SIGABRT.`,
-		Args: cobra.NoArgs,
+give up, 2 for a usage error. A crash ends it with SIGABRT.`,
+		Args: cobra.NoArgs, Example: "roundtable run --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conf, err := config.Load(filepath.Join(home, "config.toml"), os.Environ(), nil)
+			conf, err := loadConfig(home)
 			if err != nil {
 				return err
 			}
-			if !conf.Sandbox { // there the drill looks into the process
+			if !conf.Sandbox { // drills inspect a sandbox's processes
 				if err := security.NoCoreDumps(); err != nil {
 					return err
 				}
@@ -54,26 +54,27 @@ give up, 2 for wrong usage. A crash ends it with SIGABRT.`,
 	return c
 }
 
-// crashBySignal ends a process that panics, runs out of memory or gets SIGQUIT with SIGABRT. Go's own exit code for that is 2, the code for
-// wrong usage, after which a supervisor may not start the manager again. No core dump is written: see security.NoCoreDumps.
+// crashBySignal makes a panic, running out of memory and SIGQUIT end the process with SIGABRT. Go would exit with 2,
+// the code for a usage error, after which a supervisor may not restart the manager. No core dump is written: see
+// security.NoCoreDumps.
 func crashBySignal() { debug.SetTraceback("crash") }
 
-// oneProcessor keeps the Go runtime from waking a second thread for each goroutine that becomes ready, which is most of what an idle manager costs:
-// a holder and leader takes a third more of the processor without it, and its gate answers in 0.54 ms instead of 0.40. A burst of work shares the
-// processor with a signature, but the runtime preempts after 10 ms and nodeos waits 400. The operator's own GOMAXPROCS wins.
+// oneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready, which is most of an
+// idle manager's cost: without it a holder and leader uses a third more CPU, and its gate answers in 0.54 ms instead of
+// 0.40. A burst of work can delay a signature, but the runtime preempts after 10 ms and nodeos waits 400. GOMAXPROCS
+// overrides it.
 func oneProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)
 	}
 }
 
-// runManager runs a manager until a signal, and reports to systemd (where it listens) when it is ready, what it does, that it lives
-// and that it stops.
+// runManager runs a manager until a signal stops it, and reports its state to systemd.
 func runManager(parent context.Context, conf *config.Config, logTo io.Writer) error {
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)
-	hurry, hurryUp := context.WithCancel(context.WithoutCancel(parent))
-	defer hurryUp()
+	force, forceStop := context.WithCancel(context.WithoutCancel(parent))
+	defer forceStop()
 	var running atomic.Pointer[manager.Live]
 	bound := func() time.Duration {
 		if live := running.Load(); live != nil {
@@ -89,14 +90,14 @@ func runManager(parent context.Context, conf *config.Config, logTo io.Writer) er
 	go func() {
 		for n := 0; ; n++ {
 			select {
-			case <-hurry.Done():
+			case <-force.Done():
 				return
 			case s := <-signals:
 				if n == 0 {
 					stop(fmt.Errorf("signal %s", s))
 					go notifyClosing(closing, extendEvery, bound)
 				} else {
-					hurryUp()
+					forceStop()
 				}
 			}
 		}
@@ -111,10 +112,10 @@ func runManager(parent context.Context, conf *config.Config, logTo io.Writer) er
 		running.Store(&live)
 		notifying.Go(func() { notifyRunning(ctx, log, live) })
 	}
-	return manager.Run(ctx, hurry, conf, manager.Options{Version: version, Log: log, Level: level, Ready: ready})
+	return manager.Run(ctx, force, conf, manager.Options{Version: version, Log: log, Level: level, Ready: ready})
 }
 
-// newLogger writes what the configuration asks for; to the journal with the level that it reads.
+// newLogger returns the configured logger. Lines for the journal get a priority prefix.
 func newLogger(conf *config.Config, level slog.Leveler, w io.Writer) *slog.Logger {
 	o := &slog.HandlerOptions{Level: level}
 	build := func(w io.Writer) slog.Handler {
@@ -128,4 +129,20 @@ func newLogger(conf *config.Config, level slog.Leveler, w io.Writer) *slog.Logge
 		h = newJournalHandler(w, build)
 	}
 	return slog.New(h).With("member", conf.Manager.ID)
+}
+
+// workerCommand is the child process in which a manager runs one repository job: see package worker. It reports errors
+// on stdout.
+func workerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "worker", Short: "Run one repository job for a manager", Hidden: true, Args: cobra.NoArgs,
+		Long: "Reads one job as JSON from stdin and reports progress in JSON lines on stdout. " +
+			"It is started by a manager, at low priority, and ends with it.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_ = node.Expendable(os.Getpid()) // before anything else, since a job may need much memory
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			return worker.Run(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
+		},
+	}
 }

@@ -5,18 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
 	"roundtable/node"
 )
 
-// sandboxCommand is `roundtable sandbox`.
-func (a *app) sandboxCommand() *cobra.Command {
+func sandboxCommand() *cobra.Command {
 	var o drill.Options
 	var demo bool
 	var idle, length time.Duration
@@ -28,15 +26,15 @@ a handoff. Stops on Ctrl-C or after --for.
 
 --demo runs two handoffs, kills the holder's manager and node with SIGKILL, checks the nodes'
 ledgers and exits. Exit code 0 only if nothing was signed twice, each handoff missed 0 slots and the
-kill at most 6.`,
+kill at most 6. Slots missed while this machine stalls are shown but not judged.`,
 		Args:    cobra.NoArgs,
 		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
 			defer stop()
-			if o.Nodeos != "" { // any other fault of the program shows when it starts
+			if o.Nodeos != "" { // other problems with the program surface when it starts
 				if err := node.CheckGate(ctx, o.Nodeos); errors.Is(err, node.ErrGateUnsupported) {
-					return &failure{exitFailed, err.Error(), "name another program with --nodeos"}
+					return exit.New(exit.Failed, err.Error(), "name another program with --nodeos")
 				}
 			}
 			keep := o.Dir != ""
@@ -52,7 +50,7 @@ kill at most 6.`,
 				err = s.MeasureIdle(ctx, cmd.OutOrStdout(), idle)
 			default:
 				err = s.Show(ctx, cmd.OutOrStdout(), length, func(ctx context.Context, servers []string) (string, error) {
-					return servePage(ctx, a.machine, servers...)
+					return servePage(ctx, machineOf(cmd), servers...)
 				})
 			}
 			if !keep && (err == nil || errors.Is(err, context.Canceled)) {
@@ -67,9 +65,4 @@ kill at most 6.`,
 	c.Flags().DurationVar(&idle, "bench-idle", 0, "measure an idle manager's resource use for this long, then exit")
 	c.Flags().DurationVar(&length, "for", 0, "run time (default: until ^C)")
 	return c
-}
-
-// interruptible is the command's context, ended by a signal as well.
-func interruptible(cmd *cobra.Command) (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 }

@@ -1,23 +1,28 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
 )
 
-func (a *app) statusCommand() *cobra.Command {
+func statusCommand() *cobra.Command {
 	watch, check := false, false
-	cmd := a.asks(&cobra.Command{
-		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: only("show"),
+	cmd := local(withConnection(&cobra.Command{
+		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: onlyArgs("show"),
 		Long: `Shows the whole cluster as one member sees it: what is wrong first, then who signs, our next
 window, what was missed in the last 24 h, running operations and the members. If the local manager
-is down, it asks another member. The exit code is 0 whenever there is an answer.
+is down, it queries another member. The exit code is 0 whenever there is an answer.
 
 --check is for Nagios, Icinga and scripts. It prints one line, and the exit code is the worst
 alert's:
@@ -33,87 +38,136 @@ In a crontab, this sends mail only when something is wrong:
 
 With --output json it prints the alerts: code, severity, member, since, text, hint.`,
 		Example: "roundtable status\nroundtable status --watch\nroundtable status --check",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch {
-			case watch && check:
-				return usagef("--watch is for people, --check for programs", "--watch and --check are both given")
-			case check:
-				return a.check(cmd.Context())
-			case watch && a.flags.output != "table":
-				return usagef("for programs there is: roundtable events --follow --output json", "--watch shows a table, not %s", a.flags.output)
-			case watch:
-				ctx, stop := interruptible(cmd)
-				defer stop()
-				return a.watch(ctx)
-			}
-			var o api.Overview
-			return a.get(cmd.Context(), "/cluster", &o, func(w *printer) { printStatus(w, o, a.alerts(o)) })
-		},
-	})
-	prepare := cmd.PreRunE
-	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		err := prepare(cmd, args)
-		if err != nil && check && a.out != nil {
-			return a.checked("unknown", err.Error(), nil)
+	}), func(cmd *cobra.Command, _ []string, con *console) error {
+		switch {
+		case watch && check:
+			return exit.Usagef("--watch is for people, --check for programs", "--watch and --check are both given")
+		case check:
+			return checkStatus(cmd, con)
+		case watch && !con.human():
+			return exit.Usagef("for programs, use: roundtable events --follow --output json", "--watch shows a table, not %s", con.format)
+		case watch:
+			return explain(watchStatus(cmd, con))
 		}
-		return err
-	}
+		cl, err := connect(cmd, client.Config{Notify: printNotices(con.err)})
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		return explain(get(cmd.Context(), con, cl.Overview, func(w *term.Printer, o wire.Overview) {
+			view.Status(w, o, alertsOf(o, cl.Servers()[0].Local()))
+		}))
+	})
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until ^C")
 	cmd.Flags().BoolVar(&check, "check", false, "print one line and exit with a Nagios code (0-3)")
 	return cmd
 }
 
-// printStatus begins with what is wrong, and fits one screen.
-func printStatus(w *printer, o api.Overview, alerts []api.Alert) {
-	printAlerts(w, alerts)
-	w.line("")
-	w.para("", "signer    ", signerLine(o))
-	w.para("", "round     ", roundLine(o.Round))
-	w.para("", "missed    ", missedLine(o.Round))
-	printSigning(w, o)
-	for _, b := range o.Backups {
-		w.para("", "backup    ", standingLine(b))
+// alertsOf returns the alerts of an overview. If it came from the local manager, that is also compared with the
+// installed version.
+func alertsOf(o wire.Overview, local bool) []wire.Alert {
+	list := slices.Clone(o.Alerts)
+	if len(list) == 0 { // an older manager sends only texts
+		for _, text := range o.Alarms {
+			list = append(list, wire.Alert{Code: "alarm", Severity: wire.Warning, Text: text})
+		}
 	}
-	for _, op := range o.Operations {
-		w.para("33", "running   ", operationLine(op))
+	if l := o.Lease; len(list) == 0 && (l.Epoch == 0 || l.Released || l.SlotsLeft < 0) {
+		list = append(list, wire.Alert{Code: wire.AlertNoHolder, Severity: wire.Critical, Text: "no member may sign"})
 	}
-	w.para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", dash(o.Cluster), dash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), dash(o.Member), clockUTC(o.At)))
-	w.line("")
-	printMembers(w, o.Members, alerts)
+	for _, m := range o.Members {
+		if local && version != "dev" && m.ID == o.Member && m.Version != "" && m.Version != version {
+			list = append(list, wire.Alert{
+				Code: "old_version", Severity: wire.Info, Member: m.ID,
+				Text: fmt.Sprintf("%s still runs roundtable %s, but %s is installed", m.ID, m.Version, version),
+				Hint: "systemctl restart roundtable, on one host after another",
+			})
+		}
+	}
+	return list
 }
 
-// signerLine is signer, except that a member without a leader cannot know what has happened since the last lease it saw.
-func signerLine(o api.Overview) string {
-	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
-		return "unknown without a quorum; " + l.Holder + " had the lease until " + clockUTC(l.LastAt)
+// nagios maps a severity to the exit code and status word of a Nagios plugin.
+var nagios = map[string]struct {
+	code int
+	word string
+}{"": {0, "OK"}, wire.Info: {0, "OK"}, wire.Warning: {1, "WARNING"}, wire.Critical: {2, "CRITICAL"}, "unknown": {3, "UNKNOWN"}}
+
+// checkStatus is status --check. It prints no notices: the output is one line, and an unreachable member has an alert.
+func checkStatus(cmd *cobra.Command, con *console) error {
+	cl, err := connect(cmd, client.Config{})
+	if err != nil {
+		return reportCheck(con, "unknown", err.Error(), nil)
 	}
-	return signer(o.Lease, o.At)
+	defer cl.Close()
+	o, err := cl.Overview(cmd.Context())
+	if err != nil {
+		return reportCheck(con, "unknown", err.Error(), nil)
+	}
+	list := alertsOf(o, cl.Servers()[0].Local())
+	if len(list) == 0 {
+		return reportCheck(con, "", o.Lease.Holder+" signs; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
+	}
+	worst := slices.MaxFunc(list, func(a, b wire.Alert) int { return nagios[a.Severity].code - nagios[b.Severity].code })
+	text := worst.Text
+	if more := len(list) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
+	}
+	return reportCheck(con, worst.Severity, text, list)
 }
 
-// signer is who may sign, and for how long it has; why nobody may is in the alerts.
-func signer(l api.Lease, now string) string {
-	switch {
-	case l.Yielded != nil && (l.Released || l.SlotsLeft < 0 || l.Epoch == 0):
-		return outside(l.Yielded)
-	case l.Epoch == 0:
-		return "nobody yet"
-	case l.Released:
-		return "nobody: " + l.Holder + " released the lease"
-	case l.SlotsLeft < 0:
-		return "nobody since " + clockUTC(l.LastAt) + "; it was " + l.Holder
+// reportCheck prints a Nagios status line, or the alerts for programs, and returns the severity's exit code.
+func reportCheck(con *console, severity, text string, list []wire.Alert) error {
+	result := nagios[severity]
+	text = strings.NewReplacer("|", "/", "\n", " ").Replace(exit.Scrub(text)) // Nagios reads performance data after a |
+	err := con.showValue(append([]wire.Alert{}, list...), func(w *term.Printer) { w.Raw("", "ROUNDTABLE "+result.word+" - "+text) })
+	if err != nil || result.code == exit.OK {
+		return err
 	}
-	at, err := time.Parse(time.RFC3339, now)
-	first, err2 := time.Parse(time.RFC3339, l.FirstAt)
-	if err != nil || err2 != nil || at.Before(first) {
-		return l.Holder
-	}
-	return l.Holder + ", for " + age(at.Sub(first))
+	return &exit.Error{Code: result.code}
 }
 
-func operationLine(o api.Operation) string {
-	percent := ""
-	if stepped(o) {
-		percent = fmt.Sprintf("%d %%, ", o.Percent)
+const refreshInterval = time.Second
+
+// watchStatus is status --watch. While no member answers, it shows the last response with its age.
+func watchStatus(cmd *cobra.Command, con *console) error {
+	notice := ""
+	cl, err := connect(cmd, client.Config{Notify: func(n client.Notice) {
+		notice = con.now().UTC().Format("15:04:05 UTC: ") + n.String()
+	}})
+	if err != nil {
+		return err
 	}
-	return fmt.Sprintf("%s %s, %s: %s, %sfor %.1f s in all", o.Kind, o.ID, aim(o), doing(o), percent, o.Seconds)
+	defer cl.Close()
+	ctx, stop := interruptible(cmd)
+	defer stop()
+	var last wire.Overview
+	var seen time.Time
+	discovered := false
+	for ; ; _ = clock.Sleep(ctx, refreshInterval) {
+		o, err := cl.Overview(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return nil //nolint:nilerr // Ctrl-C is the normal end
+		case err == nil:
+			last, seen = o, con.now()
+			discovered = discovered || cl.Discover(ctx) == nil
+		case seen.IsZero():
+			return err
+		}
+		alerts := alertsOf(last, cl.Servers()[0].Local())
+		if err != nil { // an alert, so that the stale page does not report "ok"
+			text := fmt.Sprintf("this is %s old: %v", view.Age(con.now().Sub(seen)), err)
+			alerts, notice = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text}), ""
+		}
+		err = con.out.Redraw(func(w *term.Printer) {
+			if notice != "" {
+				w.Para(term.Yellow, "", notice)
+			}
+			view.Status(w, last, alerts)
+		})
+		if err != nil {
+			return err
+		}
+	}
 }

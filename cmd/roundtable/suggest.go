@@ -6,10 +6,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/exit"
 )
 
-// elsewhere are the words of other tools (Patroni, Consul, kubectl, restic, Docker), and the command that does it here.
-var elsewhere = map[string]string{
+// equivalents maps the commands of other tools (Patroni, Consul, kubectl, restic, Docker) to their equivalents here.
+var equivalents = map[string]string{
 	"apply":       "config set",
 	"cordon":      "maintenance on",
 	"describe":    "members show",
@@ -55,8 +57,8 @@ var elsewhere = map[string]string{
 	"web":         "dashboard",
 }
 
-// only accepts no argument but these words, and suggests a command for any other.
-func only(words ...string) cobra.PositionalArgs {
+// onlyArgs accepts no argument or one of words, and suggests a command for anything else.
+func onlyArgs(words ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) == 1 && slices.Contains(words, args[0]) {
 			return nil
@@ -65,13 +67,13 @@ func only(words ...string) cobra.PositionalArgs {
 		if list := suggestions(cmd, args[0]); len(list) > 0 {
 			hint = "did you mean: " + strings.Join(list, ", or: ") + "?"
 		}
-		return usagef(hint, "unknown command %q for %q", args[0], cmd.CommandPath())
+		return exit.Usagef(hint, "unknown command %q for %q", args[0], cmd.CommandPath())
 	}
 }
 
-// suggestions are the commands that may have been meant.
+// suggestions returns the commands that the user may have meant.
 func suggestions(cmd *cobra.Command, word string) (list []string) {
-	if own, ok := elsewhere[strings.ToLower(word)]; ok && !cmd.HasParent() {
+	if own, ok := equivalents[strings.ToLower(word)]; ok && !cmd.HasParent() {
 		return []string{cmd.CommandPath() + " " + own}
 	}
 	const typos = 2
@@ -82,13 +84,14 @@ func suggestions(cmd *cobra.Command, word string) (list []string) {
 	return list
 }
 
-// explained names the argument that is missing.
-func explained(cmd *cobra.Command, args []string, err error) error {
+// explainMissingArg replaces cobra's error for a missing argument with one that names it.
+func explainMissingArg(cmd *cobra.Command, args []string, err error) error {
 	_, wanted, _ := strings.Cut(cmd.Use, " ")
-	var f *failure
+	var f *exit.Error
 	if err == nil || errors.As(err, &f) || len(args) > 0 || wanted == "" || wanted[0] == '[' {
 		return err
 	}
 	example, _, _ := strings.Cut(cmd.Example, "\n")
-	return usagef("such as: "+example+"; see: "+cmd.CommandPath()+" --help", "%s is missing: %s %s", wanted, cmd.CommandPath(), wanted)
+	return exit.Usagef("such as: "+example+"; see: "+cmd.CommandPath()+" --help", "%s is missing: %s %s", wanted,
+		cmd.CommandPath(), wanted)
 }

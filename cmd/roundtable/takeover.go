@@ -1,17 +1,16 @@
 package main
 
 import (
-	"context"
-	"net/http"
-	"strings"
-
 	"github.com/spf13/cobra"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
 )
 
-func (a *app) takeoverCommand() *cobra.Command {
-	return a.mayAsk(a.asks(&cobra.Command{
+func takeoverCommand() *cobra.Command {
+	return withYes(remote(&cobra.Command{
 		Use: "takeover", Short: "Take over production from a node outside the cluster", Args: cobra.NoArgs,
 		Long: `While the chain has new blocks of the account that this cluster did not sign, no member produces:
 two nodes would sign the same slots. Stop the other node, or pause its production, in the gap after
@@ -19,31 +18,55 @@ its window; then this command starts production here at once. Without it the clu
 whole round of the schedule without such a block.
 
 A cluster that was down and restarts without one of its members also waits for this command. Make
-sure first that nobody ran "roundtable recover" on that member.`,
+sure first that "roundtable recover" was not run on that member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := a.confirm("take production over", func() (string, error) { return a.otherNode(cmd.Context()) })
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		err := con.confirm("take production over", func() (string, error) {
+			l, err := cl.Lease(cmd.Context())
 			if err != nil {
-				return err
+				return "", err
 			}
-			var v api.TakenOver
-			return a.change(cmd.Context(), http.MethodPost, "/cluster/takeover", map[string]any{}, &v, func(w *printer) {
-				w.line("%s produces from slot %d (%s) on", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
-			})
-		},
+			con.err.Line("%s", l.Reason)
+			return "Slots are signed twice if another node still produces, or if a missing member was recovered. " +
+				"Have you ruled that out?", nil
+		})
+		if err != nil {
+			return err
+		}
+		return change(cmd.Context(), con, cl.TakeOver, func(w *term.Printer, v wire.TakenOver) {
+			w.Line("%s produces starting at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
+		})
 	}))
 }
 
-// otherNode is the question whether the other node is stopped, with what the cluster knows of it.
-func (a *app) otherNode(ctx context.Context) (string, error) {
-	var l api.Lease
-	if _, err := a.call(ctx, http.MethodGet, "/cluster/lease", nil, &l); err != nil {
-		return "", err
+func yieldCommand() *cobra.Command {
+	reason := ""
+	cmd := withYes(remote(&cobra.Command{
+		Use: "yield", Short: "Give production to a node outside the cluster", Args: cobra.NoArgs,
+		Long: `The cluster signs until the end of your current window. After that no member gets the lease,
+whatever happens, until roundtable takeover. The command returns when the lease has ended: the other
+node may sign starting at the printed slot. Slots are missed until it does.`,
+		Example: "roundtable yield\nroundtable yield --yes --reason back-to-the-old-host",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		err := con.confirm("give production away", func() (string, error) {
+			return `The cluster will stop producing until you run "roundtable takeover". Is the other node ready to produce?`, nil
+		})
+		if err != nil {
+			return err
+		}
+
+		return change(cmd.Context(), con, bind(cl.Yield, wire.YieldRequest{Reason: reason}), func(w *term.Printer, v wire.YieldedTo) {
+			w.Line("the cluster signs nothing from slot %d (%s) on%s", v.From, view.Clock(v.FromAt), nextWindow(v.NextAt))
+			w.Line("to take production back, stop the other node first, then: roundtable takeover")
+		})
+	}))
+	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` for the history")
+	return cmd
+}
+
+func nextWindow(at string) string {
+	if at == "" {
+		return ""
 	}
-	seen, _, _ := strings.Cut(l.Reason, "; ") // the rest recommends this command
-	a.err.line("%s", seen)
-	if strings.Contains(seen, "roundtable recover") {
-		return "If it was, slots are signed twice. Are you sure that it was not?", nil
-	}
-	return "If the other node still runs, slots are signed twice. Is it stopped?", nil
+	return "; our next slot is at " + view.Clock(at)
 }

@@ -2,69 +2,101 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
+	"fmt"
 	"runtime"
-	"strconv"
+	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"roundtable/api"
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/fsm"
 )
 
-// versionTime is how long the version of a server is waited for.
-const versionTime = 2 * time.Second
+// version is set by the linker: -X main.version=v1.2.3. Otherwise it is the tag or commit that the go command recorded.
+var version string
 
-// versions are this program's and that of the manager which answers.
-type versions struct {
-	Client api.Version  `json:"client"`
-	Server *api.Version `json:"server,omitempty"`
-	Error  string       `json:"error,omitempty"` // why there is no server's
+func init() {
+	if version == "" {
+		info, _ := debug.ReadBuildInfo()
+		version = versionOf(info)
+	}
 }
 
-func (a *app) versionCommand() *cobra.Command {
-	alone := false
-	cmd := a.asks(&cobra.Command{
+// versionOf formats a build's version like `git describe --always --dirty`, or returns "dev" if it was built outside a
+// repository.
+func versionOf(info *debug.BuildInfo) string {
+	if info == nil {
+		return "dev"
+	}
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	tag, _, _ := strings.Cut(info.Main.Version, "+dirty")
+	revision := settings["vcs.revision"]
+	short := revision[:min(7, len(revision))]
+	if tag == "(devel)" || short != "" && strings.Contains(tag, "-"+short) { // no tag, or a pseudo-version
+		tag = short
+	}
+	switch {
+	case tag == "":
+		return "dev"
+	case settings["vcs.modified"] == "true":
+		return tag + "-dirty"
+	}
+	return tag
+}
+
+const versionTimeout = 2 * time.Second
+
+// versionReport is the output of the version command for programs.
+type versionReport struct {
+	Client wire.Version  `json:"client"`
+	Server *wire.Version `json:"server,omitempty"`
+	Error  string        `json:"error,omitempty"` // why Server is missing
+}
+
+func versionCommand() *cobra.Command {
+	clientOnly := false
+	cmd := remote(&cobra.Command{
 		Use: "version", Short: "Show client and manager versions", Args: cobra.NoArgs,
 		Long: `Shows the version of this program and of the manager that answers. Succeeds even if no manager is
 reachable.`,
 		Example: "roundtable version\nroundtable version --client",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			v := versions{Client: api.Version{Version: version, Go: runtime.Version(), EntryVersion: fsm.EntryVersion}}
-			if !alone {
-				ctx, cancel := context.WithTimeout(cmd.Context(), versionTime)
-				defer cancel()
-				var server api.Version
-				if _, err := a.call(ctx, http.MethodGet, "/version", nil, &server); err != nil {
-					v.Error = scrub(err.Error())
-				} else {
-					v.Server = &server
-				}
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		v := versionReport{Client: wire.Version{Version: version, Go: runtime.Version(), EntryVersion: fsm.EntryVersion}}
+		if !clientOnly {
+			ctx, cancel := context.WithTimeout(cmd.Context(), versionTimeout)
+			defer cancel()
+			if server, err := cl.Version(ctx); err != nil {
+				v.Error = exit.Scrub(err.Error())
+			} else {
+				v.Server = &server
 			}
-			raw, err := json.Marshal(v)
-			if err != nil {
-				return err
-			}
-			return a.show(raw, func(w *printer) {
-				w.line("client    %s", versionLine(v.Client))
-				switch {
-				case v.Server != nil:
-					w.line("server    %s", versionLine(*v.Server))
-					if v.Server.Version != v.Client.Version && len(a.servers) == 1 && a.servers[0].local { // on its own machine, where upgrades install this program
-						w.para("", "          ", "This machine's manager runs another version than this command. Restart it, one member after another: systemctl restart roundtable")
-					}
-				case v.Error != "":
-					w.para("", "server    ", v.Error)
+		}
+		return con.showValue(v, func(w *term.Printer) {
+			w.Line("client    %s", versionLine(v.Client))
+			switch {
+			case v.Server != nil:
+				w.Line("server    %s", versionLine(*v.Server))
+				if v.Server.Version != v.Client.Version && len(cl.Servers()) == 1 && cl.Servers()[0].Local() {
+					w.Para("", "          ", "This machine's manager runs a different version from this command. "+
+						"Restart it, one member after another: systemctl restart roundtable")
 				}
-			})
-		},
+			case v.Error != "":
+				w.Para("", "server    ", v.Error)
+			}
+		})
 	})
-	cmd.Flags().BoolVar(&alone, "client", false, "client version only")
+	cmd.Flags().BoolVar(&clientOnly, "client", false, "client version only")
 	return cmd
 }
 
-func versionLine(v api.Version) inked {
-	return inked{"", "roundtable " + v.Version + ", built with " + v.Go + ", log entries up to version " + strconv.FormatUint(uint64(v.EntryVersion), 10)}
+func versionLine(v wire.Version) string {
+	return fmt.Sprintf("roundtable %s, built with %s, log entries up to version %d", v.Version, v.Go, v.EntryVersion)
 }

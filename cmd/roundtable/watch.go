@@ -2,58 +2,237 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/spf13/cobra"
+
 	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/node"
+	"roundtable/node/running"
+	"roundtable/observe"
 )
 
-// watchTime is how often --watch looks.
-const watchTime = time.Second
+func watchNodeCommand() *cobra.Command {
+	var o watchOptions
+	cmd := local(&cobra.Command{
+		Use: "watch", Short: "Watch an unmanaged nodeos; needs no cluster, home or root", Args: cobra.NoArgs,
+		Long: `Monitors a nodeos: alerts, the current producer, its next window, slots missed while watching,
+head, peers and votes. It only reads the node's HTTP API: it has no key and sends no command. Data
+from disabled APIs (producer_api, net_api) is shown as not known.
 
-// watch shows the status again and again, from whichever member answers. While none does, the last answer is shown with its age.
-func (a *app) watch(ctx context.Context) error {
-	tick := time.NewTicker(watchTime)
-	defer tick.Stop()
-	said := ""
-	a.said = func(text string) { said = a.now().UTC().Format("15:04:05 UTC: ") + text }
-	var last *api.Overview
-	var seen time.Time
-	learned := false
-	for {
-		var o api.Overview
-		_, err := a.call(ctx, http.MethodGet, "/cluster", nil, &o)
-		var f *failure
-		switch {
-		case ctx.Err() != nil:
-			return nil // ^C is how it ends
-		case err == nil:
-			last, seen = &o, a.now()
-			if !learned {
-				a.servers, learned = a.withMembers(ctx, a.servers, a.servers[0])
-			}
-		case last == nil, errors.As(err, &f) && f.code == exitUsage:
+On a terminal the page is updated in place. Otherwise it prints a line on each change and once a
+minute; --output json prints one object per second.
+
+--once shows it once, for scripts, and exits as status --check does: 0 nothing is wrong, 1 a
+warning, 2 production is at risk or the node does not answer, 3 the node could not be determined.`,
+		Example: "roundtable watch\nroundtable watch --node http://127.0.0.1:8888 --producers mybp --listen 127.0.0.1:9099\n" +
+			"roundtable watch --once",
+	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		if o.once && o.listen != "" {
+			return exit.Usagef("use only one", "--once exits immediately, but --listen serves until ^C")
+		}
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		return watchNode(ctx, con, o)
+	})
+	f := cmd.Flags()
+	f.StringVar(&o.node, "node", "", "nodeos API `URL`, such as http://127.0.0.1:8888 (default: the local nodeos)")
+	f.StringSliceVar(&o.producers, "producers", nil, "producer `ACCOUNT`s to track (default: the node's)")
+	f.StringVar(&o.listen, "listen", "", "serve /metrics for Prometheus and /health at `HOST:PORT`")
+	f.BoolVar(&o.once, "once", false, "print once; the exit code reports health")
+	return cmd
+}
+
+// watchOptions holds the flags of roundtable watch.
+type watchOptions struct {
+	node      string
+	producers []string
+	listen    string
+	once      bool
+}
+
+const (
+	completeTimeout = 10 * time.Second // for a node to answer every query
+	silenceTimeout  = 3 * time.Second  // for its first answer
+	lineInterval    = time.Minute      // between lines if nothing changes
+)
+
+func watchNode(ctx context.Context, con *console, o watchOptions) error {
+	n, err := findNode(con.err, o)
+	if err != nil {
+		var f *exit.Error
+		if o.once && errors.As(err, &f) {
+			f.Code = nagios["unknown"].code
+		}
+		return err
+	}
+	nodeos, err := node.NewClient(node.ClientConfig{Addr: n.address, Host: n.host})
+	if err != nil {
+		return exit.Usagef("such as http://127.0.0.1:8888", "--node %s: %v", o.node, err)
+	}
+	defer nodeos.Close()
+	w := observe.New(observe.Config{Node: n.address, Client: nodeos, Producers: n.producers, Now: con.now})
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func() { defer close(ended); w.Run(ctx) }()
+	defer func() { cancel(); <-ended }()
+	if o.listen != "" {
+		stop, err := serveNode(ctx, con.err, w, o.listen)
+		if err != nil {
 			return err
 		}
-		a.out.width = columns(a.stdout) // it may have been resized
-		page := &strings.Builder{}
-		w := &printer{Writer: page, colour: a.out.colour, width: a.out.width}
-		alerts := a.alerts(*last)
-		if err != nil { // as an alert, so that the old answer does not say "ok"
-			stale := api.Alert{Severity: api.Critical, Text: fmt.Sprintf("this is %s old: %v", age(a.now().Sub(seen)), err)}
-			alerts = append([]api.Alert{stale}, alerts...)
-		} else if said != "" {
-			w.para(yellow("").ink, "", said)
+		defer stop()
+	}
+	if err := awaitFirstStatus(ctx, w); err != nil {
+		return nil //nolint:nilerr // Ctrl-C is the normal end
+	}
+	if o.once {
+		return showOnce(con, w.Status())
+	}
+	return followNode(ctx, con, w)
+}
+
+// watchedNode is the node to watch.
+type watchedNode struct {
+	address   string
+	host      string   // Host header that it requires; "" for the address
+	producers []string // accounts whose windows are counted
+}
+
+// findNode selects the node from --node and the processes on this machine.
+func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
+	all, hidden, err := running.Find()
+	if err != nil {
+		notes.Line("cannot list the processes on this machine: %v", err)
+	}
+	if o.node != "" {
+		if f.address, err = nodeAddress(o.node); err != nil {
+			return f, err
 		}
-		printStatus(w, *last, alerts)
-		if a.out.width > 0 {
-			fmt.Fprint(a.out, "\x1b[H\x1b[2J") // to the top of an empty screen
+		all = slices.DeleteFunc(all, func(n running.Node) bool { return n.HTTP() != f.address })
+	}
+	if foreign := slices.DeleteFunc(slices.Clone(all), func(n running.Node) bool { return n.Managed }); len(foreign) > 0 {
+		all = foreign
+	}
+	switch {
+	case len(all) == 1 && o.node == "":
+		if f.address = all[0].HTTP(); f.address == "" {
+			return f, exit.Usagef("such as --node http://127.0.0.1:8888",
+				"cannot find the HTTP API of nodeos, pid %d", all[0].PID)
 		}
-		if _, err := io.WriteString(a.out, page.String()); err != nil {
+	case len(all) > 1 && o.node == "":
+		var list []string
+		for _, n := range all {
+			list = append(list, fmt.Sprintf("pid %d at %s", n.PID, view.OrDash(n.HTTP())))
+		}
+		return f, exit.Usagef("name one: --node http://HOST:PORT", "several nodeos run here: %s", strings.Join(list, ", "))
+	case f.address == "":
+		f.address = "127.0.0.1:8888"
+		if hidden == 0 {
+			notes.Line("no nodeos runs on this machine; trying %s", f.address)
+		}
+	}
+	f.producers = o.producers
+	if len(all) == 1 {
+		f.host = all[0].Host()
+		if len(f.producers) == 0 {
+			f.producers = all[0].All("producer-name")
+		}
+	}
+	return f, nil
+}
+
+// nodeAddress parses --node.
+func nodeAddress(text string) (string, error) {
+	const hint = "such as http://127.0.0.1:8888 or unix:///PATH"
+	if strings.HasPrefix(text, "unix:///") {
+		return text, nil
+	}
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || u.Hostname() == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
+		return "", exit.Usagef(hint, "--node is not a valid nodeos address")
+	case u.Scheme != "http":
+		return "", exit.Usagef(hint, "--node: nodeos speaks http, not %s", u.Scheme)
+	case u.Port() == "":
+		return net.JoinHostPort(u.Hostname(), "8888"), nil
+	}
+	return u.Host, nil
+}
+
+// awaitFirstStatus waits until the node has answered every query, or has had enough time to.
+func awaitFirstStatus(ctx context.Context, w *observe.Watcher) error {
+
+	for began := time.Now(); w.Complete() != nil; {
+		if waited := time.Since(began); waited > completeTimeout || waited > silenceTimeout && !w.Status().Answers {
+			return nil
+		}
+		if err := clock.Sleep(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func showOnce(con *console, s observe.Status) error {
+	if err := con.showValue(s, func(w *term.Printer) { view.Node(w, s) }); err != nil {
+		return err
+	}
+	if code := nagios[worstSeverity(s)].code; code != exit.OK {
+		return &exit.Error{Code: code}
+	}
+	return nil
+}
+
+// worstSeverity returns the severity of the worst alert, or "" if there is none.
+func worstSeverity(s observe.Status) string {
+	if len(s.Alerts) == 0 {
+		return ""
+	}
+	return s.Alerts[0].Severity
+}
+
+// followNode shows the node until ctx ends.
+func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
+	tick := time.NewTicker(refreshInterval)
+	defer tick.Stop()
+	shown, at := "", time.Time{}
+	for {
+		s := w.Status()
+		var err error
+		switch {
+		case !con.human():
+			var raw []byte
+			if raw, err = json.Marshal(s); err == nil {
+				err = con.showRecord(raw)
+			}
+		case con.out.Width > 0:
+			err = con.out.Redraw(func(w *term.Printer) { view.Node(w, s) })
+		default:
+			if now := changeKey(s); now != shown || con.now().Sub(at) >= lineInterval {
+				con.out.Line("%s", view.NodeLine(s))
+				shown, at = now, con.now()
+			}
+		}
+		if err = errors.Join(err, con.out.Err); err != nil {
 			return err
 		}
 		select {
@@ -62,4 +241,42 @@ func (a *app) watch(ctx context.Context) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// changeKey returns a value that changes when a new line is due: on other alerts, or after one of our windows.
+func changeKey(s observe.Status) string {
+	var parts []string
+	for _, alert := range s.Alerts {
+		parts = append(parts, alert.Code)
+	}
+	return fmt.Sprintf("%s %d", strings.Join(parts, " "), s.Round.Due)
+}
+
+// serveNode serves the node's metrics and health until the returned function is called.
+func serveNode(ctx context.Context, notes *term.Printer, w *observe.Watcher, address string) (stop func(), err error) {
+	registry := prometheus.NewRegistry()
+	if err := registry.Register(api.ObservedMetrics(w.Metrics)); err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
+	mux.HandleFunc("GET /health", func(out http.ResponseWriter, _ *http.Request) {
+		out.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		if s := w.Status(); worstSeverity(s) == wire.Critical {
+			out.WriteHeader(http.StatusServiceUnavailable)
+			_, _ = fmt.Fprintln(out, s.Alerts[0].Text)
+			return
+		}
+		_, _ = fmt.Fprintln(out, "ok")
+	})
+	var on net.ListenConfig
+	l, err := on.Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, exit.New(exit.Failed, fmt.Sprintf("--listen %s: %v", address, err),
+			"such as --listen 127.0.0.1:9099, with a free port")
+	}
+	notes.Line("metrics are at http://%s/metrics", l.Addr())
+	srv := &http.Server{Handler: mux, ReadTimeout: readTimeout, WriteTimeout: 15 * time.Second, IdleTimeout: time.Minute}
+	go func() { _ = srv.Serve(l) }()
+	return func() { _ = srv.Close() }, nil
 }

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/fsm"
+)
+
+func backupRemoveCommand() *cobra.Command {
+	return withYes(remote(&cobra.Command{
+		Use: "rm ID...", Aliases: []string{"remove", "expire"}, Short: "Expire backups; the next sweep removes them",
+		Args: cobra.MinimumNArgs(1),
+		Long: `Marks backups as expired: they cannot be restored, and the next sweep removes them from their
+repository and from the list. Sweeps run automatically; roundtable backup sweep runs one now. Pinned
+backups are refused. Needs the admin role.`,
+		Example: "roundtable backup rm 20261121-033000-1a2b3c4d --yes", ValidArgsFunction: completeBackups,
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		if err := con.confirm("remove backups", func() (string, error) {
+			var what []string
+			var gone error // a sweep may have removed some already
+			for _, id := range args {
+				b, err := cl.Backup(cmd.Context(), id)
+				switch {
+				case refusedWith(err, http.StatusNotFound):
+					gone = err
+				case err != nil:
+					return "", err
+				default:
+					what = append(what, fmt.Sprintf("%s (%s of block %s, made %s)", b.ID, b.Kind, view.HeadBlock(b),
+						view.Relative(b.Created, con.now())))
+				}
+			}
+			if len(what) == 0 {
+				return "", gone
+			}
+			return "Remove " + strings.Join(what, ", ") + "?", nil
+		}); err != nil {
+			return err
+		}
+		return backupEdit{
+			send:    cl.DeleteBackup,
+			applied: func(b wire.Backup) bool { return b.State == fsm.BackupExpired || b.State == fsm.BackupFailed },
+			result:  func(b wire.Backup) string { return "is " + string(b.State) + ": the next sweep removes it" },
+		}.run(cmd.Context(), con, cl, args)
+	}))
+}
+
+func backupPinCommand(pin bool) *cobra.Command {
+	c := &cobra.Command{
+		Use: "pin ID...", Short: "Keep backups until unpinned", Args: cobra.MinimumNArgs(1), ValidArgsFunction: completeBackups,
+		Long: `A pinned backup does not expire, whatever the retention is, and cannot be removed. Needs the
+operate role.`,
+		Example: "roundtable backup pin 20261121-033000-1a2b3c4d",
+	}
+	done := "is pinned: it does not expire"
+	if !pin {
+		c.Use, c.Short, c.Example = "unpin ID...", "Let pinned backups expire again", "roundtable backup unpin 20261121-033000-1a2b3c4d"
+		c.Long, done = "Retention rules and its expiry time apply again. Needs the admin role.", "is no longer pinned"
+	}
+	return remote(c, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		return backupEdit{
+			send:    patchBackup(cl, wire.BackupPatch{Pinned: &pin}),
+			applied: func(b wire.Backup) bool { return b.Pinned == pin },
+			result:  func(wire.Backup) string { return done },
+		}.run(cmd.Context(), con, cl, args)
+	})
+}
+
+func backupSetCommand() *cobra.Command {
+	expires := ""
+	cmd := remote(&cobra.Command{
+		Use: "set ID...", Short: "Set when backups expire", Args: cobra.MinimumNArgs(1), ValidArgsFunction: completeBackups,
+		Long: `Sets when backups expire: a duration from now, a time, or retention for the repository's rules.
+Extending needs the operate role; shortening needs admin.`,
+		Example: "roundtable backup set 20261121-033000-1a2b3c4d --expires 90d\n" +
+			"roundtable backup set 20261121-033000-1a2b3c4d --expires retention",
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		when := expires
+		switch _, err := time.Parse(time.RFC3339, expires); {
+		case expires == "":
+			return exit.Usagef("such as --expires 90d", "nothing to set")
+		case expires == "retention":
+			when = ""
+		case err != nil:
+			if when, err = apiDuration("--expires", expires); err != nil {
+				return err
+			}
+		}
+		return backupEdit{
+			send:    patchBackup(cl, wire.BackupPatch{Expires: &when}),
+			applied: func(wire.Backup) bool { return false },
+			result:  func(b wire.Backup) string { return "expires " + view.BackupExpiry(b, con.now()) },
+		}.run(cmd.Context(), con, cl, args)
+	})
+	cmd.Flags().StringVar(&expires, "expires", "", "`WHEN` to expire: a duration (90d), a time (2027-01-31T00:00:00Z) or retention")
+	return cmd
+}
+
+type backupSender = func(ctx context.Context, id string, opts ...client.Option) (wire.BackupSet, error)
+
+func patchBackup(cl *client.Client, patch wire.BackupPatch) backupSender {
+	return func(ctx context.Context, id string, opts ...client.Option) (wire.BackupSet, error) {
+		return cl.UpdateBackup(ctx, id, patch, opts...)
+	}
+}
+
+// backupEdit is a change to catalog entries.
+type backupEdit struct {
+	send    backupSender
+	applied func(wire.Backup) bool   // such backups are skipped in a batch, so that an interrupted command can be rerun
+	result  func(wire.Backup) string // follows "backup ID" in the output
+}
+
+// run changes the backups in turn. A refusal does not stop the rest. JSON and YAML show one response, or a list if
+// there are several ids.
+func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, ids []string) error {
+	known := map[string]wire.Backup{}
+	if len(ids) > 1 {
+		list, err := cl.Backups(ctx, client.BackupFilter{})
+		if err != nil {
+			return err
+		}
+		for _, b := range list {
+			known[b.ID] = b
+		}
+	}
+	var responses []json.RawMessage
+	var refusals []string
+	var hint string
+	var aborted error
+	for _, id := range ids {
+		v := wire.BackupSet{Backup: known[id]}
+		raw, err := json.Marshal(v)
+		if v.Backup.ID == "" || !e.applied(v.Backup) {
+			v, err = e.send(ctx, id, client.RawBody(&raw))
+		}
+		if refusedWith(err, http.StatusNotFound, http.StatusConflict) {
+			refusal, _ := errors.AsType[*client.Error](err)
+			refusals, hint = append(refusals, err.Error()), cmp.Or(hint, refusalHint(refusal, false))
+			continue
+		}
+		if err != nil {
+			aborted = unconfirmed(err, "roundtable backup list")
+			break
+		}
+		if responses = append(responses, raw); con.human() {
+			con.out.Line("backup %s %s", v.Backup.ID, e.result(v.Backup))
+		}
+	}
+	if !con.human() && len(responses) > 0 {
+		var all any = responses
+		if len(ids) == 1 {
+			all = responses[0]
+		}
+		if err := con.showValue(all, nil); err != nil {
+			return err
+		}
+	}
+	if aborted == nil && len(refusals) > 0 {
+		return exit.New(exit.Failed, strings.Join(refusals, "\n"), hint)
+	}
+	return aborted
+}

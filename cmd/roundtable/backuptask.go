@@ -1,0 +1,146 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/view"
+)
+
+func backupVerifyCommand() *cobra.Command {
+	var req wire.VerifyRequest
+	var from directRepository
+
+	cmd := withWait(remote(&cobra.Command{
+		Use: "verify ID", Aliases: []string{"test"}, Short: "Verify a backup with a full read or a trial restore",
+		Args: cobra.ExactArgs(1),
+		Long: `Reads a backup and compares it with its checksums; a damaged one is marked as such. With --trial a
+standby restores it into a scratch folder and starts an isolated node on it, which must reach the
+backup's block. Needs the operate role.
+With --url it reads a repository directly, without a manager.
+Prints the operation's id and returns; --wait waits for it to finish.`,
+		Example: "roundtable backup verify 20261121-033000-1a2b3c4d --trial --wait\n" +
+			"roundtable backup verify 20261121-033000-1a2b3c4d --url file:///mnt/backups", ValidArgsFunction: firstArg(completeBackups),
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		if err := from.validate(cmd, "trial", "member", "limit", "queue"); err != nil {
+			return err
+		}
+		if from.url != "" {
+			return verifyDirectly(cmd, con, from, args[0])
+		}
+
+		return start(cmd, con, cl, bind2(cl.VerifyBackup, args[0], req))
+	}), backupWait)
+	cmd.Flags().BoolVar(&req.Trial, "trial", false, "restore to a scratch directory and start a node there")
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
+	from.addFlags(cmd)
+	return cmd
+}
+
+func backupRestoreCommand() *cobra.Command {
+	var req wire.RestoreRequest
+	var from directRepository
+	folder := ""
+	cmd := withYes(withWait(remote(&cobra.Command{
+		Use: "restore ID", Short: "Replace a node's data with a backup", Args: cobra.ExactArgs(1),
+		Long: `Fetches and verifies the backup while the node runs, after a check for free space. Then stops the
+node, moves its data aside and starts it from the backup. If the node does not come back, its former
+data is restored. Never on the holder: hand production over first. Needs the operate role. Prints
+the operation's id and returns; --wait waits for it to finish.
+
+With --url it reads a repository directly, without a manager, into the folder --to: that folder is
+then a node's data folder.`,
+		Example: "roundtable backup restore 20261121-033000-1a2b3c4d --member m2 --wait\n" +
+			"roundtable backup restore 20261121-033000-1a2b3c4d --url file:///mnt/backups --to /var/lib/nodeos/data",
+		ValidArgsFunction: firstArg(completeBackups),
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		switch {
+		case (from.url != "") != (folder != ""):
+			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",
+				"--url and --to go together")
+		case from.url == "" && req.Member == "":
+			return exit.Usagef("add --member ID: the node that gets the backup", "no member is named to restore")
+		}
+		if err := from.validate(cmd, "member", "limit", "queue"); err != nil {
+			return err
+		}
+		if from.url != "" {
+			return restoreDirectly(cmd, con, from, args[0], folder)
+		}
+
+		if err := con.confirm("replace the data of a node", func() (string, error) {
+			return restorePrompt(cmd.Context(), cl, args[0], req.Member, con.now())
+		}); err != nil {
+			return err
+		}
+		return start(cmd, con, cl, bind2(cl.RestoreBackup, args[0], req))
+	}), backupWait))
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "target member `ID`")
+	from.addFlags(cmd)
+	cmd.Flags().StringVar(&folder, "to", "", "with --url: target `DIR`, new or empty")
+	return cmd
+}
+
+// restorePrompt returns the confirmation prompt for a restore.
+func restorePrompt(ctx context.Context, cl *client.Client, id, member string, now time.Time) (string, error) {
+	b, err := cl.Backup(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("Replace the data of %s's node with %s: %s of block %s, made %s? "+
+		"The node is stopped meanwhile, and its current data is moved aside.",
+		member, b.ID, b.Kind, view.HeadBlock(b), view.Relative(b.Created, now)), nil
+}
+
+func backupSweepCommand() *cobra.Command {
+	var req wire.SweepRequest
+	cmd := withYes(withWait(remote(&cobra.Command{
+		Use: "sweep", Short: "Remove failed and expired backups and unreferenced data from a repository", Args: cobra.NoArgs,
+		Long: `Sweeps also run automatically. Backups that the cluster does not know, such as another cluster's,
+stay; --unknown removes them too, after confirmation, and needs the admin role. The next sweep
+retries what could not be deleted. Needs the operate role. Prints the operation's id and returns;
+--wait waits for it to finish.`,
+		Example: "roundtable backup sweep --wait\nroundtable backup sweep --repository far --unknown --yes",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+
+		if req.Unknown {
+			if err := con.confirm("remove unknown backups", func() (string, error) {
+				return fmt.Sprintf("Remove all backups from repository %s that this cluster does not know, whoever made them?",
+					cmp.Or(req.Repository, "(the default)")), nil
+			}); err != nil {
+				return err
+			}
+
+		}
+		return start(cmd, con, cl, bind(cl.SweepBackups, req))
+	}), backupWait))
+	cmd.Flags().BoolVar(&req.Unknown, "unknown", false, "also remove backups unknown to the cluster")
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
+	addRepository(cmd, &req.Repository)
+	return cmd
+}
+
+func backupScanCommand() *cobra.Command {
+	var req wire.ScanRequest
+	cmd := withWait(remote(&cobra.Command{
+		Use: "scan", Short: "Add a repository's unknown backups to the cluster's list", Args: cobra.NoArgs,
+		Long: `Use it if the list was lost, as in a new cluster, or for a repository that another cluster of the
+same chain has written. It changes nothing in the repository, and pins the backups it finds so that
+retention keeps them. If they do not all fit, it takes the newest. Needs the operate role. Prints
+the operation's id and returns; --wait waits for it to finish.`,
+		Example: "roundtable backup scan --wait",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+
+		return start(cmd, con, cl, bind(cl.ScanBackups, req))
+	}), backupWait)
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
+	addRepository(cmd, &req.Repository)
+	return cmd
+}

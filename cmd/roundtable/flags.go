@@ -1,0 +1,100 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"roundtable/cmd/roundtable/internal/exit"
+)
+
+// Flag annotations.
+const (
+	commonFlag   = "roundtable_common"   // most commands have it, so help lists it last
+	durationFlag = "roundtable_duration" // see addDuration
+)
+
+func annotate(cmd *cobra.Command, annotation string, flags ...string) {
+	for _, name := range flags {
+		_ = cmd.Flags().SetAnnotation(name, annotation, nil) // fails only if the flag does not exist
+	}
+}
+
+// stringFlag returns the value of a flag, or "" if the command does not have it.
+func stringFlag(cmd *cobra.Command, name string) string {
+	value, _ := cmd.Flags().GetString(name)
+	return value
+}
+
+// ifChanged returns value if the flag was given, and otherwise nil, which leaves a field of a patch unchanged.
+func ifChanged[T any](cmd *cobra.Command, flag string, value T) *T {
+	if cmd.Flags().Changed(flag) {
+		return &value
+	}
+	return nil
+}
+
+// memberArg returns the member that is named by the optional argument, by a flag, or consistently by both.
+func memberArg(cmd *cobra.Command, args []string, flag string) (string, error) {
+	member := stringFlag(cmd, flag)
+	switch {
+	case len(args) == 0:
+		return member, nil
+	case member != "" && member != args[0]:
+		return "", exit.Usagef("name it once, as the argument or with --"+flag, "two members are named: %q and --%s %q",
+			args[0], flag, member)
+	}
+	return args[0], nil
+}
+
+// addDuration adds a flag for a duration that may be in days. By the time the command runs, *value is validated and in
+// the API's format.
+func addDuration(cmd *cobra.Command, value *string, name, usage string) {
+	cmd.Flags().StringVar(value, name, *value, usage)
+	annotate(cmd, durationFlag, name)
+}
+
+// convertDurations applies apiDuration to the flags of addDuration.
+func convertDurations(cmd *cobra.Command) (err error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		text := f.Value.String()
+		if _, ok := f.Annotations[durationFlag]; !ok || err != nil || text == f.DefValue {
+			return
+		}
+		if text, err = apiDuration("--"+f.Name, text); err == nil {
+			err = f.Value.Set(text)
+		}
+	})
+	return err
+}
+
+// apiDuration validates a duration and converts days, which the API does not accept everywhere, to hours.
+func apiDuration(flag, text string) (string, error) {
+	if n, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
+		return fmt.Sprintf("%dh", n*24), nil
+	}
+	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+		return "", exit.Usagef("such as 1h or 30d", "%s %q is not a duration", flag, text)
+	}
+	return text, nil
+}
+
+// addQueue adds --queue to a command that starts an operation.
+func addQueue(cmd *cobra.Command, queue *string) {
+	addDuration(cmd, queue, "queue", "maximum wait for a conflicting operation (default: fail immediately)")
+}
+
+// withYes adds --yes to a command that calls console.confirm.
+func withYes(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().BoolP("yes", "y", false, "skip confirmation; required without a terminal")
+	return cmd
+}
+
+// ignoreYes accepts --yes on a command that never prompts, so that scripts can pass it everywhere.
+func ignoreYes(cmd *cobra.Command) {
+	withYes(cmd).Flag("yes").Hidden = true
+}

@@ -1,0 +1,40 @@
+// Package exit defines the program's exit codes and the error that carries one.
+package exit
+
+import (
+	"fmt"
+	"regexp"
+)
+
+// The exit codes are a contract: see docs/reference/cli.md.
+const (
+	OK          = 0
+	Failed      = 1 // refused or failed
+	Usage       = 2
+	Unreachable = 3
+	Timeout     = 4 // timed out, still running
+)
+
+// Error ends a command with an exit code. Without a message nothing is printed.
+type Error struct {
+	Code    int
+	Message string
+	Hint    string // what the operator can do about it
+}
+
+// Error returns the message.
+func (e *Error) Error() string { return e.Message }
+
+// New returns an Error.
+func New(code int, message, hint string) *Error { return &Error{code, message, hint} }
+
+// Usagef returns a usage error.
+func Usagef(hint, format string, args ...any) error {
+	return New(Usage, fmt.Sprintf(format, args...), hint)
+}
+
+// secrets matches tokens and join strings. The id after the prefix is not secret.
+var secrets = regexp.MustCompile(`\b(rti?1_[0-9A-Za-z]+_|rtj1_)[0-9A-Za-z_+/=.-]+`)
+
+// Scrub hides secrets in an error message, which may quote a mistyped command line.
+func Scrub(s string) string { return secrets.ReplaceAllString(s, "${1}(hidden)") }

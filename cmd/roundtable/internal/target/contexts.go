@@ -1,0 +1,130 @@
+package target
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/durable"
+)
+
+// Contexts is the file contexts.toml: named profiles, one of them current. It may contain tokens, so only its owner may
+// read it.
+type Contexts struct {
+	Current  string             `toml:"current,omitempty"`
+	Contexts map[string]Profile `toml:"contexts,omitempty"`
+	file     string
+	openErr  error // why the file is inaccessible, such as another user's HOME under sudo
+}
+
+// LoadContexts reads the user's contexts. A missing file is empty.
+func LoadContexts(environ func(string) string) (*Contexts, error) {
+	dir := environ("XDG_CONFIG_HOME")
+	if dir == "" && environ("HOME") != "" {
+		dir = filepath.Join(environ("HOME"), ".config")
+	}
+	all := &Contexts{Contexts: map[string]Profile{}}
+	if dir == "" {
+		return all, nil
+	}
+	all.file = filepath.Join(dir, "roundtable", "contexts.toml")
+	f, err := os.Open(all.file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return all, nil
+	case err != nil:
+		all.openErr = err
+		return all, nil
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if info.Mode().Perm()&0o077 != 0 {
+		return nil, exit.New(exit.Failed, all.file+": others may read or change it, and it may hold a token",
+			"chmod 600 "+all.file+"; if others could read a token there, revoke it: roundtable token revoke")
+	}
+	d := toml.NewDecoder(f).DisallowUnknownFields()
+	if err := d.Decode(all); err != nil {
+		return nil, exit.New(exit.Failed, all.file+": "+describeSyntaxError(err),
+			"its keys are current, and contexts.NAME with servers, home, ca, token, token_file; "+
+				"or create it again: roundtable context add")
+	}
+	if all.Contexts == nil {
+		all.Contexts = map[string]Profile{}
+	}
+	for name, p := range all.Contexts { // paths are relative to the file
+		for _, path := range []*string{&p.Home, &p.CA, &p.TokenFile} {
+			if *path != "" && *path != "-" && !filepath.IsAbs(*path) {
+				*path = filepath.Join(filepath.Dir(all.file), *path)
+			}
+		}
+		all.Contexts[name] = p
+	}
+	return all, nil
+}
+
+// describeSyntaxError locates a syntax error without quoting the file, which may contain a token.
+func describeSyntaxError(err error) string {
+	var unknown *toml.StrictMissingError
+	if errors.As(err, &unknown) && len(unknown.Errors) > 0 {
+		return "unknown key " + strings.Join(unknown.Errors[0].Key(), ".")
+	}
+	var at *toml.DecodeError
+	if errors.As(err, &at) {
+		row, _ := at.Position()
+		return "line " + strconv.Itoa(row) + " is invalid"
+	}
+	return "invalid TOML"
+}
+
+// Get returns a context by name. "" selects the current one, or an empty profile if there is none.
+func (c *Contexts) Get(name string) (Profile, error) {
+	if name == "" && c.Current == "" {
+		return Profile{}, nil
+	}
+	p, ok := c.Contexts[cmp.Or(name, c.Current)]
+	if !ok {
+		return p, c.notFound(cmp.Or(name, c.Current))
+	}
+	return p, nil
+}
+
+func (c *Contexts) notFound(name string) error {
+	if c.openErr != nil {
+		return exit.Usagef("contexts are read from HOME or XDG_CONFIG_HOME; --server and --home work without them", "%v",
+			c.openErr)
+	}
+	hint := "there is none yet; add one with: roundtable context add NAME --server URL --ca FILE --token-file FILE"
+	if len(c.Contexts) > 0 {
+		hint = "there are: " + strings.Join(c.Names(), ", ")
+	}
+	return exit.Usagef(hint, "no context %q", name)
+}
+
+// Names returns the contexts' names, sorted.
+func (c *Contexts) Names() []string { return slices.Sorted(maps.Keys(c.Contexts)) }
+
+// Save writes the file.
+func (c *Contexts) Save() error {
+	if c.file == "" || c.openErr != nil {
+		return exit.Usagef("set HOME or XDG_CONFIG_HOME", "this user has no directory for contexts")
+	}
+	var b bytes.Buffer
+	b.WriteString("# Saved clusters; edit with: roundtable context. Keep this file private: it may contain tokens.\n")
+	if err := toml.NewEncoder(&b).Encode(c); err != nil {
+		return err
+	}
+	return durable.Write(c.file, b.Bytes())
+}

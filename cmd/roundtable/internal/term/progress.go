@@ -1,0 +1,77 @@
+package term
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Progress shows what a command is waiting for. On a terminal it redraws its lines; elsewhere it prints a line for each
+// change.
+type Progress struct {
+	w     *Printer
+	began time.Time
+	shown string
+	below int // lines to erase below the first
+}
+
+// Progress starts a display.
+func (p *Printer) Progress() *Progress { return &Progress{w: p, began: p.Now()} }
+
+// Live reports whether the lines are redrawn in place.
+func (p *Progress) Live() bool { return p.w.Width > 0 }
+
+// maxBelow limits the redrawn lines, because lines that scroll off the screen cannot be erased.
+const maxBelow = 16
+
+// Show displays text as the current state. The lines below it appear only on a terminal.
+func (p *Progress) Show(text string, below ...string) {
+	switch {
+	case p.Live():
+		p.Clear()
+		below = below[:min(len(below), maxBelow)]
+		seconds := fmt.Sprintf("  %.1f s", p.w.Now().Sub(p.began).Seconds())
+		fmt.Fprintf(p.w, "%s%s", p.w.escape(Yellow.Paint(p.cut(text, len(seconds)+1))), seconds)
+		for _, line := range below {
+			fmt.Fprintf(p.w, "\r\n%s", p.cut(line, 1))
+		}
+		p.below = len(below)
+	case text != p.shown:
+		p.w.Line("%s", text)
+	}
+	p.shown = text
+}
+
+// cut shortens a line so that margin columns stay free.
+func (p *Progress) cut(line string, margin int) string {
+	line = Printable(line)
+	if room := p.w.Width - margin; len([]rune(line)) > room {
+		line = string([]rune(line)[:max(room, 0)])
+	}
+	return line
+}
+
+// Keep writes a permanent line.
+func (p *Progress) Keep(format string, args ...any) {
+	p.Clear()
+	p.w.Line(format, args...)
+}
+
+// Clear erases the redrawn lines.
+func (p *Progress) Clear() {
+	if !p.Live() {
+		return
+	}
+	if p.below > 0 {
+		fmt.Fprintf(p.w, "\x1b[%dA", p.below)
+	}
+	p.below = 0
+	fmt.Fprint(p.w, "\r\x1b[J")
+}
+
+// Bar draws a progress bar.
+func Bar(percent int) string {
+	const width = 20
+	full := width * min(max(percent, 0), 100) / 100
+	return strings.Repeat("█", full) + strings.Repeat("░", width-full) + fmt.Sprintf(" %3d %%", percent)
+}

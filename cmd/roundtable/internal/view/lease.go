@@ -1,0 +1,91 @@
+package view
+
+import (
+	"fmt"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/meter"
+)
+
+const shownLeases = 8
+
+// Lease prints the lease, the candidates for it and earlier leases.
+func Lease(w *term.Printer, l wire.Lease) {
+	w.Para("", "lease     ", leaseLine(l))
+	if l.Epoch > 0 {
+		w.Para("", "granted   ", fmt.Sprintf("from slot %d (%s); now is slot %d", l.First, DateTime(l.FirstAt), l.Slot))
+	}
+	w.Line("")
+	rows := [][]any{}
+	for i, c := range l.Candidates {
+		rows = append(rows, []any{i + 1, c.Member, yesOrRedNo(c.Fit), OrDash(c.Reason)})
+	}
+	w.Table([]string{"#", "candidate", "fit", "reason"}, rows)
+	if len(l.Past) == 0 {
+		return
+	}
+	w.Line("")
+	rows = [][]any{}
+	for _, p := range l.Past[:min(len(l.Past), shownLeases)] {
+		end := "expired"
+		if p.Released {
+			end = "released"
+		}
+		rows = append(rows, []any{p.Epoch, p.Holder, p.First, p.Last, DateTime(p.FirstAt), end})
+	}
+	w.Table([]string{"epoch", "holder", "first", "last", "from", "end"}, rows)
+}
+
+func leaseLine(l wire.Lease) string {
+	switch {
+	case l.Epoch == 0:
+		return "none yet: " + l.Reason
+	case l.Released:
+		return fmt.Sprintf("epoch %d, released by %s at slot %d: %s", l.Epoch, l.Holder, l.Last, l.Reason)
+	case l.SlotsLeft < 0:
+		return fmt.Sprintf("epoch %d, of %s, ended with slot %d, %s ago: %s", l.Epoch, l.Holder, l.Last,
+			Plural(int(-l.SlotsLeft), "slot"), l.Reason)
+	}
+	return fmt.Sprintf("epoch %d, %s may sign up to slot %d (%s), %s from now: %s", l.Epoch, l.Holder, l.Last,
+		clockMillis(l.LastAt), Plural(int(l.SlotsLeft), "slot"), l.Reason)
+}
+
+// Raft prints the raft state of members.
+func Raft(w *term.Printer, list []wire.RaftAll) {
+	rows := [][]any{}
+	for _, m := range list {
+		if m.Raft == nil {
+			rows = append(rows, []any{m.Member, term.Red.Paint("no answer")})
+			continue
+		}
+		s := m.Raft
+		contact := "never"
+		if s.LastContactMs >= 0 {
+			contact = fmt.Sprintf("%d ms", s.LastContactMs)
+		}
+		var state any = s.State
+		if s.Stalled {
+			state = term.Red.Paint(s.State + ", disk not responding")
+		}
+		rows = append(rows, []any{
+			m.Member, state, s.Term, OrDash(s.Leader), s.LastIndex, s.CommitIndex, s.AppliedIndex, contact,
+			meter.FormatSize(s.LogBytes),
+		})
+	}
+	w.Table([]string{"member", "state", "term", "leader", "last", "commit", "applied", "contact", "folder"}, rows)
+	for _, m := range list {
+		if m.Raft == nil {
+			w.Line("%s: %s", m.Member, m.Error)
+		}
+	}
+}
+
+// Peers prints the raft group as one member sees it.
+func Peers(w *term.Printer, s wire.RaftStatus) {
+	rows := [][]any{}
+	for _, p := range s.Peers {
+		rows = append(rows, []any{p.ID, p.Address, p.Suffrage, yesOrRedNo(p.Alive), p.AppliedIndex})
+	}
+	w.Table([]string{"server", "address", "suffrage", "alive", "applied"}, rows)
+}

@@ -1,0 +1,216 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/node/versions"
+)
+
+// Members prints one line per member, followed by the reason for each unfit member that no alert covers.
+func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
+	rows := [][]any{}
+	var notes []string
+	for _, m := range list {
+		fits := yesOrRedNo(m.Fit)
+		if m.Role == wire.RoleWitness {
+			fits = "-"
+		} else if !m.Fit && m.Alive && m.Reason != "" && !hasUnfitAlert(alerts, m.ID) {
+			notes = append(notes, m.ID+" is not fit: "+m.Reason)
+		}
+		head, lag, peers, clock := figures(m)
+		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits})
+	}
+	w.Table([]string{"member", "role", "node", "head", "lag", "peers", "clock", "fit"}, rows)
+	for _, n := range notes {
+		w.Para(term.Red, "", n)
+	}
+}
+
+// figures returns a member's numeric cells: "?" if unknown, and "-" if it has no node.
+func figures(m wire.Member) (head, lag, peers, clock any) {
+	head, lag, peers, clock = "?", "?", "?", "?"
+	if m.Alive {
+		clock = fmt.Sprintf("%+d ms", m.ClockOffsetMs)
+	}
+	switch {
+	case m.Role == wire.RoleWitness:
+		head, lag, peers = "-", "-", "-"
+	case hasHead(m):
+		head, lag, peers = m.Head.Num, m.Lag, m.Peers
+	}
+	return head, lag, peers, clock
+}
+
+// hasHead reports whether a member's node is known to run and has answered.
+func hasHead(m wire.Member) bool { return m.Alive && m.Node == "running" && m.Head.Num > 0 }
+
+// headLine describes a node's place on the chain.
+func headLine(m wire.Member) string {
+	switch {
+	case hasHead(m):
+		return fmt.Sprintf("block %d, %s behind the best; irreversible up to %d; %s",
+			m.Head.Num, Plural(int(m.Lag), "slot"), m.LIB, Plural(m.Peers, "peer")) //nolint:gosec // lag is small
+	case m.Head.Num > 0:
+		return fmt.Sprintf("unknown; last seen at block %d", m.Head.Num)
+	}
+	return "unknown"
+}
+
+// Versions prints the versions that the members run and their operator settings.
+func Versions(w *term.Printer, list []wire.Member) {
+	rows := [][]any{}
+	for _, m := range list {
+		rows = append(rows, []any{
+			m.ID, OrDash(m.Version), OrDash(m.NodeVersion), nodeVersion(m.Home), settings(m), Relative(m.Started, w.Now()),
+		})
+	}
+	w.Table([]string{"member", "version", "nodeos", "runs", "set", "started"}, rows)
+}
+
+// Member prints the details of one member.
+func Member(w *term.Printer, m wire.Member) {
+	w.Line("%s", memberID(m))
+	field := func(name string, value any) {
+		if value != nil && value != "-" {
+			w.Field(11, name, value)
+		}
+	}
+	field("role", role(m))
+	switch {
+	case m.Alive:
+		field("alive", "yes")
+	case m.SeenSeconds < 0:
+		field("alive", term.Red.Paint("no: not heard since the responding member started"))
+	default:
+		field("alive", term.Red.Paint(fmt.Sprintf("no: last heard %.0f s ago", m.SeenSeconds)))
+	}
+	field("fit", fitness(m))
+	if m.Role != wire.RoleWitness {
+		field("node", nodeState(m))
+		field("head", headLine(m))
+	}
+	if m.Alive {
+		field("clock", fmt.Sprintf("%+d ms", m.ClockOffsetMs))
+	}
+	field("set", settings(m))
+	field("vote", map[string]any{
+		"voter": "yes", "nonvoter": term.Yellow.Paint("no"), "none": term.Yellow.Paint("no: it is not in the raft group"),
+	}[m.Suffrage])
+	field("version", m.Version)
+	field("nodeos", m.NodeVersion)
+	if m.Home != nil {
+		field("runs", nodeVersion(m.Home))
+		field("config", ShortHash(m.Home.RunsConfig))
+	}
+	field("fence", m.Fence)
+	field("api", m.API)
+	field("raft", m.Raft)
+	field("p2p", m.P2P)
+	field("joined", DateTime(m.Joined))
+	field("started", DateTime(m.Started)+" ("+Relative(m.Started, w.Now())+")")
+}
+
+func memberID(m wire.Member) any {
+	if m.Role == wire.RoleHolder {
+		return term.Green.Paint(m.ID)
+	}
+	return m.ID
+}
+
+func role(m wire.Member) any {
+	text := m.Role
+	if m.Leader {
+		text += ", leader"
+	}
+	if m.Suffrage == "nonvoter" {
+		text += ", no vote"
+	}
+	if m.Role == wire.RoleHolder {
+		return term.Green.Paint(text)
+	}
+	return text
+}
+
+func nodeState(m wire.Member) any {
+	switch {
+	case !m.Alive:
+		return term.Red.Paint("not alive")
+	case m.Node == "backoff":
+		return term.Red.Paint("waiting")
+	case m.Node == "failed":
+		return term.Red.Paint(m.Node)
+	case m.Paused && hasHead(m):
+		return "paused"
+	}
+	return m.Node
+}
+
+// fitness describes whether a member could hold the lease, or why not.
+func fitness(m wire.Member) any {
+	switch {
+	case m.Role == wire.RoleWitness:
+		return "-"
+	case m.Fit:
+		return "yes"
+	case m.Reason == "":
+		return term.Red.Paint("no")
+	}
+	return term.Red.Paint("no: " + m.Reason)
+}
+
+// nodeVersion describes the version that a node runs, and any pending version or configuration.
+func nodeVersion(h *wire.Home) any {
+	if h == nil {
+		return "-"
+	}
+	text, pending := OrDash(tagName(h.RunsTag)), false
+	if h.Tag != "" && h.Tag != h.RunsTag {
+		text, pending = text+" -> "+tagName(h.Tag), true
+	}
+	switch {
+	case h.Offers != "" && h.Offers == h.Refused:
+		return term.Red.Paint(text + ", new config " + ShortHash(h.Offers) + " failed")
+	case h.Offers != "":
+		return term.Yellow.Paint(text + ", new config " + ShortHash(h.Offers) + " pending")
+	case pending:
+		return term.Yellow.Paint(text)
+	}
+	return text
+}
+
+// tagName returns a version's display name. The version from before the first upgrade has no tag.
+func tagName(tag string) string {
+	if tag == versions.Genesis {
+		return "as configured"
+	}
+	return tag
+}
+
+// settings lists the operator's settings for a member.
+func settings(m wire.Member) any {
+	var list []string
+	if m.Priority != 0 {
+		list = append(list, "priority "+strconv.Itoa(m.Priority))
+	}
+	if m.NoFailover {
+		list = append(list, "nofailover")
+	}
+	if m.Maintenance {
+		list = append(list, "maintenance"+Until(m.Until))
+	}
+	if len(list) == 0 {
+		return "-"
+	}
+	return term.Yellow.Paint(strings.Join(list, ", "))
+}
+
+func hasUnfitAlert(alerts []wire.Alert, member string) bool {
+	return slices.ContainsFunc(alerts, func(a wire.Alert) bool {
+		return a.Member == member && (a.Code == wire.AlertMemberUnfit || a.Code == wire.AlertHolderUnfit)
+	})
+}

@@ -1,0 +1,168 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+)
+
+// Status prints the overview on one screen, alerts first.
+func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
+	Alerts(w, alerts)
+	w.Line("")
+	w.Para("", "signer    ", signerLine(o))
+	w.Para("", "round     ", RoundLine(o.Round))
+	w.Para("", "missed    ", MissedLine(o.Round))
+	printSigning(w, o)
+	for _, b := range o.Backups {
+		w.Para("", "backup    ", backupSummary(b))
+	}
+	for _, op := range o.Operations {
+		w.Para(term.Yellow, "running   ", operationLine(op))
+	}
+	w.Para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
+		OrDash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
+	w.Line("")
+	Members(w, o.Members, alerts)
+}
+
+// signerLine is signer, except that a member without a leader cannot know what happened after the last lease it saw.
+func signerLine(o wire.Overview) string {
+	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
+		return "unknown without a quorum; " + l.Holder + " had the lease until " + Clock(l.LastAt)
+	}
+	return signer(o.Lease, o.At)
+}
+
+// signer describes who may sign and since when. The alerts explain why if no member may.
+func signer(l wire.Lease, now string) string {
+	switch {
+	case l.Yielded != nil && (l.Released || l.SlotsLeft < 0 || l.Epoch == 0):
+		return externalSigner(l.Yielded)
+	case l.Epoch == 0:
+		return "nobody yet"
+	case l.Released:
+		return "nobody: " + l.Holder + " released the lease"
+	case l.SlotsLeft < 0:
+		return "nobody since " + Clock(l.LastAt) + "; it was " + l.Holder
+	}
+	at, err := time.Parse(time.RFC3339, now)
+	first, err2 := time.Parse(time.RFC3339, l.FirstAt)
+	if err != nil || err2 != nil || at.Before(first) {
+		return l.Holder
+	}
+	return l.Holder + ", for " + Age(at.Sub(first))
+}
+
+// externalSigner describes the signer while production is yielded.
+func externalSigner(y *wire.Yielded) string {
+	return "a node outside of this cluster, from " + DateTime(y.FromAt) + " on"
+}
+
+func operationLine(o wire.Operation) string {
+	percent := ""
+	if hasParts(o) {
+		percent = fmt.Sprintf("%d %%, ", o.Percent)
+	}
+	return fmt.Sprintf("%s %s, %s: %s, %sfor %.1f s", o.Kind, o.ID, Purpose(o), Activity(o), percent, o.Seconds)
+}
+
+const (
+	maxAlerts  = 6 // shown by status
+	longAlerts = 2 // the first ones may wrap; later ones are truncated
+)
+
+// Alerts prints the first alerts with their hints.
+func Alerts(w *term.Printer, list []wire.Alert) {
+	if len(list) == 0 {
+		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
+	}
+	for i, alert := range list {
+		if i == maxAlerts {
+			w.Line("!   and %d more: roundtable status --check --output json", len(list)-i)
+			break
+		}
+		text := alert.Text
+		if alert.Hint != "" {
+			text += "; try: " + alert.Hint
+		}
+		const mark = "!   "
+		if i >= longAlerts && w.Width > 0 {
+			text = truncate(text, w.Width-len(mark))
+		}
+		w.Para(map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[alert.Severity], mark, text)
+	}
+}
+
+// printSigning prints the gate's last refusal if slots were missed, and a line for each signing key.
+func printSigning(w *term.Printer, o wire.Overview) {
+	s := o.Signing
+	if s == nil { // an older manager
+		return
+	}
+	if r := s.LastRefusal; r != nil && (o.Round.Missed > 0 || o.Round.Current != nil && o.Round.Current.Missed > 0) {
+		w.Para("", "refused   ", "last by the gate of "+r.Member+" at "+Clock(r.At)+": "+r.Detail)
+	}
+	for _, k := range s.Keys {
+		w.Para("", "key       ", k.Key+": "+keyUse(k, s.Known)+"; "+keyOwners(k))
+	}
+}
+
+// keyUse describes where the chain uses a key.
+func keyUse(k wire.SigningKey, known bool) string {
+	switch {
+	case !known:
+		return "unknown whether the chain uses it"
+	case len(k.WantedBy) == 0:
+		return "unused"
+	}
+	return strings.Join(k.WantedBy, ", ")
+}
+
+// keyOwners lists the members that can sign with a key.
+func keyOwners(k wire.SigningKey) string {
+	byState := map[string][]string{}
+	for _, id := range slices.Sorted(maps.Keys(k.Members)) {
+		byState[k.Members[id]] = append(byState[k.Members[id]], id)
+	}
+	if len(byState["ready"]) == len(k.Members) {
+		return "ready on all members"
+	}
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(byState)) {
+		label := strings.ReplaceAll(state, "needs_restart", "waiting for a nodeos restart")
+		parts = append(parts, label+" on "+strings.Join(byState[state], ", "))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Until returns " until TIME", or "" for maintenance without a time limit.
+func Until(t string) string {
+	if t == "" {
+		return ""
+	}
+	return " until " + DateTime(t)
+}
+
+// ClusterMaintenance is the format of the line for cluster-wide maintenance. Its argument is the result of Until.
+const ClusterMaintenance = "maintenance is on%s: automatic failover is OFF, even if the holder dies"
+
+// Maintenance prints whether the cluster or any member is in maintenance.
+func Maintenance(w *term.Printer, o wire.Overview) {
+	if o.Maintenance {
+		w.Line(ClusterMaintenance, Until(o.Until))
+	} else {
+		w.Line("maintenance is off: production moves to a fit standby when the holder is lost")
+	}
+	for _, m := range o.Members {
+		if m.Maintenance {
+			w.Line("%s is in maintenance%s: production does not move there automatically", m.ID, Until(m.Until))
+		}
+	}
+}
