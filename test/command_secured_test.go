@@ -99,7 +99,7 @@ func (s *secured) invite(c cli) {
 		}
 		return nil
 	})
-	c.want(0, "members promote m4 --home "+s.Members[0].Home, "m4 is to be a voter")
+	c.want(0, "members promote m4 --home "+s.Members[0].Home, "m4 will become a voter")
 	said := ""
 	for lines.Scan() {
 		said += lines.Text() + "\n"

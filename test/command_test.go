@@ -108,11 +108,11 @@ func TestEveryCommand(t *testing.T) {
 	b.Whole()
 
 	id = strings.Fields(c.want(0, "restart "+standby.ID+" --wait", "done: "+standby.ID))[1]
-	c.want(0, "operations "+id, "through: "+standby.ID)
+	c.want(0, "operations "+id, "done: "+standby.ID)
 	c.want(2, "upgrade v9.9.9", "--yes")
-	c.want(1, "upgrade v9.9.9 --yes --wait", "as before: ")
+	c.want(1, "upgrade v9.9.9 --yes --wait", "unchanged: ")
 	c.want(1, "rollout", "rollout.refused")
-	c.want(0, "operations --follow", "no operation is under way")
+	c.want(0, "operations --follow", "no operation is running")
 
 	c.want(0, "maintenance on", "maintenance is on")
 	c.want(0, "status", "maintenance is on")
@@ -227,7 +227,7 @@ func TestEventsSurviveLoss(t *testing.T) {
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("it ended with %v: %s", err, &said)
 	}
-	if !strings.Contains(said.String(), "goes on") {
+	if !strings.Contains(said.String(), "the stream resumed") {
 		t.Errorf("it said: %s", &said)
 	}
 	all := box.Call(t, b.Other(named.ID).APIClient().History, 0)
