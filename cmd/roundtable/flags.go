@@ -72,7 +72,7 @@ func convertDurations(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// apiDuration validates a duration and converts days, which the API does not accept everywhere, to hours.
+// apiDuration validates a duration and converts days to hours.
 func apiDuration(flag, text string) (string, error) {
 	if n, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
 		return fmt.Sprintf("%dh", n*24), nil

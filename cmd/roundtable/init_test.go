@@ -80,7 +80,7 @@ func TestInitFounder(t *testing.T) {
 		t.Error("no permission to found the cluster")
 	}
 	if held := tree(t, home); held["current"] != "versions/genesis" || !strings.Contains(held["versions/genesis/run.toml"], "genesis") {
-		t.Errorf("the first version: current leads to %q, run.toml says %q", held["current"], held["versions/genesis/run.toml"])
+		t.Errorf("the first version: current links to %q, run.toml is %q", held["current"], held["versions/genesis/run.toml"])
 	}
 	var tokens []fsm.Token
 	if err := json.Unmarshal([]byte(tree(t, home)["tokens.json"]), &tokens); err != nil || len(tokens) != 3 {
@@ -314,7 +314,7 @@ func TestInitTokenDir(t *testing.T) {
 	}
 }
 
-// TestInitRefusesANodeosWithoutSlots in each of its forms, before it writes a file or uses an invitation.
+// TestInitRefusesANodeosWithoutSlots: every form of init refuses before it writes a file or uses an invitation.
 func TestInitRefusesANodeosWithoutSlots(t *testing.T) {
 	r := noderig.New(t)
 	leap := r.File("leap", "#!/bin/sh\nexec '"+r.Bin+"' --sim-start-line leap5 \"$@\"\n")

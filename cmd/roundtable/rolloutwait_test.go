@@ -79,7 +79,7 @@ func TestWaitForARollout(t *testing.T) {
 	}
 }
 
-// TestFollowAfterADiscardedOverlay fails until another operation has been started.
+// TestFollowAfterADiscardedOverlay: --follow fails until another operation has been started.
 func TestFollowAfterADiscardedOverlay(t *testing.T) {
 	failed := wire.Operation{ID: "70", Kind: fsm.KindRollout, Outcome: fsm.Failed}
 	halfway := failed

@@ -148,7 +148,7 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		o, err := cl.Overview(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil //nolint:nilerr // Ctrl-C is the normal end
+			return nil // Ctrl-C is the normal end
 		case err == nil:
 			last, seen = o, con.now()
 			discovered = discovered || cl.Discover(ctx) == nil

@@ -190,3 +190,18 @@ func (s *terminal) typed(t *testing.T, input string) *terminal {
 	must(t, err)
 	return s
 }
+
+// TestPrompts: the prompts of init and takeover reach the terminal.
+func TestPrompts(t *testing.T) {
+	f := newFakeAPI(t)
+	f.on("GET /cluster/lease", wire.Lease{Reason: "another node produces; stop it"})
+	for line, want := range map[string]string{
+		"init --witness --advertise h --join - --home " + t.TempDir(): "Paste the join string: ",
+		"takeover --server " + f.URL:                                  "another node produces; stop it\nSlots are signed twice if",
+	} {
+		code, shown := newTerminal(t, 24, 200).typed(t, "n\n").run(nil, strings.Fields(line)...)
+		if code == exit.OK || !strings.Contains(shown, want) {
+			t.Errorf("%s: exit %d: %s", line, code, shown)
+		}
+	}
+}

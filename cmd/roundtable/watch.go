@@ -99,7 +99,7 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 		defer stop()
 	}
 	if err := awaitFirstStatus(ctx, w); err != nil {
-		return nil //nolint:nilerr // Ctrl-C is the normal end
+		return nil // Ctrl-C is the normal end
 	}
 	if o.once {
 		return showOnce(con, w.Status())
