@@ -1,9 +1,9 @@
 // Package compat checks that programs written against a release still compile. It is a module of its own, so that the
 // product does not depend on apidiff.
 //
-// testdata/RELEASE.go.gz is the API of a release, as Go source (see snapshot.go). testdata/RELEASE.breaks, if present,
-// lists the accepted incompatible changes since then. As in Go's own promise, struct literals without field names are
-// not covered. To freeze the working tree as a release, run in this folder:
+// testdata has the API of each release as compressed Go source (see snapshot.go). A file of the same name that ends in
+// ".breaks" lists the accepted incompatible changes since then. As in Go's own promise, struct literals without field
+// names are not covered. To freeze the working tree as a release, run in this folder:
 //
 //	go test -count=1 -run Releases -freeze v0.1.0
 package compat
