@@ -30,7 +30,7 @@ func TestTheScheduleChanges(t *testing.T) {
 	if after.Lease.Epoch != before.Lease.Epoch {
 		box.ErrorUnlessStalled(t, began, "the lease moved: epoch %d, then %d", before.Lease.Epoch, after.Lease.Epoch)
 	}
-	if int(after.Round.Missed) > excused || int(after.Round.Version) != len(orders) {
+	if after.Round.Missed > excused || int(after.Round.Version) != len(orders) {
 		t.Errorf("the round: %+v", after.Round)
 	}
 	history := box.Call(t, b.API().History, 0)
@@ -65,7 +65,7 @@ func TestTheScheduleChangesOnARealNode(t *testing.T) {
 			before = o
 		}
 	}
-	if o := b.View(); int(o.Round.Missed) > b.noGaps() {
+	if o := b.View(); o.Round.Missed > b.noGaps() {
 		t.Errorf("the round: %+v", o.Round)
 	}
 }
