@@ -55,7 +55,8 @@ func TestRelease(t *testing.T) {
 	}
 	first, second, copied := t.TempDir(), t.TempDir(), t.TempDir()
 	build := func(sources, into string) {
-		output(t, sources, []string{sourceDateEpoch, "OUT=" + into}, "packaging/release.sh", packaged, runtime.GOARCH)
+		const fast = "DPKG_DEB_COMPRESSOR_LEVEL=0" // xz would take most of the time
+		output(t, sources, []string{sourceDateEpoch, fast, "OUT=" + into}, "packaging/release.sh", packaged, runtime.GOARCH)
 	}
 	build(root, first)
 	output(t, root, nil, "bash", "-c", `git ls-files -z -co --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$0"`, copied)
