@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/security"
 )
@@ -66,7 +67,7 @@ func TestAccess(t *testing.T) {
 	w.apply(t, fsm.PutToken{Token: fsm.Token{ID: id, Name: "revoked", Role: "admin", Hash: hash}})
 	w.apply(t, fsm.RemoveToken{ID: id})
 	who := map[string]caller{
-		"nobody": {g.over(nil), ""}, "read": {g.over(nil), tokens[Read]}, "operate": {g.over(nil), tokens[Operate]}, "admin": {g.over(nil), tokens[Admin]},
+		"nobody": {g.over(nil), ""}, "read": {g.over(nil), tokens[wire.Read]}, "operate": {g.over(nil), tokens[wire.Operate]}, "admin": {g.over(nil), tokens[wire.Admin]},
 		"member": {g.over(g.member("b")), ""}, "removed": {g.over(g.member("c")), ""},
 		"revoked": {g.over(nil), revoked}, "expired": {g.over(nil), w.token(t, "expired", "admin", now.UnixMilli())}, "api.sock": {g.local(), ""},
 	}
@@ -76,18 +77,18 @@ func TestAccess(t *testing.T) {
 			t.Errorf("%s has no column for %q", accessTable, name)
 		}
 	}
-	for _, rt := range s.routes() {
-		if !slices.ContainsFunc(rows, func(r accessRow) bool { return r.method == rt.method && r.path == rt.path && r.body == "" }) {
-			t.Errorf("%s has no row for %s %s: decide who may use it", accessTable, rt.method, rt.path)
+	for _, rt := range s.routes {
+		if !slices.ContainsFunc(rows, func(r accessRow) bool { return r.method == rt.Method && r.path == rt.Path && r.body == "" }) {
+			t.Errorf("%s has no row for %s %s: decide who may use it", accessTable, rt.Method, rt.Path)
 		}
 	}
 	for _, row := range rows {
-		if !slices.ContainsFunc(s.routes(), func(rt route) bool { return row.method == rt.method && row.path == rt.path }) {
+		if !slices.ContainsFunc(s.routes, func(rt Route) bool { return row.method == rt.Method && row.path == rt.Path }) {
 			t.Errorf("%s has a row for %s %s, which is no route", accessTable, row.method, row.path)
 			continue
 		}
 		for i, name := range callers {
-			s.clients.forget()
+			s.limiters.forget()
 			if got := g.ask(who[name], row); got != row.want[i] {
 				t.Errorf("%s %s %s as %s: %s, want %s", row.method, row.path, row.body, name, got, row.want[i])
 			}
@@ -106,7 +107,7 @@ func TestRemovedMemberAnswersItsHost(t *testing.T) {
 		caller
 		want string
 	}{
-		"a token": {caller{g.over(nil), tokens[Admin]}, "503"}, "a member": {caller{g.over(g.member("b")), ""}, "503"}, "its host": {caller{g.local(), ""}, "ok"},
+		"a token": {caller{g.over(nil), tokens[wire.Admin]}, "503"}, "a member": {caller{g.over(g.member("b")), ""}, "503"}, "its host": {caller{g.local(), ""}, "ok"},
 	} {
 		if got := g.ask(tc.caller, row); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)

@@ -10,29 +10,31 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"roundtable/clock"
 )
 
-// Bounds of HAProxy's agent-check.
+// Limits of HAProxy's agent-check.
 const (
-	maxAgents  = 64 // connections at a time
-	agentTime  = 2 * time.Second
-	agentPause = 100 * time.Millisecond // after a failed accept, such as one without a free file descriptor
-	agentHear  = 50 * time.Millisecond  // for a question to arrive; HAProxy sends none unless it is told to
+	maxAgentConns    = 64
+	agentTimeout     = 2 * time.Second
+	agentAcceptPause = 100 * time.Millisecond // after a failed accept, such as when file descriptors run out
+	agentQueryWait   = 50 * time.Millisecond  // for the client's query; by default HAProxy sends none
 )
 
-// ServeAgent answers HAProxy's agent-check on a listener until ctx ends, and closes it: each connection gets one line, up if this member passes the
-// health check of the role, else down with the reason. Like /health it takes no token.
+// ServeAgent serves HAProxy's agent-check until ctx ends, and closes the listener. Each connection gets one line: "up"
+// if this member passes the health check named by role, otherwise "down" and the reason. Like /health it needs no token.
 //
-// The checker that many producers run beside HAProxy is asked in a line such as `v1|http://host:8888|10` and answers up or down alone. The port
-// answers that, too, for this member: it never connects to an address that it is sent.
+// It also supports the protocol of the checker that many producers run next to HAProxy: a query such as
+// `v1|http://host:8888|10` gets a bare "up" or "down". The result is always this member's; the address is ignored.
 func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) error {
-	if !slices.Contains(healthRoles, role) {
+	if !slices.Contains(healthChecks, role) {
 		return fmt.Errorf("api: agent-check: there is no health check %q", role)
 	}
-	var answering sync.WaitGroup
-	defer answering.Wait()
+	var handlers sync.WaitGroup
+	defer handlers.Wait()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	places := make(chan struct{}, maxAgents)
+	slots := make(chan struct{}, maxAgentConns)
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -41,17 +43,14 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("api: agent-check: %w", err)
 		case err != nil:
-			select {
-			case <-ctx.Done():
-			case <-time.After(agentPause):
-			}
+			_ = clock.Sleep(ctx, agentAcceptPause) // the next Accept notices a shutdown
 			continue
 		}
 		select {
-		case places <- struct{}{}:
-			answering.Go(func() {
-				defer func() { <-places }()
-				s.answerAgent(conn, role)
+		case slots <- struct{}{}:
+			handlers.Go(func() {
+				defer func() { <-slots }()
+				s.serveAgentConn(conn, role)
 			})
 		default:
 			_ = conn.Close()
@@ -59,45 +58,45 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 	}
 }
 
-const fullWeight = "up 100%" // after a weight of 0 HAProxy must be given the full one
+const fullWeight = "up 100%" // a bare "up" would leave a weight of 0 in place
 
-// agentLine is the answer to HAProxy. Before its node stops the member gets no new connections, and keeps those it has: its weight is 0.
-// The word drain would last until somebody says ready, which would undo an operator's own drain as well.
-func (s *Server) agentLine(role string) string {
-	why, _ := s.health(role)
-	reason := " #" + strings.Join(strings.Fields(why), " ")
-	switch {
-	case role != "public" && why == "":
+// agentLine returns the response for HAProxy. Before its node stops, a member reports weight 0, so that it keeps its
+// connections but gets no new ones. "drain" would need a later "ready", which would also undo an operator's drain.
+func (s *Server) agentLine(check string) string {
+	problem, _ := s.health(check)
+	reason := " #" + strings.Join(strings.Fields(problem), " ")
+	switch public := s.cfg.Public(); {
+	case check != "public" && problem == "":
 		return "up"
-	case why == "":
+	case problem == "":
 		return fullWeight
-	case role == "public" && s.publicAPI() != nil && s.publicAPI().Leaving:
+	case check == "public" && public != nil && public.Leaving:
 		return "up 0%" + reason
 	}
 	return "down" + reason
 }
 
-// asksChecker reports whether the client speaks the checker's protocol.
-func asksChecker(conn net.Conn) bool {
-	_ = conn.SetReadDeadline(time.Now().Add(agentHear))
-	defer func() { _ = conn.SetReadDeadline(time.Now().Add(agentTime)) }()
-	question := make([]byte, 256)
-	n, _ := conn.Read(question)
-	return strings.Contains(string(question[:n]), "|")
+// isChecker reports whether the client uses the checker's protocol.
+func isChecker(conn net.Conn) bool {
+	_ = conn.SetReadDeadline(time.Now().Add(agentQueryWait))
+	defer func() { _ = conn.SetReadDeadline(time.Now().Add(agentTimeout)) }()
+	query := make([]byte, 256)
+	n, _ := conn.Read(query)
+	return slices.Contains(query[:n], '|')
 }
 
-func (s *Server) answerAgent(conn net.Conn, role string) {
+func (s *Server) serveAgentConn(conn net.Conn, check string) {
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(agentTime))
-	line := s.agentLine(role)
-	if line != "up" && asksChecker(conn) {
+	_ = conn.SetDeadline(time.Now().Add(agentTimeout))
+	line := s.agentLine(check)
+	if line != "up" && isChecker(conn) {
 		line = map[bool]string{true: "up", false: "down"}[line == fullWeight]
 	}
-	line += "\n"
-	if _, err := io.WriteString(conn, line); err != nil {
+	if _, err := io.WriteString(conn, line+"\n"); err != nil {
 		return
 	}
+	// Closing with unread input would reset the connection before the client has read the line.
 	if half, ok := conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-		_, _ = io.Copy(io.Discard, io.LimitReader(conn, 4<<10)) // closing with something unread would reset the connection before the line is read
+		_, _ = io.Copy(io.Discard, io.LimitReader(conn, 4<<10))
 	}
 }

@@ -14,7 +14,7 @@ import (
 func TestAgent(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
-	for _, role := range healthRoles {
+	for _, role := range healthChecks {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -38,7 +38,7 @@ func TestAgent(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-		case <-time.After(2 * agentTime):
+		case <-time.After(2 * agentTimeout):
 			t.Fatal("it does not end")
 		}
 	}
@@ -105,7 +105,7 @@ func agent(t *testing.T, addr, send string) string {
 func flood(t *testing.T, addr string) {
 	t.Helper()
 	answered := 0
-	for range maxAgents + 10 {
+	for range maxAgentConns + 10 {
 		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -117,10 +117,10 @@ func flood(t *testing.T, addr string) {
 			answered++
 		}
 	}
-	if answered != maxAgents {
-		t.Errorf("%d of %d connections were answered, not %d", answered, maxAgents+10, maxAgents)
+	if answered != maxAgentConns {
+		t.Errorf("%d of %d connections were answered, not %d", answered, maxAgentConns+10, maxAgentConns)
 	}
-	time.Sleep(agentTime + 100*time.Millisecond)
+	time.Sleep(agentTimeout + 100*time.Millisecond)
 	if got := agent(t, addr, ""); got != "up\n" {
 		t.Errorf("afterwards: %q", got)
 	}

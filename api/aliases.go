@@ -1,6 +1,11 @@
 package api
 
-import "roundtable/api/wire"
+import (
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+)
 
 // Types that moved to package wire.
 //
@@ -16,6 +21,7 @@ type (
 	CertificateRequest = wire.CertificateRequest
 	ClusterConfig      = wire.ClusterConfig
 	ConfigSet          = wire.ConfigSet
+	Error              = wire.Error
 	Event              = wire.Event
 	FinalizerReset     = wire.FinalizerReset
 	Gap                = wire.Gap
@@ -37,6 +43,7 @@ type (
 	Plan               = wire.Plan
 	PlanSet            = wire.PlanSet
 	ProducerRound      = wire.ProducerRound
+	RaftAll            = wire.RaftAll
 	Removed            = wire.Removed
 	Role               = wire.Role
 	Round              = wire.Round
@@ -76,11 +83,25 @@ const (
 	SkipLate    = wire.SkipLate
 )
 
-// Unreleased names, until their users import wire.
+// Types that moved to package status.
+//
+// Deprecated: Use the type of the same name in package status.
 type (
-	GateRefusal = wire.GateRefusal
-	Rollout     = wire.Rollout
-	Signing     = wire.Signing
-	SigningKey  = wire.SigningKey
-	Uncounted   = wire.Uncounted
+	LocalDB      = status.LocalDB
+	ObservedNode = status.ObservedNode
 )
+
+// Stamp formats a time like all responses do.
+//
+// Deprecated: Use wire.FormatTime.
+func Stamp(t time.Time) string { return wire.FormatTime(t) }
+
+// Turns returns the current window and our next one.
+//
+// Deprecated: Use status.Turns.
+func Turns(schedule []string, ours func(string) bool, at time.Time) (now, next *wire.Turn) {
+	return status.Turns(schedule, ours, at)
+}
+
+// Uncounted is wire.Uncounted, until its last user imports wire.
+type Uncounted = wire.Uncounted

@@ -7,71 +7,72 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
 
 // backupsContract asks every path about backups and plans well, with what is there at each moment.
-func backupsContract(t *testing.T, w *world, ask func(role Role, method, path, body string, want int, headers ...string) string) {
+func backupsContract(t *testing.T, w *world, ask func(role wire.Role, method, path, body string, want int, headers ...string) string) {
 	t.Helper()
 	newest := func() string { return fmt.Sprint(w.newest().ID) }
 	data := w.backUp(t, fsm.CopiesData, "default")
-	ask(Read, http.MethodGet, "/cluster/backups", "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster/backups?kind=data&state=done&repository=default&member=b", "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster/backups/"+data, "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/backups", "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/backups?kind=data&state=done&repository=default&member=b", "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/backups/"+data, "", http.StatusOK)
 
-	ask(Operate, http.MethodPost, "/cluster/backup", `{"kind":"snapshot","member":"c","repository":"far","keep":"30d","limit":"2h","queue":"10m"}`, http.StatusAccepted, "Idempotency-Key", "b1")
+	ask(wire.Operate, http.MethodPost, "/cluster/backup", `{"kind":"snapshot","member":"c","repository":"far","keep":"30d","limit":"2h","queue":"10m"}`, http.StatusAccepted, "Idempotency-Key", "b1")
 	w.turn(t, fsm.StepSnapshot, "c")
 	w.report(t, "c", 40, "block 1000 of 1020")
-	ask(Read, http.MethodGet, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster/backups?state=running", "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster", "", http.StatusOK)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster/backups?state=failed", "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/backups?state=running", "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/backups?state=failed", "", http.StatusOK)
 
-	ask(Operate, http.MethodPost, "/cluster/backups/"+data+"/verify", `{"trial":true,"member":"b"}`, http.StatusAccepted)
+	ask(wire.Operate, http.MethodPost, "/cluster/backups/"+data+"/verify", `{"trial":true,"member":"b"}`, http.StatusAccepted)
 	w.turn(t, fsm.StepCheck, "b")
 	w.say(t, fsm.ReportOperation{Member: "b", Ended: true, Text: "whole, and a node came to block 1000"})
 	w.finish(t, fsm.Done, "")
-	ask(Read, http.MethodGet, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Admin, http.MethodPatch, "/cluster/backups/"+data, `{"expires":"2027-11-21T12:00:00Z"}`, http.StatusOK)
-	ask(Operate, http.MethodPatch, "/cluster/backups/"+data, `{"pinned":true,"expires":"400d"}`, http.StatusOK)
-	ask(Operate, http.MethodPatch, "/cluster/backups/"+data, `{"expires":""}`, http.StatusOK)
-	ask(Operate, http.MethodPatch, "/cluster/backups/"+data, `{"pinned":false}`, http.StatusForbidden)
-	ask(Admin, http.MethodPatch, "/cluster/backups/"+data, `{"pinned":false}`, http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/backups/"+data+"/restore", `{"member":"c","limit":"1h"}`, http.StatusAccepted)
+	ask(wire.Read, http.MethodGet, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Admin, http.MethodPatch, "/cluster/backups/"+data, `{"expires":"2027-11-21T12:00:00Z"}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPatch, "/cluster/backups/"+data, `{"pinned":true,"expires":"400d"}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPatch, "/cluster/backups/"+data, `{"expires":""}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPatch, "/cluster/backups/"+data, `{"pinned":false}`, http.StatusForbidden)
+	ask(wire.Admin, http.MethodPatch, "/cluster/backups/"+data, `{"pinned":false}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/backups/"+data+"/restore", `{"member":"c","limit":"1h"}`, http.StatusAccepted)
 	w.turn(t, fsm.StepFetch, "c")
-	ask(Read, http.MethodGet, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
 
-	ask(Operate, http.MethodPost, "/cluster/backups/sweep", `{}`, http.StatusAccepted)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Admin, http.MethodPost, "/cluster/backups/sweep", `{"unknown":true,"repository":"far","member":"b"}`, http.StatusAccepted)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/backups/scan", `{"repository":"far"}`, http.StatusAccepted)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/backups/sweep", `{}`, http.StatusAccepted)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Admin, http.MethodPost, "/cluster/backups/sweep", `{"unknown":true,"repository":"far","member":"b"}`, http.StatusAccepted)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/backups/scan", `{"repository":"far"}`, http.StatusAccepted)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
 
-	ask(Read, http.MethodGet, "/v1/list_backups", "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/v1/list_backups", "", http.StatusOK)
 	for _, path := range []string{"/v1/backup", "/v1/snapshot?sync=false", "/v1/restore?backupName=" + data, "/v1/snapshot_restore?snapshotName=latest"} {
 		if path == "/v1/snapshot_restore?snapshotName=latest" {
 			w.backUp(t, fsm.CopiesSnapshot, "default")
 		}
-		ask(Operate, http.MethodPost, path, "", http.StatusAccepted)
-		ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+		ask(wire.Operate, http.MethodPost, path, "", http.StatusAccepted)
+		ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
 	}
 
 	plan := `{"id":"nightly","kind":"data","cron":"30 3 * * *","keep":"30d","jitter":"10m","blackout":"30s","missed":"catch up","late":"2h","tries":2}`
-	ask(Operate, http.MethodPost, "/cluster/plans", plan, http.StatusCreated)
-	ask(Operate, http.MethodPost, "/cluster/plans", plan, http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/plans", `{"id":"check","action":"verify","trial":true,"blocks":172800}`, http.StatusCreated)
-	ask(Operate, http.MethodPatch, "/cluster/plans/nightly", `{"every":"12h","missed":"skip"}`, http.StatusOK)
-	ask(Operate, http.MethodPatch, "/cluster/plans/nightly", `{"disabled":true}`, http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/plans/nightly/run", "", http.StatusAccepted)
-	ask(Read, http.MethodGet, "/cluster/plans/nightly", "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster/plans", "", http.StatusOK)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
-	ask(Operate, http.MethodDelete, "/cluster/plans/check", "", http.StatusOK)
-	ask(Admin, http.MethodDelete, "/cluster/backups/"+data, "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/plans", plan, http.StatusCreated)
+	ask(wire.Operate, http.MethodPost, "/cluster/plans", plan, http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/plans", `{"id":"check","action":"verify","trial":true,"blocks":172800}`, http.StatusCreated)
+	ask(wire.Operate, http.MethodPatch, "/cluster/plans/nightly", `{"every":"12h","missed":"skip"}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPatch, "/cluster/plans/nightly", `{"disabled":true}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/plans/nightly/run", "", http.StatusAccepted)
+	ask(wire.Read, http.MethodGet, "/cluster/plans/nightly", "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster/plans", "", http.StatusOK)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+newest(), "", http.StatusOK)
+	ask(wire.Operate, http.MethodDelete, "/cluster/plans/check", "", http.StatusOK)
+	ask(wire.Admin, http.MethodDelete, "/cluster/backups/"+data, "", http.StatusOK)
 }
 
 // TestBackupMetrics: what is good, how old, how large, and what plans did; it is the state's, and so every member's.
@@ -123,7 +124,7 @@ func TestBackupAlarms(t *testing.T) {
 	s := w.server(t)
 	want := func(parts ...string) {
 		t.Helper()
-		got := s.look().alarmTexts()
+		got := alertTexts(s)
 		if len(got) != len(parts) {
 			t.Fatalf("%q, want %q", got, parts)
 		}
@@ -149,7 +150,7 @@ func TestBackupAlarms(t *testing.T) {
 	w.turn(t, fsm.StepSnapshot, "b")
 	w.end(t, "b", "the chain stands still")
 	w.finish(t, fsm.Failed, "the chain stands still")
-	want("is damaged", "the newest chain snapshot in repository default failed: the chain stands still; the last good one is of "+stamp(now.UnixMilli()))
+	want("is damaged", "the newest chain snapshot in repository default failed: the chain stands still; the last good one is from 2026-11-21 12:00:00Z")
 	w.apply(t, fsm.ExpireBackup{ID: id})
 	want("the newest chain snapshot")
 	w.backUp(t, fsm.CopiesSnapshot, "default")
@@ -164,14 +165,14 @@ func TestBackupAlarms(t *testing.T) {
 	}
 	o := fmt.Sprint(w.newest().ID)
 	w.finish(t, fsm.Failed, "nobody is fit")
-	want("what plan check does failed: nobody is fit")
-	if got := s.Alerts()[0]; got.Hint != "roundtable operations "+o || got.Subject != "check" || got.Since != stamp(now.UnixMilli()) {
+	want("the last run of plan check failed: nobody is fit")
+	if got := s.Alerts()[0]; got.Hint != "roundtable operations "+o || got.Subject != "check" || got.Since != wire.FormatMillis(now.UnixMilli()) {
 		t.Errorf("%+v", got)
 	}
 	s.cfg.Now = func() time.Time { return now.Add(3 * time.Hour) }
 	w.apply(t, fsm.SetPlan{ID: "check", Disabled: true})
 	var text []string
-	for _, a := range s.look().alarmTexts() {
+	for _, a := range alertTexts(s) {
 		if strings.Contains(a, "plan") {
 			text = append(text, a)
 		}
@@ -180,7 +181,7 @@ func TestBackupAlarms(t *testing.T) {
 		t.Errorf("a plan that is switched off: %q", text)
 	}
 	w.apply(t, fsm.SetPlan{ID: "check", Due: now.Add(time.Hour).UnixMilli()})
-	if got := fmt.Sprint(s.look().alarmTexts()); !strings.Contains(got, "what plan check does failed") {
+	if got := fmt.Sprint(alertTexts(s)); !strings.Contains(got, "the last run of plan check failed") {
 		t.Error(got)
 	}
 	if _, err := w.RunPlan(t.Context(), "check", ""); err != nil {
@@ -189,24 +190,7 @@ func TestBackupAlarms(t *testing.T) {
 	w.turn(t, fsm.StepSweep, "b")
 	w.end(t, "b", "")
 	w.finish(t, fsm.Done, "")
-	if got := fmt.Sprint(s.look().alarmTexts()); !strings.Contains(got, "plan check was due at "+stamp(now.Add(time.Hour).UnixMilli())+" and has not begun") {
+	if got := fmt.Sprint(alertTexts(s)); !strings.Contains(got, "plan check was due at 2026-11-21 13:00:00Z and has not started") {
 		t.Error(got)
-	}
-}
-
-// TestAFailureOutlivesItsBackup: a sweep takes what failed off the catalogue, which is no reason to say that all is well.
-func TestAFailureOutlivesItsBackup(t *testing.T) {
-	s := fsm.New()
-	s.Backups = map[string]fsm.Backup{"good": {ID: "good", Copies: fsm.CopiesData, Repository: "main", State: fsm.BackupDone, Ended: 1000}}
-	failed := func(id uint64, repository string, ended int64) fsm.Operation {
-		return fsm.Operation{ID: id, Kind: fsm.KindBackup, Outcome: fsm.Failed, Reason: "the disk is full", Ended: ended, Task: &fsm.Task{Copies: fsm.CopiesData, Repository: repository, Backup: "bad"}}
-	}
-	s.Operations = []fsm.Operation{failed(1, "main", 900), failed(2, "a typo", 2000)}
-	if got := standings(s, 3000); len(got) != 1 || got[0].Failed != "" {
-		t.Errorf("%+v", got[0])
-	}
-	s.Operations = append(s.Operations, failed(3, "main", 2000))
-	if got := standings(s, 3000); got[0].Failed != "bad" || got[0].Fault != "the disk is full" || got[0].Operation != "3" {
-		t.Errorf("%+v", got[0])
 	}
 }

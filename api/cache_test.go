@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -34,8 +35,7 @@ func TestShared(t *testing.T) {
 			made++
 			return time.Time{}, ""
 		}
-		s.handler = s.router()
-		get := func() (o Overview) {
+		get := func() (o wire.Overview) {
 			got := httptest.NewRecorder()
 			s.ServeHTTP(got, httptest.NewRequest(http.MethodGet, "http://localhost/cluster", nil))
 			if err := json.Unmarshal(got.Body.Bytes(), &o); err != nil {
@@ -52,7 +52,7 @@ func TestShared(t *testing.T) {
 		get()
 		get()
 		want("nothing happened", 1)
-		time.Sleep(keptFor - time.Nanosecond)
+		time.Sleep(responseTTL - time.Nanosecond)
 		get()
 		want("still nothing", 1)
 		time.Sleep(time.Nanosecond)
@@ -72,7 +72,7 @@ func TestShared(t *testing.T) {
 		}
 		want("a report", 4)
 		var wg sync.WaitGroup
-		time.Sleep(keptFor)
+		time.Sleep(responseTTL)
 		for range 20 {
 			wg.Go(func() { get() })
 		}
@@ -89,12 +89,11 @@ func BenchmarkOverview(b *testing.B) {
 		cluster Cluster
 	}{{"made", w}, {"kept", &steady{w, w.Peers()}}} {
 		s.cfg.Cluster = c.cluster
-		s.handler = s.router()
 		b.Run(c.name, func(b *testing.B) {
 			r := httptest.NewRequest(http.MethodGet, "http://localhost/cluster", nil)
 			r.RemoteAddr = "@"
 			for b.Loop() {
-				s.clients.forget()
+				s.limiters.forget()
 				s.ServeHTTP(httptest.NewRecorder(), r)
 			}
 		})

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
 	"roundtable/security"
@@ -21,19 +21,19 @@ func TestRepeats(t *testing.T) {
 	w := newWorld(t)
 	s, tokens := guarded(t, w)
 	srv := listen(t, s)
-	set := func(role Role, member, on, key string) uint64 {
+	set := func(role wire.Role, member, on, key string) uint64 {
 		t.Helper()
-		var m MaintenanceSet
+		var m wire.MaintenanceSet
 		if resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", fmt.Sprintf(`{"member":%q,"on":%s}`, member, on), &m, "Authorization", "Bearer "+tokens[role], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
 			t.Fatalf("%d %+v", resp.StatusCode, m)
 		}
 		return m.Index
 	}
-	first := set(Operate, "b", "true", "k")
-	if again := set(Operate, "b", "true", "k"); again != first {
+	first := set(wire.Operate, "b", "true", "k")
+	if again := set(wire.Operate, "b", "true", "k"); again != first {
 		t.Errorf("a repeat took effect at %d, not %d", again, first)
 	}
-	for _, other := range []uint64{set(Operate, "b", "false", "k"), set(Operate, "c", "true", "k"), set(Admin, "b", "true", "k"), set(Operate, "b", "true", "l")} {
+	for _, other := range []uint64{set(wire.Operate, "b", "false", "k"), set(wire.Operate, "c", "true", "k"), set(wire.Admin, "b", "true", "k"), set(wire.Operate, "b", "true", "l")} {
 		if other == first {
 			t.Error("another request was taken for a repeat")
 		}
@@ -43,26 +43,26 @@ func TestRepeats(t *testing.T) {
 	}
 
 	// What holds a secret is told once. What removes is answered like the first time.
-	admin := []string{"Authorization", "Bearer " + tokens[Admin], "Idempotency-Key", "k"}
-	var made NewToken
+	admin := []string{"Authorization", "Bearer " + tokens[wire.Admin], "Idempotency-Key", "k"}
+	var made wire.NewToken
 	ask(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &made, admin...)
 	var e answered
 	if resp := ask(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &e, admin...); resp.StatusCode != http.StatusConflict || e.Error.Code != "shown_before" || len(w.state.Tokens) != 4 {
 		t.Errorf("%d %+v, %d tokens", resp.StatusCode, e, len(w.state.Tokens))
 	}
-	var r1, r2 Removed
+	var r1, r2 wire.Removed
 	ask(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r1, admin...)
 	if ask(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r2, admin...); r1 != r2 || r1.Index == 0 {
 		t.Errorf("%+v, %+v", r1, r2)
 	}
-	ask(t, srv, http.MethodDelete, "/cluster/members/c", "", &r1, "Authorization", "Bearer "+tokens[Admin])
-	if resp := ask(t, srv, http.MethodDelete, "/cluster/members/c", "", &r2, "Authorization", "Bearer "+tokens[Admin]); resp.StatusCode != http.StatusOK || r2.ID != "c" {
+	ask(t, srv, http.MethodDelete, "/cluster/members/c", "", &r1, "Authorization", "Bearer "+tokens[wire.Admin])
+	if resp := ask(t, srv, http.MethodDelete, "/cluster/members/c", "", &r2, "Authorization", "Bearer "+tokens[wire.Admin]); resp.StatusCode != http.StatusOK || r2.ID != "c" {
 		t.Errorf("%d %+v", resp.StatusCode, r2)
 	}
 
 	// Raft's own change is no entry: this member remembers it.
-	transfer := func(key string) (m LeaderMoved) {
-		if resp := ask(t, srv, http.MethodPost, "/cluster/leader/transfer", `{"to":"b"}`, &m, "Authorization", "Bearer "+tokens[Operate], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
+	transfer := func(key string) (m wire.LeaderMoved) {
+		if resp := ask(t, srv, http.MethodPost, "/cluster/leader/transfer", `{"to":"b"}`, &m, "Authorization", "Bearer "+tokens[wire.Operate], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
 			t.Fatalf("%d", resp.StatusCode)
 		}
 		return m
@@ -77,7 +77,7 @@ func TestRepeats(t *testing.T) {
 
 // TestOnce: of many at once one does it; a failure is tried again; the memory is bounded.
 func TestOnce(t *testing.T) {
-	var k repeats[int]
+	var k resultCache[int]
 	var mu sync.Mutex
 	done := 0
 	var wg sync.WaitGroup
@@ -104,13 +104,13 @@ func TestOnce(t *testing.T) {
 	if v, err := k.once(t.Context(), "f", func() (int, error) { return 1, nil }); v != 1 || err != nil {
 		t.Error(v, err)
 	}
-	for i := range 10 * keptRepeats {
+	for i := range 10 * maxCachedResults {
 		if _, err := k.once(t.Context(), fmt.Sprint(i), func() (int, error) { return i, nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if len(k.done) > keptRepeats {
-		t.Errorf("%d are kept", len(k.done))
+	if len(k.results) > maxCachedResults {
+		t.Errorf("%d are kept", len(k.results))
 	}
 }
 
@@ -119,8 +119,8 @@ func TestMembers(t *testing.T) {
 	w := newWorld(t)
 	s, tokens := guarded(t, w)
 	srv := listen(t, s)
-	operate, admin := []string{"Authorization", "Bearer " + tokens[Operate]}, []string{"Authorization", "Bearer " + tokens[Admin]}
-	var set MemberSet
+	operate, admin := []string{"Authorization", "Bearer " + tokens[wire.Operate]}, []string{"Authorization", "Bearer " + tokens[wire.Admin]}
+	var set wire.MemberSet
 	ask(t, srv, http.MethodPatch, "/cluster/members/b", `{"priority":7,"nofailover":true}`, &set, operate...)
 	if set.Member.Priority != 7 || !set.Member.NoFailover || set.Member.Maintenance || set.Member.Suffrage != "voter" || set.Index != w.state.Index {
 		t.Errorf("%+v", set)
@@ -166,8 +166,8 @@ func TestInvite(t *testing.T) {
 		m.API = "https://" + id + ":9080"
 		w.apply(t, fsm.PutMember{Member: m})
 	}
-	var got Invited
-	if resp := ask(t, listen(t, s), http.MethodPost, "/cluster/members", `{"id":"d"}`, &got); resp.StatusCode != http.StatusCreated || got.ID != "d" || got.Expires != stamp(now.Add(defaultInvite).UnixMilli()) {
+	var got wire.Invited
+	if resp := ask(t, listen(t, s), http.MethodPost, "/cluster/members", `{"id":"d"}`, &got); resp.StatusCode != http.StatusCreated || got.ID != "d" || got.Expires != wire.FormatMillis(now.Add(defaultInviteTTL).UnixMilli()) {
 		t.Fatalf("%d %+v", resp.StatusCode, got)
 	}
 	join, err := security.ParseJoin(got.Join)
@@ -213,42 +213,18 @@ func TestHealthWaitsForNothing(t *testing.T) {
 	w.raft = func() { <-stalled }
 	s := w.server(t)
 	begun := time.Now()
-	for _, role := range healthRoles {
+	for _, role := range healthChecks {
 		if _, known := s.health(role); !known {
 			t.Errorf("%s is not known", role)
 		}
 	}
-	if took := time.Since(begun); took > votersWait {
+	if took := time.Since(begun); took > raftPeersWait {
 		t.Errorf("it took %s", took)
 	}
-	s.voters.mu.Lock()
-	defer s.voters.mu.Unlock()
-	if s.voters.asking != nil {
+	s.source.raftPeers.mu.Lock()
+	defer s.source.raftPeers.mu.Unlock()
+	if s.source.raftPeers.refreshed != nil {
 		t.Error("raft's folder was looked into")
-	}
-}
-
-// TestCertificateAlarms tell of a certificate that is not what it should be.
-func TestCertificateAlarms(t *testing.T) {
-	for _, tc := range []struct {
-		ends    time.Time
-		problem string
-		want    string
-	}{
-		{now.Add(60 * 24 * time.Hour), "", ""},
-		{time.Time{}, "", ""},
-		{now.Add(60 * 24 * time.Hour), "the files are broken", "the certificate of member a: the files are broken"},
-		{now.Add(19 * 24 * time.Hour), "", "the certificate of member a ends in 19 days: it was not renewed yet"},
-		{now.Add(24 * time.Hour), "nobody signs", "the certificate of member a ends in 1 days: nobody signs"},
-		{now.Add(-time.Hour), "", "the certificate of member a ended at 2026-11-21T11:00:00.000Z, the others refuse it: see its log"},
-	} {
-		w := newWorld(t)
-		s := w.server(t)
-		s.cfg.Certificate = func() (time.Time, string) { return tc.ends, tc.problem }
-		got := strings.Join(s.look().alarmTexts(), "; ")
-		if !strings.HasPrefix(got, tc.want) || tc.want == "" && got != "" {
-			t.Errorf("%q, want %q", got, tc.want)
-		}
 	}
 }
 
@@ -262,7 +238,7 @@ func TestRaftOfAllPlain(t *testing.T) {
 		return nil, errors.New("no network here")
 	})}
 	for url, want := range map[string]string{"http://b:1": "Bearer x", "https://b:1": ""} {
-		if _, err := s.askRaft(context.Background(), url, "Bearer x"); err == nil || seen != want {
+		if _, err := getFromMember(t.Context(), &s.cfg, url, "/cluster/raft", "Bearer x"); err == nil || seen != want {
 			t.Errorf("%s: %q, %v", url, seen, err)
 		}
 	}

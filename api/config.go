@@ -1,20 +1,24 @@
 package api
 
 import (
-	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 
+	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
 
-func (s *Server) config() ClusterConfig {
-	state, _ := s.cfg.Cluster.View()
+func (s *Server) getConfig(*Request) (Response, error) { return Response{Body: s.configView()}, nil }
+
+func (s *Server) configView() wire.ClusterConfig {
+	state := s.state()
 	c := state.Cluster
-	rollout := viewRollout(state, s.cfg.Cluster.Peers(), s.cfg.Now())
-	v := ClusterConfig{
-		Cluster: c.Name, ChainID: c.ChainID, Producers: append([]string{}, c.Producers...), Slots: c.Slots, Maintenance: c.Maintenance,
-		Overlay: masked(c.Overlay), Pending: c.Proven != nil, Waiting: []string{}, TakeOver: c.TakeOver, Rollout: &rollout,
+	v := wire.ClusterConfig{
+		Cluster: c.Name, ChainID: c.ChainID, Producers: append([]string{}, c.Producers...), Slots: c.Slots,
+		Maintenance: c.Maintenance, Overlay: maskKeys(c.Overlay), Pending: c.Proven != nil, Waiting: []string{},
+		TakeOver: c.TakeOver, Rollout: s.rolloutView(state),
 	}
 	for _, id := range state.MemberIDs() {
 		if state.Homes[id].Runs.Offers != "" {
@@ -24,11 +28,22 @@ func (s *Server) config() ClusterConfig {
 	return v
 }
 
-// privateKeys are what a signature-provider may hold of them, and what they look like anywhere else.
+func (s *Server) rolloutView(state *fsm.State) *wire.Rollout {
+	status := operations.StatusOfRollout(state, s.cfg.Cluster.Peers(), s.cfg.Now())
+	v := &wire.Rollout{State: status.State, Reason: maskKeys(status.Reason), Revision: state.Cluster.Overlaid}
+	if status.Operation != 0 {
+		v.Operation = strconv.FormatUint(status.Operation, 10)
+	}
+	if o, ok := state.Operation(status.Discarded); ok {
+		v.Discarded, v.DiscardedRevision = strconv.FormatUint(o.ID, 10), o.Roll.Overlaid
+	}
+	return v
+}
+
+// privateKeys matches the key in a signature-provider, and anything else in the format of a private key.
 var privateKeys = regexp.MustCompile(`KEY:[^\s#]+|PVT_[A-Za-z0-9_]+|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`)
 
-// masked takes the private keys out of a text.
-func masked(text string) string {
+func maskKeys(text string) string {
 	return privateKeys.ReplaceAllStringFunc(text, func(key string) string {
 		if strings.HasPrefix(key, "KEY:") {
 			return "KEY:***"
@@ -37,50 +52,40 @@ func masked(text string) string {
 	})
 }
 
-func (s *Server) getConfig(*http.Request) (answer, error) { return answer{body: s.config()}, nil }
-
-// configRequest is the body of PATCH /cluster/config.
-type configRequest struct {
-	ChainID   *string   `json:"chain_id"`
-	Producers *[]string `json:"producers"`
-	Slots     *uint64   `json:"slots"`
-	Overlay   *string   `json:"overlay"`
-	TakeOver  *bool     `json:"take_over"`
-}
-
-func (s *Server) patchConfig(r *http.Request) (answer, error) {
-	var body configRequest
-	if err := decode(r, &body); err != nil {
-		return answer{}, err
+func (s *Server) patchConfig(r *Request) (Response, error) {
+	var body wire.ConfigPatch
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
 	}
-	if body == (configRequest{}) {
-		return answer{}, badInput(fieldsHint(&body), "nothing to change is named")
+	if body == (wire.ConfigPatch{}) {
+		return Response{}, emptyPatch(&body)
 	}
-	if err := s.checkOverlay(body.Overlay); err != nil {
-		return answer{}, err
+	if body.Overlay != nil && *body.Overlay != "" {
+		if err := s.checkOverlay(*body.Overlay); err != nil {
+			return Response{}, err
+		}
 	}
-	index, err := s.propose(r, body, fsm.PatchCluster{
-		ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay, TakeOver: body.TakeOver,
+	index, err := r.propose(body, fsm.PatchCluster{
+		ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay,
+		TakeOver: body.TakeOver,
 	})
-	return answer{body: ConfigSet{index, s.config()}}, err
+	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView()}}, err
 }
 
-// checkOverlay refuses what no node would start with, and what must not get into the log: keys. nil is no overlay, which is good.
-func (s *Server) checkOverlay(lines *string) error {
-	refuse := func(message, hint string) error {
-		return &fsm.Refusal{Rule: fsm.ErrConfig.Rule, Message: "the overlay " + message, Hint: hint}
-	}
+// checkOverlay refuses lines that no node would start with, and private keys, which must never enter the log.
+func (s *Server) checkOverlay(lines string) error {
 	switch {
-	case lines == nil || *lines == "":
-		return nil
-	case len(*lines) > fsm.MaxOverlay:
-		return badInput("what is one member's own stands in its template", `"overlay" has %d bytes, at most %d are taken`, len(*lines), fsm.MaxOverlay)
-	case strings.ContainsFunc(*lines, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' || r == 0x7f }):
-		return badInput("lines of config.ini, with a plain newline between them", `"overlay" has control characters`)
-	case privateKeys.MatchString(*lines):
-		return refuse("holds a private key", "it is every member's, and two nodes must not have one key: put it into the template of its own member, and the producer's into the signer")
+	case len(lines) > fsm.MaxOverlay:
+		return badInput("settings for a single member belong in its template",
+			`"overlay" has %d bytes; the limit is %d`, len(lines), fsm.MaxOverlay)
+	case strings.ContainsFunc(lines, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' || r == 0x7f }):
+		return badInput("lines of config.ini, separated by plain newlines", `"overlay" has control characters`)
+	case privateKeys.MatchString(lines):
+		return conflict(fsm.ErrConfig.Rule, "the overlay holds a private key",
+			"all members share the overlay, and two nodes must not share a key: "+
+				"put it into its member's template, or the producer's key into the signer")
 	case s.cfg.Overlay != nil:
-		return s.cfg.Overlay(*lines)
+		return s.cfg.Overlay(lines)
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 package api
 
 import (
-	_ "embed" // the API's description
+	_ "embed" // for openapi.yaml
 	"net/http"
 	"net/http/pprof"
 	"runtime"
@@ -9,46 +9,47 @@ import (
 	"strconv"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
+// openAPI is not generated; tests check the routes and responses against it.
+//
 //go:embed openapi.yaml
 var openAPI []byte
 
-// getOpenAPI shows the description of this API. It is written by hand; tests hold routes and answers to it.
-func (s *Server) getOpenAPI(*http.Request) (answer, error) {
-	return answer{body: verbatim{"application/yaml", openAPI}}, nil
+func getOpenAPI(*Request) (Response, error) {
+	return Response{Body: rawBody{"application/yaml", openAPI}}, nil
 }
 
-func (s *Server) getVersion(*http.Request) (answer, error) {
-	return answer{body: Version{Version: s.cfg.Version, Go: runtime.Version(), EntryVersion: fsm.EntryVersion}}, nil
+func (s *Server) getVersion(*Request) (Response, error) {
+	return Response{Body: wire.Version{Version: s.cfg.Version, Go: runtime.Version(), EntryVersion: fsm.EntryVersion}}, nil
 }
 
-// maxProfile bounds a profile that takes time.
 const maxProfile = 5 * time.Minute
 
-// getProfile shows what the program does: runtime/pprof, for go tool pprof.
-func (s *Server) getProfile(w http.ResponseWriter, r *http.Request) error {
+// getProfile serves runtime profiles for go tool pprof.
+func getProfile(w http.ResponseWriter, r *Request) error {
 	if q := r.URL.Query().Get("seconds"); q != "" {
-		if n, err := strconv.ParseFloat(q, 64); err != nil || !(n > 0) || n > maxProfile.Seconds() { // which NaN is not
+		if n, err := strconv.ParseFloat(q, 64); err != nil || !(n > 0) || n > maxProfile.Seconds() { // refuses NaN, too
 			return badInput("such as ?seconds=30", "seconds must be a number up to %v, not %.32q", maxProfile.Seconds(), q)
 		}
 	}
-	shown(w, maxProfile+writeTime)
+	setWriteDeadline(w, maxProfile+writeTimeout)
 	switch name := r.PathValue("name"); name {
 	case "cmdline":
-		pprof.Cmdline(w, r)
+		pprof.Cmdline(w, r.Request)
 	case "profile":
-		pprof.Profile(w, r)
+		pprof.Profile(w, r.Request)
 	case "symbol":
-		pprof.Symbol(w, r)
+		pprof.Symbol(w, r.Request)
 	case "trace":
-		pprof.Trace(w, r)
+		pprof.Trace(w, r.Request)
 	default:
 		if name != "" && profiles.Lookup(name) == nil {
-			return &Error{Status: http.StatusNotFound, Code: "unknown_path", Message: "there is no such profile", Hint: "GET /debug/pprof/ lists them"}
+			return unknownPath("there is no such profile", "GET /debug/pprof/ lists them")
 		}
-		pprof.Index(w, r)
+		pprof.Index(w, r.Request)
 	}
 	return nil
 }

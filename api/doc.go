@@ -1,12 +1,11 @@
-// Package api is a manager's HTTP interface: the cluster's state as JSON, the requests that change it, health checks and
-// metrics. Its routes are a contract (openapi.yaml).
+// Package api is a manager's HTTP server: cluster status, requests that change it, health checks and metrics. Its
+// routes are a contract, described in openapi.yaml. The JSON types are in api/wire, status and alerts are computed by
+// api/status, and api/client is the Go client.
 //
-// It owns the shapes that programs read (view.go, described for them in openapi.yaml), the one map from errors to HTTP
-// answers (errors.go), and who may ask for what (identity.go) and how often (limit.go). It never decides: what a request
-// asks for goes to cluster and control, and a reading request only looks at what they already know, so that the status
-// never waits for work under way, for a lost leader or for another member (?all=true asks the others, with a deadline).
-// Handlers are plain functions of a *http.Request; only route.go knows the router.
+// The server owns authentication and roles (identity.go), rate limits (limit.go) and the mapping from errors to
+// responses (errors.go). It makes no decisions: changes go to cluster and control. Reads use only state that is already
+// published, so they never block on running work or a lost leader; the few that query another member have a deadline.
 //
-// Read route.go first: it has every route with its role, and what all requests go through. Then overview.go and alarms.go
-// (what is wrong, in words) and change.go (the shape of every acting request).
+// Read routes.go first, then request.go, which has what all handlers share. A feature adds routes, alerts and metrics
+// through an Extension (extension.go); backups.go is an example.
 package api

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,108 +9,126 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
 )
 
-// Error is an answer that is not what was asked for. On the wire: {"error":{"code","message","hint"}}.
-type Error struct {
-	Status    int    `json:"-"`
-	Code      string `json:"code"` // stable; the rule's name where the state refused
-	Message   string `json:"message"`
-	Hint      string `json:"hint,omitempty"`
-	Operation string `json:"-"` // the operation that this is about, if any
-	refused   string // why it counts as refused; "": it does not
+func newError(status int, code, message, hint string) *wire.Error {
+	return &wire.Error{Status: status, Code: code, Message: message, Hint: hint}
 }
 
-// Error is the message.
-func (e *Error) Error() string { return e.Message }
-
-// errorBody is an Error on the wire.
-type errorBody struct {
-	Error     *Error `json:"error"`
-	Operation string `json:"operation,omitempty"`
+func badInput(hint, format string, args ...any) *wire.Error {
+	return newError(http.StatusBadRequest, wire.CodeBadInput, fmt.Sprintf(format, args...), hint)
 }
 
-func badInput(hint, format string, args ...any) *Error {
-	return &Error{Status: http.StatusBadRequest, Code: "bad_input", Message: fmt.Sprintf(format, args...), Hint: hint}
+func conflict(code, message, hint string) *wire.Error {
+	return newError(http.StatusConflict, code, message, hint)
 }
 
-// unknownOutcome is the hint where a change may or may not have happened.
-const unknownOutcome = "whether it happened is not known: look at /cluster/operations, or repeat it with the same Idempotency-Key, which is harmless"
+func unavailable(code, message, hint string) *wire.Error {
+	return newError(http.StatusServiceUnavailable, code, message, hint)
+}
 
-// toError is the one map from errors to answers.
-func toError(err error) *Error {
-	var own *Error
-	var refusal *fsm.Refusal
-	var router *echo.HTTPError
-	answer := func(status int, code, hint string) *Error {
-		return &Error{Status: status, Code: code, Message: err.Error(), Hint: hint}
+func unknownPath(message, hint string) *wire.Error {
+	return newError(http.StatusNotFound, wire.CodeUnknownPath, message, hint)
+}
+
+// notFound is a 404 with the code and hint of the state's refusal for the same mistake.
+func notFound(like *fsm.Refusal, what, id string) *wire.Error {
+	return newError(http.StatusNotFound, like.Rule, fmt.Sprintf("no such %s: %.64q", what, id), like.Hint)
+}
+
+// rejection is an error that roundtable_api_refused_total counts under its reason.
+type rejection struct {
+	error
+	reason string
+}
+
+func (r rejection) Unwrap() error { return r.error }
+
+func reject(reason string, e *wire.Error) error { return rejection{e, reason} }
+
+const unknownOutcomeHint = "the outcome is unknown: check /cluster/operations, " +
+	"or repeat the request with the same Idempotency-Key, which is safe"
+
+// clusterErrors maps the errors of package cluster to responses. The first match applies.
+var clusterErrors = []struct {
+	err        error
+	status     int
+	code, hint string
+}{
+	{cluster.ErrNoLeader, http.StatusServiceUnavailable, wire.CodeNoLeader,
+		"nothing was changed; a majority of the members must be up and reach each other: check /cluster and retry"},
+	{cluster.ErrLagging, http.StatusServiceUnavailable, wire.CodeLagging,
+		"the change was made, but this member has not applied it yet: check /cluster/operations on another member"},
+	{cluster.ErrStalled, http.StatusServiceUnavailable, wire.CodeStalled,
+		"this manager's disk is not responding: try another member, and check the disk"},
+	{cluster.ErrUnknownOutcome, http.StatusServiceUnavailable, wire.CodeUnknownOutcome, unknownOutcomeHint},
+	{cluster.ErrClosed, http.StatusServiceUnavailable, wire.CodeClosing, "this manager is stopping: try another member"},
+	{context.DeadlineExceeded, http.StatusServiceUnavailable, wire.CodeTimeout, unknownOutcomeHint},
+	{context.Canceled, http.StatusServiceUnavailable, wire.CodeTimeout, unknownOutcomeHint},
+	{cluster.ErrUnknownMember, http.StatusNotFound, fsm.ErrMember.Rule, fsm.ErrMember.Hint},
+	{cluster.ErrQuorum, http.StatusConflict, wire.CodeMemberQuorum,
+		"nothing was changed; start the members that are down first, or add one"},
+	{cluster.ErrTransfer, http.StatusConflict, wire.CodeLeaderTransfer,
+		"the raft leader has not changed; check roundtable raft --all, then try again or name another member"},
+}
+
+// toError is the only mapping from errors to responses.
+func toError(err error) *wire.Error {
+	if e, ok := errors.AsType[*wire.Error](err); ok {
+		return e
 	}
-	switch {
-	case errors.As(err, &own):
-		return own
-	case errors.As(err, &refusal):
-		return &Error{Status: http.StatusConflict, Code: refusal.Rule, Message: words(refusal.Message), Hint: orHint(refusal.Hint)}
-	case errors.Is(err, cluster.ErrNoLeader):
-		return answer(http.StatusServiceUnavailable, "no_leader", "nothing was changed; a majority of the members must be up and reach each other: see /cluster and ask again")
-	case errors.Is(err, cluster.ErrLagging):
-		return answer(http.StatusServiceUnavailable, "lagging", "it happened, but this member has not seen it yet: look at /cluster/operations, or ask another member")
-	case errors.Is(err, cluster.ErrStalled):
-		return answer(http.StatusServiceUnavailable, "stalled", "the disk of this manager does not answer: ask another member, and look at the disk")
-	case errors.Is(err, cluster.ErrUnknownOutcome):
-		return answer(http.StatusServiceUnavailable, "unknown_outcome", unknownOutcome)
-	case errors.Is(err, cluster.ErrClosed):
-		return answer(http.StatusServiceUnavailable, "closing", "this manager is stopping: ask another member")
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return &Error{Status: http.StatusServiceUnavailable, Code: "timeout", Message: "the cluster did not answer in time", Hint: unknownOutcome}
-	case errors.Is(err, cluster.ErrUnknownMember):
-		return answer(http.StatusNotFound, fsm.ErrMember.Rule, fsm.ErrMember.Hint)
-	case errors.Is(err, cluster.ErrQuorum):
-		return answer(http.StatusConflict, "member.quorum", "nothing was changed; start the members that are down first, or add one")
-	case errors.Is(err, cluster.ErrTransfer):
-		return answer(http.StatusConflict, "leader.transfer", "raft's leadership is where it was; see: roundtable raft --all, and try again or name another member")
-	case errors.As(err, &router):
-		return routerError(router)
+	if r, ok := errors.AsType[*fsm.Refusal](err); ok {
+		return conflict(r.Rule, r.Message, cmp.Or(r.Hint, "nothing was changed; see: roundtable status"))
 	}
-	return &Error{Status: http.StatusInternalServerError, Code: "internal", Message: "the request failed: the reason is in the manager's log", Hint: "see the log of the manager that was asked"}
+	for _, c := range clusterErrors {
+		switch {
+		case !errors.Is(err, c.err):
+		case c.code == wire.CodeTimeout: // Go's text would mean nothing to an operator
+			return newError(c.status, c.code, "the cluster did not answer in time", c.hint)
+		default:
+			return newError(c.status, c.code, err.Error(), c.hint)
+		}
+	}
+	switch e, ok := errors.AsType[*echo.HTTPError](err); {
+	case !ok:
+		return newError(http.StatusInternalServerError, wire.CodeInternal,
+			"the request failed: the reason is in the manager's log", "see the log of the manager that received it")
+	case e.Code == http.StatusNotFound:
+		return unknownPath("there is nothing at this path", "start at GET /cluster")
+	case e.Code == http.StatusMethodNotAllowed:
+		return newError(e.Code, wire.CodeWrongMethod,
+			"this path does not accept that method", "the Allow header lists the accepted methods")
+	default:
+		return newError(e.Code, wire.CodeBadRequest, fmt.Sprint(e.Message), "see the API documentation")
+	}
 }
 
-// orHint is the hint for refusals that have none.
-func orHint(hint string) string {
-	if hint == "" {
-		return "nothing was changed; look at: roundtable status"
-	}
-	return hint
-}
-
-func routerError(e *echo.HTTPError) *Error {
-	switch e.Code {
-	case http.StatusNotFound:
-		return &Error{Status: e.Code, Code: "unknown_path", Message: "there is nothing at this path", Hint: "start at GET /cluster"}
-	case http.StatusMethodNotAllowed:
-		return &Error{Status: e.Code, Code: "wrong_method", Message: "this path does not take that method", Hint: "the Allow header names those it takes"}
-	}
-	return &Error{Status: e.Code, Code: "bad_request", Message: fmt.Sprint(e.Message), Hint: "see the documentation of the API"}
-}
-
-// fail answers with an error. What the client cannot know stands in the log.
-func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
+// writeError sends an error response, and logs the details that the client does not get.
+func (s *Server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	e := toError(err)
-	if e.refused != "" {
-		s.Refuse(e.refused)
+	status := e.Status
+	if status < http.StatusBadRequest { // a handler left it out; an error must never look like a success
+		status = http.StatusInternalServerError
+	}
+	rejected, ok := errors.AsType[rejection](err)
+	if ok {
+		s.Refuse(rejected.reason)
 	}
 	switch {
-	case e.Status >= http.StatusInternalServerError:
-		s.cfg.Log.Warn("request failed", "method", r.Method, "route", callOf(r).route, "status", e.Status, "err", err)
-	case e.Status == http.StatusUnauthorized, e.Status == http.StatusForbidden: // never more than slowed explains
-		s.cfg.Log.Warn("request refused", "method", r.Method, "route", callOf(r).route, "reason", e.refused, "client", r.RemoteAddr)
+	case status >= http.StatusInternalServerError:
+		s.cfg.Log.Warn("request failed", "method", r.Method, "route", r.Pattern, "status", status, "err", err)
+	case status == http.StatusUnauthorized, status == http.StatusForbidden: // throttleFailure limits the rate
+		s.cfg.Log.Warn("request refused",
+			"method", r.Method, "route", r.Pattern, "reason", rejected.reason, "client", r.RemoteAddr)
 	}
-	switch e.Status {
+	switch status {
 	case http.StatusUnauthorized:
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "1")
 	}
-	write(w, e.Status, errorBody{e, e.Operation})
+	write(w, status, wire.ErrorBody{Error: e, Operation: e.Operation})
 }

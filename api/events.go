@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -8,331 +9,275 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
+	"roundtable/api/status"
+	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/fsm"
 )
 
-// Bounds of event streams.
+// Limits of event streams.
 const (
-	maxStreams     = 64 // open at once, and of one client:
-	maxStreamsEach = 16
-	streamTime     = 5 * time.Second        // for a client to take what was written
-	streamBeat     = 15 * time.Second       // a line at least so often, so that both ends see when the other is gone
-	progressBeat   = 250 * time.Millisecond // between two events of one operation that is at the same step, and between two looks at the catalogue
-	historyLines   = 512                    // what the state keeps (fsm): a full history may have forgotten something
+	maxStreams          = 64
+	maxStreamsPerClient = 16
+	streamWriteTimeout  = 5 * time.Second
+	keepAliveInterval   = 15 * time.Second       // lets both ends detect a dead connection
+	alertPollInterval   = time.Second            // alerts can change without a change of the state
+	progressInterval    = 250 * time.Millisecond // between progress events of a step, and between catalogue comparisons
 )
 
-// cursor is a place in the history: the n-th line (from 1 on) that the entry of that index made. It is the id of an event.
-type cursor struct {
-	index uint64
-	line  int
-}
+// endOf returns the position after all events of state.
+func endOf(state *fsm.State) wire.Cursor { return wire.Cursor{Index: state.Index, Line: math.MaxInt32} }
 
-func (c cursor) String() string { return fmt.Sprintf("%d.%d", c.index, c.line) }
-
-func (c cursor) before(o cursor) bool {
-	return cmp.Or(cmp.Compare(c.index, o.index), cmp.Compare(c.line, o.line)) < 0
-}
-
-// parseCursor reads the id of an event. An index alone is the place after all its lines.
-func parseCursor(text string) (cursor, error) {
-	index, line, two := strings.Cut(text, ".")
-	if !two {
-		line = strconv.Itoa(math.MaxInt32)
-	}
-	i, err := strconv.ParseUint(index, 10, 64)
-	n, err2 := strconv.ParseInt(line, 10, 32)
-	if err != nil || err2 != nil || n < 1 {
-		return cursor{}, badInput("the id of an event, such as 120.1, or 0 for all that is left of the history", "%.32q is not a place in the history", text)
-	}
-	return cursor{i, int(n)}, nil
-}
-
-// line is a line of the history in its place.
-type line struct {
-	at    cursor
-	event fsm.Event
-}
-
-// follow lists the history after c. gap: older lines than those are forgotten, perhaps some after c.
-func follow(history []fsm.Event, c cursor) (lines []line, gap bool) {
-	n := 0
-	for i, e := range history {
-		if i == 0 || history[i-1].Index != e.Index {
-			n = 0
-		}
-		n++
-		if at := (cursor{e.Index, n}); c.before(at) {
-			lines = append(lines, line{at, e})
-		}
-	}
-	return lines, len(history) >= historyLines && c.index <= history[0].Index
-}
-
-// streams bounds how many there are.
+// streams counts the open event streams.
 type streams struct {
-	mu    sync.Mutex
-	total int
-	each  map[string]int
+	mu        sync.Mutex
+	total     int
+	perClient map[string]int
 }
 
-// open takes a place for a client; close gives it back.
-func (s *streams) open(client string) (end func(), err error) {
+// acquire reserves a stream for a client.
+func (s *streams) acquire(client string) (release func(), err error) {
+	tooMany := func(status int, message string) error {
+		return reject(reasonStreams, newError(status, wire.CodeTooManyStreams, message, "close one, or try another member"))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	refusal := &Error{Status: http.StatusServiceUnavailable, Code: "too_many_streams", Message: fmt.Sprintf("there are %d event streams, the most there may be", maxStreams), Hint: "end one, or ask another member", refused: reasonStreams}
 	switch {
-	case s.each[client] >= maxStreamsEach:
-		refusal.Status, refusal.Message = http.StatusTooManyRequests, fmt.Sprintf("there are %d event streams to your address, the most there may be", maxStreamsEach)
-		return nil, refusal
+	case s.perClient[client] >= maxStreamsPerClient:
+		return nil, tooMany(http.StatusTooManyRequests,
+			fmt.Sprintf("your address has reached its limit of %d event streams", maxStreamsPerClient))
 	case s.total >= maxStreams:
-		return nil, refusal
-	}
-	if s.each == nil {
-		s.each = map[string]int{}
+		return nil, tooMany(http.StatusServiceUnavailable,
+			fmt.Sprintf("this member has reached its limit of %d event streams", maxStreams))
+	case s.perClient == nil:
+		s.perClient = map[string]int{}
 	}
 	s.total++
-	s.each[client]++
+	s.perClient[client]++
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.total--
-		if s.each[client]--; s.each[client] == 0 {
-			delete(s.each, client)
+		if s.perClient[client]--; s.perClient[client] == 0 {
+			delete(s.perClient, client)
 		}
 	}, nil
 }
 
-// getEvents streams what changes, as server-sent events. It is level-triggered like the controllers: what is sent is what
-// the newest state has beyond what was sent before, so nothing is queued for a slow client and nothing waits for it.
-func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
-	state, _ := s.cfg.Cluster.View()
-	e := &eventStream{w: w, server: s, at: cursor{state.Index, math.MaxInt32}, operations: map[uint64]reported{}, backups: state.Backups, plans: state.Plans}
+// getEvents streams changes as server-sent events. It is level-triggered like the controllers: it sends the difference
+// between the newest state and what it sent before, so a slow client needs no queue and blocks nothing.
+func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
+	state := s.state()
+	e := &eventStream{
+		w: w, server: s, cursor: endOf(state), operations: map[uint64]sentProgress{},
+		backups: state.Backups, plans: state.Plans,
+	}
 	if from := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("since")); from != "" {
-		var err error
-		if e.at, err = parseCursor(from); err != nil {
-			return err
+		var ok bool
+		if e.cursor, ok = wire.ParseCursor(from); !ok {
+			return badInput("the id of an event, such as 120.1, or 0 for the whole history",
+				"%.32q is not a position in the history", from)
 		}
 	}
-	end, err := s.streams.open(clientOf(r.RemoteAddr))
+	release, err := s.streams.acquire(clientAddress(r.RemoteAddr))
 	if err != nil {
 		return err
 	}
-	defer end()
+	defer release()
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // a proxy must pass each event on at once
-	shown(w, streamTime)
+	w.Header().Set("X-Accel-Buffering", "no") // disables buffering in a reverse proxy
+	setWriteDeadline(w, streamWriteTimeout)
 	w.WriteHeader(http.StatusOK)
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	for _, o := range state.Operations { // those that ended before are in the history
+	for _, o := range state.Operations { // those that already ended are in the history
 		if o.Outcome != fsm.Running {
-			e.operations[o.ID] = reported{progress: progressOf(state, o)}
+			e.operations[o.ID] = sentProgress{progress: progress{outcome: o.Outcome}}
 		}
 	}
-	e.text.WriteString("retry: 1000\n\n")
-	beat := time.NewTimer(streamBeat)
-	defer beat.Stop()
+	e.pending.WriteString("retry: 1000\n\n")
+	keepAlive := time.NewTimer(keepAliveInterval)
+	defer keepAlive.Stop()
 	for {
 		state, changed := s.cfg.Cluster.View()
-		held := e.add(state)
-		wrote, err := e.flush()
-		if err != nil {
-			return nil // the client is gone, or too slow: it resumes where it was
-		}
-		if wrote { // and not at each turn: the lease is extended twice a second, which is no event
-			beat.Reset(streamBeat)
+		e.wait = clock.NextTick(alertPollInterval)
+		e.addHistory(state)
+		e.addLease(state)
+		e.addOperations(state)
+		e.addBackups(state)
+		e.addAlerts()
+		if e.pending.Len() > 0 { // most changes are lease extensions, which produce no event
+			if !e.flush() {
+				return nil // the client is gone or too slow, and can resume
+			}
+			keepAlive.Reset(keepAliveInterval)
 		}
 		select {
 		case <-r.Context().Done():
 			return nil
 		case <-changed:
-		case <-time.After(sooner(held, clock.NextTick(alertsEvery))): // an alert needs no change of the state
-		case <-beat.C:
-			e.text.WriteString(": still here\n\n")
+		case <-time.After(e.wait):
+		case <-keepAlive.C:
+			e.pending.WriteString(": still here\n\n")
 		}
-		if who, err := s.identify(r); err != nil || who != callOf(r).who {
-			return nil // the token was removed or ended meanwhile: so does the stream
+		if client, err := s.identify(r.Request); err != nil || client != r.client {
+			return nil // its token was revoked or has expired
 		}
 	}
 }
 
-// eventStream is one client's stream.
+// eventStream tracks what one client has been sent. A new stream starts with the current lease, running operations and
+// alerts, so that a client that reconnects is up to date.
 type eventStream struct {
-	w      http.ResponseWriter
-	server *Server
-	text   strings.Builder // not sent yet
+	w       http.ResponseWriter
+	server  *Server
+	pending bytes.Buffer
+	wait    time.Duration // until the next check; shortened when an event is held back
 
-	at         cursor                // of the last line of the history that was sent
-	lease      leaseKey              // as sent
-	leased     bool                  // the lease was sent
-	operations map[uint64]reported   // as sent
-	backups    map[string]fsm.Backup // as sent, or as it was when the stream began
-	plans      map[string]fsm.Plan   // the same
-	alerts     []alertState          // as sent
-	alerted    bool                  // they were
-	looked     time.Time             // at the backups and plans
+	cursor     wire.Cursor // of the last history event
+	lease      *leaseKey
+	operations map[uint64]sentProgress
+	backups    map[string]fsm.Backup // initially those at the start of the stream
+	plans      map[string]fsm.Plan
+	comparedAt time.Time  // of backups and plans
+	alerts     []alertKey // nil: not sent yet
 }
 
-// leaseKey is what makes a lease another one for those who follow; an extension does not.
-type leaseKey struct {
-	epoch    uint64
-	holder   string
-	released bool
-}
+// The keys hold the fields whose change is worth an event. A lease extension, or a number in an alert's text, is not.
+type (
+	leaseKey struct {
+		epoch    uint64
+		holder   string
+		released bool
+	}
+	alertKey struct{ code, member, subject, severity string }
+	progress struct {
+		outcome        fsm.Outcome
+		steps, percent int
+		message        string
+	}
+)
 
-// progress is what makes an operation's state another one.
-type progress struct {
-	outcome fsm.Outcome
-	steps   int
-	percent int
-	message string
-}
-
-func progressOf(s *fsm.State, o fsm.Operation) progress {
-	return progress{o.Outcome, len(o.Steps), percentOf(o), messageOf(s, o)}
-}
-
-// reported is an operation's progress as last sent, and when.
-type reported struct {
+type sentProgress struct {
 	progress
 	at time.Time
 }
 
-// add writes what the state has beyond what was sent. The first time that is also the lease and the operations under way as
-// they are, so that a client that was away knows where things stand. It returns when to come again for what is held back, since
-// the client has just heard of it; 0 for nothing.
-func (e *eventStream) add(state *fsm.State) (again time.Duration) {
-	lines, gap := follow(state.History, e.at)
+// throttled reports whether last is less than progressInterval ago, and if so schedules another check.
+func (e *eventStream) throttled(last time.Time) bool {
+	left := progressInterval - time.Since(last)
+	if left > 0 {
+		e.wait = min(e.wait, left)
+	}
+	return left > 0
+}
+
+func (e *eventStream) addHistory(state *fsm.State) {
+	recent, complete := state.Recent()
+	gap := !complete && e.cursor.Index <= recent[0].Index
 	if gap {
-		e.event("gap", "", Gap{After: e.at.String(), Oldest: state.History[0].Index})
+		e.event(wire.EventGap, "", wire.Gap{After: e.cursor.String(), Oldest: recent[0].Index})
 	}
-	for _, l := range lines {
-		e.event("history", l.at.String(), viewEvent(l.event))
-		e.at = l.at
+	var at wire.Cursor
+	before := e.cursor
+	for _, event := range state.History {
+		if event.Index != at.Index {
+			at = wire.Cursor{Index: event.Index}
+		}
+		if at.Line++; e.cursor.Compare(at) < 0 {
+			e.event(wire.EventHistory, at.String(), status.Event(event))
+			e.cursor = at
+		}
 	}
-	if gap && len(lines) == 0 {
-		e.at = cursor{state.Index, math.MaxInt32}
+	if gap && e.cursor == before {
+		e.cursor = endOf(state)
 	}
-	if l := (leaseKey{state.Lease.Epoch, state.Lease.Holder, state.Lease.Released}); !e.leased || l != e.lease {
-		e.lease, e.leased = l, true
-		e.event("lease", "", e.server.glance().lease())
+}
+
+func (e *eventStream) addLease(state *fsm.State) {
+	if l := (leaseKey{state.Lease.Epoch, state.Lease.Holder, state.Lease.Released}); e.lease == nil || l != *e.lease {
+		e.lease = &l
+		e.event(wire.EventLease, "", e.server.source.quickSnapshot().Lease())
 	}
-	now := e.server.cfg.Now().UnixMilli()
+}
+
+func (e *eventStream) addOperations(state *fsm.State) {
 	for _, o := range state.Operations {
 		last := e.operations[o.ID]
-		if o.Outcome != fsm.Running && o.Outcome == last.outcome { // nothing changes any more
+		if o.Outcome != fsm.Running && o.Outcome == last.outcome {
 			continue
 		}
-		p := progressOf(state, o)
-		if p == last.progress {
+		v := e.server.operationView(state, o)
+		p := progress{o.Outcome, len(o.Steps), v.Percent, v.Message}
+		if p == last.progress || p.outcome == last.outcome && p.steps == last.steps && e.throttled(last.at) {
 			continue
 		}
-		if held := progressBeat - time.Since(last.at); held > 0 && p.outcome == last.outcome && p.steps == last.steps {
-			again = sooner(again, held)
-			continue
-		}
-		e.operations[o.ID] = reported{p, time.Now()}
-		e.event("operation", "", e.server.operation(state, o, now))
+		e.operations[o.ID] = sentProgress{p, time.Now()}
+		e.event(wire.EventOperation, "", v)
 	}
-	again = sooner(again, e.addBackups(state, now))
-	e.addAlerts()
-	if len(e.operations) > 2*len(state.Operations)+1 { // the state forgot them
+	if len(e.operations) > 2*len(state.Operations)+1 {
 		for id := range e.operations {
 			if _, ok := state.Operation(id); !ok {
 				delete(e.operations, id)
 			}
 		}
 	}
-	return again
 }
 
-// alertState is what makes a list of alerts another one for those who follow; a number that changes in a text does not.
-type alertState struct {
-	identity
-	severity string
-}
-
-// addAlerts writes all alerts when one has come, gone or got worse.
-func (e *eventStream) addAlerts() {
-	list := e.server.bulletin.read(e.server.Alerts)
-	var states []alertState
-	for _, a := range list {
-		states = append(states, alertState{identityOf(a), a.Severity})
+// addBackups sends each backup and plan that changed; removals are in the history. It is throttled because comparing
+// the catalogue is expensive, and a scan changes it hundreds of times per second.
+func (e *eventStream) addBackups(state *fsm.State) {
+	if sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans) || e.throttled(e.comparedAt) {
+		return
 	}
-	if !e.alerted || !slices.Equal(states, e.alerts) {
-		e.alerts, e.alerted = states, true
-		e.event("alerts", "", list)
-	}
-}
-
-// sooner is the shorter of two times to wait; 0 is none.
-func sooner(a, b time.Duration) time.Duration {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
-}
-
-// addBackups writes what has changed of the catalogue and of the plans, one event for each backup and plan. What is gone is in the
-// history. The state makes a new map for each change. To compare all of the catalogue is work, and a scan changes it hundreds of times
-// in a second: between two looks is a pause, and how much is left of it is returned.
-func (e *eventStream) addBackups(state *fsm.State, now int64) time.Duration {
-	if sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans) {
-		return 0
-	}
-	if held := progressBeat - time.Since(e.looked); held > 0 {
-		return held
-	}
-	e.looked = time.Now()
 	if !sameMap(e.backups, state.Backups) {
-		for _, b := range slices.Backward(newestFirst(state)) {
+		for _, b := range slices.Backward(status.Catalogue(state)) {
 			if b != e.backups[b.ID] {
-				e.event("backup", "", viewBackup(b, now))
+				e.event(wire.EventBackup, "", status.Backup(b, e.server.cfg.Now().UnixMilli()))
 			}
 		}
-		e.backups = state.Backups
 	}
-	if !sameMap(e.plans, state.Plans) {
-		for _, id := range planIDs(state) {
-			if p := state.Plans[id]; !reflect.DeepEqual(p, e.plans[id]) {
-				e.event("plan", "", viewPlan(state, p))
-			}
+	for _, id := range planIDs(state) {
+		if p := state.Plans[id]; !reflect.DeepEqual(p, e.plans[id]) {
+			e.event(wire.EventPlan, "", status.Plan(state, p))
 		}
-		e.plans = state.Plans
 	}
-	return 0
+	e.backups, e.plans, e.comparedAt = state.Backups, state.Plans, time.Now()
 }
 
-// event writes one event. Only lines of the history have an id: they are what can be resumed.
-func (e *eventStream) event(kind, id string, data any) {
+// addAlerts sends all alerts when one appears, disappears or changes its severity.
+func (e *eventStream) addAlerts() {
+	alerts, keys := e.server.status.CachedAlerts(), []alertKey{}
+	for _, a := range alerts {
+		keys = append(keys, alertKey{a.Code, a.Member, a.Subject, a.Severity})
+	}
+	if e.alerts == nil || !slices.Equal(keys, e.alerts) {
+		e.alerts = keys
+		e.event(wire.EventAlerts, "", alerts)
+	}
+}
+
+// event queues one event. Only history events have an id, since only they can be resumed.
+func (e *eventStream) event(name, id string, data any) {
 	b, err := json.Marshal(data)
 	if err != nil {
 		panic(err) // cannot happen: the views are plain structs
 	}
 	if id != "" {
-		fmt.Fprintf(&e.text, "id: %s\n", id)
+		fmt.Fprintf(&e.pending, "id: %s\n", id)
 	}
-	fmt.Fprintf(&e.text, "event: %s\ndata: %s\n\n", kind, b)
+	fmt.Fprintf(&e.pending, "event: %s\ndata: %s\n\n", name, b)
 }
 
-// flush sends what was written, if anything was. A client that does not take it in time is cut off.
-func (e *eventStream) flush() (wrote bool, err error) {
-	if e.text.Len() == 0 {
-		return false, nil
-	}
-	shown(e.w, streamTime)
-	_, err = e.w.Write([]byte(e.text.String()))
-	e.text.Reset()
-	if err != nil {
-		return true, err
-	}
-	return true, http.NewResponseController(e.w).Flush()
+// flush sends the pending events, and reports whether the client accepted them in time.
+func (e *eventStream) flush() bool {
+	setWriteDeadline(e.w, streamWriteTimeout)
+	_, err := e.w.Write(e.pending.Bytes())
+	e.pending = bytes.Buffer{} // releases the memory of a long history
+	return err == nil && http.NewResponseController(e.w).Flush() == nil
 }

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
@@ -156,7 +157,7 @@ func TestEvents(t *testing.T) {
 		stream := subscribe(t, client, "/cluster/events")
 
 		// At first, where things stand; nothing of what is over.
-		var l Lease
+		var l wire.Lease
 		if e := stream.want("lease", &l); l.Holder != "a" || l.Epoch != 1 || e.id != "" {
 			t.Errorf("%+v", l)
 		}
@@ -164,14 +165,14 @@ func TestEvents(t *testing.T) {
 		begun := time.Now()
 		w.apply(t, fsm.Extend{Epoch: 1, Incarnation: strings.Repeat("a", 32), Last: slotNow + 5})
 		index := w.apply(t, fsm.RaiseAlarm{Name: "test", Subject: "x", Text: "two\nlines"})
-		var h Event
+		var h wire.Event
 		first := stream.want("history", &h)
 		if h.Text != "two\nlines" || h.Index != index || first.id != fmt.Sprintf("%d.1", index) || time.Since(begun) > 0 {
 			t.Errorf("%+v %+v after %s", first, h, time.Since(begun))
 		}
 		// An operation with its history line; its end.
 		id := w.start(t)
-		var o Operation
+		var o wire.Operation
 		if stream.want("history", &h); h.Kind != "operation.started" {
 			t.Errorf("%+v", h)
 		}
@@ -191,7 +192,7 @@ func TestEvents(t *testing.T) {
 		for ; e.kind == "alerts"; e, _ = stream.any() { // nobody may sign now
 			begun = time.Now()
 		}
-		if e.kind != "comment" || time.Since(begun) != streamBeat {
+		if e.kind != "comment" || time.Since(begun) != keepAliveInterval {
 			t.Errorf("%+v after %s", e, time.Since(begun))
 		}
 
@@ -226,19 +227,19 @@ func TestHeartbeatOfALivingCluster(t *testing.T) {
 		stream := subscribe(t, serve(t, w.server(t)), "/cluster/events")
 		stream.want("lease", nil)
 		begun := time.Now()
-		time.AfterFunc(4*streamBeat, func() { stream.resp.Body.Close() }) // where no heartbeat comes
+		time.AfterFunc(4*keepAliveInterval, func() { stream.resp.Body.Close() }) // where no heartbeat comes
 		go func() {
-			for last := slotNow + 5; time.Since(begun) < 4*streamBeat; last++ {
+			for last := slotNow + 5; time.Since(begun) < 4*keepAliveInterval; last++ {
 				w.apply(t, fsm.Extend{Epoch: 1, Incarnation: strings.Repeat("a", 32), Last: last})
 				time.Sleep(500 * time.Millisecond)
 			}
 		}()
 		for i := range 3 {
-			if e, ok := stream.next(); !ok || e.kind != "comment" || time.Since(begun) != time.Duration(i+1)*streamBeat {
+			if e, ok := stream.next(); !ok || e.kind != "comment" || time.Since(begun) != time.Duration(i+1)*keepAliveInterval {
 				t.Fatalf("%+v after %s", e, time.Since(begun))
 			}
 		}
-		time.Sleep(2 * streamBeat)
+		time.Sleep(2 * keepAliveInterval)
 	})
 }
 
@@ -264,7 +265,7 @@ func TestAlertEvents(t *testing.T) {
 				if e.kind != "alerts" {
 					continue
 				}
-				var list []Alert
+				var list []wire.Alert
 				if err := json.Unmarshal([]byte(e.data), &list); err != nil {
 					t.Fatal(err)
 				}
@@ -296,6 +297,7 @@ func TestAlertEvents(t *testing.T) {
 // TestEventsGap: what is forgotten is told.
 func TestEventsGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const historyLines = 512
 		w := newWorld(t)
 		for i := range 2 * historyLines {
 			w.apply(t, fsm.RaiseAlarm{Name: "test", Subject: fmt.Sprint(i)})
@@ -314,7 +316,7 @@ func TestEventsGap(t *testing.T) {
 		} {
 			stream := subscribe(t, client, "/cluster/events?since="+since)
 			if want.gap {
-				var g Gap
+				var g wire.Gap
 				if stream.want("gap", &g); g.Oldest != oldest {
 					t.Errorf("%+v", g)
 				}
@@ -348,7 +350,7 @@ func TestSlowReader(t *testing.T) {
 				_, ok = quick.next()
 			}
 		}()
-		time.Sleep(2 * streamTime)
+		time.Sleep(2 * streamWriteTimeout)
 		s.streams.mu.Lock()
 		left := s.streams.total
 		s.streams.mu.Unlock()
@@ -371,11 +373,11 @@ func TestStreamsAreBounded(t *testing.T) {
 		client := serve(t, s)
 		state, _ := w.View()
 		var list []*subscription
-		for range maxStreamsEach {
-			list = append(list, subscribe(t, client, "/cluster/events", "Authorization", "Bearer "+tokens[Read]))
+		for range maxStreamsPerClient {
+			list = append(list, subscribe(t, client, "/cluster/events", "Authorization", "Bearer "+tokens[wire.Read]))
 		}
 		req, _ := http.NewRequest(http.MethodGet, "http://localhost/cluster/events", nil)
-		req.Header.Set("Authorization", "Bearer "+tokens[Read])
+		req.Header.Set("Authorization", "Bearer "+tokens[wire.Read])
 		resp, err := client.Do(req)
 		if err != nil {
 			t.Fatal(err)
@@ -385,7 +387,7 @@ func TestStreamsAreBounded(t *testing.T) {
 			t.Errorf("%d, %v", resp.StatusCode, s.Refused())
 		}
 		for id, token := range state.Tokens {
-			if token.Name == string(Read) {
+			if token.Name == string(wire.Read) {
 				w.apply(t, fsm.RemoveToken{ID: id})
 			}
 		}
@@ -399,26 +401,8 @@ func TestStreamsAreBounded(t *testing.T) {
 		synctest.Wait()
 		s.streams.mu.Lock()
 		defer s.streams.mu.Unlock()
-		if s.streams.total != 0 || len(s.streams.each) != 0 {
-			t.Errorf("%d streams are left, %v", s.streams.total, s.streams.each)
-		}
-	})
-}
-
-func FuzzCursor(f *testing.F) {
-	for _, s := range []string{"1.1", "0", "", ".", "18446744073709551616.1", "1.-1", "1.1.1", "1.\x00"} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		c, err := parseCursor(text)
-		if err != nil {
-			if e := toError(err); e.Status != http.StatusBadRequest || e.Hint == "" {
-				t.Fatalf("%+v", e)
-			}
-			return
-		}
-		if again, err := parseCursor(c.String()); err != nil || again != c {
-			t.Fatalf("%q is %+v, which is %+v", text, c, again)
+		if s.streams.total != 0 || len(s.streams.perClient) != 0 {
+			t.Errorf("%d streams are left, %v", s.streams.total, s.streams.perClient)
 		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
@@ -23,7 +24,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	votersWait = time.Minute // a busy machine takes longer than the product waits
+	raftPeersWait = time.Minute // a busy machine takes longer than the product waits
 	goleak.VerifyTestMain(m)
 }
 
@@ -198,24 +199,30 @@ func (w *world) start(t testing.TB) uint64 {
 	return w.apply(t, fsm.StartOperation{Name: fsm.KindHandoff, Handoff: &fsm.Handoff{To: "b", When: "now"}, Deadline: now.UnixMilli() + 5000})
 }
 
-func (w *world) server(t testing.TB) *Server {
+func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 	t.Helper()
-	s, err := New(Config{Self: "a", Version: "v1.2.3", Sandbox: true, Cluster: w, Control: w, Operations: w, Now: func() time.Time { return now },
+	cfg := Config{
+		Self: "a", Version: "v1.2.3", Sandbox: true, Cluster: w, Control: w, Operations: w, Now: func() time.Time { return now },
 		MinSlots: func(heartbeat time.Duration) int { return int(heartbeat / (100 * time.Millisecond)) },
 		Local: func() Local {
 			return Local{
 				Node: &LocalNode{
 					State: "running", Head: chain.Block{Slot: slotNow - 1, Num: 999}, LIB: 997, Peers: 2, Starts: 2, Restarts: 1,
-					Lines: map[string]uint64{"warn": 4}, Unknown: 5, DB: LocalDB{Size: 10, Used: 7, Free: 3}, Disks: []LocalDisk{{"/data", 10, 4}},
+					Lines: map[string]uint64{"warn": 4}, Unknown: 5, DB: status.LocalDB{Size: 10, Used: 7, Free: 3}, Disks: []LocalDisk{{"/data", 10, 4}},
 				},
 				Gate: &LocalGate{Open: true, Signatures: 42, Refused: map[string]uint64{"no_lease": 3},
 					SignSeconds: meter.Distribution{Bounds: []time.Duration{time.Millisecond, time.Second}, Counts: []uint64{40, 1, 1}, Count: 42, Sum: time.Second}},
 			}
-		}})
+		},
+	}
+	for _, option := range options {
+		option(&cfg)
+	}
+	s, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.started = now.Add(-time.Hour)
+	s.source.started = now.Add(-time.Hour)
 	return s
 }
 
@@ -258,22 +265,15 @@ func ask(t testing.TB, srv *httptest.Server, method, path, body string, v any, h
 }
 
 // forget forgets how often each client has asked: nobody asks too often in a test that asks for everything.
-func (c *clients) forget() {
+func (c *limiters) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.young, c.old = nil, nil
 }
 
-// alarmTexts are the texts of the alerts.
-func (v sight) alarmTexts() (list []string) {
-	for _, a := range v.alerts() {
+func alertTexts(s *Server) (list []string) {
+	for _, a := range s.Alerts() {
 		list = append(list, a.Text)
 	}
 	return list
-}
-
-// behind is a member whose node has not seen the last slots.
-func behind(p health.Peer, slots chain.Slot) health.Peer {
-	p.Report.Head.Slot -= slots
-	return p
 }

@@ -10,8 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// ownerOf is the other member that a host belongs to; "" for none. A host that several members share, such as one machine's
-// name, belongs to none.
+// ownerOf returns the other member that a host belongs to, or "". A host shared by several members belongs to none.
 func ownerOf(host, member string, members map[string]fsm.Member) string {
 	var owners []string
 	for id, m := range members {
@@ -22,13 +21,13 @@ func ownerOf(host, member string, members map[string]fsm.Member) string {
 			owners = append(owners, id)
 		}
 	}
-	if loopback(host) || len(owners) != 1 || owners[0] == member {
+	if isLoopback(host) || len(owners) != 1 || owners[0] == member {
 		return ""
 	}
 	return owners[0]
 }
 
-// hostsOf are the names and addresses by which a member is reached.
+// hostsOf returns the host names and addresses of a member.
 func hostsOf(m fsm.Member) []string {
 	var list []string
 	for _, address := range []string{m.Raft, m.P2P} {
@@ -42,7 +41,7 @@ func hostsOf(m fsm.Member) []string {
 	return list
 }
 
-// sameHost compares two hosts: names in any case, addresses however they are written.
+// sameHost compares names ignoring case, and addresses ignoring notation.
 func sameHost(a, b string) bool {
 	if x, y := net.ParseIP(a), net.ParseIP(b); x != nil && y != nil {
 		return x.Equal(y)
@@ -50,15 +49,14 @@ func sameHost(a, b string) bool {
 	return strings.EqualFold(strings.TrimSuffix(a, "."), strings.TrimSuffix(b, "."))
 }
 
-// loopback reports whether a host means the local machine.
-func loopback(host string) bool {
+func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return ip != nil && ip.IsLoopback() || strings.EqualFold(host, "localhost")
 }
 
-// atHome refuses a request to a sandbox, where everybody is an admin, that was sent to another name than this machine's: a web
-// page can have a name of its own lead here, and is then of the same site as we are for the browser that shows it.
-func (s *Server) atHome(r *http.Request) error {
+// checkSandboxHost refuses a request to a sandbox under any name but a loopback one. Every client of a sandbox is an
+// admin, and with DNS rebinding another site's page would pass the cross-origin check.
+func (s *Server) checkSandboxHost(r *http.Request) error {
 	if _, local := localUser(r); local || !s.cfg.Sandbox || r.Host == "" {
 		return nil
 	}
@@ -66,11 +64,8 @@ func (s *Server) atHome(r *http.Request) error {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	if loopback(strings.Trim(host, "[]")) {
+	if isLoopback(strings.Trim(host, "[]")) {
 		return nil
 	}
-	return s.slowed(r, &Error{
-		Status: http.StatusForbidden, Code: "cross_origin", Message: "a sandbox answers to localhost and 127.0.0.1 alone",
-		Hint: "use http://127.0.0.1 and the port", refused: reasonCrossOrigin,
-	})
+	return s.crossOrigin(r, "a sandbox accepts only localhost and 127.0.0.1", "use http://127.0.0.1 and the port")
 }

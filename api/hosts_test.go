@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -32,14 +33,14 @@ func TestHostOfAnother(t *testing.T) {
 		"localhost":       false, "127.0.0.1": false,
 	} {
 		_, request := csr(t, "d", "fine.example.org", host)
-		err := e.apis["a"].signable("d", string(request))
-		var said *Error
+		err := e.apis["a"].checkCSR("d", string(request))
+		var said *wire.Error
 		if got := errors.As(err, &said) && said.Code == "join.host" && said.Hint != ""; got != refused || !refused && err != nil {
 			t.Errorf("%s for d: %v", host, err)
 		}
 	}
 	_, request := csr(t, "b", "b.example.org", "192.0.2.2", "nat.example.org", "b")
-	if err := e.apis["a"].signable("b", string(request)); err != nil {
+	if err := e.apis["a"].checkCSR("b", string(request)); err != nil {
 		t.Errorf("a member's own hosts: %v", err)
 	}
 }
@@ -53,7 +54,7 @@ func TestRebinding(t *testing.T) {
 		r.Host = host
 		r.RemoteAddr = "127.0.0.1:1"
 		if local {
-			r = r.WithContext(context.WithValue(r.Context(), localKey{}, uint32(0)))
+			r = r.WithContext(context.WithValue(r.Context(), localUserKey{}, uint32(0)))
 		}
 		got := httptest.NewRecorder()
 		s.ServeHTTP(got, r)

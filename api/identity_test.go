@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"fmt"
 	"io"
 	"math/big"
@@ -20,17 +21,18 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/security"
 )
 
 // guarded is a server that wants credentials, with a token of each role.
-func guarded(t testing.TB, w *world) (s *Server, tokens map[Role]string) {
+func guarded(t testing.TB, w *world, options ...func(*Config)) (s *Server, tokens map[wire.Role]string) {
 	t.Helper()
-	s = w.server(t)
+	s = w.server(t, options...)
 	s.cfg.Sandbox = false
-	tokens = map[Role]string{}
-	for _, role := range []Role{Read, Operate, Admin} {
+	tokens = map[wire.Role]string{}
+	for _, role := range []wire.Role{wire.Read, wire.Operate, wire.Admin} {
 		tokens[role] = w.token(t, string(role), string(role), 0)
 	}
 	return s, tokens
@@ -72,7 +74,7 @@ func TestCredentials(t *testing.T) {
 	s, tokens := guarded(t, w)
 	expired := w.token(t, "old", "admin", now.UnixMilli())
 	unknown, _, _ := security.NewToken()
-	wrong := tokens[Admin][:len(tokens[Admin])-4] + "aaaa"
+	wrong := tokens[wire.Admin][:len(tokens[wire.Admin])-4] + "aaaa"
 	w.apply(t, fsm.RemoveMember{ID: "c", Ban: true})
 	cert := func(member string, ends time.Time) *tls.ConnectionState {
 		return &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: member}, NotAfter: ends}}}
@@ -84,20 +86,20 @@ func TestCredentials(t *testing.T) {
 		want   Identity
 		reason string
 	}{
-		"nothing":               {want: Identity{Role: None}},
-		"a token":               {header: []string{"Bearer " + tokens[Operate]}, want: Identity{Actor: "token:operate", Role: Operate}},
-		"another case":          {header: []string{"bearer  " + tokens[Read] + " "}, want: Identity{Actor: "token:read", Role: Read}},
-		"token and certificate": {header: []string{"Bearer " + tokens[Admin]}, tls: cert("b", later), want: Identity{Actor: "token:admin", Role: Admin}},
-		"a member":              {tls: cert("b", later), want: Identity{Actor: "member:b", Role: Read, Member: "b"}},
-		"TLS without":           {tls: &tls.ConnectionState{}, want: Identity{Role: None}},
+		"nothing":               {want: Identity{Role: wire.None}},
+		"a token":               {header: []string{"Bearer " + tokens[wire.Operate]}, want: Identity{Actor: "token:operate", Role: wire.Operate}},
+		"another case":          {header: []string{"bearer  " + tokens[wire.Read] + " "}, want: Identity{Actor: "token:read", Role: wire.Read}},
+		"token and certificate": {header: []string{"Bearer " + tokens[wire.Admin]}, tls: cert("b", later), want: Identity{Actor: "token:admin", Role: wire.Admin}},
+		"a member":              {tls: cert("b", later), want: Identity{Actor: "member:b", Role: wire.Read, Member: "b"}},
+		"TLS without":           {tls: &tls.ConnectionState{}, want: Identity{Role: wire.None}},
 		"a wrong secret":        {header: []string{"Bearer " + wrong}, reason: reasonBadToken},
 		"an unknown token":      {header: []string{"Bearer " + unknown}, reason: reasonBadToken},
 		"bad token, good cert":  {header: []string{"Bearer " + unknown}, tls: cert("b", later), reason: reasonBadToken},
 		"an expired token":      {header: []string{"Bearer " + expired}, reason: reasonExpiredToken},
-		"another scheme":        {header: []string{"Basic " + tokens[Admin]}, reason: reasonBadToken},
+		"another scheme":        {header: []string{"Basic " + tokens[wire.Admin]}, reason: reasonBadToken},
 		"no token at all":       {header: []string{"Bearer"}, reason: reasonBadToken},
 		"empty":                 {header: []string{""}, reason: reasonBadToken},
-		"two":                   {header: []string{"Bearer " + tokens[Admin], "Bearer " + tokens[Admin]}, reason: reasonBadToken},
+		"two":                   {header: []string{"Bearer " + tokens[wire.Admin], "Bearer " + tokens[wire.Admin]}, reason: reasonBadToken},
 		"a removed member":      {tls: cert("c", later), reason: reasonRemoved},
 		"an old certificate":    {tls: cert("b", now.Add(-time.Second)), reason: reasonExpiredCertificate},
 	} {
@@ -115,7 +117,8 @@ func TestCredentials(t *testing.T) {
 				return
 			}
 			e := toError(err)
-			if got != (Identity{}) || err == nil || e.Status != http.StatusUnauthorized || e.refused != tc.reason || e.Hint == "" || strings.Contains(e.Message, tokens[Admin][8:]) {
+			rejected, _ := errors.AsType[rejection](err)
+			if got != (Identity{}) || err == nil || e.Status != http.StatusUnauthorized || rejected.reason != tc.reason || e.Hint == "" || strings.Contains(e.Message, tokens[wire.Admin][8:]) {
 				t.Errorf("%+v, %+v; want %s", got, e, tc.reason)
 			}
 		})
@@ -127,17 +130,17 @@ func TestActor(t *testing.T) {
 	w := newWorld(t)
 	s, tokens := guarded(t, w)
 	srv := listen(t, s)
-	var set MaintenanceSet
-	if resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true,"member":"b"}`, &set, "Authorization", "Bearer "+tokens[Operate]); resp.StatusCode != http.StatusOK || set.Index == 0 || !set.On || set.Member != "b" {
+	var set wire.MaintenanceSet
+	if resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true,"member":"b"}`, &set, "Authorization", "Bearer "+tokens[wire.Operate]); resp.StatusCode != http.StatusOK || set.Index == 0 || !set.On || set.Member != "b" {
 		t.Fatalf("%d %+v", resp.StatusCode, set)
 	}
-	var history []Event
-	ask(t, srv, http.MethodGet, "/cluster/history?limit=1", "", &history, "Authorization", "Bearer "+tokens[Read])
+	var history []wire.Event
+	ask(t, srv, http.MethodGet, "/cluster/history?limit=1", "", &history, "Authorization", "Bearer "+tokens[wire.Read])
 	if len(history) != 1 || history[0].Actor != "token:operate" || history[0].Kind != "member.set" || history[0].Index != set.Index {
 		t.Errorf("history %+v", history)
 	}
 	var e answered
-	resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true}`, &e, "Authorization", "Bearer "+tokens[Read])
+	resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true}`, &e, "Authorization", "Bearer "+tokens[wire.Read])
 	if resp.StatusCode != http.StatusForbidden || e.Error.Code != "forbidden" || !strings.Contains(e.Error.Message, "needs the role operate; token:read has read") {
 		t.Errorf("%d %+v", resp.StatusCode, e)
 	}
@@ -210,7 +213,7 @@ func TestLocalSocket(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ListenLocal(path); err == nil || !strings.Contains(err.Error(), "no socket") {
+	if _, err := ListenLocal(path); err == nil || !strings.Contains(err.Error(), "not a socket") {
 		t.Errorf("a file in its place: %v", err)
 	}
 }

@@ -13,23 +13,28 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"roundtable/api/wire"
 )
 
-// decode reads a JSON object into v, which points to a struct, and names anything unknown in it. An empty body counts as
-// an object without fields; the handler says which ones it needs.
-func decode(r *http.Request, v any) error {
-	if kind := r.Header.Get("Content-Type"); kind != "" && (r.ContentLength != 0 || fromBrowser(r)) {
-		if media, _, err := mime.ParseMediaType(kind); err != nil || media != "application/json" {
-			return &Error{Status: http.StatusUnsupportedMediaType, Code: "wrong_type", Message: fmt.Sprintf("the body's Content-Type is %.64q", kind), Hint: "send JSON, with Content-Type: application/json"}
+// Decode reads the JSON object in the body into v, which must point to a struct whose fields all have json tags. It
+// refuses unknown and repeated fields. An empty body counts as {}; the handler checks for required fields.
+func (r *Request) Decode(v any) error {
+	if kind := r.Header.Get("Content-Type"); kind != "" && (r.ContentLength != 0 || fromBrowser(r.Request)) {
+		if media, _, err := mime.ParseMediaType(kind); err != nil || media != jsonType {
+			return newError(http.StatusUnsupportedMediaType, wire.CodeWrongType,
+				fmt.Sprintf("the body's Content-Type is %.64q", kind), "send JSON, with Content-Type: application/json")
 		}
 	}
 	body, err := io.ReadAll(r.Body)
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		return &Error{Status: http.StatusRequestEntityTooLarge, Code: "too_large", Message: fmt.Sprintf("the body has more than %d bytes", tooLarge.Limit), Hint: "a request of this API is small: " + fieldsHint(v), refused: reasonTooLarge}
+		return reject(reasonTooLarge, newError(http.StatusRequestEntityTooLarge, wire.CodeTooLarge,
+			fmt.Sprintf("the body has more than %d bytes", tooLarge.Limit), "requests to this API are small: "+fieldsHint(v)))
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return &Error{Status: http.StatusRequestTimeout, Code: "too_slow", Message: fmt.Sprintf("the request did not come within %s", readTime), Hint: "send it again, all at once"}
+		return newError(http.StatusRequestTimeout, wire.CodeTooSlow,
+			fmt.Sprintf("the request did not arrive within %s", readTimeout), "send it again, all at once")
 	case err != nil:
 		return badInput("send the request again", "the body could not be read: %v", err)
 	case !utf8.Valid(body):
@@ -49,11 +54,11 @@ func decode(r *http.Request, v any) error {
 	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field "):
 		return badInput(fieldsHint(v), "unknown field %.64s", strings.TrimPrefix(err.Error(), "json: unknown field "))
 	case err != nil:
-		return badInput(fieldsHint(v), "the body is not the JSON object that is wanted: %v", err)
+		return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
 	case len(bytes.TrimSpace(body[d.InputOffset():])) > 0:
 		return badInput("send one JSON object", "something follows the JSON object")
 	}
-	return onceEach(body, v)
+	return checkFieldNames(body, v)
 }
 
 // fromBrowser reports whether a request has a header that browsers add. curl and wget label even an empty body as a form,
@@ -64,16 +69,15 @@ func fromBrowser(r *http.Request) bool {
 	})
 }
 
-// onceEach refuses what encoding/json lets pass: a field given twice, of which one would be ignored, and one written in
-// another case.
-func onceEach(body []byte, v any) error {
+// checkFieldNames refuses two mistakes that encoding/json accepts: a repeated field, and a name in the wrong case.
+func checkFieldNames(body []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(body))
-	_, _ = d.Token() // the object's brace: it was decoded before
+	_, _ = d.Token() // the opening brace; the body is known to be valid
 	given := map[string]bool{}
 	for d.More() {
 		token, err := d.Token()
 		if err != nil {
-			return badInput(fieldsHint(v), "the body is not the JSON object that is wanted: %v", err)
+			return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
 		}
 		name, _ := token.(string)
 		if given[name] {
@@ -85,10 +89,10 @@ func onceEach(body []byte, v any) error {
 		}
 		var skipped json.RawMessage
 		if err := d.Decode(&skipped); err != nil {
-			return badInput(fieldsHint(v), "the body is not the JSON object that is wanted: %v", err)
+			return badInput(fieldsHint(v), "the body is not a valid JSON object: %v", err)
 		}
-		if inner := innerOf(v, name); inner != nil && skipped[0] == '{' {
-			if err := onceEach(skipped, inner); err != nil {
+		if inner := newNested(v, name); inner != nil && skipped[0] == '{' {
+			if err := checkFieldNames(skipped, inner); err != nil {
 				return err
 			}
 		}
@@ -96,8 +100,8 @@ func onceEach(body []byte, v any) error {
 	return nil
 }
 
-// innerOf is an empty one of the object that a field takes; nil where it takes another kind of value.
-func innerOf(v any, name string) any {
+// newNested returns a pointer to a new value of a field that is an object, and nil for any other field.
+func newNested(v any, name string) any {
 	t := reflect.TypeOf(v).Elem().Field(slices.Index(fields(v), name)).Type
 	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
 		return nil
@@ -105,7 +109,7 @@ func innerOf(v any, name string) any {
 	return reflect.New(t.Elem()).Interface()
 }
 
-// jsonKind is a Go type as JSON calls it.
+// jsonKind describes the JSON values that a Go type accepts.
 func jsonKind(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -115,7 +119,7 @@ func jsonKind(t reflect.Type) string {
 	case reflect.Int, reflect.Int64:
 		return "a whole number"
 	case reflect.Uint64, reflect.Uint32:
-		return "a whole number from 0 on"
+		return "a non-negative whole number"
 	case reflect.Struct:
 		return "an object"
 	case reflect.Slice:
@@ -127,7 +131,7 @@ func jsonKind(t reflect.Type) string {
 // article puts an article before a JSON type.
 func article(found string) string {
 	switch kind, value, number := strings.Cut(found, " "); {
-	case number && kind == "number": // the number is shown where it does not fit
+	case number && kind == "number": // a number out of range
 		return fmt.Sprintf("%.32s", value)
 	case found == "array" || found == "object":
 		return "an " + found
@@ -135,7 +139,7 @@ func article(found string) string {
 	return "a " + found
 }
 
-// fields are the names of what a request takes.
+// fields returns the JSON field names of the struct that v points to.
 func fields(v any) (names []string) {
 	t := reflect.TypeOf(v).Elem()
 	for i := range t.NumField() {
@@ -145,5 +149,6 @@ func fields(v any) (names []string) {
 	return names
 }
 
-// fieldsHint names the fields that a request takes.
 func fieldsHint(v any) string { return "the fields are: " + strings.Join(fields(v), ", ") }
+
+func emptyPatch(v any) error { return badInput(fieldsHint(v), "the request names nothing to change") }

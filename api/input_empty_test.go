@@ -27,7 +27,7 @@ func TestAnEmptyBodyIsAnEmptyObject(t *testing.T) {
 		"a field is required": {"/cluster/restart", "", nil, http.StatusBadRequest},
 		"on or off":           {"/cluster/maintenance", "", nil, http.StatusBadRequest},
 	} {
-		s.clients.forget()
+		s.limiters.forget()
 		if got := ask(t, srv, http.MethodPost, tc.path, tc.body, nil, tc.headers...).StatusCode; got != tc.want {
 			t.Errorf("%s: status %d, want %d", name, got, tc.want)
 		}

@@ -1,72 +1,72 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
-	"sync"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
 	"roundtable/security"
 )
 
-// Authority is the cluster's CA, as far as this member has it.
+// Authority is this member's access to the cluster's CA.
 type Authority interface {
-	// Sign makes a member's certificate; security.ErrNoCA where the CA's key is not here.
+	// Sign issues a member's certificate. It returns security.ErrNoCA if this member does not have the CA's key.
 	Sign(request []byte, member string) (security.Issued, error)
-	// Gossip is what a new member finds the others with: the key's file, and addresses.
+	// Gossip returns what a new member needs to find the others: the content of the key file, and addresses.
 	Gossip() (key string, addresses []string)
-	// Alarm puts a line into the history. It does not wait.
+	// Alarm adds an event to the history without blocking.
 	Alarm(name, subject, text string)
 }
 
 const (
-	noCA       = "join.no_ca" // the code of an answer that sends the asker to another member
-	hopTime    = 5 * time.Second
-	alarmEvery = 10 * time.Minute
+	forwardJoinTimeout = 5 * time.Second
+	joinAlarmInterval  = 10 * time.Minute
 )
 
-// postJoin lets in who has an invite. It uses the invite up by an entry of the log, so that of two who show it one gets in.
-// The certificate is made before, and handed out after: an invite is not used up by a request that comes to nothing.
-func (s *Server) postJoin(r *http.Request) (answer, error) {
-	var body JoinRequest
-	if err := decode(r, &body); err != nil {
-		return answer{}, err
+var errNoTLS = conflict(wire.CodeJoinPlain, "this cluster has no CA, so no member can join it",
+	"a cluster without TLS is for one machine: create all its homes at once with roundtable init")
+
+// postJoin admits a client that has an invite. A log entry consumes the invite, so only one of two clients with the
+// same invite gets in. The certificate is signed before that and returned after it, so that a request that fails does
+// not consume the invite.
+func (s *Server) postJoin(r *Request) (Response, error) {
+	var body wire.JoinRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
 	}
-	use, err := s.invited(body)
+	use, err := s.checkJoin(body)
 	if err != nil {
-		return answer{}, err
+		return Response{}, err
 	}
 	issued, err := s.cfg.Authority.Sign([]byte(body.CSR), body.ID)
 	if errors.Is(err, security.ErrNoCA) {
-		return s.passOn(r, body)
+		return s.forwardJoin(r, body)
 	}
 	if err != nil {
-		return answer{}, refusedRequest(err)
+		return Response{}, csrError(err)
 	}
-	ctx := cluster.WithActor(r.Context(), "invite:"+use.ID)
-	if _, err := s.change(r.WithContext(ctx), nil, func(ctx context.Context, _ string) (index uint64, err error) {
-		for _, c := range s.admission(use) {
-			if index, err = s.cfg.Control.Change(ctx, c, ""); err != nil { // no idempotency here: a second request with the invite comes from another machine
-				return index, err
+	state, err := r.set(nil, func(ctx context.Context) error {
+		ctx = cluster.WithActor(ctx, "invite:"+use.ID)
+		for _, c := range s.joinCommands(use) {
+			// No idempotency key: a second request with this invite must fail, as it may come from another machine.
+			if _, err := s.cfg.Control.Change(ctx, c, ""); err != nil {
+				return err
 			}
 		}
-		return index, nil
-	}); err != nil {
-		return answer{}, s.badInvite(use, err)
+		return nil
+	})
+	if err != nil {
+		return Response{}, s.rejectInvite(use, err)
 	}
-	state, _ := s.cfg.Cluster.View()
 	key, addresses := s.cfg.Authority.Gossip()
-	joined := Joined{
+	joined := wire.Joined{
 		ID: body.ID, Cluster: state.Cluster.Name, Producers: append([]string{}, state.Cluster.Producers...),
 		Certificate: string(issued.Cert), CA: string(issued.CA), GossipKey: key, Join: addresses, P2P: []string{},
 	}
@@ -75,190 +75,132 @@ func (s *Server) postJoin(r *http.Request) (answer, error) {
 			joined.P2P = append(joined.P2P, p2p)
 		}
 	}
-	return answer{body: joined}, nil
+	return Response{Body: joined}, nil
 }
 
-// invited refuses what the log would refuse, and what no CA would sign, before anything is proposed: strangers must not be
-// able to fill the log. The invite comes first: who has none makes us check no signature.
-func (s *Server) invited(body JoinRequest) (fsm.UseInvite, error) {
+// checkJoin refuses, without proposing anything, what the state or the CA would refuse: unauthenticated clients must
+// not be able to fill the log. The invite is checked first, because checking the CSR's signature costs more.
+func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	use := fsm.UseInvite{Member: body.ID, Hash: security.HashToken(body.Invite)}
 	var err error
 	switch use.ID, err = security.ParseInvite(body.Invite); {
 	case s.cfg.Authority == nil:
-		return use, errPlain
+		return use, errNoTLS
 	case err != nil:
-		return use, badInput("it is in the join string that roundtable member add prints", `"invite" is not the text of an invite`)
+		return use, badInput("it is in the join string that roundtable member add prints", `"invite" is malformed`)
 	}
 	if err := checkID("id", body.ID); err != nil {
 		return use, err
 	}
-	state, _ := s.cfg.Cluster.View()
-	for _, c := range s.admission(use) {
-		next, tried := state.Apply(fsm.Entry{Index: state.Index + 1, At: s.cfg.Now().UnixMilli(), By: s.cfg.Self, Command: c})
-		if tried.Err != nil {
-			return use, s.badInvite(use, tried.Err)
+	state := s.state()
+	for _, c := range s.joinCommands(use) {
+		entry := fsm.Entry{Index: state.Index + 1, At: s.cfg.Now().UnixMilli(), By: s.cfg.Self, Command: c}
+		next, result := state.Apply(entry)
+		if result.Err != nil {
+			return use, s.rejectInvite(use, result.Err)
 		}
 		state = next
 	}
-	return use, s.signable(body.ID, body.CSR)
+	return use, s.checkCSR(body.ID, body.CSR)
 }
 
-// admission is what lets a member in. If a token invited it, it has a record without a vote before it has a certificate, and its own record
-// keeps that: a leader of any version then leaves it without a vote until somebody on a host gives it one.
-func (s *Server) admission(use fsm.UseInvite) []fsm.Command {
-	if state, _ := s.cfg.Cluster.View(); !state.Invites[use.ID].ByToken() {
+// joinCommands returns the commands that admit a member. One that was invited with a token is recorded as a nonvoter
+// before it gets a certificate, and its own record preserves that. A leader of any version then leaves it without a
+// vote until an operator on a member's host promotes it.
+func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
+	if !s.state().Invites[use.ID].ByToken() {
 		return []fsm.Command{use}
 	}
 	b := make([]byte, 16)
 	_, _ = rand.Read(b) // never fails
-	nonvoter := true
-	return []fsm.Command{
-		use, fsm.PutMember{Member: fsm.Member{ID: use.Member, Incarnation: hex.EncodeToString(b), Witness: true, EntryVersion: fsm.EntryVersion}},
-		fsm.SetMember{ID: use.Member, Nonvoter: &nonvoter},
-	}
+	m := fsm.Member{ID: use.Member, Incarnation: hex.EncodeToString(b), Witness: true, EntryVersion: fsm.EntryVersion}
+	return []fsm.Command{use, fsm.PutMember{Member: m}, fsm.SetMember{ID: use.Member, Nonvoter: new(true)}}
 }
 
-// signable refuses a certificate request that must not be signed: a host that belongs to another member, by id or address,
-// would let one member pass for the other where host names are checked.
-func (s *Server) signable(member, csr string) error {
+// checkCSR refuses a certificate request that names another member's id or host, which would allow impersonating it.
+func (s *Server) checkCSR(member, csr string) error {
 	hosts, err := security.CheckRequest([]byte(csr))
 	if err != nil {
-		return refusedRequest(err)
+		return csrError(err)
 	}
-	state, _ := s.cfg.Cluster.View()
 	for _, h := range hosts {
-		if other := ownerOf(h, member, state.Members); other != "" {
-			return &Error{Status: http.StatusConflict, Code: "join.host", Message: fmt.Sprintf("%.64q is the id or the host of the member %s", h, other), Hint: "choose a host name of its own for each member"}
+		if other := ownerOf(h, member, s.state().Members); other != "" {
+			return conflict(wire.CodeJoinHost, fmt.Sprintf("%.64q is the id or the host of the member %s", h, other),
+				"give each member its own host name")
 		}
 	}
 	return nil
 }
 
-func refusedRequest(err error) error {
+func csrError(err error) error {
 	if errors.Is(err, security.ErrRequest) {
-		return badInput("roundtable init makes the right one", "%s", strings.TrimPrefix(err.Error(), "security: "))
+		return badInput("roundtable init creates a valid request", "%s", strings.TrimPrefix(err.Error(), "security: "))
 	}
 	return err
 }
 
-// errPlain refuses to let anybody in where there is no TLS.
-var errPlain = &Error{Status: http.StatusConflict, Code: "join.plain", Message: "this cluster has no CA that could let a member in", Hint: "a cluster without TLS is for one machine: lay out its homes at once with roundtable init"}
-
-// badInvite counts a refused invite. One that was used before, or whose secret was guessed at, is more than a mistake: the
-// history gets a line, not too often.
-func (s *Server) badInvite(use fsm.UseInvite, err error) error {
-	var refusal *fsm.Refusal
-	if !errors.As(err, &refusal) {
+// rejectInvite logs and counts a refused invite. A reused invite or a wrong secret suggests an attack, so it also
+// raises a rate-limited alarm.
+func (s *Server) rejectInvite(use fsm.UseInvite, err error) error {
+	refusal, ok := errors.AsType[*fsm.Refusal](err)
+	if !ok {
 		return err
 	}
 	s.cfg.Log.Warn("an invite was refused", "invite", use.ID, "subject", use.Member, "rule", refusal.Rule)
-	if refusal.Rule == fsm.ErrInviteUsed.Rule || refusal.Rule == fsm.ErrInviteWrong.Rule {
-		s.joins.alarm(s.cfg.Now(), func() { s.cfg.Authority.Alarm("join", use.Member, words(refusal.Message)) })
+	suspicious := refusal.Rule == fsm.ErrInviteUsed.Rule || refusal.Rule == fsm.ErrInviteWrong.Rule
+	if suspicious && s.joinAlarms.AllowN(s.cfg.Now(), 1) {
+		s.cfg.Authority.Alarm("join", use.Member, refusal.Message)
 	}
-	e := toError(err)
-	e.refused = reasonInvite
-	return e
+	return reject(reasonInvite, toError(err))
 }
 
-// alarms lets one through in a while.
-type alarms struct {
-	mu   sync.Mutex
-	last time.Time
-}
-
-func (a *alarms) alarm(now time.Time, ring func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.last.IsZero() || now.Sub(a.last) >= alarmEvery {
-		a.last = now
-		ring()
+// postCertificate renews the certificate that a member authenticated with.
+func (s *Server) postCertificate(r *Request) (Response, error) {
+	var body wire.CertificateRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
 	}
-}
-
-// postCertificate gives a member a new certificate in exchange for the one that it asks with.
-func (s *Server) postCertificate(r *http.Request) (answer, error) {
-	var body CertificateRequest
-	if err := decode(r, &body); err != nil {
-		return answer{}, err
+	member := r.client.Member
+	if err := checkMember(s.state(), member); err != nil {
+		return Response{}, err
 	}
-	member := callOf(r).who.Member
-	if err := s.known(member); err != nil {
-		return answer{}, err
-	}
-	if err := s.signable(member, body.CSR); err != nil {
-		return answer{}, err
+	if err := s.checkCSR(member, body.CSR); err != nil {
+		return Response{}, err
 	}
 	issued, err := s.cfg.Authority.Sign([]byte(body.CSR), member)
 	switch {
 	case errors.Is(err, security.ErrNoCA):
-		return answer{}, withoutCA()
+		return Response{}, errNoCAKey
 	case err != nil:
-		return answer{}, refusedRequest(err)
+		return Response{}, csrError(err)
 	}
 	s.cfg.Log.Info("signed a certificate", "subject", member)
-	return answer{body: Certificate{string(issued.Cert), string(issued.CA)}}, nil
+	return Response{Body: wire.Certificate{Certificate: string(issued.Cert), CA: string(issued.CA)}}, nil
 }
 
-func withoutCA() *Error {
-	return &Error{Status: http.StatusServiceUnavailable, Code: noCA, Message: "the key of the cluster's CA is not on this member", Hint: "ask the member that has it; it is where roundtable init made it"}
-}
+var errNoCAKey = unavailable(wire.CodeJoinNoCA, "the key of the cluster's CA is not on this member",
+	"try the member that has it, which is where roundtable init created it")
 
-// passOn gives a join to a member that has the CA's key. It is one hop: what a member asks for is not passed on again.
-func (s *Server) passOn(r *http.Request, body JoinRequest) (answer, error) {
+// forwardJoin forwards a join to a member that has the CA's key. A request from a member is not forwarded again.
+func (s *Server) forwardJoin(r *Request, body wire.JoinRequest) (Response, error) {
 	if security.Peer(r.TLS) != "" {
-		return answer{}, withoutCA()
+		return Response{}, errNoCAKey
 	}
-	state, _ := s.cfg.Cluster.View()
-	peers := s.cfg.Cluster.Peers()
+	state, peers := s.state(), s.cfg.Cluster.Peers()
 	for _, id := range state.MemberIDs() {
 		if id == s.cfg.Self || !peers[id].Alive {
 			continue
 		}
-		var joined Joined
-		ctx, cancel := context.WithTimeout(r.Context(), hopTime)
+		var joined wire.Joined
+		ctx, cancel := context.WithTimeout(r.Context(), forwardJoinTimeout)
 		err := AskMember(ctx, s.cfg.Client, state.Members[id].API, "/cluster/join", body, &joined)
 		cancel()
-		var refusal *Error
-		switch {
-		case err == nil:
-			return answer{body: joined}, nil
-		case errors.As(err, &refusal) && refusal.Code != noCA:
-			return answer{}, refusal
+		if e, refused := errors.AsType[*wire.Error](err); err == nil || refused && e.Code != wire.CodeJoinNoCA {
+			return Response{Body: joined}, err
 		}
-		s.cfg.Log.Debug("a join was not taken", "subject", id, "err", err)
+		s.cfg.Log.Debug("cannot forward a join", "subject", id, "err", err)
 	}
-	return answer{}, &Error{
-		Status: http.StatusServiceUnavailable, Code: noCA, Message: "no member that has the key of the cluster's CA can be reached",
-		Hint: "start the founder, or put your copy of its tls/ca.key into a running member's tls folder (mode 0600, owned by the manager's user); then try again",
-	}
-}
-
-// AskMember posts a JSON request to a manager's API and decodes the answer. What that refuses comes as an *Error.
-func AskMember(ctx context.Context, client *http.Client, api, path string, body, into any) error {
-	text, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(api, "/")+path, bytes.NewReader(text))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if text, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer)); err != nil {
-		return err
-	}
-	if resp.StatusCode == http.StatusOK {
-		return json.Unmarshal(text, into)
-	}
-	var refused errorBody
-	if err := json.Unmarshal(text, &refused); err != nil || refused.Error == nil {
-		return fmt.Errorf("it answered %s", resp.Status)
-	}
-	refused.Error.Status = resp.StatusCode
-	return refused.Error
+	return Response{}, unavailable(wire.CodeJoinNoCA, "no member that has the key of the cluster's CA can be reached",
+		"start the founder, or put your copy of its tls/ca.key into a running member's tls folder "+
+			"(mode 0600, owned by the manager's user); then try again")
 }

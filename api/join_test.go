@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/security"
 )
@@ -113,7 +114,7 @@ func (e *entrance) serve(t *testing.T, dir, id string) {
 }
 
 // post sends a request to a member; from says who asks: nil for somebody without a certificate.
-func (e *entrance) post(t *testing.T, to, path string, from *security.CertManager, body, into any) *Error {
+func (e *entrance) post(t *testing.T, to, path string, from *security.CertManager, body, into any) *wire.Error {
 	t.Helper()
 	conf := security.Introduction(e.keys["a"].CAs(), func() time.Time { return now })
 	if from != nil {
@@ -124,10 +125,10 @@ func (e *entrance) post(t *testing.T, to, path string, from *security.CertManage
 	if err == nil {
 		return nil
 	}
-	if said, ok := err.(*Error); ok { //nolint:errorlint // it is never wrapped
+	if said, ok := err.(*wire.Error); ok { //nolint:errorlint // it is never wrapped
 		return said
 	}
-	return &Error{Code: "transport", Message: err.Error()}
+	return &wire.Error{Code: "transport", Message: err.Error()}
 }
 
 // invite puts an invite for a member into the state.
@@ -154,8 +155,8 @@ func TestJoin(t *testing.T) {
 	e := newEntrance(t)
 	text, id := e.invite(t, "d", time.Hour)
 	key, request := csr(t, "d", "d.example")
-	body := JoinRequest{ID: "d", Invite: text, CSR: string(request)}
-	var j Joined
+	body := wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)}
+	var j wire.Joined
 	if err := e.post(t, "a", "/cluster/join", nil, body, &j); err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +201,7 @@ func TestInvitedWithAToken(t *testing.T) {
 		s.ServeHTTP(got, r)
 		return got
 	}
-	join := func(answer *httptest.ResponseRecorder) (v Invited) {
+	join := func(answer *httptest.ResponseRecorder) (v wire.Invited) {
 		t.Helper()
 		if err := json.Unmarshal(answer.Body.Bytes(), &v); err != nil || answer.Code != http.StatusCreated {
 			t.Fatalf("%d %s, %v", answer.Code, answer.Body, err)
@@ -210,7 +211,7 @@ func TestInvitedWithAToken(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, request := csr(t, v.ID)
-		if err := e.post(t, "a", "/cluster/join", nil, JoinRequest{ID: v.ID, Invite: text.Invite, CSR: string(request)}, new(Joined)); err != nil {
+		if err := e.post(t, "a", "/cluster/join", nil, wire.JoinRequest{ID: v.ID, Invite: text.Invite, CSR: string(request)}, new(wire.Joined)); err != nil {
 			t.Fatal(err)
 		}
 		e.apply(t, fsm.PutMember{Member: fsm.Member{ID: v.ID, Incarnation: strings.Repeat(v.ID, 32), API: "https://" + v.ID, EntryVersion: fsm.EntryVersion}})
@@ -224,7 +225,7 @@ func TestInvitedWithAToken(t *testing.T) {
 	if v := join(s.onHost(http.MethodPost, "/cluster/members", `{"id":"f"}`)); !votes("f") || v.Confirm != "" {
 		t.Errorf("invited on a host, it votes: %v; %+v", votes("f"), v)
 	}
-	unsure := slices.DeleteFunc(s.Alerts(), func(a Alert) bool { return a.Code != string(unconfirmed) })
+	unsure := slices.DeleteFunc(s.Alerts(), func(a wire.Alert) bool { return a.Code != wire.AlertMemberUnconfirmed })
 	if len(unsure) != 1 || unsure[0].Member != "d" || unsure[0].Hint != "roundtable member promote d" {
 		t.Errorf("%+v", unsure)
 	}
@@ -251,7 +252,7 @@ func TestJoinReplayedWithItsKey(t *testing.T) {
 	e := newEntrance(t)
 	text, _ := e.invite(t, "d", time.Hour)
 	_, request := csr(t, "d")
-	body, err := json.Marshal(JoinRequest{ID: "d", Invite: text, CSR: string(request)})
+	body, err := json.Marshal(wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,30 +274,30 @@ func TestJoinRefused(t *testing.T) {
 	other, _, _ := security.NewInvite()
 	_, request := csr(t, "d")
 	_, asB := csr(t, "d", "b")
-	good := JoinRequest{ID: "d", Invite: text, CSR: string(request)}
-	with := func(change func(*JoinRequest)) JoinRequest { r := good; change(&r); return r }
+	good := wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)}
+	with := func(change func(*wire.JoinRequest)) wire.JoinRequest { r := good; change(&r); return r }
 	before, _ := e.View()
 	at := now
 	e.apis["a"].cfg.Now = func() time.Time { return at }
 	for name, tc := range map[string]struct {
-		body  JoinRequest
+		body  wire.JoinRequest
 		after time.Duration
 		code  string
 	}{
-		"no invite":          {body: with(func(r *JoinRequest) { r.Invite = "" }), code: "bad_input"},
-		"a token":            {body: with(func(r *JoinRequest) { r.Invite, _, _ = security.NewToken() }), code: "bad_input"},
-		"unknown":            {body: with(func(r *JoinRequest) { r.Invite = other }), code: "invite.unknown"},
-		"guessed":            {body: with(func(r *JoinRequest) { r.Invite = text[:len(text)-1] + swap(text[len(text)-1]) }), code: "invite.mismatch"},
-		"for somebody else":  {body: with(func(r *JoinRequest) { r.ID = "z" }), code: "invite.mismatch"},
-		"expired":            {body: with(func(r *JoinRequest) { r.ID, r.Invite = "f", late }), after: time.Second, code: "invite.expired"},
-		"no request":         {body: with(func(r *JoinRequest) { r.CSR = "" }), code: "bad_input"},
-		"a key instead":      {body: with(func(r *JoinRequest) { k, _ := csr(t, "d"); r.CSR = string(k) }), code: "bad_input"},
-		"nothing fits":       {body: with(func(r *JoinRequest) { r.Invite, r.CSR = other, "" }), code: "invite.unknown"}, // no request is looked at without an invite
-		"another's id":       {body: with(func(r *JoinRequest) { r.CSR = string(asB) }), code: "join.host"},
-		"an id that is none": {body: with(func(r *JoinRequest) { r.ID = "../d" }), code: "bad_input"},
+		"no invite":          {body: with(func(r *wire.JoinRequest) { r.Invite = "" }), code: "bad_input"},
+		"a token":            {body: with(func(r *wire.JoinRequest) { r.Invite, _, _ = security.NewToken() }), code: "bad_input"},
+		"unknown":            {body: with(func(r *wire.JoinRequest) { r.Invite = other }), code: "invite.unknown"},
+		"guessed":            {body: with(func(r *wire.JoinRequest) { r.Invite = text[:len(text)-1] + swap(text[len(text)-1]) }), code: "invite.mismatch"},
+		"for somebody else":  {body: with(func(r *wire.JoinRequest) { r.ID = "z" }), code: "invite.mismatch"},
+		"expired":            {body: with(func(r *wire.JoinRequest) { r.ID, r.Invite = "f", late }), after: time.Second, code: "invite.expired"},
+		"no request":         {body: with(func(r *wire.JoinRequest) { r.CSR = "" }), code: "bad_input"},
+		"a key instead":      {body: with(func(r *wire.JoinRequest) { k, _ := csr(t, "d"); r.CSR = string(k) }), code: "bad_input"},
+		"nothing fits":       {body: with(func(r *wire.JoinRequest) { r.Invite, r.CSR = other, "" }), code: "invite.unknown"}, // no request is looked at without an invite
+		"another's id":       {body: with(func(r *wire.JoinRequest) { r.CSR = string(asB) }), code: "join.host"},
+		"an id that is none": {body: with(func(r *wire.JoinRequest) { r.ID = "../d" }), code: "bad_input"},
 	} {
 		at = now.Add(tc.after)
-		var j Joined
+		var j wire.Joined
 		err := e.post(t, "a", "/cluster/join", nil, tc.body, &j)
 		if err == nil || err.Code != tc.code || err.Hint == "" || j.GossipKey != "" {
 			t.Errorf("%s: %+v", name, err)
@@ -309,7 +310,7 @@ func TestJoinRefused(t *testing.T) {
 		t.Error("something was proposed")
 	}
 	at = now
-	if err := e.post(t, "a", "/cluster/join", nil, good, &Joined{}); err != nil {
+	if err := e.post(t, "a", "/cluster/join", nil, good, &wire.Joined{}); err != nil {
 		t.Errorf("the good one: %+v", err)
 	}
 }
@@ -327,11 +328,11 @@ func TestJoinIsPassedOn(t *testing.T) {
 	e := newEntrance(t, "b", "c")
 	text, _ := e.invite(t, "d", time.Hour)
 	key, request := csr(t, "d")
-	body := JoinRequest{ID: "d", Invite: text, CSR: string(request)}
-	if err := e.post(t, "c", "/cluster/join", e.keys["b"].CertManager, body, &Joined{}); err == nil || err.Code != noCA {
+	body := wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)}
+	if err := e.post(t, "c", "/cluster/join", e.keys["b"].CertManager, body, &wire.Joined{}); err == nil || err.Code != wire.CodeJoinNoCA {
 		t.Errorf("what a member asks for is passed on: %+v", err)
 	}
-	var j Joined
+	var j wire.Joined
 	if err := e.post(t, "b", "/cluster/join", nil, body, &j); err != nil {
 		t.Fatalf("%+v", err)
 	}
@@ -345,7 +346,7 @@ func TestJoinIsPassedOn(t *testing.T) {
 	e.servers["a"].CloseClientConnections()
 	e.servers["a"].Listener.Close()
 	_, request = csr(t, "d2")
-	if err := e.post(t, "b", "/cluster/join", nil, JoinRequest{ID: "d2", Invite: text, CSR: string(request)}, &j); err == nil || err.Code != noCA || err.Status != http.StatusServiceUnavailable || err.Hint == "" {
+	if err := e.post(t, "b", "/cluster/join", nil, wire.JoinRequest{ID: "d2", Invite: text, CSR: string(request)}, &j); err == nil || err.Code != wire.CodeJoinNoCA || err.Status != http.StatusServiceUnavailable || err.Hint == "" {
 		t.Errorf("nobody has the CA: %+v", err)
 	}
 }
@@ -353,7 +354,7 @@ func TestJoinIsPassedOn(t *testing.T) {
 // TestJoinWithoutTLS: a plain cluster lets nobody in.
 func TestJoinWithoutTLS(t *testing.T) {
 	w := newWorld(t)
-	var said errorBody
+	var said wire.ErrorBody
 	if resp := ask(t, listen(t, w.server(t)), http.MethodPost, "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`, &said); resp.StatusCode != http.StatusConflict || said.Error.Code != "join.plain" {
 		t.Errorf("%d %+v", resp.StatusCode, said.Error)
 	}
@@ -363,8 +364,8 @@ func TestJoinWithoutTLS(t *testing.T) {
 func TestCertificate(t *testing.T) {
 	e := newEntrance(t, "b")
 	key, request := csr(t, "b", "b.example")
-	body := CertificateRequest{CSR: string(request)}
-	var c Certificate
+	body := wire.CertificateRequest{CSR: string(request)}
+	var c wire.Certificate
 	if err := e.post(t, "a", "/cluster/certificate", e.keys["b"].CertManager, body, &c); err != nil {
 		t.Fatalf("%+v", err)
 	}
@@ -384,15 +385,15 @@ func TestCertificate(t *testing.T) {
 		"no member":            {"a", stranger, request, fsm.ErrMember.Rule},
 		"a removed member":     {"a", removed, request, "unauthenticated"},
 		"no request":           {"a", e.keys["b"].CertManager, nil, "bad_input"},
-		"without the CA's key": {"b", e.keys["b"].CertManager, request, noCA},
+		"without the CA's key": {"b", e.keys["b"].CertManager, request, wire.CodeJoinNoCA},
 	} {
-		var c Certificate
-		if err := e.post(t, tc.to, "/cluster/certificate", tc.from, CertificateRequest{CSR: string(tc.csr)}, &c); err == nil || err.Code != tc.code || c.Certificate != "" {
+		var c wire.Certificate
+		if err := e.post(t, tc.to, "/cluster/certificate", tc.from, wire.CertificateRequest{CSR: string(tc.csr)}, &c); err == nil || err.Code != tc.code || c.Certificate != "" {
 			t.Errorf("%s: %+v", name, err)
 		}
 	}
 	_, asW := csr(t, "b", "w")
-	if err := e.post(t, "a", "/cluster/certificate", e.keys["b"].CertManager, CertificateRequest{CSR: string(asW)}, &c); err == nil || err.Code != "join.host" {
+	if err := e.post(t, "a", "/cluster/certificate", e.keys["b"].CertManager, wire.CertificateRequest{CSR: string(asW)}, &c); err == nil || err.Code != "join.host" {
 		t.Errorf("another member's id as a host: %+v", err)
 	}
 }

@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
 func TestMaintenanceWithAnEnd(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	set := func(body string) (v MaintenanceSet, e errorBody, status int) {
+	set := func(body string) (v wire.MaintenanceSet, e wire.ErrorBody, status int) {
 		if status = ask(t, srv, http.MethodPost, "/cluster/maintenance", body, &v).StatusCode; status != http.StatusOK {
 			ask(t, srv, http.MethodPost, "/cluster/maintenance", body, &e)
 		}
@@ -38,15 +39,15 @@ func TestMaintenanceWithAnEnd(t *testing.T) {
 func TestPlannedHandoff(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	var started Started
+	var started wire.Started
 	resp := ask(t, srv, http.MethodPost, "/cluster/handoff", `{"to":"b","at":"2026-11-21T15:00:00+01:00"}`, &started)
 	id := started.Plan
 	if resp.StatusCode != http.StatusAccepted || id == "" || started.Operation != "" || resp.Header.Get("Location") != "/cluster/plans/"+id {
 		t.Fatalf("%d, %+v", resp.StatusCode, started)
 	}
-	want := Plan{ID: id, Action: "handoff", To: "b", When: "safe", Due: "2026-11-21T14:00:00.000Z", Missed: SkipLate, Actor: w.state.Handoffs[id].Actor}
-	var one Plan
-	var list []Plan
+	want := wire.Plan{ID: id, Action: "handoff", To: "b", When: "safe", Due: "2026-11-21T14:00:00.000Z", Missed: wire.SkipLate, Actor: w.state.Handoffs[id].Actor}
+	var one wire.Plan
+	var list []wire.Plan
 	ask(t, srv, http.MethodGet, "/cluster/plans/"+id, "", &one)
 	ask(t, srv, http.MethodGet, "/cluster/plans", "", &list)
 	if one != want || len(list) != 1 || list[0] != want {
@@ -56,7 +57,7 @@ func TestPlannedHandoff(t *testing.T) {
 		t.Errorf("run: %d", status)
 	}
 	for _, bad := range []string{`{"at":"15:00"}`, `{"at":"2026-11-21T11:59:59Z"}`, `{"at":"2036-11-21T12:00:00Z"}`, `{"at":"2026-11-21T15:00:00Z","queue":"1m"}`} {
-		var e errorBody
+		var e wire.ErrorBody
 		if resp := ask(t, srv, http.MethodPost, "/cluster/handoff", bad, &e); resp.StatusCode != http.StatusBadRequest || e.Error == nil || e.Error.Hint == "" {
 			t.Errorf("%s: %d, %+v", bad, resp.StatusCode, e)
 		}
@@ -79,13 +80,13 @@ func TestQueuedHandoff(t *testing.T) {
 	}
 	srv := listen(t, w.server(t))
 	first := w.start(t)
-	var e errorBody
+	var e wire.ErrorBody
 	if resp := ask(t, srv, http.MethodPost, "/cluster/handoff", `{"to":"c","queue":"1s"}`, &e); resp.StatusCode != http.StatusConflict || e.Error == nil || e.Error.Code != fsm.ErrBusy.Rule {
 		t.Errorf("after a second: %d, %+v", resp.StatusCode, e)
 	}
 	answered := make(chan string, 1)
 	go func() {
-		var v Started
+		var v wire.Started
 		resp := ask(t, srv, http.MethodPost, "/cluster/handoff", `{"to":"c","queue":"1h"}`, &v)
 		answered <- fmt.Sprint(resp.StatusCode, " ", v.Operation)
 	}()

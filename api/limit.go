@@ -2,69 +2,68 @@ package api
 
 import (
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
-	"time"
 
 	"golang.org/x/time/rate"
 
+	"roundtable/api/wire"
 	"roundtable/security"
 )
 
-// What one client may ask for in a second, and at once after a pause. A client is a token, another member, whoever uses the
-// manager's own socket, or, for strangers, an address (for IPv6 the network of 64 bits that one machine has): a stranger behind
-// the same proxy as an operator does not use up what that one may ask for.
+// Rates per second, and bursts, for one client. An authenticated client is limited by its identity and an anonymous one
+// by its address, so a stranger behind an operator's proxy does not use up the operator's allowance.
 const (
 	readRate, readBurst           = 10_000, 2_000
 	changeRate, changeBurst       = 20, 40
-	failureRate, failureBurst     = 10, 20   // failed authentication or authorization: good requests are not affected
-	handshakeRate, handshakeBurst = 200, 400 // of TLS: always an address's
+	failureRate, failureBurst     = 10, 20   // failed authentication or authorization; always by address
+	handshakeRate, handshakeBurst = 200, 400 // TLS; always by address
 )
 
-// Bounds of what strangers can make this manager hold.
+// Limits on the resources that anonymous clients can hold.
 const (
-	keptClients    = 4096 // addresses remembered
-	maxConnections = 1024 // open at once, and of one client:
-	maxConnsEach   = 256
+	maxLimiters             = 4096
+	maxConnections          = 1024
+	maxConnectionsPerClient = 256
 )
 
-// client is one client's rate limit.
-type client struct{ reads, changes, failures, handshakes *rate.Limiter }
+type limiter struct{ reads, changes, failures, handshakes *rate.Limiter }
 
-// clients are the allowances of those that asked lately. It forgets by generations: when the young one has half of what may
-// be kept, it becomes the old one; a client in neither starts anew.
-type clients struct {
+// limiters holds the rate limiters of recent clients in two generations. When the young one is full it replaces the old
+// one, and a client in neither gets a new limiter.
+type limiters struct {
 	mu         sync.Mutex
-	young, old map[string]*client
+	young, old map[string]*limiter
 }
 
-func (c *clients) of(name string) *client {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if known := c.young[name]; known != nil {
-		return known
+func (ls *limiters) of(client string) *limiter {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if l := ls.young[client]; l != nil {
+		return l
 	}
-	known := c.old[name]
-	if known == nil {
-		known = &client{
+	l := ls.old[client]
+	if l == nil {
+		l = &limiter{
 			rate.NewLimiter(readRate, readBurst), rate.NewLimiter(changeRate, changeBurst),
 			rate.NewLimiter(failureRate, failureBurst), rate.NewLimiter(handshakeRate, handshakeBurst),
 		}
 	}
-	if c.young == nil || len(c.young) >= keptClients/2 {
-		c.young, c.old = map[string]*client{}, c.young
+	if ls.young == nil || len(ls.young) >= maxLimiters/2 {
+		ls.young, ls.old = map[string]*limiter{}, ls.young
 	}
-	c.young[name] = known
-	return known
+	ls.young[client] = l
+	return l
 }
 
-// localClient is who asks over the manager's own socket.
+// localClient is the address of every client of the local socket.
 const localClient = "local"
 
-// clientOf names the client behind a connection's remote address.
-func clientOf(remote string) string {
+// clientAddress returns the address by which a connection is limited. For IPv6 it is the /64, which one machine can own.
+func clientAddress(remote string) string {
 	host, _, err := net.SplitHostPort(remote)
 	if err != nil {
 		return localClient
@@ -74,88 +73,82 @@ func clientOf(remote string) string {
 	case err != nil:
 		return host
 	case a.Is6() && !a.Is4In6():
-		p, _ := a.WithZone("").Prefix(64) // 64 bits of an IPv6 address there are always
+		p, _ := a.WithZone("").Prefix(64) // cannot fail for IPv6
 		return p.String()
 	}
 	return a.Unmap().String()
 }
 
-// acts reports whether a request may change something.
-func acts(r *http.Request) bool {
-	return r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions
-}
-
-// limited refuses a client that asks too often.
-func (s *Server) limited(r *http.Request, who Identity) error {
-	name, of := who.Actor, who.Actor
-	if name == "" {
-		name, of = clientOf(r.RemoteAddr), "one address"
+func (s *Server) checkRate(r *http.Request, client Identity) error {
+	key, name := client.Actor, client.Actor
+	if key == "" {
+		key, name = clientAddress(r.RemoteAddr), "one address"
 	}
-	c := s.clients.of(name)
-	if acts(r) && !c.changes.Allow() {
-		return tooOften("at most %d changes a second are taken from %s", changeRate, of)
+	l := s.limiters.of(key)
+	mutates := r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions
+	if mutates && !l.changes.Allow() {
+		return rateLimited(changeRate, "changes", name)
 	}
-	if !c.reads.Allow() {
-		return tooOften("at most %d requests a second are taken from %s", readRate, of)
+	if !l.reads.Allow() {
+		return rateLimited(readRate, "requests", name)
 	}
 	return nil
 }
 
-// slowed turns the refusal of who asks into a plain "too often" where there were too many from its address: a guesser
-// learns nothing more, and the log stays readable.
-func (s *Server) slowed(r *http.Request, failed *Error) error {
-	if s.clients.of(clientOf(r.RemoteAddr)).failures.Allow() {
-		return failed
+// throttleFailure replaces an authentication or authorization error with a 429 once its address has caused too many.
+// An attacker who guesses tokens then learns nothing more, and the log stays readable.
+func (s *Server) throttleFailure(r *http.Request, err error) error {
+	if err == nil || s.limiters.of(clientAddress(r.RemoteAddr)).failures.Allow() {
+		return err
 	}
-	return tooOften("at most %d refusals a second are explained to %s", failureRate, "one address")
+	return rateLimited(failureRate, "refused requests", "one address")
 }
 
-func tooOften(format string, limit int, of string) *Error {
-	e := badInput("ask again in a second", format, limit, of)
-	e.Status, e.Code, e.refused = http.StatusTooManyRequests, "rate_limited", reasonRate
-	return e
+func rateLimited(limit int, what, client string) error {
+	message := fmt.Sprintf("at most %d %s a second are allowed from %s", limit, what, client)
+	return reject(reasonRate, newError(http.StatusTooManyRequests, wire.CodeRateLimited, message, "retry in a second"))
 }
 
-// connections bounds how many are open.
+// connections counts the open connections.
 type connections struct {
-	mu   sync.Mutex
-	held map[net.Conn]string
-	each map[string]int
+	mu        sync.Mutex
+	clientOf  map[net.Conn]string
+	perClient map[string]int
 }
 
-// connState follows a connection through http.Server.ConnState. One too many is closed, before its TLS handshake; the
-// manager's own socket has none too many, so that an operator gets in while others are kept out.
+// connState closes a connection over the limit before its TLS handshake. The local socket is exempt, so that an
+// operator can always get in.
 func (s *Server) connState(c net.Conn, state http.ConnState) {
-	if state == http.StateActive || state == http.StateIdle { // with every request
+	if state == http.StateActive || state == http.StateIdle { // these occur with every request
 		return
 	}
-	name := clientOf(c.RemoteAddr().String())
-	k := &s.connections
-	k.mu.Lock()
-	defer k.mu.Unlock()
+	client, open := clientAddress(c.RemoteAddr().String()), &s.connections
+	open.mu.Lock()
+	defer open.mu.Unlock()
 	switch state {
 	case http.StateNew:
 		_, secure := c.(*tls.Conn)
-		tooFast := secure && !s.clients.of(name).handshakes.Allow()
-		if name != localClient && (tooFast || len(k.held) >= maxConnections || k.each[name] >= maxConnsEach) {
+		tooFast := secure && !s.limiters.of(client).handshakes.Allow()
+		tooMany := len(open.clientOf) >= maxConnections || open.perClient[client] >= maxConnectionsPerClient
+		if client != localClient && (tooFast || tooMany) {
 			s.Refuse(reasonConnections)
-			go c.Close() // closing TLS sends an alert first, which can take a moment
+			go c.Close() // closing a TLS connection sends an alert, which can block
 			return
 		}
-		k.held[c] = name
-		k.each[name]++
+		open.clientOf[c] = client
+		open.perClient[client]++
 	case http.StateClosed, http.StateHijacked:
-		if _, ok := k.held[c]; !ok {
+		if _, ok := open.clientOf[c]; !ok {
 			return
 		}
-		delete(k.held, c)
-		if k.each[name]--; k.each[name] == 0 {
-			delete(k.each, name)
+		delete(open.clientOf, c)
+		if open.perClient[client]--; open.perClient[client] == 0 {
+			delete(open.perClient, client)
 		}
 	}
 }
 
-// Why requests are refused, as counted.
+// Values of the reason label of roundtable_api_refused_total.
 const (
 	reasonNoToken            = "no_token"
 	reasonBadToken           = "bad_token"
@@ -171,23 +164,15 @@ const (
 	reasonCrossOrigin        = "cross_origin"
 )
 
-var reasons = []string{
-	reasonNoToken, reasonBadToken, reasonExpiredToken, reasonExpiredCertificate, reasonRemoved, reasonInvite, reasonRole, reasonRate, reasonTooLarge,
-	reasonConnections, reasonStreams, reasonCrossOrigin, security.ReasonForeign, security.ReasonPredecessor, security.ReasonOther,
+var refusalReasons = []string{
+	reasonNoToken, reasonBadToken, reasonExpiredToken, reasonExpiredCertificate, reasonRemoved, reasonInvite,
+	reasonRole, reasonRate, reasonTooLarge, reasonConnections, reasonStreams, reasonCrossOrigin,
+	security.ReasonForeign, security.ReasonPredecessor, security.ReasonOther,
 }
 
-// Refuse counts a refusal that the API itself does not see, such as "foreign_certificate" in the TLS handshake. A reason is
-// one of few fixed words: each is a time series. Any goroutine may call it.
+// Refuse counts a refusal, such as "foreign_certificate" from the TLS handshake. Each reason is a time series, so it
+// must come from a small fixed set. It is safe for concurrent use.
 func (s *Server) Refuse(reason string) { s.refusals.Add(reason, 1) }
 
-// Refused is how many requests were refused since this manager started, by reason.
+// Refused returns the number of refused requests since this manager started, by reason.
 func (s *Server) Refused() map[string]uint64 { return s.refusals.Read() }
-
-// Time limits of one connection.
-const (
-	headerTime = 5 * time.Second  // to send a request's header
-	readTime   = 10 * time.Second // to send all of it
-	writeTime  = 10 * time.Second // to take an answer
-	scrapeTime = 15 * time.Second // to make the metrics and to take them
-	idleTime   = 2 * time.Minute  // between two requests
-)

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/security"
 )
@@ -65,7 +66,7 @@ func TestLimits(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		many(failureBurst+1, "192.0.2.3:1", http.MethodGet, "/cluster", bad)
-		if got := send("192.0.2.3:1", http.MethodGet, "/cluster", tokens[Read]); got != http.StatusOK {
+		if got := send("192.0.2.3:1", http.MethodGet, "/cluster", tokens[wire.Read]); got != http.StatusOK {
 			t.Errorf("a good token after bad ones: %d", got)
 		}
 		if s.Refused()[reasonRate] != 5+5+6+7+7+1 {
@@ -95,16 +96,16 @@ func TestLimitsGoByWhoAsks(t *testing.T) {
 			t.Fatalf("the stranger: %d", got)
 		}
 		for i := range changeBurst {
-			if got := send(fmt.Sprintf("192.0.2.%d:1", i%2+1), "/cluster/maintenance", tokens[Operate]); got != http.StatusOK {
+			if got := send(fmt.Sprintf("192.0.2.%d:1", i%2+1), "/cluster/maintenance", tokens[wire.Operate]); got != http.StatusOK {
 				t.Fatalf("an operator behind the same address: %d", got)
 			}
 		}
 		for _, addr := range []string{"192.0.2.1:1", "192.0.2.2:1", "192.0.2.3:1"} {
-			if got := send(addr, "/cluster/maintenance", tokens[Operate]); got != http.StatusTooManyRequests {
+			if got := send(addr, "/cluster/maintenance", tokens[wire.Operate]); got != http.StatusTooManyRequests {
 				t.Errorf("the same token from %s: %d", addr, got)
 			}
 		}
-		if got := send("192.0.2.1:1", "/cluster/maintenance", tokens[Admin]); got != http.StatusOK {
+		if got := send("192.0.2.1:1", "/cluster/maintenance", tokens[wire.Admin]); got != http.StatusOK {
 			t.Errorf("another operator: %d", got)
 		}
 	})
@@ -121,7 +122,7 @@ func TestHandshakes(t *testing.T) {
 			s.connState(c, http.StateNew)
 			synctest.Wait()
 			s.connections.mu.Lock()
-			_, held := s.connections.held[c]
+			_, held := s.connections.clientOf[c]
 			s.connections.mu.Unlock()
 			s.connState(c, http.StateClosed)
 			ours.Close()
@@ -158,14 +159,14 @@ func (f from) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(netip.MustP
 
 // TestClientsAreBounded: the table of clients stays small, and who asks all the time is not forgotten.
 func TestClientsAreBounded(t *testing.T) {
-	var c clients
+	var c limiters
 	busy := c.of("busy")
-	for i := range 10 * keptClients {
+	for i := range 10 * maxLimiters {
 		c.of(fmt.Sprint(i))
 		if i%100 == 0 && c.of("busy") != busy {
 			t.Fatal("a busy client was forgotten")
 		}
-		if n := len(c.young) + len(c.old); n > keptClients {
+		if n := len(c.young) + len(c.old); n > maxLimiters {
 			t.Fatalf("%d clients", n)
 		}
 	}
@@ -175,7 +176,7 @@ func TestClientOf(t *testing.T) {
 	for remote, want := range map[string]string{
 		"192.0.2.1:80": "192.0.2.1", "[2001:db8:1:2:3:4:5:6]:80": "2001:db8:1:2::/64", "[fe80::1%eth0]:1": "fe80::/64", "[::ffff:192.0.2.1]:1": "192.0.2.1", "@": localClient, "": localClient, "pipe": localClient,
 	} {
-		if got := clientOf(remote); got != want {
+		if got := clientAddress(remote); got != want {
 			t.Errorf("%q: %q, not %q", remote, got, want)
 		}
 	}
@@ -228,8 +229,8 @@ func TestSlow(t *testing.T) {
 		want        string
 		least, most time.Duration
 	}{
-		{"header", header, "", headerTime - time.Second, headerTime + 3*time.Second},
-		{"body", body, "HTTP/1.1 408", readTime - time.Second, readTime + 3*time.Second},
+		{"header", header, "", headerTimeout - time.Second, headerTimeout + 3*time.Second},
+		{"body", body, "HTTP/1.1 408", readTimeout - time.Second, readTimeout + 3*time.Second},
 		{"wait", waits, "HTTP/1.1 202", 11 * time.Second, 15 * time.Second},
 	} {
 		got, _ := io.ReadAll(tc.conn)
@@ -246,7 +247,7 @@ func TestConnections(t *testing.T) {
 	send := raw(t, s)
 	const request = "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	first := send(request)
-	for range maxConnsEach - 1 {
+	for range maxConnectionsPerClient - 1 {
 		if _, err := send(request).Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
@@ -302,7 +303,7 @@ func TestBadRequests(t *testing.T) {
 		{name: "nobody's patch", method: "PATCH", path: "/cluster/members/zz", body: `{"priority":1}`, status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
 		{name: "nobody's removal", method: "DELETE", path: "/cluster/members/zz", status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
 		{name: "an empty config", method: "PATCH", path: "/cluster/config", body: `{}`, status: 400, message: "nothing to change", hint: "producers, slots"},
-		{name: "negative slots", method: "PATCH", path: "/cluster/config", body: `{"slots":-1}`, status: 400, message: `"slots" must be a whole number from 0 on, not -1`, hint: "slots"},
+		{name: "negative slots", method: "PATCH", path: "/cluster/config", body: `{"slots":-1}`, status: 400, message: `"slots" must be a non-negative whole number, not -1`, hint: "slots"},
 		{name: "too many slots", method: "PATCH", path: "/cluster/config", body: `{"slots":99}`, status: 409, message: "99", hint: "roundtable status"},
 		{name: "no producers", method: "PATCH", path: "/cluster/config", body: `{"producers":[]}`, status: 409, message: "producer", hint: "roundtable status"},
 		{name: "a transfer to nobody", method: "POST", path: "/cluster/leader/transfer", body: `{"to":"zz"}`, status: 404, message: `"zz"`, hint: "roundtable members"},

@@ -1,160 +1,142 @@
 package api
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/security"
 )
 
-// known refuses a member that the state does not have.
-func (s *Server) known(id string) error {
-	state, _ := s.cfg.Cluster.View()
+// checkMember refuses an unknown id before it is proposed, so that a mistake such as a pasted token never enters the
+// log.
+func checkMember(state *fsm.State, id string) error {
 	if _, ok := state.Members[id]; !ok {
-		return &Error{Status: http.StatusNotFound, Code: fsm.ErrMember.Rule, Message: fmt.Sprintf("no such member: %.64q", id), Hint: fsm.ErrMember.Hint}
+		return notFound(fsm.ErrMember, "member", id)
 	}
 	return nil
 }
 
-// memberRequest is the body of PATCH /cluster/members/:id.
-type memberRequest struct {
-	Priority    *int  `json:"priority"`
-	NoFailover  *bool `json:"nofailover"`
-	Maintenance *bool `json:"maintenance"`
-	Voter       *bool `json:"voter"` // needs the role admin
+func checkOptionalMember(state *fsm.State, id string) error {
+	if id == "" {
+		return nil
+	}
+	return checkMember(state, id)
 }
 
-func (s *Server) patchMember(r *http.Request) (answer, error) {
-	var body memberRequest
-	if err := decode(r, &body); err != nil {
-		return answer{}, err
-	}
-	c := fsm.SetMember{ID: r.PathValue("id"), Priority: body.Priority, NoFailover: body.NoFailover, Maintenance: body.Maintenance}
-	if body.Voter != nil {
-		if err := authorize(callOf(r).who, Admin); err != nil {
-			return answer{}, err
-		}
-		if state, _ := s.cfg.Cluster.View(); *body.Voter && !callOf(r).who.OnHost && state.InvitedByToken(c.ID) {
-			return answer{}, fsm.ErrUnconfirmed
-		}
-		nonvoter := !*body.Voter
-		c.Nonvoter = &nonvoter
-	}
-	if body == (memberRequest{}) {
-		return answer{}, badInput(fieldsHint(&body), "nothing to change is named")
-	}
-	if err := s.known(c.ID); err != nil {
-		return answer{}, err
-	}
-	index, err := s.propose(r, body, c)
-	if err != nil {
-		return answer{}, err
-	}
-	return answer{body: MemberSet{index, s.look().member(c.ID)}}, nil
-}
-
-// deleteMember removes a member for good: its certificate and its id are refused until it is invited again. A member that
-// was removed is removed: asking again is no error.
-func (s *Server) deleteMember(r *http.Request) (answer, error) {
-	id := r.PathValue("id")
-	if err := s.known(id); err != nil && !banned(s.cfg.Cluster, id) {
-		return answer{}, err
-	}
-	if s.cfg.BeforeRemove != nil {
-		s.cfg.BeforeRemove(r.Context(), id)
-	}
-	index, err := s.change(r, nil, func(ctx context.Context, _ string) (uint64, error) {
-		err := s.cfg.Cluster.Remove(ctx, id)
-		state, _ := s.cfg.Cluster.View()
-		return state.Index, err
-	})
-	return answer{body: Removed{index, id}}, err
-}
-
-// inviteRequest is the body of POST /cluster/members.
-type inviteRequest struct {
-	ID  string `json:"id"`
-	TTL string `json:"ttl"` // how long the invite lasts, such as 1h, the default
-}
-
-// Bounds of what is handed out.
-const (
-	defaultInvite = time.Hour
-	maxInvite     = 7 * 24 * time.Hour
-	minTTL        = time.Minute
-	maxTTL        = 10 * 365 * 24 * time.Hour
-)
-
-// idPattern is what a member's id or a token's name may be: it stands in paths, in certificates and in people's commands.
+// idPattern matches member ids and token names, which appear in paths, certificates and shell commands.
 var idPattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,62}$`)
 
 func checkID(field, id string) error {
 	if !idPattern.MatchString(id) {
-		return badInput("1 to 63 letters, digits, dots, dashes and underscores, a letter or a digit first", "%q cannot be %.64q", field, id)
+		return badInput("1 to 63 letters, digits, dots, dashes and underscores, starting with a letter or digit",
+			"%q cannot be %.64q", field, id)
 	}
 	return nil
 }
 
-// lasting reads a ttl: within bounds, def where there is none.
-func lasting(ttl string, def, most time.Duration) (time.Duration, error) {
-	if ttl == "" {
-		return def, nil
+func (s *Server) getMember(r *Request) (Response, error) {
+	v, id := s.status.Snapshot(), r.PathValue("id")
+	if err := checkMember(v.State, id); err != nil {
+		return Response{}, err
 	}
-	d, err := time.ParseDuration(ttl)
-	if err != nil || d < minTTL || d > most {
-		return 0, badInput("such as 1h or 720h", `"ttl" must be a duration from %s to %s, not %.32q`, minTTL, most, ttl)
-	}
-	return d, nil
+	return Response{Body: v.Member(id)}, nil
 }
 
-// postMember invites a member: the answer has the string that it joins with.
-func (s *Server) postMember(r *http.Request) (answer, error) {
-	var body inviteRequest
-	if err := decode(r, &body); err != nil {
-		return answer{}, err
+func (s *Server) patchMember(r *Request) (Response, error) {
+	var body wire.MemberPatch
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	if body == (wire.MemberPatch{}) {
+		return Response{}, emptyPatch(&body)
+	}
+	id := r.PathValue("id")
+	c := fsm.SetMember{ID: id, Priority: body.Priority, NoFailover: body.NoFailover, Maintenance: body.Maintenance}
+	if body.Voter != nil {
+		if err := r.Require(wire.Admin); err != nil {
+			return Response{}, err
+		}
+		if *body.Voter && !r.client.OnHost && s.state().InvitedByToken(id) {
+			return Response{}, fsm.ErrUnconfirmed
+		}
+		c.Nonvoter = new(!*body.Voter)
+	}
+	if err := checkMember(s.state(), id); err != nil {
+		return Response{}, err
+	}
+	index, err := r.propose(body, c)
+	if err != nil {
+		return Response{}, err
+	}
+	return Response{Body: wire.MemberSet{Index: index, Member: s.status.Snapshot().Member(id)}}, nil
+}
+
+// deleteMember removes a member: its certificate and id are refused until it is invited again. Removing it twice is not
+// an error.
+func (s *Server) deleteMember(r *Request) (Response, error) {
+	id, state := r.PathValue("id"), s.state()
+	if err := checkMember(state, id); err != nil && !isBanned(state, id) {
+		return Response{}, err
+	}
+	if s.cfg.BeforeRemove != nil {
+		s.cfg.BeforeRemove(r.Context(), id)
+	}
+	state, err := r.set(nil, func(ctx context.Context) error { return s.cfg.Cluster.Remove(ctx, id) })
+	return Response{Body: wire.Removed{Index: state.Index, ID: id}}, err
+}
+
+func isBanned(state *fsm.State, id string) bool {
+	_, banned := state.Banned[id]
+	return banned
+}
+
+const (
+	defaultInviteTTL = time.Hour
+	maxInviteTTL     = 7 * day
+)
+
+// postMember invites a member, and returns its join string.
+func (s *Server) postMember(r *Request) (Response, error) {
+	var body wire.InviteRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
 	}
 	if err := checkID("id", body.ID); err != nil {
-		return answer{}, err
+		return Response{}, err
 	}
-	ttl, err := lasting(body.TTL, defaultInvite, maxInvite)
+	ttl, err := ttlField(body.TTL, maxInviteTTL)
 	if err != nil {
-		return answer{}, err
+		return Response{}, err
 	}
 	if s.cfg.CAs == nil {
-		return answer{}, errPlain
+		return Response{}, errNoTLS
 	}
-	text, id, hash := security.NewInvite()
-	expires := s.cfg.Now().Add(ttl).UnixMilli()
-	join := security.Join{Member: body.ID, APIs: s.apis(), CAs: s.cfg.CAs(), Invite: text}
-	if _, err := s.propose(r, body, fsm.PutInvite{Invite: fsm.Invite{ID: id, Member: body.ID, Hash: hash, Expires: expires}}); err != nil {
-		return answer{}, err
+	secret, id, hash := security.NewInvite()
+	expires := s.cfg.Now().Add(cmp.Or(ttl, defaultInviteTTL)).UnixMilli()
+	join := security.Join{Member: body.ID, APIs: s.memberURLs(), CAs: s.cfg.CAs(), Invite: secret}
+	invite := fsm.Invite{ID: id, Member: body.ID, Hash: hash, Expires: expires}
+	if _, err := r.propose(body, fsm.PutInvite{Invite: invite}); err != nil {
+		return Response{}, err
 	}
-	if state, _ := s.cfg.Cluster.View(); state.Invites[id].Hash != hash {
-		return answer{}, shownBefore("invite")
+	if s.state().Invites[id].Hash != hash {
+		return Response{}, secretAlreadyShown("invite")
 	}
-	invited := Invited{ID: body.ID, Join: join.Text(), Expires: stamp(expires)}
-	if !callOf(r).who.OnHost {
-		invited.Confirm = promotion(body.ID)
+	invited := wire.Invited{ID: body.ID, Join: join.Text(), Expires: wire.FormatMillis(expires)}
+	if !r.client.OnHost {
+		invited.Confirm = "roundtable member promote " + body.ID
 	}
-	return answer{status: http.StatusCreated, body: invited}, nil
+	return Response{Status: http.StatusCreated, Body: invited}, nil
 }
 
-// promotion is the command that gives a member its vote.
-func promotion(id string) string { return "roundtable member promote " + id }
-
-// shownBefore answers the repeat of a request whose answer held a secret: only the first one's is good, and it is not kept.
-func shownBefore(what string) *Error {
-	return &Error{Status: http.StatusConflict, Code: "shown_before", Message: "this request was done before, and its " + what + " was shown then", Hint: "make another one, with an Idempotency-Key of its own"}
-}
-
-// apis are the URLs of the members' APIs, the one that answers first.
-func (s *Server) apis() []string {
-	state, _ := s.cfg.Cluster.View()
+// memberURLs returns the URLs of the members' APIs, this member's first.
+func (s *Server) memberURLs() []string {
+	state := s.state()
 	var list []string
 	for _, id := range state.MemberIDs() {
 		switch url := state.Members[id].API; {

@@ -11,44 +11,48 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"roundtable/api/status"
+	"roundtable/api/wire"
 	"roundtable/chain"
 )
 
-// collector makes the metrics of what the program knows at the moment of a scrape, so that nothing is counted twice in
-// two places. It looks at what is published already: a scrape waits for no disk, no node and no other member, and where
-// signing or extending the lease needs a lock, it takes none.
+// collector reads the metrics at scrape time from what other components publish, so that nothing is counted in two
+// places. It never waits for the disk, the node or another member, and takes no lock that signing or the lease needs.
 type collector struct {
 	server *Server
-	past   *past
+	totals *totals
 }
 
-// register makes the registry's first collectors.
-func (s *Server) register() error {
-	c := &collector{server: s, past: newPast(s.started)}
-	s.requests = newRequests()
-	for _, r := range []prometheus.Collector{
-		c, s.requests.total, s.requests.seconds, s.requests.streams, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+const scrapeWriteTimeout = 15 * time.Second // to collect the metrics and send them
+
+func (s *Server) registerMetrics() error {
+	s.requests = newRequestCounters()
+	for _, c := range []prometheus.Collector{
+		&collector{server: s, totals: newTotals(s.source.started)}, s.requests.total, s.requests.seconds, s.requests.streams,
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	} {
-		if err := s.registry.Register(r); err != nil {
+		if err := s.registry.Register(c); err != nil {
 			return fmt.Errorf("api: metrics: %w", err)
 		}
 	}
+	s.scrape = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
 	return nil
 }
 
-func (s *Server) metricsHandler() http.Handler {
-	return promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
+func (s *Server) getMetrics(w http.ResponseWriter, r *Request) error {
+	setWriteDeadline(w, scrapeWriteTimeout)
+	s.scrape.ServeHTTP(w, r.Request)
+	return nil
 }
 
-// Describe sends nothing: the set of metrics depends on the member.
-func (c *collector) Describe(chan<- *prometheus.Desc) {}
+func (c *collector) Describe(ch chan<- *prometheus.Desc) { coreMetrics.describe(ch) }
 
-// Collect is called for each scrape, from any goroutine.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	s, out := c.server, sample(ch)
-	v := s.glance()
-	out.put(famBuild, 1, s.cfg.Version)
-	out.put(famMember, 1, v.self, v.state.Cluster.Name)
+	s, out := c.server, metricWriter(ch)
+	v := s.source.quickSnapshot()
+	out.value(metricBuild, 1, s.cfg.Version)
+	out.value(metricMember, 1, v.Self, v.State.Cluster.Name)
+	c.alerts(out)
 	c.lease(v, out)
 	c.raft(v, out)
 	c.members(v, out)
@@ -59,101 +63,101 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if g := local.Gate; g != nil {
 		g.collect(v, out)
 	}
-	if !v.certificate.IsZero() {
-		out.put(famCertificate, v.certificate.Sub(v.now).Seconds(), "member")
+	if p := s.cfg.Public(); p != nil {
+		p.collect(out)
 	}
-	why, _ := s.health("ready")
-	out.mark(famReady, why == "")
-	for reason, n := range s.Refused() {
-		out.count(famAPIRefused, n, reason)
+	if !v.CertificateEnds.IsZero() {
+		out.value(metricCertificate, v.CertificateEnds.Sub(v.Now).Seconds(), "member")
 	}
-	for outcome, n := range s.cfg.Notified() {
-		out.count(famNotified, n, outcome)
-	}
-	if s.cfg.Public != nil {
-		if p := s.cfg.Public(); p != nil {
-			p.collect(out)
-		}
-	}
-	for reason, n := range s.cfg.Handshakes() {
-		out.count(famHandshakes, n, reason)
-	}
-	c.backups(v, out)
-	c.past.collect(v, out)
+	problem, _ := s.health("ready")
+	out.flag(metricReady, problem == "")
+	out.counts(metricAPIRefused, s.Refused())
+	out.counts(metricNotified, s.cfg.Notified())
+	out.counts(metricHandshakes, s.cfg.Handshakes())
+	c.totals.collect(v, out)
 }
 
-func (c *collector) lease(v sight, out sample) {
-	l := v.lease()
-	out.put(famEpoch, float64(l.Epoch))
-	out.put(famSlotsLeft, float64(l.SlotsLeft))
-	out.mark(famHeld, v.held())
+// alerts uses the last evaluation, which is at most a second old, because a new one could wait for the disk.
+func (c *collector) alerts(out metricWriter) {
+	counts := map[[2]string]uint64{}
+	for _, a := range c.server.status.LatestAlerts() {
+		counts[[2]string{a.Code, a.Severity}]++
+	}
+	for labels, n := range counts {
+		out.count(metricAlerts, n, labels[:]...)
+	}
+}
+
+func (c *collector) lease(v *status.Snapshot, out metricWriter) {
+	l := v.Lease()
+	out.value(metricEpoch, float64(l.Epoch))
+	out.value(metricSlotsLeft, float64(l.SlotsLeft))
+	out.flag(metricHeld, v.Held())
 	e := c.server.cfg.Control.Extensions()
-	out.count(famExtensions, e.Seconds.Count)
-	out.count(famUnextended, e.Failed)
-	out.spread(famExtend, e.Seconds)
-	out.count(famDoubled, v.doubled)
+	out.count(metricExtensions, e.Seconds.Count)
+	out.count(metricUnextended, e.Failed)
+	out.histogram(metricExtend, e.Seconds)
+	out.count(metricDoubled, v.Doubled)
 }
 
-// leaseRules is how the rules of the lease begin.
-const leaseRules = "lease."
-
-func (c *collector) raft(v sight, out sample) {
+func (c *collector) raft(v *status.Snapshot, out metricWriter) {
 	r := c.server.cfg.Cluster.Metrics()
-	out.mark(famLeader, v.leading)
-	out.mark(famKnowsLeader, v.leader != "")
-	out.put(famTerm, float64(r.Term))
-	out.put(famCommit, float64(r.CommitIndex))
-	out.put(famApplied, float64(r.AppliedIndex))
-	out.put(famContact, r.LastContact.Seconds())
-	out.mark(famStall, r.Stalled)
-	alive := slices.DeleteFunc(slices.Clone(r.Voters), func(id string) bool { return id != v.self && !v.peers[id].Alive })
-	out.put(famVoters, float64(len(r.Voters)))
-	out.put(famVotersAlive, float64(len(alive)))
-	out.count(famCanary, r.CanaryErrors)
-	out.count(famElections, r.Elections)
-	out.count(famProposals, r.Proposals)
-	out.count(famForwarded, r.ForwardedOut)
+	out.flag(metricLeader, v.Leading)
+	out.flag(metricKnowsLeader, v.Leader != "")
+	out.value(metricTerm, float64(r.Term))
+	out.value(metricCommit, float64(r.CommitIndex))
+	out.value(metricApplied, float64(r.AppliedIndex))
+	out.value(metricContact, r.LastContact.Seconds())
+	out.flag(metricStall, r.Stalled)
+	down := func(id string) bool { return id != v.Self && !v.Peers[id].Alive }
+	alive := slices.DeleteFunc(slices.Clone(r.Voters), down)
+	out.value(metricVoters, float64(len(r.Voters)))
+	out.value(metricVotersAlive, float64(len(alive)))
+	out.count(metricCanary, r.CanaryErrors)
+	out.count(metricElections, r.Elections)
+	out.count(metricProposals, r.Proposals)
+	out.count(metricForwarded, r.ForwardedOut)
 	refused := uint64(0)
 	for rule, n := range r.Refused {
 		refused += n
-		if strings.HasPrefix(rule, leaseRules) {
-			out.count(famLeaseRefuse, n, rule)
+		if strings.HasPrefix(rule, "lease.") {
+			out.count(metricLeaseRefuse, n, rule)
 		}
 	}
-	out.count(famRaftRefused, refused)
-	out.spread(famApply, r.Apply)
+	out.count(metricRaftRefused, refused)
+	out.histogram(metricApply, r.Apply)
 }
 
 var (
-	famFailoverOff = gauge("failover_off", "1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded.")
-	famConfigOK    = gauge("member_config_ok",
+	metricFailoverOff = coreMetrics.gauge("failover_off", "1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded.")
+	metricConfigOK    = coreMetrics.gauge("member_config_ok",
 		"0 while a member's configuration is invalid; absent if unknown. Run roundtable config check on its host.", "id")
 )
 
-func (c *collector) members(v sight, out sample) {
-	out.mark(famMaintenance, v.state.Cluster.Maintenance)
-	out.mark(famFailoverOff, v.failoverOff())
-	for _, m := range v.members() {
-		out.mark(famHolder, m.Role == RoleHolder, m.ID)
-		out.mark(famUp, m.Alive, m.ID)
-		out.mark(famMaintained, m.Maintenance, m.ID)
-		if m.Role != RoleWitness {
-			out.mark(famFit, m.Fit, m.ID)
-			out.mark(famConfigWaits, m.Home != nil && m.Home.Offers != "", m.ID)
+func (c *collector) members(v *status.Snapshot, out metricWriter) {
+	out.flag(metricMaintenance, v.State.Cluster.Maintenance)
+	out.flag(metricFailoverOff, v.FailoverOff())
+	for _, m := range v.Members() {
+		out.flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
+		out.flag(metricUp, m.Alive, m.ID)
+		out.flag(metricMaintained, m.Maintenance, m.ID)
+		if v.State.Members[m.ID].HasNode() {
+			out.flag(metricFit, m.Fit, m.ID)
+			out.flag(metricConfigWaits, m.Home != nil && m.Home.Offers != "", m.ID)
 		}
 		if m.NodeVersion != "" {
-			out.put(famNodeInfo, 1, m.ID, m.NodeVersion)
+			out.value(metricNodeInfo, 1, m.ID, m.NodeVersion)
 		}
 		if m.Alive {
-			out.put(famOffset, float64(m.ClockOffsetMs)/1000, m.ID)
+			out.value(metricOffset, float64(m.ClockOffsetMs)/1000, m.ID)
 		}
-		if ok, known := v.configOK(m.ID); known {
-			out.mark(famConfigOK, ok, m.ID)
+		if ok, known := v.ConfigOK(m.ID); known {
+			out.flag(metricConfigOK, ok, m.ID)
 		}
 	}
 }
 
-// drift is how many seconds a block's time is behind the clock.
+// drift returns the age of a block in seconds.
 func drift(now time.Time, head chain.Block) float64 {
 	if head.Slot == 0 {
 		return 0

@@ -1,29 +1,30 @@
 package api
 
 import (
+	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/meter"
 )
 
-// Local is this manager's own part, as it stands.
+// Local is the current state of this manager's node and gate.
 type Local struct {
 	Node *LocalNode // nil: a witness
 	Gate *LocalGate // nil: a witness, or a node that is fenced by pausing it
 }
 
-// LocalNode is the node's part. The counts are since this manager started.
+// LocalNode is the state of the node. Counts are since this manager started.
 type LocalNode struct {
-	State    string // "running", ... one of NodeStates
+	State    string // one of NodeStates
 	Head     chain.Block
 	LIB      uint32
 	Peers    int
 	Paused   bool
 	Starts   uint64
-	Restarts uint64            // starts after an unexpected end
+	Restarts uint64            // starts after an unexpected exit
 	Lines    map[string]uint64 // of its log, by level
 	Unknown  uint64            // lines in no known format
 	Dropped  uint64            // lines that did not reach our log
-	DB       LocalDB           // zero: not known
+	DB       status.LocalDB    // zero: unknown
 	Disks    []LocalDisk
 }
 
@@ -33,72 +34,65 @@ type LocalDisk struct {
 	Size, Left uint64
 }
 
-// LocalDB is how full the node's state database is, in bytes.
-type LocalDB struct{ Size, Used, Free, Reclaimable uint64 }
-
 // NodeStates are the states of a node.
 var NodeStates = []string{"stopped", "starting", "running", "stopping", "backoff", "failed"}
 
-// LocalGate is the gate's part. The counts are since this manager started.
+// LocalGate is the state of the gate. Counts are since this manager started.
 type LocalGate struct {
 	Open        bool
-	Sealed      string // why it is closed until the manager is started again; "": it is not
+	Sealed      string // why it is closed until the manager restarts, or ""
 	Signatures  uint64
 	Refused     map[string]uint64 // by reason
 	Mismatches  uint64
 	SignSeconds meter.Distribution
 }
 
-func (n *LocalNode) collect(v sight, out sample) {
+func (n *LocalNode) collect(v *status.Snapshot, out metricWriter) {
 	running := n.State == "running"
-	out.mark(famNodeUp, running)
+	out.flag(metricNodeUp, running)
 	for _, s := range NodeStates {
-		out.mark(famNodeState, s == n.State, s)
+		out.flag(metricNodeState, s == n.State, s)
 	}
-	if n.Head.Num > 0 { // what is unknown is left out
-		out.put(famNodeHead, float64(n.Head.Num))
-		out.put(famNodeLIB, float64(n.LIB))
-		out.put(famNodeLag, float64(v.lag(n.Head)))
-		out.put(famHeadNumber, float64(n.Head.Num))
-		out.put(famHeadDrift, drift(v.now, n.Head))
+	if n.Head.Num > 0 { // omitted while unknown
+		out.value(metricNodeHead, float64(n.Head.Num))
+		out.value(metricNodeLIB, float64(n.LIB))
+		out.value(metricNodeLag, float64(v.Lag(n.Head)))
+		out.value(metricHeadNumber, float64(n.Head.Num))
+		out.value(metricHeadDrift, drift(v.Now, n.Head))
 	}
 	if running {
-		out.put(famNodePeers, float64(n.Peers))
-		out.put(famOldPeers, float64(n.Peers))
-		out.mark(famNodePaused, n.Paused)
+		out.value(metricNodePeers, float64(n.Peers))
+		out.value(metricOldPeers, float64(n.Peers))
+		out.flag(metricNodePaused, n.Paused)
 	}
-	out.count(famNodeStarts, n.Starts)
-	out.count(famNodeRestarts, n.Restarts)
-	for level, lines := range n.Lines {
-		out.count(famLogLines, lines, level)
-	}
-	out.count(famLogUnknown, n.Unknown)
-	out.count(famLogDropped, n.Dropped)
+	out.count(metricNodeStarts, n.Starts)
+	out.count(metricNodeRestarts, n.Restarts)
+	out.counts(metricLogLines, n.Lines)
+	out.count(metricLogUnknown, n.Unknown)
+	out.count(metricLogDropped, n.Dropped)
 
-	out.mark(famProducing, running && !n.Paused)
+	out.flag(metricProducing, running && !n.Paused)
 	if n.DB.Size > 0 {
-		n.DB.collect(out)
+		collectDB(n.DB, out)
 	}
 	for _, d := range n.Disks {
-		out.put(famNodeDisk, float64(d.Size), d.Dir, "size")
-		out.put(famNodeDisk, float64(d.Left), d.Dir, "left")
+		out.value(metricNodeDisk, float64(d.Size), d.Dir, "size")
+		out.value(metricNodeDisk, float64(d.Left), d.Dir, "left")
 	}
 }
 
-func (d LocalDB) collect(out sample) {
-	out.put(famDBSize, float64(d.Size), "size")
-	out.put(famDBSize, float64(d.Used), "used")
-	out.put(famDBSize, float64(d.Free), "free")
-	out.put(famDBSize, float64(d.Reclaimable), "reclaimable")
+func collectDB(d status.LocalDB, out metricWriter) {
+	out.value(metricDBSize, float64(d.Size), "size")
+	out.value(metricDBSize, float64(d.Used), "used")
+	out.value(metricDBSize, float64(d.Free), "free")
+	out.value(metricDBSize, float64(d.Reclaimable), "reclaimable")
 }
 
-func (g *LocalGate) collect(v sight, out sample) {
-	out.mark(famGateOpen, g.Open)
-	out.mark(famGateSealed, g.Sealed != "" || v.peers[v.self].Report.Sealed != "")
-	out.count(famSignatures, g.Signatures)
-	for reason, n := range g.Refused {
-		out.count(famRefused, n, reason)
-	}
-	out.count(famMismatches, g.Mismatches)
-	out.spread(famSignSeconds, g.SignSeconds)
+func (g *LocalGate) collect(v *status.Snapshot, out metricWriter) {
+	out.flag(metricGateOpen, g.Open)
+	out.flag(metricGateSealed, g.Sealed != "" || v.Peers[v.Self].Report.Sealed != "")
+	out.count(metricSignatures, g.Signatures)
+	out.counts(metricRefused, g.Refused)
+	out.count(metricMismatches, g.Mismatches)
+	out.histogram(metricSignSeconds, g.SignSeconds)
 }

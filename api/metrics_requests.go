@@ -9,39 +9,39 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// requests counts what was answered. Its labels are the routes' own paths, never what a client wrote.
-type requests struct {
+// requestCounters counts responses. The label is the route's pattern, so that clients cannot create time series.
+type requestCounters struct {
 	total   *prometheus.CounterVec
 	seconds *prometheus.HistogramVec
 	streams prometheus.Gauge
 }
 
-// requestBounds are in seconds; what waits for an operation (?wait=) is beyond them.
-var requestBounds = []float64{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5}
-
-func newRequests() requests {
-	return requests{
-		total:   prometheus.NewCounterVec(prometheus.CounterOpts{Name: famRequests.name, Help: famRequests.help}, famRequests.labels),
-		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: famAPISeconds.name, Help: famAPISeconds.help, Buckets: requestBounds}, famAPISeconds.labels),
-		streams: prometheus.NewGauge(prometheus.GaugeOpts{Name: famStreams.name, Help: famStreams.help}),
+func newRequestCounters() requestCounters {
+	total, seconds, streams := metricRequests, metricAPISeconds, metricStreams
+	buckets := []float64{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5}
+	return requestCounters{
+		total: prometheus.NewCounterVec(prometheus.CounterOpts{Name: total.name, Help: total.help}, total.labels),
+		seconds: prometheus.NewHistogramVec(
+			prometheus.HistogramOpts{Name: seconds.name, Help: seconds.help, Buckets: buckets}, seconds.labels),
+		streams: prometheus.NewGauge(prometheus.GaugeOpts{Name: streams.name, Help: streams.help}),
 	}
 }
 
 const (
-	noRoute     = "none" // counts requests for paths that there are not, and methods that a path does not take
+	noRoute     = "none" // the label for an unknown path or method
 	eventsRoute = "GET /cluster/events"
 )
 
-// counted is the router's middleware: it has errors answered at once, for their status is to be counted as well.
-func (s *Server) counted(routes []route) echo.MiddlewareFunc {
-	timed := map[string]bool{} // whether the time of an answer means anything: a stream lasts as long as its client likes
-	for _, rt := range routes {
-		timed[rt.method+" "+rt.path] = rt.stream == nil
+// countRequests is the router's middleware. It writes error responses itself, so that it can count their status.
+func (s *Server) countRequests() echo.MiddlewareFunc {
+	timed := map[string]bool{} // false for a stream, whose duration is up to the client
+	for _, rt := range s.routes {
+		timed[rt.name()] = rt.stream == nil
 	}
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
 			method := c.Request().Method
-			if method == http.MethodHead || method == http.MethodOptions && probed(c.Path()) {
+			if method == http.MethodHead || method == http.MethodOptions && isHealthPath(c.Path()) {
 				method = http.MethodGet
 			}
 			route := method + " " + c.Path()
@@ -52,9 +52,9 @@ func (s *Server) counted(routes []route) echo.MiddlewareFunc {
 				s.requests.streams.Inc()
 				defer s.requests.streams.Dec()
 			}
-			began, serve := time.Now(), next
-			if route == noRoute { // a route of ours looks after it
-				if err := s.limited(c.Request(), Identity{}); err != nil {
+			started, serve := time.Now(), next
+			if route == noRoute { // known routes are limited in admit
+				if err := s.checkRate(c.Request(), Identity{}); err != nil {
 					serve = func(echo.Context) error { return err }
 				}
 			}
@@ -62,7 +62,7 @@ func (s *Server) counted(routes []route) echo.MiddlewareFunc {
 				c.Error(err)
 			}
 			s.requests.total.WithLabelValues(route, strconv.Itoa(c.Response().Status)).Inc()
-			if took := time.Since(began); timed[route] {
+			if took := time.Since(started); timed[route] {
 				s.requests.seconds.WithLabelValues(route).Observe(took.Seconds())
 			}
 			return nil

@@ -3,22 +3,24 @@ package api
 import (
 	"time"
 
+	"roundtable/api/internal/format"
+	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
 )
 
 var (
-	famRecovered = counter("slots_recovered_total",
+	metricRecovered = coreMetrics.counter("slots_recovered_total",
 		"Slots in slots_missed_total whose block turned up when the window was counted again.")
-	famUncounted = gauge("slots_uncounted_seconds",
+	metricUncounted = coreMetrics.gauge("slots_uncounted_seconds",
 		"How long your slots have not been counted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
 )
 
-// settledAfter is the age at which a window's count is taken as it is, if no final count has come: finality may stand
-// still, or a member be too old for final counts. The slowest finality takes less.
+// settledAfter is the age at which a provisional count is treated as final, because finality may have stalled or a
+// member may be too old to record final counts. It is longer than the slowest normal finality.
 const settledAfter = 4 * time.Minute
 
-// slotCounters sums up the windows that began after this manager started. A counter cannot go back, so a signed slot is
+// slotCounters sums up the windows that began after this manager started. A counter cannot decrease, so a signed slot is
 // added only when its window is final. A missed slot is added at once, since alerts wait for it.
 type slotCounters struct {
 	after                          chain.Slot
@@ -26,28 +28,28 @@ type slotCounters struct {
 	due, signed, missed, recovered int
 }
 
-// addedWindow is a window's newest count, and what the counters have of it.
+// addedWindow is a window's newest count, and how much of it was added to the counters.
 type addedWindow struct {
 	newest                         fsm.Window
 	due, signed, missed, recovered int
 }
 
-func (c *slotCounters) collect(v sight, out sample) {
+func (c *slotCounters) collect(v *status.Snapshot, out metricWriter) {
 	c.update(v)
-	out.put(famDue, float64(c.due))
-	out.put(famSigned, float64(c.signed))
-	out.put(famMissed, float64(c.missed))
-	out.put(famRecovered, float64(c.recovered))
+	out.value(metricDue, float64(c.due))
+	out.value(metricSigned, float64(c.signed))
+	out.value(metricMissed, float64(c.missed))
+	out.value(metricRecovered, float64(c.recovered))
 	behind := 0.0
-	if first, ok := v.uncountedSince(countGrace); ok {
-		behind = seconds(first.UnixMilli(), v.now.UnixMilli())
+	if first, ok := v.UncountedSince(); ok {
+		behind = format.Seconds(first.UnixMilli(), v.Now.UnixMilli())
 	}
-	out.put(famUncounted, behind)
+	out.value(metricUncounted, behind)
 }
 
-func (c *slotCounters) update(v sight) {
+func (c *slotCounters) update(v *status.Snapshot) {
 	windows := map[chain.Slot]fsm.Window{}
-	for _, list := range [][]fsm.Window{v.own.Windows, v.state.Round.Windows} { // the state's count wins
+	for _, list := range [][]fsm.Window{v.OwnCount.Windows, v.State.Round.Windows} { // the state's count wins
 		for _, w := range list {
 			if w.First > c.after {
 				windows[w.First] = w
@@ -57,10 +59,10 @@ func (c *slotCounters) update(v sight) {
 	added := make(map[chain.Slot]addedWindow, len(windows))
 	for first, w := range windows {
 		a := c.added[first]
-		if _, stored := v.state.Round.Counted(first); !stored && !v.state.Round.Lacks(first) && a.newest.Due > 0 {
+		if _, stored := v.State.Round.Counted(first); !stored && !v.State.Round.Lacks(first) && a.newest.Due > 0 {
 			w = a.newest // the state had it, and may have corrected it
 		}
-		final := v.state.Round.IsFinal(first) || v.now.UnixMilli()-first.UnixMilli() > settledAfter.Milliseconds()
+		final := v.State.Round.IsFinal(first) || v.Now.UnixMilli()-first.UnixMilli() > settledAfter.Milliseconds()
 		added[first] = c.add(a, w, final)
 	}
 	for first, a := range c.added {

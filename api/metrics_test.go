@@ -109,9 +109,9 @@ func TestMetricsOfWhatEnded(t *testing.T) {
 
 // TestLeaseMetrics counts the changes of the lease and the alarms, each once, and only those since the manager started.
 func TestLeaseMetrics(t *testing.T) {
-	later, same := newPast(now.Add(time.Millisecond)), newPast(now) // what newWorld did came before the one, not the other
+	later, same := newTotals(now.Add(time.Millisecond)), newTotals(now) // what newWorld did came before the one, not the other
 	w := newWorld(t)
-	want := func(p *past, alarms, grant, transfer, release, failover uint64) {
+	want := func(p *totals, alarms, grant, transfer, release, failover uint64) {
 		t.Helper()
 		s, _ := w.View()
 		p.history(s)
@@ -125,7 +125,7 @@ func TestLeaseMetrics(t *testing.T) {
 	a, b, c := strings.Repeat("a", 32), strings.Repeat("b", 32), strings.Repeat("c", 32)
 	w.apply(t, fsm.Transfer{Epoch: 1, Incarnation: a, Signed: slotNow, To: "b", ToIncarnation: b, Last: slotNow + 4})
 	want(same, 0, 1, 1, 0, 0)
-	w.apply(t, fsm.Grant{Epoch: 3, Holder: "c", Incarnation: c, First: slotNow + 5, Last: slotNow + 8})  // b died
+	w.apply(t, fsm.Grant{Epoch: 3, Holder: "c", Incarnation: c, First: slotNow + 5, Last: slotNow + 8, Details: fsm.Details{Cause: fsm.CauseFailover}})
 	w.apply(t, fsm.Grant{Epoch: 4, Holder: "c", Incarnation: c, First: slotNow + 9, Last: slotNow + 12}) // c was cut off for a while
 	w.apply(t, fsm.Release{Epoch: 4, Incarnation: c, Signed: slotNow + 10})
 	w.apply(t, fsm.Grant{Epoch: 5, Holder: "a", Incarnation: a, First: slotNow + 11, Last: slotNow + 12}) // not unplanned
@@ -204,7 +204,7 @@ func TestMetricsReference(t *testing.T) {
 		is[g.GetName()] = strings.ToLower(g.GetType().String()) + fmt.Sprint(labels)
 	}
 	want := map[string]string{}
-	for _, f := range families {
+	for _, f := range allMetrics() {
 		if want[f.name] != "" {
 			t.Errorf("%s is declared twice", f.name)
 		}
@@ -231,6 +231,8 @@ func TestMetricsReference(t *testing.T) {
 	}
 }
 
+func allMetrics() metricSet { return slices.Concat(coreMetrics, backupMetrics, requestMetrics) }
+
 // referenceText is docs/reference/metrics.md.
 func referenceText() string {
 	var b strings.Builder
@@ -247,7 +249,7 @@ Each member reports its view of the lease, slots and members. Take the maximum, 
 | name | type | labels | meaning |
 |---|---|---|---|
 `)
-	for _, f := range families {
+	for _, f := range allMetrics() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.name, f.kind, cmp.Or(strings.Join(f.labels, ", "), "-"), strings.ReplaceAll(f.help, "|", "\\|"))
 	}
 	return b.String()

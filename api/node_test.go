@@ -9,15 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
 // TestOwnCommands: with ?sync=true the answer comes when the operation has ended, and says how.
 func TestOwnCommands(t *testing.T) {
 	w := newWorld(t)
-	s := w.server(t)
-	s.cfg.Self = "b" // a holds
-	srv := listen(t, s)
+	srv := listen(t, w.server(t, func(c *Config) { c.Self = "b" })) // a standby
 	post := func(path string, ends func()) (*http.Response, answered) {
 		t.Helper()
 		before, ended := w.newest().ID, make(chan struct{})
@@ -78,7 +77,7 @@ func TestNamedBackup(t *testing.T) {
 	restored("/v1/restore?backupName="+old, old)
 	restored("/v1/restore?backupTag=default&forceVerify=true", newest)
 	refused("/v1/restore?backupTag=weekly", http.StatusBadRequest)
-	var page []Backup
+	var page []wire.Backup
 	if ask(t, srv, http.MethodGet, "/v1/list_backups?offset=1&limit=1", "", &page); len(page) != 1 || page[0].ID != old {
 		t.Errorf("the second page of one: %+v, want %s", page, old)
 	}
@@ -95,7 +94,7 @@ func (s *Server) onHost(method, path, body string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	got := httptest.NewRecorder()
-	s.ServeHTTP(got, r.WithContext(context.WithValue(r.Context(), localKey{}, uint32(0))))
+	s.ServeHTTP(got, r.WithContext(context.WithValue(r.Context(), localUserKey{}, uint32(0))))
 	return got
 }
 
@@ -113,7 +112,7 @@ func TestFinalizerReset(t *testing.T) {
 		return []string{"PUB_BLS_x"}, nil
 	}
 	srv := listen(t, s)
-	if resp := ask(t, srv, http.MethodPost, "/v1/finalizer/reset", "", nil, "Authorization", "Bearer "+tokens[Admin]); resp.StatusCode != http.StatusForbidden || len(resets) > 0 {
+	if resp := ask(t, srv, http.MethodPost, "/v1/finalizer/reset", "", nil, "Authorization", "Bearer "+tokens[wire.Admin]); resp.StatusCode != http.StatusForbidden || len(resets) > 0 {
 		t.Errorf("with a token: %d", resp.StatusCode)
 	}
 	if got := s.onHost(http.MethodPost, "/v1/finalizer/reset", ""); got.Code != http.StatusOK || strings.TrimSpace(got.Body.String()) != `{"keys":["PUB_BLS_x"]}` {

@@ -12,164 +12,165 @@ import (
 	"strconv"
 	"time"
 
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
-// node-manager's requests that are not about backups, with its paths, status codes and bodies. Each is for the member that is asked.
-
-func (s *Server) nodeManagerRoutes() []route {
-	const get, post = http.MethodGet, http.MethodPost
-	list := []route{
-		{get, "/v1/ping", None, nil, false, func(*http.Request) (answer, error) { return answer{body: "pong"}, nil }, nil},
-		{get, "/healthz", None, []string{anything}, false, s.getHealthz, nil},
-		{get, "/v1/healthz", None, []string{anything}, false, s.getHealthz, nil},
-		{get, "/v1/server_id", Read, nil, false, s.getServerID, nil},
-		{get, "/v1/is_running", None, nil, false, s.getIsRunning, nil},
-		{get, "/v1/start_command", Read, nil, false, s.getStartCommand, nil},
+// nodeManagerRoutes lists the routes of dfuse's and StreamingFast's node-manager, except those for backups. They keep
+// its paths, status codes and bodies, and each applies to the member that receives it.
+func (s *Server) nodeManagerRoutes() []Route {
+	return []Route{
+		get("/v1/ping", wire.None, func(*Request) (Response, error) { return Response{Body: "pong"}, nil }),
+		get("/healthz", wire.None, s.getHealthz, anyQuery),
+		get("/v1/healthz", wire.None, s.getHealthz, anyQuery),
+		get("/v1/server_id", wire.Read, getHostname),
+		get("/v1/is_running", wire.None, s.getIsRunning),
+		get("/v1/start_command", wire.Read, s.getStartCommand),
+		s.commandRoute("maintenance", s.haltNode),
+		s.commandRoute("resume", s.resumeNode, "debug-firehose-logs"),
+		s.commandRoute("reload", s.reloadNode),
+		s.commandRoute("safely_reload", s.reloadNode),
+		s.commandRoute("safely_pause_production", s.pauseProduction),
+		s.commandRoute("safely_resume_production", s.resumeProduction),
 	}
-	for _, c := range []struct {
-		name   string
-		begin  func(r *http.Request) (begun, error)
-		others []string // parameters beside sync
-	}{
-		{"maintenance", s.haltNode, nil}, {"resume", s.resumeNode, []string{"debug-firehose-logs"}},
-		{"reload", s.reloadNode, nil}, {"safely_reload", s.reloadNode, nil},
-		{"safely_pause_production", s.pauseProduction, nil}, {"safely_resume_production", s.resumeProduction, nil},
-	} {
-		list = append(list, route{post, "/v1/" + c.name, Operate, append([]string{"sync"}, c.others...), false, s.command(c.name, c.begin), nil})
-	}
-	return list
 }
 
-// getHealthz tells load balancers whether the node is fit to be asked.
-func (s *Server) getHealthz(*http.Request) (answer, error) {
-	state, _ := s.cfg.Cluster.View()
-	why := ""
-	if state.Members[s.cfg.Self].Maintenance {
-		why = "the member is in maintenance"
+// getHealthz reports to load balancers whether the node should get requests.
+func (s *Server) getHealthz(*Request) (Response, error) {
+	problem := ""
+	if s.self().Maintenance {
+		problem = "the member is in maintenance"
 	}
-	for _, role := range []string{"ready", "synced"} {
-		reason, _ := s.health(role)
-		why = cmp.Or(why, reason)
+	for _, check := range []string{"ready", "synced"} {
+		reason, _ := s.health(check)
+		problem = cmp.Or(problem, reason)
 	}
-	if why != "" {
-		return answer{status: http.StatusServiceUnavailable, body: "not ready: " + why}, nil
+	if problem != "" {
+		return Response{Status: http.StatusServiceUnavailable, Body: "not ready: " + problem}, nil
 	}
-	return answer{body: "ready"}, nil
+	return Response{Body: "ready"}, nil
 }
 
-// getServerID answers with the name of the host.
-func (s *Server) getServerID(*http.Request) (answer, error) {
+func getHostname(*Request) (Response, error) {
 	host, err := os.Hostname()
-	return answer{body: verbatim{"text/plain; charset=utf-8", []byte(host)}}, err
+	return Response{Body: rawBody{textType, []byte(host)}}, err
 }
 
-// getIsRunning reports whether there is a process of nodeos. The answer has no line end: scripts compare it.
-func (s *Server) getIsRunning(*http.Request) (answer, error) {
-	up := slices.Contains([]string{"starting", "running", "stopping"}, s.nodeState())
-	return answer{body: verbatim{"application/json", bytes.TrimSpace(encode(IsRunning{up}).text)}}, nil
+// getIsRunning reports whether a nodeos process exists. The body has no trailing newline, because scripts compare it.
+func (s *Server) getIsRunning(*Request) (Response, error) {
+	up := slices.Contains([]string{"starting", "running", "stopping"}, s.node().State)
+	return Response{Body: rawBody{jsonType, bytes.TrimSpace(encode(wire.IsRunning{IsRunning: up}).data)}}, nil
 }
 
-func (s *Server) getStartCommand(*http.Request) (answer, error) {
+func (s *Server) getStartCommand(*Request) (Response, error) {
 	if s.cfg.Command == nil {
-		return answer{}, s.noNode()
+		return Response{}, s.errNoNode()
 	}
-	return answer{body: "Command:\n" + s.cfg.Command()}, nil
+	return Response{Body: "Command:\n" + s.cfg.Command()}, nil
 }
 
-// nodeState is one of NodeStates; "" for a witness.
-func (s *Server) nodeState() string {
-	if l := s.cfg.Local(); l.Node != nil {
-		return l.Node.State
+// resetFinalizer lets this member's node vote without its record of past votes. It requires access to the host, the
+// only place where an operator can know whether the key has voted elsewhere.
+func (s *Server) resetFinalizer(*Request) (Response, error) {
+	if s.cfg.ResetFinalizer == nil {
+		return Response{}, s.errNoNode()
 	}
-	return ""
+	keys, err := s.cfg.ResetFinalizer()
+	return Response{Body: wire.FinalizerReset{Keys: append([]string{}, keys...)}}, err
 }
 
-// noNode is the refusal of a witness.
-func (s *Server) noNode() error {
-	return &Error{Status: http.StatusConflict, Code: fsm.ErrAsked.Rule, Message: s.cfg.Self + " is a witness: it has no node", Hint: "ask a member that has one"}
+func (s *Server) self() fsm.Member { return s.state().Members[s.cfg.Self] }
+
+// node returns the state of the local node, which is zero if there is none.
+func (s *Server) node() *LocalNode { return cmp.Or(s.cfg.Local().Node, &LocalNode{}) }
+
+func (s *Server) errNoNode() error {
+	return conflict(fsm.ErrAsked.Rule, s.cfg.Self+" is a witness: it has no node", "use a member that has one")
 }
 
-// begun is what a command has started.
-type begun struct {
-	operation uint64                                    // that must succeed; 0: none
-	settled   func(s *fsm.State) (done bool, err error) // after that; nil: nothing else is awaited
-	undo      fsm.Command                               // if the operation fails; nil: nothing
-	limit     time.Duration                             // for all of it; 0: maxWait
+// pendingCommand is what remains to be awaited after a command has started.
+type pendingCommand struct {
+	operation uint64                         // must succeed; 0: none
+	done      func(*fsm.State) (bool, error) // must then become true; may be nil
+	undo      fsm.Command                    // proposed if the operation fails; may be nil
+	timeout   time.Duration                  // 0: maxWait
 }
 
-// moveTime is how long production may take to come here: more than the longest round.
-const moveTime = 3 * time.Minute
+const (
+	resumeTimeout    = 3 * time.Minute // for production to move here; longer than any round
+	nodePollInterval = 100 * time.Millisecond
+)
 
-// command answers like node-manager: at once, or with ?sync=true when it is done.
-func (s *Server) command(name string, begin func(r *http.Request) (begun, error)) handler {
-	return func(r *http.Request) (answer, error) {
-		wait, err := syncOf(r)
+// commandRoute responds like node-manager: immediately, or with ?sync=true once the command is done.
+func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand, error), query ...string) Route {
+	return trigger("/v1/"+name, wire.Operate, func(r *Request) (resp Response, err error) {
+		wait, err := parseSync(r)
 		if err != nil {
-			return answer{}, err
+			return resp, err
 		}
+		var c pendingCommand
 		if s.cfg.Halt == nil {
-			err = s.noNode()
-		}
-		var b begun
-		if err == nil {
-			b, err = begin(r)
-		}
-		a := answer{}
-		if b.operation != 0 {
-			a.location = "/cluster/operations/" + strconv.FormatUint(b.operation, 10)
+			err = s.errNoNode()
+		} else if c, err = start(r); c.operation != 0 {
+			resp.Location = operationPath(c.operation)
 		}
 		if wait == 0 {
-			a.status, a.body = http.StatusCreated, name+" command submitted"
-			return a, err
+			resp.Status, resp.Body = http.StatusCreated, name+" command submitted"
+			return resp, err
 		}
 		if err == nil {
-			err = s.finish(r, b, wait)
+			err = s.awaitCommand(r, c, wait)
 		}
+		resp.Body = "Success: " + name + " completed"
 		if err != nil {
 			e := toError(err)
 			s.cfg.Log.Warn("command failed", "command", name, "err", err)
-			a.status, a.body = http.StatusInternalServerError, fmt.Sprintf("ERROR: %s failed: %s%s", name, words(e.Message), because("; ", e.Hint))
-			return a, nil
+			resp.Status = http.StatusInternalServerError
+			resp.Body = fmt.Sprintf("ERROR: %s failed: %s%s", name, e.Message, format.Prefixed("; ", e.Hint))
 		}
-		a.body = "Success: " + name + " completed"
-		return a, nil
-	}
+		return resp, nil
+	}, append([]string{"sync"}, query...)...)
 }
 
-// settleLook is how often the local node is looked at while a command waits for it.
-const settleLook = 100 * time.Millisecond
+// parseSync returns how long the client waits, according to ?sync=.
+func parseSync(r *Request) (time.Duration, error) {
+	text := cmp.Or(r.URL.Query().Get("sync"), "false")
+	switch sync, err := strconv.ParseBool(text); {
+	case err != nil:
+		return 0, badInput("?sync=true waits until it is done", `"sync" must be true or false, not %.32q`, text)
+	case sync:
+		return maxWait, nil
+	}
+	return 0, nil
+}
 
-// finish waits until a command has done all it is to do.
-func (s *Server) finish(r *http.Request, b begun, wait time.Duration) error {
-	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(b.limit, wait))
+func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(c.timeout, wait))
 	defer cancel()
-	unfinished := &Error{Status: http.StatusServiceUnavailable, Code: "timeout", Message: "it has not ended yet", Hint: "it goes on: see /cluster/operations"}
-	if b.operation != 0 {
-		o, ended := s.await(ctx, b.operation, wait)
-		switch {
+	unfinished := unavailable(wire.CodeTimeout, "it has not ended yet", "it is still running: see /cluster/operations")
+	if c.operation != 0 {
+		switch o, ended := s.awaitOperation(ctx, c.operation, wait); {
 		case !ended:
 			return unfinished
 		case o.Outcome != fsm.Done:
-			if b.undo != nil {
-				if _, err := s.propose(r, "undo", b.undo); err != nil {
-					return errors.Join(failedOperation(o), err)
-				}
+			var undoErr error
+			if c.undo != nil {
+				_, undoErr = r.propose("undo", c.undo)
 			}
-			return failedOperation(o)
+			return errors.Join(operationError(o), undoErr)
 		}
 	}
-	look := time.NewTicker(settleLook)
-	defer look.Stop()
-	for b.settled != nil {
+	for c.done != nil {
 		state, changed := s.cfg.Cluster.View()
-		if done, err := b.settled(state); done || err != nil {
+		if done, err := c.done(state); done || err != nil {
 			return err
 		}
 		select {
 		case <-changed:
-		case <-look.C:
+		case <-time.After(nodePollInterval):
 		case <-ctx.Done():
 			return unfinished
 		}
@@ -177,162 +178,132 @@ func (s *Server) finish(r *http.Request, b begun, wait time.Duration) error {
 	return nil
 }
 
-// handAway moves production from this member to the best standby; 0 if it does not produce.
-func (s *Server) handAway(r *http.Request) (uint64, error) {
-	state, _ := s.cfg.Cluster.View()
-	if o, ok := state.HandoffOf(s.cfg.Self); ok {
-		if o.Handoff.From == s.cfg.Self {
-			return o.ID, nil
-		}
-		return 0, &Error{Status: http.StatusConflict, Code: fsm.ErrBusy.Rule, Message: fmt.Sprintf("handoff %d is bringing production here", o.ID), Hint: "repeat it when that has ended"}
-	}
-	if !s.holds(state) {
-		return 0, nil
-	}
-	return s.change(r, "handoff", func(ctx context.Context, key string) (uint64, error) {
-		return s.cfg.Control.Handoff(ctx, "", "safe", key)
-	})
-}
-
-// holds reports whether this member has the lease.
-func (s *Server) holds(state *fsm.State) bool {
+func (s *Server) isHolder(state *fsm.State) bool {
 	return state.Lease.Open() && state.Lease.Holder == s.cfg.Self
 }
 
-// gone settles once production is elsewhere.
-func (s *Server) gone(state *fsm.State) (bool, error) {
-	if s.holds(state) {
-		return false, &Error{Status: http.StatusConflict, Code: fsm.ErrHandoff.Rule, Message: "production came back to " + s.cfg.Self, Hint: "look at: roundtable status"}
-	}
-	return true, nil
+func (s *Server) startSafeHandoff(r *Request, to string) (uint64, error) {
+	return r.Change("handoff", func(ctx context.Context, key string) (uint64, error) {
+		return s.cfg.Control.Handoff(ctx, to, "safe", key)
+	})
 }
 
-// pauseProduction moves production away and keeps it away until it is resumed somewhere.
-func (s *Server) pauseProduction(r *http.Request) (begun, error) {
-	on, off := true, false
-	b := begun{settled: s.gone}
-	var err error
-	if b.operation, err = s.handAway(r); err != nil {
-		return b, err
+// moveProductionAway starts a handoff to the best standby, and returns its id; 0 if this member is not the holder.
+func (s *Server) moveProductionAway(r *Request) (uint64, error) {
+	state := s.state()
+	switch o, running := state.HandoffOf(s.cfg.Self); {
+	case running && o.Handoff.From == s.cfg.Self:
+		return o.ID, nil
+	case running:
+		return 0, conflict(fsm.ErrBusy.Rule, fmt.Sprintf("handoff %d is bringing production here", o.ID),
+			"retry after it has ended")
+	case !s.isHolder(state):
+		return 0, nil
 	}
-	if state, _ := s.cfg.Cluster.View(); !state.Members[s.cfg.Self].Paused {
-		b.undo = fsm.SetMember{ID: s.cfg.Self, Paused: &off}
-		_, err = s.propose(r, "pause", fsm.SetMember{ID: s.cfg.Self, Paused: &on})
-	}
-	return b, err
+	return s.startSafeHandoff(r, "")
 }
 
-// resumeProduction brings production here, and ends all pauses: it is where the operator wants it.
-func (s *Server) resumeProduction(r *http.Request) (b begun, err error) {
-	if state := s.nodeState(); state != "running" {
-		return b, &Error{Status: http.StatusConflict, Code: fsm.ErrHandoff.Rule, Message: "the node is " + state, Hint: "start it with POST /v1/resume"}
+// pauseProduction moves production away, and keeps it away until it is resumed on any member.
+func (s *Server) pauseProduction(r *Request) (c pendingCommand, err error) {
+	if c.operation, err = s.moveProductionAway(r); err != nil {
+		return c, err
 	}
-	state, _ := s.cfg.Cluster.View()
+	if !s.self().Paused {
+		c.undo = fsm.SetMember{ID: s.cfg.Self, Paused: new(false)}
+		_, err = r.propose("pause", fsm.SetMember{ID: s.cfg.Self, Paused: new(true)})
+	}
+	c.done = func(state *fsm.State) (bool, error) {
+		if s.isHolder(state) {
+			return false, conflict(fsm.ErrHandoff.Rule, "production came back to "+s.cfg.Self, "see: roundtable status")
+		}
+		return true, nil
+	}
+	return c, err
+}
+
+// resumeProduction moves production here. It clears every member's pause, since the operator has now chosen a holder.
+func (s *Server) resumeProduction(r *Request) (c pendingCommand, err error) {
+	if state := s.node().State; state != "running" {
+		return c, conflict(fsm.ErrHandoff.Rule, "the node is "+health.NodeStateText(state), "start it with POST /v1/resume")
+	}
+	state := s.state()
 	if o, ok := state.HandoffOf(s.cfg.Self); ok && o.Handoff.To == s.cfg.Self {
-		b.operation = o.ID
-	} else if state.Lease.Open() && !s.holds(state) {
-		b.operation, err = s.change(r, "handoff", func(ctx context.Context, key string) (uint64, error) {
-			return s.cfg.Control.Handoff(ctx, s.cfg.Self, "safe", key)
-		})
-		if err != nil {
-			return b, err
+		c.operation = o.ID
+	} else if state.Lease.Open() && !s.isHolder(state) {
+		if c.operation, err = s.startSafeHandoff(r, s.cfg.Self); err != nil {
+			return c, err
 		}
 	}
-	off := false
 	for _, id := range state.MemberIDs() {
 		if state.Members[id].Paused {
-			if _, err := s.propose(r, "resume "+id, fsm.SetMember{ID: id, Paused: &off}); err != nil {
-				return b, err
+			if _, err := r.propose("resume "+id, fsm.SetMember{ID: id, Paused: new(false)}); err != nil {
+				return c, err
 			}
 		}
 	}
-	b.limit = moveTime
-	b.settled = func(state *fsm.State) (bool, error) {
+	c.timeout = resumeTimeout
+	c.done = func(state *fsm.State) (bool, error) {
 		if l := state.Lease; l.Open() && l.Holder != s.cfg.Self {
-			return false, &Error{Status: http.StatusConflict, Code: fsm.ErrHandoff.Rule, Message: "production went to " + l.Holder, Hint: "repeat it to bring it here"}
+			return false, conflict(fsm.ErrHandoff.Rule, "production went to "+l.Holder, "retry to move it here")
 		}
-		return s.holds(state), nil
+		return s.isHolder(state), nil
 	}
-	return b, nil
+	return c, nil
 }
 
 // haltNode moves production away, puts this member into maintenance, and stops its node.
-func (s *Server) haltNode(r *http.Request) (b begun, err error) {
-	if b.operation, err = s.handAway(r); err != nil {
-		return b, err
+func (s *Server) haltNode(r *Request) (c pendingCommand, err error) {
+	if c.operation, err = s.moveProductionAway(r); err != nil {
+		return c, err
 	}
-	on, off := true, false
-	state, _ := s.cfg.Cluster.View()
+	state := s.state()
 	index := state.Index
 	if !state.Members[s.cfg.Self].Maintenance {
-		b.undo = fsm.SetMember{ID: s.cfg.Self, Maintenance: &off}
-		if index, err = s.propose(r, "maintenance", fsm.SetMember{ID: s.cfg.Self, Maintenance: &on}); err != nil {
-			return b, err
+		c.undo = fsm.SetMember{ID: s.cfg.Self, Maintenance: new(false)}
+		if index, err = r.propose("maintenance", fsm.SetMember{ID: s.cfg.Self, Maintenance: new(true)}); err != nil {
+			return c, err
 		}
 	}
 	s.cfg.Halt(index)
-	b.settled = func(state *fsm.State) (bool, error) {
+	c.done = func(state *fsm.State) (bool, error) {
 		if !state.Members[s.cfg.Self].Maintenance {
-			return false, &Error{Status: http.StatusConflict, Code: fsm.ErrEnded.Rule, Message: "somebody ended the maintenance", Hint: "repeat it"}
+			return false, conflict(fsm.ErrEnded.Rule, "the maintenance was ended in the meantime", "retry the request")
 		}
-		return s.nodeState() == "stopped", nil
+		return s.node().State == "stopped", nil
 	}
-	return b, nil
+	return c, nil
 }
 
-// resumeNode ends the maintenance, with which the node starts. One that is down for another reason is restarted.
-func (s *Server) resumeNode(r *http.Request) (b begun, err error) {
+// resumeNode ends the maintenance, which starts the node. A node that has failed is restarted.
+func (s *Server) resumeNode(r *Request) (c pendingCommand, err error) {
 	if v := r.URL.Query().Get("debug-firehose-logs"); v != "" && v != "false" {
-		return b, badInput("leave it out", "nodeos has no Firehose logs here: %q must be false, not %.32q", "debug-firehose-logs", v)
+		return c, badInput("leave it out",
+			`nodeos has no Firehose logs here: "debug-firehose-logs" must be false, not %.32q`, v)
 	}
-	state, _ := s.cfg.Cluster.View()
-	off := false
 	switch {
-	case state.Members[s.cfg.Self].Maintenance:
-		_, err = s.propose(r, "resume", fsm.SetMember{ID: s.cfg.Self, Maintenance: &off})
-	case s.nodeState() == "failed":
+	case s.self().Maintenance:
+		_, err = r.propose("resume", fsm.SetMember{ID: s.cfg.Self, Maintenance: new(false)})
+	case s.node().State == "failed":
 		return s.reloadNode(r)
 	}
-	before := s.starts()
-	b.settled = func(*fsm.State) (bool, error) {
-		switch state := s.nodeState(); {
-		case state == "running":
-			return true, nil
-		case (state == "failed" || state == "backoff") && s.starts() > before:
-			return false, &Error{Status: http.StatusConflict, Code: operations.ErrRestart.Rule, Message: "the node does not start", Hint: "its reason is in: roundtable status"}
+	starts := s.node().Starts
+	c.done = func(*fsm.State) (bool, error) {
+		n := s.node()
+		if (n.State == "failed" || n.State == "backoff") && n.Starts > starts {
+			return false, conflict(operations.ErrRestart.Rule, "the node does not start", "see the reason in: roundtable status")
 		}
-		return false, nil
+		return n.State == "running", nil
 	}
-	return b, err
+	return c, err
 }
 
-// starts counts the starts of the local node.
-func (s *Server) starts() uint64 {
-	if l := s.cfg.Local(); l.Node != nil {
-		return l.Node.Starts
+// reloadNode restarts the node, after moving production away.
+func (s *Server) reloadNode(r *Request) (c pendingCommand, err error) {
+	if s.self().Maintenance && s.node().State != "running" {
+		return c, conflict(operations.ErrRestart.Rule, "the node is stopped for maintenance", "start it with POST /v1/resume")
 	}
-	return 0
-}
-
-// reloadNode restarts the node; production moves away before that.
-func (s *Server) reloadNode(r *http.Request) (b begun, err error) {
-	if state, _ := s.cfg.Cluster.View(); state.Members[s.cfg.Self].Maintenance && s.nodeState() != "running" {
-		return b, &Error{Status: http.StatusConflict, Code: operations.ErrRestart.Rule, Message: "the node is stopped for a maintenance", Hint: "start it with POST /v1/resume"}
-	}
-	b.operation, err = s.change(r, nil, func(ctx context.Context, key string) (uint64, error) {
+	c.operation, err = r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
 		return s.cfg.Operations.Restart(ctx, operations.RestartRequest{Member: s.cfg.Self, Queue: maxWait}, key)
 	})
-	return b, err
-}
-
-// syncOf reads ?sync=: how long the client waits, 0 for not at all.
-func syncOf(r *http.Request) (time.Duration, error) {
-	text := cmp.Or(r.URL.Query().Get("sync"), "false")
-	switch sync, err := strconv.ParseBool(text); {
-	case err != nil:
-		return 0, badInput("?sync=true answers when it is done", `"sync" must be true or false, not %.32q`, text)
-	case sync:
-		return maxWait, nil
-	}
-	return 0, nil
+	return c, err
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -259,23 +260,23 @@ func TestCommandsWithoutNodeOrLeader(t *testing.T) {
 }
 
 // nodeManagerContract asks for each command well.
-func nodeManagerContract(t *testing.T, w *world, s *Server, ask func(role Role, method, path, body string, want int, headers ...string) string) {
+func nodeManagerContract(t *testing.T, w *world, s *Server, ask func(role wire.Role, method, path, body string, want int, headers ...string) string) {
 	t.Helper()
 	p := &process{state: "running"}
 	local, handoff := s.cfg.Local, w.handoff
 	p.attach(s)
 	w.moving(t)
 	for _, path := range []string{"/v1/ping", "/healthz", "/v1/healthz", "/v1/server_id", "/v1/is_running", "/v1/start_command"} {
-		ask(Read, http.MethodGet, path, "", http.StatusOK)
+		ask(wire.Read, http.MethodGet, path, "", http.StatusOK)
 	}
 	for _, name := range []string{"safely_pause_production", "safely_resume_production", "maintenance", "resume"} {
-		ask(Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
+		ask(wire.Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
 	}
 	p.set("running")
-	ask(Operate, http.MethodPost, "/v1/resume?sync=true", "", http.StatusOK)
-	ask(Operate, http.MethodPost, "/v1/safely_resume_production?sync=true", "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/v1/resume?sync=true", "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/v1/safely_resume_production?sync=true", "", http.StatusOK)
 	for _, name := range []string{"reload", "safely_reload"} {
-		ask(Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
+		ask(wire.Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
 		if _, err := w.Cancel(t.Context(), w.newest().ID, ""); err != nil {
 			t.Fatal(err)
 		}

@@ -1421,6 +1421,7 @@ components:
         subject: {type: string, description: "The affected backup, plan or producer. Code, member and subject identify an alert"}
         since: {type: string, description: "Start time, as known to the responding member"}
         text: {type: string}
+        summary: {type: string, description: "The start of `text`, without the details."}
         hint: {type: string, description: A command to run}
         link: {type: string, description: "To a paragraph of the manual, relative to docs"}
     Round:

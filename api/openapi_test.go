@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/getkin/kin-openapi/routers/legacy"
 	"github.com/google/go-cmp/cmp"
 
+	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
 	"roundtable/security"
@@ -47,24 +49,24 @@ func TestDescribedRoutes(t *testing.T) {
 			described[method+" "+path] = true
 		}
 	}
-	for _, rt := range s.routes() {
-		path := parameter.ReplaceAllString(rt.path, "{$1}")
-		name := rt.method + " " + path
+	for _, rt := range s.routes {
+		path := parameter.ReplaceAllString(rt.Path, "{$1}")
+		name := rt.Method + " " + path
 		if !described[name] {
 			t.Errorf("%s is not described", name)
 			continue
 		}
 		delete(described, name)
 		item := doc.Paths.Value(path)
-		op := item.GetOperation(rt.method)
-		if role := op.Extensions["x-role"]; role != string(rt.role) {
-			t.Errorf("%s: x-role is %v, not %s", name, role, rt.role)
+		op := item.GetOperation(rt.Method)
+		if role := op.Extensions["x-role"]; role != string(rt.Role) {
+			t.Errorf("%s: x-role is %v, not %s", name, role, rt.Role)
 		}
-		if open := op.Security != nil && len(*op.Security) == 0; open != (rt.role == None) {
-			t.Errorf("%s: security says %v, the role is %s", name, open, rt.role)
+		if open := op.Security != nil && len(*op.Security) == 0; open != (rt.Role == wire.None) {
+			t.Errorf("%s: security says %v, the role is %s", name, open, rt.Role)
 		}
-		if (op.RequestBody != nil) != rt.body {
-			t.Errorf("%s: a body is described: %v, taken: %v", name, op.RequestBody != nil, rt.body)
+		if (op.RequestBody != nil) != rt.Body {
+			t.Errorf("%s: a body is described: %v, taken: %v", name, op.RequestBody != nil, rt.Body)
 		}
 		var query, inPath []string
 		keyed := false
@@ -77,15 +79,15 @@ func TestDescribedRoutes(t *testing.T) {
 			}
 			keyed = keyed || p.Value.Name == "Idempotency-Key"
 		}
-		if !slices.Contains(rt.query, anything) {
-			if d := cmp.Diff(slices.Sorted(slices.Values(rt.query)), slices.Sorted(slices.Values(query))); d != "" {
+		if !slices.Contains(rt.Query, anyQuery) {
+			if d := cmp.Diff(slices.Sorted(slices.Values(rt.Query)), slices.Sorted(slices.Values(query))); d != "" {
 				t.Errorf("%s: parameters: %s", name, d)
 			}
 		}
-		if d := cmp.Diff(parameter.FindAllString(rt.path, -1), inPath); d != "" {
+		if d := cmp.Diff(parameter.FindAllString(rt.Path, -1), inPath); d != "" {
 			t.Errorf("%s: parameters of the path: %s", name, d)
 		}
-		if acts := rt.method != http.MethodGet && rt.role != Peer && rt.role != Host; keyed != acts {
+		if acts := rt.Method != http.MethodGet && rt.Role != wire.Peer && rt.Role != wire.Host; keyed != acts {
 			t.Errorf("%s: an Idempotency-Key is described: %v", name, keyed)
 		}
 		if op.Summary == "" || op.OperationID == "" || len(op.Tags) != 1 {
@@ -102,20 +104,20 @@ func TestDescribedRoutes(t *testing.T) {
 func TestDescribedShapes(t *testing.T) {
 	doc := document(t)
 	shapes := map[string]any{
-		"ErrorBody": errorBody{}, "Error": Error{}, "Overview": Overview{}, "Lease": Lease{}, "Candidate": Candidate{}, "PastLease": PastLease{},
-		"Block": Block{}, "Member": Member{}, "Round": Round{}, "Turn": Turn{}, "Total": Total{}, "Alert": Alert{}, "ProducerRound": ProducerRound{}, "Window": Window{}, "Operation": Operation{},
-		"Step": Step{}, "Event": Event{}, "Gap": Gap{}, "RaftStatus": cluster.RaftStatus{}, "RaftPeer": cluster.RaftPeer{},
-		"Snapshot": cluster.Snapshot{}, "RaftAll": RaftAll{}, "Version": Version{}, "HandoffRequest": handoffRequest{}, "Started": Started{},
-		"Home": Home{}, "Part": Part{}, "TableRow": TableRow{}, "RestartRequest": restartRequest{}, "UpgradeRequest": upgradeRequest{}, "RolloutRequest": rolloutRequest{},
-		"Signing": Signing{}, "SigningKey": SigningKey{}, "GateRefusal": GateRefusal{}, "Rollout": Rollout{},
-		"YieldRequest": yieldRequest{}, "YieldedTo": YieldedTo{}, "Yielded": Yielded{},
-		"TakeoverRequest": takeoverRequest{}, "TakenOver": TakenOver{}, "MaintenanceRequest": maintenanceRequest{}, "MaintenanceSet": MaintenanceSet{}, "TransferRequest": transferRequest{},
-		"LeaderMoved": LeaderMoved{}, "ClusterConfig": ClusterConfig{}, "ConfigRequest": configRequest{}, "ConfigSet": ConfigSet{},
-		"MemberRequest": memberRequest{}, "MemberSet": MemberSet{}, "Removed": Removed{}, "InviteRequest": inviteRequest{}, "Invited": Invited{},
-		"Token": Token{}, "TokenRequest": tokenRequest{}, "NewToken": NewToken{}, "JoinRequest": JoinRequest{}, "Joined": Joined{},
-		"CertificateRequest": CertificateRequest{}, "Certificate": Certificate{}, "Backup": Backup{}, "BackupSet": BackupSet{}, "BackupStanding": BackupStanding{},
-		"Session": Session{}, "SessionRequest": sessionRequest{}, "Plan": Plan{}, "PlanSet": PlanSet{}, "FinalizerReset": FinalizerReset{}, "IsRunning": IsRunning{}, "BackupRequest": backupRequest{}, "RestoreRequest": restoreRequest{}, "VerifyRequest": verifyRequest{}, "SweepRequest": sweepRequest{},
-		"ScanRequest": scanRequest{}, "BackupPatchRequest": backupPatch{}, "PlanRequest": planRequest{}, "PlanPatchRequest": planPatch{},
+		"ErrorBody": wire.ErrorBody{}, "Error": wire.Error{}, "Overview": wire.Overview{}, "Lease": wire.Lease{}, "Candidate": wire.Candidate{}, "PastLease": wire.PastLease{},
+		"Block": wire.Block{}, "Member": wire.Member{}, "Round": wire.Round{}, "Turn": wire.Turn{}, "Total": wire.Total{}, "Alert": wire.Alert{}, "ProducerRound": wire.ProducerRound{}, "Window": wire.Window{}, "Operation": wire.Operation{},
+		"Step": wire.Step{}, "Event": wire.Event{}, "Gap": wire.Gap{}, "RaftStatus": cluster.RaftStatus{}, "RaftPeer": cluster.RaftPeer{},
+		"Snapshot": cluster.Snapshot{}, "RaftAll": wire.RaftAll{}, "Version": wire.Version{}, "HandoffRequest": wire.HandoffRequest{}, "Started": wire.Started{},
+		"Home": wire.Home{}, "Part": wire.Part{}, "TableRow": wire.TableRow{}, "RestartRequest": wire.RestartRequest{}, "UpgradeRequest": wire.UpgradeRequest{}, "RolloutRequest": wire.RolloutRequest{},
+		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
+		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{},
+		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{}, "MaintenanceSet": wire.MaintenanceSet{}, "TransferRequest": wire.TransferRequest{},
+		"LeaderMoved": wire.LeaderMoved{}, "ClusterConfig": wire.ClusterConfig{}, "ConfigRequest": wire.ConfigPatch{}, "ConfigSet": wire.ConfigSet{},
+		"MemberRequest": wire.MemberPatch{}, "MemberSet": wire.MemberSet{}, "Removed": wire.Removed{}, "InviteRequest": wire.InviteRequest{}, "Invited": wire.Invited{},
+		"Token": wire.Token{}, "TokenRequest": wire.TokenRequest{}, "NewToken": wire.NewToken{}, "JoinRequest": wire.JoinRequest{}, "Joined": wire.Joined{},
+		"CertificateRequest": wire.CertificateRequest{}, "Certificate": wire.Certificate{}, "Backup": wire.Backup{}, "BackupSet": wire.BackupSet{}, "BackupStanding": wire.BackupStanding{},
+		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{}, "FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{}, "RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
+		"ScanRequest": wire.ScanRequest{}, "BackupPatchRequest": wire.BackupPatch{}, "PlanRequest": wire.PlanRequest{}, "PlanPatchRequest": wire.PlanPatch{},
 	}
 	for name, ref := range doc.Components.Schemas {
 		shape, ok := shapes[name]
@@ -254,10 +256,10 @@ func TestContract(t *testing.T) {
 		w.apply(t, fsm.PutMember{Member: m})
 	}
 	srv := listen(t, s)
-	as := func(role Role) []string { return []string{"Authorization", "Bearer " + tokens[role]} }
-	ask := func(role Role, method, path, body string, want int, headers ...string) string {
+	as := func(role wire.Role) []string { return []string{"Authorization", "Bearer " + tokens[role]} }
+	ask := func(role wire.Role, method, path, body string, want int, headers ...string) string {
 		t.Helper()
-		s.clients.forget()
+		s.limiters.forget()
 		return c.ask(srv.Client(), srv.URL, method, path, body, want, append(as(role), headers...)...)
 	}
 	running := fmt.Sprint(w.start(t))
@@ -267,131 +269,131 @@ func TestContract(t *testing.T) {
 		"/cluster/operations/" + running, "/cluster/history", "/cluster/history?limit=3", "/cluster/history?incidents=true&limit=3", "/cluster/events", "/cluster/events?since=0", "/cluster/config", "/metrics", "/version", "/openapi.yaml",
 		"/health", "/health/live", "/health/ready", "/", "/page/troubleshooting.md", "/session",
 	} {
-		ask(Read, http.MethodGet, path, "", http.StatusOK)
+		ask(wire.Read, http.MethodGet, path, "", http.StatusOK)
 	}
-	ask(Read, http.MethodGet, "/health/standby", "", http.StatusServiceUnavailable)
+	ask(wire.Read, http.MethodGet, "/health/standby", "", http.StatusServiceUnavailable)
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/goroutine?debug=1", "/debug/pprof/heap", "/debug/pprof/cmdline"} {
-		ask(Admin, http.MethodGet, path, "", http.StatusOK)
+		ask(wire.Admin, http.MethodGet, path, "", http.StatusOK)
 	}
-	ask(Operate, http.MethodPost, "/cluster/maintenance", `{"on":true}`, http.StatusOK, "Idempotency-Key", "1")
-	ask(Operate, http.MethodPost, "/cluster/yield", `{"reason":"back to the old host"}`, http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster", "", http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/takeover", `{}`, http.StatusOK)
-	ask(Operate, http.MethodDelete, "/cluster/operations/"+running, "", http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/handoff", `{"to":"b","when":"now"}`, http.StatusAccepted)
+	ask(wire.Operate, http.MethodPost, "/cluster/maintenance", `{"on":true}`, http.StatusOK, "Idempotency-Key", "1")
+	ask(wire.Operate, http.MethodPost, "/cluster/yield", `{"reason":"back to the old host"}`, http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/takeover", `{}`, http.StatusOK)
+	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+running, "", http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/handoff", `{"to":"b","when":"now"}`, http.StatusAccepted)
 	for _, c := range []struct{ path, body string }{
 		{"/cluster/restart", `{"rolling":true,"limit":"5m"}`},
 		{"/cluster/upgrade", `{"tag":"v1.2.3","row":{"code":"eosio","scope":"eosio","table":"global","key":"","field":"flag","value":"1"},"undo":"all","snapshot":true,"members":["b","c"],"queue":"1h"}`},
 		{"/cluster/rollout", `{}`},
 	} {
-		ask(Operate, http.MethodPost, c.path, c.body, http.StatusAccepted)
+		ask(wire.Operate, http.MethodPost, c.path, c.body, http.StatusAccepted)
 		id := fmt.Sprint(w.state.Operations[len(w.state.Operations)-1].ID)
-		ask(Read, http.MethodGet, "/cluster/operations/"+id, "", http.StatusOK)
+		ask(wire.Read, http.MethodGet, "/cluster/operations/"+id, "", http.StatusOK)
 		if c.path != "/cluster/restart" {
-			ask(Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
+			ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 			continue
 		}
 		w.apply(t, fsm.TurnOperation{ID: w.state.Index, Number: 1, Step: fsm.StepRestart, Members: []string{"b"}, Deadline: now.UnixMilli() + 60_000})
-		ask(Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusAccepted)
+		ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusAccepted)
 		w.apply(t, fsm.ReportOperation{ID: w.state.Operations[len(w.state.Operations)-1].ID, Number: 2, Member: "b", Incarnation: strings.Repeat("b", 32), Ended: true})
-		ask(Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
+		ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 	}
 	backupsContract(t, w, ask)
 	nodeManagerContract(t, w, s, ask)
-	ask(Operate, http.MethodPatch, "/cluster/members/b", `{"priority":3,"nofailover":true,"maintenance":true}`, http.StatusOK)
-	ask(Admin, http.MethodPatch, "/cluster/members/c", `{"voter":false}`, http.StatusOK)
-	ask(Admin, http.MethodPatch, "/cluster/config", `{"slots":5,"producers":["alice","bob"],"overlay":"max-clients = 9\n","take_over":true}`, http.StatusOK)
-	ask(Operate, http.MethodPost, "/cluster/leader/transfer", `{"to":"a"}`, http.StatusOK)
-	ask(Admin, http.MethodPost, "/cluster/members", `{"id":"d","ttl":"2h"}`, http.StatusCreated)
-	ask(Admin, http.MethodDelete, "/cluster/members/c", "", http.StatusOK)
-	ask(Admin, http.MethodPost, "/cluster/tokens", `{"name":"prometheus","role":"read","ttl":"24h"}`, http.StatusCreated)
-	ask(Admin, http.MethodGet, "/cluster/tokens", "", http.StatusOK)
-	ask(Read, http.MethodPost, "/session", `{"token":"`+tokens[Operate]+`"}`, http.StatusOK)
-	ask(Read, http.MethodDelete, "/session", "", http.StatusOK)
+	ask(wire.Operate, http.MethodPatch, "/cluster/members/b", `{"priority":3,"nofailover":true,"maintenance":true}`, http.StatusOK)
+	ask(wire.Admin, http.MethodPatch, "/cluster/members/c", `{"voter":false}`, http.StatusOK)
+	ask(wire.Admin, http.MethodPatch, "/cluster/config", `{"slots":5,"producers":["alice","bob"],"overlay":"max-clients = 9\n","take_over":true}`, http.StatusOK)
+	ask(wire.Operate, http.MethodPost, "/cluster/leader/transfer", `{"to":"a"}`, http.StatusOK)
+	ask(wire.Admin, http.MethodPost, "/cluster/members", `{"id":"d","ttl":"2h"}`, http.StatusCreated)
+	ask(wire.Admin, http.MethodDelete, "/cluster/members/c", "", http.StatusOK)
+	ask(wire.Admin, http.MethodPost, "/cluster/tokens", `{"name":"prometheus","role":"read","ttl":"24h"}`, http.StatusCreated)
+	ask(wire.Admin, http.MethodGet, "/cluster/tokens", "", http.StatusOK)
+	ask(wire.Read, http.MethodPost, "/session", `{"token":"`+tokens[wire.Operate]+`"}`, http.StatusOK)
+	ask(wire.Read, http.MethodDelete, "/session", "", http.StatusOK)
 	_, id, hash := security.NewToken()
 	w.apply(t, fsm.PutToken{Token: fsm.Token{ID: id, Name: "x", Role: "read", Hash: hash}})
-	ask(Admin, http.MethodDelete, "/cluster/tokens/"+id, "", http.StatusOK)
-	ask(Read, http.MethodGet, "/cluster", "", http.StatusOK) // with all that by now
-	ask(Read, http.MethodGet, "/cluster/operations", "", http.StatusOK)
+	ask(wire.Admin, http.MethodDelete, "/cluster/tokens/"+id, "", http.StatusOK)
+	ask(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK) // with all that by now
+	ask(wire.Read, http.MethodGet, "/cluster/operations", "", http.StatusOK)
 
 	for _, bad := range []struct {
-		role               Role
+		role               wire.Role
 		method, path, body string
 		want               int
 	}{
-		{Read, "GET", "/cluster?x=1", "", 400},
-		{Read, "GET", "/cluster/raft?all=perhaps", "", 400},
-		{Read, "GET", "/cluster/members?x=1", "", 400},
-		{Read, "GET", "/cluster/members/zz", "", 404},
-		{Read, "GET", "/cluster/lease?x=1", "", 400},
-		{Read, "GET", "/cluster/round?x=1", "", 400},
-		{Read, "GET", "/cluster/operations?x=1", "", 400},
-		{Read, "GET", "/cluster/operations/zz", "", 404},
-		{Read, "GET", "/cluster/history?limit=0", "", 400},
-		{Read, "GET", "/cluster/history?incidents=1", "", 400},
-		{Read, "GET", "/cluster/events?since=x", "", 400},
-		{Read, "GET", "/cluster/config?x=1", "", 400},
-		{Read, "GET", "/version?x=1", "", 400},
-		{Read, "GET", "/openapi.yaml?x=1", "", 400},
-		{Read, "GET", "/page/zz", "", 404},
-		{Read, "GET", "/session?x=1", "", 400},
-		{Read, "POST", "/session", `{"token":"x"}`, 401},
-		{Read, "DELETE", "/session?x=1", "", 400},
-		{None, "GET", "/metrics", "", 401},
-		{Read, "GET", "/debug/pprof/", "", 403},
-		{Admin, "GET", "/debug/pprof/zz", "", 404},
-		{Read, "POST", "/cluster/handoff", "{}", 403},
-		{Operate, "POST", "/cluster/handoff?wait=1s", "{}", 409},
-		{Operate, "POST", "/cluster/restart", "{}", 400},
-		{Operate, "POST", "/cluster/upgrade", "{}", 400},
-		{Operate, "POST", "/cluster/rollout", `{"limit":"soon"}`, 400},
-		{Operate, "POST", "/cluster/backup", "{}", 400},
-		{Read, "GET", "/cluster/backups?state=lost", "", 400},
-		{Read, "GET", "/cluster/backups/zz", "", 404},
-		{Operate, "POST", "/cluster/backups/zz/restore", `{"member":"b"}`, 404},
-		{Operate, "POST", "/cluster/backups/zz/verify", `{}`, 404},
-		{Operate, "POST", "/cluster/backups/sweep", `{"unknown":true}`, 403},
-		{Operate, "POST", "/cluster/backups/scan", `{"member":"zz"}`, 404},
-		{Operate, "PATCH", "/cluster/backups/zz", `{"pinned":true}`, 404},
-		{Operate, "DELETE", "/cluster/backups/zz", "", 403},
-		{Read, "GET", "/v1/list_backups?x=1", "", 400},
-		{Read, "GET", "/v1/ping?x=1", "", 400},
-		{Read, "GET", "/v1/is_running?x=1", "", 400},
-		{Read, "GET", "/v1/server_id?x=1", "", 400},
-		{Read, "GET", "/v1/start_command?x=1", "", 400},
-		{Operate, "POST", "/v1/maintenance?sync=perhaps", "", 400},
-		{Operate, "POST", "/v1/resume?debug-firehose-logs=true", "", 400},
-		{Read, "POST", "/v1/reload", "", 403},
-		{Read, "POST", "/v1/safely_reload", "", 403},
-		{Operate, "POST", "/v1/safely_pause_production?x=1", "", 400},
-		{Read, "POST", "/v1/safely_resume_production", "", 403},
-		{Operate, "POST", "/v1/backup?sync=perhaps", "", 400},
-		{Read, "POST", "/v1/snapshot", "", 403},
-		{Admin, "POST", "/v1/finalizer/reset", "", 403},
-		{Operate, "POST", "/v1/restore?backupName=zz", "", 404},
-		{Operate, "POST", "/v1/snapshot_restore?snapshotName=zz", "", 404},
-		{Read, "GET", "/cluster/plans?x=1", "", 400},
-		{Read, "GET", "/cluster/plans/zz", "", 404},
-		{Operate, "POST", "/cluster/plans", "{}", 400},
-		{Operate, "PATCH", "/cluster/plans/zz", `{"disabled":true}`, 404},
-		{Operate, "DELETE", "/cluster/plans/zz", "", 404},
-		{Operate, "POST", "/cluster/plans/zz/run", "", 404},
-		{Operate, "POST", "/cluster/maintenance", "{}", 400},
-		{Operate, "POST", "/cluster/takeover", `{"force":true}`, 400},
-		{Operate, "POST", "/cluster/yield", `{"to":"old"}`, 400},
-		{Operate, "POST", "/cluster/leader/transfer", `{"to":"zz"}`, 404},
-		{Operate, "DELETE", "/cluster/operations/1", "", 404},
-		{Operate, "DELETE", "/cluster/operations/" + running, "", 409},
-		{Operate, "PATCH", "/cluster/members/b", `{"voter":true}`, 403},
-		{Operate, "PATCH", "/cluster/members/zz", `{"priority":1}`, 404},
-		{Admin, "POST", "/cluster/members", `{"id":"a"}`, 409},
-		{Admin, "DELETE", "/cluster/members/a", "", 409},
-		{Admin, "PATCH", "/cluster/config", `{"slots":99}`, 409},
-		{Operate, "GET", "/cluster/tokens", "", 403},
-		{Admin, "POST", "/cluster/tokens", `{"name":"x","role":"king"}`, 400},
-		{Admin, "DELETE", "/cluster/tokens/zz", "", 404},
-		{None, "POST", "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`, 409},
-		{Admin, "POST", "/cluster/certificate", `{"csr":"x"}`, 403},
+		{wire.Read, "GET", "/cluster?x=1", "", 400},
+		{wire.Read, "GET", "/cluster/raft?all=perhaps", "", 400},
+		{wire.Read, "GET", "/cluster/members?x=1", "", 400},
+		{wire.Read, "GET", "/cluster/members/zz", "", 404},
+		{wire.Read, "GET", "/cluster/lease?x=1", "", 400},
+		{wire.Read, "GET", "/cluster/round?x=1", "", 400},
+		{wire.Read, "GET", "/cluster/operations?x=1", "", 400},
+		{wire.Read, "GET", "/cluster/operations/zz", "", 404},
+		{wire.Read, "GET", "/cluster/history?limit=0", "", 400},
+		{wire.Read, "GET", "/cluster/history?incidents=1", "", 400},
+		{wire.Read, "GET", "/cluster/events?since=x", "", 400},
+		{wire.Read, "GET", "/cluster/config?x=1", "", 400},
+		{wire.Read, "GET", "/version?x=1", "", 400},
+		{wire.Read, "GET", "/openapi.yaml?x=1", "", 400},
+		{wire.Read, "GET", "/page/zz", "", 404},
+		{wire.Read, "GET", "/session?x=1", "", 400},
+		{wire.Read, "POST", "/session", `{"token":"x"}`, 401},
+		{wire.Read, "DELETE", "/session?x=1", "", 400},
+		{wire.None, "GET", "/metrics", "", 401},
+		{wire.Read, "GET", "/debug/pprof/", "", 403},
+		{wire.Admin, "GET", "/debug/pprof/zz", "", 404},
+		{wire.Read, "POST", "/cluster/handoff", "{}", 403},
+		{wire.Operate, "POST", "/cluster/handoff?wait=1s", "{}", 409},
+		{wire.Operate, "POST", "/cluster/restart", "{}", 400},
+		{wire.Operate, "POST", "/cluster/upgrade", "{}", 400},
+		{wire.Operate, "POST", "/cluster/rollout", `{"limit":"soon"}`, 400},
+		{wire.Operate, "POST", "/cluster/backup", "{}", 400},
+		{wire.Read, "GET", "/cluster/backups?state=lost", "", 400},
+		{wire.Read, "GET", "/cluster/backups/zz", "", 404},
+		{wire.Operate, "POST", "/cluster/backups/zz/restore", `{"member":"b"}`, 404},
+		{wire.Operate, "POST", "/cluster/backups/zz/verify", `{}`, 404},
+		{wire.Operate, "POST", "/cluster/backups/sweep", `{"unknown":true}`, 403},
+		{wire.Operate, "POST", "/cluster/backups/scan", `{"member":"zz"}`, 404},
+		{wire.Operate, "PATCH", "/cluster/backups/zz", `{"pinned":true}`, 404},
+		{wire.Operate, "DELETE", "/cluster/backups/zz", "", 403},
+		{wire.Read, "GET", "/v1/list_backups?x=1", "", 400},
+		{wire.Read, "GET", "/v1/ping?x=1", "", 400},
+		{wire.Read, "GET", "/v1/is_running?x=1", "", 400},
+		{wire.Read, "GET", "/v1/server_id?x=1", "", 400},
+		{wire.Read, "GET", "/v1/start_command?x=1", "", 400},
+		{wire.Operate, "POST", "/v1/maintenance?sync=perhaps", "", 400},
+		{wire.Operate, "POST", "/v1/resume?debug-firehose-logs=true", "", 400},
+		{wire.Read, "POST", "/v1/reload", "", 403},
+		{wire.Read, "POST", "/v1/safely_reload", "", 403},
+		{wire.Operate, "POST", "/v1/safely_pause_production?x=1", "", 400},
+		{wire.Read, "POST", "/v1/safely_resume_production", "", 403},
+		{wire.Operate, "POST", "/v1/backup?sync=perhaps", "", 400},
+		{wire.Read, "POST", "/v1/snapshot", "", 403},
+		{wire.Admin, "POST", "/v1/finalizer/reset", "", 403},
+		{wire.Operate, "POST", "/v1/restore?backupName=zz", "", 404},
+		{wire.Operate, "POST", "/v1/snapshot_restore?snapshotName=zz", "", 404},
+		{wire.Read, "GET", "/cluster/plans?x=1", "", 400},
+		{wire.Read, "GET", "/cluster/plans/zz", "", 404},
+		{wire.Operate, "POST", "/cluster/plans", "{}", 400},
+		{wire.Operate, "PATCH", "/cluster/plans/zz", `{"disabled":true}`, 404},
+		{wire.Operate, "DELETE", "/cluster/plans/zz", "", 404},
+		{wire.Operate, "POST", "/cluster/plans/zz/run", "", 404},
+		{wire.Operate, "POST", "/cluster/maintenance", "{}", 400},
+		{wire.Operate, "POST", "/cluster/takeover", `{"force":true}`, 400},
+		{wire.Operate, "POST", "/cluster/yield", `{"to":"old"}`, 400},
+		{wire.Operate, "POST", "/cluster/leader/transfer", `{"to":"zz"}`, 404},
+		{wire.Operate, "DELETE", "/cluster/operations/1", "", 404},
+		{wire.Operate, "DELETE", "/cluster/operations/" + running, "", 409},
+		{wire.Operate, "PATCH", "/cluster/members/b", `{"voter":true}`, 403},
+		{wire.Operate, "PATCH", "/cluster/members/zz", `{"priority":1}`, 404},
+		{wire.Admin, "POST", "/cluster/members", `{"id":"a"}`, 409},
+		{wire.Admin, "DELETE", "/cluster/members/a", "", 409},
+		{wire.Admin, "PATCH", "/cluster/config", `{"slots":99}`, 409},
+		{wire.Operate, "GET", "/cluster/tokens", "", 403},
+		{wire.Admin, "POST", "/cluster/tokens", `{"name":"x","role":"king"}`, 400},
+		{wire.Admin, "DELETE", "/cluster/tokens/zz", "", 404},
+		{wire.None, "POST", "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`, 409},
+		{wire.Admin, "POST", "/cluster/certificate", `{"csr":"x"}`, 403},
 	} {
 		ask(bad.role, bad.method, bad.path, bad.body, bad.want)
 	}
@@ -400,10 +402,47 @@ func TestContract(t *testing.T) {
 	// Good ones are asked with a real CA, in test, and on the host.
 	elsewhere := map[string]bool{"POST /cluster/join": true, "POST /cluster/certificate": true, "POST /v1/finalizer/reset": true}
 	takesAll := map[string]bool{"GET /": true, "GET /health": true, "GET /healthz": true, "GET /v1/healthz": true}
-	for _, rt := range s.routes() {
-		name := rt.method + " " + parameter.ReplaceAllString(rt.path, "{$1}")
+	for _, rt := range s.routes {
+		name := rt.Method + " " + parameter.ReplaceAllString(rt.Path, "{$1}")
 		if asked := c.asked[name]; !asked[false] && !takesAll[name] || !asked[true] && !elsewhere[name] {
 			t.Errorf("%s: asked well: %v, badly: %v", name, asked[true], asked[false])
 		}
 	}
+}
+
+// TestAlertCodes: openapi.yaml lists each code with its severity, and each links to a section of the manual.
+func TestAlertCodes(t *testing.T) {
+	types := newWorld(t).server(t).status.Types()
+	have, want := map[string]string{}, map[string]string{}
+	for _, k := range types {
+		want[k.Code] = k.Severity
+	}
+	rows := regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| (critical|warning|info) \\|")
+	for _, m := range rows.FindAllStringSubmatch(document(t).Components.Schemas["Alert"].Value.Description, -1) {
+		have[m[1]] = m[2]
+	}
+	if d := cmp.Diff(want, have); d != "" {
+		t.Errorf("the codes: -program +openapi.yaml\n%s", d)
+	}
+	for _, k := range types {
+		page, anchor, _ := strings.Cut(k.Link, "#")
+		if !anchorsOf(t, page)[anchor] {
+			t.Errorf("%s: docs has no %q", k.Code, k.Link)
+		}
+	}
+}
+
+// anchorsOf are the headings and anchors of a page of the manual.
+func anchorsOf(t *testing.T, page string) map[string]bool {
+	t.Helper()
+	text, err := os.ReadFile("../docs/" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	anchors := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`).FindAllStringSubmatch(string(text), -1) {
+		heading := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
+		anchors[strings.ReplaceAll(heading, " ", "-")+m[2]] = true
+	}
+	return anchors
 }

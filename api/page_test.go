@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/web"
 )
 
@@ -33,19 +34,19 @@ func browse(s *Server, method, path, body string, kept []*http.Cookie, header ma
 func TestLogin(t *testing.T) {
 	w := newWorld(t)
 	s, tokens := guarded(t, w)
-	in := browse(s, http.MethodPost, "/session", `{"token":" `+tokens[Read]+`"}`, nil, nil)
+	in := browse(s, http.MethodPost, "/session", `{"token":" `+tokens[wire.Read]+`"}`, nil, nil)
 	cookies := in.Result().Cookies()
 	if in.Code != http.StatusOK || len(cookies) != 1 {
 		t.Fatalf("%d %s, cookies %v", in.Code, in.Body, cookies)
 	}
-	if c := cookies[0]; c.Name != "__Host-roundtable" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode || c.Path != "/" || c.Domain != "" || c.Value != tokens[Read] {
+	if c := cookies[0]; c.Name != "__Host-roundtable" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode || c.Path != "/" || c.Domain != "" || c.Value != tokens[wire.Read] {
 		t.Errorf("the cookie is %v", c)
 	}
-	if strings.Contains(in.Body.String(), tokens[Read]) {
+	if strings.Contains(in.Body.String(), tokens[wire.Read]) {
 		t.Error("a script can read the token")
 	}
-	var who Session
-	if got := browse(s, http.MethodGet, "/session", "", cookies, nil); json.Unmarshal(got.Body.Bytes(), &who) != nil || who != (Session{"token:read", Read, true}) {
+	var who wire.Session
+	if got := browse(s, http.MethodGet, "/session", "", cookies, nil); json.Unmarshal(got.Body.Bytes(), &who) != nil || who != (wire.Session{Actor: "token:read", Role: wire.Read, Login: true}) {
 		t.Errorf("the session is %d %s", got.Code, got.Body)
 	}
 	if got := browse(s, http.MethodGet, "/cluster", "", cookies, nil); got.Code != http.StatusOK {
@@ -66,18 +67,18 @@ func TestLoginRefused(t *testing.T) {
 	s, tokens := guarded(t, w)
 	expired := w.token(t, "old", "admin", now.UnixMilli())
 	for body, want := range map[string]string{
-		`{"token":"` + expired + `"}`:                                  "the token old ended at",
-		`{"token":"` + tokens[Admin][:len(tokens[Admin])-4] + `aaaa"}`: "the token is not known here",
-		`{"token":"hello"}`:                                            "no token of a roundtable cluster",
-		`{"token":""}`:                                                 "no token of a roundtable cluster",
+		`{"token":"` + expired + `"}`:                                            "the token old expired at",
+		`{"token":"` + tokens[wire.Admin][:len(tokens[wire.Admin])-4] + `aaaa"}`: "the token is not known here",
+		`{"token":"hello"}`:                                                      "no token of a roundtable cluster",
+		`{"token":""}`:                                                           "no token of a roundtable cluster",
 	} {
-		s.clients.forget()
+		s.limiters.forget()
 		got := browse(s, http.MethodPost, "/session", body, nil, nil)
 		if got.Code != http.StatusUnauthorized || !strings.Contains(got.Body.String(), want) || len(got.Result().Cookies()) != 0 {
 			t.Errorf("%s: %d %s", body, got.Code, got.Body)
 		}
 	}
-	s.clients.forget()
+	s.limiters.forget()
 	for range failureBurst {
 		browse(s, http.MethodPost, "/session", `{"token":"hello"}`, nil, nil)
 	}
@@ -90,13 +91,13 @@ func TestLoginRefused(t *testing.T) {
 func TestCookieAndOtherSites(t *testing.T) {
 	w := newWorld(t)
 	s, tokens := guarded(t, w)
-	cookies := browse(s, http.MethodPost, "/session", `{"token":"`+tokens[Admin]+`"}`, nil, nil).Result().Cookies()
+	cookies := browse(s, http.MethodPost, "/session", `{"token":"`+tokens[wire.Admin]+`"}`, nil, nil).Result().Cookies()
 	for name, header := range map[string]map[string]string{
 		"another site": {"Sec-Fetch-Site": "cross-site"}, "another port": {"Sec-Fetch-Site": "same-site"},
 		"an old browser": {"Sec-Fetch-Site": "", "Origin": "https://m1.example.org:8443"},
 	} {
 		for _, path := range []string{"/cluster/maintenance", "/cluster/handoff", "/session"} {
-			s.clients.forget()
+			s.limiters.forget()
 			if got := browse(s, http.MethodPost, path, `{"on":true}`, cookies, header); got.Code != http.StatusForbidden || !strings.Contains(got.Body.String(), "cross_origin") {
 				t.Errorf("%s, %s: %d %s", name, path, got.Code, got.Body)
 			}

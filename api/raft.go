@@ -1,125 +1,71 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
-	"strings"
 	"sync"
 
-	"roundtable/cluster"
-	"roundtable/logkey"
+	"roundtable/api/wire"
 )
 
-// RaftAll is one member's answer in GET /cluster/raft?all=true.
-type RaftAll struct {
-	Member string              `json:"member"`
-	Error  string              `json:"error,omitempty"` // why there is no answer
-	Raft   *cluster.RaftStatus `json:"raft,omitempty"`
-}
-
-// getRaft shows this member's raft, or with ?all=true every member's: an array in the order of the ids.
-func (s *Server) getRaft(r *http.Request) (answer, error) {
-	switch q := r.URL.Query().Get("all"); q {
+// getRaft returns this member's raft status, or with ?all=true every member's, sorted by id.
+func (s *Server) getRaft(r *Request) (Response, error) {
+	switch all := r.URL.Query().Get("all"); all {
 	case "", "false":
-		return answer{body: s.cfg.Cluster.Raft()}, nil
+		return Response{Body: s.cfg.Cluster.Raft()}, nil
 	case "true":
 	default:
-		return answer{}, badInput("ask for ?all=true", "all must be true or false, not %q", q)
+		return Response{}, badInput("such as ?all=true", "all must be true or false, not %q", all)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), askTime)
-	defer cancel()
-	state, _ := s.cfg.Cluster.View()
-	list := make([]RaftAll, len(state.Members))
+	state := s.state()
+	list := make([]wire.RaftAll, len(state.Members))
 	var wg sync.WaitGroup
 	for i, id := range state.MemberIDs() {
 		wg.Go(func() {
+			var err error
 			list[i].Member = id
 			if id == s.cfg.Self {
-				own := s.cfg.Cluster.Raft()
-				list[i].Raft = &own
-				return
-			}
-			status, err := s.askRaft(ctx, state.Members[id].API, r.Header.Get("Authorization"))
-			if err != nil {
+				list[i].Raft = new(s.cfg.Cluster.Raft())
+			} else if list[i].Raft, err = s.remoteRaft(r, state.Members[id].API); err != nil {
 				list[i].Error = err.Error()
-				return
 			}
-			list[i].Raft = status
 		})
 	}
 	wg.Wait()
-	return answer{body: list}, nil
+	return Response{Body: list}, nil
 }
 
-// askRaft asks another member for its raft.
-func (s *Server) askRaft(ctx context.Context, api, credentials string) (*cluster.RaftStatus, error) {
-	text, err := s.read(ctx, api, "/cluster/raft", credentials)
+func (s *Server) remoteRaft(r *Request, api string) (*wire.RaftStatus, error) {
+	text, err := getFromMember(r.Context(), &s.cfg, api, "/cluster/raft", r.Header.Get("Authorization"))
 	if err != nil {
 		return nil, err
 	}
-	var status cluster.RaftStatus
+	var status wire.RaftStatus
 	if err := json.Unmarshal(text, &status); err != nil {
-		return nil, fmt.Errorf("its answer is not understood: %w", err)
+		return nil, fmt.Errorf("invalid response: %w", err)
 	}
 	return &status, nil
 }
 
-// via marks a request that is forwarded for a client (RFC 9110, 7.6.3).
-const via = "Via"
-
-// asLeader answers a GET as the member that leads does, which alone knows why something does not go on. ok is false where this member is
-// that one, or cannot ask it, or is asked on behalf of another member, or where nothing waits that there could be a reason for: then it
-// answers itself.
-func (s *Server) asLeader(r *http.Request, waits bool) (a answer, ok bool) {
-	state, _ := s.cfg.Cluster.View()
-	id, _ := s.cfg.Cluster.Leader()
-	m, known := state.Members[id]
-	if !waits || !known || id == s.cfg.Self || r.Header.Get(via) != "" {
-		return a, false
+// postTransfer moves the raft leadership. It does not move production.
+func (s *Server) postTransfer(r *Request) (Response, error) {
+	var body wire.TransferRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), askTime)
-	defer cancel()
-	text, err := s.read(ctx, m.API, r.URL.EscapedPath(), r.Header.Get("Authorization"))
-	if err != nil {
-		s.cfg.Log.Debug("the leader could not be asked: this member answers itself", "leader", id, logkey.Err, err)
-		return a, false
+	if err := checkOptionalMember(s.state(), body.To); err != nil {
+		return Response{}, err
 	}
-	return answer{body: verbatim{"application/json", text}}, true
-}
-
-// read asks another member: with this one's certificate, and on a plain loopback cluster with what the client showed. It
-// sees the mark, and forwards it no further.
-func (s *Server) read(ctx context.Context, api, path, credentials string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(api, "/")+path, nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set(via, "1.1 "+s.cfg.Self)
-	if credentials != "" && req.URL.Scheme == "http" {
-		req.Header.Set("Authorization", credentials)
-	}
-	resp, err := s.cfg.Client.Do(req)
-	var at *url.Error
-	switch {
-	case errors.As(err, &at) && at.Timeout():
-		return nil, fmt.Errorf("no answer in %s", askTime)
-	case errors.As(err, &at):
-		return nil, at.Err // without the URL: who was asked stands beside it
-	case err != nil:
-		return nil, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answered %s", resp.Status)
-	}
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
-	if err == nil && len(text) > maxAnswer {
-		err = fmt.Errorf("its answer has more than %d bytes", maxAnswer)
-	}
-	return text, err
+	var moved wire.LeaderMoved
+	_, err := r.Change(body, func(ctx context.Context, key string) (_ uint64, err error) {
+		moved, err = s.transfers.once(ctx, key, func() (wire.LeaderMoved, error) {
+			err := s.cfg.Cluster.TransferLeadership(ctx, body.To)
+			leader, _ := s.cfg.Cluster.Leader() // may lag, whereas body.To has confirmed the transfer
+			return wire.LeaderMoved{Leader: cmp.Or(body.To, leader), Term: s.cfg.Cluster.Metrics().Term}, err
+		})
+		return s.state().Index, err
+	})
+	return Response{Body: moved}, err
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"roundtable/api/status"
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -86,7 +88,7 @@ func TestRollingRequests(t *testing.T) {
 		{"/cluster/rollout", `{"limit":"1s","queue":"1m"}`, fsm.KindRollout, fsm.Roll{Members: []string{"a", "b", "c"}}, time.Second, time.Minute},
 	} {
 		w := newWorld(t)
-		var s Started
+		var s wire.Started
 		resp := ask(t, listen(t, w.server(t)), http.MethodPost, tc.path, tc.body, &s, "Idempotency-Key", "k")
 		o := w.newest()
 		if resp.StatusCode != http.StatusAccepted || s.Operation != fmt.Sprint(o.ID) || resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || o.Kind != tc.kind {
@@ -122,12 +124,12 @@ func TestBadRollingInput(t *testing.T) {
 		{"/cluster/upgrade", `{"tag":"v1\n"}`, `"tag" must be a version`, "v1.2.2"},
 		{"/cluster/upgrade", `{"tag":"` + strings.Repeat("v", 65) + `"}`, `"tag" must be a version`, "64"},
 		{"/cluster/upgrade", `{"tag":"v1","sha256":"abc"}`, `"sha256" must be 64 hex digits`, "sha256sum"},
-		{"/cluster/upgrade", `{"tag":"v1","at_block":-1}`, `"at_block" must be a whole number from 0 on, not -1`, "tag, sha256, at_block"},
-		{"/cluster/upgrade", `{"tag":"v1","at_block":4294967296}`, `"at_block" must be a whole number from 0 on, not 4294967296`, "at_block"},
-		{"/cluster/upgrade", `{"tag":"v1","at_block":5,"feature":"x"}`, "only one of", "at once"},
+		{"/cluster/upgrade", `{"tag":"v1","at_block":-1}`, `"at_block" must be a non-negative whole number, not -1`, "tag, sha256, at_block"},
+		{"/cluster/upgrade", `{"tag":"v1","at_block":4294967296}`, `"at_block" must be a non-negative whole number, not 4294967296`, "at_block"},
+		{"/cluster/upgrade", `{"tag":"v1","at_block":5,"feature":"x"}`, "only one of", "immediately"},
 		{"/cluster/upgrade", `{"tag":"v1","hard_fork":true}`, "needs its block", "at_block"},
 		{"/cluster/upgrade", `{"tag":"v1","hard_fork":true,"at_block":5,"undo":"all"}`, `no "undo"`, "old version"},
-		{"/cluster/upgrade", `{"tag":"v1","undo":"some"}`, `"undo" must be "member" or "all", not "some"`, "brings back"},
+		{"/cluster/upgrade", `{"tag":"v1","undo":"some"}`, `"undo" must be "member" or "all", not "some"`, "rolls back"},
 		{"/cluster/upgrade", `{"tag":"v1","row":{"code":"eosio"}}`, `"row" needs`, "global"},
 		{"/cluster/upgrade", `{"tag":"v1","row":[]}`, `"row" must be an object, not an array`, "row"},
 		{"/cluster/upgrade", `{"tag":"v1","row":{"code":"a","code":"b","table":"t","field":"f"}}`, `"code" is given twice`, "once"},
@@ -135,7 +137,7 @@ func TestBadRollingInput(t *testing.T) {
 		{"/cluster/upgrade", `{"tag":"v1","row":{"code":"a","rows":1}}`, `unknown field "rows"`, ""},
 		{"/cluster/upgrade", `{"tag":"v1","feature":"` + strings.Repeat("x", 600) + `"}`, "600 bytes", "short"},
 		{"/cluster/upgrade", `{"tag":"v1","feature":"a\nb"}`, "control characters", "short"},
-		{"/cluster/upgrade", `{"tag":"v1","hard_fork":true,"at_block":5,"snapshot":true}`, `no "snapshot"`, "by itself"},
+		{"/cluster/upgrade", `{"tag":"v1","hard_fork":true,"at_block":5,"snapshot":true}`, `no "snapshot"`, "automatically"},
 		{"/cluster/upgrade", `{"tag":"v1","members":["b","zz"]}`, "no such member", "roundtable members"},
 		{"/cluster/upgrade", `{"tag":"v1","members":["b","b"]}`, `"b" is named twice`, "once"},
 		{"/cluster/upgrade", `{"tag":"v1","members":"b"}`, `"members" must be a list, not a string`, ""},
@@ -164,7 +166,7 @@ func TestRollingView(t *testing.T) {
 	srv := listen(t, w.server(t))
 	ask(t, srv, http.MethodPost, "/cluster/upgrade", `{"tag":"v1.2.3","snapshot":true,"limit":"5m"}`, nil)
 	id := fmt.Sprint(w.newest().ID)
-	look := func(percent int, message string) (o Operation) {
+	look := func(percent int, message string) (o wire.Operation) {
 		t.Helper()
 		ask(t, srv, http.MethodGet, "/cluster/operations/"+id, "", &o)
 		if o.Percent != percent || o.Message != message {
@@ -173,7 +175,7 @@ func TestRollingView(t *testing.T) {
 		return o
 	}
 	o := look(0, "validate")
-	if o.Tag != "v1.2.3" || o.Undo != UndoMember || !o.Snapshot || o.Limit != "5m0s" || len(o.Members) != 3 || o.From != "" {
+	if o.Tag != "v1.2.3" || o.Undo != wire.UndoMember || !o.Snapshot || o.Limit != "5m0s" || len(o.Members) != 3 || o.From != "" {
 		t.Errorf("%+v", o)
 	}
 	w.turn(t, fsm.StepStage, "a", "b", "c")
@@ -181,7 +183,7 @@ func TestRollingView(t *testing.T) {
 	w.report(t, "b", 50, "12 of 24 MB")
 	w.end(t, "c", "")
 	o = look(12, "stage: a; b: 50 %, 12 of 24 MB; c: done")
-	want := []Part{{Member: "a"}, {Member: "b", Percent: 50, Text: "12 of 24 MB"}, {Member: "c", Percent: 100, Ended: stamp(now.UnixMilli())}}
+	want := []wire.Part{{Member: "a"}, {Member: "b", Percent: 50, Text: "12 of 24 MB"}, {Member: "c", Percent: 100, Ended: wire.FormatMillis(now.UnixMilli())}}
 	if d := cmp.Diff(want, o.Steps[1].Parts); d != "" || o.Steps[1].Assignee != "" || o.Deadline == "" {
 		t.Errorf("%s %+v", d, o)
 	}
@@ -197,17 +199,17 @@ func TestRollingView(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 	w.end(t, "b", "")
-	look(50, "switch b: done (1 of 3 through)")
+	look(50, "switch b: done (1 of 3 done)")
 	w.turn(t, fsm.StepSwitch, "c")
 	w.end(t, "c", "")
 	w.turn(t, fsm.StepHandOver)
-	look(75, "hand over (2 of 3 through)")
+	look(75, "hand over (2 of 3 done)")
 	child := w.apply(t, fsm.StartOperation{Name: fsm.KindHandoff, Handoff: &fsm.Handoff{To: "b", When: "safe"}, Parent: w.newest().ID, Deadline: now.UnixMilli() + 5000})
-	o = look(75, "hand over: from a to b, validate (2 of 3 through)")
+	o = look(75, "hand over: from a to b, validate (2 of 3 done)")
 	if o.WaitsFor != fmt.Sprintf("handoff %d", child) {
 		t.Errorf("it waits for %q", o.WaitsFor)
 	}
-	var list []Operation
+	var list []wire.Operation
 	ask(t, srv, http.MethodGet, "/cluster/operations", "", &list)
 	if len(list) != 2 || list[0].Parent != id || list[0].Kind != "handoff" || list[0].Message != "validate" || list[1].ID != id {
 		t.Errorf("%+v", list)
@@ -226,7 +228,7 @@ func TestRollingBack(t *testing.T) {
 	srv := listen(t, w.server(t))
 	ask(t, srv, http.MethodPost, "/cluster/upgrade", `{"tag":"v1.2.3","undo":"all"}`, nil)
 	path := fmt.Sprint("/cluster/operations/", w.newest().ID)
-	message := func(want string) (o Operation) {
+	message := func(want string) (o wire.Operation) {
 		t.Helper()
 		if ask(t, srv, http.MethodGet, path, "", &o); o.Message != want {
 			t.Errorf("%q, want %q", o.Message, want)
@@ -240,22 +242,22 @@ func TestRollingBack(t *testing.T) {
 	w.turn(t, fsm.StepSwitch, "b")
 	w.end(t, "b", "")
 	w.turn(t, fsm.StepSwitch, "c")
-	var o Operation
+	var o wire.Operation
 	if resp := ask(t, srv, http.MethodDelete, path, "", &o); resp.StatusCode != http.StatusAccepted || !o.Canceling || o.Outcome != fsm.Running {
 		t.Errorf("%d %+v", resp.StatusCode, o)
 	}
-	message("switch c (2 of 3); it stops after that, canceled")
+	message("switch c (2 of 3); canceled, it stops after this step")
 	w.end(t, "c", "it ended at once: exit code 1")
-	message("switch c failed: it ended at once: exit code 1 (2 of 3); it stops after that, canceled")
+	message("switch c failed: it ended at once: exit code 1 (2 of 3); canceled, it stops after this step")
 	now := w.newest()
 	w.apply(t, fsm.TurnOperation{ID: now.ID, Number: now.Number(), Step: fsm.StepUndo, Members: []string{"c"}, Deadline: now.Deadline, Fault: "c: it ended at once"})
 	w.report(t, "c", 50, "stopping")
-	o = message("roll back c: stopping (1 of 3 through); it stops after that, canceled; because c: it ended at once")
-	if o.Fault != "c: it ended at once" || o.Undo != UndoAll {
+	o = message("roll back c: stopping (1 of 3 done); canceled, it stops after this step; because c: it ended at once")
+	if o.Fault != "c: it ended at once" || o.Undo != wire.UndoAll {
 		t.Errorf("%+v", o)
 	}
 	w.end(t, "c", "")
-	o = message("roll back c: done (1 of 3 through); it stops after that, canceled; because c: it ended at once")
+	o = message("roll back c: done (1 of 3 done); canceled, it stops after this step; because c: it ended at once")
 	if d := cmp.Diff([]string{"c"}, o.Undone); d != "" {
 		t.Error(d)
 	}
@@ -268,7 +270,7 @@ func TestWaiting(t *testing.T) {
 	first := w.start(t)
 	ask(t, srv, http.MethodPost, "/cluster/restart", `{"rolling":true,"queue":"1h"}`, nil)
 	state, _ := w.View()
-	if m := messageOf(state, w.newest()); m != fmt.Sprintf("queued: handoff %d", first) {
+	if m := status.Operation(state, w.newest(), now.UnixMilli()).Message; m != fmt.Sprintf("queued: handoff %d", first) {
 		t.Error(m)
 	}
 	w.waiting = "the holder, a, is stalled"
@@ -290,7 +292,7 @@ func TestWaiting(t *testing.T) {
 		w.turn(t, fsm.StepTrigger, "a", "b")
 		w.report(t, "a", 0, "head 900")
 		state, _ := w.View()
-		if v := viewOperation(state, w.newest(), now.UnixMilli()); v.WaitsFor != want || v.Message != "await trigger ("+want+"): a: head 900; b" || v.Percent != 25 {
+		if v := status.Operation(state, w.newest(), now.UnixMilli()); v.WaitsFor != want || v.Message != "await trigger ("+want+"): a: head 900; b" || v.Percent != 25 {
 			t.Errorf("%q, %d %%, %q", v.WaitsFor, v.Percent, v.Message)
 		}
 		if since := busySince(w.newest()); since != 0 {
@@ -309,7 +311,7 @@ func TestProgressEvents(t *testing.T) {
 		if _, err := w.roll(context.Background(), fsm.KindRestart, fsm.Roll{}, 0, 0, ""); err != nil {
 			t.Fatal(err)
 		}
-		var o Operation
+		var o wire.Operation
 		stream.want("history", nil)
 		stream.want("operation", &o)
 		begun := time.Now()
@@ -321,17 +323,17 @@ func TestProgressEvents(t *testing.T) {
 		for percent := 1; percent <= 90; percent++ {
 			w.report(t, "b", percent, fmt.Sprintf("%d blocks", percent))
 		}
-		if stream.want("operation", &o); o.Steps[1].Parts[0].Percent != 90 || time.Since(begun) != progressBeat {
+		if stream.want("operation", &o); o.Steps[1].Parts[0].Percent != 90 || time.Since(begun) != progressInterval {
 			t.Errorf("%+v after %s", o.Steps[1], time.Since(begun))
 		}
 		w.report(t, "b", 91, "91 blocks")
 		w.end(t, "b", "")
-		if stream.want("operation", &o); o.Steps[1].Parts[0].Ended == "" || time.Since(begun) != 2*progressBeat {
+		if stream.want("operation", &o); o.Steps[1].Parts[0].Ended == "" || time.Since(begun) != 2*progressInterval {
 			t.Errorf("%+v after %s", o, time.Since(begun))
 		}
 		w.turn(t, fsm.StepRestart, "c")
 		stream.want("history", nil)
-		if stream.want("operation", &o); len(o.Steps) != 3 || time.Since(begun) != 2*progressBeat {
+		if stream.want("operation", &o); len(o.Steps) != 3 || time.Since(begun) != 2*progressInterval {
 			t.Errorf("%+v after %s", o, time.Since(begun))
 		}
 	})
@@ -364,9 +366,9 @@ func TestOperationMetrics(t *testing.T) {
 
 	w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Tag: "v1", Config: "c1", Offers: "c2"}})
 	scraped(t, srv, `roundtable_member_config_waits{id="b"} 1`)
-	var m Member
+	var m wire.Member
 	ask(t, srv, http.MethodGet, "/cluster/members/b", "", &m)
-	if d := cmp.Diff(&Home{Tag: "v2", RunsTag: "v1", RunsConfig: "c1", Offers: "c2"}, m.Home); d != "" {
+	if d := cmp.Diff(&wire.Home{Tag: "v2", RunsTag: "v1", RunsConfig: "c1", Offers: "c2"}, m.Home); d != "" {
 		t.Error(d)
 	}
 }
@@ -394,7 +396,7 @@ func TestOverlay(t *testing.T) {
 		}
 	}
 	for body, message := range map[string]string{
-		`{"overlay":"` + strings.Repeat("x", 9<<10) + `"}`: "at most 8192", `{"overlay":"a\u0000"}`: "control characters", `{"overlay":"a\r\n"}`: "control characters", `{"overlay":5}`: "must be a string",
+		`{"overlay":"` + strings.Repeat("x", 9<<10) + `"}`: "the limit is 8192", `{"overlay":"a\u0000"}`: "control characters", `{"overlay":"a\r\n"}`: "control characters", `{"overlay":5}`: "must be a string",
 		`{"take_over":"yes"}`: "true or false",
 	} {
 		var e answered
@@ -402,10 +404,10 @@ func TestOverlay(t *testing.T) {
 			t.Errorf("%.40s: %d %+v", body, resp.StatusCode, e)
 		}
 	}
-	var set ConfigSet
+	var set wire.ConfigSet
 	ask(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":"max-clients = 9\n\t# note\n","take_over":true}`, &set)
 	w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Offers: "c2"}})
-	var c ClusterConfig
+	var c wire.ClusterConfig
 	ask(t, srv, http.MethodGet, "/cluster/config", "", &c)
 	if c.Overlay != "max-clients = 9\n\t# note\n" || !c.TakeOver || !c.Pending || strings.Join(c.Waiting, " ") != "b" || set.Config.Overlay != c.Overlay {
 		t.Errorf("%+v", c)
@@ -436,7 +438,7 @@ func TestConfigAlarms(t *testing.T) {
 	} {
 		tc.runs.Tag, tc.runs.Config = "v1", "c1"
 		w.apply(t, fsm.PutHome{Member: "b", Runs: tc.runs})
-		if got := strings.Join(s.look().alarmTexts(), "; "); got != tc.want {
+		if got := strings.Join(alertTexts(s), "; "); got != tc.want {
 			t.Errorf("%+v: %q", tc.runs, got)
 		}
 	}
@@ -447,7 +449,7 @@ func TestConfigAlarms(t *testing.T) {
 	w.end(t, "b", "it ended at once")
 	o := w.newest()
 	w.apply(t, fsm.FinishOperation{ID: o.ID, Step: fsm.StepRestart, Number: o.Number(), Outcome: fsm.Failed, Reason: "x"})
-	if got := strings.Join(s.look().alarmTexts(), "; "); !strings.Contains(got, "the new configuration of member b failed and was rolled back") {
+	if got := strings.Join(alertTexts(s), "; "); !strings.Contains(got, "the new configuration of member b failed and was rolled back") {
 		t.Errorf("%q", got)
 	}
 }

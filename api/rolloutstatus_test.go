@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 )
 
@@ -36,17 +37,17 @@ func TestUnfinishedRolloutIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		end(w)
-		if got := strings.Join(s.look().alarmTexts(), "; "); !strings.Contains(got, want) {
+		if got := strings.Join(alertTexts(s), "; "); !strings.Contains(got, want) {
 			t.Errorf("the alerts are %q, want %q", got, want)
 		}
-		var c ClusterConfig
+		var c wire.ClusterConfig
 		ask(t, listen(t, s), http.MethodGet, "/cluster/config", "", &c)
 		if r := c.Rollout; r.DiscardedRevision != revision && r.State != "failed" {
 			t.Errorf("%s: %+v", want, r)
 		}
 		overlay = "max-clients = 1\n"
 		w.apply(t, fsm.PatchCluster{Overlay: &overlay})
-		if got := s.look().alarmTexts(); len(got) > 0 {
+		if got := alertTexts(s); len(got) > 0 {
 			t.Errorf("with another overlay: %q", got)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -30,7 +31,7 @@ func TestReading(t *testing.T) {
 	id := w.start(t)
 	srv := listen(t, w.server(t))
 
-	var o Overview
+	var o wire.Overview
 	if resp := ask(t, srv, http.MethodGet, "/cluster", "", &o); resp.StatusCode != http.StatusOK || resp.Header.Get("Content-Type") != "application/json" {
 		t.Fatalf("status %d, %v", resp.StatusCode, resp.Header)
 	}
@@ -40,7 +41,7 @@ func TestReading(t *testing.T) {
 	if o.Lease.Holder != "a" || o.Lease.SlotsLeft != 4 || o.Lease.LastAt != "2026-11-21T12:00:02.000Z" || o.Lease.Reason != "the lease is held" {
 		t.Errorf("lease %+v", o.Lease)
 	}
-	if len(o.Members) != 4 || o.Members[0].Role != RoleHolder || !o.Members[0].Leader || o.Members[1].Role != RoleStandby || o.Members[3].Role != RoleWitness || o.Members[1].SeenSeconds != 0.3 {
+	if len(o.Members) != 4 || o.Members[0].Role != wire.RoleHolder || !o.Members[0].Leader || o.Members[1].Role != wire.RoleStandby || o.Members[3].Role != wire.RoleWitness || o.Members[1].SeenSeconds != 0.3 {
 		t.Errorf("members %+v", o.Members)
 	}
 	if len(o.Operations) != 1 || o.Operations[0].ID != fmt.Sprint(id) || o.Operations[0].Step != fsm.StepValidate {
@@ -50,27 +51,27 @@ func TestReading(t *testing.T) {
 		t.Errorf("round %+v", r)
 	}
 
-	var l Lease
+	var l wire.Lease
 	ask(t, srv, http.MethodGet, "/cluster/lease", "", &l)
 	if len(l.Candidates) != 4 || l.Candidates[3].Reason == "" {
 		t.Errorf("lease %+v", l)
 	}
-	var m Member
+	var m wire.Member
 	ask(t, srv, http.MethodGet, "/cluster/members/b", "", &m)
 	if m.ID != "b" || m.NodeVersion != "v1.2.2" {
 		t.Errorf("member %+v", m)
 	}
-	var op Operation
+	var op wire.Operation
 	ask(t, srv, http.MethodGet, fmt.Sprintf("/cluster/operations/%d", id), "", &op)
 	if op.To != "b" || op.From != "a" || op.Outcome != fsm.Running || op.Deadline != "2026-11-21T12:00:05.000Z" {
 		t.Errorf("operation %+v", op)
 	}
-	var history []Event
+	var history []wire.Event
 	ask(t, srv, http.MethodGet, "/cluster/history?limit=2", "", &history)
 	if len(history) != 2 || history[0].Kind != "operation.started" {
 		t.Errorf("history %+v", history)
 	}
-	var v Version
+	var v wire.Version
 	ask(t, srv, http.MethodGet, "/version", "", &v)
 	if v.Version != "v1.2.3" || v.EntryVersion != fsm.EntryVersion {
 		t.Errorf("version %+v", v)
@@ -94,7 +95,7 @@ func TestBadInput(t *testing.T) {
 		code, message, hint      string
 	}{
 		{name: "unknown path", method: "GET", path: "/clusters", status: 404, code: "unknown_path", message: "nothing at this path", hint: "/cluster"},
-		{name: "wrong method", method: "DELETE", path: "/cluster", status: 405, code: "wrong_method", message: "does not take", hint: "Allow"},
+		{name: "wrong method", method: "DELETE", path: "/cluster", status: 405, code: "wrong_method", message: "does not accept", hint: "Allow"},
 		{name: "unknown member", method: "GET", path: "/cluster/members/z", status: 404, code: "member.unknown", message: `"z"`, hint: "roundtable members"},
 		{name: "unknown operation", method: "GET", path: "/cluster/operations/999", status: 404, code: "operation.unknown", message: "999", hint: "roundtable operations"},
 		{name: "operation no number", method: "GET", path: "/cluster/operations/x%22", status: 404, code: "operation.unknown", message: "x", hint: "roundtable operations"},
@@ -104,8 +105,8 @@ func TestBadInput(t *testing.T) {
 		{name: "health, almost", method: "GET", path: "/health/", status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
 		{name: "another check", method: "GET", path: "/healthcheck", status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
 		{name: "null", method: "POST", path: "/cluster/handoff", body: " null\n", status: 400, code: "bad_input", message: "the body is null", hint: "{} at least"},
-		{name: "no JSON", method: "POST", path: "/cluster/handoff", body: "to=b", status: 400, code: "bad_input", message: "not the JSON object", hint: "to, when"},
-		{name: "not an object", method: "POST", path: "/cluster/handoff", body: `["b"]`, status: 400, code: "bad_input", message: "not the JSON object", hint: "to, when"},
+		{name: "no JSON", method: "POST", path: "/cluster/handoff", body: "to=b", status: 400, code: "bad_input", message: "not a valid JSON object", hint: "to, when"},
+		{name: "not an object", method: "POST", path: "/cluster/handoff", body: `["b"]`, status: 400, code: "bad_input", message: "not a valid JSON object", hint: "to, when"},
 		{name: "broken JSON", method: "POST", path: "/cluster/handoff", body: `{"to":`, status: 400, code: "bad_input", message: "unexpected EOF", hint: "to, when"},
 		{name: "more JSON", method: "POST", path: "/cluster/handoff", body: `{"to":"b"} {}`, status: 400, code: "bad_input", message: "something follows", hint: "one JSON object"},
 		{name: "unknown field", method: "POST", path: "/cluster/handoff", body: `{"target":"b"}`, status: 400, code: "bad_input", message: `unknown field "target"`, hint: "to, when"},
@@ -114,15 +115,14 @@ func TestBadInput(t *testing.T) {
 		{name: "too large", method: "POST", path: "/cluster/handoff", body: huge, status: 413, code: "too_large", message: "65536", hint: "to, when"},
 		{name: "wait", method: "POST", path: "/cluster/handoff?wait=long", body: `{}`, status: 400, code: "bad_input", message: "wait", hint: "wait=30s"},
 		{name: "wait too long", method: "POST", path: "/cluster/handoff?wait=24h", body: `{}`, status: 400, code: "bad_input", message: "1h0m0s", hint: "wait=30s"},
-		{name: "long key", method: "POST", path: "/cluster/handoff", body: "{}", headers: []string{"Idempotency-Key", strings.Repeat("k", 101)}, status: 400, code: "bad_input", message: "at most 100", hint: "UUID"},
+		{name: "long key", method: "POST", path: "/cluster/handoff", body: "{}", headers: []string{"Idempotency-Key", strings.Repeat("k", 101)}, status: 400, code: "bad_input", message: "limit is 100", hint: "UUID"},
 		{name: "another site", method: "POST", path: "/cluster/handoff", body: "{}", headers: []string{"Origin", "https://evil.example"}, status: 403, code: "cross_origin", message: "another site", hint: "roundtable"},
 		{name: "to nobody", method: "POST", path: "/cluster/handoff", body: `{"to":"z"}`, status: 404, code: "member.unknown", message: `"z"`, hint: "roundtable members"},
 		{name: "refused", method: "POST", path: "/cluster/handoff", body: `{"to":"b"}`, from: fmt.Errorf("propose: %w", fsm.ErrMember), status: 409, code: "member.unknown", message: "no such member", hint: "roundtable members"},
-		{name: "refused, node waiting", method: "POST", path: "/cluster/handoff", body: `{"to":"c"}`, from: &fsm.Refusal{Rule: "handoff.unfit", Message: "c the node is backoff: x"}, status: 409, code: "handoff.unfit", message: "c the node is waiting to be started again: x", hint: "roundtable status"},
 		{name: "refused without a hint", method: "POST", path: "/cluster/handoff", body: "{}", from: fsm.ErrHandoff, status: 409, code: "handoff.refused", message: "cannot be done", hint: "roundtable status"},
 		{name: "no leader", method: "POST", path: "/cluster/handoff", body: "{}", from: fmt.Errorf("x: %w", &cluster.NoLeaderError{Asked: []string{"b (timeout)"}}), status: 503, code: "no_leader", message: "asked b (timeout)", hint: "nothing was changed"},
 		{name: "unknown outcome", method: "POST", path: "/cluster/handoff", body: "{}", from: cluster.ErrUnknownOutcome, status: 503, code: "unknown_outcome", message: "outcome unknown", hint: "Idempotency-Key"},
-		{name: "lagging", method: "POST", path: "/cluster/handoff", body: "{}", from: cluster.ErrLagging, status: 503, code: "lagging", message: "not yet applied", hint: "it happened"},
+		{name: "lagging", method: "POST", path: "/cluster/handoff", body: "{}", from: cluster.ErrLagging, status: 503, code: "lagging", message: "not yet applied", hint: "was made"},
 		{name: "stalled", method: "POST", path: "/cluster/handoff", body: "{}", from: cluster.ErrStalled, status: 503, code: "stalled", message: "disk", hint: "another member"},
 		{name: "closing", method: "POST", path: "/cluster/handoff", body: "{}", from: cluster.ErrClosed, status: 503, code: "closing", message: "closed", hint: "another member"},
 		{name: "no answer", method: "POST", path: "/cluster/handoff", body: "{}", from: context.DeadlineExceeded, status: 503, code: "timeout", message: "in time", hint: "Idempotency-Key"},
@@ -153,7 +153,7 @@ func TestNoLeader(t *testing.T) {
 	var e answered
 	begun := time.Now()
 	resp := ask(t, listen(t, w.server(t)), http.MethodPost, "/cluster/handoff", "{}", &e)
-	if took := time.Since(begun); resp.StatusCode != http.StatusServiceUnavailable || e.Error.Code != "no_leader" || took > 3*leaderTime {
+	if took := time.Since(begun); resp.StatusCode != http.StatusServiceUnavailable || e.Error.Code != "no_leader" || took > 3*leaderTimeout {
 		t.Errorf("%d %+v in %s", resp.StatusCode, e, took)
 	}
 }
@@ -204,13 +204,13 @@ func TestHandoff(t *testing.T) {
 	}
 
 	begin(fsm.Running)
-	var s Started
+	var s wire.Started
 	resp = ask(t, srv, http.MethodPost, "/cluster/handoff?wait=20ms", `{"to":"b"}`, &s)
 	if resp.StatusCode != http.StatusAccepted || resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || s.Operation == "" {
 		t.Errorf("%d %+v %v", resp.StatusCode, s, resp.Header)
 	}
 	// The status does not wait for the operation.
-	var o Overview
+	var o wire.Overview
 	if ask(t, srv, http.MethodGet, "/cluster", "", &o); len(o.Operations) != 1 || o.Operations[0].ID != s.Operation {
 		t.Errorf("operations %+v", o.Operations)
 	}
@@ -233,12 +233,12 @@ func TestHandoffDone(t *testing.T) {
 		return id, nil
 	}
 	srv := listen(t, w.server(t))
-	var s Started
+	var s wire.Started
 	resp := ask(t, srv, http.MethodPost, "/cluster/handoff?wait=10s", `{"to":"b"}`, &s)
 	if resp.StatusCode != http.StatusOK || s.Details == nil || s.Details.Outcome != fsm.Done || len(s.Details.Steps) != 5 {
 		t.Fatalf("%d %+v", resp.StatusCode, s)
 	}
-	var l Lease
+	var l wire.Lease
 	if ask(t, srv, http.MethodGet, "/cluster/lease", "", &l); l.Holder != "b" || len(l.Past) != 1 || l.Past[0].Holder != "a" || !l.Past[0].Released {
 		t.Errorf("lease %+v", l)
 	}
@@ -302,7 +302,7 @@ func TestRaftOfAll(t *testing.T) {
 	s := w.server(t)
 	transport := &http.Transport{DisableKeepAlives: true}
 	s.cfg.Client = &http.Client{Transport: transport}
-	var list []RaftAll
+	var list []wire.RaftAll
 	ask(t, listen(t, s), http.MethodGet, "/cluster/raft?all=true", "", &list)
 	if len(list) != 4 || list[0].Raft.State != "leader" || list[1].Raft == nil || list[1].Raft.State != "follower" || !strings.Contains(list[2].Error, "418") || list[3].Error != "no answer in 1s" {
 		t.Errorf("%+v", list)
@@ -340,7 +340,7 @@ func TestHealth(t *testing.T) {
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			srv := listen(t, newWorld(t).change(tc.change).server(t))
-			for _, role := range healthRoles {
+			for _, role := range healthChecks {
 				want := http.StatusServiceUnavailable
 				if strings.Contains(" "+tc.good+" ", " "+role+" ") {
 					want = http.StatusOK
@@ -360,9 +360,9 @@ func FuzzDecode(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
-		for _, into := range []any{&handoffRequest{}, &maintenanceRequest{}, &configRequest{}, &memberRequest{}, &tokenRequest{}, &JoinRequest{}} {
-			err := decode(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), into)
-			var e *Error
+		for _, into := range []any{&wire.HandoffRequest{}, &wire.MaintenanceRequest{}, &wire.ConfigPatch{}, &wire.MemberPatch{}, &wire.TokenRequest{}, &wire.JoinRequest{}} {
+			err := (&Request{Request: httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))}).Decode(into)
+			var e *wire.Error
 			if err != nil {
 				if !errors.As(err, &e) || e.Status != http.StatusBadRequest || e.Hint == "" || e.Message == "" || len(e.Message) > 1000 {
 					t.Fatalf("%#v", err)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
 )
@@ -42,7 +44,7 @@ func TestTaskRequests(t *testing.T) {
 	} {
 		w := newWorld(t)
 		id := w.backUp(t, fsm.CopiesData, "default")
-		var s Started
+		var s wire.Started
 		resp := ask(t, listen(t, w.server(t)), http.MethodPost, strings.ReplaceAll(tc.path, "ID", id), tc.body, &s, "Idempotency-Key", "k")
 		o := w.newest()
 		if resp.StatusCode != http.StatusAccepted || s.Operation != fmt.Sprint(o.ID) || resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || o.Kind != tc.kind {
@@ -73,7 +75,7 @@ func TestBadTaskInput(t *testing.T) {
 	srv := listen(t, server)
 	before, _ := w.View()
 	for _, tc := range []struct{ request, body, message, hint string }{
-		{"POST /cluster/backup", `{}`, `"kind" must be data or snapshot, not ""`, "the node is stopped"},
+		{"POST /cluster/backup", `{}`, `"kind" must be data or snapshot, not ""`, "stops the node"},
 		{"POST /cluster/backup", `{"kind":"all"}`, `"kind" must be data or snapshot, not "all"`, ""},
 		{"POST /cluster/backup", `{"kind":"data","copies":1}`, `unknown field "copies"`, "kind, member, repository, keep, limit, queue"},
 		{"POST /cluster/backup", `{"kind":"data","member":"zz"}`, "no such member", "roundtable members"},
@@ -101,20 +103,20 @@ func TestBadTaskInput(t *testing.T) {
 		{"POST /cluster/plans", `{}`, `"id" cannot be ""`, "nightly"},
 		{"POST /cluster/plans", `{"id":"Nightly","kind":"data","every":"1d"}`, `"id" cannot be "Nightly"`, ""},
 		{"POST /cluster/plans", `{"id":"x","every":"1d"}`, `"kind" must be data or snapshot`, ""},
-		{"POST /cluster/plans", `{"id":"x","action":"restore","every":"1d"}`, `"action" must be backup, verify or sweep`, "by hand"},
+		{"POST /cluster/plans", `{"id":"x","action":"restore","every":"1d"}`, `"action" must be backup, verify or sweep`, "cannot be planned"},
 		{"POST /cluster/plans", `{"id":"x","action":"sweep","kind":"data","every":"1d"}`, `"kind" and "keep" are for backups`, ""},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","trial":true,"every":"1d"}`, `"trial" is for a verify`, ""},
 		{"POST /cluster/plans", `{"id":"x","kind":"data"}`, `one of "every", "cron" and "blocks"`, "30 3 * * *"},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"1d","blocks":5}`, `one of "every", "cron" and "blocks"`, ""},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"10ms"}`, `"every" must be a duration`, ""},
-		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"599s"}`, `must not come more often than "every":"10m", or "blocks":1200`, `"kind":"snapshot"`},
-		{"POST /cluster/plans", `{"id":"x","kind":"data","blocks":1199}`, `must not come more often than "every":"10m", or "blocks":1200`, `"kind":"snapshot"`},
-		{"PATCH /cluster/plans/p", `{"every":"1m"}`, `must not come more often`, "24h"},
-		{"POST /cluster/plans", `{"id":"x","kind":"data","cron":"* * * * *"}`, `must not come more often`, "24h"},
-		{"POST /cluster/plans", `{"id":"x","kind":"data","cron":"0,5 3 * * *"}`, `must not come more often`, "24h"},
+		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"599s"}`, `must not run more often than "every":"10m", or "blocks":1200`, `"kind":"snapshot"`},
+		{"POST /cluster/plans", `{"id":"x","kind":"data","blocks":1199}`, `must not run more often than "every":"10m", or "blocks":1200`, `"kind":"snapshot"`},
+		{"PATCH /cluster/plans/p", `{"every":"1m"}`, `must not run more often`, "24h"},
+		{"POST /cluster/plans", `{"id":"x","kind":"data","cron":"* * * * *"}`, `must not run more often`, "24h"},
+		{"POST /cluster/plans", `{"id":"x","kind":"data","cron":"0,5 3 * * *"}`, `must not run more often`, "24h"},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","cron":"61 3 * * *"}`, `cron "61 3 * * *" is not understood`, "minute, hour"},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","cron":"` + strings.Repeat("* ", 99) + `"}`, `"cron" is too long`, "five fields"},
-		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"1d","missed":"perhaps"}`, `"missed" must be`, "makes up for it"},
+		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"1d","missed":"perhaps"}`, `"missed" must be`, "runs once"},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"1d","tries":17}`, `"tries" must be`, ""},
 		{"POST /cluster/plans", `{"id":"x","kind":"data","every":"1d","blackout":"2h"}`, `"blackout" must be`, ""},
 		{"PATCH /cluster/plans/p", `{}`, "nothing to change", "disabled"},
@@ -124,7 +126,7 @@ func TestBadTaskInput(t *testing.T) {
 		{"POST /cluster/plans/zz/run", ``, `no such plan: "zz"`, "roundtable plan list"},
 		{"POST /cluster/plans/p/run", `{}`, "takes no body", ""},
 	} {
-		server.clients = clients{} // nobody asks too often here
+		server.limiters.forget()
 		method, path, _ := strings.Cut(strings.ReplaceAll(tc.request, "ID", id), " ")
 		var e answered
 		resp := ask(t, srv, method, path, tc.body, &e)
@@ -166,7 +168,7 @@ func TestTaskRefusals(t *testing.T) {
 func TestRepeatIsNotRefused(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	var first, again Started
+	var first, again wire.Started
 	ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, &first, "Idempotency-Key", "k")
 	w.unfitFor = "no fit standby would be left"
 	resp := ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, &again, "Idempotency-Key", "k")
@@ -186,7 +188,7 @@ func TestTaskView(t *testing.T) {
 	first := w.newest()
 	ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data","keep":"30d","limit":"90m","queue":"1h"}`, nil)
 	path := fmt.Sprint("/cluster/operations/", w.newest().ID)
-	look := func(percent int, message string) (o Operation) {
+	look := func(percent int, message string) (o wire.Operation) {
 		t.Helper()
 		ask(t, srv, http.MethodGet, path, "", &o)
 		if o.Percent != percent || o.Message != message {
@@ -206,7 +208,7 @@ func TestTaskView(t *testing.T) {
 	if o = look(20, "prepare b: 1.2 of 2.4 GB"); o.Member != "b" || o.Steps[2].Parts[0].Percent != 50 {
 		t.Errorf("%+v", o)
 	}
-	var b Backup
+	var b wire.Backup
 	ask(t, srv, http.MethodGet, "/cluster/backups/"+o.Backup, "", &b)
 	if b.State != fsm.BackupRunning || b.Kind != "data" || b.Member != "b" || b.Operation != o.ID || b.Head != 0 || b.Ended != "" {
 		t.Errorf("%+v", b)
@@ -218,7 +220,7 @@ func TestTaskView(t *testing.T) {
 		t.Errorf("%d %+v", resp.StatusCode, o)
 	}
 	w.report(t, "b", 10, "stopping the node")
-	look(42, "copy b: stopping the node; it stops when the node is back, canceled")
+	look(42, "copy b: stopping the node; canceled, it stops when the node is back")
 	w.end(t, "b", "canceled")
 	w.finish(t, fsm.Canceled, "by an operator")
 	look(40, "canceled: by an operator")
@@ -230,20 +232,20 @@ func TestTaskView(t *testing.T) {
 	id := w.backUp(t, fsm.CopiesData, "default")
 	path = fmt.Sprint("/cluster/operations/", w.newest().ID)
 	look(100, "done")
-	b = Backup{}
+	b = wire.Backup{}
 	ask(t, srv, http.MethodGet, "/cluster/backups/"+id, "", &b)
 	b.Operation = ""
-	want := Backup{
-		ID: id, Kind: "data", Repository: "default", State: fsm.BackupDone, Member: "b", Created: stamp(now.UnixMilli()), Ended: stamp(now.UnixMilli()), ChainID: chainID, First: 1, Head: 1000,
-		HeadID: strings.Repeat("d", 64), HeadAt: stamp(now.UnixMilli() - 1000), LIB: 998, NodeVersion: "v1.2.2", Files: 12, Size: 3 << 30, Data: 1 << 30, Stored: 100 << 20, Manifest: strings.Repeat("e", 64),
+	want := wire.Backup{
+		ID: id, Kind: "data", Repository: "default", State: fsm.BackupDone, Member: "b", Created: wire.FormatMillis(now.UnixMilli()), Ended: wire.FormatMillis(now.UnixMilli()), ChainID: chainID, First: 1, Head: 1000,
+		HeadID: strings.Repeat("d", 64), HeadAt: wire.FormatMillis(now.UnixMilli() - 1000), LIB: 998, NodeVersion: "v1.2.2", Files: 12, Size: 3 << 30, Data: 1 << 30, Stored: 100 << 20, Manifest: strings.Repeat("e", 64),
 	}
 	if d := cmp.Diff(want, b); d != "" {
 		t.Error(d)
 	}
-	var all Overview
+	var all wire.Overview
 	ask(t, srv, http.MethodGet, "/cluster", "", &all)
-	standing := []BackupStanding{
-		{Repository: "default", Kind: "data", Last: id, LastAt: stamp(now.UnixMilli()), Good: 1, Stored: 100 << 20}, // the canceled one is older
+	standing := []wire.BackupStanding{
+		{Repository: "default", Kind: "data", Last: id, LastAt: wire.FormatMillis(now.UnixMilli()), Good: 1, Stored: 100 << 20}, // the canceled one is older
 	}
 	if len(all.Backups) != 1 || cmp.Diff(standing[0], all.Backups[0]) != "" {
 		t.Errorf("%s", cmp.Diff(standing, all.Backups))
@@ -260,7 +262,7 @@ func TestBackupFilters(t *testing.T) {
 		"": {snapshot, far, data}, "?kind=data": {far, data}, "?repository=default": {snapshot, data}, "?state=expired": {data}, "?state=done&kind=snapshot": {snapshot},
 		"?member=b": {snapshot, far, data}, "?member=c": {}, "?repository=nowhere": {},
 	} {
-		var list []Backup
+		var list []wire.Backup
 		ask(t, srv, http.MethodGet, "/cluster/backups"+query, "", &list)
 		ids := []string{}
 		for _, b := range list {
@@ -279,28 +281,28 @@ func TestBackupRoles(t *testing.T) {
 	s, tokens := guarded(t, w)
 	srv := listen(t, s)
 	for _, tc := range []struct {
-		role          Role
+		role          wire.Role
 		request, body string
 		want          int
 	}{
-		{Read, "PATCH /cluster/backups/" + id, `{"pinned":true}`, 403},
-		{Operate, "PATCH /cluster/backups/" + id, `{"expires":"1h"}`, 403},
-		{Admin, "PATCH /cluster/backups/" + id, `{"expires":"10d"}`, 200},
-		{Operate, "PATCH /cluster/backups/" + id, `{"expires":"20d"}`, 200},
-		{Operate, "PATCH /cluster/backups/" + id, `{"expires":"19d"}`, 403},
-		{Operate, "PATCH /cluster/backups/" + id, `{"expires":"","pinned":true}`, 200},
-		{Operate, "PATCH /cluster/backups/" + id, `{"pinned":false}`, 403},
-		{Admin, "PATCH /cluster/backups/" + id, `{"pinned":false}`, 200},
-		{Operate, "DELETE /cluster/backups/" + id, ``, 403},
-		{Operate, "POST /cluster/backups/sweep", `{"unknown":true}`, 403},
-		{Operate, "POST /cluster/plans", `{"id":"x","action":"sweep","unknown":true,"every":"1d"}`, 403},
-		{Admin, "POST /cluster/plans", `{"id":"x","action":"sweep","unknown":true,"every":"1d"}`, 201},
-		{Operate, "PATCH /cluster/plans/x", `{"every":"2d"}`, 403},
-		{Operate, "PATCH /cluster/plans/x", `{"every":"2d","unknown":false}`, 200},
-		{Admin, "DELETE /cluster/backups/" + id, ``, 200},
-		{Admin, "DELETE /cluster/backups/" + id, ``, 200},
+		{wire.Read, "PATCH /cluster/backups/" + id, `{"pinned":true}`, 403},
+		{wire.Operate, "PATCH /cluster/backups/" + id, `{"expires":"1h"}`, 403},
+		{wire.Admin, "PATCH /cluster/backups/" + id, `{"expires":"10d"}`, 200},
+		{wire.Operate, "PATCH /cluster/backups/" + id, `{"expires":"20d"}`, 200},
+		{wire.Operate, "PATCH /cluster/backups/" + id, `{"expires":"19d"}`, 403},
+		{wire.Operate, "PATCH /cluster/backups/" + id, `{"expires":"","pinned":true}`, 200},
+		{wire.Operate, "PATCH /cluster/backups/" + id, `{"pinned":false}`, 403},
+		{wire.Admin, "PATCH /cluster/backups/" + id, `{"pinned":false}`, 200},
+		{wire.Operate, "DELETE /cluster/backups/" + id, ``, 403},
+		{wire.Operate, "POST /cluster/backups/sweep", `{"unknown":true}`, 403},
+		{wire.Operate, "POST /cluster/plans", `{"id":"x","action":"sweep","unknown":true,"every":"1d"}`, 403},
+		{wire.Admin, "POST /cluster/plans", `{"id":"x","action":"sweep","unknown":true,"every":"1d"}`, 201},
+		{wire.Operate, "PATCH /cluster/plans/x", `{"every":"2d"}`, 403},
+		{wire.Operate, "PATCH /cluster/plans/x", `{"every":"2d","unknown":false}`, 200},
+		{wire.Admin, "DELETE /cluster/backups/" + id, ``, 200},
+		{wire.Admin, "DELETE /cluster/backups/" + id, ``, 200},
 	} {
-		s.clients.forget()
+		s.limiters.forget()
 		method, path, _ := strings.Cut(tc.request, " ")
 		if resp := ask(t, srv, method, path, tc.body, nil, "Authorization", "Bearer "+tokens[tc.role]); resp.StatusCode != tc.want {
 			t.Errorf("%s %s %s: %s", tc.role, tc.request, tc.body, resp.Status)
@@ -312,10 +314,10 @@ func TestBackupRoles(t *testing.T) {
 func TestPlans(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	var set PlanSet
-	put := func(method, path, body string, want Plan) {
+	var set wire.PlanSet
+	put := func(method, path, body string, want wire.Plan) {
 		t.Helper()
-		set = PlanSet{}
+		set = wire.PlanSet{}
 		if resp := ask(t, srv, method, path, body, &set); resp.StatusCode > 201 {
 			t.Fatalf("%s: %s %+v", body, resp.Status, set)
 		}
@@ -328,12 +330,12 @@ func TestPlans(t *testing.T) {
 			t.Errorf("index %d, not %d", set.Index, state.Index)
 		}
 	}
-	p := Plan{
-		ID: "nightly", Action: "backup", Kind: "data", Repository: "default", Member: "b", Keep: "30d", Limit: "2h", Cron: "30 3 * * *", Jitter: "10m", Blackout: "1m30s", Missed: CatchUp,
-		Late: "12h", Tries: 3, Due: stamp(now.Add(time.Hour).UnixMilli()),
+	p := wire.Plan{
+		ID: "nightly", Action: "backup", Kind: "data", Repository: "default", Member: "b", Keep: "30d", Limit: "2h", Cron: "30 3 * * *", Jitter: "10m", Blackout: "1m30s", Missed: wire.CatchUp,
+		Late: "12h", Tries: 3, Due: wire.FormatMillis(now.Add(time.Hour).UnixMilli()),
 	}
 	put("POST", "/cluster/plans", `{"id":"nightly","kind":"data","member":"b","keep":"30d","limit":"2h","cron":"30 3 * * *","jitter":"10m","blackout":"90s","missed":"catch up","late":"12h","tries":3}`, p)
-	p.Cron, p.Every, p.Due, p.Missed = "", "6h", stamp(now.Add(6*time.Hour).UnixMilli()), SkipLate
+	p.Cron, p.Every, p.Due, p.Missed = "", "6h", wire.FormatMillis(now.Add(6*time.Hour).UnixMilli()), wire.SkipLate
 	put("PATCH", "/cluster/plans/nightly", `{"every":"6h","missed":"skip"}`, p)
 	p.Disabled, p.Due = true, ""
 	put("PATCH", "/cluster/plans/nightly", `{"disabled":true}`, p)
@@ -342,23 +344,23 @@ func TestPlans(t *testing.T) {
 	p.Disabled, p.DueBlock = false, 2000
 	put("PATCH", "/cluster/plans/nightly", `{"disabled":false}`, p)
 
-	var s Started
+	var s wire.Started
 	ask(t, srv, http.MethodPost, "/cluster/plans/nightly/run", "", &s)
-	var o Operation
+	var o wire.Operation
 	ask(t, srv, http.MethodGet, "/cluster/operations/"+s.Operation, "", &o)
-	var got Plan
+	var got wire.Plan
 	ask(t, srv, http.MethodGet, "/cluster/plans/nightly", "", &got)
 	if o.Plan != "nightly" || got.Operation != s.Operation || got.Outcome != fsm.Running || got.Count != 1 || got.Fired == "" {
 		t.Errorf("%+v %+v", o, got)
 	}
 	w.finish(t, fsm.Failed, "nobody is fit")
 	w.waiting = "a window of ours is near" // the leader says why it does not fire
-	var list []Plan
+	var list []wire.Plan
 	ask(t, srv, http.MethodGet, "/cluster/plans", "", &list)
 	if len(list) != 1 || list[0].Outcome != fsm.Failed || list[0].Reason != "nobody is fit" || list[0].Waits != w.waiting {
 		t.Errorf("%+v", list)
 	}
-	var gone Removed
+	var gone wire.Removed
 	ask(t, srv, http.MethodDelete, "/cluster/plans/nightly", "", &gone)
 	list = nil
 	ask(t, srv, http.MethodGet, "/cluster/plans", "", &list)
@@ -370,13 +372,13 @@ func TestPlans(t *testing.T) {
 // TestLengths: what people write is read, and written back as short as it can be.
 func TestLengths(t *testing.T) {
 	for text, want := range map[string]string{"6h": "6h", "90s": "1m30s", "24h": "1d", "30d": "30d", "2w": "14d", "1h30m": "1h30m", "36h": "36h", "1500ms": "1.5s", "10m": "10m", "60m": "1h"} {
-		d, err := length(text)
-		if got := lengthText(d.Milliseconds()); err != nil || got != want {
+		d, err := parseDuration(text)
+		if got := format.Length(d.Milliseconds()); err != nil || got != want {
 			t.Errorf("%s: %s, %v", text, got, err)
 		}
 	}
 	for _, bad := range []string{"", "d", "-1d", "1.5d", "99999d", "1y", "1d1h"} {
-		if d, err := length(bad); err == nil {
+		if d, err := parseDuration(bad); err == nil {
 			t.Errorf("%q is %s", bad, d)
 		}
 	}
@@ -390,7 +392,7 @@ func TestManyChangesOfTheCatalogue(t *testing.T) {
 		stream := subscribe(t, serve(t, w.server(t)), "/cluster/events")
 		stream.want("lease", nil)
 		const changes = 100
-		lines, events, last := 0, 0, Backup{}
+		lines, events, last := 0, 0, wire.Backup{}
 		for i := range changes {
 			pinned := i%2 == 0
 			expires := now.Add(time.Duration(i+1) * time.Hour).UnixMilli()
@@ -408,7 +410,7 @@ func TestManyChangesOfTheCatalogue(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		stream.want("backup", &last)
-		if events > 2 || last.Expires != stamp(now.Add(changes*time.Hour).UnixMilli()) {
+		if events > 2 || last.Expires != wire.FormatMillis(now.Add(changes*time.Hour).UnixMilli()) {
 			t.Errorf("%d events before the last, which is %+v", events, last)
 		}
 	})
@@ -424,7 +426,7 @@ func TestBackupEvents(t *testing.T) {
 		stream.want("lease", nil)
 		pinned := true
 		w.apply(t, fsm.SetBackup{ID: old, Pinned: &pinned})
-		var b Backup
+		var b wire.Backup
 		stream.want("history", nil)
 		if e := stream.want("backup", &b); b.ID != old || !b.Pinned || e.id != "" {
 			t.Errorf("%+v", b)
@@ -432,7 +434,7 @@ func TestBackupEvents(t *testing.T) {
 		if _, err := w.PutPlan(context.Background(), fsm.Plan{ID: "p", Name: fsm.KindSweep, Every: 3_600_000}); err != nil {
 			t.Fatal(err)
 		}
-		var p Plan
+		var p wire.Plan
 		stream.want("history", nil)
 		if stream.want("plan", &p); p.ID != "p" || p.Every != "1h" {
 			t.Errorf("%+v", p)
@@ -440,7 +442,7 @@ func TestBackupEvents(t *testing.T) {
 		if _, err := w.Scan(context.Background(), operations.ScanRequest{}, ""); err != nil {
 			t.Fatal(err)
 		}
-		var o Operation
+		var o wire.Operation
 		stream.want("history", nil)
 		if stream.want("operation", &o); o.Kind != fsm.KindScan || o.Repository != "default" {
 			t.Errorf("%+v", o)

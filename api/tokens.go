@@ -2,69 +2,72 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/security"
 )
 
-// getTokens lists the tokens, the oldest first.
-func (s *Server) getTokens(*http.Request) (answer, error) {
-	state, _ := s.cfg.Cluster.View()
-	list := []Token{}
-	for _, t := range slices.SortedFunc(maps.Values(state.Tokens), func(a, b fsm.Token) int { return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.ID, b.ID)) }) {
-		list = append(list, Token{t.ID, t.Name, t.Role, stamp(t.Created), stamp(t.Expires), t.Actor})
+// getTokens lists the tokens, oldest first.
+func (s *Server) getTokens(*Request) (Response, error) {
+	byAge := func(a, b fsm.Token) int { return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.ID, b.ID)) }
+	list := []wire.Token{}
+	for _, t := range slices.SortedFunc(maps.Values(s.state().Tokens), byAge) {
+		list = append(list, wire.Token{
+			ID: t.ID, Name: t.Name, Role: t.Role, Actor: t.Actor,
+			Created: wire.FormatMillis(t.Created), Expires: wire.FormatMillis(t.Expires),
+		})
 	}
-	return answer{body: list}, nil
+	return Response{Body: list}, nil
 }
 
-// tokenRequest is the body of POST /cluster/tokens.
-type tokenRequest struct {
-	Name string `json:"name"`
-	Role string `json:"role"`
-	TTL  string `json:"ttl"` // empty: it never ends
-}
-
-func (s *Server) postToken(r *http.Request) (answer, error) {
-	var body tokenRequest
-	if err := decode(r, &body); err != nil {
-		return answer{}, err
+func (s *Server) postToken(r *Request) (Response, error) {
+	var body wire.TokenRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
 	}
 	if err := checkID("name", body.Name); err != nil {
-		return answer{}, err
+		return Response{}, err
 	}
-	switch Role(body.Role) {
-	case Read, Operate, Admin:
-	default:
-		return answer{}, badInput("read looks, operate hands over and sets maintenance, admin changes who is in the cluster", `"role" must be read, operate or admin, not %.32q`, body.Role)
+	if !hasRole(wire.Role(body.Role), wire.Read) {
+		return Response{}, badInput("read views, operate runs operations and sets maintenance, admin manages members",
+			`"role" must be read, operate or admin, not %.32q`, body.Role)
 	}
-	ttl, err := lasting(body.TTL, 0, maxTTL)
+	ttl, err := ttlField(body.TTL, maxTTL)
 	if err != nil {
-		return answer{}, err
+		return Response{}, err
 	}
-	text, id, hash := security.NewToken()
+	secret, id, hash := security.NewToken()
 	t := fsm.Token{ID: id, Name: body.Name, Role: body.Role, Hash: hash}
 	if ttl > 0 {
 		t.Expires = s.cfg.Now().Add(ttl).UnixMilli()
 	}
-	if _, err := s.propose(r, body, fsm.PutToken{Token: t}); err != nil {
-		return answer{}, err
+	if _, err := r.propose(body, fsm.PutToken{Token: t}); err != nil {
+		return Response{}, err
 	}
-	if state, _ := s.cfg.Cluster.View(); state.Tokens[id].Hash != hash {
-		return answer{}, shownBefore("token")
+	if s.state().Tokens[id].Hash != hash {
+		return Response{}, secretAlreadyShown("token")
 	}
-	return answer{status: http.StatusCreated, body: NewToken{id, t.Name, t.Role, text, stamp(t.Expires)}}, nil
+	token := wire.NewToken{ID: id, Name: t.Name, Role: t.Role, Token: secret, Expires: wire.FormatMillis(t.Expires)}
+	return Response{Status: http.StatusCreated, Body: token}, nil
 }
 
-func (s *Server) deleteToken(r *http.Request) (answer, error) {
+// secretAlreadyShown is the response to a repeated request for a secret. Only the first one is valid, and it is not
+// stored.
+func secretAlreadyShown(what string) error {
+	return conflict(wire.CodeShownBefore, "this request is a repeat, and its "+what+" was shown the first time",
+		"create another one, with a new Idempotency-Key")
+}
+
+func (s *Server) deleteToken(r *Request) (Response, error) {
 	id := r.PathValue("id")
-	state, _ := s.cfg.Cluster.View()
-	if _, ok := state.Tokens[id]; !ok && r.Header.Get("Idempotency-Key") == "" { // a repeat is answered like the first
-		return answer{}, &Error{Status: http.StatusNotFound, Code: fsm.ErrNoToken.Rule, Message: fmt.Sprintf("no such token: %.64q", id), Hint: fsm.ErrNoToken.Hint}
+	// With a key this may be a repeat, which must get the first request's response.
+	if _, ok := s.state().Tokens[id]; !ok && r.Header.Get("Idempotency-Key") == "" {
+		return Response{}, notFound(fsm.ErrNoToken, "token", id)
 	}
-	index, err := s.propose(r, nil, fsm.RemoveToken{ID: id})
-	return answer{body: Removed{index, id}}, err
+	index, err := r.propose(nil, fsm.RemoveToken{ID: id})
+	return Response{Body: wire.Removed{Index: index, ID: id}}, err
 }

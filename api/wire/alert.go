@@ -8,11 +8,9 @@ type Alert struct {
 	Subject  string `json:"subject,omitempty"` // the affected backup, plan or producer
 	Since    string `json:"since"`
 	Text     string `json:"text"`
-	Hint     string `json:"hint,omitempty"` // a command to run
-	Link     string `json:"link"`           // to a section of the manual, relative to docs
-
-	// Summary is the start of Text, without the details. It is not sent: only the evaluator's own process has it.
-	Summary string `json:"-"`
+	Hint     string `json:"hint,omitempty"`    // a command to run
+	Link     string `json:"link"`              // to a section of the manual, relative to docs
+	Summary  string `json:"summary,omitempty"` // the start of Text, without the details; omitted by older managers
 }
 
 // Values of Alert.Severity.

@@ -125,7 +125,7 @@ func sendJoin(ctx context.Context, join security.Join, csr []byte, now func() ti
 	for _, url := range join.APIs {
 		err := api.AskMember(ctx, httpClient, url, "/cluster/join",
 			wire.JoinRequest{ID: join.Member, Invite: join.Invite, CSR: string(csr)}, &j)
-		var refusal *api.Error
+		var refusal *wire.Error
 		switch {
 		case err == nil:
 			return j, nil

@@ -1,0 +1,171 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+const backupsName = "backups"
+
+// Backups returns the extension for backups and their plans. It uses c's Self, Cluster, Control, Operations and Now.
+func Backups(c Config) Extension {
+	b := &backups{c.withDefaults()}
+	return Extension{Name: backupsName, Alerts: status.BackupRule(), Metrics: b, Routes: []Route{
+		get("/cluster/backups", wire.Read, b.list, "kind", "state", "repository", "member"),
+		get("/cluster/backups/:id", wire.Read, b.show),
+		patch("/cluster/backups/:id", wire.Operate, b.update), // shortening its life requires Admin
+		del("/cluster/backups/:id", wire.Admin, b.expire),
+		post("/cluster/backup", wire.Operate, b.create, "wait"),
+		post("/cluster/backups/:id/restore", wire.Operate, b.restore, "wait"),
+		post("/cluster/backups/:id/verify", wire.Operate, b.verify, "wait"),
+		post("/cluster/backups/sweep", wire.Operate, b.sweep, "wait"), // "unknown" requires Admin
+		post("/cluster/backups/scan", wire.Operate, b.scan, "wait"),
+
+		get("/cluster/plans", wire.Read, b.listPlans),
+		get("/cluster/plans/:id", wire.Read, b.showPlan),
+		post("/cluster/plans", wire.Operate, b.postPlan), // "unknown" requires Admin
+		patch("/cluster/plans/:id", wire.Operate, b.patchPlan),
+		del("/cluster/plans/:id", wire.Operate, b.deletePlan),
+		trigger("/cluster/plans/:id/run", wire.Operate, b.runPlan, "wait"),
+
+		get("/v1/list_backups", wire.Read, b.listRestorable, "offset", "limit"),
+		trigger("/v1/backup", wire.Operate, b.backUpSelf(fsm.CopiesData), "sync"),
+		trigger("/v1/snapshot", wire.Operate, b.backUpSelf(fsm.CopiesSnapshot), "sync"),
+		trigger("/v1/restore", wire.Operate, b.restoreSelf(fsm.CopiesData, "backupName"),
+			"sync", "backupName", "backupTag", "forceVerify"),
+		trigger("/v1/snapshot_restore", wire.Operate, b.restoreSelf(fsm.CopiesSnapshot, "snapshotName"),
+			"sync", "snapshotName", "forceVerify"),
+	}}
+}
+
+// backups implements the handlers and the metrics of the extension.
+type backups struct{ cfg Config }
+
+func (b *backups) state() *fsm.State {
+	state, _ := b.cfg.Cluster.View()
+	return state
+}
+
+// propose returns a function for Request.set that proposes c.
+func (b *backups) propose(c fsm.Command) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := b.cfg.Control.Change(ctx, c, "")
+		return err
+	}
+}
+
+var (
+	backupKinds  = []string{fsm.CopiesData, fsm.CopiesSnapshot}
+	backupStates = []fsm.BackupState{
+		fsm.BackupRunning, fsm.BackupDone, fsm.BackupDamaged, fsm.BackupFailed, fsm.BackupExpired,
+	}
+)
+
+func (b *backups) list(r *Request) (Response, error) {
+	q := r.URL.Query()
+	kind, state, repository, member := q.Get("kind"), fsm.BackupState(q.Get("state")), q.Get("repository"), q.Get("member")
+	switch {
+	case kind != "" && !slices.Contains(backupKinds, kind):
+		return Response{}, badInput("such as ?kind=data", `"kind" must be data or snapshot, not %.32q`, kind)
+	case state != "" && !slices.Contains(backupStates, state):
+		return Response{}, badInput("such as ?state=done",
+			`"state" must be running, done, damaged, failed or expired, not %.32q`, string(state))
+	}
+	return Response{Body: b.catalogue(func(c fsm.Backup) bool {
+		return (kind == "" || c.Copies == kind) && (state == "" || c.State == state) &&
+			(repository == "" || c.Repository == repository) && (member == "" || c.Member == member)
+	})}, nil
+}
+
+// catalogue returns the matching backups, newest first.
+func (b *backups) catalogue(match func(fsm.Backup) bool) []wire.Backup {
+	list := []wire.Backup{}
+	for _, backup := range status.Catalogue(b.state()) {
+		if match(backup) {
+			list = append(list, b.view(backup))
+		}
+	}
+	return list
+}
+
+func (b *backups) view(backup fsm.Backup) wire.Backup {
+	return status.Backup(backup, b.cfg.Now().UnixMilli())
+}
+
+func (b *backups) find(id string) (fsm.Backup, error) {
+	backup, ok := b.state().Backups[id]
+	if !ok {
+		return backup, notFound(fsm.ErrNoBackup, "backup", id)
+	}
+	return backup, nil
+}
+
+func (b *backups) show(r *Request) (Response, error) {
+	backup, err := b.find(r.PathValue("id"))
+	return Response{Body: b.view(backup)}, err
+}
+
+func (b *backups) update(r *Request) (Response, error) {
+	var body wire.BackupPatch
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	old, err := b.find(r.PathValue("id"))
+	switch {
+	case err != nil:
+		return Response{}, err
+	case body == (wire.BackupPatch{}):
+		return Response{}, emptyPatch(&body)
+	}
+	c := fsm.SetBackup{ID: old.ID, Pinned: body.Pinned}
+	if body.Expires != nil {
+		at, err := parseExpiry(*body.Expires, b.cfg.Now())
+		if err != nil {
+			return Response{}, err
+		}
+		c.Expires = &at
+	}
+	unpins := c.Pinned != nil && !*c.Pinned && old.Pinned
+	expiresSooner := c.Expires != nil && *c.Expires != 0 && (old.Expires == 0 || *c.Expires < old.Expires)
+	if unpins || expiresSooner {
+		if err := r.Require(wire.Admin); err != nil {
+			return Response{}, err
+		}
+	}
+	return b.change(r, body, old.ID, c)
+}
+
+// expire marks a backup for removal by the next sweep. Expiring it twice is not an error.
+func (b *backups) expire(r *Request) (Response, error) {
+	backup, err := b.find(r.PathValue("id"))
+	if err != nil {
+		return Response{}, err
+	}
+	return b.change(r, nil, backup.ID, fsm.ExpireBackup{ID: backup.ID, Why: "by an operator"})
+}
+
+func (b *backups) change(r *Request, body any, id string, c fsm.Command) (Response, error) {
+	state, err := r.set(body, b.propose(c))
+	return Response{Body: wire.BackupSet{Index: state.Index, Backup: b.view(state.Backups[id])}}, err
+}
+
+// parseExpiry parses a time, or a duration from now, into Unix milliseconds. It returns 0 for "".
+func parseExpiry(text string, now time.Time) (int64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	if at, err := time.Parse(time.RFC3339, text); err == nil && at.UnixMilli() > 0 {
+		return at.UnixMilli(), nil
+	}
+	d, err := parseDuration(text)
+	if err != nil || d <= 0 || d > maxKeep {
+		return 0, badInput("such as 30d, or 2027-01-31T00:00:00Z",
+			`"expires" must be a time, or a duration up to 3650d, not %.32q`, text)
+	}
+	return now.Add(d).UnixMilli(), nil
+}

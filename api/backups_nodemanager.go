@@ -1,0 +1,89 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
+	"roundtable/fsm"
+)
+
+// This file has the backup commands of dfuse's and StreamingFast's node-manager. Each starts an ordinary operation on
+// the node of the member that receives it.
+
+func (b *backups) backUpSelf(kind string) Handler {
+	return func(r *Request) (Response, error) {
+		return startCommand(r, func(ctx context.Context, key string) (uint64, error) {
+			return b.cfg.Operations.Backup(ctx, operations.BackupRequest{Copies: kind, Member: b.cfg.Self}, key)
+		})
+	}
+}
+
+// restoreSelf restores the backup named by a query parameter. It ignores forceVerify, since every restore verifies.
+func (b *backups) restoreSelf(kind, parameter string) Handler {
+	return func(r *Request) (Response, error) {
+		query := r.URL.Query()
+		if tag := query.Get("backupTag"); tag != "" && tag != "default" {
+			return Response{}, badInput("name the backup with backupName", "backups have no tags, so there is no %.64q", tag)
+		}
+		backup, err := b.findOfKind(kind, query.Get(parameter))
+		if err != nil {
+			return Response{}, err
+		}
+		return startCommand(r, func(ctx context.Context, key string) (uint64, error) {
+			return b.cfg.Operations.Restore(ctx, operations.RestoreRequest{Backup: backup.ID, Member: b.cfg.Self}, key)
+		})
+	}
+}
+
+// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty.
+func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
+	if id != "" && id != "latest" {
+		backup, err := b.find(id)
+		if err == nil && backup.Copies != kind {
+			err = badInput("GET /v1/list_backups shows the kind of each", "%s is not a backup of kind %s", id, kind)
+		}
+		return backup, err
+	}
+	for _, backup := range status.Catalogue(b.state()) {
+		if backup.State == fsm.BackupDone && backup.Copies == kind && !backup.Suspect {
+			return backup, nil
+		}
+	}
+	return fsm.Backup{}, newError(http.StatusNotFound, fsm.ErrNoBackup.Rule,
+		"there is no good backup of kind "+kind, fsm.ErrNoBackup.Hint)
+}
+
+// startCommand starts an operation. With ?sync=true it waits for the outcome, and reports a failure as 500 like
+// node-manager; after maxWait it responds with 202.
+func startCommand(r *Request, do ChangeFunc) (Response, error) {
+	wait, err := parseSync(r)
+	if err != nil {
+		return Response{}, err
+	}
+	resp, err := r.startAndWait(r.URL.Query(), wait, do)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Operation != "" {
+		e.Status = http.StatusInternalServerError
+	}
+	return resp, err
+}
+
+func (b *backups) listRestorable(r *Request) (Response, error) {
+	query := r.URL.Query()
+	offset, offsetErr := strconv.ParseUint(cmp.Or(query.Get("offset"), "0"), 10, 32)
+	limit, limitErr := strconv.ParseUint(cmp.Or(query.Get("limit"), "0"), 10, 32) // 0: all
+	if offsetErr != nil || limitErr != nil {
+		return Response{}, badInput("such as ?offset=20&limit=10", `"offset" and "limit" must be non-negative integers`)
+	}
+	list := b.catalogue(func(backup fsm.Backup) bool { return backup.State == fsm.BackupDone })
+	list = list[min(offset, uint64(len(list))):]
+	if limit > 0 {
+		list = list[:min(limit, uint64(len(list)))]
+	}
+	return Response{Body: list}, nil
+}

@@ -1,0 +1,266 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
+	"roundtable/fsm"
+)
+
+// planView adds to a plan's view why a due run has not started, which only the leader knows.
+func (b *backups) planView(state *fsm.State, p fsm.Plan) wire.Plan {
+	v := status.Plan(state, p)
+	v.Waits = b.cfg.Operations.PlanReason(p.ID)
+	return v
+}
+
+func planIDs(s *fsm.State) []string { return slices.Sorted(maps.Keys(s.Plans)) }
+
+func (b *backups) listPlans(r *Request) (Response, error) {
+	state := b.state()
+	if len(state.Plans) > 0 {
+		if resp, ok := r.forwardToLeader(); ok {
+			return resp, nil
+		}
+	}
+	list := []wire.Plan{}
+	for _, id := range planIDs(state) {
+		list = append(list, b.planView(state, state.Plans[id]))
+	}
+	for _, id := range slices.Sorted(maps.Keys(state.Handoffs)) {
+		list = append(list, status.PlannedHandoff(id, state.Handoffs[id]))
+	}
+	return Response{Body: list}, nil
+}
+
+func (b *backups) showPlan(r *Request) (Response, error) {
+	id, state := r.PathValue("id"), b.state()
+	if h, ok := state.Handoffs[id]; ok {
+		return Response{Body: status.PlannedHandoff(id, h)}, nil
+	}
+	p, err := findPlan(state, id)
+	if err != nil {
+		return Response{}, err
+	}
+	if resp, ok := r.forwardToLeader(); ok {
+		return resp, nil
+	}
+	return Response{Body: b.planView(state, p)}, nil
+}
+
+func findPlan(state *fsm.State, id string) (fsm.Plan, error) {
+	p, ok := state.Plans[id]
+	switch _, isHandoff := state.Handoffs[id]; {
+	case isHandoff:
+		return p, badInput("remove it, and plan another one: roundtable plan rm "+id,
+			"%s is a planned handoff: it cannot be changed or run", id)
+	case !ok:
+		return p, notFound(fsm.ErrNoPlan, "plan", id)
+	}
+	return p, nil
+}
+
+// postPlan adds a plan. It replaces one with the same id, but keeps that one's record of runs.
+func (b *backups) postPlan(r *Request) (Response, error) {
+	var body wire.PlanRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	_, exists := b.state().Plans[body.ID]
+	resp, err := b.putPlan(r, body, body)
+	if !exists {
+		resp.Status = http.StatusCreated
+	}
+	return resp, err
+}
+
+func (b *backups) putPlan(r *Request, body any, q wire.PlanRequest) (Response, error) {
+	p, err := b.parsePlan(r, q)
+	if err != nil {
+		return Response{}, err
+	}
+	state, err := r.set(body, func(ctx context.Context) (err error) {
+		p, err = b.cfg.Operations.PutPlan(ctx, p)
+		return err
+	})
+	if stored, ok := state.Plans[p.ID]; ok {
+		p = stored
+	}
+	set := wire.PlanSet{Index: state.Index, Plan: status.Plan(state, p)}
+	return Response{Location: "/cluster/plans/" + p.ID, Body: set}, err
+}
+
+func (b *backups) patchPlan(r *Request) (Response, error) {
+	var body wire.PlanPatch
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	old, err := findPlan(b.state(), r.PathValue("id"))
+	switch {
+	case err != nil:
+		return Response{}, err
+	case body == (wire.PlanPatch{}):
+		return Response{}, emptyPatch(&body)
+	case body != (wire.PlanPatch{Disabled: body.Disabled}):
+		return b.putPlan(r, body, patchedPlan(old, body))
+	}
+	state, err := r.set(body, func(ctx context.Context) error {
+		return b.cfg.Operations.SetPlan(ctx, old.ID, *body.Disabled)
+	})
+	return Response{Body: wire.PlanSet{Index: state.Index, Plan: status.Plan(state, state.Plans[old.ID])}}, err
+}
+
+// patchedPlan returns the request that would create p with the patch applied.
+func patchedPlan(p fsm.Plan, c wire.PlanPatch) wire.PlanRequest {
+	v := status.Plan(fsm.New(), p)
+	if c.Every != nil || c.Cron != nil || c.Blocks != nil { // a new schedule replaces one of any kind
+		v.Every, v.Cron, v.Blocks = "", "", 0
+	}
+	return wire.PlanRequest{
+		ID: v.ID, Action: v.Action, Kind: valueOr(c.Kind, v.Kind), Keep: valueOr(c.Keep, v.Keep),
+		Repository: valueOr(c.Repository, v.Repository), Member: valueOr(c.Member, v.Member),
+		Trial: valueOr(c.Trial, v.Trial), Unknown: valueOr(c.Unknown, v.Unknown), Limit: valueOr(c.Limit, v.Limit),
+		Every: valueOr(c.Every, v.Every), Cron: valueOr(c.Cron, v.Cron), Blocks: valueOr(c.Blocks, v.Blocks),
+		Jitter: valueOr(c.Jitter, v.Jitter), Blackout: valueOr(c.Blackout, v.Blackout),
+		Missed: valueOr(c.Missed, v.Missed), Late: valueOr(c.Late, v.Late),
+		Tries: valueOr(c.Tries, v.Tries), Disabled: valueOr(c.Disabled, v.Disabled),
+	}
+}
+
+func valueOr[T any](p *T, fallback T) T {
+	if p == nil {
+		return fallback
+	}
+	return *p
+}
+
+func (b *backups) deletePlan(r *Request) (Response, error) {
+	id, state := r.PathValue("id"), b.state()
+	if _, isHandoff := state.Handoffs[id]; !isHandoff {
+		if _, err := findPlan(state, id); err != nil {
+			return Response{}, err
+		}
+	}
+	state, err := r.set(nil, b.propose(fsm.RemovePlan{ID: id}))
+	return Response{Body: wire.Removed{Index: state.Index, ID: id}}, err
+}
+
+// runPlan runs a plan now, regardless of its schedule.
+func (b *backups) runPlan(r *Request) (Response, error) {
+	p, err := findPlan(b.state(), r.PathValue("id"))
+	if err != nil {
+		return Response{}, err
+	}
+	return r.Start(nil, func(ctx context.Context, key string) (uint64, error) {
+		return b.cfg.Operations.RunPlan(ctx, p.ID, key)
+	})
+}
+
+var planPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`) // as in fsm
+
+// Limits of a plan.
+const (
+	minDataInterval = 10 * time.Minute // between two data backups, since each stops a node
+	minDataBlocks   = 1200             // the same in blocks
+	maxTries        = 16
+	maxCron         = 128
+)
+
+// checkPlanFields refuses malformed and contradictory fields. q.Action must be set.
+func checkPlanFields(q wire.PlanRequest) error {
+	switch {
+	case !planPattern.MatchString(q.ID):
+		return badInput("such as nightly: at most 64 lowercase letters, digits and dashes", `"id" cannot be %.64q`, q.ID)
+	case q.Action != fsm.KindBackup && q.Action != fsm.KindVerify && q.Action != fsm.KindSweep:
+		return badInput("a restore cannot be planned", `"action" must be backup, verify or sweep, not %.32q`, q.Action)
+	case q.Action == fsm.KindBackup && !slices.Contains(backupKinds, q.Kind):
+		return badBackupKind(q.Kind)
+	case q.Action != fsm.KindBackup && (q.Kind != "" || q.Keep != ""):
+		return badInput("leave them out", `"kind" and "keep" are for backups, not for a %s`, q.Action)
+	case q.Trial && q.Action != fsm.KindVerify, q.Unknown && q.Action != fsm.KindSweep:
+		return badInput("leave it out", `"trial" is for a verify, "unknown" for a sweep, not for a %s`, q.Action)
+	case countTrue(q.Every != "", q.Cron != "", q.Blocks != 0) != 1:
+		return badInput(`such as "every":"24h", "cron":"30 3 * * *" (UTC), or "blocks":172800`,
+			`one of "every", "cron" and "blocks" must be given`)
+	case len(q.Cron) > maxCron || strings.ContainsFunc(q.Cron, unicode.IsControl):
+		return badInput("five fields, such as 30 3 * * *", `"cron" is too long, or has control characters`)
+	case q.Missed != "" && q.Missed != wire.CatchUp && q.Missed != wire.SkipLate:
+		return badInput(`"catch up" runs once for all missed times, "skip" waits for the next time`,
+			`"missed" must be "catch up" or "skip", not %.32q`, q.Missed)
+	case q.Tries < 0 || q.Tries > maxTries:
+		return badInput("the number of retries after a failure", `"tries" must be a number from 0 to %d`, maxTries)
+	}
+	return nil
+}
+
+// parsePlan validates a request. The state checks the rest, which depends on the cluster.
+func (b *backups) parsePlan(r *Request, q wire.PlanRequest) (p fsm.Plan, err error) {
+	q.Action = cmp.Or(q.Action, fsm.KindBackup)
+	if err := checkPlanFields(q); err != nil {
+		return p, err
+	}
+	if q.Unknown {
+		if err := r.Require(wire.Admin); err != nil {
+			return p, err
+		}
+	}
+	task, err := b.parseTask(q.Repository, q.Member, q.Keep, q.Limit, "")
+	if err != nil {
+		return p, err
+	}
+	p = fsm.Plan{
+		ID: q.ID, Name: q.Action, Cron: q.Cron, Blocks: q.Blocks, CatchUp: q.Missed == wire.CatchUp, Tries: q.Tries,
+		Disabled: q.Disabled, Task: fsm.Task{
+			Member: q.Member, Repository: q.Repository, Copies: q.Kind, Trial: q.Trial, Unknown: q.Unknown,
+			Keep: task.keep.Milliseconds(), Limit: task.limit.Milliseconds(),
+		},
+	}
+	for _, f := range []struct {
+		name, text string
+		most       time.Duration
+		millis     *int64
+	}{
+		{"every", q.Every, maxKeep, &p.Every}, {"jitter", q.Jitter, day, &p.Jitter},
+		{"blackout", q.Blackout, maxLimit, &p.Blackout}, {"late", q.Late, maxKeep, &p.Late},
+	} {
+		d, err := durationField(f.name, f.text, time.Second, f.most)
+		if err != nil {
+			return p, err
+		}
+		*f.millis = d.Milliseconds()
+	}
+	return p, checkSchedule(p, b.cfg.Now())
+}
+
+// checkSchedule refuses an invalid cron expression, and data backups that would stop a node too often.
+func checkSchedule(p fsm.Plan, now time.Time) (err error) {
+	interval := time.Duration(p.Every) * time.Millisecond
+	if p.Cron != "" {
+		if interval, err = operations.Closest(p.Cron, now, minDataInterval); err != nil {
+			if invalid, ok := errors.AsType[*operations.PlanError](err); ok {
+				return badInput("five fields, in UTC: minute, hour, day of the month, month, day of the week; such as 30 3 * * *",
+					"%s", invalid.Problem)
+			}
+			return err
+		}
+	}
+	tooOften := interval > 0 && interval < minDataInterval || p.Blocks > 0 && p.Blocks < minDataBlocks
+	if p.Task.Copies == fsm.CopiesData && tooOften {
+		return badInput(`each one stops a node, and 24h suits most; for frequent backups use "kind":"snapshot"`,
+			`a data backup must not run more often than "every":"%s", or "blocks":%d`,
+			format.Length(minDataInterval.Milliseconds()), minDataBlocks)
+	}
+	return nil
+}

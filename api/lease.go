@@ -1,0 +1,161 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+// Limits of a handoff that does not start immediately.
+const (
+	maxHandoffQueue = time.Hour
+	maxHandoffAhead = 366 * day
+)
+
+func (s *Server) postHandoff(r *Request) (Response, error) {
+	var body wire.HandoffRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	if body.When = cmp.Or(body.When, "safe"); body.When != "safe" && body.When != "now" {
+		return Response{}, badInput(`"safe" waits for the gap after our window, "now" does not`,
+			`"when" must be "safe" or "now", not %q`, body.When)
+	}
+	if err := checkOptionalMember(s.state(), body.To); err != nil {
+		return Response{}, err
+	}
+	queue, err := durationField("queue", body.Queue, time.Second, maxHandoffQueue)
+	switch {
+	case err != nil:
+		return Response{}, err
+	case body.At != "" && (queue != 0 || r.URL.Query().Has("wait")):
+		return Response{}, badInput(
+			"a scheduled handoff waits a few minutes for other operations; follow it with: roundtable events --follow",
+			`"at" cannot be combined with "queue" or ?wait=`)
+	case body.At != "":
+		return s.scheduleHandoff(r, body)
+	}
+	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
+		if queue == 0 {
+			return s.cfg.Control.Handoff(ctx, body.To, body.When, key)
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // ctx allows for the proposal only
+		defer cancel()
+		return s.queueHandoff(ctx, queue, body, key)
+	})
+}
+
+// queueHandoff starts a handoff once no other operation blocks it. If the client disconnects first, nothing is started.
+func (s *Server) queueHandoff(
+	ctx context.Context, queue time.Duration, body wire.HandoffRequest, key string,
+) (uint64, error) {
+	timeout := time.After(queue)
+	for {
+		state, changed := s.cfg.Cluster.View()
+		blocker := control.HandoffBlocker(state, body.To)
+		if blocker == "" {
+			id, err := s.cfg.Control.Handoff(ctx, body.To, body.When, key)
+			if !errors.Is(err, fsm.ErrBusy) {
+				return id, err
+			}
+			blocker = "another handoff" // it won the race
+			if key != "" {
+				key += "+" // the state would repeat its refusal for the same key
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-timeout:
+			reason := fmt.Sprintf("%s has not ended within %s", blocker, queue)
+			return 0, control.Refuse(fsm.ErrBusy, reason, fsm.ErrBusy.Hint)
+		case <-changed:
+		}
+	}
+}
+
+func (s *Server) scheduleHandoff(r *Request, body wire.HandoffRequest) (Response, error) {
+	at, err := time.Parse(time.RFC3339, body.At)
+	now, text := s.cfg.Now().UTC(), at.UTC().Format(time.RFC3339)
+	switch {
+	case err != nil:
+		return Response{}, badInput("such as "+now.Add(time.Hour).Format(time.RFC3339),
+			`"at" must be an RFC 3339 time with a zone, not %.40q`, body.At)
+	case !at.After(now):
+		return Response{}, badInput("it is now "+now.Format(time.RFC3339)+"; omit it to start immediately",
+			`"at" is in the past: %s`, text)
+	case at.Sub(now) > maxHandoffAhead:
+		return Response{}, badInput("at most a year", `"at" is too far away: %s`, text)
+	}
+	handoff := fsm.PlannedHandoff{To: body.To, When: body.When, At: at.UnixMilli()}
+	index, err := r.propose(body, fsm.PlanHandoff{Handoff: handoff})
+	id := fsm.HandoffID(index)
+	return Response{Status: http.StatusAccepted, Location: "/cluster/plans/" + id, Body: wire.Started{Plan: id}}, err
+}
+
+// postTakeover grants the lease although the account recently produced elsewhere.
+func (s *Server) postTakeover(r *Request) (Response, error) {
+	var body struct{}
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	index, err := r.Change(body, s.cfg.Control.TakeOver)
+	return Response{Body: wire.TakenOver{Index: index, Lease: s.source.quickSnapshot().Lease()}}, err
+}
+
+// postYield gives production to a node outside of the cluster, and responds once no member can sign.
+func (s *Server) postYield(r *Request) (Response, error) {
+	var body wire.YieldRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	_, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
+		return s.cfg.Control.Yield(ctx, body.Reason, key)
+	})
+	if err != nil {
+		return Response{}, err
+	}
+	y, err := s.awaitYield(r.Context())
+	if err != nil {
+		return Response{}, err
+	}
+	v, state := wire.YieldedTo{Index: y.Index, From: y.From, FromAt: format.Slot(y.From)}, s.state()
+	if next, ok := y.From.Next(state.Round.Schedule, state.Cluster.Ours); ok {
+		v.NextAt = format.Slot(next)
+	}
+	return Response{Body: v}, nil
+}
+
+// releaseTimeout is how long a holder may take after its last slot to release the lease. One that takes longer is
+// unreachable, and cannot sign either.
+const releaseTimeout = 2 * time.Second
+
+// awaitYield waits until no member can sign.
+func (s *Server) awaitYield(ctx context.Context) (*fsm.Yielded, error) {
+	for {
+		state, changed := s.cfg.Cluster.View()
+		y := state.Yielded
+		if y == nil {
+			const when = "while this request waited for the end of the window"
+			return nil, control.Refuse(fsm.ErrReclaimed, when, fsm.ErrReclaimed.Hint)
+		}
+		left := time.UnixMilli(y.From.UnixMilli()).Add(releaseTimeout).Sub(s.cfg.Now())
+		if !state.Lease.Open() || left <= 0 {
+			return y, nil
+		}
+		select {
+		case <-changed:
+		case <-time.After(left):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package api
+
+import (
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// Range of the duration of a maintenance that ends automatically.
+const (
+	minMaintenance = time.Minute
+	maxMaintenance = 30 * day
+)
+
+func (s *Server) postMaintenance(r *Request) (Response, error) {
+	var body wire.MaintenanceRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	if body.On == nil {
+		return Response{}, badInput(`such as {"on":true,"member":"m2"}; omit "member" for the whole cluster`,
+			`"on" must be true or false`)
+	}
+	if err := checkOptionalMember(s.state(), body.Member); err != nil {
+		return Response{}, err
+	}
+	var until int64
+	switch d, err := durationField("for", body.For, minMaintenance, maxMaintenance); {
+	case err != nil:
+		return Response{}, err
+	case d != 0 && !*body.On:
+		return Response{}, badInput("leave it out", `"for" applies only when maintenance is switched on`)
+	case d != 0:
+		until = s.cfg.Now().Add(d).UnixMilli()
+	}
+	var c fsm.Command = fsm.PatchCluster{Maintenance: body.On, Until: until}
+	if body.Member != "" {
+		c = fsm.SetMember{ID: body.Member, Maintenance: body.On, Until: until}
+	}
+	index, err := r.propose(body, c)
+	state := s.state() // a repeated request reports the end time of the first
+	if until = state.Cluster.MaintenanceUntil; body.Member != "" {
+		until = state.Members[body.Member].Until
+	}
+	set := wire.MaintenanceSet{Index: index, On: *body.On, Member: body.Member, Until: wire.FormatMillis(until)}
+	return Response{Body: set}, err
+}

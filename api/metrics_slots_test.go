@@ -1,0 +1,115 @@
+package api
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+func windowOf(first chain.Slot, missed int) fsm.Window {
+	return fsm.Window{
+		Producer: "alice", First: first, Due: 12, Signed: 12 - missed, Missed: missed,
+		Slots: strings.Repeat("s", 12-missed) + strings.Repeat("m", missed),
+	}
+}
+
+// OwnCount says that nothing is left to count, so that tests can move the clock without adding windows.
+func (*world) OwnCount() control.OwnCount { return control.OwnCount{Next: 2 * slotNow} }
+
+// counting is a Control whose own count a test sets.
+type counting struct {
+	*world
+	own control.OwnCount
+}
+
+func (c *counting) OwnCount() control.OwnCount { return c.own }
+
+// serverAfter returns a server whose clock is ahead of the world's.
+func (w *world) serverAfter(t *testing.T, d time.Duration) *Server {
+	t.Helper()
+	s := w.server(t)
+	s.cfg.Now = func() time.Time { return now.Add(d) }
+	return s
+}
+
+func hasAlert(s *Server, code string) bool {
+	return slices.ContainsFunc(s.Alerts(), func(a wire.Alert) bool { return a.Code == code })
+}
+
+func TestASecondCountCorrectsEverything(t *testing.T) {
+	for name, tc := range map[string]struct {
+		first, final int // missed slots
+		metrics      []string
+		incident     string
+	}{
+		"orphaned": {0, 12, []string{"signed_total 0", "missed_total 12", "recovered_total 0"}, "12 slots missed"},
+		"late":     {5, 0, []string{"signed_total 12", "missed_total 5", "recovered_total 5"}, ""},
+		"partly":   {5, 2, []string{"signed_total 10", "missed_total 5", "recovered_total 3"}, "2 slots missed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, first := newWorld(t), slotNow.WindowFirst()+12
+			s := w.serverAfter(t, 15*time.Second)
+			srv := listen(t, s)
+			w.apply(t, fsm.PutWindow{Window: windowOf(first, tc.first)})
+			scraped(t, srv, "roundtable_slots_signed_total 0")
+			if !s.status.Snapshot().Round().Windows[0].Provisional {
+				t.Error("the first count is shown as final")
+			}
+			w.apply(t, fsm.SettleWindow{Window: windowOf(first, tc.final)})
+			for _, m := range append(tc.metrics, "due_total 12") {
+				scraped(t, srv, "roundtable_slots_"+m)
+			}
+			if r := s.status.Snapshot().Round(); r.Day.Missed != tc.final || r.Windows[0].Missed != tc.final || r.Windows[0].Provisional {
+				t.Errorf("%+v", r)
+			}
+			if hasAlert(s, wire.AlertSlotsMissed) != (tc.final > 0) {
+				t.Errorf("alerts: %v", s.Alerts())
+			}
+			got := ""
+			for _, e := range status.Incidents(w.state.History, now.UnixMilli()) {
+				got += e.Text
+			}
+			if got != tc.incident {
+				t.Errorf("incidents: %q", got)
+			}
+		})
+	}
+}
+
+func TestCountersWithoutAQuorum(t *testing.T) {
+	w, first := newWorld(t), slotNow.WindowFirst()
+	w.leader, w.leading = "", false
+	s, own := w.serverAfter(t, 20*time.Second), &counting{world: w}
+	s.cfg.Control = own
+	srv := listen(t, s)
+	if r := s.status.Snapshot().Round(); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: format.Slot(first)}}) || !hasAlert(s, wire.AlertSlotsNotCounted) {
+		t.Errorf("without an own count: %+v, %v", r.Uncounted, s.Alerts())
+	}
+	scraped(t, srv, "roundtable_slots_uncounted_seconds 20")
+
+	own.own = control.OwnCount{
+		From: first, Next: first + 36, Windows: []fsm.Window{windowOf(first, 0), windowOf(first+12, 12), windowOf(first+24, 12)},
+	}
+	r := s.status.Snapshot().Round()
+	if len(r.Uncounted) > 0 || r.Day.Missed != 24 || r.Windows[0].CountedBy != "a" ||
+		hasAlert(s, wire.AlertSlotsNotCounted) || !hasAlert(s, wire.AlertSlotsMissed) {
+		t.Errorf("with an own count: %+v, %v", r, s.Alerts())
+	}
+	scraped(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24")
+
+	for _, window := range own.own.Windows {
+		w.apply(t, fsm.PutWindow{Window: window})
+	}
+	if r := s.status.Snapshot().Round(); r.Day.Missed != 24 || r.Windows[0].CountedBy != "" {
+		t.Errorf("after the quorum is back: %+v", r)
+	}
+	scraped(t, srv, "roundtable_slots_missed_total 24")
+}

@@ -1,0 +1,137 @@
+package api
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/status"
+	"roundtable/chain"
+	"roundtable/fsm"
+)
+
+// totals accumulates what the state keeps only for a while: finished windows, ended operations and history events. It
+// ignores what happened before this manager started, which a restart would otherwise count twice.
+type totals struct {
+	since int64 // Unix ms
+
+	mu       sync.Mutex // serializes scrapes
+	slots    slotCounters
+	counted  uint64 // log index up to which the history is counted
+	changes  map[string]uint64
+	alarms   uint64
+	ended    map[uint64]bool // counted operations that the state still has
+	outcomes map[[2]string]uint64
+	seconds  map[string]float64 // seconds by kind
+}
+
+// These label values start at 0, because rate() misses the first event of a series that appears with it.
+var (
+	operationKinds = []string{
+		fsm.KindHandoff, fsm.KindRestart, fsm.KindUpgrade, fsm.KindRollout,
+		fsm.KindBackup, fsm.KindRestore, fsm.KindVerify, fsm.KindSweep, fsm.KindScan,
+	}
+	operationOutcomes = []fsm.Outcome{fsm.Done, fsm.Failed, fsm.Canceled, fsm.Expired}
+	leaseChangeKinds  = []string{"grant", "transfer", "release", "failover"}
+)
+
+func newTotals(since time.Time) *totals {
+	t := &totals{
+		since: since.UnixMilli(), slots: slotCounters{after: chain.SlotAt(since.UnixMilli())},
+		changes: map[string]uint64{}, outcomes: map[[2]string]uint64{}, seconds: map[string]float64{},
+	}
+	for _, kind := range leaseChangeKinds {
+		t.changes[kind] = 0
+	}
+	for _, kind := range operationKinds {
+		for _, outcome := range operationOutcomes {
+			t.outcomes[[2]string{kind, string(outcome)}] = 0
+		}
+	}
+	return t
+}
+
+func (t *totals) collect(v *status.Snapshot, out metricWriter) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.slots.collect(v, out)
+	t.history(v.State)
+	out.counts(metricChanges, t.changes)
+	out.count(metricAlarms, t.alarms)
+	t.operations(v, out)
+	out.count(metricOldBackups, t.outcomes[[2]string{fsm.KindBackup, string(fsm.Done)}])
+}
+
+// operations counts ended operations, and reports the progress of the oldest running one of each kind.
+func (t *totals) operations(v *status.Snapshot, out metricWriter) {
+	running, percent, age, seen := map[string]int{}, map[string]int{}, map[string]float64{}, map[uint64]bool{}
+	for _, o := range v.State.Operations {
+		switch {
+		case o.Outcome == fsm.Running:
+			if running[o.Kind]++; running[o.Kind] == 1 {
+				percent[o.Kind] = status.Operation(v.State, o, v.Now.UnixMilli()).Percent
+			}
+			if since := busySince(o); since != 0 {
+				age[o.Kind] = max(age[o.Kind], format.Seconds(since, v.Now.UnixMilli()))
+			}
+		case o.Ended >= t.since:
+			seen[o.ID] = true
+			if !t.ended[o.ID] {
+				t.outcomes[[2]string{o.Kind, string(o.Outcome)}]++
+				t.seconds[o.Kind] += format.Seconds(o.Started, o.Ended)
+			}
+		}
+	}
+	t.ended = seen
+	counts := map[string]uint64{}
+	for k, n := range t.outcomes {
+		out.count(metricOperations, n, k[0], k[1])
+		counts[k[0]] += n
+	}
+	for kind, n := range counts {
+		out.value(metricRunning, float64(running[kind]), kind)
+		out.value(metricOpPercent, float64(percent[kind]), kind)
+		out.value(metricOpAge, age[kind], kind)
+		out <- prometheus.MustNewConstSummary(metricOpSeconds.desc, n, t.seconds[kind], nil, kind)
+	}
+}
+
+// busySince returns when a running operation started working, in Unix ms. It returns 0 while the operation waits for
+// its turn, a block or a feature, which can take weeks.
+func busySince(o fsm.Operation) int64 {
+	for i := len(o.Steps) - 1; i >= 0; i-- {
+		if name := o.Steps[i].Name; name != fsm.StepQueued && name != fsm.StepTrigger {
+			continue
+		}
+		if i+1 == len(o.Steps) {
+			return 0
+		}
+		return o.Steps[i+1].Since
+	}
+	return o.Started
+}
+
+// leaseChanges maps event kinds to the label of roundtable_lease_changes_total.
+var leaseChanges = map[string]string{
+	"lease.granted": "grant", "lease.transferred": "transfer", "lease.released": "release",
+}
+
+// history counts the events since the last call.
+func (t *totals) history(s *fsm.State) {
+	for _, e := range s.History {
+		switch kind := leaseChanges[e.Kind]; {
+		case e.Index <= t.counted || e.At < t.since:
+		case kind != "":
+			t.changes[kind]++
+			if e.Details().Cause == fsm.CauseFailover {
+				t.changes["failover"]++
+			}
+		case strings.HasPrefix(e.Kind, "alarm."):
+			t.alarms++
+		}
+	}
+	t.counted = s.Index
+}

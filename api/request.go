@@ -1,0 +1,152 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cluster"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+// Request is an admitted request. Its context carries the client's name, which the history records with each change.
+type Request struct {
+	*http.Request
+	server *Server
+	client Identity
+}
+
+// ChangeFunc makes a change and returns its log index, which for an operation is its id, once the change is applied on
+// this member. It proposes with key, which is "" unless the client sent an Idempotency-Key.
+type ChangeFunc func(ctx context.Context, key string) (uint64, error)
+
+// Require returns an error unless the client has the role. It is for fields that need more than the route's role.
+func (r *Request) Require(role wire.Role) error { return authorize(r.client, role) }
+
+// Change calls do with a timeout, once a leader is known. If the log already has a request with the same client,
+// method, path, Idempotency-Key and body, Change returns that request's result instead. body is the decoded request,
+// including any parameter that distinguishes it from another, or nil.
+func (r *Request) Change(body any, do ChangeFunc) (uint64, error) {
+	s := r.server
+	if s.stopping.Load() {
+		return 0, unavailable(wire.CodeClosing, "this manager is stopping", "nothing was changed; try another member")
+	}
+	key, err := r.idempotencyKey(body)
+	if err != nil {
+		return 0, err
+	}
+	if first, ok := control.Repeated(s.state(), key); ok {
+		return first.Index, first.Err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
+	defer cancel()
+	if err := s.awaitLeader(ctx); err != nil {
+		return 0, err
+	}
+	index, err := do(ctx, key)
+	if err != nil {
+		return 0, err
+	}
+	s.cfg.Log.Info("changed by a request",
+		"route", r.Pattern, "actor", r.client.Actor, "index", index, "client", r.RemoteAddr)
+	return index, nil
+}
+
+// Start is Change for a request that starts an operation: it responds with 202 and the operation's id. If the route
+// declares the parameter "wait" and the client sets it, Start waits up to that long for the outcome.
+func (r *Request) Start(body any, do ChangeFunc) (Response, error) {
+	var wait time.Duration
+	if text := r.URL.Query().Get("wait"); text != "" {
+		var err error
+		if wait, err = time.ParseDuration(text); err != nil || wait <= 0 || wait > maxWait {
+			return Response{}, badInput("such as ?wait=30s", "wait must be a duration up to %s, not %.32q", maxWait, text)
+		}
+	}
+	return r.startAndWait(body, wait, do)
+}
+
+// startAndWait is Start with the timeout already parsed.
+func (r *Request) startAndWait(body any, wait time.Duration, do ChangeFunc) (Response, error) {
+	id, err := r.Change(body, do)
+	if err != nil {
+		return Response{}, err
+	}
+	started := wire.Started{Operation: strconv.FormatUint(id, 10)}
+	if wait > 0 {
+		switch o, ended := r.server.awaitOperation(r.Context(), id, wait); {
+		case ended && o.Outcome == fsm.Done:
+			started.Details = new(r.server.operationView(r.server.state(), o))
+			return Response{Location: operationPath(id), Body: started}, nil
+		case ended:
+			return Response{}, operationError(o)
+		}
+	}
+	return Response{Status: http.StatusAccepted, Location: operationPath(id), Body: started}, nil
+}
+
+// propose is Change for a single command.
+func (r *Request) propose(body any, c fsm.Command) (uint64, error) {
+	return r.Change(body, func(ctx context.Context, key string) (uint64, error) {
+		return r.server.cfg.Control.Change(ctx, c, key)
+	})
+}
+
+// set is Change for an action that is idempotent by itself and so needs no key. It returns the resulting state.
+func (r *Request) set(body any, do func(context.Context) error) (state *fsm.State, err error) {
+	_, err = r.Change(body, func(ctx context.Context, _ string) (uint64, error) {
+		err := do(ctx)
+		return r.server.state().Index, err
+	})
+	return r.server.state(), err
+}
+
+// awaitLeader waits long enough for an election, so that only a cluster without a majority fails.
+func (s *Server) awaitLeader(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	for {
+		if leader, _ := s.cfg.Cluster.Leader(); leader != "" {
+			return nil
+		}
+		if clock.Sleep(ctx, leaderTimeout/20) != nil {
+			return &cluster.NoLeaderError{}
+		}
+	}
+}
+
+// awaitOperation waits for an operation to end. It returns false if this member does not see that in time.
+func (s *Server) awaitOperation(ctx context.Context, id uint64, wait time.Duration) (fsm.Operation, bool) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	for {
+		state, changed := s.cfg.Cluster.View()
+		if o, ok := state.Operation(id); ok && o.Outcome != fsm.Running {
+			return o, true
+		}
+		select {
+		case <-ctx.Done():
+			return fsm.Operation{}, false
+		case <-changed:
+		}
+	}
+}
+
+func operationPath(id uint64) string { return "/cluster/operations/" + strconv.FormatUint(id, 10) }
+
+// operationError is the response to a request that waited for an operation that did not succeed.
+func operationError(o fsm.Operation) *wire.Error {
+	id, step := strconv.FormatUint(o.ID, 10), ""
+	if n := len(o.Steps); n > 0 {
+		step = fmt.Sprintf(" at step %q", o.Steps[n-1].Name)
+	}
+	e := newError(http.StatusConflict, "operation."+string(o.Outcome),
+		fmt.Sprintf("%s %s %s%s: %s", o.Kind, id, o.Outcome, step, o.Reason),
+		"see: roundtable status, and: roundtable operations "+id)
+	e.Operation = id
+	return e
+}

@@ -1,0 +1,93 @@
+package api
+
+import (
+	"net/http"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+)
+
+// anyQuery in Route.Query accepts every parameter: load balancers and browsers add their own.
+const anyQuery = "*"
+
+// builtInRoutes lists the routes that belong to no extension. Tests compare all routes with openapi.yaml and
+// testdata/access.txt.
+func (s *Server) builtInRoutes() []Route {
+	return append([]Route{
+		get("/cluster", wire.Read, s.cached(func(v *status.Snapshot) any { return s.status.Overview(v) })),
+		get("/cluster/round", wire.Read, s.cached(func(v *status.Snapshot) any { return v.RoundDetails() })),
+		get("/cluster/history", wire.Read, s.getHistory, "limit", "incidents"),
+		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),
+		get("/cluster/config", wire.Read, s.getConfig),
+		patch("/cluster/config", wire.Admin, s.patchConfig),
+		post("/cluster/maintenance", wire.Operate, s.postMaintenance),
+
+		get("/cluster/lease", wire.Read, s.cached(func(v *status.Snapshot) any { return v.LeaseDetails() })),
+		post("/cluster/handoff", wire.Operate, s.postHandoff, "wait"),
+		post("/cluster/takeover", wire.Operate, s.postTakeover),
+		post("/cluster/yield", wire.Operate, s.postYield),
+
+		get("/cluster/operations", wire.Read, s.getOperations),
+		get("/cluster/operations/:id", wire.Read, s.getOperation),
+		del("/cluster/operations/:id", wire.Operate, s.cancelOperation),
+		post("/cluster/restart", wire.Operate, s.postRestart, "wait"),
+		post("/cluster/upgrade", wire.Operate, s.postUpgrade, "wait"),
+		post("/cluster/rollout", wire.Operate, s.postRollout, "wait"),
+
+		get("/cluster/raft", wire.Read, s.getRaft, "all"),
+		post("/cluster/leader/transfer", wire.Operate, s.postTransfer),
+
+		get("/cluster/members", wire.Read, s.cached(func(v *status.Snapshot) any { return v.Members() })),
+		get("/cluster/members/:id", wire.Read, s.getMember),
+		patch("/cluster/members/:id", wire.Operate, s.patchMember), // "voter" requires Admin
+		del("/cluster/members/:id", wire.Admin, s.deleteMember),
+		post("/cluster/members", wire.Admin, s.postMember),
+		post("/cluster/join", wire.None, s.postJoin), // authenticated by its invite
+		post("/cluster/certificate", wire.Peer, s.postCertificate),
+		trigger("/v1/finalizer/reset", wire.Host, s.resetFinalizer),
+
+		get("/cluster/tokens", wire.Admin, s.getTokens),
+		post("/cluster/tokens", wire.Admin, s.postToken),
+		del("/cluster/tokens/:id", wire.Admin, s.deleteToken),
+
+		stream(http.MethodGet, "/", wire.None, getPage, anyQuery),
+		stream(http.MethodGet, "/page/:name", wire.None, getPageFile, anyQuery),
+		get("/session", wire.Read, getSession),
+		stream(http.MethodPost, "/session", wire.None, s.postSession),
+		stream(http.MethodDelete, "/session", wire.None, deleteSession),
+
+		get("/health", wire.None, s.getAllHealth, anyQuery),
+		get("/health/:role", wire.None, s.getHealth, anyQuery),
+		stream(http.MethodGet, "/metrics", wire.Read, s.getMetrics, anyQuery),
+		get("/version", wire.None, s.getVersion),
+		get("/openapi.yaml", wire.None, getOpenAPI),
+		stream(http.MethodGet, "/debug/pprof/", wire.Admin, getProfile),
+		stream(http.MethodGet, "/debug/pprof/:name", wire.Admin, getProfile, "seconds", "debug", "gc"),
+	}, s.nodeManagerRoutes()...)
+}
+
+func get(path string, role wire.Role, h Handler, query ...string) Route {
+	return Route{Method: http.MethodGet, Path: path, Role: role, Query: query, Handle: h}
+}
+
+func post(path string, role wire.Role, h Handler, query ...string) Route {
+	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Body: true, Handle: h}
+}
+
+// trigger is a POST without a body.
+func trigger(path string, role wire.Role, h Handler, query ...string) Route {
+	return Route{Method: http.MethodPost, Path: path, Role: role, Query: query, Handle: h}
+}
+
+func patch(path string, role wire.Role, h Handler) Route {
+	return Route{Method: http.MethodPatch, Path: path, Role: role, Body: true, Handle: h}
+}
+
+func del(path string, role wire.Role, h Handler) Route {
+	return Route{Method: http.MethodDelete, Path: path, Role: role, Handle: h}
+}
+
+// stream is a route whose handler writes the response itself. It may return an error only before the first byte.
+func stream(method, path string, role wire.Role, h func(http.ResponseWriter, *Request) error, query ...string) Route {
+	return Route{Method: method, Path: path, Role: role, Query: query, Body: method == http.MethodPost, stream: h}
+}

@@ -1,0 +1,184 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/chain"
+	"roundtable/cluster"
+	"roundtable/cluster/control"
+	"roundtable/cluster/control/operations"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// Cluster is the API's view of raft and gossip; *cluster.Cluster implements it. Only Raft and the methods that take a
+// context may block.
+type Cluster interface {
+	View() (*fsm.State, <-chan struct{})
+	Peers() map[string]health.Peer // including this member
+	Leader() (id, addr string)     // empty: unknown
+	IsLeader() bool
+	Removed() bool // this member knows that an operator removed it
+	Metrics() cluster.Metrics
+	Raft() cluster.RaftStatus // reads raft's folder, which can be slow on a bad disk
+
+	Remove(ctx context.Context, id string) error
+	// TransferLeadership returns nil once the new leader has committed an entry. An empty to selects any member.
+	TransferLeadership(ctx context.Context, to string) error
+}
+
+// Control is the API's view of the lease controllers; *control.Manager implements it. A method that makes a change
+// returns its log index, which for an operation is its id, once it is applied on this member.
+type Control interface {
+	// Change proposes an operator's command.
+	Change(ctx context.Context, c fsm.Command, key string) (uint64, error)
+	Handoff(ctx context.Context, to, when, key string) (uint64, error)
+	TakeOver(ctx context.Context, key string) (uint64, error)
+	// Yield gives production to a node outside of the cluster, after the current window.
+	Yield(ctx context.Context, reason, key string) (uint64, error)
+
+	Candidates() []control.Candidate
+	LeaseReason() string
+	Doubled() uint64
+	// Marks returns wire.Window.Slots for one of our windows, according to the local node.
+	Marks(first chain.Slot) string
+	// Owner returns the producer of a recent slot, according to the local node.
+	Owner(slot chain.Slot) (producer string, known bool)
+	Extensions() control.Extensions
+}
+
+// Operations is the API's view of all operations except handoffs; *operations.Coordinator implements it.
+type Operations interface {
+	// These start an operation and return its id, once it is applied on this member.
+	Restart(ctx context.Context, r operations.RestartRequest, key string) (uint64, error)
+	Upgrade(ctx context.Context, r operations.UpgradeRequest, key string) (uint64, error)
+	Rollout(ctx context.Context, limit, queue time.Duration, key string) (uint64, error)
+	Backup(ctx context.Context, r operations.BackupRequest, key string) (uint64, error)
+	Restore(ctx context.Context, r operations.RestoreRequest, key string) (uint64, error)
+	Verify(ctx context.Context, r operations.VerifyRequest, key string) (uint64, error)
+	Sweep(ctx context.Context, r operations.SweepRequest, key string) (uint64, error)
+	Scan(ctx context.Context, r operations.ScanRequest, key string) (uint64, error)
+	RunPlan(ctx context.Context, id, key string) (uint64, error)
+
+	// Cancel returns the log index of the cancellation. A rolling operation may first finish its current member.
+	Cancel(ctx context.Context, operation uint64, key string) (uint64, error)
+
+	// These are idempotent, and return once the change is applied on this member.
+	PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
+	SetPlan(ctx context.Context, id string, disabled bool) error
+
+	// These return what blocks a running operation or a due plan; "" if nothing does, or if another member leads.
+	OperationReason(id uint64) string
+	PlanReason(id string) string
+}
+
+// Config configures a Server. Only Self, Cluster and Control are required.
+type Config struct {
+	Self    string // this member's id
+	Version string // of the program
+	Cluster Cluster
+	Control Control
+	// Operations defaults to Control if that implements it. Without it, requests that need it fail with 501.
+	Operations Operations
+	// Extensions add routes, alerts and metrics. Backups is added if it is not listed.
+	Extensions []Extension
+	// Status is the result of NewEvaluator for this Config, if the caller needs it too. nil: New creates one.
+	Status *status.Evaluator
+
+	// The next four are nil on a member without a node.
+
+	// Local returns the state of the local node and gate. It must not block.
+	Local func() Local
+	// ResetFinalizer lets the local node vote although its record of votes is lost, and returns the affected keys.
+	ResetFinalizer func() (keys []string, err error)
+	// Halt stops the local node, once production no longer needs it, until the maintenance that began at index ends. It
+	// must not block.
+	Halt func(index uint64)
+	// Command returns the local node's last command line, without secrets; "" before its first start.
+	Command func() string
+
+	// BeforeRemove is called before a member is removed, to move the active finalizer key away from it.
+	BeforeRemove func(ctx context.Context, member string)
+	// Client sends requests to other members. nil: a default client, without the cluster's certificates.
+	Client *http.Client
+	// MinSlots returns the shortest lease that outlasts an election with the given raft timeout.
+	MinSlots func(heartbeat time.Duration) int
+	// Sandbox makes every client an admin. Use it on loopback only.
+	Sandbox bool
+	// Overlay validates config.ini lines for all nodes. It returns an *fsm.Refusal, which must not quote a key.
+	Overlay func(lines string) error
+
+	// The next four are nil on a cluster without TLS, which no member can join over the API.
+
+	// CAs returns the fingerprints (security.Fingerprint) of the trusted CAs, for join strings.
+	CAs func() []string
+	// Authority signs members' certificates.
+	Authority Authority
+	// Certificate returns when this member's certificate expires, and any problem with it or its renewal.
+	Certificate func() (ends time.Time, problem string)
+	// Handshakes counts the TLS handshakes refused on the raft port, by reason.
+	Handshakes func() map[string]uint64
+
+	// Notified counts notifications by outcome.
+	Notified func() map[string]uint64
+	// Public returns the state of this member's public API, or nil if it has none.
+	Public func() *PublicAPI
+	Now    func() time.Time
+	Log    *slog.Logger
+}
+
+func (c Config) validate() error {
+	switch {
+	case c.Self == "":
+		return errors.New("api: Config.Self is required")
+	case c.Cluster == nil:
+		return errors.New("api: Config.Cluster is required")
+	case c.Control == nil:
+		return errors.New("api: Config.Control is required")
+	}
+	return nil
+}
+
+func (c Config) withDefaults() Config {
+	if c.Operations == nil {
+		var ok bool
+		if c.Operations, ok = c.Control.(Operations); !ok {
+			c.Operations = missingOperations{c.Cluster}
+		}
+	}
+	if c.Local == nil {
+		c.Local = func() Local { return Local{} }
+	}
+	if c.Certificate == nil {
+		c.Certificate = func() (time.Time, string) { return time.Time{}, "" }
+	}
+	if c.Handshakes == nil {
+		c.Handshakes = func() map[string]uint64 { return nil }
+	}
+	if c.Notified == nil {
+		c.Notified = func() map[string]uint64 { return map[string]uint64{"sent": 0, "failed": 0, "dropped": 0} }
+	}
+	if c.Public == nil {
+		c.Public = func() *PublicAPI { return nil }
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	c.Client, c.Log = cmp.Or(c.Client, &http.Client{}), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	return c
+}
+
+// extensions returns c.Extensions, plus Backups if it is not among them.
+func (c Config) extensions() []Extension {
+	if slices.ContainsFunc(c.Extensions, func(e Extension) bool { return e.Name == backupsName }) {
+		return c.Extensions
+	}
+	return append([]Extension{Backups(c)}, c.Extensions...)
+}

@@ -1,0 +1,82 @@
+package api
+
+import (
+	"fmt"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/cluster/control"
+)
+
+// NewEvaluator returns an evaluator with the built-in alert rules and those of cfg's extensions. Set it as cfg.Status,
+// so that the API and its other users agree on when each alert started.
+func NewEvaluator(cfg Config) (*status.Evaluator, error) {
+	if err := cfg.validate(); err != nil {
+		return nil, err
+	}
+	return newSource(new(cfg.withDefaults())).evaluator()
+}
+
+// source reads status snapshots from a running manager.
+type source struct {
+	cfg         *Config
+	started     time.Time
+	raftPeers   raftPeerCache
+	remoteMarks remoteMarks
+}
+
+func newSource(cfg *Config) *source {
+	return &source{
+		cfg: cfg, started: cfg.Now(), raftPeers: raftPeerCache{read: cfg.Cluster.Raft}, remoteMarks: remoteMarks{cfg: cfg},
+	}
+}
+
+func (s *source) evaluator() (*status.Evaluator, error) {
+	var rules []status.Rule
+	for _, e := range s.cfg.extensions() {
+		if e.Alerts.Check != nil || len(e.Alerts.Types) > 0 {
+			rules = append(rules, e.Alerts)
+		}
+	}
+	evaluator, err := status.NewEvaluator(s.snapshot, rules...)
+	if err != nil {
+		return nil, fmt.Errorf("api: alerts of the extensions: %w", err)
+	}
+	return evaluator, nil
+}
+
+func (s *source) snapshot() *status.Snapshot {
+	v := s.quickSnapshot()
+	v.Servers = s.raftPeers.get()
+	return v
+}
+
+// quickSnapshot omits the raft servers, which are read from the disk, so that health checks and scrapes never wait.
+func (s *source) quickSnapshot() *status.Snapshot {
+	c, now := s.cfg, s.cfg.Now()
+	raft := c.Cluster.Metrics()
+	v := &status.Snapshot{
+		Self: c.Self, Now: now, Uptime: now.Sub(s.started), Peers: c.Cluster.Peers(),
+		Leading: c.Cluster.IsLeader(), Term: raft.Term, Elections: raft.Recent, Heartbeat: raft.Heartbeat,
+		Candidates: c.Control.Candidates(), Doubled: c.Control.Doubled(), MinSlots: c.MinSlots,
+		OperationReason: c.Operations.OperationReason,
+		Owner:           c.Control.Owner, Marks: c.Control.Marks, RemoteMarks: s.remoteMarks.get,
+	}
+	v.State, _ = c.Cluster.View()
+	v.Leader, _ = c.Cluster.Leader()
+	v.CertificateEnds, v.CertificateProblem = c.Certificate()
+	// *control.Manager has these two methods. They are optional because adding them would break other Controls.
+	if m, ok := c.Control.(interface{ OwnCount() control.OwnCount }); ok {
+		v.OwnCount = m.OwnCount()
+	}
+	if m, ok := c.Control.(leaseDecider); ok {
+		v.LeaseReason, v.LeaseCause = m.LeaseDecision()
+	} else {
+		v.LeaseReason = c.Control.LeaseReason()
+	}
+	return v
+}
+
+type leaseDecider interface {
+	LeaseDecision() (string, control.LeaseCause)
+}

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/chain"
+)
+
+const remoteMarksTTL = 500 * time.Millisecond
+
+// remoteMarks caches the holder's view of the slots in our current window, for a member whose node is missing or
+// behind.
+type remoteMarks struct {
+	cfg *Config
+
+	mu       sync.Mutex
+	first    chain.Slot // of the window
+	marks    string
+	at       time.Time // of the last fetch, by the real clock
+	fetching bool
+}
+
+// get returns the cached marks of a window. It refreshes them in the background, so no response waits for the holder.
+func (m *remoteMarks) get(api string, first chain.Slot) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.fetching && api != "" && time.Since(m.at) >= remoteMarksTTL {
+		m.fetching, m.at = true, time.Now()
+		go m.fetch(api)
+	}
+	if m.first != first {
+		return ""
+	}
+	return m.marks
+}
+
+func (m *remoteMarks) fetch(api string) {
+	text, err := getFromMember(context.Background(), m.cfg, api, "/cluster/round", "")
+	var r wire.Round
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.fetching = false
+	if err == nil && r.Current != nil && len(r.Current.Slots) == chain.WindowSlots {
+		m.first, m.marks = r.Current.First, r.Current.Slots
+	}
+}

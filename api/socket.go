@@ -1,0 +1,71 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"syscall"
+)
+
+// ListenLocal listens on a manager's local socket. A client that can open it owns the manager's home, and so needs no
+// token. A stale socket is removed, so the caller must hold the home's lock.
+func ListenLocal(path string) (net.Listener, error) {
+	switch info, err := os.Lstat(path); {
+	case err == nil && info.Mode().Type() != os.ModeSocket:
+		return nil, fmt.Errorf("api: %s exists and is not a socket (hint: move it away)", path)
+	case err == nil:
+		if err := os.Remove(path); err != nil {
+			return nil, fmt.Errorf("api: remove the old socket: %w", err)
+		}
+	}
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	if err != nil {
+		return nil, fmt.Errorf("api: local socket: %w (hint: use a home with a short path)", err)
+	}
+	if err := os.Chmod(path, 0o600); err != nil { // withLocalUser drops another user that connected before this
+		return nil, fmt.Errorf("api: local socket: %w", errors.Join(err, l.Close()))
+	}
+	return l, nil
+}
+
+type localUserKey struct{}
+
+// localUser returns the client's uid if the request came through the local socket.
+func localUser(r *http.Request) (uid uint32, ok bool) {
+	uid, ok = r.Context().Value(localUserKey{}).(uint32)
+	return uid, ok
+}
+
+// withLocalUser records the uid of a unix socket's client, and closes the connection unless it is root's or our own.
+func withLocalUser(ctx context.Context, c net.Conn) context.Context {
+	u, ok := c.(*net.UnixConn)
+	if !ok {
+		return ctx
+	}
+	uid, err := peerUser(u)
+	if err != nil || uid != 0 && int(uid) != os.Geteuid() {
+		c.Close()
+		return ctx
+	}
+	return context.WithValue(ctx, localUserKey{}, uid)
+}
+
+func peerUser(c *net.UnixConn) (uid uint32, err error) {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	var failed error
+	if err := raw.Control(func(fd uintptr) {
+		cred, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED)
+		if failed = err; err == nil {
+			uid = cred.Uid
+		}
+	}); err != nil {
+		return 0, err
+	}
+	return uid, failed
+}
