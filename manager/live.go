@@ -17,7 +17,7 @@ type Live struct{ m *manager }
 const Stuck = 20 * time.Second
 
 // Check returns nil if the program works: the disk and raft's main loop respond, and every controller is running. It ignores a missing leader
-// or a sick node, which a new process would not fix. It blocks for as long as raft's main loop does; call it from one goroutine at a time.
+// or an unhealthy node, which a new process would not fix. It blocks for as long as raft's main loop does; call it from one goroutine at a time.
 func (l Live) Check(ctx context.Context) error {
 	if name, silent := l.m.control.Slowest(); silent > Stuck {
 		return fmt.Errorf("manager: the controller %q has hung for %s", name, silent.Round(time.Second))
@@ -25,7 +25,7 @@ func (l Live) Check(ctx context.Context) error {
 	return l.m.cluster.Alive(ctx)
 }
 
-// StopBound is the limit for an orderly stop with the configuration in force, not counting the time that the node works for it.
+// StopBound is the limit for an orderly stop with the configuration in effect, not counting the time that the node works for it.
 func (l Live) StopBound() time.Duration { return StopBound(stopTime(l.m.config())) }
 
 // Line describes in one line what this manager is doing. It never blocks.
@@ -56,13 +56,13 @@ func role(s *fsm.State, id, incarnation string) string {
 		return "not a member yet"
 	case l.Open() && l.Holder == id && l.Incarnation == incarnation:
 		return fmt.Sprintf("holder of epoch %d", l.Epoch)
-	case own.Witness:
-		return "witness; " + holding(l)
+	case !own.HasNode():
+		return "witness; " + leaseText(l)
 	}
-	return "standby; " + holding(l)
+	return "standby; " + leaseText(l)
 }
 
-func holding(l fsm.Lease) string {
+func leaseText(l fsm.Lease) string {
 	if !l.Open() {
 		return "nobody holds the lease"
 	}

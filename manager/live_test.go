@@ -6,7 +6,7 @@ import (
 	"roundtable/fsm"
 )
 
-func TestRoleInWords(t *testing.T) {
+func TestRole(t *testing.T) {
 	lease := fsm.Lease{Epoch: 7, Holder: "m1", Incarnation: "aa"}
 	released := lease
 	released.Released = true

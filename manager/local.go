@@ -9,6 +9,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
+	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup"
@@ -23,10 +24,10 @@ type local struct {
 	backup *nodebackup.Runner
 }
 
-// openLocal opens them without starting anything. alarm adds a line to the history without blocking.
-func openLocal(ctx context.Context, c *config.Config, moved *clock.Clock, now func() time.Time, alarm func(name, subject, text string), log *slog.Logger) (l *local, err error) {
+// openLocal opens the node and its components without starting anything. raise adds an alarm to the history without blocking.
+func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm), log *slog.Logger) (l *local, err error) {
 	l = new(local)
-	if l.Node, err = localnode.Open(ctx, c, moved, now, log); err != nil {
+	if l.Node, err = localnode.Open(ctx, c, shifted, now, log); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -38,12 +39,12 @@ func openLocal(ctx context.Context, c *config.Config, moved *clock.Clock, now fu
 		KeepSnapshot: func(ctx context.Context, s operations.UpgradeSnapshot) (node.SnapshotFile, error) {
 			return l.backup.KeepForUpgrade(ctx, s)
 		},
-		Node: l.Node, Settings: l.Settings(), Restorable: func() bool { return l.backup.Restorable() }, Alarm: alarm, Now: now, Log: log.With(logkey.Part, "node"),
+		Node: l.Node, Settings: l.Settings(), Restorable: func() bool { return l.backup.Restorable() }, Raise: raise, Now: now, Log: log.With(logkey.Part, "node"),
 	})
 	if err != nil {
 		return l, err
 	}
-	if l.backup, err = nodebackup.Open(l.Node, l.update, alarm, now, log.With(logkey.Part, "backup")); err != nil {
+	if l.backup, err = nodebackup.OpenRunner(l.Node, l.update, raise, now, log.With(logkey.Part, "backup")); err != nil {
 		return l, err
 	}
 	return l, l.Supervise(localnode.Start{

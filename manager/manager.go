@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +49,8 @@ type Options struct {
 	Level   *slog.LevelVar // Log's level, which follows manager.log_level; nil: fixed
 	Now     func() time.Time
 	Ready   func(Live) // called once, when the API is up and the controllers run
+
+	features []feature // added by tests
 }
 
 // Run runs a manager until ctx ends, then closes it in order: a lease holder hands production over first. If hurry ends (a second signal),
@@ -59,17 +60,17 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	var moved *clock.Clock // nil: the machine's clock
+	var shifted *clock.Clock // nil: the machine's clock
 	if path := os.Getenv(EnvClock); c.Sandbox && path != "" {
-		if moved, err = clock.Open(path); err != nil {
+		if shifted, err = clock.Open(path); err != nil {
 			return fmt.Errorf("manager: %w", err)
 		}
 	}
 	if o.Now == nil {
-		o.Now = moved.Now
+		o.Now = shifted.Now
 	}
-	m := &manager{cfg: c, opts: o, log: o.Log, clock: moved, fatal: make(chan error, 4), stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
-	m.reload = newReloader(c, m.apply, m.offer, authority{m}.Alarm, o.Log)
+	m := &manager{cfg: c, opts: o, log: o.Log, clock: shifted, fatal: make(chan error, 4), stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
+	m.reload = newConfigReloader(c, m.apply, m.offer, m.raiseAlarm, o.Log)
 	defer func() {
 		if errors.Is(err, errFatal) {
 			return // this process can no longer be relied on: its exit ends the node and the gate, too
@@ -87,7 +88,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 		m.log.Info("stopping", "reason", context.Cause(ctx))
 		return nil
 	case err := <-m.fatal:
-		m.log.Error("this process must not go on", "err", err)
+		m.log.Error("fatal error; exiting", "err", err)
 		return fmt.Errorf("%w: %w", errFatal, err)
 	}
 }
@@ -124,7 +125,7 @@ type manager struct {
 	announcer   *announce.Announcer
 	public      *publicapi.Server // nil: off
 	mayDelay    atomic.Bool       // the cluster is open, and the node does not stop with this manager
-	leaving     atomic.Bool       // the public is sent away
+	leaving     atomic.Bool       // public requests go to other members
 }
 
 // fail ends the process.
@@ -135,9 +136,9 @@ func (m *manager) fail(err error) {
 	}
 }
 
-// refused ends the process if the cluster rejects its record. If the reason is a finalizer key, it stops only the node, and an operator can
+// onRecordRefused ends the process if the cluster rejects its record. If the reason is a finalizer key, it stops only the node, and an operator can
 // remove the key.
-func (m *manager) refused(err error) {
+func (m *manager) onRecordRefused(err error) {
 	if errors.Is(err, fsm.ErrFinalizer) && m.local != nil {
 		if s, _ := m.cluster.View(); m.local.update.Clash(s) {
 			return
@@ -153,11 +154,11 @@ func (m *manager) open(ctx context.Context) error {
 	if err := c.OpenVolume(); err != nil {
 		m.log.Warn("the home is a volume that other users of this machine can change", logkey.Err, err, "hint", "on a host with other users: chmod go-w "+c.Manager.Home)
 	}
-	if c.Node.Fence == "pause" && !c.Manager.Witness {
+	if c.Node.Fence == "pause" && c.MaySign() {
 		return errors.New("manager: node.fence = \"pause\" is not available in this version (hint: use \"gate\", which is also the safer one: the key then stays with the manager)")
 	}
 	for _, addr := range []string{c.RaftAddr(), c.GossipAddr()} {
-		if err := reachable(addr); err != nil {
+		if err := checkAdvertised(addr); err != nil {
 			return err
 		}
 	}
@@ -187,7 +188,7 @@ func (m *manager) open(ctx context.Context) error {
 		ID: c.Manager.ID, Incarnation: m.incarnation, Raft: c.RaftAddr(), API: c.APIURL(), Priority: c.Manager.Priority, NoFailover: c.Manager.NoFailover,
 		Witness: c.Manager.Witness, EntryVersion: fsm.EntryVersion, Version: m.opts.Version, Fence: c.Node.Fence, Started: m.opts.Now().UnixMilli(),
 	}
-	conf := control.Config{OnFatal: m.refused, Now: m.opts.Now, MinSlots: uint64(c.Raft.MinSlots()), Log: m.log.With(logkey.Part, "control")}
+	conf := control.Config{OnFatal: m.onRecordRefused, Now: m.opts.Now, MinSlots: uint64(c.Raft.MinSlots()), Log: m.log.With(logkey.Part, "control")}
 	conf.Last = lastSettings(c.Manager.Home, m.log)
 	conf.Keep = func(s control.Settings) error { return keepSettings(c.Manager.Home, s) }
 	if c.Sandbox {
@@ -197,8 +198,8 @@ func (m *manager) open(ctx context.Context) error {
 	conf.Told, conf.ConfigOK, conf.Problems = m.announcer.Told, m.reload.ok.Load, m.problems
 	conf.First = fsm.Cluster{Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots)}
 	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
-	if !c.Manager.Witness {
-		if m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, authority{m}.Alarm, m.log); err != nil {
+	if c.HasNode() {
+		if m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, m.raiseAlarm, m.log); err != nil {
 			return err
 		}
 		record.P2P = c.P2PAddr()
@@ -216,14 +217,13 @@ func (m *manager) open(ctx context.Context) error {
 	conf.Jumped = func() bool { return check() != 0 }
 	m.control = control.NewManager(conf)
 	m.background("clocks", time.Second, func(ctx context.Context) error { return watchClocks(ctx, check) })
+	features := m.features()
 	if m.local != nil {
 		m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
 		m.local.StopDelay = m.stopDelay
 		m.local.BeforeHalt(m.passOwnKey)
-		m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + afterNodeStop }, func(ctx context.Context) error {
-			defer m.local.Close()
-			return m.local.Run(ctx, m.local.backup.Run, m.local.update.FollowMap)
-		})
+		stopLimit := func() time.Duration { return m.config().Node.StopLimit.D() + afterNodeStop }
+		m.pushBackground("node", stopLimit, func(ctx context.Context) error { return m.runNode(ctx, features) })
 	}
 	if err := m.openCluster(ctx); err != nil {
 		return err
@@ -236,16 +236,12 @@ func (m *manager) open(ctx context.Context) error {
 		m.background("maintenance", time.Second, func(ctx context.Context) error { return m.local.FollowMaintenance(ctx, m.duty) })
 	}
 	m.background("controllers", closeControl, func(ctx context.Context) error {
-		var wg sync.WaitGroup
-		wg.Go(func() { _ = m.cluster.Lead(ctx, m.lead) })
-		wg.Go(func() { m.control.Run(ctx) })
-		wg.Go(func() { m.operations.Run(ctx) })
-		wg.Wait()
+		m.runFeatures(ctx, features)
 		return nil
 	})
 	m.seedTokens()
 	m.public = m.newPublic()
-	stopping, err := m.openAPI(listener)
+	drain, err := m.openAPI(listener, features)
 	if err != nil {
 		return err
 	}
@@ -253,7 +249,7 @@ func (m *manager) open(ctx context.Context) error {
 	m.stack.push("finalizer key", control.PassKeyTime, keyAfterLease)
 	m.stack.push("lease", closeLease, m.control.StepAside) // the API is still up and shows the progress
 	m.stack.push("readiness", time.Second, func(context.Context) error {
-		stopping()
+		drain()
 		return nil
 	})
 	if err := m.servePublic(ctx); err != nil {
@@ -261,7 +257,7 @@ func (m *manager) open(ctx context.Context) error {
 	}
 	m.mayDelay.Store(true)
 	m.stack.pushBound("stop delay", func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }, func(ctx context.Context) error {
-		return m.leave(ctx, stopping)
+		return m.leave(ctx, drain)
 	})
 	m.stack.push("finalizer key of the last producer", control.PassKeyTime, keyBeforeLease)
 	return nil
@@ -281,14 +277,6 @@ func (m *manager) operationsConfig(c control.Config) operations.Config {
 
 // passOwnKey moves the active finalizer key away from this member, whose node is about to stop.
 func (m *manager) passOwnKey(ctx context.Context) { m.control.PassKey(ctx, m.cfg.Manager.ID) }
-
-// lead runs the leader's tasks.
-func (m *manager) lead(ctx context.Context, since time.Time) {
-	var wg sync.WaitGroup
-	wg.Go(func() { m.control.Lead(ctx, since) })
-	wg.Go(func() { m.operations.Lead(ctx, since) })
-	wg.Wait()
-}
 
 // background runs f in a goroutine until the stack closes it; if f ends before that, the process ends.
 func (m *manager) background(name string, bound time.Duration, f func(context.Context) error) {
@@ -358,33 +346,52 @@ func (m *manager) openCluster(ctx context.Context) error {
 	return nil
 }
 
-// openAPI serves the API. stopping makes it report that this manager is no longer ready.
-func (m *manager) openAPI(listener net.Listener) (stopping func(), err error) {
+// openAPI serves the API and starts the notifier. drain makes the API report that this manager is no longer ready.
+func (m *manager) openAPI(listener net.Listener, features []feature) (drain func(), err error) {
+	conf := m.apiConfig()
+	for _, f := range features {
+		if f.Extension != nil {
+			conf.Extensions = append(conf.Extensions, f.Extension(conf))
+		}
+	}
+	if conf.Status, err = api.NewEvaluator(conf); err != nil {
+		return nil, fmt.Errorf("manager: %w", err)
+	}
+	server, err := api.New(conf)
+	if err != nil {
+		return nil, fmt.Errorf("manager: %w", err)
+	}
+	socket, err := api.ListenLocal(m.cfg.APISocket())
+	if err != nil {
+		return nil, fmt.Errorf("manager: %w", err)
+	}
+	m.background("api", closeAPI, func(ctx context.Context) error {
+		return server.Serve(ctx, m.secure(listener, server.Refuse), socket)
+	})
+	m.background("notifications", closeNotifications, func(ctx context.Context) error {
+		return m.announcer.Run(ctx, conf.Status.Alerts)
+	})
+	return server.Drain, m.serveAgentCheck(server)
+}
+
+func (m *manager) apiConfig() api.Config {
 	conf := api.Config{
-		Self: m.cfg.Manager.ID, Version: m.opts.Version, Cluster: m.cluster, Control: m.control, Operations: m.operations, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
-		Client: m.client(), Sandbox: m.cfg.Sandbox, Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""), Notified: m.announcer.Counts, Public: m.publicMetrics,
+		Self: m.cfg.Manager.ID, Version: m.opts.Version, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
+		Cluster: m.cluster, Control: m.control, Operations: m.operations, Client: m.client(), Sandbox: m.cfg.Sandbox,
+		Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""), Notified: m.announcer.Counts, Public: m.publicMetrics,
 		MinSlots: func(h time.Duration) int {
 			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
 		},
 	}
 	if m.keeper != nil {
-		conf.CAs, conf.Authority, conf.Certificate, conf.Handshakes = m.keeper.CAs, authority{m}, m.certificate, m.keeper.Refused
-	}
-	own, err := api.ListenLocal(m.cfg.APISocket())
-	if err != nil {
-		return nil, fmt.Errorf("manager: %w", err)
+		conf.CAs, conf.Handshakes = m.keeper.CAs, m.keeper.Refused
+		conf.Authority, conf.Certificate = authority{m}, m.certificate
 	}
 	if m.local != nil {
 		conf.Local, conf.ResetFinalizer = m.status, m.local.update.ResetFinalizer
 		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
 	}
-	server, err := api.New(conf)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("manager: %w", err), own.Close())
-	}
-	m.background("api", closeAPI, func(ctx context.Context) error { return server.Serve(ctx, m.secure(listener, server.Refuse), own) })
-	m.background("notifications", closeNotifications, func(ctx context.Context) error { return m.announcer.Run(ctx, server.Alerts) })
-	return server.Drain, m.answerBalancers(server)
+	return conf
 }
 
 // drawIncarnation returns 128 random bits that distinguish this process from all others of this member [S2].
@@ -396,8 +403,8 @@ func drawIncarnation() string {
 
 var errNoAdvertise = errors.New("manager: the raft address must name a host that the other members can reach")
 
-// reachable refuses an address to advertise that means "every interface".
-func reachable(addr string) error {
+// checkAdvertised refuses an address to advertise that means "every interface".
+func checkAdvertised(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return fmt.Errorf("manager: %w", err)
@@ -408,7 +415,7 @@ func reachable(addr string) error {
 	return nil
 }
 
-// listen opens the address of a key of the configuration.
+// listen listens on addr. key is its name in the configuration, for errors.
 func listen(ctx context.Context, key, addr string) (net.Listener, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { noderig.Main(m) }
 
-func TestStackClosesInReverseAndGoesOnAfterAFailure(t *testing.T) {
+func TestStackClosesInReverseAndContinuesAfterAFailure(t *testing.T) {
 	var order []string
 	s := &stack{log: slog.New(slog.DiscardHandler)}
 	part := func(name string, err error) {
@@ -40,20 +41,48 @@ func TestStackClosesInReverseAndGoesOnAfterAFailure(t *testing.T) {
 		t.Errorf("closed %v, want %v", order, want)
 	}
 	if !errors.Is(err, broken) || !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "close slow") {
-		t.Errorf("the error does not tell both: %v", err)
+		t.Errorf("the error does not mention both: %v", err)
 	}
 	if err := s.close(t.Context()); err != nil || len(order) != 3 {
 		t.Errorf("closing again did something: %v, %v", err, order)
 	}
 }
 
-// TestWitness runs a complete manager without a node, twice on the same home, and checks that a second one next to it is refused.
-func TestWitness(t *testing.T) {
+func witnessConfig(t *testing.T) *config.Config {
 	c := config.Default()
 	c.Sandbox = true
 	c.Manager.ID, c.Manager.Home, c.Manager.Witness = "w1", t.TempDir(), true
 	c.Manager.API, c.Manager.Raft, c.Manager.Gossip = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	c.Cluster.Name, c.Cluster.Producers = "t", []string{"bp"}
+	return c
+}
+
+// startManager returns once the manager is ready. It runs until stop is called or the test ends.
+func startManager(t *testing.T, c *config.Config, features ...feature) (stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	ready, ended := make(chan struct{}), make(chan error, 1)
+	go func() {
+		ended <- Run(ctx, t.Context(), c, Options{Ready: func(Live) { close(ready) }, features: features})
+	}()
+	select {
+	case <-ready:
+	case err := <-ended:
+		t.Fatal(err)
+	}
+	stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(stop)
+	return stop
+}
+
+// TestWitness runs a complete manager without a node, twice on the same home, and checks that a second one next to it is refused.
+func TestWitness(t *testing.T) {
+	c := witnessConfig(t)
 	if err := Run(t.Context(), t.Context(), c, Options{}); err == nil || !strings.Contains(err.Error(), "no permission to found") || !strings.Contains(err.Error(), "manager.join") {
 		t.Fatalf("without a permission: %v", err)
 	}
@@ -61,21 +90,11 @@ func TestWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		ctx, cancel := context.WithCancel(t.Context())
-		ready, ended := make(chan struct{}), make(chan error, 1)
-		go func() { ended <- Run(ctx, t.Context(), c, Options{Ready: func(Live) { close(ready) }}) }()
-		select {
-		case <-ready:
-		case err := <-ended:
-			t.Fatal(err)
-		}
+		stop := startManager(t, c)
 		if err := Run(t.Context(), t.Context(), c, Options{}); err == nil || !strings.Contains(err.Error(), "in use by another manager") {
 			t.Errorf("a second manager on one home: %v", err)
 		}
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
+		stop()
 		if left, err := mayFound(c.Manager.Home); err != nil || left {
 			t.Errorf("the permission is left: %v", err)
 		}
@@ -102,10 +121,7 @@ func TestRefusals(t *testing.T) {
 		"the port is used": {func(c *config.Config) { c.Manager.API = "256.0.0.1:1" }, "manager.api"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			conf := config.Default()
-			conf.Sandbox = true
-			conf.Manager.ID, conf.Manager.Home, conf.Manager.Witness = "m1", t.TempDir(), true
-			conf.Manager.API, conf.Manager.Raft, conf.Manager.Gossip = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+			conf := witnessConfig(t)
 			conf.Node.Producers = []string{"bp"}
 			if err := PermitFounding(conf.Manager.Home); err != nil {
 				t.Fatal(err)
@@ -113,19 +129,18 @@ func TestRefusals(t *testing.T) {
 			c.change(conf)
 			err := Run(t.Context(), t.Context(), conf, Options{})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%v does not say %q", err, c.want)
+				t.Errorf("%v does not contain %q", err, c.want)
 			}
 		})
 	}
 }
 
-// TestARecordThatIsRefused: which errors end the process.
-func TestARecordThatIsRefused(t *testing.T) {
+func TestRefusedRecordEndsAWitness(t *testing.T) {
 	for _, err := range []error{fsm.ErrTooOld, errors.New("other"), fsm.ErrFinalizer} { // a witness has no node to stop
 		m := &manager{fatal: make(chan error, 1)}
-		m.refused(err)
+		m.onRecordRefused(err)
 		if len(m.fatal) != 1 {
-			t.Errorf("%v: the process goes on", err)
+			t.Errorf("%v: the process does not exit", err)
 		}
 	}
 }

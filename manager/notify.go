@@ -12,10 +12,11 @@ import (
 	"roundtable/manager/announce"
 )
 
-// newAnnouncer makes what tells people of failovers and alerts.
+// newAnnouncer creates the notifier for failovers and alerts.
 func (m *manager) newAnnouncer() *announce.Announcer {
 	return announce.New(announce.Config{
-		Self: m.cfg.Manager.ID, Settings: m.config, File: filepath.Join(m.cfg.Manager.Home, "notified.json"), Now: m.opts.Now, Log: m.log.With(logkey.Part, "notify"),
+		Self: m.cfg.Manager.ID, Settings: m.config, File: filepath.Join(m.cfg.Manager.Home, "notified.json"),
+		Now: m.opts.Now, Log: m.log.With(logkey.Part, "notify"),
 		State: func() *fsm.State {
 			state, _ := m.cluster.View()
 			return state
@@ -28,8 +29,8 @@ func (m *manager) newAnnouncer() *announce.Announcer {
 	})
 }
 
-// answerBalancers answers HAProxy's agent-check, if that is configured.
-func (m *manager) answerBalancers(server *api.Server) error {
+// serveAgentCheck serves HAProxy's agent-check, if it is configured.
+func (m *manager) serveAgentCheck(server *api.Server) error {
 	c := m.cfg.Manager
 	if c.AgentCheck == "" {
 		return nil
