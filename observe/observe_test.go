@@ -178,8 +178,8 @@ func TestAHeadThatStands(t *testing.T) {
 	t.Parallel()
 	f := newFake()
 	f.stands = chain.SlotAt(time.Now().UnixMilli()) - 60
-	if got := codes(watch(t, f).Status()); !slices.Equal(got, []string{"head_old"}) {
-		t.Errorf("%q", got)
+	if s := watch(t, f).Status(); !slices.Equal(codes(s), []string{"head_old"}) || s.Alerts[0].Since == "" {
+		t.Errorf("%+v", s.Alerts)
 	}
 }
 

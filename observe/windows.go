@@ -5,21 +5,23 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/status"
+	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/node"
 )
 
-// blocks are the last blocks of the node's chain, without a hole.
+// blocks are the last blocks of the node's chain, without gaps.
 type blocks struct {
 	list []node.BlockInfo
 }
 
-// add takes the next block, or one that replaces an earlier one and all after it. Where nobody produced for more than a round, as after the
-// genesis, the chain stood, and nobody missed a slot.
+// add takes the next block, or one that replaces an earlier one and all after it. A gap of more than a round,
+// as after the genesis, means that the chain had stopped, and does not count as missed slots.
 func (b *blocks) add(next node.BlockInfo) {
-	i, _ := slices.BinarySearchFunc(b.list, next.Num, func(x node.BlockInfo, num uint32) int { return int(x.Num) - int(num) })
+	byNumber := func(x node.BlockInfo, num uint32) int { return int(x.Num) - int(num) }
+	i, _ := slices.BinarySearchFunc(b.list, next.Num, byNumber)
 	b.list = b.list[:i]
 	if b.newest()+1 != next.Num || next.Block().Slot > b.last()+lookBack {
 		b.list = nil
@@ -59,7 +61,8 @@ func (b *blocks) final(v *node.View) chain.Slot {
 	return b.list[i].Block().Slot
 }
 
-// marks returns a character for each slot of a window: s with a block, m without one, . not known. Only a later block shows a missed slot.
+// marks returns a character for each slot of a window: s with a block, m without one, . unknown.
+// A slot counts as missed only once there is a later block.
 func (b *blocks) marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if len(b.list) == 0 {
@@ -79,22 +82,22 @@ func (b *blocks) marks(first chain.Slot) string {
 	return string(marks)
 }
 
-// settled is how many slots after a window its blocks are counted: late ones and short forks have come by then.
-const settled = 4
+// settleSlots is how long after a window its blocks are counted, to allow for late blocks and short forks.
+const settleSlots = 4
 
-// shown is how many finished windows are kept.
-const shown = 12
+// maxWindows is how many finished windows are kept.
+const maxWindows = 12
 
 // account is the result of our finished windows since the watch began.
 type account struct {
-	next    chain.Slot // first slot of the window that is looked at next
-	total   api.Total
-	windows []api.Window    // newest first
-	gaps    []api.Uncounted // newest first
+	next    chain.Slot // first slot of the window to count next
+	total   wire.Total
+	windows []wire.Window    // newest first
+	gaps    []wire.Uncounted // newest first
 
-	// counters are the totals for the metrics, which cannot go back: they take a missed slot at once, and a signed one
-	// when its window is no longer counted again. open has, for each window that still is, the missed slots that they have.
-	counters api.Total
+	// counters are the totals for the metrics, which cannot decrease. A missed slot is added at once, a signed one when
+	// its window is final. open has the missed slots added so far for each window that is not.
+	counters wire.Total
 	open     map[chain.Slot]int
 }
 
@@ -108,15 +111,15 @@ func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) 
 		resumed := (first + chain.WindowSlots - 1).WindowFirst()
 		own, ok := a.next.Next(schedule, func(p string) bool { return slices.Contains(ours, p) })
 		if ok && a.next != 0 && own < resumed {
-			gap := api.Uncounted{Since: slotAt(own), Until: slotAt(resumed)}
-			a.gaps = append([]api.Uncounted{gap}, a.gaps[:min(len(a.gaps), shown-1)]...)
+			gap := wire.Uncounted{Since: slotAt(own), Until: slotAt(resumed)}
+			a.gaps = append([]wire.Uncounted{gap}, a.gaps[:min(len(a.gaps), maxWindows-1)]...)
 		}
 		a.next = resumed
 	}
 	if a.open == nil {
 		a.open = map[chain.Slot]int{}
 	}
-	for ; a.next+chain.WindowSlots+settled <= now && b.last() >= a.next+chain.WindowSlots; a.next += chain.WindowSlots {
+	for ; a.next.WindowLast()+settleSlots < now && a.next.WindowLast() < b.last(); a.next += chain.WindowSlots {
 		name := schedule[a.next.Owner(len(schedule))]
 		if !slices.Contains(ours, name) {
 			continue
@@ -127,7 +130,7 @@ func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) 
 		a.total.Due, a.total.Signed, a.total.Missed = a.total.Due+w.Due, a.total.Signed+w.Signed, a.total.Missed+w.Missed
 	}
 	a.recount(b, b.final(v))
-	a.windows = a.windows[:min(len(a.windows), shown)]
+	a.windows = a.windows[:min(len(a.windows), maxWindows)]
 }
 
 // recount counts the windows again until they are irreversible: a fork may have replaced their blocks.
@@ -139,14 +142,15 @@ func (a *account) recount(b *blocks, final chain.Slot) {
 		}
 		if b.covers(w.First) {
 			again := window(w.Producer, w.First, b.marks(w.First))
-			a.total.Signed, a.total.Missed = a.total.Signed+again.Signed-w.Signed, a.total.Missed+again.Missed-w.Missed
+			a.total.Signed += again.Signed - w.Signed
+			a.total.Missed += again.Missed - w.Missed
 			again.Provisional = final < w.First.WindowLast()
 			w, a.windows[i] = again, again
 		}
 		more := max(w.Missed-missed, 0)
 		a.open[w.First] += more
 		a.counters.Due, a.counters.Missed = a.counters.Due+more, a.counters.Missed+more
-		if forgotten := i >= shown || b.list[0].Block().Slot > w.First; !w.Provisional || forgotten {
+		if forgotten := i >= maxWindows || b.list[0].Block().Slot > w.First; !w.Provisional || forgotten {
 			a.counters.Due, a.counters.Signed = a.counters.Due+w.Due-a.open[w.First], a.counters.Signed+w.Signed
 			delete(a.open, w.First)
 		}
@@ -154,36 +158,37 @@ func (a *account) recount(b *blocks, final chain.Slot) {
 }
 
 // uncounted returns the periods that the totals leave out, newest first.
-func (a *account) uncounted(schedule []string, ours func(string) bool, now chain.Slot) []api.Uncounted {
+func (a *account) uncounted(schedule []string, ours func(string) bool, now chain.Slot) []wire.Uncounted {
 	if first, ok := a.next.Next(schedule, ours); ok && a.next != 0 && first+2*chain.WindowSlots < now {
-		return append([]api.Uncounted{{Since: slotAt(first)}}, a.gaps...)
+		return append([]wire.Uncounted{{Since: slotAt(first)}}, a.gaps...)
 	}
 	return a.gaps
 }
 
-func slotAt(s chain.Slot) string { return api.Stamp(time.UnixMilli(s.UnixMilli())) }
+func slotAt(s chain.Slot) string { return wire.FormatMillis(s.UnixMilli()) }
 
-func window(producer string, first chain.Slot, marks string) api.Window {
-	return api.Window{
+func window(producer string, first chain.Slot, marks string) wire.Window {
+	return wire.Window{
 		Producer: producer, First: first, FirstAt: slotAt(first), Due: chain.WindowSlots,
 		Signed: strings.Count(marks, "s"), Missed: strings.Count(marks, "m"), Slots: marks,
 	}
 }
 
 // round is the production round as a manager shows it.
-func (a *account) round(b *blocks, v *node.View, ours []string, now time.Time) api.Round {
+func (a *account) round(b *blocks, v *node.View, ours []string, now time.Time) wire.Round {
 	schedule, slot := v.Schedule.Names(), chain.SlotAt(now.UnixMilli())
 	mine := func(name string) bool { return slices.Contains(ours, name) }
-	r := api.Round{
-		Version: v.Schedule.Version, Schedule: append([]string{}, schedule...), Window: slot.Window(), WindowFirst: slot.WindowFirst(),
-		WindowFirstAt: slotAt(slot.WindowFirst()), Producers: []api.ProducerRound{}, Windows: append([]api.Window{}, a.windows...),
+	r := wire.Round{
+		Version: v.Schedule.Version, Schedule: append([]string{}, schedule...),
+		Window: slot.Window(), WindowFirst: slot.WindowFirst(), WindowFirstAt: slotAt(slot.WindowFirst()),
+		Producers: []wire.ProducerRound{}, Windows: append([]wire.Window{}, a.windows...),
 		Due: a.total.Due, Signed: a.total.Signed, Missed: a.total.Missed, Uncounted: a.uncounted(schedule, mine, slot),
 	}
 	for _, name := range ours {
-		standing := control.Standing(name, schedule, slot)
-		r.Producers = append(r.Producers, api.ProducerRound{Producer: name, State: standing.State, InSchedule: standing.InSchedule})
+		p := control.Standing(name, schedule, slot)
+		r.Producers = append(r.Producers, wire.ProducerRound{Producer: name, State: p.State, InSchedule: p.InSchedule})
 	}
-	r.Now, r.Next = api.Turns(schedule, mine, now)
+	r.Now, r.Next = status.Turns(schedule, mine, now)
 	if r.Now != nil && r.Now.Ours {
 		w := window(r.Now.Producer, r.Now.First, b.marks(r.Now.First))
 		r.Current = &w

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/api"
+	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/node"
 )
@@ -18,7 +18,7 @@ func TestAForkAndAGapShowInTheCount(t *testing.T) {
 	for _, name := range schedule {
 		v.Schedule.Producers = append(v.Schedule.Producers, node.Producer{Name: name})
 	}
-	receive := func(num uint32, from, to chain.Slot) api.Round {
+	receive := func(num uint32, from, to chain.Slot) wire.Round {
 		for slot := from; slot <= to; slot, num = slot+1, num+1 {
 			b.add(node.BlockInfo{Num: num, Time: node.Time{Time: time.UnixMilli(slot.UnixMilli())}})
 		}
@@ -30,14 +30,14 @@ func TestAForkAndAGapShowInTheCount(t *testing.T) {
 	}
 	v.LIB = 5
 	r := receive(2, 1212, 1230)
-	if r.Signed != 0 || r.Missed != 12 || r.Windows[0].Provisional || a.counters != (api.Total{Due: 12, Missed: 12}) {
+	if r.Signed != 0 || r.Missed != 12 || r.Windows[0].Provisional || a.counters != (wire.Total{Due: 12, Missed: 12}) {
 		t.Errorf("after the switch: %+v, counters %+v", r, a.counters)
 	}
 	r = a.round(&b, v, ours, time.UnixMilli(chain.Slot(1290).UnixMilli()))
-	if !slices.Equal(r.Uncounted, []api.Uncounted{{Since: slotAt(1236)}}) {
+	if !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: slotAt(1236)}}) {
 		t.Errorf("without new blocks: %+v", r.Uncounted)
 	}
-	if r := receive(500, 1800, 1801); !slices.Equal(r.Uncounted, []api.Uncounted{{Since: slotAt(1236), Until: slotAt(1800)}}) {
+	if r := receive(500, 1800, 1801); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: slotAt(1236), Until: slotAt(1800)}}) {
 		t.Errorf("after blocks that were not read: %+v", r.Uncounted)
 	}
 }

@@ -1,0 +1,133 @@
+package observe
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+const (
+	maxHeadAge     = 10 * time.Second // an absent producer leaves a gap of 6 s
+	maxLIBAge      = 30 * time.Second // without instant finality, the LIB advances only once per window
+	finalizerGrace = 15 * time.Second // a restarted node votes again within this time
+	maxHeadLead    = time.Second      // a block's time can be half a second ahead of the clock
+	minFreePercent = 10               // of the state database
+)
+
+// The codes of the alerts that a manager does not have.
+const (
+	alertNodeSilent       = "node_silent"
+	alertNodeStuck        = "node_stuck"
+	alertHeadOld          = "head_old"
+	alertNoPeers          = "no_peers"
+	alertProductionPaused = "production_paused"
+	alertClockBehind      = "clock_behind"
+)
+
+var alertTypes = []status.AlertType{
+	critical(alertNodeSilent, "is it running, and is this its http-server-address? (see journalctl -u nodeos)"),
+	critical(alertNodeStuck, "check its disk and its log; nodeos also hangs if its log cannot be written"),
+	critical(alertHeadOld, "if the number grows, it is syncing; if not, check its peers"),
+	critical(alertNoPeers, "check p2p-peer-address in its config.ini, and the firewall"),
+	warning(wire.AlertSlotsMissed, "its log has the reason: grep -E 'Not producing|Dropped|Block not produced'"),
+	warning(wire.AlertNotScheduled, "does it have enough votes, and is it registered with a key?"),
+	warning(wire.AlertFinalizerSilent,
+		"which node has the active finalizer key? It must run, with that key in its config.ini"),
+	warning(wire.AlertFinalityStands,
+		"are more than a third of the finalizers or producers down, or is this node cut off from them?"),
+	warning(wire.AlertStateFull, "raise chain-state-db-size-mb and restart it: it stops when the database is full"),
+	warning(alertClockBehind, "timedatectl shows whether the clock is synchronised"),
+	{Code: alertProductionPaused, Severity: wire.Info},
+}
+
+func critical(code, hint string) status.AlertType {
+	return status.AlertType{Code: code, Severity: wire.Critical, Hint: hint}
+}
+
+func warning(code, hint string) status.AlertType {
+	return status.AlertType{Code: code, Severity: wire.Warning, Hint: hint}
+}
+
+// alerts returns the node's problems, the most severe first. The caller holds w.mu.
+func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
+	return w.tracker.Evaluate(now, func(alerts *status.Alerts) {
+		if !v.Running {
+			alerts.Add(alertNodeSilent, "nodeos does not answer at %s", w.cfg.Node)
+			return
+		}
+		checkSync(alerts, v, now)
+		w.checkProduction(alerts, v, now)
+		w.checkFinality(alerts, v, now)
+		checkHost(alerts, v, now)
+	})
+}
+
+func checkSync(alerts *status.Alerts, v *node.View, now time.Time) {
+	switch lag := v.Lag(now); {
+	case v.Stuck:
+		alerts.Add(alertNodeStuck, "nodeos answers get_info, but no request that needs its main thread")
+	case lag > maxHeadAge:
+		alerts.Add(alertHeadOld, "its newest block, %d, is %s old", v.Head.Num, meter.FormatDuration(lag))
+	}
+	if v.PeersKnown && v.Peers == 0 {
+		alerts.Add(alertNoPeers, "no p2p peer is connected")
+	}
+}
+
+func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.Time) {
+	var scheduled, unscheduled, missed []string
+	for _, name := range w.cfg.Producers {
+		if slices.Contains(v.Schedule.Names(), name) {
+			scheduled = append(scheduled, name)
+		} else {
+			unscheduled = append(unscheduled, name)
+		}
+		i := slices.IndexFunc(w.counted.windows, func(x wire.Window) bool { return x.Producer == name })
+		if i >= 0 && w.counted.windows[i].Missed > 0 {
+			last := w.counted.windows[i]
+			missed = append(missed, fmt.Sprintf("%s missed %d of %d slots in its window at %s",
+				name, last.Missed, last.Due, chain.Clock(last.First.UnixMilli())))
+		}
+	}
+	switch paused := v.PausedKnown && v.Paused; {
+	case len(missed) > 0:
+		d := alerts.Add(wire.AlertSlotsMissed, "%s", strings.Join(missed, "; "))
+		if paused {
+			d.Hint("its production is paused: curl -X POST http://%s/v1/producer/resume, "+
+				"unless another node should produce", w.cfg.Node)
+		}
+	case paused && len(scheduled) > 0:
+		alerts.Add(alertProductionPaused, "its production is paused").
+			Detail(": another node signs for %s", strings.Join(scheduled, ", "))
+	}
+	if v.ScheduleKnown && v.Lag(now) <= maxHeadAge && len(unscheduled) > 0 { // an old head has an old schedule
+		alerts.Add(wire.AlertNotScheduled, "%s is not in the schedule", strings.Join(unscheduled, ", "))
+	}
+}
+
+func (w *Watcher) checkFinality(alerts *status.Alerts, v *node.View, now time.Time) {
+	if silent := now.Sub(w.silentSince); !w.silentSince.IsZero() && silent >= finalizerGrace {
+		alerts.Add(wire.AlertFinalizerSilent, "the finalizer of our producer has not voted for %s, others do",
+			meter.FormatDuration(silent)).Since(w.silentSince.UnixMilli())
+	}
+	if age := now.Sub(v.LIBAt); v.Lag(now) <= maxHeadAge && !v.LIBAt.IsZero() && v.LIB > 1 && age >= maxLIBAge {
+		alerts.Add(wire.AlertFinalityStands, "no block has become final for %s", meter.FormatDuration(age)).
+			Since(v.LIBAt.UnixMilli())
+	}
+}
+
+func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
+	if free := v.DB.Free * 100 / max(v.DB.Size, 1); v.DB.Size > 0 && free < minFreePercent {
+		alerts.Add(wire.AlertStateFull, "%d %% of its state database is free", free)
+	}
+	if lead := -v.Lag(now); lead > maxHeadLead {
+		alerts.Add(alertClockBehind, "this machine's clock is %s behind the newest block", meter.FormatDuration(lead))
+	}
+}
