@@ -29,9 +29,7 @@ func TestHomeIsRetired(t *testing.T) {
 		home := filepath.Join(dir, "home")
 		r := &Record{Version: 1, Home: home, Data: filepath.Join(dir, "data"), Manager: Manager{UID: os.Geteuid()}}
 		// An earlier release stopped at this point if it could not rename the home.
-		if err := errors.Join(c.prepare(home), r.makeHome(), r.write(Detached), os.WriteFile(home+"/keys", nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, c.prepare(home), r.makeHome(), r.write(Detached), os.WriteFile(home+"/keys", nil, 0o600))
 		s := &Steps{System: &System{Proc: "testdata"}, Now: func() time.Time { return time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC) }}
 		to, err := s.Detach(t.Context(), r, false)
 		if err != nil || to != filepath.Join(dir, c.want) {
@@ -53,24 +51,18 @@ func TestHomeIsRetired(t *testing.T) {
 func TestConfigComesBackUnchanged(t *testing.T) {
 	const text = "producer-name = mybp\r\n"
 	r := &Record{Home: "/home", Config: filepath.Join(t.TempDir(), "config.ini")}
-	if err := os.WriteFile(r.Config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(r.Config, []byte(text), 0o600))
 	for name, away := range map[string]func() error{
 		"twice":  func() error { return errors.Join(r.installGuard(), r.installGuard()) },
 		"killed": func() error { return os.Link(r.Config, savedConfigPath(r.Config)) },
 	} {
-		if err := errors.Join(away(), r.restoreConfig(), r.restoreConfig()); err != nil {
-			t.Fatal(err)
-		}
+		must(t, away(), r.restoreConfig(), r.restoreConfig())
 		got, _ := os.ReadFile(r.Config)
 		if _, err := os.Stat(savedConfigPath(r.Config)); err == nil || string(got) != text {
 			t.Errorf("%s: config.ini is %q, and its second name: %v", name, got, err)
 		}
 	}
-	if err := errors.Join(r.installGuard(), os.Remove(savedConfigPath(r.Config))); err != nil {
-		t.Fatal(err)
-	}
+	must(t, r.installGuard(), os.Remove(savedConfigPath(r.Config)))
 	if err := r.restoreConfig(); err == nil || !strings.Contains(err.Error(), "is missing") {
 		t.Errorf("the guard is taken for the old configuration: %v", err)
 	}

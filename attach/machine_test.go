@@ -104,14 +104,20 @@ const fakeNodeos = `#!/bin/sh
 printf '  %s\n' '--chain-state-db-size-mb arg (=1024)  size' '--p2p-listen-endpoint arg  address' '--contracts-console  print'
 `
 
+// must stops the test if a step of its setup has failed.
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func newMachine(t *testing.T, config string, args ...string) *machine {
 	t.Helper()
 	m := &machine{t: t, dir: resolved(t.TempDir()), answers: map[string]string{"systemctl show --property=MainPID": "MainPID=41\n"}}
 	for i := range m.keys {
 		key, err := k1.Generate(rand.Reader)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		m.keys[i] = key
 	}
 	m.chain = &fakeChain{active: m.key(0), wallet: m.key(0), version: "v1.2.2", lastProducer: "mybp"}
@@ -162,18 +168,14 @@ func (m *machine) symbolic(text string) string {
 func (m *machine) write(name, text string) string {
 	m.t.Helper()
 	file := filepath.Join(m.dir, name)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o755)); err != nil {
-		m.t.Fatal(err)
-	}
+	must(m.t, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o755))
 	return file
 }
 
 func (m *machine) link(name, target string) {
 	m.t.Helper()
 	file := filepath.Join(m.dir, name)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.Symlink(m.concrete(target), file)); err != nil {
-		m.t.Fatal(err)
-	}
+	must(m.t, os.MkdirAll(filepath.Dir(file), 0o755), os.Symlink(m.concrete(target), file))
 }
 
 // configure writes the config.ini that the node was started with.
@@ -187,9 +189,7 @@ func (m *machine) configure(config string) {
 func (m *machine) age(name string) {
 	m.t.Helper()
 	past := time.Now().Add(-2 * time.Hour)
-	if err := os.Chtimes(filepath.Join(m.dir, name), past, past); err != nil {
-		m.t.Fatal(err)
-	}
+	must(m.t, os.Chtimes(filepath.Join(m.dir, name), past, past))
 }
 
 // logs makes a file with the text the node's standard error.

@@ -26,9 +26,7 @@ func TestContainerIsStoppedAndStarted(t *testing.T) {
 	}}
 	n := &running.Node{Placed: running.Placed{Container: "c0ffee", Engine: "docker"}}
 	ctr, err := s.inspect(t.Context(), n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	nodeOwner, err := owner(n, ctr, "", "")
 	if err != nil || nodeOwner.String() != "docker container nodeos" {
 		t.Errorf("%s %v", nodeOwner, err)
@@ -60,9 +58,7 @@ func TestContainerIsStoppedAndStarted(t *testing.T) {
 func TestScriptsAreNamed(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"start.sh", "stop.sh"} {
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	_, err := owner(&running.Node{PID: 7, Dir: "/", ConfigFile: filepath.Join(dir, "config.ini")}, nil, "", "")
 	var p *Problem
@@ -94,12 +90,10 @@ func TestUnitMustBeTheNodesOwn(t *testing.T) {
 		for i, program := range []string{"nodeos", c.programs[0], c.programs[1]} {
 			dir := filepath.Join(proc, strconv.Itoa(nodeos-i))
 			stat := fmt.Sprintf("%d (x) S %d%s", nodeos-i, nodeos-i-1, strings.Repeat(" 0", 40))
-			if err := errors.Join(
+			must(t,
 				os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "stat"), []byte(stat), 0o600),
 				os.Symlink("/usr/bin/"+program, filepath.Join(dir, "exe")),
-			); err != nil {
-				t.Fatal(err)
-			}
+			)
 		}
 		s := &System{Proc: running.Proc(proc), Run: func(context.Context, string, ...string) (string, error) {
 			return fmt.Sprintf("MainPID=%d\n", c.main), nil
@@ -123,9 +117,7 @@ func TestUnitGetsTimeToStop(t *testing.T) {
 		}
 		return "", err
 	}
-	if err := s.stop(t.Context(), &Record{Owner: Owner{Unit: "bp.service"}}, true); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.stop(t.Context(), &Record{Owner: Owner{Unit: "bp.service"}}, true))
 	if !strings.Contains(string(atStop), "\nTimeoutStopSec=1h\n") {
 		t.Errorf("the unit was stopped with %q", atStop)
 	}
@@ -155,9 +147,7 @@ func TestOldPodman(t *testing.T) {
 func TestRelativeCommands(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
-	if err := errors.Join(os.Mkdir("bp", 0o700), os.WriteFile("start.sh", nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir("bp", 0o700), os.WriteFile("start.sh", nil, 0o600))
 	for line, want := range map[string]string{
 		"./start.sh":                "DIR/start.sh",
 		"runuser -u bp sh start.sh": "runuser -u bp sh DIR/start.sh",

@@ -33,9 +33,7 @@ func (m *machine) golden() string {
 func testdata(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return string(text)
 }
 
@@ -55,9 +53,7 @@ func TestPlans(t *testing.T) {
 		}
 		golden := filepath.Join("testdata", name+".golden")
 		if *rewrite {
-			if err := os.WriteFile(golden, []byte(got), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(golden, []byte(got), 0o600))
 		}
 		if want, err := os.ReadFile(golden); err != nil || string(want) != got {
 			t.Errorf("%s (go test ./attach -run Plans -rewrite): %v\n%s", name, err, got)

@@ -33,18 +33,14 @@ chain-state-db-size-mb = 1000000
 func TestRehearsalTouchesNothingLive(t *testing.T) {
 	m := newMachine(t, liveINI+"future-dir = DIR/live/future\nfuture-endpoint = 127.0.0.1:PORT\n")
 	config, _, err := m.plan().rehearsalConfig(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	m.contains(string(config)+"\n", "!live", "!:PORT\n", "!:PORT:", "!.invalid", "!SECRET", "!1000000",
 		"pause-on-startup = true", "state-history-endpoint = 127.0.0.1:", "blocks-log-stride = 1000", "future-dir", ":blk")
 }
 
 func TestSandboxOfTheRehearsal(t *testing.T) {
 	unit, err := os.ReadFile("../deploy/systemd/roundtable.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	got := fmt.Sprint(executionDirectives(string(unit) + "[Service]\nRemoveIPC=yes\nReadWritePaths=/a \\\n/100%%\n"))
 	// StateDirectory would change the home's owner, and RemoveIPC would delete the live state from /dev/shm.
 	newMachine(t, "").contains(got, "{ProtectHome yes}", "{ProtectSystem strict}", "{SystemCallFilter ~@privileged}", "/100%}",
@@ -102,9 +98,7 @@ func TestRehearsalHasTheNodesUser(t *testing.T) {
 		t.Skip("skipped: only root can become another user")
 	}
 	m := newMachine(t, producerINI)
-	if err := errors.Join(os.Chmod(filepath.Dir(m.dir), 0o755), os.Chmod(m.dir, 0o755)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Chmod(filepath.Dir(m.dir), 0o755), os.Chmod(m.dir, 0o755))
 	m.options.Home, m.options.ManagerStart = filepath.Join(m.dir, "home"), "start"
 	m.contains(fmt.Sprint(m.plan().rehearse(t.Context(), m.system)), "as user 4242", "cannot write to DIR/data")
 }

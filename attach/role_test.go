@@ -21,9 +21,7 @@ func (m *machine) passKeyFile() { m.options.KeyFile = m.write("live.key", m.keys
 
 func (m *machine) editConfig() {
 	m.t.Helper()
-	if err := os.Chtimes(filepath.Join(m.dir, "etc/config.ini"), time.Now(), time.Now()); err != nil {
-		m.t.Fatal(err)
-	}
+	must(m.t, os.Chtimes(filepath.Join(m.dir, "etc/config.ini"), time.Now(), time.Now()))
 }
 
 // TestStandbyWithASpareKey: a node whose key the chain does not have is not the producer, although it is not paused.

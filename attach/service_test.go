@@ -160,9 +160,7 @@ func TestHomeNeedsNothingOfTheOldConfigDirectory(t *testing.T) {
 		m.options.Home = filepath.Join(m.dir, "home")
 		p := m.planHas("DIR/etc/mylog.json: copied")
 		m.contains(p.Settings.Template, "!features", "!DIR/etc")
-		if err := p.writeFiles(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, p.writeFiles())
 		files := map[string]string{"node/config/protocol_features/BUILTIN-SAVANNA.json": "mine", "logging.json": logging}
 		for name, want := range files {
 			if got, err := os.ReadFile(filepath.Join(m.options.Home, name)); string(got) != want {
@@ -269,9 +267,7 @@ func TestSystemdAcceptsTheAdditions(t *testing.T) {
 		tuning: []directive{{"CPUAffinity", "0-1,4"}, {"LimitSTACK", "infinity"}},
 	}
 	unit := m.write("check.service", v.files()[dropInFile]+"ExecStart=/bin/true\n")
-	if err := os.Chmod(unit, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Chmod(unit, 0o644))
 	out, err := exec.CommandContext(t.Context(), analyze, "verify", "--man=no", unit).CombinedOutput()
 	if err != nil || len(out) > 0 {
 		t.Errorf("%v\n%s", err, out)

@@ -1,7 +1,6 @@
 package attach
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -28,12 +27,10 @@ func TestOneStartOptionsNeverRunAgain(t *testing.T) {
 		"a similar option":        {script: "nodeos --snapshots-dir s", legacy: true},
 	} {
 		dir := t.TempDir()
-		if err := errors.Join(
+		must(t,
 			os.WriteFile(filepath.Join(dir, "start.sh"), []byte(c.script), 0o600),
 			os.WriteFile(filepath.Join(dir, "bp.env"), []byte(c.env), 0o600),
-		); err != nil {
-			t.Fatal(err)
-		}
+		)
 		r := &Record{Dir: dir, Owner: Owner{Start: "sh ./start.sh"}, OneStart: c.used, OneStartInFiles: c.foundOnce}
 		if !c.legacy {
 			r.Process = running.Process{PID: 7}

@@ -431,9 +431,7 @@ func TestKeepProduction(t *testing.T) {
 // TestRecordOfTheFirstRelease detaches with an attached.json as the first release wrote it.
 func TestRecordOfTheFirstRelease(t *testing.T) {
 	frozen, err := os.ReadFile("testdata/attached-v1.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, role := range []string{"", "resumed"} {
 		model(t, setup{Role: role}, 0, func(w *world) {
 			w.expect(w.attach(fault{}), true, "")
