@@ -50,7 +50,7 @@ func differs(s screenState, o drill.Overview) string {
 	if len(o.Alerts) > 0 {
 		headline = "We sign."
 		if worst := o.Alerts[0]; worst.Severity != wire.Info {
-			tone, headline = worst.Severity, worst.Text
+			tone, headline = worst.Severity, worst.Summary
 		}
 	}
 	var wrong []string
@@ -63,7 +63,7 @@ func differs(s screenState, o drill.Overview) string {
 	if got := strings.Join(s.Signs, ", "); got != signer {
 		mismatch("signer", got, signer)
 	}
-	if s.Headline == "" || !strings.HasPrefix(normalize(headline), normalize(s.Headline)) {
+	if normalize(s.Headline) != normalize(headline) {
 		mismatch("headline", s.Headline, headline)
 	}
 	if o.Round.Now != nil && s.Now != o.Round.Now.Producer {

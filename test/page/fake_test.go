@@ -121,9 +121,9 @@ func healthy(n, slots int, further ...string) *wire.Overview {
 	return o
 }
 
-func newAlert(severity, member, text string) wire.Alert {
+func newAlert(severity, member, summary, detail string) wire.Alert {
 	return wire.Alert{
-		Code: text, Severity: severity, Member: member, Since: ago(75 * time.Second), Text: text,
+		Code: summary, Severity: severity, Member: member, Since: ago(time.Minute), Summary: summary, Text: summary + detail,
 		Hint: "systemctl status roundtable", Link: "troubleshooting.md#a-member-is-down",
 	}
 }
@@ -136,7 +136,7 @@ func restarting() *wire.Overview {
 		ID: "148", Kind: "restart", Outcome: fsm.Running, Percent: 59, Message: "restart m3: " + progress + " (2 of 3)",
 		Steps: []wire.Step{{Name: "restart", Assignee: "m3", Parts: []wire.Part{{Member: "m3", Percent: 77, Text: progress}}}},
 	}}
-	o.Alerts = []wire.Alert{newAlert(wire.Info, "m3", "member m3 is being restarted")}
+	o.Alerts = []wire.Alert{newAlert(wire.Info, "m3", "member m3 is being restarted", "")}
 	return o
 }
 
@@ -144,19 +144,19 @@ func unfitStandby() *wire.Overview {
 	const reason = "its node is 340 slots behind the best one, and its clock is 610 ms off the median of the others"
 	o := healthy(21, 100)
 	o.Members[1].Fit, o.Members[1].Reason, o.Members[1].Lag, o.Members[1].ClockOffsetMs = false, reason, 340, 610
-	o.Alerts = []wire.Alert{newAlert(wire.Warning, "m2", "standby m2 is not fit: "+reason)}
+	o.Alerts = []wire.Alert{newAlert(wire.Warning, "m2", "standby m2 is not fit", ": "+reason)}
 	return o
 }
 
 func lose(m *wire.Member) wire.Alert {
 	m.Alive, m.Fit, m.SeenSeconds = false, false, 75
-	return newAlert(wire.Warning, m.ID, "member "+m.ID+" is not alive: last heard 75 s ago")
+	return newAlert(wire.Warning, m.ID, "member "+m.ID+" is not alive", ": last heard 75 s ago")
 }
 
 func lostMember() *wire.Overview {
 	o := healthy(21, 100)
 	o.Alerts = []wire.Alert{
-		lose(&o.Members[2]), newAlert(wire.Warning, "", "2 of 3 members are alive: one more loss stops the cluster"),
+		lose(&o.Members[2]), newAlert(wire.Warning, "", "2 of 3 members are alive", ": one more loss stops the cluster"),
 	}
 	return o
 }
@@ -166,8 +166,8 @@ func lostQuorum() *wire.Overview {
 	o.Leader, o.Lease.SlotsLeft, o.Lease.Reason = "", -20, "no leader is known that could grant it"
 	o.Members[0].Leader, o.Members[0].Fit, o.Members[0].Reason = false, false, "no leader is known"
 	o.Alerts = []wire.Alert{
-		newAlert(wire.Critical, "", "no member may sign: the lease of m1 ended 10 s ago, and "+o.Lease.Reason),
-		newAlert(wire.Critical, "", "no raft leader is known here: nothing can be changed until a majority is connected"),
+		newAlert(wire.Critical, "", "no member may sign", ": the lease of m1 ended 10 s ago, and "+o.Lease.Reason),
+		newAlert(wire.Critical, "", "no raft leader is known here", ": nothing can be changed without a majority"),
 		lose(&o.Members[1]), lose(&o.Members[2]),
 	}
 	return o

@@ -109,12 +109,12 @@ func TestTextStaysText(t *testing.T) {
 	o.Members[0].ID, o.Lease.Holder, o.Members[0].NodeVersion = evil, evil, evil
 	o.Members[1].Fit, o.Members[1].Reason, o.Members[2].Fit = false, evil, true
 	o.Operations[0].Message, o.Operations[0].Steps[0].Parts[0].Text = evil, evil
-	o.Alerts = []wire.Alert{newAlert(wire.Warning, evil, evil+": "+evil)}
+	o.Alerts = []wire.Alert{newAlert(wire.Warning, evil, evil, ": "+evil)}
 	o.Alerts[0].Hint, o.Alerts[0].Link, o.Backups[0].Kind = evil, "javascript:document.title='taken'", evil
 	s, b := newFakeServer(t, o), openBrowser(t)
 	s.events.Store(&[]wire.Event{{Index: 1, At: ago(0), Kind: evil, Subject: evil, Text: evil}})
 	b.open(s.URL)
-	for id := range strings.FieldsSeq("headline cluster producer seen alerts round list operations backups incidents") {
+	for id := range strings.FieldsSeq("headline detail cluster producer seen alerts round list operations backups incidents") {
 		b.awaitText(id, evil)
 	}
 	b.click("Hand over", "")

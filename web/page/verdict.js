@@ -16,12 +16,6 @@ export function signerOf(o) {
 
 const sentence = text => text ? text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.') : ''
 
-// splitHeadline chooses where an alert's text changes to the smaller font. Both parts are always shown.
-function splitHeadline(text) {
-  const [, what, rest] = /^(.*?)(?:[:;]\s+(.*))?$/s.exec(text)
-  return [what, rest ?? '']
-}
-
 export const producers = o => o.producers.join(', ') || o.cluster || 'Roundtable'
 
 // verdictOf summarizes an overview that is age ms old. rest holds the alerts that the headline does not cover.
@@ -44,7 +38,8 @@ function verdictOf(o, age, error) {
   }
   const turn = windowStatus(round)
   if (worst) {
-    const [what, rest] = splitHeadline(worst.text)
+    const what = worst.summary || worst.text // older members send no summary
+    const rest = worst.text.slice(what.length).replace(/^[:;,\s]+/, '')
     return {
       tone: worst.severity, headline: sentence(what), detail: sentence(rest), title: `▲ ${what} · ${who}`, worst,
       rest: alerts.filter(a => a !== worst)
@@ -64,7 +59,8 @@ export function windowStatus(round) {
     const signed = current ? (current.slots ?? '').split('s').length - 1 : 0
     return {label: 'signed', short: `${signed}/12`, text: `In our window: ${signed} of 12 signed so far.`, big: `${signed}/12`}
   }
-  if (!next) return {label: '', short: '', text: round.schedule.length ? 'No window of ours is planned.' : 'The schedule of the chain is not known yet.', big: '–'}
+  const noWindow = round.schedule.length ? 'We have no upcoming window.' : "The chain's schedule is not known yet."
+  if (!next) return {label: '', short: '', text: noWindow, big: '–'}
   const left = formatCountdown(Date.parse(next.first_at) - now())
   return {label: 'next window', short: left, text: `Next window in ${left}, at ${formatTime(next.first_at)}.`, big: left}
 }
