@@ -39,10 +39,6 @@ type reloader struct {
 	missing string // the last reported missing resource for backup operations; "": none
 }
 
-func newReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config), alarm func(name, subject, text string), log *slog.Logger) *reloader {
-	return newConfigReloader(c, onLive, onNode, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, log)
-}
-
 func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config),
 	raise func(fsm.RaiseAlarm), log *slog.Logger,
 ) *reloader {
