@@ -9,6 +9,7 @@ linters:
     - errorlint
     - forbidigo
     - gocritic
+    - lll
     - misspell
     - nilerr
     - noctx
@@ -28,6 +29,8 @@ linters:
         - fmt.Fprintf
         - fmt.Fprintln
         - fmt.Fprint
+    lll:
+      line-length: 120
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -40,6 +43,8 @@ linters:
         - name: error-naming
         - name: unreachable-code
         - name: indent-error-flow
+        - name: line-length-limit
+          arguments: [160]
     sloglint:
       no-mixed-args: true
     forbidigo:
@@ -50,6 +55,11 @@ linters:
           msg: no sleeps as synchronisation; wait for the event, or for a timer and the context
   exclusions:
     rules:
+      # Lines have 120 columns in new packages, and at most 160 in those that were rewrapped.
+      - path-except: /internal/|^api/(client|status|wire)/|^drill/stall/
+        linters: [lll]
+      - path-except: ^(api|attach|cmd/roundtable|manager/announce|publicapi|web)/
+        text: line-length-limit
       - path: _test\.go
         linters: [noctx, bodyclose, usestdlibvars]
       - path: (_test\.go|test/|clustertest/)

@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build release image compose-up compose-down compose-drill kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy drill sim sim-day mutants clean
+.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy drill sim sim-day mutants clean
 
 all: build
 
@@ -46,6 +46,10 @@ compose-down:
 compose-drill: image
 	bin/roundtable drill compose --image $(IMAGE) --json bin/compose-drill.json
 
+# Programs written against a release still compile. test/compat/compat.go says how to freeze a release.
+compat: $(LINT)
+	cd test/compat && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./... && go test -count=1 ./...
+
 # deploy/kubernetes held to Kubernetes' own types and checks: a module of its own, which follows this one's versions.
 kubernetes: $(LINT)
 	cd test/kubernetes && go vet -mod=mod ./... && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./... && go test -mod=mod -count=1 ./...
@@ -67,7 +71,7 @@ demo: build
 # tables for a debugger: half the time to link. Some packages mostly wait, hence -p. Results are cached; TEST=-count=1 runs all again.
 LONG = /test/(backup|baseline|drills|operations)
 test:
-	go test -short -p $$((2 * $$(nproc))) -trimpath -vet=off -ldflags '-s -w' $(TEST) $$(go list ./... | grep -vE '$(LONG)')
+	test/summary.sh go test -short -p $$((2 * $$(nproc))) -trimpath -vet=off -ldflags '-s -w' $(TEST) $$(go list ./... | grep -vE '$(LONG)')
 
 # All of it: also clusters of real processes, kills at every step, the race detector, Prometheus, Kubernetes, and containers
 # where a Docker engine answers. What lacks its tool is skipped and says so, but fails with CI=true.

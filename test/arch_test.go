@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,46 +16,57 @@ import (
 // module is the name in go.mod.
 const module = "roundtable"
 
-// siblings lists the packages of this module that those below a folder may import; the longest matching folder applies. A package may always
-// import its own subpackages. Unlisted folders are unrestricted: cmd connects everything, test starts real binaries.
-var siblings = map[string][]string{
-	"chain":           {},
-	"meter":           {},
-	"logkey":          {},
-	"clock":           {},
-	"notify":          {},
-	"durable":         {},
-	"inflate":         {},
-	"download":        {"durable"},
-	"watch":           {"clock"},
-	"kube":            {},
-	"security":        {"durable", "watch"},
-	"fsm":             {"chain"},
-	"cluster":         {"chain", "fsm", "clock", "meter", "logkey", "notify", "durable", "cluster/health"},
-	"cluster/health":  {"chain"},
-	"cluster/control": {"chain", "fsm", "meter", "logkey", "cluster/health"},
+// folders is the top level. It gains no folder: new packages go below these, under internal unless they are for users.
+const folders = "api attach backup chain clock cluster cmd config deploy docs download drill durable fsm inflate kube " +
+	"logkey manager meter node notify observe packaging publicapi pulse security test textfile watch web"
+
+// basics are leaves that every package may import, except those in bare.
+const basics = "clock logkey meter notify"
+
+var bare = []string{"fsm", "api/wire", "test/baseline"}
+
+// siblings lists the other packages of this module that those below a folder may import; the longest matching folder
+// applies. A package may always import its own subpackages. Unlisted folders are unrestricted: cmd connects everything,
+// test starts real binaries.
+var siblings = map[string]string{
+	"chain": "", "clock": "", "docs": "", "durable": "", "inflate": "", "kube": "", "logkey": "", "meter": "",
+	"notify": "", "publicapi": "", "pulse": "", "textfile": "", "watch": "",
+	"test/baseline": "", // its results must not depend on the product's code
+
+	"download":     "durable",
+	"security":     "durable watch",
+	"web":          "docs",
+	"drill/replay": "fsm",
+
+	"fsm":             "chain",
+	"cluster":         "chain fsm durable api/wire",
+	"cluster/health":  "chain",
+	"cluster/control": "chain fsm cluster/health",
 	// Understanding the lease must never require understanding restarts or backups.
-	"cluster/control/operations": {"chain", "fsm", "logkey", "notify", "cluster/health", "cluster/control"},
-	"textfile":                   {},
-	"publicapi":                  {"meter", "logkey"},
-	"observe":                    {"chain", "node", "api", "cluster/control"},
-	"node":                       {"chain", "meter", "logkey", "notify", "clock", "textfile"},
-	"node/versions":              {"durable", "textfile", "download", "inflate"}, // files and downloads; the package that runs a node connects the two
-	"backup":                     {"chain", "durable"},
-	"backup/store":               {"backup", "durable", "download", "textfile"},
-	"backup/worker":              {"backup", "backup/store"},
-	"attach":                     {"chain", "durable", "textfile", "node", "node/gate", "node/k1", "node/options", "node/running"},
-	"drill/replay":               {"fsm"},
+	"cluster/control/operations": "chain fsm cluster/health cluster/control",
+
+	"node":          "chain textfile",
+	"node/versions": "durable textfile download inflate", // the package that runs a node connects the two
+	"attach":        "chain durable textfile node node/gate node/k1 node/options node/running",
+	"observe":       "chain node api/wire api/status cluster/control",
+
+	"backup":        "chain durable",
+	"backup/store":  "backup durable download textfile",
+	"backup/worker": "backup backup/store",
+
+	"api/wire":   "chain fsm",
+	"api/client": "chain fsm api/wire",
+	"api/status": "chain fsm api/wire api/internal/format cluster/health cluster/control cluster/control/operations",
+	"api":        "chain fsm security web cluster cluster/health cluster/control cluster/control/operations",
+
 	// The packages for updates and backups do not know each other: manager connects them.
-	"manager/localnode":  {"chain", "durable", "cluster/health", "clock", "config", "logkey", "cluster/control", "node", "node/options", "node/gate", "node/k1", "node/tx"},
-	"manager/nodeupdate": {"chain", "clock", "config", "logkey", "notify", "durable", "textfile", "watch", "kube", "fsm", "cluster/health", "cluster/control/operations", "manager/localnode", "node", "node/versions"},
-	"manager/announce":   {"config", "logkey", "meter", "fsm", "api", "cluster/health", "node"},
-	"manager/nodebackup": {"chain", "config", "logkey", "durable", "download", "inflate", "fsm", "cluster/control/operations", "manager/localnode", "node", "backup", "backup/store", "backup/worker"},
-	"manager/watchdog":   {"chain", "logkey", "fsm", "cluster/health", "cluster/control", "cluster/control/operations", "manager/localnode", "node"},
-	"test/baseline":      {}, // its results must not depend on the product's code
-	"api":                {"chain", "fsm", "meter", "logkey", "security", "clock", "web", "cluster", "cluster/health", "cluster/control", "cluster/control/operations"},
-	"web":                {"docs"},
-	"docs":               {},
+	"manager/localnode": "chain durable config cluster/health cluster/control node node/options node/gate node/k1 node/tx",
+	"manager/nodeupdate": "chain config durable textfile watch kube fsm cluster/health cluster/control/operations " +
+		"manager/localnode node node/versions",
+	"manager/nodebackup": "chain config durable download inflate fsm cluster/control/operations manager/localnode node " +
+		"backup backup/store backup/worker",
+	"manager/announce": "config fsm api/wire api/status cluster/health node",
+	"manager/watchdog": "chain fsm cluster/health cluster/control cluster/control/operations manager/localnode node",
 }
 
 // only lists the folders that may use otherwise forbidden imports. Raft: cluster, the drills' reader of raft logs, the baseline that the
@@ -165,16 +177,22 @@ func TestWhoMayImportWhom(t *testing.T) {
 			if !ok {
 				continue
 			}
-			allowed := within(imported, rule)
-			for _, a := range siblings[rule] {
-				allowed = allowed || imported == a
-			}
+			allowed := within(imported, rule) || slices.Contains(strings.Fields(siblings[rule]), imported) ||
+				!slices.Contains(bare, rule) && slices.Contains(strings.Fields(basics), imported)
 			if rule == "cluster" && within(imported, "cluster/control") || rule == "cluster/control" && imported == "cluster/control/operations" {
 				allowed = false // the upper package acts through a small interface, not the other way round
 			}
 			if !allowed {
-				t.Errorf("%s imports %s: %s may import only %v", s.file, i, rule, siblings[rule])
+				t.Errorf("%s imports %s: %s may import only %q", s.file, i, rule, siblings[rule])
 			}
+		}
+	}
+}
+
+func TestNoNewTopLevelFolder(t *testing.T) {
+	for _, s := range sources(t) {
+		if top, _, _ := strings.Cut(s.dir, "/"); !slices.Contains(strings.Fields(folders), top) {
+			t.Errorf("%s is in a new top-level folder: put it below an existing one", s.file)
 		}
 	}
 }
