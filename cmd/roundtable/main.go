@@ -110,12 +110,14 @@ func report(err error, stderr io.Writer) int {
 		}
 		return f.Code
 	}
+	// These two have their hint in their text. It moves to its own line; whatever wraps them is still printed.
 	if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
-		printError(stderr, c.Message, c.Hint)
+		printError(stderr, strings.ReplaceAll(err.Error(), c.Error(), c.Message), c.Hint)
 		return exit.Failed
 	}
 	if n, ok := errors.AsType[*node.ConfigError](err); ok {
-		printError(stderr, (&node.ConfigError{Key: n.Key, Text: n.Text}).Error(), n.Hint)
+		bare := &node.ConfigError{Key: n.Key, Text: n.Text}
+		printError(stderr, strings.ReplaceAll(err.Error(), n.Error(), bare.Error()), n.Hint)
 		return exit.Failed
 	}
 	if errors.Is(err, gate.ErrKeyFile) {
