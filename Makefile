@@ -73,12 +73,10 @@ LONG = /test/(backup|baseline|drills|operations)
 test:
 	test/summary.sh go test -short -p $$((2 * $$(nproc))) -trimpath -vet=off -ldflags '-s -w' $(TEST) $$(go list ./... | grep -vE '$(LONG)')
 
-# All of it: also clusters of real processes, kills at every step, the race detector, Prometheus, Kubernetes, and containers
-# where a Docker engine answers. What lacks its tool is skipped and says so, but fails with CI=true.
+# All of it: also clusters of real processes, kills at every step, the race detector, the Go API, Prometheus, Kubernetes,
+# and containers where a Docker engine answers. What lacks its tool is skipped and says so, but fails with CI=true.
 test-all: test build
-	test/all.sh
-	$(MAKE) kubernetes
-	if docker info >/dev/null 2>&1; then $(MAKE) compose-drill; fi
+	test/summary.sh test/all.sh
 
 # Alerts, dashboard and logs against a real Prometheus (Debian's package prometheus; .ci/run installs it). Part of test-all.
 test-observe:

@@ -1,40 +1,57 @@
 #!/usr/bin/env bash
-# The long suites of `make test-all`, which has built the programs. With a C compiler, packages with goroutines run under the race detector.
-# Tests of real processes mostly wait, so CPU-bound tests run in parallel at the lowest priority.
+# The long suites of `make test-all`, which has built the programs. A suite that fails does not stop the others.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export ROUNDTABLE_PROGRAMS="$PWD/bin"
+export ROUNDTABLE_PROGRAMS="$PWD/bin" CGO_ENABLED=0
+failed=0
+step() { printf '\n== %s (%s)\n' "$*" "$(date -u +%H:%M:%S)"; }
 # -count=1: the cache of test results does not know the programs that tests start.
-options=(-count=1 -timeout 20m -trimpath -ldflags '-s -w' -vet=off)
-race=()
+plain() { go test -count=1 -timeout 25m -trimpath -ldflags '-s -w' -vet=off "$@" || failed=1; }
 if command -v "${CC:-cc}" >/dev/null; then
-	race=(-race)
-	export CGO_ENABLED=1
+	raced() { CGO_ENABLED=1 plain -race "$@"; }
 else
 	echo "no C compiler: no race detector (install gcc for it)"
+	raced() { plain "$@"; }
 fi
-# Packages without long tests: `make test` has run them.
-short=(./chain ./config ./logkey ./meter ./node/k1 ./node/options ./node/tx ./textfile ./test/mutation ./test/references)
-# The state machine has no goroutines, so it cannot have races. The simulation is slow with the race detector, which gets a part of it below.
-alone=(./fsm/... ./test/sim)
-# The race detector multiplies the time and memory that backup workers take, so the test that limits both runs without it.
-measured=./backup/worker
-# The longest first, ordered so that no two that start many processes run at the same time. They test programs built without the race detector.
-drivers=(./test ./test/operations ./test/observe ./test/install ./test/drills ./test/page ./test/docs ./test/balance ./test/public ./test/backup)
-mapfile -t others < <(go list ./... | grep -vxF -f <(go list "${short[@]}" "${drivers[@]}" "${alone[@]}" "$measured"))
-{
-	failed=0
-	CGO_ENABLED=0 nice -n 19 go test "${options[@]}" -p 1 "${alone[@]}" || failed=1
-	[ ${#race[@]} = 0 ] || nice -n 19 go test "${options[@]}" "${race[@]}" -run 'Seeds|Schedules' ./test/sim || failed=1
-	[ ${#race[@]} = 0 ] || nice -n 19 go test "${options[@]}" "${race[@]}" -skip AnyRepository "$measured" || failed=1
+
+# No long tests and no goroutines: `make test` has run them.
+short=(./chain ./config ./logkey ./node/k1 ./node/options ./node/tx ./textfile ./test/mutation ./test/references)
+# These repeat a scenario at every byte, step or seed. The race detector gets the sample that -short takes.
+exhaustive=(./attach ./backup)
+# The race detector would distort the limits that backup workers are held to, and finds nothing in packaging.
+unraced=(./backup/worker ./test/deploy)
+# These need no real time, so they can run at the lowest priority beside the clusters.
+virtual=(./fsm/... ./test/sim)
+# Clusters of real processes, the longest first.
+clusters=(./test/{install,operations} ./test ./test/{drills,backup,observe,page,docs,balance,public})
+mapfile -t others < <(go list ./... |
+	grep -vxF -f <(go list "${short[@]}" "${exhaustive[@]}" "${unraced[@]}" "${virtual[@]}" "${clusters[@]}"))
+
+step "race detector"
+raced -p 4 "${others[@]}"
+raced -short -skip AnyRepository "${exhaustive[@]}" ./backup/worker
+step "exhaustive tests and packaging"
+plain "${unraced[@]}" "${exhaustive[@]}"
+
+log=$(mktemp)
+(
+	renice -n 19 -p $BASHPID >/dev/null
+	step "virtual time"
+	plain -p 1 "${virtual[@]}"
+	raced -run 'Seeds|Schedules' ./test/sim
+	step "Go API and Kubernetes"
+	make -k compat kubernetes || failed=1
 	exit $failed
-} &
-beside=$!
-trap 'kill $beside 2>/dev/null || true' EXIT
-failed=0
-go test "${options[@]}" "${race[@]}" -p 3 "${others[@]}" || failed=1
-CGO_ENABLED=0 go test "${options[@]}" "$measured" || failed=1
-CGO_ENABLED=0 go test "${options[@]}" "${drivers[@]}" || failed=1
-wait $beside || failed=1
-trap - EXIT
+) >"$log" 2>&1 &
+background=$!
+trap 'kill $background 2>/dev/null || true; rm -f "$log"' EXIT
+
+step "clusters"
+plain -p 3 "${clusters[@]}"
+if docker info >/dev/null 2>&1; then
+	step "containers"
+	make compose-drill || failed=1
+fi
+wait $background || failed=1
+cat "$log"
 exit $failed
