@@ -16,7 +16,7 @@ var _ = register(
 	},
 	mutant{
 		name: "api: a token confirms a member", guard: tokenNoVote, file: "api/members.go",
-		edits: []string{"*body.Voter && !callOf(r).who.OnHost", "false && !callOf(r).who.OnHost"},
+		edits: []string{"*body.Voter && !r.client.OnHost", "false && !r.client.OnHost"},
 		pkg:   "api", by: []string{"TestInvitedWithAToken"},
 		world: "as above, with the same token",
 	},
