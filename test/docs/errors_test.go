@@ -15,10 +15,10 @@ import (
 )
 
 // sources are the folders whose errors may reach an operator with a code.
-var sources = []string{"fsm", "cluster", "cluster/control", "cluster/control/operations", "api"}
+var sources = []string{"fsm", "cluster", "cluster/control", "cluster/control/operations", "api", "api/wire"}
 
-// codes finds every error code in the sources, with its position: the rule of a fsm.Refusal, the code of an api.Error, values assigned to
-// one, and the argument after a status in a call.
+// codes finds every error code in the sources, with its position: the constants wire.Code*, the rule of a fsm.Refusal,
+// the code of a wire.Error, values assigned to one, and the argument after a status in a call.
 func codes(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -63,6 +63,10 @@ func codes(t *testing.T) map[string]string {
 // codeOf returns the code expressions directly in a node.
 func codeOf(n ast.Node) (list []ast.Expr) {
 	switch v := n.(type) {
+	case *ast.ValueSpec:
+		if strings.HasPrefix(v.Names[0].Name, "Code") {
+			list = v.Values
+		}
 	case *ast.CompositeLit:
 		name := ""
 		switch typed := v.Type.(type) {
