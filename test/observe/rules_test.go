@@ -123,6 +123,7 @@ func (c ruleCase) unit() unit {
 
 // TestAlertRules runs every case with promtool, and requires one for every alert.
 func TestAlertRules(t *testing.T) {
+	short(t) // promtool takes half a minute
 	t.Parallel()
 	dir, err := filepath.Abs(filepath.Join(deployed, "prometheus"))
 	if err != nil {
