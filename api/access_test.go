@@ -20,7 +20,7 @@ import (
 
 const accessTable = "testdata/access.txt"
 
-// accessRow is a line of the table: a request, and the answer to each kind of caller.
+// accessRow is a request and its expected result for each kind of client.
 type accessRow struct {
 	method, path string
 	body         string
@@ -50,24 +50,24 @@ func readAccess(t *testing.T) (callers []string, rows []accessRow) {
 	return callers, rows
 }
 
-// caller is somebody who asks over a connection of his own.
 type caller struct {
 	http.RoundTripper
 	token string
 }
 
-// TestAccess asks every route as every kind of caller, over TLS or the manager's own socket, and compares the answers with the table.
+// TestAccess calls every route as every kind of client, and compares the results with the table.
 func TestAccess(t *testing.T) {
 	w := newWorld(t)
 	w.handoff = func(context.Context, string, string, string) (uint64, error) { return 0, fsm.ErrHandoff }
-	s, tokens := guarded(t, w)
-	g := newGate(t, s)
+	s, tokens := authServer(t, w)
+	g := newTLSServer(t, s)
 	w.apply(t, fsm.RemoveMember{ID: "c", Ban: true})
 	revoked, id, hash := security.NewToken()
 	w.apply(t, fsm.PutToken{Token: fsm.Token{ID: id, Name: "revoked", Role: "admin", Hash: hash}})
 	w.apply(t, fsm.RemoveToken{ID: id})
 	who := map[string]caller{
-		"nobody": {g.over(nil), ""}, "read": {g.over(nil), tokens[wire.Read]}, "operate": {g.over(nil), tokens[wire.Operate]}, "admin": {g.over(nil), tokens[wire.Admin]},
+		"nobody": {g.over(nil), ""}, "read": {g.over(nil), tokens[wire.Read]}, "operate": {g.over(nil), tokens[wire.Operate]},
+		"admin":  {g.over(nil), tokens[wire.Admin]},
 		"member": {g.over(g.member("b")), ""}, "removed": {g.over(g.member("c")), ""},
 		"revoked": {g.over(nil), revoked}, "expired": {g.over(nil), w.token(t, "expired", "admin", now.UnixMilli())}, "api.sock": {g.local(), ""},
 	}
@@ -84,53 +84,53 @@ func TestAccess(t *testing.T) {
 	}
 	for _, row := range rows {
 		if !slices.ContainsFunc(s.routes, func(rt Route) bool { return row.method == rt.Method && row.path == rt.Path }) {
-			t.Errorf("%s has a row for %s %s, which is no route", accessTable, row.method, row.path)
+			t.Errorf("%s has a row for %s %s, which is not a route", accessTable, row.method, row.path)
 			continue
 		}
 		for i, name := range callers {
 			s.limiters.forget()
-			if got := g.ask(who[name], row); got != row.want[i] {
+			if got := g.call(who[name], row); got != row.want[i] {
 				t.Errorf("%s %s %s as %s: %s, want %s", row.method, row.path, row.body, name, got, row.want[i])
 			}
 		}
 	}
 }
 
-// TestRemovedMemberAnswersItsHost: it does not learn of tokens that are revoked, so it takes none. Clients ask the next member.
-func TestRemovedMemberAnswersItsHost(t *testing.T) {
+func TestRemovedMemberServesOnlyItsHost(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
-	g := newGate(t, s)
+	s, tokens := authServer(t, w)
+	g := newTLSServer(t, s)
 	w.removed = true
 	row := accessRow{method: http.MethodGet, path: "/cluster"}
 	for name, tc := range map[string]struct {
 		caller
 		want string
 	}{
-		"a token": {caller{g.over(nil), tokens[wire.Admin]}, "503"}, "a member": {caller{g.over(g.member("b")), ""}, "503"}, "its host": {caller{g.local(), ""}, "ok"},
+		"a token": {caller{g.over(nil), tokens[wire.Admin]}, "503"}, "a member": {caller{g.over(g.member("b")), ""}, "503"},
+		"its host": {caller{g.local(), ""}, "ok"},
 	} {
-		if got := g.ask(tc.caller, row); got != tc.want {
+		if got := g.call(tc.caller, row); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
 	}
 }
 
-// gate serves the API as a manager does, with certificates of a real CA.
-type gate struct {
+// tlsServer serves the API like a manager, with certificates from a real CA.
+type tlsServer struct {
 	t       *testing.T
 	ca      *security.CA
 	address string
 	socket  string
 }
 
-func newGate(t *testing.T, s *Server) *gate {
+func newTLSServer(t *testing.T, s *Server) *tlsServer {
 	t.Helper()
 	dir := t.TempDir()
 	ca, err := security.NewCA("demo", now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &gate{t: t, ca: ca, socket: filepath.Join(dir, "api.sock")}
+	g := &tlsServer{t: t, ca: ca, socket: filepath.Join(dir, "api.sock")}
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func newGate(t *testing.T, s *Server) *gate {
 }
 
 // member is a running member's certificate, signed by the CA.
-func (g *gate) member(id string) *security.CertManager {
+func (g *tlsServer) member(id string) *security.CertManager {
 	g.t.Helper()
 	return credentials(g.t, g.ca, id)
 }
@@ -172,21 +172,21 @@ func credentials(t *testing.T, ca *security.CA, id string) *security.CertManager
 }
 
 // over dials with a member's certificate, or with none.
-func (g *gate) over(as *security.CertManager) http.RoundTripper {
-	shown := as
+func (g *tlsServer) over(as *security.CertManager) http.RoundTripper {
+	manager := as
 	if as == nil {
-		shown = g.member("nobody")
+		manager = g.member("nobody")
 	}
-	conf := shown.Client("a")
+	conf := manager.Client("a")
 	if as == nil {
 		conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &tls.Certificate{}, nil }
 	}
 	return g.dialing("tcp", g.address, conf)
 }
 
-func (g *gate) local() http.RoundTripper { return g.dialing("unix", g.socket, nil) }
+func (g *tlsServer) local() http.RoundTripper { return g.dialing("unix", g.socket, nil) }
 
-func (g *gate) dialing(network, address string, conf *tls.Config) http.RoundTripper {
+func (g *tlsServer) dialing(network, address string, conf *tls.Config) http.RoundTripper {
 	tr := &http.Transport{TLSClientConfig: conf, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}}
@@ -194,13 +194,13 @@ func (g *gate) dialing(network, address string, conf *tls.Config) http.RoundTrip
 	return tr
 }
 
-// ask returns "ok" if the caller may use the route, otherwise the status.
-func (g *gate) ask(c caller, row accessRow) string {
+// call returns "ok" if the client may use the route, otherwise the status.
+func (g *tlsServer) call(c caller, row accessRow) string {
 	g.t.Helper()
 	path := strings.NewReplacer(":id", "zz", ":role", "live", ":name", "goroutine").Replace(row.path)
 	body := row.body
 	if body == "" {
-		body = "{" // nothing comes of it
+		body = "{" // invalid, so nothing changes
 	}
 	scheme := "https"
 	if tr, ok := c.RoundTripper.(*http.Transport); ok && tr.TLSClientConfig == nil {
@@ -224,10 +224,9 @@ func (g *gate) ask(c caller, row accessRow) string {
 	return "ok"
 }
 
-// TestHandshake: with an old TLS version or a certificate of another CA no request gets through.
-func TestHandshake(t *testing.T) {
-	s, _ := guarded(t, newWorld(t))
-	g := newGate(t, s)
+func TestHandshakeRefusesOldTLSAndForeignCAs(t *testing.T) {
+	s, _ := authServer(t, newWorld(t))
+	g := newTLSServer(t, s)
 	other, err := security.NewCA("demo", now)
 	if err != nil {
 		t.Fatal(err)
@@ -249,7 +248,8 @@ func TestHandshake(t *testing.T) {
 	if err := dial(func(*tls.Config) {}); err != nil {
 		t.Errorf("a member: %v", err)
 	}
-	if err := dial(func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS12, tls.VersionTLS12 }); err == nil || !strings.Contains(err.Error(), "protocol version") {
+	if err := dial(func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS12, tls.VersionTLS12 }); err == nil ||
+		!strings.Contains(err.Error(), "protocol version") {
 		t.Errorf("TLS 1.2: %v", err)
 	}
 	if err := dial(func(c *tls.Config) {

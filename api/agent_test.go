@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// TestAgent: HAProxy's agent-check gets one line, whether it sends something or not, and too many connections are refused.
-func TestAgent(t *testing.T) {
+func TestAgentSendsOneLineAndLimitsConnections(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	for _, role := range healthChecks {
@@ -47,8 +46,7 @@ func TestAgent(t *testing.T) {
 	}
 }
 
-// TestAgentForThePublic: the states of the public API, to HAProxy and to those that speak antelope-api-healthcheck's protocol.
-func TestAgentForThePublic(t *testing.T) {
+func TestAgentReportsThePublicAPI(t *testing.T) {
 	s := newWorld(t).server(t)
 	var now atomic.Pointer[PublicAPI]
 	s.cfg.Public = now.Load
@@ -82,7 +80,6 @@ func TestAgentForThePublic(t *testing.T) {
 	}
 }
 
-// agent connects, sends something and returns the answer.
 func agent(t *testing.T, addr, send string) string {
 	t.Helper()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
@@ -101,10 +98,10 @@ func agent(t *testing.T, addr, send string) string {
 	return string(got)
 }
 
-// flood opens more connections than there are places and closes none: the surplus gets nothing, and the places are free again soon.
+// flood exceeds the connection limit, and checks that only the excess is dropped and that the server recovers.
 func flood(t *testing.T, addr string) {
 	t.Helper()
-	answered := 0
+	served := 0
 	for range maxAgentConns + 10 {
 		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addr)
 		if err != nil {
@@ -114,11 +111,11 @@ func flood(t *testing.T, addr string) {
 		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
 		line := make([]byte, 16)
 		if n, _ := conn.Read(line); strings.HasPrefix(string(line[:n]), "up") {
-			answered++
+			served++
 		}
 	}
-	if answered != maxAgentConns {
-		t.Errorf("%d of %d connections were answered, not %d", answered, maxAgentConns+10, maxAgentConns)
+	if served != maxAgentConns {
+		t.Errorf("%d of %d connections were answered, not %d", served, maxAgentConns+10, maxAgentConns)
 	}
 	time.Sleep(agentTimeout + 100*time.Millisecond)
 	if got := agent(t, addr, ""); got != "up\n" {

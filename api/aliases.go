@@ -102,6 +102,3 @@ func Stamp(t time.Time) string { return wire.FormatTime(t) }
 func Turns(schedule []string, ours func(string) bool, at time.Time) (now, next *wire.Turn) {
 	return status.Turns(schedule, ours, at)
 }
-
-// Uncounted is wire.Uncounted, until its last user imports wire.
-type Uncounted = wire.Uncounted

@@ -15,23 +15,22 @@ import (
 	"roundtable/fsm"
 )
 
-// steady is a world whose look at the peers is one map until it changes, as gossip's is.
-type steady struct {
+// stablePeers returns the same map of peers until it changes, like gossip.
+type stablePeers struct {
 	*world
-	looked map[string]health.Peer
+	stable map[string]health.Peer
 }
 
-func (s *steady) Peers() map[string]health.Peer { return s.looked }
+func (s *stablePeers) Peers() map[string]health.Peer { return s.stable }
 
-// TestShared: an answer is given again for a moment, unless something happened.
-func TestShared(t *testing.T) {
+func TestResponseIsCachedUntilAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		y := &steady{w, w.Peers()}
+		y := &stablePeers{w, w.Peers()}
 		made := 0
 		s := w.server(t)
 		s.cfg.Cluster = y
-		s.cfg.Certificate = func() (time.Time, string) { // asked once for each look
+		s.cfg.Certificate = func() (time.Time, string) { // called once per snapshot
 			made++
 			return time.Time{}, ""
 		}
@@ -63,10 +62,10 @@ func TestShared(t *testing.T) {
 			t.Error("an entry was applied, and the answer does not show it")
 		}
 		want("an entry", 3)
-		y.looked = maps.Clone(y.looked)
-		p := y.looked["b"]
+		y.stable = maps.Clone(y.stable)
+		p := y.stable["b"]
 		p.Report.LIB = 4711
-		y.looked["b"] = p
+		y.stable["b"] = p
 		if o := get(); o.Members[1].LIB != 4711 {
 			t.Error("a report came in, and the answer does not show it")
 		}
@@ -87,7 +86,7 @@ func BenchmarkOverview(b *testing.B) {
 	for _, c := range []struct {
 		name    string
 		cluster Cluster
-	}{{"made", w}, {"kept", &steady{w, w.Peers()}}} {
+	}{{"made", w}, {"kept", &stablePeers{w, w.Peers()}}} {
 		s.cfg.Cluster = c.cluster
 		b.Run(c.name, func(b *testing.B) {
 			r := httptest.NewRequest(http.MethodGet, "http://localhost/cluster", nil)
@@ -100,12 +99,11 @@ func BenchmarkOverview(b *testing.B) {
 	}
 }
 
-// TestLength: a long answer is not sent in chunks, and HEAD tells its length.
-func TestLength(t *testing.T) {
+func TestLongResponseHasAContentLength(t *testing.T) {
 	srv := listen(t, newWorld(t).server(t))
-	const buffer = 2048 // of net/http: what is longer would go in chunks
+	const buffer = 2048 // net/http's; a longer body would be chunked
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
-		if resp := ask(t, srv, method, "/cluster", "", nil); resp.ContentLength <= buffer || len(resp.TransferEncoding) > 0 {
+		if resp := call(t, srv, method, "/cluster", "", nil); resp.ContentLength <= buffer || len(resp.TransferEncoding) > 0 {
 			t.Errorf("%s: %d bytes %v", method, resp.ContentLength, resp.TransferEncoding)
 		}
 	}

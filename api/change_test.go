@@ -15,16 +15,16 @@ import (
 	"roundtable/security"
 )
 
-// TestRepeats: the same request with the same key happens once and is answered the same; another one with that key is
-// another one, and so is another's.
-func TestRepeats(t *testing.T) {
+// A repeat needs the same client, request and key; it gets the first response.
+func TestIdempotencyKeys(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	srv := listen(t, s)
 	set := func(role wire.Role, member, on, key string) uint64 {
 		t.Helper()
 		var m wire.MaintenanceSet
-		if resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", fmt.Sprintf(`{"member":%q,"on":%s}`, member, on), &m, "Authorization", "Bearer "+tokens[role], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
+		if resp := call(t, srv, http.MethodPost, "/cluster/maintenance", fmt.Sprintf(`{"member":%q,"on":%s}`, member, on), &m,
+			"Authorization", "Bearer "+tokens[role], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
 			t.Fatalf("%d %+v", resp.StatusCode, m)
 		}
 		return m.Index
@@ -33,36 +33,40 @@ func TestRepeats(t *testing.T) {
 	if again := set(wire.Operate, "b", "true", "k"); again != first {
 		t.Errorf("a repeat took effect at %d, not %d", again, first)
 	}
-	for _, other := range []uint64{set(wire.Operate, "b", "false", "k"), set(wire.Operate, "c", "true", "k"), set(wire.Admin, "b", "true", "k"), set(wire.Operate, "b", "true", "l")} {
+	for _, other := range []uint64{set(wire.Operate, "b", "false", "k"), set(wire.Operate, "c", "true", "k"),
+		set(wire.Admin, "b", "true", "k"), set(wire.Operate, "b", "true", "l")} {
 		if other == first {
 			t.Error("another request was taken for a repeat")
 		}
 	}
 	if m := w.state.Members["b"]; !m.Maintenance {
-		t.Error("the last one is not the last")
+		t.Error("the last request did not take effect")
 	}
 
-	// What holds a secret is told once. What removes is answered like the first time.
+	// A secret is shown once. A repeated removal gets the first response.
 	admin := []string{"Authorization", "Bearer " + tokens[wire.Admin], "Idempotency-Key", "k"}
 	var made wire.NewToken
-	ask(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &made, admin...)
-	var e answered
-	if resp := ask(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &e, admin...); resp.StatusCode != http.StatusConflict || e.Error.Code != "shown_before" || len(w.state.Tokens) != 4 {
+	call(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &made, admin...)
+	var e errorResponse
+	if resp := call(t, srv, http.MethodPost, "/cluster/tokens", `{"name":"x","role":"read"}`, &e,
+		admin...); resp.StatusCode != http.StatusConflict || e.Error.Code != "shown_before" || len(w.state.Tokens) != 4 {
 		t.Errorf("%d %+v, %d tokens", resp.StatusCode, e, len(w.state.Tokens))
 	}
 	var r1, r2 wire.Removed
-	ask(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r1, admin...)
-	if ask(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r2, admin...); r1 != r2 || r1.Index == 0 {
+	call(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r1, admin...)
+	if call(t, srv, http.MethodDelete, "/cluster/tokens/"+made.ID, "", &r2, admin...); r1 != r2 || r1.Index == 0 {
 		t.Errorf("%+v, %+v", r1, r2)
 	}
-	ask(t, srv, http.MethodDelete, "/cluster/members/c", "", &r1, "Authorization", "Bearer "+tokens[wire.Admin])
-	if resp := ask(t, srv, http.MethodDelete, "/cluster/members/c", "", &r2, "Authorization", "Bearer "+tokens[wire.Admin]); resp.StatusCode != http.StatusOK || r2.ID != "c" {
+	call(t, srv, http.MethodDelete, "/cluster/members/c", "", &r1, "Authorization", "Bearer "+tokens[wire.Admin])
+	if resp := call(t, srv, http.MethodDelete, "/cluster/members/c", "", &r2, "Authorization",
+		"Bearer "+tokens[wire.Admin]); resp.StatusCode != http.StatusOK || r2.ID != "c" {
 		t.Errorf("%d %+v", resp.StatusCode, r2)
 	}
 
-	// Raft's own change is no entry: this member remembers it.
+	// A leadership transfer is not a log entry, so this member caches its result.
 	transfer := func(key string) (m wire.LeaderMoved) {
-		if resp := ask(t, srv, http.MethodPost, "/cluster/leader/transfer", `{"to":"b"}`, &m, "Authorization", "Bearer "+tokens[wire.Operate], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
+		if resp := call(t, srv, http.MethodPost, "/cluster/leader/transfer", `{"to":"b"}`, &m, "Authorization",
+			"Bearer "+tokens[wire.Operate], "Idempotency-Key", key); resp.StatusCode != http.StatusOK {
 			t.Fatalf("%d", resp.StatusCode)
 		}
 		return m
@@ -75,8 +79,7 @@ func TestRepeats(t *testing.T) {
 	}
 }
 
-// TestOnce: of many at once one does it; a failure is tried again; the memory is bounded.
-func TestOnce(t *testing.T) {
+func TestResultCache(t *testing.T) {
 	var k resultCache[int]
 	var mu sync.Mutex
 	done := 0
@@ -114,22 +117,22 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// TestMembers: what operators change of the members, and what they are told where raft does not follow.
-func TestMembers(t *testing.T) {
+func TestMemberChangesAndRaftErrors(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	srv := listen(t, s)
 	operate, admin := []string{"Authorization", "Bearer " + tokens[wire.Operate]}, []string{"Authorization", "Bearer " + tokens[wire.Admin]}
 	var set wire.MemberSet
-	ask(t, srv, http.MethodPatch, "/cluster/members/b", `{"priority":7,"nofailover":true}`, &set, operate...)
+	call(t, srv, http.MethodPatch, "/cluster/members/b", `{"priority":7,"nofailover":true}`, &set, operate...)
 	if set.Member.Priority != 7 || !set.Member.NoFailover || set.Member.Maintenance || set.Member.Suffrage != "voter" || set.Index != w.state.Index {
 		t.Errorf("%+v", set)
 	}
-	var e answered
-	if resp := ask(t, srv, http.MethodPatch, "/cluster/members/b", `{"voter":false,"priority":1}`, &e, operate...); resp.StatusCode != http.StatusForbidden || w.state.Members["b"].Priority != 7 {
+	var e errorResponse
+	if resp := call(t, srv, http.MethodPatch, "/cluster/members/b", `{"voter":false,"priority":1}`, &e,
+		operate...); resp.StatusCode != http.StatusForbidden || w.state.Members["b"].Priority != 7 {
 		t.Errorf("%d %+v", resp.StatusCode, e)
 	}
-	ask(t, srv, http.MethodPatch, "/cluster/members/b", `{"voter":false}`, &set, admin...)
+	call(t, srv, http.MethodPatch, "/cluster/members/b", `{"voter":false}`, &set, admin...)
 	if !set.Member.Nonvoter || set.Member.Priority != 7 {
 		t.Errorf("%+v", set)
 	}
@@ -149,15 +152,14 @@ func TestMembers(t *testing.T) {
 			if r[0] == http.MethodPost {
 				body = "{}"
 			}
-			if resp := ask(t, srv, r[0], r[1], body, &e, admin...); resp.StatusCode != want.status || e.Error.Code != want.code || e.Error.Hint == "" {
+			if resp := call(t, srv, r[0], r[1], body, &e, admin...); resp.StatusCode != want.status || e.Error.Code != want.code || e.Error.Hint == "" {
 				t.Errorf("%v: %d %+v", err, resp.StatusCode, e)
 			}
 		}
 	}
 }
 
-// TestInvite: the join string says all that the new member needs, and only its hash is kept.
-func TestInvite(t *testing.T) {
+func TestInviteStoresOnlyAHash(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	fingerprint := strings.Repeat("0f", 32)
@@ -167,7 +169,8 @@ func TestInvite(t *testing.T) {
 		w.apply(t, fsm.PutMember{Member: m})
 	}
 	var got wire.Invited
-	if resp := ask(t, listen(t, s), http.MethodPost, "/cluster/members", `{"id":"d"}`, &got); resp.StatusCode != http.StatusCreated || got.ID != "d" || got.Expires != wire.FormatMillis(now.Add(defaultInviteTTL).UnixMilli()) {
+	if resp := call(t, listen(t, s), http.MethodPost, "/cluster/members", `{"id":"d"}`,
+		&got); resp.StatusCode != http.StatusCreated || got.ID != "d" || got.Expires != wire.FormatMillis(now.Add(defaultInviteTTL).UnixMilli()) {
 		t.Fatalf("%d %+v", resp.StatusCode, got)
 	}
 	join, err := security.ParseJoin(got.Join)
@@ -183,19 +186,19 @@ func TestInvite(t *testing.T) {
 	}
 }
 
-// TestDrain: a manager that is about to stop is not ready, takes no change, and still says what it knows.
-func TestDrain(t *testing.T) {
+func TestDrainRefusesChangesButServesReads(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	srv := listen(t, s)
 	status := func(method, path, body string) int {
-		return ask(t, srv, method, path, body, nil).StatusCode
+		return call(t, srv, method, path, body, nil).StatusCode
 	}
 	if got := status(http.MethodHead, "/health/ready", ""); got != http.StatusOK {
 		t.Errorf("before: %d", got)
 	}
 	s.Drain()
-	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503, "/health/holder": 200, "/health/standby": 503, "/health/leader": 200, "/health/synced": 200, "/cluster": 200} {
+	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503, "/health/holder": 200,
+		"/health/standby": 503, "/health/leader": 200, "/health/synced": 200, "/cluster": 200} {
 		if got := status(http.MethodHead, path, ""); got != want {
 			t.Errorf("%s: %d, want %d", path, got, want)
 		}
@@ -205,31 +208,29 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestHealthWaitsForNothing, not even for a disk that does not answer.
-func TestHealthWaitsForNothing(t *testing.T) {
+func TestHealthDoesNotWaitForTheDisk(t *testing.T) {
 	w := newWorld(t)
 	stalled := make(chan struct{})
 	defer close(stalled)
 	w.raft = func() { <-stalled }
 	s := w.server(t)
-	begun := time.Now()
+	start := time.Now()
 	for _, role := range healthChecks {
 		if _, known := s.health(role); !known {
 			t.Errorf("%s is not known", role)
 		}
 	}
-	if took := time.Since(begun); took > raftPeersWait {
+	if took := time.Since(start); took > raftPeersWait {
 		t.Errorf("it took %s", took)
 	}
 	s.source.raftPeers.mu.Lock()
 	defer s.source.raftPeers.mu.Unlock()
 	if s.source.raftPeers.refreshed != nil {
-		t.Error("raft's folder was looked into")
+		t.Error("raft's folder was read")
 	}
 }
 
-// TestRaftOfAllPlain: on a cluster without TLS the others are asked with what the client showed; over TLS never.
-func TestRaftOfAllPlain(t *testing.T) {
+func TestCredentialsAreForwardedOnlyWithoutTLS(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	seen := ""

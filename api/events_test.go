@@ -19,7 +19,7 @@ import (
 	"roundtable/fsm"
 )
 
-// pipes is a listener without a network, for virtual time: a write waits for its reader.
+// pipes is an in-memory listener for virtual time. A write blocks until it is read.
 type pipes struct {
 	conns chan net.Conn
 	done  chan struct{}
@@ -98,7 +98,7 @@ func subscribe(t *testing.T, c *http.Client, path string, headers ...string) *su
 	return &subscription{t, resp, read}
 }
 
-// next is the next event or comment but those of alerts; ok is false when the stream has ended.
+// next returns the next event or comment, skipping alerts; ok is false at the end of the stream.
 func (s *subscription) next() (e sse, ok bool) {
 	for e, ok = s.any(); ok && e.kind == "alerts"; {
 		e, ok = s.any()
@@ -156,21 +156,21 @@ func TestEvents(t *testing.T) {
 		client := serve(t, w.server(t))
 		stream := subscribe(t, client, "/cluster/events")
 
-		// At first, where things stand; nothing of what is over.
+		// The stream starts with the current state, without ended operations.
 		var l wire.Lease
 		if e := stream.want("lease", &l); l.Holder != "a" || l.Epoch != 1 || e.id != "" {
 			t.Errorf("%+v", l)
 		}
-		// A change is told at once, and an extension is none.
-		begun := time.Now()
+		// A change is sent immediately; a lease extension is not sent.
+		start := time.Now()
 		w.apply(t, fsm.Extend{Epoch: 1, Incarnation: strings.Repeat("a", 32), Last: slotNow + 5})
 		index := w.apply(t, fsm.RaiseAlarm{Name: "test", Subject: "x", Text: "two\nlines"})
 		var h wire.Event
 		first := stream.want("history", &h)
-		if h.Text != "two\nlines" || h.Index != index || first.id != fmt.Sprintf("%d.1", index) || time.Since(begun) > 0 {
-			t.Errorf("%+v %+v after %s", first, h, time.Since(begun))
+		if h.Text != "two\nlines" || h.Index != index || first.id != fmt.Sprintf("%d.1", index) || time.Since(start) > 0 {
+			t.Errorf("%+v %+v after %s", first, h, time.Since(start))
 		}
-		// An operation with its history line; its end.
+		// An operation and its history event, then a release.
 		id := w.start(t)
 		var o wire.Operation
 		if stream.want("history", &h); h.Kind != "operation.started" {
@@ -186,17 +186,17 @@ func TestEvents(t *testing.T) {
 		if stream.want("lease", &l); !l.Released {
 			t.Errorf("%+v", l)
 		}
-		// Silence is broken now and then.
-		begun = time.Now()
+		// An idle stream gets keep-alives.
+		start = time.Now()
 		e, _ := stream.any()
-		for ; e.kind == "alerts"; e, _ = stream.any() { // nobody may sign now
-			begun = time.Now()
+		for ; e.kind == "alerts"; e, _ = stream.any() { // no member may sign now
+			start = time.Now()
 		}
-		if e.kind != "comment" || time.Since(begun) != keepAliveInterval {
-			t.Errorf("%+v after %s", e, time.Since(begun))
+		if e.kind != "comment" || time.Since(start) != keepAliveInterval {
+			t.Errorf("%+v after %s", e, time.Since(start))
 		}
 
-		// Another member takes the client on where it was: it misses nothing and hears nothing twice.
+		// A resumed stream neither skips nor repeats events.
 		again := subscribe(t, client, "/cluster/events", "Last-Event-ID", first.id)
 		if again.want("history", &h); h.Kind != "operation.started" {
 			t.Errorf("%+v", h)
@@ -207,7 +207,7 @@ func TestEvents(t *testing.T) {
 		again.want("lease", nil)
 		again.want("operation", nil) // it still runs
 
-		// From the beginning; an index stands for all its lines.
+		// A bare index is the position after all its events.
 		all := subscribe(t, client, "/cluster/events?since=0")
 		state, _ := w.View()
 		for i := range state.History {
@@ -220,36 +220,35 @@ func TestEvents(t *testing.T) {
 	})
 }
 
-// TestHeartbeatOfALivingCluster: the lease is extended twice a second, and still a client hears that the stream lives.
-func TestHeartbeatOfALivingCluster(t *testing.T) {
+func TestLeaseExtensionsDoNotSuppressKeepAlives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		stream := subscribe(t, serve(t, w.server(t)), "/cluster/events")
 		stream.want("lease", nil)
-		begun := time.Now()
-		time.AfterFunc(4*keepAliveInterval, func() { stream.resp.Body.Close() }) // where no heartbeat comes
+		start := time.Now()
+		time.AfterFunc(4*keepAliveInterval, func() { stream.resp.Body.Close() }) // in case no keep-alive arrives
 		go func() {
-			for last := slotNow + 5; time.Since(begun) < 4*keepAliveInterval; last++ {
+			for last := slotNow + 5; time.Since(start) < 4*keepAliveInterval; last++ {
 				w.apply(t, fsm.Extend{Epoch: 1, Incarnation: strings.Repeat("a", 32), Last: last})
 				time.Sleep(500 * time.Millisecond)
 			}
 		}()
 		for i := range 3 {
-			if e, ok := stream.next(); !ok || e.kind != "comment" || time.Since(begun) != time.Duration(i+1)*keepAliveInterval {
-				t.Fatalf("%+v after %s", e, time.Since(begun))
+			if e, ok := stream.next(); !ok || e.kind != "comment" || time.Since(start) != time.Duration(i+1)*keepAliveInterval {
+				t.Fatalf("%+v after %s", e, time.Since(start))
 			}
 		}
 		time.Sleep(2 * keepAliveInterval)
 	})
 }
 
-// TestAlertEvents: the list is sent when an alert comes, gets worse or goes, also where nothing changes the state, and not for a number in a text.
+// Alerts are sent when one appears, escalates or ends, but not when only its text changes.
 func TestAlertEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		s := w.server(t)
-		begun := time.Now()
-		s.cfg.Now = func() time.Time { return now.Add(time.Since(begun)) }
+		start := time.Now()
+		s.cfg.Now = func() time.Time { return now.Add(time.Since(start)) }
 		state := *w.state
 		state.Lease.Last += 1000
 		w.change(func(w *world) { w.state = &state })
@@ -294,8 +293,7 @@ func TestAlertEvents(t *testing.T) {
 	})
 }
 
-// TestEventsGap: what is forgotten is told.
-func TestEventsGap(t *testing.T) {
+func TestEventsReportAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const historyLines = 512
 		w := newWorld(t)
@@ -329,20 +327,19 @@ func TestEventsGap(t *testing.T) {
 	})
 }
 
-// TestSlowReader: a client that takes nothing is cut off, and holds up neither the state nor another client.
-func TestSlowReader(t *testing.T) {
+func TestSlowReaderIsDisconnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		s := w.server(t)
 		client := serve(t, s)
 		slow, quick := subscribe(t, client, "/cluster/events"), subscribe(t, client, "/cluster/events")
 		quick.want("lease", nil)
-		begun := time.Now()
+		start := time.Now()
 		for i := range 10 {
 			w.apply(t, fsm.RaiseAlarm{Name: "test", Subject: fmt.Sprint(i), Text: strings.Repeat("x", 300)})
 			quick.want("history", nil)
 		}
-		if took := time.Since(begun); took > 0 {
+		if took := time.Since(start); took > 0 {
 			t.Errorf("the other client waited %s", took)
 		}
 		go func() {
@@ -365,11 +362,10 @@ func TestSlowReader(t *testing.T) {
 	})
 }
 
-// TestStreamsAreBounded, and who is nobody any more is cut off.
-func TestStreamsAreBounded(t *testing.T) {
+func TestStreamLimitAndRevocation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		s, tokens := guarded(t, w)
+		s, tokens := authServer(t, w)
 		client := serve(t, s)
 		state, _ := w.View()
 		var list []*subscription

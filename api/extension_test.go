@@ -70,7 +70,7 @@ func TestExtensionRoutesGetTheCommonChecks(t *testing.T) {
 			return id, err
 		})
 	}
-	s, tokens := guarded(t, w, func(c *Config) {
+	s, tokens := authServer(t, w, func(c *Config) {
 		c.Extensions = []Extension{{Name: "x", Routes: []Route{post("/x", wire.Operate, start, "wait")}}}
 	})
 	srv := listen(t, s)
@@ -90,7 +90,7 @@ func TestExtensionRoutesGetTheCommonChecks(t *testing.T) {
 		{wire.Operate, "/cluster/backups/scan", `{"queue":"1h"}`, 202},
 	} {
 		headers := []string{"Authorization", "Bearer " + tokens[tc.role], "Idempotency-Key", "k"}
-		if got := ask(t, srv, http.MethodPost, tc.path, tc.body, nil, headers...).StatusCode; got != tc.want {
+		if got := call(t, srv, http.MethodPost, tc.path, tc.body, nil, headers...).StatusCode; got != tc.want {
 			t.Errorf("%s %.20s as %s: %d, want %d", tc.path, tc.body, tc.role, got, tc.want)
 		}
 	}
@@ -101,7 +101,7 @@ func TestIdempotencyKeyIsStableAcrossVersions(t *testing.T) {
 	w := newWorld(t)
 	var got string
 	w.handoff = func(_ context.Context, _, _, key string) (uint64, error) { got = key; return 1, nil }
-	ask(t, listen(t, w.server(t)), http.MethodPost, "/cluster/handoff", `{"to":"b"}`, nil, "Idempotency-Key", "k")
+	call(t, listen(t, w.server(t)), http.MethodPost, "/cluster/handoff", `{"to":"b"}`, nil, "Idempotency-Key", "k")
 	sum := sha256.Sum256([]byte(`["sandbox","POST","/cluster/handoff","k",{"to":"b","when":"safe","at":"","queue":""}]`))
 	if want := fmt.Sprintf("http-%x", sum[:20]); got != want {
 		t.Errorf("got %s, want %s", got, want)

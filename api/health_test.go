@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// TestEachMethodOfAProbe: HAProxy asks with OPTIONS unless it is told otherwise, others with HEAD. Each must hear what GET does.
-func TestEachMethodOfAProbe(t *testing.T) {
+func TestHealthSupportsHeadAndOptions(t *testing.T) {
 	srv := listen(t, newWorld(t).server(t)) // of a, which holds and leads
 	for path, want := range map[string]int{
-		"/health": 200, "/health/live": 200, "/health/ready": 200, "/health/synced": 200, "/health/holder": 200, "/health/leader": 200, "/health/standby": 503, "/health/happy": 404,
+		"/health": 200, "/health/live": 200, "/health/ready": 200, "/health/synced": 200, "/health/holder": 200,
+		"/health/leader": 200, "/health/standby": 503, "/health/happy": 404,
 	} {
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
 			req, err := http.NewRequest(method, srv.URL+path+"?from=haproxy", nil)
@@ -35,7 +35,7 @@ func TestEachMethodOfAProbe(t *testing.T) {
 			}
 		}
 	}
-	if resp := ask(t, srv, http.MethodOptions, "/cluster", "", nil); resp.StatusCode == http.StatusOK {
+	if resp := call(t, srv, http.MethodOptions, "/cluster", "", nil); resp.StatusCode == http.StatusOK {
 		t.Errorf("OPTIONS on another path: %s", resp.Status)
 	}
 }

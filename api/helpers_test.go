@@ -28,13 +28,12 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// now is a fixed moment; slotNow its slot.
 var (
 	now     = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 	slotNow = chain.SlotAt(now.UnixMilli())
 )
 
-// world is a small cluster of fakes: it is the Cluster and the Control of a Server.
+// world is a fake cluster that serves as a Server's Cluster, Control and Operations.
 type world struct {
 	mu         sync.Mutex
 	state      *fsm.State
@@ -44,27 +43,28 @@ type world struct {
 	leading    bool
 	removed    bool
 	candidates []control.Candidate
-	waiting    string // why operations do not go on
+	waiting    string // why operations are blocked
 	reason     string
 	doubled    uint64
 	unapplied  uint64 // entries
 	marks      string
-	owner      string // of the slot now, by the chain's blocks
+	owner      string // producer of the current slot
 	voteless   []string
 	elections  int
 	trouble    map[string]string
-	raft       func() // called when raft's folder is looked into
+	raft       func() // called by Raft
 	handoff    func(ctx context.Context, to, when, key string) (uint64, error)
 	operator
 }
 
-// newWorld is a healthy cluster of a (holder, who answers, leads), b and c, with the witness w.
+// newWorld returns a healthy cluster: a (local, holder and leader), b, c and the witness w.
 func newWorld(t testing.TB) *world {
 	t.Helper()
 	w := &world{state: fsm.New(), changed: make(chan struct{}), peers: map[string]health.Peer{}, leader: "a", leading: true, reason: "the lease is held"}
 	w.apply(t, fsm.SetCluster{Cluster: fsm.Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}})
 	for _, id := range []string{"a", "b", "c", "w"} {
-		m := fsm.Member{ID: id, Incarnation: strings.Repeat(id, 32), API: "http://" + id + ":9080", Raft: id + ":9070", P2P: id + ":9876", EntryVersion: fsm.EntryVersion, Version: "v1", Witness: id == "w"}
+		m := fsm.Member{ID: id, Incarnation: strings.Repeat(id, 32), API: "http://" + id + ":9080", Raft: id + ":9070",
+			P2P: id + ":9876", EntryVersion: fsm.EntryVersion, Version: "v1", Witness: id == "w"}
 		r := health.Report{Member: id, Incarnation: m.Incarnation, At: now.UnixMilli(), Node: "none", Reason: "witness"}
 		if !m.Witness {
 			m.Fence, m.Node = "gate", "v1.2.2"
@@ -80,7 +80,8 @@ func newWorld(t testing.TB) *world {
 		w.candidates = append(w.candidates, c)
 	}
 	w.apply(t, fsm.Grant{Epoch: 1, Holder: "a", Incarnation: strings.Repeat("a", 32), First: slotNow - 2, Last: slotNow + 4, Reason: "first lease"})
-	w.apply(t, fsm.PutRound{Version: 7, Schedule: []string{"alice"}, Producers: map[string]fsm.ProducerRound{"alice": {State: fsm.ProducingNow, InSchedule: true}}, Window: slotNow.Window()})
+	w.apply(t, fsm.PutRound{Version: 7, Schedule: []string{"alice"},
+		Producers: map[string]fsm.ProducerRound{"alice": {State: fsm.ProducingNow, InSchedule: true}}, Window: slotNow.Window()})
 	w.apply(t, fsm.PutWindow{Window: fsm.Window{Producer: "alice", First: slotNow.WindowFirst() - 12, Due: 12, Signed: 12}})
 	return w
 }
@@ -237,8 +238,8 @@ func listen(t testing.TB, s *Server) *httptest.Server {
 	return srv
 }
 
-// ask sends a request and decodes the JSON answer into v, which may be nil.
-func ask(t testing.TB, srv *httptest.Server, method, path, body string, v any, headers ...string) *http.Response {
+// call sends a request and decodes the JSON response into v, which may be nil.
+func call(t testing.TB, srv *httptest.Server, method, path, body string, v any, headers ...string) *http.Response {
 	t.Helper()
 	req, err := http.NewRequest(method, srv.URL+path, strings.NewReader(body))
 	if err != nil {
@@ -264,7 +265,7 @@ func ask(t testing.TB, srv *httptest.Server, method, path, body string, v any, h
 	return resp
 }
 
-// forget forgets how often each client has asked: nobody asks too often in a test that asks for everything.
+// forget resets the rate limits, for tests that send many requests.
 func (c *limiters) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -26,8 +26,8 @@ import (
 	"roundtable/security"
 )
 
-// guarded is a server that wants credentials, with a token of each role.
-func guarded(t testing.TB, w *world, options ...func(*Config)) (s *Server, tokens map[wire.Role]string) {
+// authServer returns a server that requires credentials, and a token for each role.
+func authServer(t testing.TB, w *world, options ...func(*Config)) (s *Server, tokens map[wire.Role]string) {
 	t.Helper()
 	s = w.server(t, options...)
 	s.cfg.Sandbox = false
@@ -46,12 +46,11 @@ func (w *world) token(t testing.TB, name, role string, expires int64) string {
 	return text
 }
 
-// TestStarting: until a manager has applied what the cluster had committed, it cannot say that a token is wrong.
-func TestStarting(t *testing.T) {
+func TestUnknownTokenIs503UntilCaughtUp(t *testing.T) {
 	w := newWorld(t)
-	s, _ := guarded(t, w)
+	s, _ := authServer(t, w)
 	unknown, _, _ := security.NewToken()
-	ask := func() int {
+	call := func() int {
 		r := httptest.NewRequest(http.MethodGet, "/cluster", nil)
 		r.Header.Set("Authorization", "Bearer "+unknown)
 		answer := httptest.NewRecorder()
@@ -59,19 +58,18 @@ func TestStarting(t *testing.T) {
 		return answer.Code
 	}
 	w.unapplied = 1
-	before := ask()
+	before := call()
 	w.unapplied = 0
-	after := ask()
-	w.unapplied = 1 // it is no news any more
-	if later := ask(); before != http.StatusServiceUnavailable || after != http.StatusUnauthorized || later != http.StatusUnauthorized {
+	after := call()
+	w.unapplied = 1 // ignored once caught up
+	if later := call(); before != http.StatusServiceUnavailable || after != http.StatusUnauthorized || later != http.StatusUnauthorized {
 		t.Errorf("%d, %d, %d", before, after, later)
 	}
 }
 
-// TestCredentials: each way to be somebody, and each way to fail.
 func TestCredentials(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	expired := w.token(t, "old", "admin", now.UnixMilli())
 	unknown, _, _ := security.NewToken()
 	wrong := tokens[wire.Admin][:len(tokens[wire.Admin])-4] + "aaaa"
@@ -118,33 +116,35 @@ func TestCredentials(t *testing.T) {
 			}
 			e := toError(err)
 			rejected, _ := errors.AsType[rejection](err)
-			if got != (Identity{}) || err == nil || e.Status != http.StatusUnauthorized || rejected.reason != tc.reason || e.Hint == "" || strings.Contains(e.Message, tokens[wire.Admin][8:]) {
+			if got != (Identity{}) || err == nil || e.Status != http.StatusUnauthorized || rejected.reason != tc.reason ||
+				e.Hint == "" || strings.Contains(e.Message, tokens[wire.Admin][8:]) {
 				t.Errorf("%+v, %+v; want %s", got, e, tc.reason)
 			}
 		})
 	}
 }
 
-// TestActor: who asked stands in the history, and what went wrong is counted by its reason.
-func TestActor(t *testing.T) {
+func TestActorIsRecordedAndRefusalsAreCounted(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	srv := listen(t, s)
 	var set wire.MaintenanceSet
-	if resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true,"member":"b"}`, &set, "Authorization", "Bearer "+tokens[wire.Operate]); resp.StatusCode != http.StatusOK || set.Index == 0 || !set.On || set.Member != "b" {
+	if resp := call(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true,"member":"b"}`, &set, "Authorization",
+		"Bearer "+tokens[wire.Operate]); resp.StatusCode != http.StatusOK || set.Index == 0 || !set.On || set.Member != "b" {
 		t.Fatalf("%d %+v", resp.StatusCode, set)
 	}
 	var history []wire.Event
-	ask(t, srv, http.MethodGet, "/cluster/history?limit=1", "", &history, "Authorization", "Bearer "+tokens[wire.Read])
+	call(t, srv, http.MethodGet, "/cluster/history?limit=1", "", &history, "Authorization", "Bearer "+tokens[wire.Read])
 	if len(history) != 1 || history[0].Actor != "token:operate" || history[0].Kind != "member.set" || history[0].Index != set.Index {
 		t.Errorf("history %+v", history)
 	}
-	var e answered
-	resp := ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true}`, &e, "Authorization", "Bearer "+tokens[wire.Read])
-	if resp.StatusCode != http.StatusForbidden || e.Error.Code != "forbidden" || !strings.Contains(e.Error.Message, "needs the role operate; token:read has read") {
+	var e errorResponse
+	resp := call(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true}`, &e, "Authorization", "Bearer "+tokens[wire.Read])
+	if resp.StatusCode != http.StatusForbidden || e.Error.Code != "forbidden" ||
+		!strings.Contains(e.Error.Message, "needs the role operate; token:read has read") {
 		t.Errorf("%d %+v", resp.StatusCode, e)
 	}
-	resp = ask(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true}`, &e)
+	resp = call(t, srv, http.MethodPost, "/cluster/maintenance", `{"on":true}`, &e)
 	if resp.StatusCode != http.StatusUnauthorized || resp.Header.Get("WWW-Authenticate") != "Bearer" || e.Error.Code != "unauthenticated" {
 		t.Errorf("%d %v %+v", resp.StatusCode, resp.Header, e)
 	}
@@ -153,12 +153,11 @@ func TestActor(t *testing.T) {
 	}
 }
 
-// TestLocalSocket: who opens the manager's own socket is an admin without a token, beside a listener where nobody is.
-func TestLocalSocket(t *testing.T) {
+func TestLocalSocketNeedsNoToken(t *testing.T) {
 	w := newWorld(t)
-	s, _ := guarded(t, w)
+	s, _ := authServer(t, w)
 	path := filepath.Join(t.TempDir(), "api.sock")
-	old, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"}) // of a manager that was killed
+	old, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"}) // left by a killed manager
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,29 +217,29 @@ func TestLocalSocket(t *testing.T) {
 	}
 }
 
-// TestMemberOverTLS asks with a real certificate over real TLS.
-func TestMemberOverTLS(t *testing.T) {
+func TestMemberCertificateOverTLS(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "b"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: now.Add(1000 * time.Hour), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "b"},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: now.Add(1000 * time.Hour), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	w := newWorld(t)
-	s, _ := guarded(t, w)
+	s, _ := authServer(t, w)
 	srv := httptest.NewUnstartedServer(s)
 	srv.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
 	srv.StartTLS()
 	defer srv.Close()
 	transport := srv.Client().Transport.(*http.Transport)
 	transport.TLSClientConfig.Certificates = []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
-	if resp := ask(t, srv, http.MethodGet, "/cluster", "", nil); resp.StatusCode != http.StatusOK {
+	if resp := call(t, srv, http.MethodGet, "/cluster", "", nil); resp.StatusCode != http.StatusOK {
 		t.Errorf("reading as a member: %d", resp.StatusCode)
 	}
-	if resp := ask(t, srv, http.MethodPost, "/cluster/handoff", "{}", nil); resp.StatusCode != http.StatusForbidden {
+	if resp := call(t, srv, http.MethodPost, "/cluster/handoff", "{}", nil); resp.StatusCode != http.StatusForbidden {
 		t.Errorf("acting as a member: %d", resp.StatusCode)
 	}
 }
@@ -258,7 +257,7 @@ func FuzzBearer(f *testing.F) {
 		r.Header["Authorization"] = []string{header}
 		who, err := s.identify(r)
 		if err == nil || who != (Identity{}) {
-			t.Fatalf("%q is somebody: %+v", header, who)
+			t.Fatalf("%q was authenticated: %+v", header, who)
 		}
 		if e := toError(err); e.Status != http.StatusUnauthorized || len(e.Message) > 200 {
 			t.Fatalf("%+v", e)

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"roundtable/api/wire"
@@ -134,7 +133,7 @@ func (s *Server) checkCSR(member, csr string) error {
 
 func csrError(err error) error {
 	if errors.Is(err, security.ErrRequest) {
-		return badInput("roundtable init creates a valid request", "%s", strings.TrimPrefix(err.Error(), "security: "))
+		return badInput("roundtable init creates a valid request", "%v", err)
 	}
 	return err
 }

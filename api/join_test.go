@@ -20,7 +20,7 @@ import (
 	"roundtable/security"
 )
 
-// authority is a member's keeper, with a gossip key and a bell.
+// authority is a CertManager with a gossip key, and records alarms.
 type authority struct {
 	*security.CertManager
 	mu   sync.Mutex
@@ -37,14 +37,14 @@ func (a *authority) Alarm(name, subject, text string) {
 	a.rung = append(a.rung, name+" "+subject+": "+text)
 }
 
-func (a *authority) rings() []string {
+func (a *authority) raised() []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Clone(a.rung)
 }
 
-// entrance is a cluster whose members serve their APIs over TLS.
-type entrance struct {
+// tlsCluster is a cluster whose members serve their APIs over TLS.
+type tlsCluster struct {
 	*world
 	ca      *security.CA
 	gossip  []byte
@@ -55,10 +55,11 @@ type entrance struct {
 	mu      sync.Mutex
 }
 
-// newEntrance makes the members a, with the CA's key, and those given, without it.
-func newEntrance(t *testing.T, others ...string) *entrance {
+// newTLSCluster starts member a, which has the CA's key, and the others, which do not.
+func newTLSCluster(t *testing.T, others ...string) *tlsCluster {
 	t.Helper()
-	e := &entrance{world: newWorld(t), servers: map[string]*httptest.Server{}, apis: map[string]*Server{}, keys: map[string]*authority{}, refused: map[string]int{}}
+	e := &tlsCluster{world: newWorld(t), servers: map[string]*httptest.Server{}, apis: map[string]*Server{},
+		keys: map[string]*authority{}, refused: map[string]int{}}
 	dir := t.TempDir()
 	var err error
 	if e.ca, e.gossip, err = security.Found(security.InHome(filepath.Join(dir, "a")), "demo", now.Add(-time.Hour)); err != nil {
@@ -70,7 +71,7 @@ func newEntrance(t *testing.T, others ...string) *entrance {
 	return e
 }
 
-func (e *entrance) keeper(t *testing.T, dir, id string) *security.CertManager {
+func (e *tlsCluster) keeper(t *testing.T, dir, id string) *security.CertManager {
 	t.Helper()
 	files := security.InHome(filepath.Join(dir, id))
 	if err := e.ca.Admit(files, id, nil, e.gossip, now); err != nil {
@@ -83,7 +84,7 @@ func (e *entrance) keeper(t *testing.T, dir, id string) *security.CertManager {
 	return k
 }
 
-func (e *entrance) serve(t *testing.T, dir, id string) {
+func (e *tlsCluster) serve(t *testing.T, dir, id string) {
 	t.Helper()
 	e.keys[id] = &authority{CertManager: e.keeper(t, dir, id)}
 	client := &http.Client{Transport: e.keys[id].Transport(func(address string) (string, bool) {
@@ -94,7 +95,8 @@ func (e *entrance) serve(t *testing.T, dir, id string) {
 		}
 		return "", false
 	})}
-	s, err := New(Config{Self: id, Cluster: e.world, Control: e.world, Operations: e.world, Now: func() time.Time { return now }, Client: client, CAs: e.keys[id].CAs, Authority: e.keys[id]})
+	s, err := New(Config{Self: id, Cluster: e.world, Control: e.world, Operations: e.world, Now: func() time.Time { return now },
+		Client: client, CAs: e.keys[id].CAs, Authority: e.keys[id]})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,8 +115,8 @@ func (e *entrance) serve(t *testing.T, dir, id string) {
 	e.change(func(w *world) { m := w.state.Members[id]; m.API = srv.URL; w.state.Members[id] = m })
 }
 
-// post sends a request to a member; from says who asks: nil for somebody without a certificate.
-func (e *entrance) post(t *testing.T, to, path string, from *security.CertManager, body, into any) *wire.Error {
+// post sends a request to a member, with from's certificate unless from is nil.
+func (e *tlsCluster) post(t *testing.T, to, path string, from *security.CertManager, body, into any) *wire.Error {
 	t.Helper()
 	conf := security.Introduction(e.keys["a"].CAs(), func() time.Time { return now })
 	if from != nil {
@@ -125,23 +127,24 @@ func (e *entrance) post(t *testing.T, to, path string, from *security.CertManage
 	if err == nil {
 		return nil
 	}
-	if said, ok := err.(*wire.Error); ok { //nolint:errorlint // it is never wrapped
-		return said
+	if apiErr, ok := err.(*wire.Error); ok { //nolint:errorlint // it is never wrapped
+		return apiErr
 	}
 	return &wire.Error{Code: "transport", Message: err.Error()}
 }
 
 // invite puts an invite for a member into the state.
-func (e *entrance) invite(t *testing.T, member string, life time.Duration) (text, id string) {
+func (e *tlsCluster) invite(t *testing.T, member string, life time.Duration) (text, id string) {
 	t.Helper()
 	text, id, hash := security.NewInvite()
-	if _, err := e.Change(context.Background(), fsm.PutInvite{Invite: fsm.Invite{ID: id, Member: member, Hash: hash, Expires: now.Add(life).UnixMilli()}}, ""); err != nil {
+	if _, err := e.Change(context.Background(), fsm.PutInvite{Invite: fsm.Invite{ID: id, Member: member, Hash: hash,
+		Expires: now.Add(life).UnixMilli()}}, ""); err != nil {
 		t.Fatal(err)
 	}
 	return text, id
 }
 
-// csr is a key and a request for it.
+// csr returns a key and a certificate request for it.
 func csr(t *testing.T, member string, hosts ...string) (key, request []byte) {
 	t.Helper()
 	key, request, err := security.NewRequest(member, hosts)
@@ -152,7 +155,7 @@ func csr(t *testing.T, member string, hosts ...string) (key, request []byte) {
 }
 
 func TestJoin(t *testing.T) {
-	e := newEntrance(t)
+	e := newTLSCluster(t)
 	text, id := e.invite(t, "d", time.Hour)
 	key, request := csr(t, "d", "d.example")
 	body := wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)}
@@ -163,7 +166,8 @@ func TestJoin(t *testing.T) {
 	if err := (security.Issued{Cert: []byte(j.Certificate), CA: []byte(j.CA)}).Check(key, "d", e.keys["a"].CAs(), now); err != nil {
 		t.Error(err)
 	}
-	if j.ID != "d" || j.Cluster != "demo" || !slices.Equal(j.Producers, []string{"alice"}) || j.GossipKey != "the gossip key\n" || len(j.Join) != 2 || !slices.Contains(j.P2P, "b:9876") {
+	if j.ID != "d" || j.Cluster != "demo" || !slices.Equal(j.Producers, []string{"alice"}) || j.GossipKey != "the gossip key\n" ||
+		len(j.Join) != 2 || !slices.Contains(j.P2P, "b:9876") {
 		t.Errorf("%+v", j)
 	}
 	state, _ := e.View()
@@ -172,7 +176,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("history: %+v", last)
 	}
 
-	for range 3 { // the same again, with the same key of idempotency as well: the second one is somebody else
+	for range 3 { // a replay is refused, even with the same idempotency key
 		if err := e.post(t, "a", "/cluster/join", nil, body, &j); err == nil || err.Status != http.StatusConflict || err.Code != "invite.used" || err.Hint == "" {
 			t.Errorf("a replay: %+v", err)
 		}
@@ -180,14 +184,14 @@ func TestJoin(t *testing.T) {
 	if n := e.apis["a"].Refused()["invite"]; n != 3 {
 		t.Errorf("%d counted", n)
 	}
-	if rung := e.keys["a"].rings(); len(rung) != 1 || !strings.Contains(rung[0], "join d: ") || strings.Contains(rung[0], text) {
+	if rung := e.keys["a"].raised(); len(rung) != 1 || !strings.Contains(rung[0], "join d: ") || strings.Contains(rung[0], text) {
 		t.Errorf("rung: %q", rung)
 	}
 }
 
-// TestInvitedWithAToken: such a member has no vote until somebody on a host gives it one, and neither a token nor a certificate can.
+// Such a member is a nonvoter until promoted from a host; no token or certificate can do it.
 func TestInvitedWithAToken(t *testing.T) {
-	e := newEntrance(t, "b", "c", "w")
+	e := newTLSCluster(t, "b", "c", "w")
 	e.change(func(w *world) { w.voteless = []string{"d"} })
 	s := e.apis["a"]
 	token := e.token(t, "thief", fsm.RoleAdmin, 0)
@@ -230,7 +234,8 @@ func TestInvitedWithAToken(t *testing.T) {
 		t.Errorf("%+v", unsure)
 	}
 	const vote = `{"voter":true}`
-	if got := as(http.MethodPatch, "/cluster/members/d", vote, nil); got.Code != http.StatusConflict || !strings.Contains(got.Body.String(), "member.unconfirmed") || votes("d") {
+	if got := as(http.MethodPatch, "/cluster/members/d", vote, nil); got.Code != http.StatusConflict ||
+		!strings.Contains(got.Body.String(), "member.unconfirmed") || votes("d") {
 		t.Errorf("by a token: %d %s", got.Code, got.Body)
 	}
 	cert := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "b"}, NotAfter: now.Add(time.Hour)}}}
@@ -240,16 +245,15 @@ func TestInvitedWithAToken(t *testing.T) {
 	if got := s.onHost(http.MethodPatch, "/cluster/members/d", vote); got.Code != http.StatusOK || !votes("d") {
 		t.Errorf("on a host: %d %s", got.Code, got.Body)
 	}
-	for _, body := range []string{`{"voter":false}`, vote} { // what a token may do to others, it still may
+	for _, body := range []string{`{"voter":false}`, vote} { // a token can still do this to a confirmed member
 		if got := as(http.MethodPatch, "/cluster/members/f", body, nil); got.Code != http.StatusOK {
 			t.Errorf("%s by a token: %d %s", body, got.Code, got.Body)
 		}
 	}
 }
 
-// TestJoinReplayedWithItsKey: an Idempotency-Key makes no replay of a join harmless.
-func TestJoinReplayedWithItsKey(t *testing.T) {
-	e := newEntrance(t)
+func TestJoinCannotBeReplayedWithItsKey(t *testing.T) {
+	e := newTLSCluster(t)
 	text, _ := e.invite(t, "d", time.Hour)
 	_, request := csr(t, "d")
 	body, err := json.Marshal(wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)})
@@ -259,16 +263,15 @@ func TestJoinReplayedWithItsKey(t *testing.T) {
 	srv := e.servers["a"]
 	srv.Client().Transport.(*http.Transport).TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
 	for _, want := range []int{http.StatusOK, http.StatusConflict} {
-		if resp := ask(t, srv, http.MethodPost, "/cluster/join", string(body), nil, "Idempotency-Key", "k"); resp.StatusCode != want {
+		if resp := call(t, srv, http.MethodPost, "/cluster/join", string(body), nil, "Idempotency-Key", "k"); resp.StatusCode != want {
 			t.Errorf("%d, not %d", resp.StatusCode, want)
 		}
 	}
 	srv.Client().CloseIdleConnections()
 }
 
-// TestJoinRefused: nothing is proposed, and the invite stays good.
-func TestJoinRefused(t *testing.T) {
-	e := newEntrance(t)
+func TestRefusedJoinKeepsTheInvite(t *testing.T) {
+	e := newTLSCluster(t)
 	text, _ := e.invite(t, "d", time.Hour)
 	late, _ := e.invite(t, "f", time.Millisecond)
 	other, _, _ := security.NewInvite()
@@ -284,15 +287,16 @@ func TestJoinRefused(t *testing.T) {
 		after time.Duration
 		code  string
 	}{
-		"no invite":          {body: with(func(r *wire.JoinRequest) { r.Invite = "" }), code: "bad_input"},
-		"a token":            {body: with(func(r *wire.JoinRequest) { r.Invite, _, _ = security.NewToken() }), code: "bad_input"},
-		"unknown":            {body: with(func(r *wire.JoinRequest) { r.Invite = other }), code: "invite.unknown"},
-		"guessed":            {body: with(func(r *wire.JoinRequest) { r.Invite = text[:len(text)-1] + swap(text[len(text)-1]) }), code: "invite.mismatch"},
-		"for somebody else":  {body: with(func(r *wire.JoinRequest) { r.ID = "z" }), code: "invite.mismatch"},
-		"expired":            {body: with(func(r *wire.JoinRequest) { r.ID, r.Invite = "f", late }), after: time.Second, code: "invite.expired"},
-		"no request":         {body: with(func(r *wire.JoinRequest) { r.CSR = "" }), code: "bad_input"},
-		"a key instead":      {body: with(func(r *wire.JoinRequest) { k, _ := csr(t, "d"); r.CSR = string(k) }), code: "bad_input"},
-		"nothing fits":       {body: with(func(r *wire.JoinRequest) { r.Invite, r.CSR = other, "" }), code: "invite.unknown"}, // no request is looked at without an invite
+		"no invite":         {body: with(func(r *wire.JoinRequest) { r.Invite = "" }), code: "bad_input"},
+		"a token":           {body: with(func(r *wire.JoinRequest) { r.Invite, _, _ = security.NewToken() }), code: "bad_input"},
+		"unknown":           {body: with(func(r *wire.JoinRequest) { r.Invite = other }), code: "invite.unknown"},
+		"guessed":           {body: with(func(r *wire.JoinRequest) { r.Invite = text[:len(text)-1] + swap(text[len(text)-1]) }), code: "invite.mismatch"},
+		"for somebody else": {body: with(func(r *wire.JoinRequest) { r.ID = "z" }), code: "invite.mismatch"},
+		"expired":           {body: with(func(r *wire.JoinRequest) { r.ID, r.Invite = "f", late }), after: time.Second, code: "invite.expired"},
+		"no request":        {body: with(func(r *wire.JoinRequest) { r.CSR = "" }), code: "bad_input"},
+		"a key instead":     {body: with(func(r *wire.JoinRequest) { k, _ := csr(t, "d"); r.CSR = string(k) }), code: "bad_input"},
+		"nothing fits":      {body: with(func(r *wire.JoinRequest) { r.Invite, r.CSR = other, "" }), code: "invite.unknown"},
+		// the invite is checked before the CSR
 		"another's id":       {body: with(func(r *wire.JoinRequest) { r.CSR = string(asB) }), code: "join.host"},
 		"an id that is none": {body: with(func(r *wire.JoinRequest) { r.ID = "../d" }), code: "bad_input"},
 	} {
@@ -315,7 +319,7 @@ func TestJoinRefused(t *testing.T) {
 	}
 }
 
-// swap is another letter.
+// swap returns a different letter.
 func swap(c byte) string {
 	if c == 'a' {
 		return "b"
@@ -323,9 +327,8 @@ func swap(c byte) string {
 	return "a"
 }
 
-// TestJoinIsPassedOn to a member that has the CA's key: one hop.
-func TestJoinIsPassedOn(t *testing.T) {
-	e := newEntrance(t, "b", "c")
+func TestJoinIsForwardedOneHop(t *testing.T) {
+	e := newTLSCluster(t, "b", "c")
 	text, _ := e.invite(t, "d", time.Hour)
 	key, request := csr(t, "d")
 	body := wire.JoinRequest{ID: "d", Invite: text, CSR: string(request)}
@@ -346,23 +349,23 @@ func TestJoinIsPassedOn(t *testing.T) {
 	e.servers["a"].CloseClientConnections()
 	e.servers["a"].Listener.Close()
 	_, request = csr(t, "d2")
-	if err := e.post(t, "b", "/cluster/join", nil, wire.JoinRequest{ID: "d2", Invite: text, CSR: string(request)}, &j); err == nil || err.Code != wire.CodeJoinNoCA || err.Status != http.StatusServiceUnavailable || err.Hint == "" {
+	if err := e.post(t, "b", "/cluster/join", nil, wire.JoinRequest{ID: "d2", Invite: text, CSR: string(request)},
+		&j); err == nil || err.Code != wire.CodeJoinNoCA || err.Status != http.StatusServiceUnavailable || err.Hint == "" {
 		t.Errorf("nobody has the CA: %+v", err)
 	}
 }
 
-// TestJoinWithoutTLS: a plain cluster lets nobody in.
-func TestJoinWithoutTLS(t *testing.T) {
+func TestJoinWithoutTLSIsRefused(t *testing.T) {
 	w := newWorld(t)
-	var said wire.ErrorBody
-	if resp := ask(t, listen(t, w.server(t)), http.MethodPost, "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`, &said); resp.StatusCode != http.StatusConflict || said.Error.Code != "join.plain" {
-		t.Errorf("%d %+v", resp.StatusCode, said.Error)
+	var apiErr wire.ErrorBody
+	if resp := call(t, listen(t, w.server(t)), http.MethodPost, "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`,
+		&apiErr); resp.StatusCode != http.StatusConflict || apiErr.Error.Code != "join.plain" {
+		t.Errorf("%d %+v", resp.StatusCode, apiErr.Error)
 	}
 }
 
-// TestCertificate: a member gets a new one for the old; nobody else does.
-func TestCertificate(t *testing.T) {
-	e := newEntrance(t, "b")
+func TestOnlyMembersRenewCertificates(t *testing.T) {
+	e := newTLSCluster(t, "b")
 	key, request := csr(t, "b", "b.example")
 	body := wire.CertificateRequest{CSR: string(request)}
 	var c wire.Certificate
@@ -372,7 +375,7 @@ func TestCertificate(t *testing.T) {
 	if err := (security.Issued{Cert: []byte(c.Certificate), CA: []byte(c.CA)}).Check(key, "b", e.keys["a"].CAs(), now); err != nil {
 		t.Error(err)
 	}
-	stranger := e.keeper(t, t.TempDir(), "x") // of the CA, but no member
+	stranger := e.keeper(t, t.TempDir(), "x") // signed by the CA, but not a member
 	removed := e.keeper(t, t.TempDir(), "c")
 	e.apply(t, fsm.RemoveMember{ID: "c", Ban: true})
 	for name, tc := range map[string]struct {
@@ -388,19 +391,20 @@ func TestCertificate(t *testing.T) {
 		"without the CA's key": {"b", e.keys["b"].CertManager, request, wire.CodeJoinNoCA},
 	} {
 		var c wire.Certificate
-		if err := e.post(t, tc.to, "/cluster/certificate", tc.from, wire.CertificateRequest{CSR: string(tc.csr)}, &c); err == nil || err.Code != tc.code || c.Certificate != "" {
+		if err := e.post(t, tc.to, "/cluster/certificate", tc.from, wire.CertificateRequest{CSR: string(tc.csr)}, &c); err == nil ||
+			err.Code != tc.code || c.Certificate != "" {
 			t.Errorf("%s: %+v", name, err)
 		}
 	}
 	_, asW := csr(t, "b", "w")
-	if err := e.post(t, "a", "/cluster/certificate", e.keys["b"].CertManager, wire.CertificateRequest{CSR: string(asW)}, &c); err == nil || err.Code != "join.host" {
+	if err := e.post(t, "a", "/cluster/certificate", e.keys["b"].CertManager, wire.CertificateRequest{CSR: string(asW)},
+		&c); err == nil || err.Code != "join.host" {
 		t.Errorf("another member's id as a host: %+v", err)
 	}
 }
 
-// TestForeignClient: a certificate of another CA is refused in the handshake, and counted.
-func TestForeignClient(t *testing.T) {
-	e, foreign := newEntrance(t), newEntrance(t, "b")
+func TestForeignCertificateIsRefusedAndCounted(t *testing.T) {
+	e, foreign := newTLSCluster(t), newTLSCluster(t, "b")
 	conf := e.keys["a"].Client("a")
 	conf.GetClientCertificate = foreign.keys["b"].Client("").GetClientCertificate
 	transport := &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true}

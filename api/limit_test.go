@@ -19,11 +19,10 @@ import (
 	"roundtable/security"
 )
 
-// TestLimits: who asks too often is told to wait, by kind of request, and nobody else is.
-func TestLimits(t *testing.T) {
+func TestRateLimitsArePerClientAndKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		s, tokens := guarded(t, w)
+		s, tokens := authServer(t, w)
 		send := func(addr, method, path, token string) int {
 			r := httptest.NewRequest(method, path, nil)
 			r.RemoteAddr = addr
@@ -75,12 +74,10 @@ func TestLimits(t *testing.T) {
 	})
 }
 
-// TestLimitsGoByWhoAsks: behind one address, a stranger and another operator use up nothing of mine; with one token, another
-// address gets me nothing more.
-func TestLimitsGoByWhoAsks(t *testing.T) {
+func TestRateLimitsFollowIdentityNotAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		s, tokens := guarded(t, w)
+		s, tokens := authServer(t, w)
 		send := func(addr, path, token string) int {
 			r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(`{"on":true}`))
 			r.RemoteAddr = addr
@@ -111,8 +108,7 @@ func TestLimitsGoByWhoAsks(t *testing.T) {
 	})
 }
 
-// TestHandshakes: who makes connections over TLS too fast is cut off before the handshake.
-func TestHandshakes(t *testing.T) {
+func TestHandshakeRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newWorld(t).server(t)
 		open := func(addr string) bool {
@@ -149,7 +145,7 @@ func TestHandshakes(t *testing.T) {
 	})
 }
 
-// from is a connection from an address.
+// from is a connection with the given remote address.
 type from struct {
 	net.Conn
 	addr string
@@ -157,8 +153,7 @@ type from struct {
 
 func (f from) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(f.addr)) }
 
-// TestClientsAreBounded: the table of clients stays small, and who asks all the time is not forgotten.
-func TestClientsAreBounded(t *testing.T) {
+func TestLimitersAreBoundedAndKeepActiveClients(t *testing.T) {
 	var c limiters
 	busy := c.of("busy")
 	for i := range 10 * maxLimiters {
@@ -172,9 +167,10 @@ func TestClientsAreBounded(t *testing.T) {
 	}
 }
 
-func TestClientOf(t *testing.T) {
+func TestClientAddress(t *testing.T) {
 	for remote, want := range map[string]string{
-		"192.0.2.1:80": "192.0.2.1", "[2001:db8:1:2:3:4:5:6]:80": "2001:db8:1:2::/64", "[fe80::1%eth0]:1": "fe80::/64", "[::ffff:192.0.2.1]:1": "192.0.2.1", "@": localClient, "": localClient, "pipe": localClient,
+		"192.0.2.1:80": "192.0.2.1", "[2001:db8:1:2:3:4:5:6]:80": "2001:db8:1:2::/64", "[fe80::1%eth0]:1": "fe80::/64",
+		"[::ffff:192.0.2.1]:1": "192.0.2.1", "@": localClient, "": localClient, "pipe": localClient,
 	} {
 		if got := clientAddress(remote); got != want {
 			t.Errorf("%q: %q, not %q", remote, got, want)
@@ -182,7 +178,7 @@ func TestClientOf(t *testing.T) {
 	}
 }
 
-// raw serves the API and sends bytes to it as they are.
+// raw serves the API, and returns a function that sends it raw bytes.
 func raw(t *testing.T, s *Server) (send func(text string) net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -211,15 +207,14 @@ func raw(t *testing.T, s *Server) (send func(text string) net.Conn) {
 	}
 }
 
-// TestSlow: a header and a body that do not come to their end are cut off in time, and an answer that waits is not.
-func TestSlow(t *testing.T) {
+func TestSlowRequestsTimeOutButWaitsDoNot(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for time limits")
 	}
 	w := newWorld(t)
 	w.handoff = func(context.Context, string, string, string) (uint64, error) { return w.start(t), nil }
 	send := raw(t, w.server(t))
-	begun := time.Now()
+	start := time.Now()
 	header := send("GET /cluster HTTP/1.1\r\nHost: localhost\r\nX-Slow: ")
 	body := send("POST /cluster/handoff HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\n{")
 	waits := send("POST /cluster/handoff?wait=12s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}")
@@ -234,14 +229,13 @@ func TestSlow(t *testing.T) {
 		{"wait", waits, "HTTP/1.1 202", 11 * time.Second, 15 * time.Second},
 	} {
 		got, _ := io.ReadAll(tc.conn)
-		if took := time.Since(begun); !strings.HasPrefix(string(got), tc.want) || tc.want == "" && len(got) > 0 || took < tc.least || took > tc.most {
+		if took := time.Since(start); !strings.HasPrefix(string(got), tc.want) || tc.want == "" && len(got) > 0 || took < tc.least || took > tc.most {
 			t.Errorf("%s: after %s: %q", tc.name, took, got)
 		}
 	}
 }
 
-// TestConnections: one client cannot take them all.
-func TestConnections(t *testing.T) {
+func TestConnectionLimitPerClient(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	send := raw(t, s)
@@ -265,13 +259,12 @@ func TestConnections(t *testing.T) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("a place that was given back is not taken again")
+			t.Fatal("a released connection is not reusable")
 		}
 	}
 }
 
-// TestBadRequests: what HTTP lets pass and no route takes.
-func TestBadRequests(t *testing.T) {
+func TestBadRequestsChangeNothing(t *testing.T) {
 	w := newWorld(t)
 	id := w.start(t)
 	srv := listen(t, w.server(t))
@@ -287,43 +280,61 @@ func TestBadRequests(t *testing.T) {
 		{name: "twice", method: "GET", path: "/cluster/history?limit=1&limit=2", status: 400, message: `"limit" is given 2 times`, hint: "limit"},
 		{name: "a broken query", method: "GET", path: "/cluster?%zz", status: 400, message: "not well-formed", hint: "percent"},
 		{name: "a body to a read", method: "GET", path: "/cluster", body: "{}", status: 400, message: "takes no body", hint: "without"},
-		{name: "a body to a delete", method: "DELETE", path: fmt.Sprintf("/cluster/operations/%d", id), body: "{}", status: 400, message: "takes no body", hint: "without"},
-		{name: "a form", method: "POST", path: "/cluster/maintenance", body: "on=true", headers: []string{"Content-Type", "application/x-www-form-urlencoded"}, status: 415, message: "x-www-form-urlencoded", hint: "application/json"},
-		{name: "no type", method: "POST", path: "/cluster/maintenance", body: `{"on":true}`, headers: []string{"Content-Type", "/"}, status: 415, message: `"/"`, hint: "application/json"},
-		{name: "twice in the body", method: "POST", path: "/cluster/maintenance", body: `{"on":true,"on":false}`, status: 400, message: `"on" is given twice`, hint: "once"},
+		{name: "a body to a delete", method: "DELETE", path: fmt.Sprintf("/cluster/operations/%d", id), body: "{}",
+			status: 400, message: "takes no body", hint: "without"},
+		{name: "a form", method: "POST", path: "/cluster/maintenance", body: "on=true", headers: []string{"Content-Type",
+			"application/x-www-form-urlencoded"}, status: 415, message: "x-www-form-urlencoded", hint: "application/json"},
+		{name: "no type", method: "POST", path: "/cluster/maintenance", body: `{"on":true}`, headers: []string{"Content-Type", "/"},
+			status: 415, message: `"/"`, hint: "application/json"},
+		{name: "twice in the body", method: "POST", path: "/cluster/maintenance", body: `{"on":true,"on":false}`,
+			status: 400, message: `"on" is given twice`, hint: "once"},
 		{name: "another case", method: "POST", path: "/cluster/maintenance", body: `{"ON":true}`, status: 400, message: `unknown field "ON"`, hint: "on, member"},
 		{name: "no UTF-8", method: "POST", path: "/cluster/maintenance", body: "{\"on\":true,\"member\":\"\xff\"}", status: 400, message: "UTF-8", hint: "UTF-8"},
-		{name: "deep", method: "POST", path: "/cluster/maintenance", body: `{"on":` + strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000) + "}", status: 400, message: "depth", hint: "on, member"},
-		{name: "nothing said", method: "POST", path: "/cluster/maintenance", body: `{}`, status: 400, message: `"on" must be`, hint: "whole cluster"},
+		{name: "deep", method: "POST", path: "/cluster/maintenance", body: `{"on":` + strings.Repeat("[",
+			20_000) + strings.Repeat("]", 20_000) + "}", status: 400, message: "depth", hint: "on, member"},
+		{name: "missing field", method: "POST", path: "/cluster/maintenance", body: `{}`, status: 400, message: `"on" must be`, hint: "whole cluster"},
 		{name: "null", method: "POST", path: "/cluster/maintenance", body: `{"on":null}`, status: 400, message: `"on" must be`, hint: "whole cluster"},
-		{name: "no bool", method: "POST", path: "/cluster/maintenance", body: `{"on":"yes"}`, status: 400, message: `"on" must be true or false, not a string`, hint: "on, member"},
-		{name: "nobody's maintenance", method: "POST", path: "/cluster/maintenance", body: `{"on":true,"member":"zz"}`, status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
-		{name: "an empty patch", method: "PATCH", path: "/cluster/members/b", body: `{}`, status: 400, message: "nothing to change", hint: "priority, nofailover, maintenance, voter"},
-		{name: "half a priority", method: "PATCH", path: "/cluster/members/b", body: `{"priority":1.5}`, status: 400, message: `"priority" must be a whole number, not 1.5`, hint: "priority"},
-		{name: "nobody's patch", method: "PATCH", path: "/cluster/members/zz", body: `{"priority":1}`, status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
-		{name: "nobody's removal", method: "DELETE", path: "/cluster/members/zz", status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
+		{name: "no bool", method: "POST", path: "/cluster/maintenance", body: `{"on":"yes"}`,
+			status: 400, message: `"on" must be true or false, not a string`, hint: "on, member"},
+		{name: "maintenance of an unknown member", method: "POST", path: "/cluster/maintenance", body: `{"on":true,"member":"zz"}`,
+			status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
+		{name: "an empty patch", method: "PATCH", path: "/cluster/members/b", body: `{}`,
+			status: 400, message: "nothing to change", hint: "priority, nofailover, maintenance, voter"},
+		{name: "half a priority", method: "PATCH", path: "/cluster/members/b", body: `{"priority":1.5}`,
+			status: 400, message: `"priority" must be a whole number, not 1.5`, hint: "priority"},
+		{name: "patch of an unknown member", method: "PATCH", path: "/cluster/members/zz", body: `{"priority":1}`,
+			status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
+		{name: "removal of an unknown member", method: "DELETE", path: "/cluster/members/zz",
+			status: 404, message: `no such member: "zz"`, hint: "roundtable members"},
 		{name: "an empty config", method: "PATCH", path: "/cluster/config", body: `{}`, status: 400, message: "nothing to change", hint: "producers, slots"},
-		{name: "negative slots", method: "PATCH", path: "/cluster/config", body: `{"slots":-1}`, status: 400, message: `"slots" must be a non-negative whole number, not -1`, hint: "slots"},
+		{name: "negative slots", method: "PATCH", path: "/cluster/config", body: `{"slots":-1}`,
+			status: 400, message: `"slots" must be a non-negative whole number, not -1`, hint: "slots"},
 		{name: "too many slots", method: "PATCH", path: "/cluster/config", body: `{"slots":99}`, status: 409, message: "99", hint: "roundtable status"},
 		{name: "no producers", method: "PATCH", path: "/cluster/config", body: `{"producers":[]}`, status: 409, message: "producer", hint: "roundtable status"},
-		{name: "a transfer to nobody", method: "POST", path: "/cluster/leader/transfer", body: `{"to":"zz"}`, status: 404, message: `"zz"`, hint: "roundtable members"},
+		{name: "transfer to an unknown member", method: "POST", path: "/cluster/leader/transfer", body: `{"to":"zz"}`,
+			status: 404, message: `"zz"`, hint: "roundtable members"},
 		{name: "no operation", method: "DELETE", path: "/cluster/operations/7777", status: 404, message: "7777", hint: "roundtable operations"},
-		{name: "a token without a name", method: "POST", path: "/cluster/tokens", body: `{"role":"read"}`, status: 400, message: `"name" cannot be ""`, hint: "letters"},
+		{name: "a token without a name", method: "POST", path: "/cluster/tokens", body: `{"role":"read"}`,
+			status: 400, message: `"name" cannot be ""`, hint: "letters"},
 		{name: "a token's role", method: "POST", path: "/cluster/tokens", body: `{"name":"x","role":"root"}`, status: 400, message: "root", hint: "admin"},
-		{name: "a token's time", method: "POST", path: "/cluster/tokens", body: `{"name":"x","role":"read","ttl":"1s"}`, status: 400, message: `"ttl"`, hint: "720h"},
+		{name: "a token's time", method: "POST", path: "/cluster/tokens", body: `{"name":"x","role":"read","ttl":"1s"}`,
+			status: 400, message: `"ttl"`, hint: "720h"},
 		{name: "no token", method: "DELETE", path: "/cluster/tokens/x", status: 404, message: `no such token: "x"`, hint: "roundtable token"},
 		{name: "an invite without a CA", method: "POST", path: "/cluster/members", body: `{"id":"d"}`, status: 409, message: "no CA", hint: "roundtable init"},
-		{name: "an invite without a name", method: "POST", path: "/cluster/members", body: `{"id":"../x"}`, status: 400, message: `"id" cannot be`, hint: "letters"},
-		{name: "two keys", method: "POST", path: "/cluster/maintenance", body: `{"on":true}`, headers: []string{"Idempotency-Key", "a\tb"}, status: 400, message: "printable", hint: "UUID"},
-		{name: "events from nowhere", method: "GET", path: "/cluster/events?since=yesterday", status: 400, message: `"yesterday"`, hint: "120.1"},
-		{name: "events from a bad id", method: "GET", path: "/cluster/events", headers: []string{"Last-Event-ID", "1.0"}, status: 400, message: `"1.0"`, hint: "120.1"},
+		{name: "an invite without a name", method: "POST", path: "/cluster/members", body: `{"id":"../x"}`,
+			status: 400, message: `"id" cannot be`, hint: "letters"},
+		{name: "two keys", method: "POST", path: "/cluster/maintenance", body: `{"on":true}`,
+			headers: []string{"Idempotency-Key", "a\tb"}, status: 400, message: "printable", hint: "UUID"},
+		{name: "events from a bad position", method: "GET", path: "/cluster/events?since=yesterday", status: 400, message: `"yesterday"`, hint: "120.1"},
+		{name: "events from a bad id", method: "GET", path: "/cluster/events", headers: []string{"Last-Event-ID", "1.0"},
+			status: 400, message: `"1.0"`, hint: "120.1"},
 		{name: "no profile", method: "GET", path: "/debug/pprof/nothing", status: 404, message: "no such profile", hint: "/debug/pprof/"},
 		{name: "a long profile", method: "GET", path: "/debug/pprof/profile?seconds=1e9", status: 400, message: "1e9", hint: "seconds=30"},
 		{name: "no number of seconds", method: "GET", path: "/debug/pprof/trace?seconds=NaN", status: 400, message: "NaN", hint: "seconds=30"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			var e answered
-			resp := ask(t, srv, tc.method, tc.path, tc.body, &e, tc.headers...)
+			var e errorResponse
+			resp := call(t, srv, tc.method, tc.path, tc.body, &e, tc.headers...)
 			if resp.StatusCode != tc.status || e.Error.Code == "" || !strings.Contains(e.Error.Message, tc.message) || !strings.Contains(e.Error.Hint, tc.hint) {
 				t.Errorf("%d %+v, want %d, %q, hint %q", resp.StatusCode, e, tc.status, tc.message, tc.hint)
 			}

@@ -21,7 +21,7 @@ func windowOf(first chain.Slot, missed int) fsm.Window {
 	}
 }
 
-// OwnCount says that nothing is left to count, so that tests can move the clock without adding windows.
+// OwnCount reports nothing left to count, so that tests can move the clock without adding windows.
 func (*world) OwnCount() control.OwnCount { return control.OwnCount{Next: 2 * slotNow} }
 
 // counting is a Control whose own count a test sets.
@@ -44,7 +44,7 @@ func hasAlert(s *Server, code string) bool {
 	return slices.ContainsFunc(s.Alerts(), func(a wire.Alert) bool { return a.Code == code })
 }
 
-func TestASecondCountCorrectsEverything(t *testing.T) {
+func TestRecountCorrectsTotalsAlertsAndMetrics(t *testing.T) {
 	for name, tc := range map[string]struct {
 		first, final int // missed slots
 		metrics      []string
@@ -59,13 +59,13 @@ func TestASecondCountCorrectsEverything(t *testing.T) {
 			s := w.serverAfter(t, 15*time.Second)
 			srv := listen(t, s)
 			w.apply(t, fsm.PutWindow{Window: windowOf(first, tc.first)})
-			scraped(t, srv, "roundtable_slots_signed_total 0")
+			expectMetrics(t, srv, "roundtable_slots_signed_total 0")
 			if !s.status.Snapshot().Round().Windows[0].Provisional {
 				t.Error("the first count is shown as final")
 			}
 			w.apply(t, fsm.SettleWindow{Window: windowOf(first, tc.final)})
 			for _, m := range append(tc.metrics, "due_total 12") {
-				scraped(t, srv, "roundtable_slots_"+m)
+				expectMetrics(t, srv, "roundtable_slots_"+m)
 			}
 			if r := s.status.Snapshot().Round(); r.Day.Missed != tc.final || r.Windows[0].Missed != tc.final || r.Windows[0].Provisional {
 				t.Errorf("%+v", r)
@@ -93,7 +93,7 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 	if r := s.status.Snapshot().Round(); !slices.Equal(r.Uncounted, []wire.Uncounted{{Since: format.Slot(first)}}) || !hasAlert(s, wire.AlertSlotsNotCounted) {
 		t.Errorf("without an own count: %+v, %v", r.Uncounted, s.Alerts())
 	}
-	scraped(t, srv, "roundtable_slots_uncounted_seconds 20")
+	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 20")
 
 	own.own = control.OwnCount{
 		From: first, Next: first + 36, Windows: []fsm.Window{windowOf(first, 0), windowOf(first+12, 12), windowOf(first+24, 12)},
@@ -103,7 +103,7 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 		hasAlert(s, wire.AlertSlotsNotCounted) || !hasAlert(s, wire.AlertSlotsMissed) {
 		t.Errorf("with an own count: %+v, %v", r, s.Alerts())
 	}
-	scraped(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24")
+	expectMetrics(t, srv, "roundtable_slots_uncounted_seconds 0", "roundtable_slots_missed_total 24")
 
 	for _, window := range own.own.Windows {
 		w.apply(t, fsm.PutWindow{Window: window})
@@ -111,5 +111,5 @@ func TestCountersWithoutAQuorum(t *testing.T) {
 	if r := s.status.Snapshot().Round(); r.Day.Missed != 24 || r.Windows[0].CountedBy != "" {
 		t.Errorf("after the quorum is back: %+v", r)
 	}
-	scraped(t, srv, "roundtable_slots_missed_total 24")
+	expectMetrics(t, srv, "roundtable_slots_missed_total 24")
 }

@@ -20,7 +20,6 @@ import (
 	"roundtable/fsm"
 )
 
-// scrape gets /metrics.
 func scrape(t testing.TB, srv *httptest.Server) string {
 	t.Helper()
 	resp, err := srv.Client().Get(srv.URL + "/metrics")
@@ -35,8 +34,8 @@ func scrape(t testing.TB, srv *httptest.Server) string {
 	return "\n" + string(b)
 }
 
-// scraped wants these lines in a scrape.
-func scraped(t testing.TB, srv *httptest.Server, lines ...string) {
+// expectMetrics checks that a scrape has these lines.
+func expectMetrics(t testing.TB, srv *httptest.Server, lines ...string) {
 	t.Helper()
 	text := scrape(t, srv)
 	for _, l := range lines {
@@ -55,7 +54,7 @@ func scraped(t testing.TB, srv *httptest.Server, lines ...string) {
 	}
 }
 
-// certificate ends in an hour.
+// certificate expires in an hour.
 func certificate() (time.Time, string) { return now.Add(time.Hour), "" }
 
 func TestMetrics(t *testing.T) {
@@ -63,9 +62,10 @@ func TestMetrics(t *testing.T) {
 	s := w.server(t)
 	s.cfg.Certificate = certificate
 	srv := listen(t, s)
-	scraped(t, srv,
+	expectMetrics(t, srv,
 		`roundtable_build_info{version="v1.2.3"} 1`, `roundtable_member_info{cluster="demo",id="a"} 1`,
-		"roundtable_lease_epoch 1", "roundtable_lease_held 1", `roundtable_lease_holder{id="a"} 1`, `roundtable_lease_holder{id="b"} 0`, "roundtable_lease_slots_left 4",
+		"roundtable_lease_epoch 1", "roundtable_lease_held 1", `roundtable_lease_holder{id="a"} 1`,
+		`roundtable_lease_holder{id="b"} 0`, "roundtable_lease_slots_left 4",
 		"roundtable_lease_extensions_total 1", "roundtable_lease_extension_failures_total 1", `roundtable_lease_extend_seconds_bucket{le="0.001"} 1`,
 		`roundtable_lease_refused_total{rule="lease.range"} 2`, `roundtable_lease_changes_total{kind="failover"} 0`, "roundtable_alarms_total 0",
 		"roundtable_gate_open 1", "roundtable_gate_sealed 0", "roundtable_gate_signatures_total 42", `roundtable_gate_refused_total{reason="no_lease"} 3`,
@@ -73,10 +73,14 @@ func TestMetrics(t *testing.T) {
 		"roundtable_slots_due_total 0", "roundtable_slots_doubled_total 0",
 		"roundtable_raft_leader 1", "roundtable_raft_leader_known 1", "roundtable_raft_term 3", "roundtable_raft_commit_index 70",
 		"roundtable_raft_voters 3", "roundtable_raft_voters_alive 3", "roundtable_raft_refused_total 3", "roundtable_raft_apply_seconds_count 2",
-		`roundtable_member_up{id="w"} 1`, `roundtable_member_fit{id="b"} 1`, `roundtable_clock_offset_seconds{id="b"} 0`, "roundtable_maintenance 0", `roundtable_member_maintenance{id="b"} 0`,
-		"roundtable_node_up 1", `roundtable_node_state{state="running"} 1`, `roundtable_node_state{state="failed"} 0`, "roundtable_node_lag 1", "roundtable_node_head 999",
-		"roundtable_node_starts_total 2", "roundtable_node_restarts_total 1", `roundtable_node_log_lines_total{level="warn"} 4`, "roundtable_node_log_unknown_total 5",
-		"head_block_number 999", "head_block_time_drift 0.5", "ready 1", "nodeos_connected_peers_total 2", `nodeos_db_size_info_bytes{metric="used"} 7`, "nodeos_is_block_producer 1",
+		`roundtable_member_up{id="w"} 1`, `roundtable_member_fit{id="b"} 1`, `roundtable_clock_offset_seconds{id="b"} 0`,
+		"roundtable_maintenance 0", `roundtable_member_maintenance{id="b"} 0`,
+		"roundtable_node_up 1", `roundtable_node_state{state="running"} 1`, `roundtable_node_state{state="failed"} 0`,
+		"roundtable_node_lag 1", "roundtable_node_head 999",
+		"roundtable_node_starts_total 2", "roundtable_node_restarts_total 1", `roundtable_node_log_lines_total{level="warn"} 4`,
+		"roundtable_node_log_unknown_total 5",
+		"head_block_number 999", "head_block_time_drift 0.5", "ready 1", "nodeos_connected_peers_total 2",
+		`nodeos_db_size_info_bytes{metric="used"} 7`, "nodeos_is_block_producer 1",
 		`roundtable_operations_running{kind="handoff"} 0`, `roundtable_operations_total{kind="handoff",outcome="done"} 0`,
 		`roundtable_certificate_expiry_seconds{certificate="member"} 3600`)
 
@@ -85,37 +89,37 @@ func TestMetrics(t *testing.T) {
 		w.peer("b", func(p *health.Peer) { p.Alive = false })
 		w.leader, w.leading = "", false
 	})
-	scraped(t, srv, "roundtable_gate_sealed 1", "roundtable_raft_voters_alive 2", "ready 0", "roundtable_raft_leader_known 0", "roundtable_raft_leader 0")
+	expectMetrics(t, srv, "roundtable_gate_sealed 1", "roundtable_raft_voters_alive 2", "ready 0", "roundtable_raft_leader_known 0", "roundtable_raft_leader 0")
 }
 
-// TestMetricsOfWhatEnded adds up windows and operations that end later, each once. Signed slots wait until their
-// window is final.
-func TestMetricsOfWhatEnded(t *testing.T) {
+func TestEndedWindowsAndOperationsAreCountedOnce(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	scraped(t, srv, "roundtable_slots_due_total 0")
+	expectMetrics(t, srv, "roundtable_slots_due_total 0")
 	id := w.start(t)
-	scraped(t, srv, `roundtable_operations_running{kind="handoff"} 1`)
+	expectMetrics(t, srv, `roundtable_operations_running{kind="handoff"} 1`)
 	w.apply(t, fsm.FinishOperation{ID: id, Step: fsm.StepValidate, Outcome: fsm.Failed, Reason: "x"})
 	first := slotNow.WindowFirst() + 12
 	w.apply(t, fsm.PutWindow{Window: fsm.Window{Producer: "alice", First: first, Due: 12, Signed: 11, Missed: 1}})
-	scraped(t, srv, "roundtable_slots_missed_total 1", "roundtable_slots_signed_total 0", `roundtable_operations_total{kind="handoff",outcome="failed"} 1`, `roundtable_operation_seconds_count{kind="handoff"} 1`)
+	expectMetrics(t, srv, "roundtable_slots_missed_total 1", "roundtable_slots_signed_total 0",
+		`roundtable_operations_total{kind="handoff",outcome="failed"} 1`, `roundtable_operation_seconds_count{kind="handoff"} 1`)
 	w.apply(t, fsm.SettleWindow{Window: fsm.Window{Producer: "alice", First: first, Due: 12, Signed: 11, Missed: 1}})
 	w.apply(t, fsm.PutWindow{Window: fsm.Window{Producer: "alice", First: first + 12, Due: 12, Signed: 12}})
 	for range 2 {
-		scraped(t, srv, "roundtable_slots_due_total 12", "roundtable_slots_signed_total 11", "roundtable_slots_missed_total 1", `roundtable_operations_total{kind="handoff",outcome="failed"} 1`)
+		expectMetrics(t, srv, "roundtable_slots_due_total 12", "roundtable_slots_signed_total 11", "roundtable_slots_missed_total 1",
+			`roundtable_operations_total{kind="handoff",outcome="failed"} 1`)
 	}
 }
 
-// TestLeaseMetrics counts the changes of the lease and the alarms, each once, and only those since the manager started.
-func TestLeaseMetrics(t *testing.T) {
-	later, same := newTotals(now.Add(time.Millisecond)), newTotals(now) // what newWorld did came before the one, not the other
+func TestLeaseChangesAreCountedOnceSinceStart(t *testing.T) {
+	later, same := newTotals(now.Add(time.Millisecond)), newTotals(now) // only same includes newWorld's events
 	w := newWorld(t)
 	want := func(p *totals, alarms, grant, transfer, release, failover uint64) {
 		t.Helper()
 		s, _ := w.View()
 		p.history(s)
-		is := map[string]uint64{"alarms": p.alarms, "grant": p.changes["grant"], "transfer": p.changes["transfer"], "release": p.changes["release"], "failover": p.changes["failover"]}
+		is := map[string]uint64{"alarms": p.alarms, "grant": p.changes["grant"], "transfer": p.changes["transfer"],
+			"release": p.changes["release"], "failover": p.changes["failover"]}
 		if diff := gocmp.Diff(map[string]uint64{"alarms": alarms, "grant": grant, "transfer": transfer, "release": release, "failover": failover}, is); diff != "" {
 			t.Error(diff)
 		}
@@ -136,26 +140,26 @@ func TestLeaseMetrics(t *testing.T) {
 	want(later, 0, 0, 0, 0, 0)
 }
 
-// TestRequestMetrics counts by route and status, whatever a client writes into its path.
-func TestRequestMetrics(t *testing.T) {
+func TestRequestMetricsUseRoutePatterns(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	for _, path := range []string{"/cluster", "/cluster", "/cluster/members/b", "/cluster/members/zzz", "/no/such/" + strings.Repeat("x", 99), "/cluster?no=such"} {
-		ask(t, srv, http.MethodGet, path, "", nil)
+	for _, path := range []string{"/cluster", "/cluster", "/cluster/members/b", "/cluster/members/zzz",
+		"/no/such/" + strings.Repeat("x", 99), "/cluster?no=such"} {
+		call(t, srv, http.MethodGet, path, "", nil)
 	}
-	ask(t, srv, http.MethodHead, "/version", "", nil)
-	ask(t, srv, "BREW", "/version", "", nil)
-	ask(t, srv, http.MethodPost, "/cluster/handoff", "{}", nil, "Sec-Fetch-Site", "cross-site")
-	scraped(t, srv,
+	call(t, srv, http.MethodHead, "/version", "", nil)
+	call(t, srv, "BREW", "/version", "", nil)
+	call(t, srv, http.MethodPost, "/cluster/handoff", "{}", nil, "Sec-Fetch-Site", "cross-site")
+	expectMetrics(t, srv,
 		`roundtable_api_requests_total{code="200",route="GET /cluster"} 2`, `roundtable_api_requests_total{code="400",route="GET /cluster"} 1`,
-		`roundtable_api_requests_total{code="200",route="GET /cluster/members/:id"} 1`, `roundtable_api_requests_total{code="404",route="GET /cluster/members/:id"} 1`,
+		`roundtable_api_requests_total{code="200",route="GET /cluster/members/:id"} 1`,
+		`roundtable_api_requests_total{code="404",route="GET /cluster/members/:id"} 1`,
 		`roundtable_api_requests_total{code="404",route="none"} 1`, `roundtable_api_requests_total{code="405",route="none"} 1`,
 		`roundtable_api_requests_total{code="200",route="GET /version"} 1`, `roundtable_api_request_seconds_count{route="GET /cluster"} 3`,
 		`roundtable_api_refused_total{reason="cross_origin"} 1`, "roundtable_api_event_streams 0")
 }
 
-// TestScrapeWaitsForNothing scrapes while the disk does not answer.
-func TestScrapeWaitsForNothing(t *testing.T) {
+func TestScrapeDoesNotWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		stuck := make(chan struct{})
@@ -173,7 +177,7 @@ var rewrite = flag.Bool("rewrite", false, "write the reference of the metrics an
 
 const reference = "../docs/reference/metrics.md"
 
-// TestMetricsReference gathers everything and holds it to what is declared, and the reference to that.
+// TestMetricsReference compares the gathered metrics and the reference with the declarations.
 func TestMetricsReference(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
@@ -186,7 +190,7 @@ func TestMetricsReference(t *testing.T) {
 	}
 	srv := listen(t, s)
 	s.Refuse(reasonRate)
-	ask(t, srv, http.MethodGet, "/cluster", "", nil)
+	call(t, srv, http.MethodGet, "/cluster", "", nil)
 	gathered, err := s.Registry().Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -210,7 +214,7 @@ func TestMetricsReference(t *testing.T) {
 		}
 		want[f.name] = f.kind + fmt.Sprint(slices.Sorted(slices.Values(f.labels)))
 		if !strings.HasSuffix(f.help, ".") && !strings.HasSuffix(f.help, ".)") {
-			t.Errorf("%s: its help is no sentence: %s", f.name, f.help)
+			t.Errorf("%s: its help is not a sentence: %s", f.name, f.help)
 		}
 	}
 	if diff := gocmp.Diff(want, is); diff != "" {

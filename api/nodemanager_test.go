@@ -13,7 +13,7 @@ import (
 	"roundtable/fsm"
 )
 
-// process is the local node as the commands see it: it follows the maintenance at once.
+// process is a fake local node that stops as soon as it is halted.
 type process struct {
 	mu     sync.Mutex
 	state  string
@@ -41,8 +41,8 @@ func (p *process) attach(s *Server) {
 	s.cfg.Command = func() string { return "nodeos --config-dir /etc" }
 }
 
-// text sends a request and returns status and body as they are.
-func text(t *testing.T, base, method, path string) (int, string) {
+// callRaw sends a request and returns the status and the raw body.
+func callRaw(t *testing.T, base, method, path string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequest(method, base+path, nil)
 	if err != nil {
@@ -60,11 +60,11 @@ func text(t *testing.T, base, method, path string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// moving lets handoffs succeed at once: to is the target, b where it is not named. It returns the requested targets.
-func (w *world) moving(t *testing.T) *[]string {
-	asked := new([]string)
+// instantHandoffs makes handoffs succeed immediately, by default to b. It returns the requested targets.
+func (w *world) instantHandoffs(t *testing.T) *[]string {
+	requested := new([]string)
 	w.handoff = func(ctx context.Context, to, when, key string) (uint64, error) {
-		*asked = append(*asked, to+" "+when)
+		*requested = append(*requested, to+" "+when)
 		if to == "" {
 			to = "b"
 		}
@@ -77,17 +77,17 @@ func (w *world) moving(t *testing.T) *[]string {
 		w.apply(t, fsm.AdvanceOperation{ID: id, From: fsm.StepValidate, To: fsm.StepAwait, Assignee: l.Holder, Deadline: now.UnixMilli() + 5000})
 		w.apply(t, fsm.AdvanceOperation{ID: id, From: fsm.StepAwait, To: fsm.StepStop, Assignee: l.Holder, Deadline: now.UnixMilli() + 5000})
 		w.apply(t, fsm.Transfer{
-			Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.First, To: to, ToIncarnation: state.Members[to].Incarnation, Last: l.First + 4, Operation: id, Deadline: now.UnixMilli() + 5000,
+			Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.First, To: to, ToIncarnation: state.Members[to].Incarnation,
+			Last: l.First + 4, Operation: id, Deadline: now.UnixMilli() + 5000,
 		})
 		w.apply(t, fsm.AdvanceOperation{ID: id, From: fsm.StepStart, To: fsm.StepVerify, Deadline: now.UnixMilli() + 5000})
 		w.apply(t, fsm.FinishOperation{ID: id, Step: fsm.StepVerify, Outcome: fsm.Done})
 		return id, nil
 	}
-	return asked
+	return requested
 }
 
-// TestNodeManagerReads: the bodies are those of node-manager, byte by byte.
-func TestNodeManagerReads(t *testing.T) {
+func TestReadsMatchNodeManagerExactly(t *testing.T) {
 	w := newWorld(t)
 	s, p := w.server(t), &process{state: "running"}
 	p.attach(s)
@@ -98,7 +98,7 @@ func TestNodeManagerReads(t *testing.T) {
 	}
 	expect := func(path string, status int, body string) {
 		t.Helper()
-		if got, text := text(t, srv.URL, http.MethodGet, path); got != status || text != body {
+		if got, text := callRaw(t, srv.URL, http.MethodGet, path); got != status || text != body {
 			t.Errorf("%s: %d %q, want %d %q", path, got, text, status, body)
 		}
 	}
@@ -117,55 +117,57 @@ func TestNodeManagerReads(t *testing.T) {
 	expect("/v1/healthz", 503, "not ready: the member is in maintenance\n")
 }
 
-// TestProductionMoves covers both ways, each twice, on the holder and on a standby.
-func TestProductionMoves(t *testing.T) {
+func TestPauseAndResumeProduction(t *testing.T) {
 	w := newWorld(t)
 	s, p := w.server(t), &process{state: "running"}
 	p.attach(s)
-	asked := w.moving(t)
+	requested := w.instantHandoffs(t)
 	srv := listen(t, s)
 	done := func(name, holder string, paused bool, handoffs int) {
 		t.Helper()
-		status, body := text(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true")
+		status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true")
 		state, _ := w.View()
-		if status != 200 || body != "Success: "+name+" completed\n" || state.Lease.Holder != holder || state.Members["a"].Paused != paused || len(*asked) != handoffs {
-			t.Errorf("%s: %d %q; %s holds, paused: %v, handoffs: %q", name, status, body, state.Lease.Holder, state.Members["a"].Paused, *asked)
+		if status != 200 || body != "Success: "+name+" completed\n" || state.Lease.Holder != holder ||
+			state.Members["a"].Paused != paused || len(*requested) != handoffs {
+			t.Errorf("%s: %d %q; %s holds, paused: %v, handoffs: %q", name, status, body, state.Lease.Holder, state.Members["a"].Paused, *requested)
 		}
 	}
 	done("safely_pause_production", "b", true, 1)
 	done("safely_pause_production", "b", true, 1)
 	done("safely_resume_production", "a", false, 2)
 	done("safely_resume_production", "a", false, 2)
-	if (*asked)[0] != " safe" || (*asked)[1] != "a safe" {
-		t.Errorf("handoffs: %q", *asked)
+	if (*requested)[0] != " safe" || (*requested)[1] != "a safe" {
+		t.Errorf("handoffs: %q", *requested)
 	}
 	on := true
 	w.apply(t, fsm.SetMember{ID: "c", Paused: &on})
-	if status, body := text(t, srv.URL, http.MethodPost, "/v1/safely_resume_production"); status != 201 || body != "safely_resume_production command submitted\n" {
+	if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/safely_resume_production"); status != 201 ||
+		body != "safely_resume_production command submitted\n" {
 		t.Errorf("%d %q", status, body)
 	}
 	if state, _ := w.View(); state.Members["c"].Paused {
-		t.Error("production is where it was wanted, and c is still kept from it")
+		t.Error("c is still paused after the resume")
 	}
 	p.set("stopped")
-	if status, body := text(t, srv.URL, http.MethodPost, "/v1/safely_resume_production?sync=true"); status != 500 || !strings.HasPrefix(body, "ERROR: safely_resume_production failed: the node is stopped") {
+	if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/safely_resume_production?sync=true"); status != 500 ||
+		!strings.HasPrefix(body, "ERROR: safely_resume_production failed: the node is stopped") {
 		t.Errorf("%d %q", status, body)
 	}
 }
 
-// TestPauseThatFails leaves everything as it was.
-func TestPauseThatFails(t *testing.T) {
+func TestFailedPauseChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	(&process{state: "running"}).attach(s)
 	srv := listen(t, s)
-	nobody := &fsm.Refusal{Rule: fsm.ErrHandoff.Rule, Message: "no fit standby: b is not alive", Hint: "look at: roundtable status"}
-	w.handoff = func(context.Context, string, string, string) (uint64, error) { return 0, nobody }
+	noStandby := &fsm.Refusal{Rule: fsm.ErrHandoff.Rule, Message: "no fit standby: b is not alive", Hint: "look at: roundtable status"}
+	w.handoff = func(context.Context, string, string, string) (uint64, error) { return 0, noStandby }
 	for _, name := range []string{"safely_pause_production", "maintenance"} {
-		if status, body := text(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || body != "ERROR: "+name+" failed: no fit standby: b is not alive; look at: roundtable status\n" {
+		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 ||
+			body != "ERROR: "+name+" failed: no fit standby: b is not alive; look at: roundtable status\n" {
 			t.Errorf("%d %q", status, body)
 		}
-		if status, _ := text(t, srv.URL, http.MethodPost, "/v1/"+name); status != 409 {
+		if status, _ := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name); status != 409 {
 			t.Errorf("%s: %d", name, status)
 		}
 	}
@@ -175,7 +177,7 @@ func TestPauseThatFails(t *testing.T) {
 		return id, nil
 	}
 	for _, name := range []string{"safely_pause_production", "maintenance"} {
-		if status, body := text(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || !strings.Contains(body, "b has no peers") {
+		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || !strings.Contains(body, "b has no peers") {
 			t.Errorf("%d %q", status, body)
 		}
 		if m := w.state.Members["a"]; m.Paused || m.Maintenance || w.state.Lease.Holder != "a" {
@@ -184,15 +186,14 @@ func TestPauseThatFails(t *testing.T) {
 	}
 }
 
-// TestMaintenanceOfTheNode: production leaves first, and the node runs again when the maintenance ends.
-func TestMaintenanceOfTheNode(t *testing.T) {
+func TestNodeMaintenanceMovesProductionFirst(t *testing.T) {
 	w := newWorld(t)
 	s, p := w.server(t), &process{state: "running"}
 	p.attach(s)
-	w.moving(t)
+	w.instantHandoffs(t)
 	srv := listen(t, s)
 	for range 2 {
-		status, body := text(t, srv.URL, http.MethodPost, "/v1/maintenance?sync=true")
+		status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/maintenance?sync=true")
 		if state, _ := w.View(); status != 200 || body != "Success: maintenance completed\n" || state.Lease.Holder != "b" || !state.Members["a"].Maintenance {
 			t.Errorf("%d %q, %s holds", status, body, state.Lease.Holder)
 		}
@@ -201,29 +202,30 @@ func TestMaintenanceOfTheNode(t *testing.T) {
 		t.Errorf("halts: %d", p.halts)
 	}
 	for _, name := range []string{"reload", "safely_reload"} {
-		if status, body := text(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || !strings.Contains(body, "POST /v1/resume") {
+		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || !strings.Contains(body, "POST /v1/resume") {
 			t.Errorf("%s: %d %q", name, status, body)
 		}
 	}
-	if status, body := text(t, srv.URL, http.MethodPost, "/v1/resume"); status != 201 || body != "resume command submitted\n" || w.state.Members["a"].Maintenance {
+	if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/resume"); status != 201 ||
+		body != "resume command submitted\n" || w.state.Members["a"].Maintenance {
 		t.Errorf("%d %q", status, body)
 	}
 	p.set("running")
 	for range 2 {
-		if status, body := text(t, srv.URL, http.MethodPost, "/v1/resume?sync=true&debug-firehose-logs=false"); status != 200 || body != "Success: resume completed\n" {
+		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/resume?sync=true&debug-firehose-logs=false"); status != 200 ||
+			body != "Success: resume completed\n" {
 			t.Errorf("%d %q", status, body)
 		}
 	}
 }
 
-// TestReload restarts only this member's node, and waits for its turn.
-func TestReload(t *testing.T) {
+func TestReloadQueuesARestartOfThisNode(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	(&process{state: "running"}).attach(s)
 	srv := listen(t, s)
 	for range 2 {
-		if status, body := text(t, srv.URL, http.MethodPost, "/v1/safely_reload"); status != 201 || body != "safely_reload command submitted\n" {
+		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/safely_reload"); status != 201 || body != "safely_reload command submitted\n" {
 			t.Errorf("%d %q", status, body)
 		}
 		if o := w.newest(); o.Kind != fsm.KindRestart || len(o.Roll.Members) != 1 || o.Roll.Members[0] != "a" {
@@ -235,48 +237,48 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// TestCommandsWithoutNodeOrLeader: nothing changes, and the answer says why.
-func TestCommandsWithoutNodeOrLeader(t *testing.T) {
+func TestCommandsFailWithoutNodeOrLeader(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	srv := listen(t, s)
 	before := w.state.Index
-	ask := func(want string) {
+	call := func(want string) {
 		t.Helper()
 		for _, name := range []string{"maintenance", "reload", "safely_reload", "safely_pause_production", "safely_resume_production"} {
-			if status, body := text(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 || !strings.HasPrefix(body, "ERROR: "+name+" failed: ") || !strings.Contains(body, want) {
+			if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 ||
+				!strings.HasPrefix(body, "ERROR: "+name+" failed: ") || !strings.Contains(body, want) {
 				t.Errorf("%s: %d %q", name, status, body)
 			}
 		}
 	}
-	ask("is a witness")
+	call("is a witness")
 	(&process{state: "running"}).attach(s)
 	w.leader, s.cfg.Self = "", "b"
 	w.handoff = func(context.Context, string, string, string) (uint64, error) { t.Error("a handoff"); return 0, nil }
-	ask("no leader")
+	call("no leader")
 	if w.state.Index != before {
 		t.Error("something was changed")
 	}
 }
 
-// nodeManagerContract asks for each command well.
-func nodeManagerContract(t *testing.T, w *world, s *Server, ask func(role wire.Role, method, path, body string, want int, headers ...string) string) {
+// nodeManagerContract sends a valid request for each command.
+func nodeManagerContract(t *testing.T, w *world, s *Server, call func(role wire.Role, method, path, body string, want int, headers ...string) string) {
 	t.Helper()
 	p := &process{state: "running"}
 	local, handoff := s.cfg.Local, w.handoff
 	p.attach(s)
-	w.moving(t)
+	w.instantHandoffs(t)
 	for _, path := range []string{"/v1/ping", "/healthz", "/v1/healthz", "/v1/server_id", "/v1/is_running", "/v1/start_command"} {
-		ask(wire.Read, http.MethodGet, path, "", http.StatusOK)
+		call(wire.Read, http.MethodGet, path, "", http.StatusOK)
 	}
 	for _, name := range []string{"safely_pause_production", "safely_resume_production", "maintenance", "resume"} {
-		ask(wire.Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
+		call(wire.Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
 	}
 	p.set("running")
-	ask(wire.Operate, http.MethodPost, "/v1/resume?sync=true", "", http.StatusOK)
-	ask(wire.Operate, http.MethodPost, "/v1/safely_resume_production?sync=true", "", http.StatusOK)
+	call(wire.Operate, http.MethodPost, "/v1/resume?sync=true", "", http.StatusOK)
+	call(wire.Operate, http.MethodPost, "/v1/safely_resume_production?sync=true", "", http.StatusOK)
 	for _, name := range []string{"reload", "safely_reload"} {
-		ask(wire.Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
+		call(wire.Operate, http.MethodPost, "/v1/"+name, "", http.StatusCreated)
 		if _, err := w.Cancel(t.Context(), w.newest().ID, ""); err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ import (
 	"roundtable/security"
 )
 
-// document is the API's description, checked for its own sake.
+// document loads and validates openapi.yaml.
 func document(t *testing.T) *openapi3.T {
 	t.Helper()
 	doc, err := openapi3.NewLoader().LoadFromData(openAPI)
@@ -40,8 +40,7 @@ func document(t *testing.T) *openapi3.T {
 
 var parameter = regexp.MustCompile(`:(\w+)`)
 
-// TestDescribedRoutes: the document has every route, and no other, with the same role, parameters and body.
-func TestDescribedRoutes(t *testing.T) {
+func TestOpenAPIMatchesRoutes(t *testing.T) {
 	doc, s := document(t), newWorld(t).server(t)
 	described := map[string]bool{}
 	for path, item := range doc.Paths.Map() {
@@ -95,34 +94,40 @@ func TestDescribedRoutes(t *testing.T) {
 		}
 	}
 	for name := range described {
-		t.Errorf("%s is described, and is no route", name)
+		t.Errorf("%s is described, but is not a route", name)
 	}
 }
 
-// TestDescribedShapes: each schema has the fields of its Go type, no more and no fewer, and requires those that are always
-// there.
-func TestDescribedShapes(t *testing.T) {
+func TestOpenAPISchemasMatchTypes(t *testing.T) {
 	doc := document(t)
 	shapes := map[string]any{
-		"ErrorBody": wire.ErrorBody{}, "Error": wire.Error{}, "Overview": wire.Overview{}, "Lease": wire.Lease{}, "Candidate": wire.Candidate{}, "PastLease": wire.PastLease{},
-		"Block": wire.Block{}, "Member": wire.Member{}, "Round": wire.Round{}, "Turn": wire.Turn{}, "Total": wire.Total{}, "Alert": wire.Alert{}, "ProducerRound": wire.ProducerRound{}, "Window": wire.Window{}, "Operation": wire.Operation{},
+		"ErrorBody": wire.ErrorBody{}, "Error": wire.Error{}, "Overview": wire.Overview{}, "Lease": wire.Lease{},
+		"Candidate": wire.Candidate{}, "PastLease": wire.PastLease{},
+		"Block": wire.Block{}, "Member": wire.Member{}, "Round": wire.Round{}, "Turn": wire.Turn{}, "Total": wire.Total{},
+		"Alert": wire.Alert{}, "ProducerRound": wire.ProducerRound{}, "Window": wire.Window{}, "Operation": wire.Operation{},
 		"Step": wire.Step{}, "Event": wire.Event{}, "Gap": wire.Gap{}, "RaftStatus": cluster.RaftStatus{}, "RaftPeer": cluster.RaftPeer{},
 		"Snapshot": cluster.Snapshot{}, "RaftAll": wire.RaftAll{}, "Version": wire.Version{}, "HandoffRequest": wire.HandoffRequest{}, "Started": wire.Started{},
-		"Home": wire.Home{}, "Part": wire.Part{}, "TableRow": wire.TableRow{}, "RestartRequest": wire.RestartRequest{}, "UpgradeRequest": wire.UpgradeRequest{}, "RolloutRequest": wire.RolloutRequest{},
+		"Home": wire.Home{}, "Part": wire.Part{}, "TableRow": wire.TableRow{}, "RestartRequest": wire.RestartRequest{},
+		"UpgradeRequest": wire.UpgradeRequest{}, "RolloutRequest": wire.RolloutRequest{},
 		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
 		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{},
-		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{}, "MaintenanceSet": wire.MaintenanceSet{}, "TransferRequest": wire.TransferRequest{},
+		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{},
+		"MaintenanceSet": wire.MaintenanceSet{}, "TransferRequest": wire.TransferRequest{},
 		"LeaderMoved": wire.LeaderMoved{}, "ClusterConfig": wire.ClusterConfig{}, "ConfigRequest": wire.ConfigPatch{}, "ConfigSet": wire.ConfigSet{},
-		"MemberRequest": wire.MemberPatch{}, "MemberSet": wire.MemberSet{}, "Removed": wire.Removed{}, "InviteRequest": wire.InviteRequest{}, "Invited": wire.Invited{},
+		"MemberRequest": wire.MemberPatch{}, "MemberSet": wire.MemberSet{}, "Removed": wire.Removed{},
+		"InviteRequest": wire.InviteRequest{}, "Invited": wire.Invited{},
 		"Token": wire.Token{}, "TokenRequest": wire.TokenRequest{}, "NewToken": wire.NewToken{}, "JoinRequest": wire.JoinRequest{}, "Joined": wire.Joined{},
-		"CertificateRequest": wire.CertificateRequest{}, "Certificate": wire.Certificate{}, "Backup": wire.Backup{}, "BackupSet": wire.BackupSet{}, "BackupStanding": wire.BackupStanding{},
-		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{}, "FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{}, "RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
+		"CertificateRequest": wire.CertificateRequest{}, "Certificate": wire.Certificate{}, "Backup": wire.Backup{},
+		"BackupSet": wire.BackupSet{}, "BackupStanding": wire.BackupStanding{},
+		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{},
+		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
+		"RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
 		"ScanRequest": wire.ScanRequest{}, "BackupPatchRequest": wire.BackupPatch{}, "PlanRequest": wire.PlanRequest{}, "PlanPatchRequest": wire.PlanPatch{},
 	}
 	for name, ref := range doc.Components.Schemas {
 		shape, ok := shapes[name]
 		if !ok {
-			t.Errorf("schema %s is of no Go type here", name)
+			t.Errorf("schema %s has no Go type", name)
 			continue
 		}
 		delete(shapes, name)
@@ -148,7 +153,7 @@ func TestDescribedShapes(t *testing.T) {
 		}
 		required := slices.Sorted(slices.Values(ref.Value.Required))
 		slices.Sort(always)
-		if d := cmp.Diff(always, required); d != "" && !strings.HasSuffix(name, "Request") { // what a request needs is the handler's
+		if d := cmp.Diff(always, required); d != "" && !strings.HasSuffix(name, "Request") { // handlers check required request fields
 			t.Errorf("schema %s, required: -type +schema\n%s", name, d)
 		}
 	}
@@ -157,11 +162,11 @@ func TestDescribedShapes(t *testing.T) {
 	}
 }
 
-// contract asks a running server and holds requests and answers to the document.
+// contract validates requests and responses against openapi.yaml.
 type contract struct {
-	t      *testing.T
-	router routers.Router
-	asked  map[string]map[bool]bool // by operation: good and bad
+	t         *testing.T
+	router    routers.Router
+	requested map[string]map[bool]bool // by operation: good and bad
 }
 
 func newContract(t *testing.T) *contract {
@@ -179,9 +184,8 @@ func newContract(t *testing.T) *contract {
 	return &contract{t, router, map[string]map[bool]bool{}}
 }
 
-// ask sends a request. A good one must fit the document and be answered as it says; a bad one must be answered with an
-// error as it says.
-func (c *contract) ask(client *http.Client, base, method, path, body string, want int, headers ...string) string {
+// call sends a request, and validates the response and, unless an error is expected, the request.
+func (c *contract) call(client *http.Client, base, method, path, body string, want int, headers ...string) string {
 	c.t.Helper()
 	req, err := http.NewRequest(method, base+path, strings.NewReader(body))
 	if err != nil {
@@ -203,10 +207,10 @@ func (c *contract) ask(client *http.Client, base, method, path, body string, wan
 	}
 	good := want < 400 || want == http.StatusServiceUnavailable && strings.HasPrefix(path, "/health/")
 	name := route.Method + " " + route.Path
-	if c.asked[name] == nil {
-		c.asked[name] = map[bool]bool{}
+	if c.requested[name] == nil {
+		c.requested[name] = map[bool]bool{}
 	}
-	c.asked[name][good] = true
+	c.requested[name][good] = true
 	local.Body = io.NopCloser(strings.NewReader(body))
 	input := &openapi3filter.RequestValidationInput{
 		Request: local, PathParams: params, Route: route,
@@ -240,7 +244,7 @@ func (c *contract) ask(client *http.Client, base, method, path, body string, wan
 	return string(text)
 }
 
-// TestContract asks every path at least once well and once badly.
+// TestContract sends at least one valid and one invalid request to every route.
 func TestContract(t *testing.T) {
 	c := newContract(t)
 	w := newWorld(t)
@@ -249,7 +253,7 @@ func TestContract(t *testing.T) {
 		w.apply(t, fsm.FinishOperation{ID: id, Step: fsm.StepValidate, Outcome: fsm.Failed, Reason: "b has no peers"})
 		return id, nil
 	}
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	s.cfg.CAs = func() []string { return []string{strings.Repeat("ab", 32)} }
 	for id, m := range w.state.Members {
 		m.API = "https://" + id + ":9080"
@@ -257,64 +261,69 @@ func TestContract(t *testing.T) {
 	}
 	srv := listen(t, s)
 	as := func(role wire.Role) []string { return []string{"Authorization", "Bearer " + tokens[role]} }
-	ask := func(role wire.Role, method, path, body string, want int, headers ...string) string {
+	call := func(role wire.Role, method, path, body string, want int, headers ...string) string {
 		t.Helper()
 		s.limiters.forget()
-		return c.ask(srv.Client(), srv.URL, method, path, body, want, append(as(role), headers...)...)
+		return c.call(srv.Client(), srv.URL, method, path, body, want, append(as(role), headers...)...)
 	}
 	running := fmt.Sprint(w.start(t))
 
 	for _, path := range []string{
-		"/cluster", "/cluster/raft", "/cluster/raft?all=true", "/cluster/members", "/cluster/members/a", "/cluster/members/w", "/cluster/lease", "/cluster/round", "/cluster/operations",
-		"/cluster/operations/" + running, "/cluster/history", "/cluster/history?limit=3", "/cluster/history?incidents=true&limit=3", "/cluster/events", "/cluster/events?since=0", "/cluster/config", "/metrics", "/version", "/openapi.yaml",
+		"/cluster", "/cluster/raft", "/cluster/raft?all=true", "/cluster/members", "/cluster/members/a", "/cluster/members/w",
+		"/cluster/lease", "/cluster/round", "/cluster/operations",
+		"/cluster/operations/" + running, "/cluster/history", "/cluster/history?limit=3", "/cluster/history?incidents=true&limit=3",
+		"/cluster/events", "/cluster/events?since=0", "/cluster/config", "/metrics", "/version", "/openapi.yaml",
 		"/health", "/health/live", "/health/ready", "/", "/page/troubleshooting.md", "/session",
 	} {
-		ask(wire.Read, http.MethodGet, path, "", http.StatusOK)
+		call(wire.Read, http.MethodGet, path, "", http.StatusOK)
 	}
-	ask(wire.Read, http.MethodGet, "/health/standby", "", http.StatusServiceUnavailable)
+	call(wire.Read, http.MethodGet, "/health/standby", "", http.StatusServiceUnavailable)
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/goroutine?debug=1", "/debug/pprof/heap", "/debug/pprof/cmdline"} {
-		ask(wire.Admin, http.MethodGet, path, "", http.StatusOK)
+		call(wire.Admin, http.MethodGet, path, "", http.StatusOK)
 	}
-	ask(wire.Operate, http.MethodPost, "/cluster/maintenance", `{"on":true}`, http.StatusOK, "Idempotency-Key", "1")
-	ask(wire.Operate, http.MethodPost, "/cluster/yield", `{"reason":"back to the old host"}`, http.StatusOK)
-	ask(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK)
-	ask(wire.Operate, http.MethodPost, "/cluster/takeover", `{}`, http.StatusOK)
-	ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+running, "", http.StatusOK)
-	ask(wire.Operate, http.MethodPost, "/cluster/handoff", `{"to":"b","when":"now"}`, http.StatusAccepted)
+	call(wire.Operate, http.MethodPost, "/cluster/maintenance", `{"on":true}`, http.StatusOK, "Idempotency-Key", "1")
+	call(wire.Operate, http.MethodPost, "/cluster/yield", `{"reason":"back to the old host"}`, http.StatusOK)
+	call(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK)
+	call(wire.Operate, http.MethodPost, "/cluster/takeover", `{}`, http.StatusOK)
+	call(wire.Operate, http.MethodDelete, "/cluster/operations/"+running, "", http.StatusOK)
+	call(wire.Operate, http.MethodPost, "/cluster/handoff", `{"to":"b","when":"now"}`, http.StatusAccepted)
 	for _, c := range []struct{ path, body string }{
 		{"/cluster/restart", `{"rolling":true,"limit":"5m"}`},
-		{"/cluster/upgrade", `{"tag":"v1.2.3","row":{"code":"eosio","scope":"eosio","table":"global","key":"","field":"flag","value":"1"},"undo":"all","snapshot":true,"members":["b","c"],"queue":"1h"}`},
+		{"/cluster/upgrade", `{"tag":"v1.2.3","row":{"code":"eosio","scope":"eosio","table":"global","key":"","field":"flag","value":"1"},` +
+			`"undo":"all","snapshot":true,"members":["b","c"],"queue":"1h"}`},
 		{"/cluster/rollout", `{}`},
 	} {
-		ask(wire.Operate, http.MethodPost, c.path, c.body, http.StatusAccepted)
+		call(wire.Operate, http.MethodPost, c.path, c.body, http.StatusAccepted)
 		id := fmt.Sprint(w.state.Operations[len(w.state.Operations)-1].ID)
-		ask(wire.Read, http.MethodGet, "/cluster/operations/"+id, "", http.StatusOK)
+		call(wire.Read, http.MethodGet, "/cluster/operations/"+id, "", http.StatusOK)
 		if c.path != "/cluster/restart" {
-			ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
+			call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 			continue
 		}
 		w.apply(t, fsm.TurnOperation{ID: w.state.Index, Number: 1, Step: fsm.StepRestart, Members: []string{"b"}, Deadline: now.UnixMilli() + 60_000})
-		ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusAccepted)
-		w.apply(t, fsm.ReportOperation{ID: w.state.Operations[len(w.state.Operations)-1].ID, Number: 2, Member: "b", Incarnation: strings.Repeat("b", 32), Ended: true})
-		ask(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
+		call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusAccepted)
+		w.apply(t, fsm.ReportOperation{ID: w.state.Operations[len(w.state.Operations)-1].ID, Number: 2, Member: "b",
+			Incarnation: strings.Repeat("b", 32), Ended: true})
+		call(wire.Operate, http.MethodDelete, "/cluster/operations/"+id, "", http.StatusOK)
 	}
-	backupsContract(t, w, ask)
-	nodeManagerContract(t, w, s, ask)
-	ask(wire.Operate, http.MethodPatch, "/cluster/members/b", `{"priority":3,"nofailover":true,"maintenance":true}`, http.StatusOK)
-	ask(wire.Admin, http.MethodPatch, "/cluster/members/c", `{"voter":false}`, http.StatusOK)
-	ask(wire.Admin, http.MethodPatch, "/cluster/config", `{"slots":5,"producers":["alice","bob"],"overlay":"max-clients = 9\n","take_over":true}`, http.StatusOK)
-	ask(wire.Operate, http.MethodPost, "/cluster/leader/transfer", `{"to":"a"}`, http.StatusOK)
-	ask(wire.Admin, http.MethodPost, "/cluster/members", `{"id":"d","ttl":"2h"}`, http.StatusCreated)
-	ask(wire.Admin, http.MethodDelete, "/cluster/members/c", "", http.StatusOK)
-	ask(wire.Admin, http.MethodPost, "/cluster/tokens", `{"name":"prometheus","role":"read","ttl":"24h"}`, http.StatusCreated)
-	ask(wire.Admin, http.MethodGet, "/cluster/tokens", "", http.StatusOK)
-	ask(wire.Read, http.MethodPost, "/session", `{"token":"`+tokens[wire.Operate]+`"}`, http.StatusOK)
-	ask(wire.Read, http.MethodDelete, "/session", "", http.StatusOK)
+	backupsContract(t, w, call)
+	nodeManagerContract(t, w, s, call)
+	call(wire.Operate, http.MethodPatch, "/cluster/members/b", `{"priority":3,"nofailover":true,"maintenance":true}`, http.StatusOK)
+	call(wire.Admin, http.MethodPatch, "/cluster/members/c", `{"voter":false}`, http.StatusOK)
+	call(wire.Admin, http.MethodPatch, "/cluster/config",
+		`{"slots":5,"producers":["alice","bob"],"overlay":"max-clients = 9\n","take_over":true}`, http.StatusOK)
+	call(wire.Operate, http.MethodPost, "/cluster/leader/transfer", `{"to":"a"}`, http.StatusOK)
+	call(wire.Admin, http.MethodPost, "/cluster/members", `{"id":"d","ttl":"2h"}`, http.StatusCreated)
+	call(wire.Admin, http.MethodDelete, "/cluster/members/c", "", http.StatusOK)
+	call(wire.Admin, http.MethodPost, "/cluster/tokens", `{"name":"prometheus","role":"read","ttl":"24h"}`, http.StatusCreated)
+	call(wire.Admin, http.MethodGet, "/cluster/tokens", "", http.StatusOK)
+	call(wire.Read, http.MethodPost, "/session", `{"token":"`+tokens[wire.Operate]+`"}`, http.StatusOK)
+	call(wire.Read, http.MethodDelete, "/session", "", http.StatusOK)
 	_, id, hash := security.NewToken()
 	w.apply(t, fsm.PutToken{Token: fsm.Token{ID: id, Name: "x", Role: "read", Hash: hash}})
-	ask(wire.Admin, http.MethodDelete, "/cluster/tokens/"+id, "", http.StatusOK)
-	ask(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK) // with all that by now
-	ask(wire.Read, http.MethodGet, "/cluster/operations", "", http.StatusOK)
+	call(wire.Admin, http.MethodDelete, "/cluster/tokens/"+id, "", http.StatusOK)
+	call(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK) // after all those changes
+	call(wire.Read, http.MethodGet, "/cluster/operations", "", http.StatusOK)
 
 	for _, bad := range []struct {
 		role               wire.Role
@@ -395,17 +404,17 @@ func TestContract(t *testing.T) {
 		{wire.None, "POST", "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`, 409},
 		{wire.Admin, "POST", "/cluster/certificate", `{"csr":"x"}`, 403},
 	} {
-		ask(bad.role, bad.method, bad.path, bad.body, bad.want)
+		call(bad.role, bad.method, bad.path, bad.body, bad.want)
 	}
-	c.ask(srv.Client(), srv.URL, http.MethodGet, "/health/happy", "", http.StatusNotFound)
+	c.call(srv.Client(), srv.URL, http.MethodGet, "/health/happy", "", http.StatusNotFound)
 
-	// Good ones are asked with a real CA, in test, and on the host.
+	// Other tests send valid requests to these, with a real CA or on the host.
 	elsewhere := map[string]bool{"POST /cluster/join": true, "POST /cluster/certificate": true, "POST /v1/finalizer/reset": true}
 	takesAll := map[string]bool{"GET /": true, "GET /health": true, "GET /healthz": true, "GET /v1/healthz": true}
 	for _, rt := range s.routes {
 		name := rt.Method + " " + parameter.ReplaceAllString(rt.Path, "{$1}")
-		if asked := c.asked[name]; !asked[false] && !takesAll[name] || !asked[true] && !elsewhere[name] {
-			t.Errorf("%s: asked well: %v, badly: %v", name, asked[true], asked[false])
+		if requested := c.requested[name]; !requested[false] && !takesAll[name] || !requested[true] && !elsewhere[name] {
+			t.Errorf("%s: valid request sent: %v, invalid: %v", name, requested[true], requested[false])
 		}
 	}
 }

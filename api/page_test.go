@@ -12,7 +12,7 @@ import (
 	"roundtable/web"
 )
 
-// browse sends a request as a browser does that shows the page, over TLS.
+// browse sends a request over TLS, like the page's script.
 func browse(s *Server, method, path, body string, kept []*http.Cookie, header map[string]string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, "https://m1.example.org:9080"+path, strings.NewReader(body))
 	r.TLS = &tls.ConnectionState{}
@@ -33,20 +33,22 @@ func browse(s *Server, method, path, body string, kept []*http.Cookie, header ma
 
 func TestLogin(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	in := browse(s, http.MethodPost, "/session", `{"token":" `+tokens[wire.Read]+`"}`, nil, nil)
 	cookies := in.Result().Cookies()
 	if in.Code != http.StatusOK || len(cookies) != 1 {
 		t.Fatalf("%d %s, cookies %v", in.Code, in.Body, cookies)
 	}
-	if c := cookies[0]; c.Name != "__Host-roundtable" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode || c.Path != "/" || c.Domain != "" || c.Value != tokens[wire.Read] {
+	if c := cookies[0]; c.Name != "__Host-roundtable" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode ||
+		c.Path != "/" || c.Domain != "" || c.Value != tokens[wire.Read] {
 		t.Errorf("the cookie is %v", c)
 	}
 	if strings.Contains(in.Body.String(), tokens[wire.Read]) {
 		t.Error("a script can read the token")
 	}
 	var who wire.Session
-	if got := browse(s, http.MethodGet, "/session", "", cookies, nil); json.Unmarshal(got.Body.Bytes(), &who) != nil || who != (wire.Session{Actor: "token:read", Role: wire.Read, Login: true}) {
+	if got := browse(s, http.MethodGet, "/session", "", cookies, nil); json.Unmarshal(got.Body.Bytes(), &who) != nil ||
+		who != (wire.Session{Actor: "token:read", Role: wire.Read, Login: true}) {
 		t.Errorf("the session is %d %s", got.Code, got.Body)
 	}
 	if got := browse(s, http.MethodGet, "/cluster", "", cookies, nil); got.Code != http.StatusOK {
@@ -61,10 +63,9 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// TestLoginRefused: the form says what is the matter, and how often one may guess is limited.
-func TestLoginRefused(t *testing.T) {
+func TestRefusedLoginIsExplainedAndRateLimited(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	expired := w.token(t, "old", "admin", now.UnixMilli())
 	for body, want := range map[string]string{
 		`{"token":"` + expired + `"}`:                                            "the token old expired at",
@@ -87,10 +88,10 @@ func TestLoginRefused(t *testing.T) {
 	}
 }
 
-// TestCookieAndOtherSites: a browser sends the cookie to the other ports of a host's pages as well, so a page of one must not be able to change anything.
-func TestCookieAndOtherSites(t *testing.T) {
+// Browsers also send the cookie from pages on the host's other ports.
+func TestCookieIsUselessToOtherSites(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	cookies := browse(s, http.MethodPost, "/session", `{"token":"`+tokens[wire.Admin]+`"}`, nil, nil).Result().Cookies()
 	for name, header := range map[string]map[string]string{
 		"another site": {"Sec-Fetch-Site": "cross-site"}, "another port": {"Sec-Fetch-Site": "same-site"},
@@ -98,7 +99,8 @@ func TestCookieAndOtherSites(t *testing.T) {
 	} {
 		for _, path := range []string{"/cluster/maintenance", "/cluster/handoff", "/session"} {
 			s.limiters.forget()
-			if got := browse(s, http.MethodPost, path, `{"on":true}`, cookies, header); got.Code != http.StatusForbidden || !strings.Contains(got.Body.String(), "cross_origin") {
+			if got := browse(s, http.MethodPost, path, `{"on":true}`, cookies, header); got.Code != http.StatusForbidden ||
+				!strings.Contains(got.Body.String(), "cross_origin") {
 				t.Errorf("%s, %s: %d %s", name, path, got.Code, got.Body)
 			}
 		}
@@ -112,19 +114,19 @@ func TestCookieAndOtherSites(t *testing.T) {
 	}
 }
 
-// TestRoot: a browser gets the page, a program an answer that it can use.
-func TestRoot(t *testing.T) {
-	s, _ := guarded(t, newWorld(t))
+func TestRootServesPageOrJSON(t *testing.T) {
+	s, _ := authServer(t, newWorld(t))
 	page := browse(s, http.MethodGet, "/", "", nil, map[string]string{"Accept": "text/html,*/*;q=0.8"})
 	if page.Code != http.StatusOK || !strings.HasPrefix(page.Body.String(), "<!doctype html>") || page.Header().Get("Content-Security-Policy") == "" {
 		t.Errorf("a browser: %d %.60s", page.Code, page.Body)
 	}
 	var where map[string]string
-	if got := browse(s, http.MethodGet, "/", "", nil, map[string]string{"Accept": "*/*"}); json.Unmarshal(got.Body.Bytes(), &where) != nil || where["cluster"] != "/cluster" {
+	if got := browse(s, http.MethodGet, "/", "", nil, map[string]string{"Accept": "*/*"}); json.Unmarshal(got.Body.Bytes(),
+		&where) != nil || where["cluster"] != "/cluster" {
 		t.Errorf("a program: %d %s", got.Code, got.Body)
 	}
 	if got := browse(s, http.MethodGet, "/page/nothing.js", "", nil, nil); got.Code != http.StatusNotFound {
-		t.Errorf("a file that there is not: %d", got.Code)
+		t.Errorf("a missing file: %d", got.Code)
 	}
 	if !web.Serve(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil), "troubleshooting.md") {
 		t.Error("the page has no manual")

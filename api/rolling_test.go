@@ -18,7 +18,7 @@ import (
 	"roundtable/fsm"
 )
 
-// homes lets every node say what it runs.
+// homes records every node's version and configuration.
 func (w *world) homes(t testing.TB) *world {
 	t.Helper()
 	for _, id := range []string{"a", "b", "c"} {
@@ -34,26 +34,26 @@ func (w *world) turn(t testing.TB, step string, members ...string) {
 	w.apply(t, fsm.TurnOperation{ID: o.ID, Number: o.Number(), Step: step, Members: members, Deadline: now.UnixMilli() + 60_000})
 }
 
-// report says how far a member is with its part of the newest operation.
+// report records a member's progress in the newest operation.
 func (w *world) report(t testing.TB, member string, percent int, text string) {
 	t.Helper()
-	w.say(t, fsm.ReportOperation{Member: member, Percent: percent, Text: text})
+	w.putReport(t, fsm.ReportOperation{Member: member, Percent: percent, Text: text})
 }
 
-// end says that a member is through with its part, or why not.
+// end records the end of a member's part, with its fault if any.
 func (w *world) end(t testing.TB, member, fault string) {
 	t.Helper()
-	w.say(t, fsm.ReportOperation{Member: member, Ended: true, Fault: fault})
+	w.putReport(t, fsm.ReportOperation{Member: member, Ended: true, Fault: fault})
 }
 
-func (w *world) say(t testing.TB, r fsm.ReportOperation) {
+func (w *world) putReport(t testing.TB, r fsm.ReportOperation) {
 	t.Helper()
 	o := w.newest()
 	r.ID, r.Number, r.Incarnation = o.ID, o.Number(), strings.Repeat(r.Member, 32)
 	w.apply(t, r)
 }
 
-// newest is the operation that was started last, but for handoffs.
+// newest returns the latest operation that is not a handoff.
 func (w *world) newest() fsm.Operation {
 	state, _ := w.View()
 	for i := len(state.Operations) - 1; i >= 0; i-- {
@@ -64,34 +64,40 @@ func (w *world) newest() fsm.Operation {
 	return fsm.Operation{}
 }
 
-// TestRollingRequests: what is asked for is what is started.
 func TestRollingRequests(t *testing.T) {
 	for _, tc := range []struct {
 		path, body   string
 		kind         string
-		want         fsm.Roll // as far as it was asked for
+		want         fsm.Roll // only the requested fields
 		limit, queue time.Duration
 	}{
 		{"/cluster/restart", `{"member":"b"}`, fsm.KindRestart, fsm.Roll{Members: []string{"b"}}, 0, 0},
-		{"/cluster/restart", `{"rolling":true,"limit":"90s","queue":"1h"}`, fsm.KindRestart, fsm.Roll{Members: []string{"a", "b", "c"}}, 90 * time.Second, time.Hour},
+		{"/cluster/restart", `{"rolling":true,"limit":"90s","queue":"1h"}`, fsm.KindRestart,
+			fsm.Roll{Members: []string{"a", "b", "c"}}, 90 * time.Second, time.Hour},
 		{"/cluster/upgrade", `{"tag":"v1.2.3"}`, fsm.KindUpgrade, fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}}, 0, 0},
 		{
-			"/cluster/upgrade", `{"tag":"v1.2.3+x","sha256":"` + strings.Repeat("AB", 32) + `","feature":"BLS_PRIMITIVES2","undo":"all","snapshot":true,"members":["c"],"limit":"1h"}`,
-			fsm.KindUpgrade, fsm.Roll{Members: []string{"c"}, Upgrade: &fsm.Upgrade{Tag: "v1.2.3+x", SHA256: strings.Repeat("ab", 32), Feature: "BLS_PRIMITIVES2", UndoAll: true, Snapshot: true}}, time.Hour, 0,
+			"/cluster/upgrade", `{"tag":"v1.2.3+x","sha256":"` + strings.Repeat("AB",
+				32) + `","feature":"BLS_PRIMITIVES2","undo":"all","snapshot":true,"members":["c"],"limit":"1h"}`,
+			fsm.KindUpgrade, fsm.Roll{Members: []string{"c"}, Upgrade: &fsm.Upgrade{Tag: "v1.2.3+x", SHA256: strings.Repeat("ab", 32),
+				Feature: "BLS_PRIMITIVES2", UndoAll: true, Snapshot: true}}, time.Hour, 0,
 		},
-		{"/cluster/upgrade", `{"tag":"v2","queue":"720h"}`, fsm.KindUpgrade, fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v2"}}, 0, 720 * time.Hour},
-		{"/cluster/upgrade", `{"tag":"v2","at_block":4294967295,"hard_fork":true,"undo":"member"}`, fsm.KindUpgrade, fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 4294967295, HardFork: true}}, 0, 0},
+		{"/cluster/upgrade", `{"tag":"v2","queue":"720h"}`, fsm.KindUpgrade,
+			fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v2"}}, 0, 720 * time.Hour},
+		{"/cluster/upgrade", `{"tag":"v2","at_block":4294967295,"hard_fork":true,"undo":"member"}`, fsm.KindUpgrade,
+			fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 4294967295, HardFork: true}}, 0, 0},
 		{
 			"/cluster/upgrade", `{"tag":"v2","row":{"code":"eosio","scope":"","table":"global","key":"","field":"f","value":"1"}}`, fsm.KindUpgrade,
-			fsm.Roll{Members: []string{"a", "b", "c"}, Upgrade: &fsm.Upgrade{Tag: "v2", Row: &fsm.TableRow{Code: "eosio", Table: "global", Field: "f", Value: "1"}}}, 0, 0,
+			fsm.Roll{Members: []string{"a", "b", "c"},
+				Upgrade: &fsm.Upgrade{Tag: "v2", Row: &fsm.TableRow{Code: "eosio", Table: "global", Field: "f", Value: "1"}}}, 0, 0,
 		},
 		{"/cluster/rollout", `{"limit":"1s","queue":"1m"}`, fsm.KindRollout, fsm.Roll{Members: []string{"a", "b", "c"}}, time.Second, time.Minute},
 	} {
 		w := newWorld(t)
 		var s wire.Started
-		resp := ask(t, listen(t, w.server(t)), http.MethodPost, tc.path, tc.body, &s, "Idempotency-Key", "k")
+		resp := call(t, listen(t, w.server(t)), http.MethodPost, tc.path, tc.body, &s, "Idempotency-Key", "k")
 		o := w.newest()
-		if resp.StatusCode != http.StatusAccepted || s.Operation != fmt.Sprint(o.ID) || resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || o.Kind != tc.kind {
+		if resp.StatusCode != http.StatusAccepted || s.Operation != fmt.Sprint(o.ID) ||
+			resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || o.Kind != tc.kind {
 			t.Errorf("%s %s: %d %+v, %+v", tc.path, tc.body, resp.StatusCode, s, o)
 			continue
 		}
@@ -102,8 +108,7 @@ func TestRollingRequests(t *testing.T) {
 	}
 }
 
-// TestBadRollingInput: each is refused, says why, and starts nothing.
-func TestBadRollingInput(t *testing.T) {
+func TestBadRollingInputStartsNothing(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
 	before, _ := w.View()
@@ -145,8 +150,8 @@ func TestBadRollingInput(t *testing.T) {
 		{"/cluster/rollout", `{"rolling":true}`, `unknown field "rolling"`, "limit, queue"},
 		{"/cluster/rollout", `{"queue":"1ms"}`, `"queue" must be`, ""},
 	} {
-		var e answered
-		resp := ask(t, srv, http.MethodPost, tc.path, tc.body, &e)
+		var e errorResponse
+		resp := call(t, srv, http.MethodPost, tc.path, tc.body, &e)
 		want := http.StatusBadRequest
 		if strings.Contains(tc.message, "no such member") {
 			want = http.StatusNotFound
@@ -160,29 +165,28 @@ func TestBadRollingInput(t *testing.T) {
 	}
 }
 
-// TestRollingView follows an upgrade from its staging to its end, as people and programs see it.
-func TestRollingView(t *testing.T) {
+func TestUpgradeProgress(t *testing.T) {
 	w := newWorld(t).homes(t)
 	srv := listen(t, w.server(t))
-	ask(t, srv, http.MethodPost, "/cluster/upgrade", `{"tag":"v1.2.3","snapshot":true,"limit":"5m"}`, nil)
+	call(t, srv, http.MethodPost, "/cluster/upgrade", `{"tag":"v1.2.3","snapshot":true,"limit":"5m"}`, nil)
 	id := fmt.Sprint(w.newest().ID)
-	look := func(percent int, message string) (o wire.Operation) {
+	expect := func(percent int, message string) (o wire.Operation) {
 		t.Helper()
-		ask(t, srv, http.MethodGet, "/cluster/operations/"+id, "", &o)
+		call(t, srv, http.MethodGet, "/cluster/operations/"+id, "", &o)
 		if o.Percent != percent || o.Message != message {
 			t.Errorf("%d %%, %q; want %d %%, %q", o.Percent, o.Message, percent, message)
 		}
 		return o
 	}
-	o := look(0, "validate")
+	o := expect(0, "validate")
 	if o.Tag != "v1.2.3" || o.Undo != wire.UndoMember || !o.Snapshot || o.Limit != "5m0s" || len(o.Members) != 3 || o.From != "" {
 		t.Errorf("%+v", o)
 	}
 	w.turn(t, fsm.StepStage, "a", "b", "c")
-	look(0, "stage: a; b; c")
+	expect(0, "stage: a; b; c")
 	w.report(t, "b", 50, "12 of 24 MB")
 	w.end(t, "c", "")
-	o = look(12, "stage: a; b: 50 %, 12 of 24 MB; c: done")
+	o = expect(12, "stage: a; b: 50 %, 12 of 24 MB; c: done")
 	want := []wire.Part{{Member: "a"}, {Member: "b", Percent: 50, Text: "12 of 24 MB"}, {Member: "c", Percent: 100, Ended: wire.FormatMillis(now.UnixMilli())}}
 	if d := cmp.Diff(want, o.Steps[1].Parts); d != "" || o.Steps[1].Assignee != "" || o.Deadline == "" {
 		t.Errorf("%s %+v", d, o)
@@ -190,47 +194,48 @@ func TestRollingView(t *testing.T) {
 	w.end(t, "a", "")
 	w.end(t, "b", "")
 	w.turn(t, fsm.StepSnapshot, "c")
-	look(25, "chain snapshot c")
+	expect(25, "chain snapshot c")
 	w.end(t, "c", "")
 	w.turn(t, fsm.StepSwitch, "b")
 	w.report(t, "b", 40, "syncing, head 12 slots behind")
-	o = look(35, "switch b: syncing, head 12 slots behind (1 of 3)")
+	o = expect(35, "switch b: syncing, head 12 slots behind (1 of 3)")
 	if o.Step != fsm.StepSwitch || o.Steps[3].Assignee != "b" {
 		t.Errorf("%+v", o)
 	}
 	w.end(t, "b", "")
-	look(50, "switch b: done (1 of 3 done)")
+	expect(50, "switch b: done (1 of 3 done)")
 	w.turn(t, fsm.StepSwitch, "c")
 	w.end(t, "c", "")
 	w.turn(t, fsm.StepHandOver)
-	look(75, "hand over (2 of 3 done)")
-	child := w.apply(t, fsm.StartOperation{Name: fsm.KindHandoff, Handoff: &fsm.Handoff{To: "b", When: "safe"}, Parent: w.newest().ID, Deadline: now.UnixMilli() + 5000})
-	o = look(75, "hand over: from a to b, validate (2 of 3 done)")
+	expect(75, "hand over (2 of 3 done)")
+	child := w.apply(t, fsm.StartOperation{Name: fsm.KindHandoff, Handoff: &fsm.Handoff{To: "b", When: "safe"},
+		Parent: w.newest().ID, Deadline: now.UnixMilli() + 5000})
+	o = expect(75, "hand over: from a to b, validate (2 of 3 done)")
 	if o.WaitsFor != fmt.Sprintf("handoff %d", child) {
 		t.Errorf("it waits for %q", o.WaitsFor)
 	}
 	var list []wire.Operation
-	ask(t, srv, http.MethodGet, "/cluster/operations", "", &list)
+	call(t, srv, http.MethodGet, "/cluster/operations", "", &list)
 	if len(list) != 2 || list[0].Parent != id || list[0].Kind != "handoff" || list[0].Message != "validate" || list[1].ID != id {
 		t.Errorf("%+v", list)
 	}
 	w.apply(t, fsm.FinishOperation{ID: child, Step: fsm.StepValidate, Outcome: fsm.Failed, Reason: "b has no peers"})
-	w.apply(t, fsm.FinishOperation{ID: w.newest().ID, Step: fsm.StepHandOver, Number: w.newest().Number(), Outcome: fsm.Failed, Reason: "nobody to hand over to"})
-	o = look(75, "failed: nobody to hand over to")
+	w.apply(t, fsm.FinishOperation{ID: w.newest().ID, Step: fsm.StepHandOver, Number: w.newest().Number(), Outcome: fsm.Failed,
+		Reason: "nobody to hand over to"})
+	o = expect(75, "failed: nobody to hand over to")
 	if d := cmp.Diff([]string{"b", "c"}, o.Done); d != "" || o.Step != "" {
 		t.Errorf("%s %+v", d, o)
 	}
 }
 
-// TestRollingBack: what failed, why, and who was brought back; cancellation on the way.
-func TestRollingBack(t *testing.T) {
+func TestRollbackProgress(t *testing.T) {
 	w := newWorld(t).homes(t)
 	srv := listen(t, w.server(t))
-	ask(t, srv, http.MethodPost, "/cluster/upgrade", `{"tag":"v1.2.3","undo":"all"}`, nil)
+	call(t, srv, http.MethodPost, "/cluster/upgrade", `{"tag":"v1.2.3","undo":"all"}`, nil)
 	path := fmt.Sprint("/cluster/operations/", w.newest().ID)
 	message := func(want string) (o wire.Operation) {
 		t.Helper()
-		if ask(t, srv, http.MethodGet, path, "", &o); o.Message != want {
+		if call(t, srv, http.MethodGet, path, "", &o); o.Message != want {
 			t.Errorf("%q, want %q", o.Message, want)
 		}
 		return o
@@ -243,14 +248,15 @@ func TestRollingBack(t *testing.T) {
 	w.end(t, "b", "")
 	w.turn(t, fsm.StepSwitch, "c")
 	var o wire.Operation
-	if resp := ask(t, srv, http.MethodDelete, path, "", &o); resp.StatusCode != http.StatusAccepted || !o.Canceling || o.Outcome != fsm.Running {
+	if resp := call(t, srv, http.MethodDelete, path, "", &o); resp.StatusCode != http.StatusAccepted || !o.Canceling || o.Outcome != fsm.Running {
 		t.Errorf("%d %+v", resp.StatusCode, o)
 	}
 	message("switch c (2 of 3); canceled, it stops after this step")
 	w.end(t, "c", "it ended at once: exit code 1")
 	message("switch c failed: it ended at once: exit code 1 (2 of 3); canceled, it stops after this step")
 	now := w.newest()
-	w.apply(t, fsm.TurnOperation{ID: now.ID, Number: now.Number(), Step: fsm.StepUndo, Members: []string{"c"}, Deadline: now.Deadline, Fault: "c: it ended at once"})
+	w.apply(t, fsm.TurnOperation{ID: now.ID, Number: now.Number(), Step: fsm.StepUndo, Members: []string{"c"},
+		Deadline: now.Deadline, Fault: "c: it ended at once"})
 	w.report(t, "c", 50, "stopping")
 	o = message("roll back c: stopping (1 of 3 done); canceled, it stops after this step; because c: it ended at once")
 	if o.Fault != "c: it ended at once" || o.Undo != wire.UndoAll {
@@ -263,28 +269,29 @@ func TestRollingBack(t *testing.T) {
 	}
 }
 
-// TestWaiting: what an operation waits for is said.
-func TestWaiting(t *testing.T) {
+func TestOperationShowsWhatItWaitsFor(t *testing.T) {
 	w := newWorld(t).homes(t)
 	srv := listen(t, w.server(t))
 	first := w.start(t)
-	ask(t, srv, http.MethodPost, "/cluster/restart", `{"rolling":true,"queue":"1h"}`, nil)
+	call(t, srv, http.MethodPost, "/cluster/restart", `{"rolling":true,"queue":"1h"}`, nil)
 	state, _ := w.View()
 	if m := status.Operation(state, w.newest(), now.UnixMilli()).Message; m != fmt.Sprintf("queued: handoff %d", first) {
 		t.Error(m)
 	}
 	w.waiting = "the holder, a, is stalled"
-	for _, path := range []string{"/cluster/operations/" + strconv.FormatUint(first, 10), "/cluster/operations", "/cluster"} { // the leader says why it does not go on
+	for _, path := range []string{"/cluster/operations/" + strconv.FormatUint(first, 10), "/cluster/operations",
+		"/cluster"} { // only the leader knows the reason
 		var v any
-		if ask(t, srv, http.MethodGet, path, "", &v); !strings.Contains(fmt.Sprint(v), w.waiting) {
+		if call(t, srv, http.MethodGet, path, "", &v); !strings.Contains(fmt.Sprint(v), w.waiting) {
 			t.Errorf("%s: %v", path, v)
 		}
 	}
 	for body, want := range map[string]string{
-		`"at_block":1000`: "block 1000", `"feature":"SAVANNA"`: "the protocol feature SAVANNA", `"row":{"code":"c","scope":"s","table":"t","key":"k","field":"f","value":"v"}`: "the row c/s/t/k/f=v",
+		`"at_block":1000`: "block 1000", `"feature":"SAVANNA"`: "the protocol feature SAVANNA",
+		`"row":{"code":"c","scope":"s","table":"t","key":"k","field":"f","value":"v"}`: "the row c/s/t/k/f=v",
 	} {
 		w := newWorld(t).homes(t)
-		ask(t, listen(t, w.server(t)), http.MethodPost, "/cluster/upgrade", `{"tag":"v2",`+body+`}`, nil)
+		call(t, listen(t, w.server(t)), http.MethodPost, "/cluster/upgrade", `{"tag":"v2",`+body+`}`, nil)
 		w.turn(t, fsm.StepStage, "a", "b", "c")
 		for _, id := range []string{"a", "b", "c"} {
 			w.end(t, id, "")
@@ -292,17 +299,17 @@ func TestWaiting(t *testing.T) {
 		w.turn(t, fsm.StepTrigger, "a", "b")
 		w.report(t, "a", 0, "head 900")
 		state, _ := w.View()
-		if v := status.Operation(state, w.newest(), now.UnixMilli()); v.WaitsFor != want || v.Message != "await trigger ("+want+"): a: head 900; b" || v.Percent != 25 {
+		if v := status.Operation(state, w.newest(), now.UnixMilli()); v.WaitsFor != want ||
+			v.Message != "await trigger ("+want+"): a: head 900; b" || v.Percent != 25 {
 			t.Errorf("%q, %d %%, %q", v.WaitsFor, v.Percent, v.Message)
 		}
 		if since := busySince(w.newest()); since != 0 {
-			t.Errorf("it is at work since %d", since)
+			t.Errorf("it is busy since %d", since)
 		}
 	}
 }
 
-// TestProgressEvents: a step is told at once, the progress within it a few times a second, the last of it always.
-func TestProgressEvents(t *testing.T) {
+func TestProgressEventsAreThrottledWithinAStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		client := serve(t, w.server(t))
@@ -314,39 +321,39 @@ func TestProgressEvents(t *testing.T) {
 		var o wire.Operation
 		stream.want("history", nil)
 		stream.want("operation", &o)
-		begun := time.Now()
+		start := time.Now()
 		w.turn(t, fsm.StepRestart, "b")
 		stream.want("history", nil)
-		if e := stream.want("operation", &o); o.Step != fsm.StepRestart || e.id != "" || time.Since(begun) != 0 {
-			t.Errorf("%+v after %s", o, time.Since(begun))
+		if e := stream.want("operation", &o); o.Step != fsm.StepRestart || e.id != "" || time.Since(start) != 0 {
+			t.Errorf("%+v after %s", o, time.Since(start))
 		}
 		for percent := 1; percent <= 90; percent++ {
 			w.report(t, "b", percent, fmt.Sprintf("%d blocks", percent))
 		}
-		if stream.want("operation", &o); o.Steps[1].Parts[0].Percent != 90 || time.Since(begun) != progressInterval {
-			t.Errorf("%+v after %s", o.Steps[1], time.Since(begun))
+		if stream.want("operation", &o); o.Steps[1].Parts[0].Percent != 90 || time.Since(start) != progressInterval {
+			t.Errorf("%+v after %s", o.Steps[1], time.Since(start))
 		}
 		w.report(t, "b", 91, "91 blocks")
 		w.end(t, "b", "")
-		if stream.want("operation", &o); o.Steps[1].Parts[0].Ended == "" || time.Since(begun) != 2*progressInterval {
-			t.Errorf("%+v after %s", o, time.Since(begun))
+		if stream.want("operation", &o); o.Steps[1].Parts[0].Ended == "" || time.Since(start) != 2*progressInterval {
+			t.Errorf("%+v after %s", o, time.Since(start))
 		}
 		w.turn(t, fsm.StepRestart, "c")
 		stream.want("history", nil)
-		if stream.want("operation", &o); len(o.Steps) != 3 || time.Since(begun) != 2*progressInterval {
-			t.Errorf("%+v after %s", o, time.Since(begun))
+		if stream.want("operation", &o); len(o.Steps) != 3 || time.Since(start) != 2*progressInterval {
+			t.Errorf("%+v after %s", o, time.Since(start))
 		}
 	})
 }
 
-// TestOperationMetrics: the gauges of what runs; what waits is not at work.
-func TestOperationMetrics(t *testing.T) {
+func TestOperationMetricsExcludeWaiting(t *testing.T) {
 	w := newWorld(t).homes(t)
 	s := w.server(t)
 	at := now
 	s.cfg.Now = func() time.Time { return at }
 	srv := listen(t, s)
-	scraped(t, srv, `roundtable_operation_percent{kind="upgrade"} 0`, `roundtable_operation_age_seconds{kind="upgrade"} 0`, `roundtable_operations_total{kind="rollout",outcome="expired"} 0`,
+	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 0`, `roundtable_operation_age_seconds{kind="upgrade"} 0`,
+		`roundtable_operations_total{kind="rollout",outcome="expired"} 0`,
 		`roundtable_member_node_info{id="b",version="v1.2.2"} 1`, `roundtable_member_config_waits{id="b"} 0`)
 	if _, err := w.roll(context.Background(), fsm.KindUpgrade, fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v2", AtBlock: 5}}, 0, 0, ""); err != nil {
 		t.Fatal(err)
@@ -354,27 +361,27 @@ func TestOperationMetrics(t *testing.T) {
 	w.turn(t, fsm.StepStage, "a", "b", "c")
 	at = now.Add(time.Minute)
 	w.end(t, "a", "")
-	scraped(t, srv, `roundtable_operation_percent{kind="upgrade"} 8`, `roundtable_operation_age_seconds{kind="upgrade"} 60`, `roundtable_operations_running{kind="upgrade"} 1`)
+	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 8`, `roundtable_operation_age_seconds{kind="upgrade"} 60`,
+		`roundtable_operations_running{kind="upgrade"} 1`)
 	w.end(t, "b", "")
 	w.end(t, "c", "")
 	w.turn(t, fsm.StepTrigger, "a")
 	at = now.Add(48 * time.Hour)
-	scraped(t, srv, `roundtable_operation_age_seconds{kind="upgrade"} 0`)
+	expectMetrics(t, srv, `roundtable_operation_age_seconds{kind="upgrade"} 0`)
 	w.end(t, "a", "")
 	w.turn(t, fsm.StepSwitch, "b")
-	scraped(t, srv, `roundtable_operation_percent{kind="upgrade"} 25`, fmt.Sprintf(`roundtable_operation_age_seconds{kind="upgrade"} %d`, 48*3600))
+	expectMetrics(t, srv, `roundtable_operation_percent{kind="upgrade"} 25`, fmt.Sprintf(`roundtable_operation_age_seconds{kind="upgrade"} %d`, 48*3600))
 
 	w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Tag: "v1", Config: "c1", Offers: "c2"}})
-	scraped(t, srv, `roundtable_member_config_waits{id="b"} 1`)
+	expectMetrics(t, srv, `roundtable_member_config_waits{id="b"} 1`)
 	var m wire.Member
-	ask(t, srv, http.MethodGet, "/cluster/members/b", "", &m)
+	call(t, srv, http.MethodGet, "/cluster/members/b", "", &m)
 	if d := cmp.Diff(&wire.Home{Tag: "v2", RunsTag: "v1", RunsConfig: "c1", Offers: "c2"}, m.Home); d != "" {
 		t.Error(d)
 	}
 }
 
-// TestOverlay: what is given comes back, without keys; what no node could run with never gets there.
-func TestOverlay(t *testing.T) {
+func TestOverlayIsValidatedAndMasked(t *testing.T) {
 	w := newWorld(t)
 	s := w.server(t)
 	s.cfg.Overlay = func(lines string) error {
@@ -390,42 +397,44 @@ func TestOverlay(t *testing.T) {
 		"http-server-address = 0.0.0.0:1": "roundtable sets it",
 	} {
 		text, _ := json.Marshal(map[string]string{"overlay": lines})
-		var e answered
-		if resp := ask(t, srv, http.MethodPatch, "/cluster/config", string(text), &e); resp.StatusCode != http.StatusConflict || e.Error.Code != "config.invalid" || !strings.Contains(e.Error.Message, message) || strings.Contains(fmt.Sprint(e), "secret") {
+		var e errorResponse
+		if resp := call(t, srv, http.MethodPatch, "/cluster/config", string(text), &e); resp.StatusCode != http.StatusConflict ||
+			e.Error.Code != "config.invalid" || !strings.Contains(e.Error.Message, message) || strings.Contains(fmt.Sprint(e), "secret") {
 			t.Errorf("%s: %d %+v", lines, resp.StatusCode, e)
 		}
 	}
 	for body, message := range map[string]string{
-		`{"overlay":"` + strings.Repeat("x", 9<<10) + `"}`: "the limit is 8192", `{"overlay":"a\u0000"}`: "control characters", `{"overlay":"a\r\n"}`: "control characters", `{"overlay":5}`: "must be a string",
+		`{"overlay":"` + strings.Repeat("x", 9<<10) + `"}`: "the limit is 8192", `{"overlay":"a\u0000"}`: "control characters",
+		`{"overlay":"a\r\n"}`: "control characters", `{"overlay":5}`: "must be a string",
 		`{"take_over":"yes"}`: "true or false",
 	} {
-		var e answered
-		if resp := ask(t, srv, http.MethodPatch, "/cluster/config", body, &e); resp.StatusCode != http.StatusBadRequest || !strings.Contains(e.Error.Message, message) {
+		var e errorResponse
+		if resp := call(t, srv, http.MethodPatch, "/cluster/config", body, &e); resp.StatusCode != http.StatusBadRequest ||
+			!strings.Contains(e.Error.Message, message) {
 			t.Errorf("%.40s: %d %+v", body, resp.StatusCode, e)
 		}
 	}
 	var set wire.ConfigSet
-	ask(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":"max-clients = 9\n\t# note\n","take_over":true}`, &set)
+	call(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":"max-clients = 9\n\t# note\n","take_over":true}`, &set)
 	w.apply(t, fsm.PutHome{Member: "b", Runs: fsm.Runs{Offers: "c2"}})
 	var c wire.ClusterConfig
-	ask(t, srv, http.MethodGet, "/cluster/config", "", &c)
+	call(t, srv, http.MethodGet, "/cluster/config", "", &c)
 	if c.Overlay != "max-clients = 9\n\t# note\n" || !c.TakeOver || !c.Pending || strings.Join(c.Waiting, " ") != "b" || set.Config.Overlay != c.Overlay {
 		t.Errorf("%+v", c)
 	}
-	// Whatever got there by another way shows no key.
+	// A key that entered the state some other way is masked.
 	w.apply(t, fsm.PatchCluster{Overlay: &bls})
-	ask(t, srv, http.MethodGet, "/cluster/config", "", &c)
+	call(t, srv, http.MethodGet, "/cluster/config", "", &c)
 	if c.Overlay != "signature-provider = PUB_BLS_x=KEY:***" {
 		t.Errorf("%q", c.Overlay)
 	}
-	ask(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":""}`, &set)
+	call(t, srv, http.MethodPatch, "/cluster/config", `{"overlay":""}`, &set)
 	if set.Config.Overlay != "" || set.Config.Pending || !set.Config.TakeOver {
 		t.Errorf("%+v", set)
 	}
 }
 
-// TestConfigAlarms: what waits for an operator is reported, what clears automatically is not.
-func TestConfigAlarms(t *testing.T) {
+func TestConfigAlertsOnlyWhenActionIsNeeded(t *testing.T) {
 	w := newWorld(t).homes(t)
 	s := w.server(t)
 	for _, tc := range []struct {

@@ -10,8 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// TestVotersOnABadDisk: the status shows what was known while raft's folder does not answer.
-func TestVotersOnABadDisk(t *testing.T) {
+func TestStatusDoesNotWaitForABadDisk(t *testing.T) {
 	defer func(d time.Duration) { raftPeersWait = d }(raftPeersWait)
 	raftPeersWait = 10 * time.Millisecond
 	w := newWorld(t)
@@ -23,18 +22,17 @@ func TestVotersOnABadDisk(t *testing.T) {
 	}
 	close(stalled)
 	s.source.raftPeers.mu.Lock()
-	asking := s.source.raftPeers.refreshed
+	refreshed := s.source.raftPeers.refreshed
 	s.source.raftPeers.mu.Unlock()
-	if asking != nil {
-		<-asking
+	if refreshed != nil {
+		<-refreshed
 	}
 	if got := alertTexts(s); len(got) != 1 || !strings.HasPrefix(got[0], "3 of 4 members vote") {
 		t.Errorf("%q", got)
 	}
 }
 
-// TestAWitnessKnowsOurSlots from the holder: it has no node to look at.
-func TestAWitnessKnowsOurSlots(t *testing.T) {
+func TestWitnessFetchesSlotsFromTheHolder(t *testing.T) {
 	holder := newWorld(t)
 	holder.marks = "sssm........"
 	clock := func() time.Time { return time.UnixMilli((slotNow.WindowFirst() + 5).UnixMilli()) }
@@ -51,12 +49,12 @@ func TestAWitnessKnowsOurSlots(t *testing.T) {
 	if r := s.status.Snapshot().Round(); r.Current == nil || r.Current.Slots != "............" {
 		t.Errorf("before the holder has answered: %+v", r.Current)
 	}
-	for begun := time.Now(); ; time.Sleep(5 * time.Millisecond) {
+	for start := time.Now(); ; time.Sleep(5 * time.Millisecond) {
 		r := s.status.Snapshot().Round()
 		if r.Current.Slots == holder.marks && r.Current.Signed == 3 && r.Current.Missed == 1 {
 			return
 		}
-		if time.Since(begun) > 10*time.Second {
+		if time.Since(start) > 10*time.Second {
 			t.Fatalf("%+v", r.Current)
 		}
 	}
@@ -73,7 +71,7 @@ func TestFailoverOffWarnsAtOnce(t *testing.T) {
 			w := newWorld(t)
 			s := w.server(t)
 			srv := listen(t, s)
-			scraped(t, srv, "roundtable_failover_off 0")
+			expectMetrics(t, srv, "roundtable_failover_off 0")
 			for _, c := range commands {
 				if w.apply(t, c); len(commands) > 1 {
 					w.unfit("b", "is in maintenance")
@@ -83,12 +81,12 @@ func TestFailoverOffWarnsAtOnce(t *testing.T) {
 			if a := s.Alerts()[0]; a.Severity != wire.Warning || !strings.Contains(a.Text, "automatic failover is OFF") {
 				t.Errorf("%+v", a)
 			}
-			scraped(t, srv, "roundtable_failover_off 1")
+			expectMetrics(t, srv, "roundtable_failover_off 1")
 		})
 	}
 }
 
-func TestUnknownIsNotNo(t *testing.T) {
+func TestUnknownValuesAreOmitted(t *testing.T) {
 	w := newWorld(t)
 	unknown := map[string]fsm.ProducerRound{"alice": {State: fsm.Unknown}}
 	w.apply(t, fsm.PutRound{Version: 7, Schedule: []string{"alice"}, Producers: unknown, Window: slotNow.Window()})
@@ -102,7 +100,7 @@ func TestUnknownIsNotNo(t *testing.T) {
 		t.Errorf("%v", s.Alerts())
 	}
 	srv := listen(t, s)
-	scraped(t, srv, `roundtable_member_config_ok{id="a"} 0`)
+	expectMetrics(t, srv, `roundtable_member_config_ok{id="a"} 0`)
 	text := scrape(t, srv)
 	for _, name := range []string{
 		"roundtable_node_lag", "roundtable_node_peers", "roundtable_node_paused", "head_block_time_drift", "nodeos_db_size_info_bytes",

@@ -25,7 +25,8 @@ type local struct {
 }
 
 // openLocal opens the node and its components without starting anything. raise adds an alarm to the history without blocking.
-func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm), log *slog.Logger) (l *local, err error) {
+func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm),
+	log *slog.Logger) (l *local, err error) {
 	l = new(local)
 	if l.Node, err = localnode.Open(ctx, c, shifted, now, log); err != nil {
 		return nil, err

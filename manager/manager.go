@@ -69,7 +69,8 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	if o.Now == nil {
 		o.Now = shifted.Now
 	}
-	m := &manager{cfg: c, opts: o, log: o.Log, clock: shifted, fatal: make(chan error, 4), stack: &stack{log: o.Log}, alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
+	m := &manager{cfg: c, opts: o, log: o.Log, clock: shifted, fatal: make(chan error, 4), stack: &stack{log: o.Log},
+		alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
 	m.reload = newConfigReloader(c, m.apply, m.offer, m.raiseAlarm, o.Log)
 	defer func() {
 		if errors.Is(err, errFatal) {
@@ -152,10 +153,12 @@ func (m *manager) open(ctx context.Context) error {
 	c := m.cfg
 	m.log.Info("starting", "version", m.opts.Version, "config", c)
 	if err := c.OpenVolume(); err != nil {
-		m.log.Warn("the home is a volume that other users of this machine can change", logkey.Err, err, "hint", "on a host with other users: chmod go-w "+c.Manager.Home)
+		m.log.Warn("the home is a volume that other users of this machine can change", logkey.Err, err, "hint",
+			"on a host with other users: chmod go-w "+c.Manager.Home)
 	}
 	if c.Node.Fence == "pause" && c.MaySign() {
-		return errors.New("manager: node.fence = \"pause\" is not available in this version (hint: use \"gate\", which is also the safer one: the key then stays with the manager)")
+		return errors.New("manager: node.fence = \"pause\" is not available in this version " +
+			"(hint: use \"gate\", which is also the safer one: the key then stays with the manager)")
 	}
 	for _, addr := range []string{c.RaftAddr(), c.GossipAddr()} {
 		if err := checkAdvertised(addr); err != nil {
@@ -256,9 +259,10 @@ func (m *manager) open(ctx context.Context) error {
 		return err
 	}
 	m.mayDelay.Store(true)
-	m.stack.pushBound("stop delay", func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }, func(ctx context.Context) error {
-		return m.leave(ctx, drain)
-	})
+	m.stack.pushBound("stop delay", func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second },
+		func(ctx context.Context) error {
+			return m.leave(ctx, drain)
+		})
 	m.stack.push("finalizer key of the last producer", control.PassKeyTime, keyBeforeLease)
 	return nil
 }

@@ -83,7 +83,8 @@ func startManager(t *testing.T, c *config.Config, features ...feature) (stop fun
 // TestWitness runs a complete manager without a node, twice on the same home, and checks that a second one next to it is refused.
 func TestWitness(t *testing.T) {
 	c := witnessConfig(t)
-	if err := Run(t.Context(), t.Context(), c, Options{}); err == nil || !strings.Contains(err.Error(), "no permission to found") || !strings.Contains(err.Error(), "manager.join") {
+	if err := Run(t.Context(), t.Context(), c, Options{}); err == nil ||
+		!strings.Contains(err.Error(), "no permission to found") || !strings.Contains(err.Error(), "manager.join") {
 		t.Fatalf("without a permission: %v", err)
 	}
 	if err := PermitFounding(c.Manager.Home); err != nil {

@@ -17,8 +17,7 @@ import (
 	"roundtable/fsm"
 )
 
-// TestTaskRequests: what is asked for is what is started.
-func TestTaskRequests(t *testing.T) {
+func TestBackupRequests(t *testing.T) {
 	const month = 30 * 24 * 3_600_000
 	limit := (6 * time.Hour).Milliseconds()
 	for _, tc := range []struct {
@@ -32,9 +31,11 @@ func TestTaskRequests(t *testing.T) {
 			"/cluster/backup", `{"kind":"snapshot","member":"b","repository":"far-away","keep":"30d","limit":"90m","queue":"720h"}`, fsm.KindBackup,
 			fsm.Task{Repository: "far-away", Copies: "snapshot", Member: "b", Keep: month, Limit: 5_400_000}, 90 * time.Minute, 720 * time.Hour,
 		},
-		{"/cluster/backups/ID/restore", `{"member":"c","limit":"7d"}`, fsm.KindRestore, fsm.Task{Repository: "default", Backup: "ID", Member: "c", Limit: fsm.MaxTask}, 7 * 24 * time.Hour, 0},
+		{"/cluster/backups/ID/restore", `{"member":"c","limit":"7d"}`, fsm.KindRestore,
+			fsm.Task{Repository: "default", Backup: "ID", Member: "c", Limit: fsm.MaxTask}, 7 * 24 * time.Hour, 0},
 		{"/cluster/backups/ID/verify", `{}`, fsm.KindVerify, fsm.Task{Repository: "default", Backup: "ID", Limit: limit}, 0, 0},
-		{"/cluster/backups/ID/verify", `{"trial":true,"member":"b","queue":"1w"}`, fsm.KindVerify, fsm.Task{Repository: "default", Backup: "ID", Member: "b", Trial: true, Limit: limit}, 0, 168 * time.Hour},
+		{"/cluster/backups/ID/verify", `{"trial":true,"member":"b","queue":"1w"}`, fsm.KindVerify,
+			fsm.Task{Repository: "default", Backup: "ID", Member: "b", Trial: true, Limit: limit}, 0, 168 * time.Hour},
 		{"/cluster/backups/sweep", `{"unknown":true}`, fsm.KindSweep, fsm.Task{Repository: "default", Unknown: true, Limit: limit}, 0, 0},
 		{"/v1/backup", ``, fsm.KindBackup, fsm.Task{Repository: "default", Copies: "data", Member: "a", Limit: limit}, 0, 0},
 		{"/v1/snapshot?sync=false", ``, fsm.KindBackup, fsm.Task{Repository: "default", Copies: "snapshot", Member: "a", Limit: limit}, 0, 0},
@@ -45,9 +46,10 @@ func TestTaskRequests(t *testing.T) {
 		w := newWorld(t)
 		id := w.backUp(t, fsm.CopiesData, "default")
 		var s wire.Started
-		resp := ask(t, listen(t, w.server(t)), http.MethodPost, strings.ReplaceAll(tc.path, "ID", id), tc.body, &s, "Idempotency-Key", "k")
+		resp := call(t, listen(t, w.server(t)), http.MethodPost, strings.ReplaceAll(tc.path, "ID", id), tc.body, &s, "Idempotency-Key", "k")
 		o := w.newest()
-		if resp.StatusCode != http.StatusAccepted || s.Operation != fmt.Sprint(o.ID) || resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || o.Kind != tc.kind {
+		if resp.StatusCode != http.StatusAccepted || s.Operation != fmt.Sprint(o.ID) ||
+			resp.Header.Get("Location") != "/cluster/operations/"+s.Operation || o.Kind != tc.kind {
 			t.Errorf("%s %s: %d %+v, %+v", tc.path, tc.body, resp.StatusCode, s, o)
 			continue
 		}
@@ -64,8 +66,7 @@ func TestTaskRequests(t *testing.T) {
 	}
 }
 
-// TestBadTaskInput: each is refused, says why, and changes nothing.
-func TestBadTaskInput(t *testing.T) {
+func TestBadBackupInputChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	id := w.backUp(t, fsm.CopiesData, "default")
 	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "p", Name: fsm.KindBackup, Every: 3_600_000, Task: fsm.Task{Copies: "data"}}); err != nil {
@@ -128,13 +129,14 @@ func TestBadTaskInput(t *testing.T) {
 	} {
 		server.limiters.forget()
 		method, path, _ := strings.Cut(strings.ReplaceAll(tc.request, "ID", id), " ")
-		var e answered
-		resp := ask(t, srv, method, path, tc.body, &e)
+		var e errorResponse
+		resp := call(t, srv, method, path, tc.body, &e)
 		want := http.StatusBadRequest
 		if strings.Contains(tc.message, "no such") {
 			want = http.StatusNotFound
 		}
-		if resp.StatusCode != want || !strings.Contains(e.Error.Message, tc.message) || !strings.Contains(e.Error.Hint, tc.hint) || e.Error.Hint == "" || strings.Contains(fmt.Sprint(e), "secret@host/x/") {
+		if resp.StatusCode != want || !strings.Contains(e.Error.Message, tc.message) || !strings.Contains(e.Error.Hint, tc.hint) ||
+			e.Error.Hint == "" || strings.Contains(fmt.Sprint(e), "secret@host/x/") {
 			t.Errorf("%s %s: %d %+v, want %q and hint %q", tc.request, tc.body, resp.StatusCode, e.Error, tc.message, tc.hint)
 		}
 	}
@@ -143,8 +145,7 @@ func TestBadTaskInput(t *testing.T) {
 	}
 }
 
-// TestTaskRefusals: what the state or the controllers do not take is 409, with the rule and a hint.
-func TestTaskRefusals(t *testing.T) {
+func TestBackupRefusalsAre409(t *testing.T) {
 	w := newWorld(t)
 	id := w.backUp(t, fsm.CopiesData, "default")
 	pinned := true
@@ -157,93 +158,93 @@ func TestTaskRefusals(t *testing.T) {
 		{"POST /cluster/backups/" + id + "/restore", `{"member":"w"}`, fsm.ErrMember.Rule},
 	} {
 		method, path, _ := strings.Cut(tc.request, " ")
-		var e answered
-		if resp := ask(t, srv, method, path, tc.body, &e); resp.StatusCode != http.StatusConflict || e.Error.Code != tc.code || e.Error.Hint == "" {
+		var e errorResponse
+		if resp := call(t, srv, method, path, tc.body, &e); resp.StatusCode != http.StatusConflict || e.Error.Code != tc.code || e.Error.Hint == "" {
 			t.Errorf("%s: %d %+v", tc.request, resp.StatusCode, e)
 		}
 	}
 }
 
-// TestRepeatIsNotRefused: who asks again with the same key is told of what goes on, though nothing could be begun beside it.
-func TestRepeatIsNotRefused(t *testing.T) {
+func TestRepeatReturnsTheRunningOperation(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
 	var first, again wire.Started
-	ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, &first, "Idempotency-Key", "k")
+	call(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, &first, "Idempotency-Key", "k")
 	w.unfitFor = "no fit standby would be left"
-	resp := ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, &again, "Idempotency-Key", "k")
+	resp := call(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, &again, "Idempotency-Key", "k")
 	if resp.StatusCode != http.StatusAccepted || again.Operation != first.Operation || first.Operation == "" {
 		t.Errorf("%d %+v, first %+v", resp.StatusCode, again, first)
 	}
-	if resp := ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, nil, "Idempotency-Key", "another"); resp.StatusCode != http.StatusConflict {
+	if resp := call(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data"}`, nil, "Idempotency-Key", "another"); resp.StatusCode != http.StatusConflict {
 		t.Errorf("%d", resp.StatusCode)
 	}
 }
 
-// TestTaskView follows a backup of the data from its queue to its end, as people and programs see it, and one that is canceled.
-func TestTaskView(t *testing.T) {
+func TestBackupProgress(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
-	ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"snapshot"}`, nil)
+	call(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"snapshot"}`, nil)
 	first := w.newest()
-	ask(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data","keep":"30d","limit":"90m","queue":"1h"}`, nil)
+	call(t, srv, http.MethodPost, "/cluster/backup", `{"kind":"data","keep":"30d","limit":"90m","queue":"1h"}`, nil)
 	path := fmt.Sprint("/cluster/operations/", w.newest().ID)
-	look := func(percent int, message string) (o wire.Operation) {
+	expect := func(percent int, message string) (o wire.Operation) {
 		t.Helper()
-		ask(t, srv, http.MethodGet, path, "", &o)
+		call(t, srv, http.MethodGet, path, "", &o)
 		if o.Percent != percent || o.Message != message {
 			t.Errorf("%d %%, %q; want %d %%, %q", o.Percent, o.Message, percent, message)
 		}
 		return o
 	}
-	o := look(0, fmt.Sprintf("queued: backup %d", first.ID))
+	o := expect(0, fmt.Sprintf("queued: backup %d", first.ID))
 	if o.Copies != "data" || o.Repository != "default" || o.Keep != "30d" || o.Limit != "1h30m" || o.Backup == "" || len(o.Members) != 0 || o.Tag != "" {
 		t.Errorf("%+v", o)
 	}
 	w.apply(t, fsm.FinishOperation{ID: first.ID, Step: fsm.StepValidate, Number: 1, Outcome: fsm.Failed, Reason: "x"})
 	w.turn(t, fsm.StepValidate)
-	look(0, "validate")
+	expect(0, "validate")
 	w.turn(t, fsm.StepPrepare, "b")
 	w.report(t, "b", 50, "1.2 of 2.4 GB")
-	if o = look(20, "prepare b: 1.2 of 2.4 GB"); o.Member != "b" || o.Steps[2].Parts[0].Percent != 50 {
+	if o = expect(20, "prepare b: 1.2 of 2.4 GB"); o.Member != "b" || o.Steps[2].Parts[0].Percent != 50 {
 		t.Errorf("%+v", o)
 	}
 	var b wire.Backup
-	ask(t, srv, http.MethodGet, "/cluster/backups/"+o.Backup, "", &b)
+	call(t, srv, http.MethodGet, "/cluster/backups/"+o.Backup, "", &b)
 	if b.State != fsm.BackupRunning || b.Kind != "data" || b.Member != "b" || b.Operation != o.ID || b.Head != 0 || b.Ended != "" {
 		t.Errorf("%+v", b)
 	}
 	w.end(t, "b", "")
-	look(40, "prepare b: done")
+	expect(40, "prepare b: done")
 	w.turn(t, fsm.StepCopy, "b")
-	if resp := ask(t, srv, http.MethodDelete, path, "", &o); resp.StatusCode != http.StatusAccepted || !o.Canceling {
+	if resp := call(t, srv, http.MethodDelete, path, "", &o); resp.StatusCode != http.StatusAccepted || !o.Canceling {
 		t.Errorf("%d %+v", resp.StatusCode, o)
 	}
 	w.report(t, "b", 10, "stopping the node")
-	look(42, "copy b: stopping the node; canceled, it stops when the node is back")
+	expect(42, "copy b: stopping the node; canceled, it stops when the node is back")
 	w.end(t, "b", "canceled")
 	w.finish(t, fsm.Canceled, "by an operator")
-	look(40, "canceled: by an operator")
-	ask(t, srv, http.MethodGet, "/cluster/backups/"+o.Backup, "", &b)
+	expect(40, "canceled: by an operator")
+	call(t, srv, http.MethodGet, "/cluster/backups/"+o.Backup, "", &b)
 	if b.State != fsm.BackupFailed || b.Fault == "" {
 		t.Errorf("%+v", b)
 	}
 
 	id := w.backUp(t, fsm.CopiesData, "default")
 	path = fmt.Sprint("/cluster/operations/", w.newest().ID)
-	look(100, "done")
+	expect(100, "done")
 	b = wire.Backup{}
-	ask(t, srv, http.MethodGet, "/cluster/backups/"+id, "", &b)
+	call(t, srv, http.MethodGet, "/cluster/backups/"+id, "", &b)
 	b.Operation = ""
 	want := wire.Backup{
-		ID: id, Kind: "data", Repository: "default", State: fsm.BackupDone, Member: "b", Created: wire.FormatMillis(now.UnixMilli()), Ended: wire.FormatMillis(now.UnixMilli()), ChainID: chainID, First: 1, Head: 1000,
-		HeadID: strings.Repeat("d", 64), HeadAt: wire.FormatMillis(now.UnixMilli() - 1000), LIB: 998, NodeVersion: "v1.2.2", Files: 12, Size: 3 << 30, Data: 1 << 30, Stored: 100 << 20, Manifest: strings.Repeat("e", 64),
+		ID: id, Kind: "data", Repository: "default", State: fsm.BackupDone, Member: "b", Created: wire.FormatMillis(now.UnixMilli()),
+		Ended: wire.FormatMillis(now.UnixMilli()), ChainID: chainID, First: 1, Head: 1000,
+		HeadID: strings.Repeat("d", 64), HeadAt: wire.FormatMillis(now.UnixMilli() - 1000), LIB: 998, NodeVersion: "v1.2.2",
+		Files: 12, Size: 3 << 30, Data: 1 << 30, Stored: 100 << 20, Manifest: strings.Repeat("e", 64),
 	}
 	if d := cmp.Diff(want, b); d != "" {
 		t.Error(d)
 	}
 	var all wire.Overview
-	ask(t, srv, http.MethodGet, "/cluster", "", &all)
+	call(t, srv, http.MethodGet, "/cluster", "", &all)
 	standing := []wire.BackupStanding{
 		{Repository: "default", Kind: "data", Last: id, LastAt: wire.FormatMillis(now.UnixMilli()), Good: 1, Stored: 100 << 20}, // the canceled one is older
 	}
@@ -252,18 +253,18 @@ func TestTaskView(t *testing.T) {
 	}
 }
 
-// TestBackupFilters: only what was asked for, newest first.
 func TestBackupFilters(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
 	data, far, snapshot := w.backUp(t, fsm.CopiesData, "default"), w.backUp(t, fsm.CopiesData, "far"), w.backUp(t, fsm.CopiesSnapshot, "default")
 	w.apply(t, fsm.ExpireBackup{ID: data})
 	for query, want := range map[string][]string{
-		"": {snapshot, far, data}, "?kind=data": {far, data}, "?repository=default": {snapshot, data}, "?state=expired": {data}, "?state=done&kind=snapshot": {snapshot},
-		"?member=b": {snapshot, far, data}, "?member=c": {}, "?repository=nowhere": {},
+		"": {snapshot, far, data}, "?kind=data": {far, data}, "?repository=default": {snapshot, data}, "?state=expired": {data},
+		"?state=done&kind=snapshot": {snapshot},
+		"?member=b":                 {snapshot, far, data}, "?member=c": {}, "?repository=nowhere": {},
 	} {
 		var list []wire.Backup
-		ask(t, srv, http.MethodGet, "/cluster/backups"+query, "", &list)
+		call(t, srv, http.MethodGet, "/cluster/backups"+query, "", &list)
 		ids := []string{}
 		for _, b := range list {
 			ids = append(ids, b.ID)
@@ -274,11 +275,10 @@ func TestBackupFilters(t *testing.T) {
 	}
 }
 
-// TestBackupRoles: to keep a backup longer is an operator's, to let it go sooner is not.
-func TestBackupRoles(t *testing.T) {
+func TestShorteningABackupsLifeRequiresAdmin(t *testing.T) {
 	w := newWorld(t)
 	id := w.backUp(t, fsm.CopiesData, "default")
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	srv := listen(t, s)
 	for _, tc := range []struct {
 		role          wire.Role
@@ -304,21 +304,20 @@ func TestBackupRoles(t *testing.T) {
 	} {
 		s.limiters.forget()
 		method, path, _ := strings.Cut(tc.request, " ")
-		if resp := ask(t, srv, method, path, tc.body, nil, "Authorization", "Bearer "+tokens[tc.role]); resp.StatusCode != tc.want {
+		if resp := call(t, srv, method, path, tc.body, nil, "Authorization", "Bearer "+tokens[tc.role]); resp.StatusCode != tc.want {
 			t.Errorf("%s %s %s: %s", tc.role, tc.request, tc.body, resp.Status)
 		}
 	}
 }
 
-// TestPlans: what is asked for stands in the state and comes back; a change keeps the rest.
-func TestPlans(t *testing.T) {
+func TestPlanPatchKeepsOtherFields(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
 	var set wire.PlanSet
 	put := func(method, path, body string, want wire.Plan) {
 		t.Helper()
 		set = wire.PlanSet{}
-		if resp := ask(t, srv, method, path, body, &set); resp.StatusCode > 201 {
+		if resp := call(t, srv, method, path, body, &set); resp.StatusCode > 201 {
 			t.Fatalf("%s: %s %+v", body, resp.Status, set)
 		}
 		want.Actor = "sandbox"
@@ -331,10 +330,12 @@ func TestPlans(t *testing.T) {
 		}
 	}
 	p := wire.Plan{
-		ID: "nightly", Action: "backup", Kind: "data", Repository: "default", Member: "b", Keep: "30d", Limit: "2h", Cron: "30 3 * * *", Jitter: "10m", Blackout: "1m30s", Missed: wire.CatchUp,
+		ID: "nightly", Action: "backup", Kind: "data", Repository: "default", Member: "b", Keep: "30d", Limit: "2h",
+		Cron: "30 3 * * *", Jitter: "10m", Blackout: "1m30s", Missed: wire.CatchUp,
 		Late: "12h", Tries: 3, Due: wire.FormatMillis(now.Add(time.Hour).UnixMilli()),
 	}
-	put("POST", "/cluster/plans", `{"id":"nightly","kind":"data","member":"b","keep":"30d","limit":"2h","cron":"30 3 * * *","jitter":"10m","blackout":"90s","missed":"catch up","late":"12h","tries":3}`, p)
+	put("POST", "/cluster/plans", `{"id":"nightly","kind":"data","member":"b","keep":"30d","limit":"2h",`+
+		`"cron":"30 3 * * *","jitter":"10m","blackout":"90s","missed":"catch up","late":"12h","tries":3}`, p)
 	p.Cron, p.Every, p.Due, p.Missed = "", "6h", wire.FormatMillis(now.Add(6*time.Hour).UnixMilli()), wire.SkipLate
 	put("PATCH", "/cluster/plans/nightly", `{"every":"6h","missed":"skip"}`, p)
 	p.Disabled, p.Due = true, ""
@@ -345,33 +346,33 @@ func TestPlans(t *testing.T) {
 	put("PATCH", "/cluster/plans/nightly", `{"disabled":false}`, p)
 
 	var s wire.Started
-	ask(t, srv, http.MethodPost, "/cluster/plans/nightly/run", "", &s)
+	call(t, srv, http.MethodPost, "/cluster/plans/nightly/run", "", &s)
 	var o wire.Operation
-	ask(t, srv, http.MethodGet, "/cluster/operations/"+s.Operation, "", &o)
+	call(t, srv, http.MethodGet, "/cluster/operations/"+s.Operation, "", &o)
 	var got wire.Plan
-	ask(t, srv, http.MethodGet, "/cluster/plans/nightly", "", &got)
+	call(t, srv, http.MethodGet, "/cluster/plans/nightly", "", &got)
 	if o.Plan != "nightly" || got.Operation != s.Operation || got.Outcome != fsm.Running || got.Count != 1 || got.Fired == "" {
 		t.Errorf("%+v %+v", o, got)
 	}
 	w.finish(t, fsm.Failed, "nobody is fit")
-	w.waiting = "a window of ours is near" // the leader says why it does not fire
+	w.waiting = "a window of ours is near" // only the leader knows the reason
 	var list []wire.Plan
-	ask(t, srv, http.MethodGet, "/cluster/plans", "", &list)
+	call(t, srv, http.MethodGet, "/cluster/plans", "", &list)
 	if len(list) != 1 || list[0].Outcome != fsm.Failed || list[0].Reason != "nobody is fit" || list[0].Waits != w.waiting {
 		t.Errorf("%+v", list)
 	}
 	var gone wire.Removed
-	ask(t, srv, http.MethodDelete, "/cluster/plans/nightly", "", &gone)
+	call(t, srv, http.MethodDelete, "/cluster/plans/nightly", "", &gone)
 	list = nil
-	ask(t, srv, http.MethodGet, "/cluster/plans", "", &list)
+	call(t, srv, http.MethodGet, "/cluster/plans", "", &list)
 	if gone.ID != "nightly" || list == nil || len(list) != 0 {
 		t.Errorf("%+v %+v", gone, list)
 	}
 }
 
-// TestLengths: what people write is read, and written back as short as it can be.
-func TestLengths(t *testing.T) {
-	for text, want := range map[string]string{"6h": "6h", "90s": "1m30s", "24h": "1d", "30d": "30d", "2w": "14d", "1h30m": "1h30m", "36h": "36h", "1500ms": "1.5s", "10m": "10m", "60m": "1h"} {
+func TestDurationsRoundTrip(t *testing.T) {
+	for text, want := range map[string]string{"6h": "6h", "90s": "1m30s", "24h": "1d", "30d": "30d", "2w": "14d",
+		"1h30m": "1h30m", "36h": "36h", "1500ms": "1.5s", "10m": "10m", "60m": "1h"} {
 		d, err := parseDuration(text)
 		if got := format.Length(d.Milliseconds()); err != nil || got != want {
 			t.Errorf("%s: %s, %v", text, got, err)
@@ -384,8 +385,7 @@ func TestLengths(t *testing.T) {
 	}
 }
 
-// TestManyChangesOfTheCatalogue: a stream looks at the catalogue a few times a second, not at each of its changes, and misses none in the end.
-func TestManyChangesOfTheCatalogue(t *testing.T) {
+func TestCatalogueEventsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		id := w.backUp(t, fsm.CopiesData, "default")
@@ -397,7 +397,7 @@ func TestManyChangesOfTheCatalogue(t *testing.T) {
 			pinned := i%2 == 0
 			expires := now.Add(time.Duration(i+1) * time.Hour).UnixMilli()
 			w.apply(t, fsm.SetBackup{ID: id, Pinned: &pinned, Expires: &expires})
-			for lines <= i { // the history tells of each at once
+			for lines <= i { // history events are not throttled
 				switch e, ok := stream.next(); {
 				case !ok:
 					t.Fatal("the stream has ended")
@@ -416,8 +416,7 @@ func TestManyChangesOfTheCatalogue(t *testing.T) {
 	})
 }
 
-// TestBackupEvents: a stream tells of what changes in the catalogue and of plans, and not of what was there before.
-func TestBackupEvents(t *testing.T) {
+func TestOnlyChangedBackupsAndPlansAreSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		old := w.backUp(t, fsm.CopiesData, "default")

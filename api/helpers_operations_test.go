@@ -12,16 +12,15 @@ import (
 	"roundtable/fsm"
 )
 
-// operator is the part of a world that changes something: what goes into its state goes there as an entry with the actor
-// and the key, as cluster does it; what raft does is noted.
+// operator records the changes that do not go through the state.
 type operator struct {
 	calls struct {
 		sync.Mutex
 		removed, transfers []string
-		failing            error         // what Remove and TransferLeadership give
+		failing            error         // returned by Remove and TransferLeadership
 		limit, queue       time.Duration // of the operation that was started last
 	}
-	unfitFor string // why nobody may be asked for a backup
+	unfitFor string // why no member can make a backup
 }
 
 // Change applies an entry as a member of the cluster would.
@@ -84,7 +83,7 @@ func (w *world) TransferLeadership(_ context.Context, to string) error {
 	return nil
 }
 
-// roll starts a rolling operation, as control does; what is asked for is noted.
+// roll starts a rolling operation like the coordinator, and records its parameters.
 func (w *world) roll(ctx context.Context, kind string, r fsm.Roll, limit, queue time.Duration, key string) (uint64, error) {
 	w.calls.Lock()
 	w.calls.limit, w.calls.queue = limit, queue

@@ -41,7 +41,7 @@ func TestUnfinishedRolloutIsReported(t *testing.T) {
 			t.Errorf("the alerts are %q, want %q", got, want)
 		}
 		var c wire.ClusterConfig
-		ask(t, listen(t, s), http.MethodGet, "/cluster/config", "", &c)
+		call(t, listen(t, s), http.MethodGet, "/cluster/config", "", &c)
 		if r := c.Rollout; r.DiscardedRevision != revision && r.State != "failed" {
 			t.Errorf("%s: %+v", want, r)
 		}

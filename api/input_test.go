@@ -28,7 +28,7 @@ func TestAnEmptyBodyIsAnEmptyObject(t *testing.T) {
 		"on or off":           {"/cluster/maintenance", "", nil, http.StatusBadRequest},
 	} {
 		s.limiters.forget()
-		if got := ask(t, srv, http.MethodPost, tc.path, tc.body, nil, tc.headers...).StatusCode; got != tc.want {
+		if got := call(t, srv, http.MethodPost, tc.path, tc.body, nil, tc.headers...).StatusCode; got != tc.want {
 			t.Errorf("%s: status %d, want %d", name, got, tc.want)
 		}
 	}

@@ -13,11 +13,10 @@ import (
 	"roundtable/fsm"
 )
 
-// TestOwnCommands: with ?sync=true the answer comes when the operation has ended, and says how.
-func TestOwnCommands(t *testing.T) {
+func TestSyncBackupCommandsReportTheOutcome(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t, func(c *Config) { c.Self = "b" })) // a standby
-	post := func(path string, ends func()) (*http.Response, answered) {
+	post := func(path string, ends func()) (*http.Response, errorResponse) {
 		t.Helper()
 		before, ended := w.newest().ID, make(chan struct{})
 		go func() {
@@ -35,33 +34,35 @@ func TestOwnCommands(t *testing.T) {
 			}
 			ends()
 		}()
-		var a answered
-		resp := ask(t, srv, http.MethodPost, path, "", &a)
+		var a errorResponse
+		resp := call(t, srv, http.MethodPost, path, "", &a)
 		<-ended
 		return resp, a
 	}
-	if resp, a := post("/v1/backup?sync=true", func() { w.make(t) }); resp.StatusCode != http.StatusOK {
+	if resp, a := post("/v1/backup?sync=true", func() { w.completeBackup(t) }); resp.StatusCode != http.StatusOK {
 		t.Errorf("%d %+v", resp.StatusCode, a)
 	}
-	if resp, a := post("/v1/restore?sync=true", func() { w.finish(t, fsm.Failed, "no room") }); resp.StatusCode != http.StatusInternalServerError || a.Error.Code != "operation.failed" {
+	if resp, a := post("/v1/restore?sync=true", func() {
+		w.finish(t, fsm.Failed,
+			"no room")
+	}); resp.StatusCode != http.StatusInternalServerError || a.Error.Code != "operation.failed" {
 		t.Errorf("%d %+v", resp.StatusCode, a)
 	}
 }
 
-// TestNamedBackup: the newest good one of the kind, or the one that is named.
-func TestNamedBackup(t *testing.T) {
+func TestRestoreSelectsNamedOrNewestBackup(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
 	refused := func(path string, status int) {
 		t.Helper()
-		var a answered
-		if resp := ask(t, srv, http.MethodPost, path, "", &a); resp.StatusCode != status || a.Error.Hint == "" {
+		var a errorResponse
+		if resp := call(t, srv, http.MethodPost, path, "", &a); resp.StatusCode != status || a.Error.Hint == "" {
 			t.Errorf("%s: %d %+v", path, resp.StatusCode, a)
 		}
 	}
 	restored := func(path, want string) {
 		t.Helper()
-		if resp := ask(t, srv, http.MethodPost, path, "", nil); resp.StatusCode != http.StatusAccepted || w.newest().Task.Backup != want {
+		if resp := call(t, srv, http.MethodPost, path, "", nil); resp.StatusCode != http.StatusAccepted || w.newest().Task.Backup != want {
 			t.Errorf("%s: %d %+v, want %s", path, resp.StatusCode, w.newest().Task, want)
 		}
 		if _, err := w.Cancel(context.WithoutCancel(t.Context()), w.newest().ID, ""); err != nil {
@@ -78,11 +79,11 @@ func TestNamedBackup(t *testing.T) {
 	restored("/v1/restore?backupTag=default&forceVerify=true", newest)
 	refused("/v1/restore?backupTag=weekly", http.StatusBadRequest)
 	var page []wire.Backup
-	if ask(t, srv, http.MethodGet, "/v1/list_backups?offset=1&limit=1", "", &page); len(page) != 1 || page[0].ID != old {
+	if call(t, srv, http.MethodGet, "/v1/list_backups?offset=1&limit=1", "", &page); len(page) != 1 || page[0].ID != old {
 		t.Errorf("the second page of one: %+v, want %s", page, old)
 	}
 	form := []string{"Content-Type", "application/x-www-form-urlencoded"}
-	if resp := ask(t, srv, http.MethodPost, "/v1/restore", "backupName=none", nil, form...); resp.StatusCode != http.StatusNotFound {
+	if resp := call(t, srv, http.MethodPost, "/v1/restore", "backupName=none", nil, form...); resp.StatusCode != http.StatusNotFound {
 		t.Errorf("a form that names an unknown backup: %d", resp.StatusCode)
 	}
 	w.apply(t, fsm.ExpireBackup{ID: newest})
@@ -98,10 +99,9 @@ func (s *Server) onHost(method, path, body string) *httptest.ResponseRecorder {
 	return got
 }
 
-// TestFinalizerReset: only who is on the host can let its node vote without the record of its votes.
-func TestFinalizerReset(t *testing.T) {
+func TestFinalizerResetRequiresTheHost(t *testing.T) {
 	w := newWorld(t)
-	s, tokens := guarded(t, w)
+	s, tokens := authServer(t, w)
 	var resets []string
 	fails := errors.New("the disk is full")
 	s.cfg.ResetFinalizer = func() ([]string, error) {
@@ -112,13 +112,16 @@ func TestFinalizerReset(t *testing.T) {
 		return []string{"PUB_BLS_x"}, nil
 	}
 	srv := listen(t, s)
-	if resp := ask(t, srv, http.MethodPost, "/v1/finalizer/reset", "", nil, "Authorization", "Bearer "+tokens[wire.Admin]); resp.StatusCode != http.StatusForbidden || len(resets) > 0 {
+	if resp := call(t, srv, http.MethodPost, "/v1/finalizer/reset", "", nil, "Authorization",
+		"Bearer "+tokens[wire.Admin]); resp.StatusCode != http.StatusForbidden || len(resets) > 0 {
 		t.Errorf("with a token: %d", resp.StatusCode)
 	}
-	if got := s.onHost(http.MethodPost, "/v1/finalizer/reset", ""); got.Code != http.StatusOK || strings.TrimSpace(got.Body.String()) != `{"keys":["PUB_BLS_x"]}` {
+	if got := s.onHost(http.MethodPost, "/v1/finalizer/reset", ""); got.Code != http.StatusOK ||
+		strings.TrimSpace(got.Body.String()) != `{"keys":["PUB_BLS_x"]}` {
 		t.Errorf("on the host: %d %s", got.Code, got.Body)
 	}
-	if got := s.onHost(http.MethodPost, "/v1/finalizer/reset", ""); got.Code != http.StatusInternalServerError || !slices.Equal(resets, []string{"reset", "reset"}) {
+	if got := s.onHost(http.MethodPost, "/v1/finalizer/reset", ""); got.Code != http.StatusInternalServerError ||
+		!slices.Equal(resets, []string{"reset", "reset"}) {
 		t.Errorf("a full disk: %d %s", got.Code, got.Body)
 	}
 	s.cfg.ResetFinalizer = nil

@@ -10,8 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// TestAsLeader: whoever is asked why something does not go on asks the leader, and answers itself where it cannot.
-func TestAsLeader(t *testing.T) {
+func TestReadsAreForwardedToTheLeader(t *testing.T) {
 	paths := []string{"/cluster/operations", "", "/cluster/plans", "/cluster/plans/p"}
 	leads := newWorld(t)
 	leads.waiting = "the holder, a, is stalled"
@@ -29,23 +28,23 @@ func TestAsLeader(t *testing.T) {
 	s.cfg.Client = leader.Client()
 	srv := listen(t, s)
 	for _, path := range paths {
-		says := func(headers ...string) bool {
+		hasReason := func(headers ...string) bool {
 			var v any
-			if resp := ask(t, srv, http.MethodGet, path, "", &v, headers...); resp.StatusCode != http.StatusOK {
+			if resp := call(t, srv, http.MethodGet, path, "", &v, headers...); resp.StatusCode != http.StatusOK {
 				t.Errorf("%s: %s", path, resp.Status)
 			}
 			return strings.Contains(fmt.Sprint(v), leads.waiting)
 		}
-		if !says() {
-			t.Errorf("%s: the leader was not asked", path)
+		if !hasReason() {
+			t.Errorf("%s: it was not forwarded", path)
 		}
-		if says("Via", "1.1 c") {
-			t.Errorf("%s: who asks for another one is sent on", path)
+		if hasReason("Via", "1.1 c") {
+			t.Errorf("%s: a forwarded request was forwarded again", path)
 		}
 	}
 	leader.Close()
 	for _, path := range paths {
-		if resp := ask(t, srv, http.MethodGet, path, "", nil); resp.StatusCode != http.StatusOK {
+		if resp := call(t, srv, http.MethodGet, path, "", nil); resp.StatusCode != http.StatusOK {
 			t.Errorf("%s without a leader: %s", path, resp.Status)
 		}
 	}

@@ -12,12 +12,9 @@ import (
 	"roundtable/fsm"
 )
 
-// The part of a world that is about backups: what control does, as far as the API can see.
-
-// chainID is that of the backups here.
 var chainID = strings.Repeat("c", 64)
 
-// task starts an operation on a backup, as control does; what is asked for is noted.
+// task starts a backup operation like the coordinator, and records its parameters.
 func (w *world) task(ctx context.Context, kind string, t fsm.Task, limit, queue time.Duration, key string) (uint64, error) {
 	w.calls.Lock()
 	w.calls.limit, w.calls.queue = limit, queue
@@ -39,9 +36,11 @@ func (w *world) task(ctx context.Context, kind string, t fsm.Task, limit, queue 
 
 func (w *world) Backup(ctx context.Context, r operations.BackupRequest, key string) (uint64, error) {
 	if w.unfitFor != "" {
-		return 0, &fsm.Refusal{Rule: operations.ErrBackupRefused.Rule, Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "look at: roundtable status"}
+		return 0, &fsm.Refusal{Rule: operations.ErrBackupRefused.Rule,
+			Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "look at: roundtable status"}
 	}
-	return w.task(ctx, fsm.KindBackup, fsm.Task{Copies: r.Copies, Member: r.Member, Repository: r.Repository, Keep: r.Keep.Milliseconds()}, r.Limit, r.Queue, key)
+	return w.task(ctx, fsm.KindBackup, fsm.Task{Copies: r.Copies, Member: r.Member, Repository: r.Repository,
+		Keep: r.Keep.Milliseconds()}, r.Limit, r.Queue, key)
 }
 
 func (w *world) Restore(ctx context.Context, r operations.RestoreRequest, key string) (uint64, error) {
@@ -95,7 +94,6 @@ func (w *world) RunPlan(ctx context.Context, id, key string) (uint64, error) {
 	return w.Change(ctx, fsm.FirePlan{ID: id, Now: true, Start: start}, key)
 }
 
-// stored is what a backup of these tests holds.
 func stored() *fsm.Stored {
 	return &fsm.Stored{
 		ChainID: chainID, First: 1, Head: 1000, HeadID: strings.Repeat("d", 64), HeadTime: now.UnixMilli() - 1000, LIB: 998, Version: "v1.2.2",
@@ -109,11 +107,11 @@ func (w *world) backUp(t testing.TB, copies, repository string) string {
 	if _, err := w.Backup(t.Context(), operations.BackupRequest{Copies: copies, Repository: repository}, ""); err != nil {
 		t.Fatal(err)
 	}
-	return w.make(t)
+	return w.completeBackup(t)
 }
 
-// make has b make the backup that was asked for last.
-func (w *world) make(t testing.TB) string {
+// completeBackup runs the newest backup operation to its end on b.
+func (w *world) completeBackup(t testing.TB) string {
 	t.Helper()
 	steps := []string{fsm.StepPrepare, fsm.StepCopy}
 	if w.newest().Task.Copies == fsm.CopiesSnapshot {
