@@ -320,7 +320,8 @@ func TestWebPages(t *testing.T) {
 	w := newWorld(t)
 	w.sync()
 	code, text, header := w.ask(http.MethodOptions, "/v1/chain/send_transaction", "")
-	if code != http.StatusOK || text != "{}" || header.Get("Access-Control-Allow-Origin") != "*" || header.Get("Access-Control-Allow-Headers") != "Content-Type" {
+	if code != http.StatusOK || text != "{}" || header.Get("Access-Control-Allow-Origin") != "*" ||
+		header.Get("Access-Control-Allow-Headers") != "Content-Type" {
 		t.Errorf("a preflight: %d %s %v", code, text, header)
 	}
 	if _, _, header := w.ask(http.MethodGet, "/v1/producer/pause", ""); header.Get("Access-Control-Allow-Origin") != "*" {
