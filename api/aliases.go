@@ -10,6 +10,8 @@ import (
 // Types that moved to package wire.
 //
 // Deprecated: Use the type of the same name in package wire.
+//
+//nolint:revive // one comment covers the group
 type (
 	Alert              = wire.Alert
 	Backup             = wire.Backup
@@ -86,6 +88,8 @@ const (
 // Types that moved to package status.
 //
 // Deprecated: Use the type of the same name in package status.
+//
+//nolint:revive // one comment covers the group
 type (
 	LocalDB      = status.LocalDB
 	ObservedNode = status.ObservedNode

@@ -310,7 +310,8 @@ func TestEventsReportAGap(t *testing.T) {
 			gap   bool
 			lines int
 		}{
-			"1.1": {true, historyLines}, "0": {true, historyLines}, fmt.Sprint(oldest): {true, historyLines - 1}, fmt.Sprint(oldest + 1): {false, historyLines - 2},
+			"1.1": {true, historyLines}, "0": {true, historyLines}, fmt.Sprint(oldest): {true, historyLines - 1},
+			fmt.Sprint(oldest + 1): {false, historyLines - 2},
 		} {
 			stream := subscribe(t, client, "/cluster/events?since="+since)
 			if want.gap {

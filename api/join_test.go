@@ -177,7 +177,8 @@ func TestJoin(t *testing.T) {
 	}
 
 	for range 3 { // a replay is refused, even with the same idempotency key
-		if err := e.post(t, "a", "/cluster/join", nil, body, &j); err == nil || err.Status != http.StatusConflict || err.Code != "invite.used" || err.Hint == "" {
+		if err := e.post(t, "a", "/cluster/join", nil, body, &j); err == nil || err.Status != http.StatusConflict ||
+			err.Code != "invite.used" || err.Hint == "" {
 			t.Errorf("a replay: %+v", err)
 		}
 	}

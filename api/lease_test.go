@@ -61,7 +61,8 @@ func TestPlannedHandoff(t *testing.T) {
 	for _, bad := range []string{`{"at":"15:00"}`, `{"at":"2026-11-21T11:59:59Z"}`, `{"at":"2036-11-21T12:00:00Z"}`,
 		`{"at":"2026-11-21T15:00:00Z","queue":"1m"}`} {
 		var e wire.ErrorBody
-		if resp := call(t, srv, http.MethodPost, "/cluster/handoff", bad, &e); resp.StatusCode != http.StatusBadRequest || e.Error == nil || e.Error.Hint == "" {
+		if resp := call(t, srv, http.MethodPost, "/cluster/handoff", bad, &e); resp.StatusCode != http.StatusBadRequest ||
+			e.Error == nil || e.Error.Hint == "" {
 			t.Errorf("%s: %d, %+v", bad, resp.StatusCode, e)
 		}
 	}

@@ -275,7 +275,8 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		status                   int
 		message, hint            string
 	}{
-		{name: "an unknown parameter", method: "GET", path: "/cluster?verbose=1", status: 400, message: `unknown parameter "verbose"`, hint: "takes no parameters"},
+		{name: "an unknown parameter", method: "GET", path: "/cluster?verbose=1",
+			status: 400, message: `unknown parameter "verbose"`, hint: "takes no parameters"},
 		{name: "a misspelled parameter", method: "GET", path: "/cluster/history?limt=1", status: 400, message: `unknown parameter "limt"`, hint: "limit"},
 		{name: "twice", method: "GET", path: "/cluster/history?limit=1&limit=2", status: 400, message: `"limit" is given 2 times`, hint: "limit"},
 		{name: "a broken query", method: "GET", path: "/cluster?%zz", status: 400, message: "not well-formed", hint: "percent"},
@@ -288,8 +289,10 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 			status: 415, message: `"/"`, hint: "application/json"},
 		{name: "twice in the body", method: "POST", path: "/cluster/maintenance", body: `{"on":true,"on":false}`,
 			status: 400, message: `"on" is given twice`, hint: "once"},
-		{name: "another case", method: "POST", path: "/cluster/maintenance", body: `{"ON":true}`, status: 400, message: `unknown field "ON"`, hint: "on, member"},
-		{name: "no UTF-8", method: "POST", path: "/cluster/maintenance", body: "{\"on\":true,\"member\":\"\xff\"}", status: 400, message: "UTF-8", hint: "UTF-8"},
+		{name: "another case", method: "POST", path: "/cluster/maintenance", body: `{"ON":true}`,
+			status: 400, message: `unknown field "ON"`, hint: "on, member"},
+		{name: "no UTF-8", method: "POST", path: "/cluster/maintenance", body: "{\"on\":true,\"member\":\"\xff\"}",
+			status: 400, message: "UTF-8", hint: "UTF-8"},
 		{name: "deep", method: "POST", path: "/cluster/maintenance", body: `{"on":` + strings.Repeat("[",
 			20_000) + strings.Repeat("]", 20_000) + "}", status: 400, message: "depth", hint: "on, member"},
 		{name: "missing field", method: "POST", path: "/cluster/maintenance", body: `{}`, status: 400, message: `"on" must be`, hint: "whole cluster"},
@@ -335,7 +338,8 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			var e errorResponse
 			resp := call(t, srv, tc.method, tc.path, tc.body, &e, tc.headers...)
-			if resp.StatusCode != tc.status || e.Error.Code == "" || !strings.Contains(e.Error.Message, tc.message) || !strings.Contains(e.Error.Hint, tc.hint) {
+			if resp.StatusCode != tc.status || e.Error.Code == "" || !strings.Contains(e.Error.Message, tc.message) ||
+				!strings.Contains(e.Error.Hint, tc.hint) {
 				t.Errorf("%d %+v, want %d, %q, hint %q", resp.StatusCode, e, tc.status, tc.message, tc.hint)
 			}
 		})

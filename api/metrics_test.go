@@ -69,7 +69,8 @@ func TestMetrics(t *testing.T) {
 		"roundtable_lease_extensions_total 1", "roundtable_lease_extension_failures_total 1", `roundtable_lease_extend_seconds_bucket{le="0.001"} 1`,
 		`roundtable_lease_refused_total{rule="lease.range"} 2`, `roundtable_lease_changes_total{kind="failover"} 0`, "roundtable_alarms_total 0",
 		"roundtable_gate_open 1", "roundtable_gate_sealed 0", "roundtable_gate_signatures_total 42", `roundtable_gate_refused_total{reason="no_lease"} 3`,
-		`roundtable_gate_sign_seconds_bucket{le="0.001"} 40`, `roundtable_gate_sign_seconds_bucket{le="1"} 41`, `roundtable_gate_sign_seconds_bucket{le="+Inf"} 42`,
+		`roundtable_gate_sign_seconds_bucket{le="0.001"} 40`, `roundtable_gate_sign_seconds_bucket{le="1"} 41`,
+		`roundtable_gate_sign_seconds_bucket{le="+Inf"} 42`,
 		"roundtable_slots_due_total 0", "roundtable_slots_doubled_total 0",
 		"roundtable_raft_leader 1", "roundtable_raft_leader_known 1", "roundtable_raft_term 3", "roundtable_raft_commit_index 70",
 		"roundtable_raft_voters 3", "roundtable_raft_voters_alive 3", "roundtable_raft_refused_total 3", "roundtable_raft_apply_seconds_count 2",
@@ -120,7 +121,8 @@ func TestLeaseChangesAreCountedOnceSinceStart(t *testing.T) {
 		p.history(s)
 		is := map[string]uint64{"alarms": p.alarms, "grant": p.changes["grant"], "transfer": p.changes["transfer"],
 			"release": p.changes["release"], "failover": p.changes["failover"]}
-		if diff := gocmp.Diff(map[string]uint64{"alarms": alarms, "grant": grant, "transfer": transfer, "release": release, "failover": failover}, is); diff != "" {
+		if diff := gocmp.Diff(map[string]uint64{"alarms": alarms, "grant": grant, "transfer": transfer, "release": release,
+			"failover": failover}, is); diff != "" {
 			t.Error(diff)
 		}
 	}

@@ -110,7 +110,8 @@ func TestBadInput(t *testing.T) {
 			status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
 		{name: "another check", method: "GET", path: "/healthcheck",
 			status: 404, code: "unknown_path", message: "no such health check", hint: "/health/live, /health/ready"},
-		{name: "null", method: "POST", path: "/cluster/handoff", body: " null\n", status: 400, code: "bad_input", message: "the body is null", hint: "{} at least"},
+		{name: "null", method: "POST", path: "/cluster/handoff", body: " null\n",
+			status: 400, code: "bad_input", message: "the body is null", hint: "{} at least"},
 		{name: "no JSON", method: "POST", path: "/cluster/handoff", body: "to=b",
 			status: 400, code: "bad_input", message: "not a valid JSON object", hint: "to, when"},
 		{name: "not an object", method: "POST", path: "/cluster/handoff", body: `["b"]`,
@@ -126,7 +127,8 @@ func TestBadInput(t *testing.T) {
 		{name: "wrong when", method: "POST", path: "/cluster/handoff", body: `{"when":"soon"}`, status: 400, code: "bad_input", message: "soon", hint: "gap"},
 		{name: "too large", method: "POST", path: "/cluster/handoff", body: huge, status: 413, code: "too_large", message: "65536", hint: "to, when"},
 		{name: "wait", method: "POST", path: "/cluster/handoff?wait=long", body: `{}`, status: 400, code: "bad_input", message: "wait", hint: "wait=30s"},
-		{name: "wait too long", method: "POST", path: "/cluster/handoff?wait=24h", body: `{}`, status: 400, code: "bad_input", message: "1h0m0s", hint: "wait=30s"},
+		{name: "wait too long", method: "POST", path: "/cluster/handoff?wait=24h", body: `{}`,
+			status: 400, code: "bad_input", message: "1h0m0s", hint: "wait=30s"},
 		{name: "long key", method: "POST", path: "/cluster/handoff", body: "{}", headers: []string{"Idempotency-Key",
 			strings.Repeat("k", 101)}, status: 400, code: "bad_input", message: "limit is 100", hint: "UUID"},
 		{name: "another site", method: "POST", path: "/cluster/handoff", body: "{}", headers: []string{"Origin",
@@ -157,7 +159,8 @@ func TestBadInput(t *testing.T) {
 			refuse = tc.from
 			var e errorResponse
 			resp := call(t, srv, tc.method, tc.path, tc.body, &e, tc.headers...)
-			if resp.StatusCode != tc.status || e.Error.Code != tc.code || !strings.Contains(e.Error.Message, tc.message) || !strings.Contains(e.Error.Hint, tc.hint) {
+			if resp.StatusCode != tc.status || e.Error.Code != tc.code || !strings.Contains(e.Error.Message, tc.message) ||
+				!strings.Contains(e.Error.Hint, tc.hint) {
 				t.Errorf("%d %+v, want %d %s, %q, hint %q", resp.StatusCode, e, tc.status, tc.code, tc.message, tc.hint)
 			}
 			if strings.Contains(e.Error.Message, "secret") {
