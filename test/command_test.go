@@ -71,6 +71,7 @@ func (c cli) want(code int, line, says string) string {
 // by a context.
 func TestEveryCommand(t *testing.T) {
 	t.Parallel()
+	began := time.Now()
 	b := start(t, drill.Options{})
 	c := cli{t, t.TempDir()}
 	o := b.View()
@@ -90,10 +91,7 @@ func TestEveryCommand(t *testing.T) {
 		c.want(0, line+" --output yaml --server "+third.API, "")
 	}
 	box.Eventually(t, 20*time.Second, "everybody to vote", func(context.Context) error {
-		if code, out, errs := c.run("status"); code != 0 || !strings.HasPrefix(out, "ok: nothing is wrong\n") {
-			return errors.New(out + errs)
-		}
-		return nil
+		return box.Healthy(t, began, c.want(0, "status", ""))
 	})
 	for _, role := range []string{"live", "ready", "synced", "holder"} {
 		c.want(0, "healthcheck --role "+role+" --home "+holder.Home, role+": ok")

@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,10 +63,14 @@ func layOutSecured(t *testing.T, o drill.Options) *secured {
 func (s *secured) start() {
 	s.T.Helper()
 	s.Up()
-	s.Eventually(time.Minute, "all members know the tokens", func(ctx context.Context) error {
+	s.Eventually(time.Minute, "all members know the tokens and the votes", func(ctx context.Context) error {
 		for _, m := range s.Members {
 			if tokens, err := s.local(m).Tokens(ctx); err != nil || len(tokens) != len(s.tokens)+1 {
 				return fmt.Errorf("%s knows the tokens %v: %w", m.ID, tokens, err)
+			}
+			members, err := s.local(m).Members(ctx)
+			if err != nil || slices.ContainsFunc(members, func(v wire.Member) bool { return v.Suffrage != "voter" }) {
+				return errors.Join(err, fmt.Errorf("%s has the members %+v", m.ID, members))
 			}
 		}
 		return nil

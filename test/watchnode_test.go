@@ -22,7 +22,8 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	t.Parallel()
-	dir := t.TempDir()
+	box.WatchStalls()
+	dir, began := t.TempDir(), time.Now()
 	web, listen := box.Address(t), box.Address(t)
 	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.Address(t) +
 		"\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n"
@@ -39,10 +40,11 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	go func() { ended <- node.Wait() }()
 	box.Eventually(t, time.Minute, "a node that is in order", func(context.Context) error {
 		code, out, _ := c.run(line + " --once")
-		if code != 0 || !strings.Contains(out, "ok: nothing is wrong") || !strings.Contains(out, "its producer_api_plugin is off") || !strings.Contains(out, "next window in") {
+		if !strings.Contains(out, "its producer_api_plugin is off") || !strings.Contains(out, "next window in") ||
+			(code == 0) != strings.Contains(out, "ok: nothing is wrong") {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
-		return nil
+		return box.Healthy(t, began, out)
 	})
 
 	long := c.prepare(strings.Fields(line + " --listen " + listen)...)

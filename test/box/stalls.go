@@ -1,7 +1,10 @@
 package box
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -56,4 +59,18 @@ func ErrorUnlessStalled(t testing.TB, since time.Time, format string, args ...an
 		return
 	}
 	t.Errorf(format, args...)
+}
+
+var onlyMissed = regexp.MustCompile(`^! +\d+ of the last \d+ slots were missed.*\n\n`)
+
+// Healthy returns an error while the output of `roundtable status` has an alert. The one for missed slots lasts longer
+// than a test, so it is judged at once.
+func Healthy(t testing.TB, since time.Time, status string) error {
+	t.Helper()
+	if alert := onlyMissed.FindString(status); alert != "" {
+		ErrorUnlessStalled(t, since, "status shows %q", alert)
+	} else if !strings.Contains(status, "ok: nothing is wrong\n") {
+		return errors.New(status)
+	}
+	return nil
 }

@@ -31,7 +31,8 @@ systemctl start nodeos`)
 	n.step("attach") // the restart above may have cost slots
 	t.Log(m.run("roundtable attach --cluster prod --advertise old.example.org --yes"))
 	n.step("the cluster produces")
-	m.until("the cluster produces", "roundtable status --check || true", "^ROUNDTABLE WARNING - there is only one member.*add two more$")
+	m.until("the cluster produces", "roundtable status --check || roundtable status", // missed slots are judged below
+		`^ROUNDTABLE WARNING - (there is only one member.*add two more\n|.*\(and 1 more\)\n(?s:.*)slots were missed)`)
 	m.expect("ps -o user= -p $(systemctl show -P MainPID roundtable); systemctl is-enabled roundtable", "^eos\nenabled$")
 	m.expect("systemctl start nodeos 2>&1 || true; systemctl is-active nodeos || true", "(?s)Assertion failed.*inactive")
 	m.expect("runuser -u eos -- nodeos --config-dir /etc/nodeos --data-dir /home/eos/data 2>&1 || true", "Unknown option 'managed-by-roundtable'")

@@ -179,7 +179,7 @@ func (c *cluster) produce(guide *chapter) {
 		c.t.Errorf("pgrep still finds a nodeos: %s", out)
 	}
 	c.hosts[1].run(guide.take("8.", 2) + " --yes") // instead of the answer to its question
-	bp1.until("all is well", "roundtable status", "ok: nothing is wrong")
+	c.healthy(bp1)
 	bp1.until("a window is signed", guide.take("8.", 3)+" --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
 	c.backup = regexp.MustCompile(`done: (\S+):`).FindStringSubmatch(bp1.run(guide.take("8.", 4)))[1]
 	bp1.run(guide.take("9.", 0))
@@ -187,6 +187,15 @@ func (c *cluster) produce(guide *chapter) {
 	away := c.chain.old
 	away.write("ca.pem", "644", bp1.run("cat /var/lib/roundtable/tls/ca.pem"))
 	away.enter(guide.take("10.", 0), c.token+"\n")
+}
+
+// healthy waits until a host's status has no alert.
+func (c *cluster) healthy(m *machine) {
+	c.t.Helper()
+	box.Eventually(c.t, 90*time.Second, "a status without alerts", func(context.Context) error {
+		out, err := m.try("roundtable status", "")
+		return errors.Join(err, box.Healthy(c.t, c.chain.steps[0].from, out))
+	})
 }
 
 // until repeats a command until it succeeds and its output matches an expression.

@@ -62,7 +62,7 @@ func (c *cluster) upgrade(to release) {
 		}
 		m.expect(restart, to.version+`(?s).*`+to.version)
 	}
-	holder.until("all is well", "roundtable status", "ok: nothing is wrong")
+	c.healthy(holder)
 	holder.until("the next window runs", "roundtable round", `ours: ([6-9]|1\d) of 12`)
 }
 
