@@ -1,9 +1,7 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"roundtable/api/wire"
@@ -113,7 +111,11 @@ func Backup(w *term.Printer, b wire.Backup) {
 			Plural(int(b.Files), "file"), Size(b.Data), Size(b.Stored)))
 		field("manifest", b.Manifest)
 	}
-	field("verified", cmp.Or(strings.TrimPrefix(verifiedText(b, w.Now()), "-"), "never"))
+	verified := "never"
+	if b.Verified != "" {
+		verified = verifiedText(b, w.Now())
+	}
+	field("verified", verified)
 	field("expires", BackupExpiry(b, w.Now()))
 	field("fault", b.Fault)
 	field("why", b.Why)
