@@ -155,7 +155,7 @@ const patience = 20 * time.Second
 func linearizable(ops []porcupine.Operation) error {
 	model := leaseModel.ToModel()
 	step, limit, steps, exhausted := model.Step, cpuTime()+patience, 0, false
-	model.StepContext = nil // it would take precedence
+	model.StepContext = nil                                   // it would take precedence
 	model.Step = func(state, input, output any) (bool, any) { // one goroutine: the model has no partitions
 		if steps++; exhausted || steps%1024 == 0 && cpuTime() > limit {
 			exhausted = true
