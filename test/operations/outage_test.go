@@ -18,7 +18,7 @@ import (
 func TestAllNodesAreDown(t *testing.T) {
 	t.Parallel()
 	b := withTemplates(t, `rollout = "manual"`).up()
-	box.Must(t, b.Kill())
+	b.powerOff()
 	for _, m := range b.Members {
 		rename(t, template(m), "no-such-option-at-all = 1\n")
 		_ = b.StartMember(m) // its node does not start

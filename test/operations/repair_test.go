@@ -24,10 +24,21 @@ func (b *sandbox) allUp(context.Context) error {
 	return nil
 }
 
-// powerCycle kills all processes at once and restarts the managers.
+// powerOff kills all processes. The chain has one producer, so each block is irreversible at once, and one that only
+// its signer has would split the chain permanently. The holder therefore dies first, and its last block arrives.
+func (b *sandbox) powerOff() {
+	b.T.Helper()
+	box.Must(b.T, b.KillManager(b.Get(b.View().Holder())))
+	for killed := time.Now(); box.Ran(killed) < 200*time.Millisecond; { // well before a failover
+		time.Sleep(20 * time.Millisecond)
+	}
+	box.Must(b.T, b.Kill())
+}
+
+// powerCycle kills all processes and restarts the managers.
 func (b *sandbox) powerCycle() {
 	b.T.Helper()
-	box.Must(b.T, b.Kill())
+	b.powerOff()
 	box.Must(b.T, b.Start())
 }
 
