@@ -38,7 +38,7 @@ func tree(t *testing.T, words ...string) *command {
 		switch {
 		case strings.HasSuffix(line, ":") && !strings.HasPrefix(line, " "):
 			section = line
-		case strings.HasPrefix(section, "Flags"):
+		case section == "Flags:", section == "Common flags:":
 			if m := helpFlag.FindStringSubmatch(line); m != nil {
 				c.flags = append(c.flags, m[1])
 			}
