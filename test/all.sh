@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The long suites of `make test-all`, which has built the programs. A suite that fails does not stop the others.
+# shellcheck disable=SC2317 # start calls functions by name
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export ROUNDTABLE_PROGRAMS="$PWD/bin" CGO_ENABLED=0
@@ -14,44 +15,64 @@ else
 	raced() { plain "$@"; }
 fi
 
+# start runs a function in the background. Its output is held back until finish, so that it stays in one piece.
+logs=$(mktemp -d)
+trap 'jobs -p | xargs -r kill 2>/dev/null; rm -r "$logs"' EXIT
+declare -A started
+start() {
+	(failed=0; "$1"; exit $failed) >"$logs/$1" 2>&1 &
+	started[$1]=$!
+}
+finish() {
+	wait "${started[$1]}" || failed=1
+	cat "$logs/$1"
+}
+
 # No long tests and no goroutines: `make test` has run them.
 short=(./chain ./config ./logkey ./node/k1 ./node/options ./node/tx ./textfile ./test/mutation ./test/references)
 # These repeat a scenario at every byte, step or seed. The race detector gets the sample that -short takes.
 exhaustive=(./attach ./backup)
-# The race detector would distort the limits that backup workers are held to, and finds nothing in packaging.
-unraced=(./backup/worker ./test/deploy)
-# These need no real time, so they can run at the lowest priority beside the clusters.
-virtual=(./fsm/... ./test/sim)
-# Clusters of real processes, the longest first.
-clusters=(./test/{install,operations} ./test ./test/{drills,backup,observe,page,docs,balance,public})
-mapfile -t others < <(go list ./... |
-	grep -vxF -f <(go list "${short[@]}" "${exhaustive[@]}" "${unraced[@]}" "${virtual[@]}" "${clusters[@]}"))
+# Packages that the functions below name.
+named=(./backup/worker ./fsm/... ./test ./test/{backup,balance,deploy,docs,drills,install,observe,operations,page,public,sim})
+mapfile -t others < <(go list ./... | grep -vxF -f <(go list "${short[@]}" "${exhaustive[@]}" "${named[@]}"))
 
-step "race detector"
-raced -p 4 "${others[@]}"
-raced -short -skip AnyRepository "${exhaustive[@]}" ./backup/worker
-step "exhaustive tests and packaging"
-plain "${unraced[@]}" "${exhaustive[@]}"
+units() {
+	step "race detector"
+	raced -p 4 -skip AnyRepository "${others[@]}" ./backup/worker
+	plain -run AnyRepository ./backup/worker # the race detector would distort the limits on time and memory
+}
 
-log=$(mktemp)
-(
-	renice -n 19 -p $BASHPID >/dev/null
-	step "virtual time"
-	plain -p 1 "${virtual[@]}"
+# What needs no real time runs beside the clusters, at the lowest priority.
+computations() {
+	renice -n 19 -p "$BASHPID" >/dev/null
+	step "virtual time, exhaustive tests and packaging"
+	plain -p 1 ./fsm/... ./test/sim "${exhaustive[@]}" ./test/deploy
+	raced -p 1 -short "${exhaustive[@]}"
 	raced -run 'Seeds|Schedules' ./test/sim
 	step "Go API and Kubernetes"
 	make -k compat kubernetes || failed=1
-	exit $failed
-) >"$log" 2>&1 &
-background=$!
-trap 'kill $background 2>/dev/null || true; rm -f "$log"' EXIT
+}
 
-step "clusters"
-plain -p 3 "${clusters[@]}"
-if docker info >/dev/null 2>&1; then
-	step "containers"
-	make compose-drill || failed=1
-fi
-wait $background || failed=1
-cat "$log"
+# The clusters of real processes run in two queues of equal length. A cluster takes about a seventh of a CPU: two CPUs
+# carry nine, and stall at twelve. test/install starts with a burst, so the other queue starts with its light packages.
+first_queue() {
+	step "clusters, first queue"
+	plain -p 1 -parallel 3 ./test/install ./test ./test/backup
+}
+second_queue() {
+	step "clusters, second queue"
+	plain -p 2 -parallel 2 ./test/{docs,page,balance,public}
+	plain -p 1 -parallel 6 ./test/{operations,drills,observe}
+	if docker info >/dev/null 2>&1; then
+		step "Compose"
+		make compose-drill || failed=1
+	fi
+}
+
+units
+start computations
+start first_queue
+second_queue
+finish first_queue
+finish computations
 exit $failed
