@@ -57,12 +57,14 @@ computations() {
 # carry nine, and stall at twelve. test/install starts with a burst, so the other queue starts with its light packages.
 first_queue() {
 	step "clusters, first queue"
-	plain -p 1 -parallel 3 ./test/install ./test ./test/backup
+	plain ./test/install
+	plain -p 1 -parallel 4 ./test ./test/observe
 }
 second_queue() {
 	step "clusters, second queue"
 	plain -p 2 -parallel 2 ./test/{docs,page,balance,public}
-	plain -p 1 -parallel 6 ./test/{operations,drills,observe}
+	plain -parallel 6 ./test/operations
+	plain -p 1 -parallel 5 ./test/{drills,backup}
 	if docker info >/dev/null 2>&1; then
 		step "Compose"
 		make compose-drill || failed=1
