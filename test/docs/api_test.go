@@ -126,7 +126,7 @@ const apiHead = `# The HTTP API
 <!-- Written by: go test ./test/docs -run APIReference -rewrite. Change api/openapi.yaml instead. -->
 
 This page lists all requests and the less obvious fields. The full specification is ` + "`api/openapi.yaml` (`GET /openapi.yaml`)" + `.
-See also [errors](errors.md) and [tokens and roles](../security.md#access-to-the-api).
+See also [errors](errors.md) and [tokens and roles](../security.md#access-to-the-api). Go programs can use the package api/client.
 
 `
 
