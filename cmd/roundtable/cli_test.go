@@ -222,7 +222,7 @@ func TestReport(t *testing.T) {
 	}{
 		{nil, exit.OK, ""},
 		{errors.New("x"), exit.Failed, "error: x\n"},
-		{fmt.Errorf("manager: %w", &cluster.ConfigError{Message: "no CA", Hint: "set one"}), exit.Failed, "error: no CA\nhint: set one\n"},
+		{fmt.Errorf("manager: %w", &cluster.ConfigError{Message: "no CA", Hint: "set one"}), exit.Failed, "error: manager: no CA\nhint: set one\n"},
 		{fmt.Errorf("handoff: %w", exit.New(exit.Timeout, "late", "wait")), exit.Timeout, "error: handoff: late\nhint: wait\n"},
 	} {
 		var b bytes.Buffer

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/meter"
 	"roundtable/node/versions"
 )
 
@@ -87,7 +89,8 @@ func Member(w *term.Printer, m wire.Member) {
 	case m.SeenSeconds < 0:
 		field("alive", term.Red.Paint("no: not heard since the responding member started"))
 	default:
-		field("alive", term.Red.Paint(fmt.Sprintf("no: last heard %.0f s ago", m.SeenSeconds)))
+		silence := meter.FormatDuration(time.Duration(m.SeenSeconds) * time.Second)
+		field("alive", term.Red.Paint("no: last heard "+silence+" ago"))
 	}
 	field("fit", fitness(m))
 	if m.Role != wire.RoleWitness {
