@@ -59,16 +59,16 @@ first_queue() {
 	step "clusters, first queue"
 	plain ./test/install
 	plain -p 1 -parallel 4 ./test ./test/observe
+	if docker info >/dev/null 2>&1; then
+		step "Compose"
+		make compose-drill || failed=1
+	fi
 }
 second_queue() {
 	step "clusters, second queue"
 	plain -p 2 -parallel 2 ./test/{docs,page,balance,public}
 	plain -parallel 6 ./test/operations
 	plain -p 1 -parallel 5 ./test/{drills,backup}
-	if docker info >/dev/null 2>&1; then
-		step "Compose"
-		make compose-drill || failed=1
-	fi
 }
 
 units
