@@ -482,3 +482,10 @@ func TestPlanDirty(t *testing.T) {
 }
 
 func (w *rolled) listed() []fsm.Operation { return []fsm.Operation{w.op} }
+
+func TestPlansTakeTurns(t *testing.T) {
+	plans := map[string]fsm.Plan{"busy": {Fired: 2000}, "new-b": {}, "new-a": {}, "waiting": {Fired: 1000}}
+	if got, want := firingOrder(plans), []string{"new-a", "new-b", "waiting", "busy"}; !slices.Equal(got, want) {
+		t.Errorf("the order is %v, want %v", got, want)
+	}
+}

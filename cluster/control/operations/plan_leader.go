@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -45,8 +46,12 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		whole = "the leader is new"
 	}
 	var errs error
-	for _, id := range slices.Sorted(maps.Keys(s.Plans)) {
-		fire, reason := planFire(c.firing(s, s.Plans[id], c.since))
+	for _, id := range firingOrder(s.Plans) {
+		plan, ok := s.Plans[id]
+		if !ok {
+			continue // removed while another one fired
+		}
+		fire, reason := planFire(c.firing(s, plan, c.since))
 		if put := c.put[id]; fire != nil && whole != "" {
 			fire, reason = nil, whole
 		} else if fire != nil && now.Before(put.at) {
@@ -60,8 +65,17 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 			return control.HoldWait, errs
 		}
 		errs = errors.Join(errs, c.fire(ctx, *fire, now))
+		s, _ = c.cluster.View() // the next plan must see this operation, or it is refused and backs off
 	}
 	return fireAgain, errs
+}
+
+// firingOrder returns the plans' ids, the least recently fired first. In a fixed order, a plan whose operations outlast
+// its interval would starve the others.
+func firingOrder(plans map[string]fsm.Plan) []string {
+	return slices.SortedFunc(maps.Keys(plans), func(a, b string) int {
+		return cmp.Or(cmp.Compare(plans[a].Fired, plans[b].Fired), cmp.Compare(a, b))
+	})
 }
 
 // firing returns planFire's input; since is when this leader began to lead.
