@@ -95,6 +95,22 @@ var kinds = map[string]struct {
 	NoteGap{}.Kind():          {decoder[NoteGap], 6},
 	FillGap{}.Kind():          {decoder[FillGap], 6},
 	GrantHandoff{}.Kind():     {decoder[GrantHandoff], 6},
+
+	PutJob{}.Kind():            {decoder[PutJob], 6},
+	WithdrawJobFile{}.Kind():   {decoder[WithdrawJobFile], 6},
+	SetJob{}.Kind():            {decoder[SetJob], 6},
+	RemoveJob{}.Kind():         {decoder[RemoveJob], 6},
+	QueueJob{}.Kind():          {decoder[QueueJob], 6},
+	FireJob{}.Kind():           {decoder[FireJob], 6},
+	CancelFiring{}.Kind():      {decoder[CancelFiring], 6},
+	StartAttempt{}.Kind():      {decoder[StartAttempt], 6},
+	ReportAttempt{}.Kind():     {decoder[ReportAttempt], 6},
+	AbandonAttempt{}.Kind():    {decoder[AbandonAttempt], 6},
+	CommitTransaction{}.Kind(): {decoder[CommitTransaction], 6},
+	ExpireTransaction{}.Kind(): {decoder[ExpireTransaction], 6},
+	ForgetItem{}.Kind():        {decoder[ForgetItem], 6},
+	PutWorker{}.Kind():         {decoder[PutWorker], 6},
+	PutJobHost{}.Kind():        {decoder[PutJobHost], 6},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

@@ -44,4 +44,5 @@ func (s *State) record(e Entry, line Event) {
 	}
 	line.Data = line.Data.clipped()
 	s.History = appendRetaining(s.History, line)
+	s.queueEvent(line)
 }

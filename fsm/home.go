@@ -115,6 +115,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 // the step stops a node or belongs to a backup operation; otherwise the part is dropped.
 func (s *State) forget(e Entry, id string) {
 	s.Homes = without(s.Homes, id)
+	s.forgetJobHost(id)
 	for i, o := range s.Operations {
 		if o.Outcome != Running || !o.stepped() {
 			continue

@@ -61,6 +61,12 @@ type State struct {
 
 	Handoffs map[string]PlannedHandoff `json:"handoffs,omitempty"` // planned ones, by id, bounded
 	Yielded  *Yielded                  `json:"yielded,omitempty"`  // absent: production is ours
+
+	// Entry version 6.
+
+	Jobs     map[string]Job     `json:"jobs,omitempty"`      // by id, bounded
+	JobHosts map[string]JobHost `json:"job_hosts,omitempty"` // by member
+	Workers  map[string]Worker  `json:"workers,omitempty"`   // by name, bounded
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -1,0 +1,261 @@
+package fsm
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// Job is a job's definition and its bounded record. The rules are in docs/design/jobs.md. Version 6, like all of the
+// job types.
+type Job struct {
+	Spec     JobSpec `json:"spec"`
+	Revision uint64  `json:"revision"` // index of the entry that last changed Spec
+	Actor    string  `json:"actor,omitempty"`
+	Disabled bool    `json:"disabled,omitempty"`
+
+	File  *JobFile          `json:"file,omitempty"`  // the version that Spec comes from; nil: it was added through the API
+	Files map[string]string `json:"files,omitempty"` // by member: the digest of its own file
+
+	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
+	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing
+	Queue []Trigger `json:"queue,omitempty"` // events and requests that wait for a firing, oldest first
+
+	Firing *Firing `json:"firing,omitempty"` // the one in progress
+	Runner string  `json:"runner,omitempty"` // the member or worker that got the last attempt
+	Cursor uint32  `json:"cursor,omitempty"` // every block of the range up to this one is done
+	State  string  `json:"state,omitempty"`  // JSON from the last report, passed to the next attempt
+
+	Counts    JobCounts   `json:"counts,omitzero"`
+	Results   []JobResult `json:"results,omitempty"`   // oldest first
+	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the end of the last successful firing
+	Failures  int         `json:"failures,omitempty"`  // failed firings since then
+	Announced bool        `json:"announced,omitempty"` // the history says that it is failing
+	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last said so
+
+	Items []Item `json:"items,omitempty"` // oldest first
+}
+
+// JobFile identifies one version of a file in jobs.d.
+type JobFile struct {
+	Digest   string `json:"digest"`
+	Modified int64  `json:"modified"` // Unix ms
+}
+
+// JobCounts counts a job's ended firings by outcome. Removals of items are not counted.
+type JobCounts struct {
+	Done    uint64 `json:"done,omitempty"`
+	Failed  uint64 `json:"failed,omitempty"`  // or ended with an unknown outcome
+	Skipped uint64 `json:"skipped,omitempty"` // or canceled
+	Dropped uint64 `json:"dropped,omitempty"` // events that found the queue full, and so never fired
+}
+
+// NextFiring returns the number of the job's next firing, or of the one in progress. The first is 1.
+func (j Job) NextFiring() uint64 { return j.Counts.Done + j.Counts.Failed + j.Counts.Skipped + 1 }
+
+// HasFile reports whether a member has the version of the job's file that is in force.
+func (j Job) HasFile(member string) bool { return j.File != nil && j.Files[member] == j.File.Digest }
+
+// Orphaned reports whether the job comes from a file that no member has any more. It keeps its record, but cannot fire.
+func (j Job) Orphaned() bool {
+	for member := range j.Files {
+		if j.HasFile(member) {
+			return false
+		}
+	}
+	return j.File != nil
+}
+
+// PutJob adds or changes a job. A changed job keeps its record.
+type PutJob struct {
+	Spec JobSpec `json:"spec"`
+	// Due is the first due time or block. It is ignored if the job exists with the same schedule.
+	Due int64 `json:"due,omitempty"`
+	// File is set if the proposer read Spec from its own jobs.d. The newest version of a file wins.
+	File *JobFile `json:"file,omitempty"`
+}
+
+// WithdrawJobFile records that the proposer no longer has a usable file for a job.
+type WithdrawJobFile struct {
+	ID string `json:"id"`
+}
+
+// SetJob enables or disables a job. Disabling empties its queue; running attempts continue.
+type SetJob struct {
+	ID       string `json:"id"`
+	Disabled bool   `json:"disabled"`
+	Due      int64  `json:"due,omitempty"` // when enabling: the next due time or block
+}
+
+// RemoveJob removes a job and its record. Without Force, it refuses to forget items or an unresolved transaction.
+type RemoveJob struct {
+	ID    string `json:"id"`
+	Force bool   `json:"force,omitempty"`
+}
+
+func (PutJob) Kind() string { return "job.put" }
+
+func (WithdrawJobFile) Kind() string { return "job.withdraw" }
+
+func (SetJob) Kind() string { return "job.set" }
+
+func (RemoveJob) Kind() string { return "job.remove" }
+
+func (s *State) job(id string) (Job, error) {
+	j, ok := s.Jobs[id]
+	if !ok {
+		return j, ErrNoJob.with("%q", id)
+	}
+	if j.Firing != nil { // callers may change the firing
+		f := *j.Firing
+		f.Pieces = slices.Clone(f.Pieces)
+		j.Firing = &f
+	}
+	return j, nil
+}
+
+func (s *State) putJob(j Job) { s.Jobs = withKey(s.Jobs, j.Spec.ID, j) }
+
+func (c PutJob) apply(s *State, e Entry) error {
+	if err := c.check(s, e); err != nil {
+		return err
+	}
+	j, known := s.Jobs[c.Spec.ID]
+	if c.File != nil {
+		j.Files = withKey(j.Files, e.By, c.File.Digest)
+		if j.File != nil && !j.Orphaned() && (j.HasFile(e.By) || c.File.Modified <= j.File.Modified) {
+			s.putJob(j)
+			return nil
+		}
+	}
+	if err := s.roomForJob(c.Spec); err != nil {
+		return err
+	}
+	if j.Firing != nil && !j.Spec.sameWork(c.Spec) {
+		return ErrJobBusy.with("the kind or range of %q cannot change during a firing", c.Spec.ID)
+	}
+	if !known || j.Spec.When != c.Spec.When {
+		if j.Spec.When.ByBlock() != c.Spec.When.ByBlock() {
+			j.Fired = 0
+		}
+		if err := j.setDue(c.Spec.When, c.Due); err != nil {
+			return err
+		}
+	}
+	if from := c.Spec.Range.From; from != 0 && from != j.Spec.Range.From {
+		j.Cursor = from - 1
+	}
+	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, cut(e.Actor, maxRunner)
+	s.putJob(j)
+	s.note(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
+	return nil
+}
+
+func (c PutJob) check(s *State, e Entry) error {
+	if err := c.Spec.Check(); err != nil {
+		return err
+	}
+	_, member := s.Members[e.By]
+	switch old := s.Jobs[c.Spec.ID]; {
+	case c.File != nil && (!member || e.Actor != "" || c.File.Digest == "" || len(c.File.Digest) > maxJobDigest):
+		return ErrJob.with("only a member can offer its file, with a digest of up to %d bytes", maxJobDigest)
+	case c.File == nil && c.Spec.HasProgram:
+		return ErrJobProgram.with("%q", c.Spec.ID)
+	case c.File == nil && len(old.Files) > 0:
+		return ErrJobFile.with("%q", c.Spec.ID)
+	}
+	return nil
+}
+
+// setDue sets the next due time. A due time that has fired already is refused, or dropped if it was the only one.
+func (j *Job) setDue(when JobSchedule, due int64) error {
+	switch {
+	case when.AtBlock != 0:
+		if j.Due = int64(when.AtBlock); j.Due == j.Fired {
+			j.Due = 0
+		}
+	case !when.Periodic():
+		j.Due = 0
+	case due <= j.Fired:
+		return ErrJob.with("its next due time must be after the last one, %d, but is %d", j.Fired, due)
+	default:
+		j.Due = due
+	}
+	return nil
+}
+
+// roomForJob checks the limits that all jobs share, as if spec replaced the job of its name.
+func (s *State) roomForJob(spec JobSpec) error {
+	count, size, rate := 1, encodedSize(spec), spec.hourlyFirings()
+	for id, j := range s.Jobs {
+		if id != spec.ID {
+			count, size, rate = count+1, size+encodedSize(j.Spec), rate+j.Spec.hourlyFirings()
+		}
+	}
+	switch {
+	case count > MaxJobs:
+		return ErrJobLimit.with("%d jobs", MaxJobs)
+	case size > maxJobSpecs:
+		return ErrJobLimit.with("all definitions together would take %d bytes of %d", size, maxJobSpecs)
+	case rate > MaxHourlyFirings:
+		return ErrJobLimit.with("all jobs together would fire %d times an hour; the limit is %d", rate, MaxHourlyFirings)
+	}
+	return nil
+}
+
+// encodedSize returns how many bytes v takes in a raft snapshot.
+func encodedSize(v any) int {
+	b, _ := json.Marshal(v) //nolint:errchkjson // the state's types always encode
+	return len(b)
+}
+
+func (c WithdrawJobFile) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	if err != nil {
+		return err
+	}
+	j.Files = without(j.Files, e.By)
+	s.putJob(j)
+	return nil
+}
+
+func (c SetJob) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case j.Disabled == c.Disabled:
+		return nil
+	case c.Disabled:
+		j.Queue = nil
+	default:
+		if err := j.setDue(j.Spec.When, c.Due); err != nil {
+			return err
+		}
+	}
+	j.Disabled = c.Disabled
+	s.putJob(j)
+	if c.Disabled {
+		s.note(e, "job.disabled", c.ID, "")
+	} else {
+		s.note(e, "job.enabled", c.ID, "")
+	}
+	return nil
+}
+
+func (c RemoveJob) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case len(j.Files) > 0: // its members would add it again at once
+		return ErrJobFile.with("%q", c.ID)
+	case c.Force:
+	case j.Firing != nil && j.Firing.Tx != nil:
+		return ErrJobInUse.with("transaction %s of %q may still take effect", j.Firing.Tx.ID, c.ID)
+	case len(j.Items) > 0:
+		return ErrJobInUse.with("%q has %d items, which nothing would remove", c.ID, len(j.Items))
+	}
+	s.Jobs = without(s.Jobs, c.ID)
+	s.note(e, "job.removed", c.ID, "")
+	return nil
+}

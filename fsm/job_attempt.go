@@ -1,0 +1,268 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+)
+
+// Runner is who does an attempt: a member's process, or a remote worker.
+type Runner struct {
+	Member      string `json:"member,omitempty"`
+	Incarnation string `json:"incarnation,omitempty"`
+	Worker      string `json:"worker,omitempty"`
+}
+
+// Name returns the member's or the worker's name.
+func (r Runner) Name() string { return cmp.Or(r.Worker, r.Member) }
+
+// Attempt is one try at a piece. Only the running attempt's reports are accepted [J3].
+type Attempt struct {
+	ID      uint64 `json:"id"` // index of the entry that started it, and so never reused
+	On      Runner `json:"on"`
+	Started int64  `json:"started"`
+
+	Order    uint32 `json:"order,omitempty"`    // of the last report
+	Progress uint64 `json:"progress,omitempty"` // the runner's own measure, such as bytes
+	Advanced int64  `json:"advanced"`           // Unix ms: the last report that showed progress, or the start
+}
+
+// Ending is how a report ends its attempt. The values are stored.
+type Ending string
+
+// The endings of an attempt.
+const (
+	EndFinal Ending = "final"
+	EndLater Ending = "later" // try again without alarm, and without using up a retry
+	EndError Ending = "error"
+)
+
+// StartAttempt hands a waiting piece to a runner. Attempts must match the firing's.
+type StartAttempt struct {
+	ID       string `json:"id"`
+	Firing   uint64 `json:"firing"`
+	Attempts int    `json:"attempts"`
+	Piece    uint32 `json:"piece,omitempty"` // its First
+	On       Runner `json:"on"`
+}
+
+// ReportAttempt is a runner's next report. An empty one is a heartbeat.
+type ReportAttempt struct {
+	ID      string `json:"id"`
+	Attempt uint64 `json:"attempt"`
+	Order   uint32 `json:"order"` // 1 for the first report
+
+	Cursor   uint32 `json:"cursor,omitempty"` // the last finished block
+	State    string `json:"state,omitempty"`  // JSON; replaces the job's
+	Progress uint64 `json:"progress,omitempty"`
+	Items    []Item `json:"items,omitempty"`
+	Text     string `json:"text,omitempty"`
+	End      Ending `json:"end,omitempty"`
+
+	Block uint32 `json:"block,omitempty"` // with EndFinal of an action: the irreversible block that has its transaction
+}
+
+// AbandonAttempt fails an attempt that is silent, overdue or without progress. It loses against a newer report.
+type AbandonAttempt struct {
+	ID      string `json:"id"`
+	Attempt uint64 `json:"attempt"`
+	Order   uint32 `json:"order"` // of the last report
+	Reason  string `json:"reason"`
+}
+
+func (StartAttempt) Kind() string { return "job.start" }
+
+func (ReportAttempt) Kind() string { return "job.report" }
+
+func (AbandonAttempt) Kind() string { return "job.abandon" }
+
+func (c ReportAttempt) clipped() Command {
+	c.Text = clip(c.Text)
+	return c
+}
+
+func (c AbandonAttempt) clipped() Command {
+	c.Reason = clip(c.Reason)
+	return c
+}
+
+// PieceOf returns the piece that an attempt is running.
+func (j Job) PieceOf(attempt uint64) (Piece, bool) {
+	if p := j.piece(attempt); p != nil {
+		return *p, true
+	}
+	return Piece{}, false
+}
+
+func (j Job) piece(attempt uint64) *Piece {
+	if j.Firing != nil {
+		for i, p := range j.Firing.Pieces {
+			if p.Attempt != nil && p.Attempt.ID == attempt {
+				return &j.Firing.Pieces[i]
+			}
+		}
+	}
+	return nil
+}
+
+// attempt returns a job and its piece for changing, or refuses an attempt that is not running [J3].
+func (s *State) attempt(id string, attempt uint64) (Job, *Piece, error) {
+	j, err := s.job(id)
+	if err != nil {
+		return j, nil, err
+	}
+	p := j.piece(attempt)
+	if p == nil {
+		return j, nil, ErrAttempt.with("attempt %d of %q", attempt, id)
+	}
+	return j, p, nil
+}
+
+// RunningAttempts returns the number of attempts that run in the whole cluster.
+func (s *State) RunningAttempts() int {
+	n := 0
+	for _, j := range s.Jobs {
+		n += j.Firing.Running()
+	}
+	return n
+}
+
+func (c StartAttempt) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	if err != nil {
+		return err
+	}
+	f := j.Firing
+	if f == nil || f.Failed || c.Firing != j.NextFiring() || c.Attempts != f.Attempts {
+		return ErrJobStale.with("firing %d of %q has had another attempt, or has ended", c.Firing, c.ID)
+	}
+	i := slices.IndexFunc(f.Pieces, func(p Piece) bool { return p.First == c.Piece && p.Waiting() })
+	if i < 0 {
+		return ErrJobStale.with("piece %d of %q is not waiting", c.Piece, c.ID)
+	}
+	if err := s.startAttempt(&j, e, i, c.On); err != nil {
+		return err
+	}
+	s.putJob(j)
+	return nil
+}
+
+func (s *State) startAttempt(j *Job, e Entry, piece int, on Runner) error {
+	_, isMember := s.Members[on.Member]
+	w, isWorker := s.Workers[on.Worker]
+	switch {
+	case j.Spec.Kind == JobWorker && (!isWorker || on != Runner{Worker: on.Worker}):
+		return ErrJobStale.with("%q needs a registered worker, which %q is not", j.Spec.ID, on.Worker)
+	case j.Spec.Kind != JobWorker && (!isMember || on.Worker != "" || len(on.Incarnation) > maxRunner):
+		return ErrMember.with("%q", on.Member)
+	case s.RunningAttempts() >= MaxAttempts:
+		return ErrJobLimit.with("%d attempts are running", MaxAttempts)
+	case isWorker:
+		w.Served = e.Index
+		s.Workers = withKey(s.Workers, on.Worker, w)
+	}
+	j.Firing.Pieces[piece].Attempt = &Attempt{ID: e.Index, On: on, Started: e.At, Advanced: e.At}
+	j.Firing.Attempts, j.Runner = j.Firing.Attempts+1, on.Name()
+	return nil
+}
+
+func (c ReportAttempt) apply(s *State, e Entry) error {
+	j, p, err := s.attempt(c.ID, c.Attempt)
+	if err != nil {
+		return err
+	}
+	if err := c.check(j, *p); err != nil {
+		return err
+	}
+	if err := s.addItems(&j, c.Items, e); err != nil {
+		return err
+	}
+	a := *p.Attempt
+	if c.Cursor > p.Cursor || c.Progress > a.Progress || len(c.Items) > 0 || c.State != "" && c.State != j.State {
+		a.Advanced = e.At
+	}
+	a.Order, a.Progress = c.Order, max(a.Progress, c.Progress)
+	p.Attempt, p.Cursor = &a, max(p.Cursor, c.Cursor)
+	if kind := j.Firing.Trigger.Kind; c.State != "" && kind != TriggerRedo && kind != TriggerRemoval {
+		j.State = c.State
+	}
+	if c.End == "" {
+		j.setText(c.Text)
+		j.advance()
+	} else {
+		s.endAttempt(&j, p, e, c)
+	}
+	s.putJob(j)
+	return nil
+}
+
+func (c ReportAttempt) check(j Job, p Piece) error {
+	switch tx := j.Firing.Tx; {
+	case c.Order != p.Attempt.Order+1:
+		return ErrReportOrder.with("got %d, expected %d", c.Order, p.Attempt.Order+1)
+	case !slices.Contains([]Ending{"", EndFinal, EndLater, EndError}, c.End):
+		return ErrReport.with("it cannot end with %q", c.End)
+	case c.State != "" && (j.Spec.Kind == JobAction || j.Spec.Range.Parallel > 1):
+		return ErrReport.with("an action, or a range with parallel pieces, cannot keep a state")
+	case c.State != "" && (encodedSize(c.State) > MaxJobState || !json.Valid([]byte(c.State))):
+		return ErrReport.with("the state must be JSON of up to %d bytes", MaxJobState)
+	case c.Cursor != 0 && p.Last == 0:
+		return ErrReport.with("it has a cursor, but the work has no blocks")
+	case c.Cursor != 0 && (c.Cursor < p.Cursor || c.Cursor > p.Last):
+		return ErrReport.with("the cursor must be from %d to %d, not %d", p.Cursor, p.Last, c.Cursor)
+	case c.End == EndFinal && max(c.Cursor, p.Cursor) != p.Last:
+		return ErrGap.with("it ended at block %d instead of %d", max(c.Cursor, p.Cursor), p.Last)
+	case c.End == EndFinal && j.Spec.Kind == JobAction && (tx == nil || c.Block <= tx.LIB):
+		return ErrReport.with("an action succeeds only with its transaction in an irreversible block")
+	}
+	return nil
+}
+
+// setText keeps a message, unless it would hide why the firing failed.
+func (j *Job) setText(text string) {
+	if text != "" && !j.Firing.Failed {
+		j.Firing.Text = jobText(text, maxJobText)
+	}
+}
+
+func (c AbandonAttempt) apply(s *State, e Entry) error {
+	j, p, err := s.attempt(c.ID, c.Attempt)
+	if err != nil {
+		return err
+	}
+	if c.Order != p.Attempt.Order {
+		return ErrJobStale.with("attempt %d of %q has reported since", c.Attempt, c.ID)
+	}
+	s.endAttempt(&j, p, e, ReportAttempt{End: EndError, Text: c.Reason})
+	s.putJob(j)
+	return nil
+}
+
+// endAttempt ends p's attempt, and the firing if nothing of it is left.
+func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
+	f := j.Firing
+	j.Runner, p.Attempt, p.Ended = p.Attempt.On.Name(), nil, e.At
+	if !f.Failed && (last.Text != "" || p.Failures+p.Laters > 0) { // a retry that succeeds clears the error
+		f.Text = jobText(last.Text, maxJobText)
+	}
+	switch last.End {
+	case EndFinal:
+		p.Done = true
+	case EndLater:
+		p.Laters++
+	case EndError:
+		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner
+		// A transaction that may still take effect is not a failure yet [J4]. Items have their own retries.
+		f.Failed = f.Failed || p.Failures > j.Spec.Retries && f.Tx == nil || f.Trigger.Kind == TriggerRemoval
+	}
+	j.advance()
+	switch {
+	case len(f.Pieces) == 0:
+		if f.Tx != nil {
+			f.Text = f.Tx.ID
+		}
+		s.endFiring(j, e, JobResult{Outcome: JobDone, Attempt: last.Attempt, Block: cmp.Or(f.Trigger.Last, last.Block)})
+	case f.Failed && f.Running() == 0:
+		s.endFiring(j, e, JobResult{Outcome: JobFailed, Attempt: last.Attempt})
+	}
+}

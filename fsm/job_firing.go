@@ -1,0 +1,359 @@
+package fsm
+
+import "slices"
+
+// TriggerKind says why a job fires. The values are stored.
+type TriggerKind string
+
+// The reasons for a firing.
+const (
+	TriggerSchedule TriggerKind = "schedule"
+	TriggerEvent    TriggerKind = "event"
+	TriggerManual   TriggerKind = "manual"
+	TriggerRedo     TriggerKind = "redo"   // blocks behind the cursor, once more
+	TriggerRemoval  TriggerKind = "remove" // an expired item; such a firing has no number and no result
+)
+
+// Trigger is the reason for one firing.
+type Trigger struct {
+	Kind    TriggerKind `json:"kind"`
+	Index   uint64      `json:"index,omitempty"`   // of the entry that queued it
+	At      int64       `json:"at"`                // Unix ms: when it was due or queued
+	Block   uint32      `json:"block,omitempty"`   // the due block, if the schedule has one
+	Subject string      `json:"subject,omitempty"` // of the event, or the name of the item
+	First   uint32      `json:"first,omitempty"`   // the blocks to work through
+	Last    uint32      `json:"last,omitempty"`
+}
+
+// Firing is one run of a job, with all its attempts. A job has at most one at a time [J1].
+type Firing struct {
+	Trigger Trigger `json:"trigger"`
+	Started int64   `json:"started"`
+	// Pieces are the lowest unfinished parts of the range, in order. Without a range there is one, without blocks.
+	Pieces   []Piece      `json:"pieces"`
+	Attempts int          `json:"attempts,omitempty"` // started so far
+	Text     string       `json:"text,omitempty"`     // the last message or error
+	Failed   bool         `json:"failed,omitempty"`   // a piece has no retry left: it ends when its attempts have
+	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
+}
+
+// Piece is the unit of work that is handed out and retried.
+type Piece struct {
+	First  uint32 `json:"first,omitempty"` // identifies the piece
+	Last   uint32 `json:"last,omitempty"`
+	Cursor uint32 `json:"cursor,omitempty"` // the last finished block; First-1 at the start
+	Done   bool   `json:"done,omitempty"`
+
+	Attempt  *Attempt `json:"attempt,omitempty"`  // the running one
+	Failures int      `json:"failures,omitempty"` // failed or lost attempts
+	Laters   int      `json:"laters,omitempty"`   // attempts in a row that ended with "later"
+	Ended    int64    `json:"ended,omitempty"`    // Unix ms: the end of the last attempt
+	FailedOn string   `json:"failed_on,omitempty"`
+}
+
+// Waiting reports whether the piece needs an attempt.
+func (p Piece) Waiting() bool { return !p.Done && p.Attempt == nil }
+
+// Running returns the number of running attempts.
+func (f *Firing) Running() int {
+	n := 0
+	if f != nil {
+		for _, p := range f.Pieces {
+			if p.Attempt != nil {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// JobOutcome is how a firing ended. The values are stored.
+type JobOutcome string
+
+// The outcomes of a firing.
+const (
+	JobDone     JobOutcome = "done"
+	JobFailed   JobOutcome = "failed"
+	JobSkipped  JobOutcome = "skipped"
+	JobCanceled JobOutcome = "canceled"
+	JobUnknown  JobOutcome = "unknown" // given up while its transaction was unresolved
+)
+
+// JobResult is the record of an ended firing. Its keys are short because a snapshot holds up to 512 of them.
+type JobResult struct {
+	Firing   uint64      `json:"n"`
+	Trigger  TriggerKind `json:"why"`
+	Request  uint64      `json:"req,omitempty"` // Trigger.Index
+	Outcome  JobOutcome  `json:"is"`
+	Runner   string      `json:"on,omitempty"` // of the last attempt
+	Attempt  uint64      `json:"id,omitempty"` // the attempt whose report ended it
+	Attempts int         `json:"tries,omitempty"`
+	Ended    int64       `json:"at"`
+	Took     int64       `json:"ms,omitempty"`
+	Block    uint32      `json:"block,omitempty"` // that has the transaction, or the last one of the range
+	Text     string      `json:"text,omitempty"`  // a message, an error, or the id of the transaction
+}
+
+// QueueJob requests a firing. With First and Last it redoes these blocks, which must be behind the cursor.
+type QueueJob struct {
+	ID    string `json:"id"`
+	First uint32 `json:"first,omitempty"`
+	Last  uint32 `json:"last,omitempty"`
+}
+
+// FireJob starts or skips a firing. Revision, Firing and the trigger must match the job's, so that only the first of
+// several proposals takes effect [J2].
+type FireJob struct {
+	ID       string `json:"id"`
+	Revision uint64 `json:"revision"`
+	Firing   uint64 `json:"firing"` // Job.NextFiring
+
+	// At most one of Queued and Item is set. With neither, the schedule fires.
+	Queued uint64 `json:"queued,omitempty"` // Trigger.Index of the first one in the queue
+	Item   string `json:"item,omitempty"`   // the name of an expired item
+	Due    int64  `json:"due,omitempty"`    // Job.Due
+	Next   int64  `json:"next,omitempty"`   // the following due time or block, if the schedule is periodic
+
+	LIB  uint32  `json:"lib,omitempty"`  // the last irreversible block, where a range ends
+	Skip string  `json:"skip,omitempty"` // why nothing is started
+	On   *Runner `json:"on,omitempty"`   // starts the first attempt at once
+}
+
+// CancelFiring ends a firing that has no running attempt.
+type CancelFiring struct {
+	ID      string     `json:"id"`
+	Firing  uint64     `json:"firing"`
+	Outcome JobOutcome `json:"outcome"` // anything but done; unknown if and only if a transaction is unresolved
+	Reason  string     `json:"reason"`
+}
+
+func (QueueJob) Kind() string { return "job.queue" }
+
+func (FireJob) Kind() string { return "job.fire" }
+
+func (CancelFiring) Kind() string { return "job.cancel" }
+
+func (c FireJob) clipped() Command {
+	c.Skip = clip(c.Skip)
+	return c
+}
+
+func (c CancelFiring) clipped() Command {
+	c.Reason = clip(c.Reason)
+	return c
+}
+
+func (c QueueJob) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	t := Trigger{Kind: TriggerManual, Index: e.Index, At: e.At, First: c.First, Last: c.Last}
+	switch {
+	case err != nil:
+		return err
+	case j.Disabled:
+		return ErrJobDisabled.with("%q", c.ID)
+	case len(j.Queue) >= maxJobQueue:
+		return ErrJobBusy.with("%d firings of %q are waiting already", len(j.Queue), c.ID)
+	case c.First == 0 && c.Last == 0:
+	case !j.Spec.HasRange():
+		return ErrJob.with("%q has no range to redo", c.ID)
+	case c.First == 0 || c.Last < c.First || c.Last > j.Cursor:
+		return ErrJob.with("cannot redo blocks %d to %d: %q is done up to block %d", c.First, c.Last, c.ID, j.Cursor)
+	default:
+		t.Kind = TriggerRedo
+	}
+	j.Queue = appendBounded(j.Queue, t, maxJobQueue)
+	s.putJob(j)
+	return nil
+}
+
+// queueEvent queues a firing of every job that waits for this line of the history. Doing so in the same entry means
+// that no change of leader can lose or repeat it.
+func (s *State) queueEvent(line Event) {
+	for _, j := range s.Jobs {
+		switch {
+		case j.Spec.When.On != line.Kind || j.Disabled:
+			continue
+		case len(j.Queue) >= maxJobQueue:
+			j.Counts.Dropped++
+		default:
+			t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
+			j.Queue = appendBounded(j.Queue, t, maxJobQueue)
+		}
+		s.putJob(j)
+	}
+}
+
+func (c FireJob) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case j.Firing != nil:
+		return ErrJobBusy.with("%q is firing", c.ID)
+	case c.Revision != j.Revision || c.Firing != j.NextFiring():
+		return ErrJobStale.with("%q has revision %d, and its next firing is %d", c.ID, j.Revision, j.NextFiring())
+	case j.Disabled && c.Item == "":
+		return ErrJobDisabled.with("%q", c.ID)
+	}
+	t, err := c.take(&j, e)
+	if err != nil {
+		return err
+	}
+	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
+	if c.Skip == "" {
+		j.cutPieces(c.LIB)
+	}
+	switch {
+	case c.Skip != "":
+		s.endFiring(&j, e, JobResult{Outcome: JobSkipped})
+	case len(j.Firing.Pieces) == 0:
+		j.Firing.Text = "no new irreversible block"
+		s.endFiring(&j, e, JobResult{Outcome: JobSkipped})
+	case c.On != nil:
+		if err := s.startAttempt(&j, e, 0, *c.On); err != nil {
+			return err
+		}
+	}
+	s.putJob(j)
+	return nil
+}
+
+// take returns the firing's trigger, and removes it from the job so that it cannot fire again.
+func (c FireJob) take(j *Job, e Entry) (Trigger, error) {
+	when := j.Spec.When
+	switch {
+	case c.Item != "":
+		if i := j.itemIndex(c.Item); i < 0 || !j.Items[i].Expired(e.At) || c.Skip != "" {
+			return Trigger{}, ErrJobStale.with("%q has no expired item %q", c.ID, c.Item)
+		}
+		return Trigger{Kind: TriggerRemoval, At: e.At, Subject: c.Item}, nil
+	case c.Queued != 0:
+		if len(j.Queue) == 0 || j.Queue[0].Index != c.Queued {
+			return Trigger{}, ErrJobStale.with("request %d is not the next of %q", c.Queued, c.ID)
+		}
+		t := j.Queue[0]
+		j.Queue = append([]Trigger(nil), j.Queue[1:]...)
+		return t, nil
+	case when.After != 0 && (j.Succeeded == 0 || e.At >= j.Succeeded+when.After),
+		when == JobSchedule{} && j.Spec.HasRange():
+		return Trigger{Kind: TriggerSchedule, At: e.At}, nil
+	case j.Due == 0 || c.Due != j.Due || !when.ByBlock() && e.At < j.Due:
+		return Trigger{}, ErrJobStale.with("%q is not due", c.ID)
+	case when.Periodic() && c.Next <= j.Due, !when.Periodic() && c.Next != 0:
+		return Trigger{}, ErrJob.with("%q is due at %d, and cannot be due next at %d", c.ID, j.Due, c.Next)
+	}
+	t := Trigger{Kind: TriggerSchedule, At: j.Due}
+	if when.ByBlock() {
+		t.At, t.Block = e.At, uint32(j.Due) //nolint:gosec // G115: a block number
+	}
+	j.Fired, j.Due = j.Due, c.Next
+	return t, nil
+}
+
+// cutPieces gives a new firing its first pieces. A range continues at the cursor, whatever time has passed [J5].
+func (j *Job) cutPieces(lib uint32) {
+	f, r := j.Firing, j.Spec.Range
+	if !j.Spec.HasRange() || f.Trigger.Kind == TriggerRemoval {
+		f.Pieces = []Piece{{}}
+		return
+	}
+	if f.Trigger.Kind != TriggerRedo {
+		if r.From == 0 && j.Cursor == 0 && lib > 0 {
+			j.Cursor = lib - 1
+		}
+		if r.To != 0 {
+			lib = min(lib, r.To)
+		}
+		if lib <= j.Cursor {
+			return
+		}
+		f.Trigger.First, f.Trigger.Last = j.Cursor+1, lib
+	}
+	f.addPieces(r, f.Trigger.First-1)
+}
+
+// addPieces appends the pieces that follow a block, as many as may run at a time.
+func (f *Firing) addPieces(r RangeSpec, after uint32) {
+	for len(f.Pieces) < r.Parallel && after < f.Trigger.Last {
+		last := after + min(r.Piece, f.Trigger.Last-after)
+		f.Pieces = append(f.Pieces, Piece{First: after + 1, Last: last, Cursor: after})
+		after = last
+	}
+}
+
+// advance drops the finished pieces at the front, and moves the cursor up to the lowest unfinished block [J5].
+func (j *Job) advance() {
+	f := j.Firing
+	cursor, end := f.Pieces[0].Cursor, f.Pieces[len(f.Pieces)-1].Last
+	for len(f.Pieces) > 0 && f.Pieces[0].Done {
+		cursor, f.Pieces = f.Pieces[0].Last, f.Pieces[1:]
+	}
+	if len(f.Pieces) > 0 {
+		cursor = f.Pieces[0].Cursor
+	}
+	if f.Trigger.Last == 0 {
+		return
+	}
+	f.addPieces(j.Spec.Range, end)
+	if f.Trigger.Kind != TriggerRedo {
+		j.Cursor = cursor
+	}
+}
+
+func (c CancelFiring) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case j.Firing == nil || c.Firing != j.NextFiring() || j.Firing.Running() > 0:
+		return ErrJobStale.with("firing %d of %q is running or has ended", c.Firing, c.ID)
+	case !slices.Contains([]JobOutcome{JobFailed, JobSkipped, JobCanceled, JobUnknown}, c.Outcome),
+		(j.Firing.Tx != nil) != (c.Outcome == JobUnknown):
+		return ErrJob.with("firing %d of %q cannot end as %q", c.Firing, c.ID, c.Outcome)
+	}
+	j.Firing.Text = c.Reason
+	s.endFiring(&j, e, JobResult{Outcome: c.Outcome})
+	s.putJob(j)
+	return nil
+}
+
+// endFiring completes r from the firing and records it.
+func (s *State) endFiring(j *Job, e Entry, r JobResult) {
+	f := j.Firing
+	j.Firing = nil
+	if f.Trigger.Kind == TriggerRemoval {
+		j.endRemoval(f, r.Outcome, e.At)
+		return
+	}
+	r.Firing, r.Trigger, r.Request, r.Attempts = j.NextFiring(), f.Trigger.Kind, f.Trigger.Index, f.Attempts
+	r.Ended, r.Took, r.Text = e.At, max(e.At-f.Started, 0), jobText(f.Text, maxJobText)
+	if f.Attempts > 0 {
+		r.Runner = j.Runner
+	}
+	j.Results = appendBounded(j.Results, r, maxJobResults)
+	if n := len(j.Results); n > 1 {
+		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxOlderText)
+	}
+	switch r.Outcome {
+	case JobDone:
+		j.Counts.Done, j.Succeeded, j.Failures = j.Counts.Done+1, e.At, 0
+	case JobFailed, JobUnknown:
+		j.Counts.Failed, j.Failures = j.Counts.Failed+1, j.Failures+1
+	case JobSkipped, JobCanceled:
+		j.Counts.Skipped++
+		return
+	}
+	s.announce(j, e, r.Text)
+}
+
+// announce tells the history that a job has started failing or has recovered. No other result enters it.
+func (s *State) announce(j *Job, e Entry, reason string) {
+	switch {
+	case j.Failures == 0 && j.Announced:
+		j.Announced = false
+		s.note(e, "job.recovered", j.Spec.ID, "")
+	case j.Failures > 0 && !j.Announced && e.At-j.Alarmed >= announceEvery:
+		j.Announced, j.Alarmed = true, e.At
+		s.note(e, "job.failing", j.Spec.ID, "%s", reason)
+	}
+}

@@ -1,0 +1,106 @@
+package fsm
+
+import "slices"
+
+// Item is something that a job has produced. Its place identifies it within the job.
+type Item struct {
+	Place  string `json:"place"`            // a path in the job's folder on Member, or else any text, such as a URL
+	Member string `json:"member,omitempty"` // "": it is not a file on a member
+	Size   uint64 `json:"size,omitempty"`
+	First  uint32 `json:"first,omitempty"` // the blocks that it covers
+	Last   uint32 `json:"last,omitempty"`
+
+	Created int64 `json:"created,omitempty"` // Unix ms; the entry's
+	Expires int64 `json:"expires,omitempty"` // 0 in a report: after the job's Keep; 0 in the state: never
+
+	Failures int    `json:"failures,omitempty"` // failed removals
+	Tried    int64  `json:"tried,omitempty"`    // Unix ms: the last one
+	Problem  string `json:"problem,omitempty"`
+}
+
+// Name identifies the item within its job: two members may each have a file of the same name.
+func (i Item) Name() string {
+	if i.Member == "" {
+		return i.Place
+	}
+	return i.Member + ":" + i.Place
+}
+
+// Expired reports whether the item should be gone at a time in Unix ms.
+func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at }
+
+// ForgetItem takes an item off the list without removing anything.
+type ForgetItem struct {
+	ID   string `json:"id"`
+	Item string `json:"item"` // its Name
+}
+
+func (ForgetItem) Kind() string { return "job.forget" }
+
+func (j Job) itemIndex(name string) int {
+	return slices.IndexFunc(j.Items, func(i Item) bool { return i.Name() == name })
+}
+
+// addItems lists new items. One that is reported again replaces its entry, so a repeated attempt is recorded once.
+func (s *State) addItems(j *Job, items []Item, e Entry) error {
+	if len(items) == 0 {
+		return nil
+	}
+	j.Items = slices.Clone(j.Items)
+	for _, item := range items {
+		item.Created, item.Failures, item.Tried, item.Problem = e.At, 0, 0, ""
+		if item.Expires == 0 && j.Spec.Keep != 0 {
+			item.Expires = e.At + j.Spec.Keep
+		}
+		if item.Place == "" || item.Last < item.First || item.Expires < 0 || encodedSize(item) > maxItemSize {
+			return ErrReport.with("an item needs a place, blocks in order, and at most %d bytes", maxItemSize)
+		}
+		if i := j.itemIndex(item.Name()); i >= 0 {
+			j.Items = slices.Delete(j.Items, i, i+1)
+		}
+		j.Items = append(j.Items, item)
+	}
+	count, size := len(j.Items), encodedSize(j.Items)
+	for id, other := range s.Jobs {
+		if id != j.Spec.ID && len(other.Items) > 0 {
+			count, size = count+len(other.Items), size+encodedSize(other.Items)
+		}
+	}
+	if count > MaxItems || size > maxItemsSize {
+		return ErrItemLimit.with("it would have %d items of %d, in %d bytes of %d", count, MaxItems, size, maxItemsSize)
+	}
+	return nil
+}
+
+// endRemoval drops a removed item, or notes the failure for the next try. Only the newest failure keeps its text.
+func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
+	i := j.itemIndex(f.Trigger.Subject)
+	switch {
+	case i < 0: // forgotten meanwhile
+	case outcome == JobDone:
+		j.dropItem(i)
+	default:
+		j.Items = slices.Clone(j.Items)
+		for other := range j.Items {
+			j.Items[other].Problem = ""
+		}
+		item := &j.Items[i]
+		item.Failures, item.Tried, item.Problem = item.Failures+1, at, jobText(f.Text, maxJobText)
+	}
+}
+
+func (j *Job) dropItem(i int) { j.Items = slices.Concat(j.Items[:i], j.Items[i+1:]) }
+
+func (c ForgetItem) apply(s *State, _ Entry) error {
+	j, err := s.job(c.ID)
+	if err != nil {
+		return err
+	}
+	i := j.itemIndex(c.Item)
+	if i < 0 {
+		return ErrJobStale.with("%q has no item %q", c.ID, c.Item)
+	}
+	j.dropItem(i)
+	s.putJob(j)
+	return nil
+}

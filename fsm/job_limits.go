@@ -1,0 +1,65 @@
+package fsm
+
+// The limits of jobs. They keep a raft snapshot small and the log's rate low. Sizes are bytes of JSON.
+const (
+	MaxJobs          = 64
+	MaxJobID         = 40
+	MaxJobSpec       = 4 << 10  // one definition
+	maxJobSpecs      = 48 << 10 // all of them
+	MaxHourlyFirings = 36_000   // of all schedules together
+	MaxJobState      = 1 << 10
+	MaxJobRetries    = 16
+	MaxParallel      = 8       // pieces of one range at a time
+	MaxAttempts      = 32      // running in the whole cluster
+	MaxTransaction   = 2 << 10 // packed bytes
+	maxTransactions  = 16      // unresolved in the whole cluster
+	MaxItems         = 1024    // of all jobs together
+	maxItemsSize     = 160 << 10
+	maxItemSize      = 512
+	MaxWorkers       = 32
+	MaxAbilities     = 8 // of one worker
+
+	maxJobQueue   = 4
+	maxJobResults = 8
+	maxJobText    = 300 // of the newest result and of a firing in progress
+	maxOlderText  = 66  // of older results: a transaction's id fits
+	maxJobDigest  = 16
+	maxRunner     = 64
+	maxFileFaults = 8 // of one member
+
+	// announceEvery is the least time between two lines job.failing of one job, in ms. Without it, a job that fails
+	// every other second would flush the history.
+	announceEvery = 10 * 60 * 1000
+)
+
+// The rules of jobs.
+var (
+	ErrJob   = &Refusal{"job.invalid", "the job is not valid", ""}
+	ErrNoJob = &Refusal{"job.unknown", "no such job", "list them with: roundtable job list"}
+
+	ErrJobProgram = &Refusal{"job.program", "a job that runs a program cannot be added through the API",
+		"copy its file to jobs.d on each member that may run it"}
+	ErrJobFile = &Refusal{"job.file", "the job is defined by a file",
+		"change or delete the file in jobs.d on each member; roundtable job show lists them"}
+	ErrJobLimit = &Refusal{"job.limit", "a limit of the jobs is reached", "remove a job, or run jobs less often"}
+	ErrJobBusy  = &Refusal{"job.busy", "the job is busy", "wait until its firing has ended, or disable it first"}
+	ErrJobInUse = &Refusal{"job.in_use", "the job's record is still needed", "to remove it anyway, add --force"}
+
+	ErrJobDisabled = &Refusal{"job.disabled", "the job is disabled", "enable it with: roundtable job enable"}
+	ErrJobStale    = &Refusal{"job.stale", "the job has moved on", ""}
+	ErrAttempt     = &Refusal{"job.attempt", "the attempt has ended", "stop this work, and claim the next"}
+	ErrReportOrder = &Refusal{"job.order", "the report is out of order", "number an attempt's reports 1, 2, 3, ..."}
+	ErrReport      = &Refusal{"job.report", "the report is not valid", ""}
+	ErrGap         = &Refusal{"job.gap", "blocks were left out", "report the last finished block as the cursor"}
+	ErrTransaction = &Refusal{"job.transaction", "the transaction could take effect twice", ""}
+	ErrItemLimit   = &Refusal{"job.items", "the list of items is full", "keep items for a shorter time"}
+)
+
+// jobText cuts text until its JSON form, in which a byte may take six, has at most size bytes.
+func jobText(text string, size int) string {
+	text = cut(text, size)
+	for over := encodedSize(text) - size; over > 0; over = encodedSize(text) - size {
+		text = cut(text, len(text)-max(over/6, 1))
+	}
+	return text
+}

@@ -1,0 +1,191 @@
+package fsm
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"roundtable/chain"
+)
+
+// JobKind says who does a job's work.
+type JobKind string
+
+// The kinds of jobs.
+const (
+	JobAction  JobKind = "action"  // a member signs and sends a transaction
+	JobCommand JobKind = "command" // a member runs a program
+	JobWorker  JobKind = "worker"  // a remote worker claims the work
+)
+
+// JobSpec is the replicated part of a job's definition, with all defaults filled in. Programs and their arguments stay
+// in the members' files and never enter the log. Durations are in ms.
+type JobSpec struct {
+	ID   string      `json:"id"`
+	Kind JobKind     `json:"kind"`
+	When JobSchedule `json:"when,omitzero"`
+
+	Jitter  int64 `json:"jitter,omitempty"`   // largest random delay of a scheduled firing
+	Late    int64 `json:"late,omitempty"`     // after which a firing counts as missed; 0: at the next due time
+	CatchUp bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
+
+	Member string `json:"member,omitempty"` // the only member that may run it; "": fit standbys in turn
+	Holder bool   `json:"holder,omitempty"` // the holder may run it if no standby can
+
+	Timeout int64  `json:"timeout"`           // of one attempt
+	Stall   int64  `json:"stall,omitempty"`   // an attempt without progress is ended after this time; 0: never
+	Retries int    `json:"retries,omitempty"` // further attempts after a failed one
+	Backoff int64  `json:"backoff"`           // the unit of the pauses between attempts
+	Space   uint64 `json:"space,omitempty"`   // free bytes that an attempt needs
+
+	HasProgram bool       `json:"program,omitempty"` // its file names a program, so only members with that file run it
+	Action     ActionSpec `json:"action,omitzero"`
+	Needs      string     `json:"needs,omitempty"`  // the ability that a worker must have
+	Params     string     `json:"params,omitempty"` // JSON, passed to each attempt
+	Range      RangeSpec  `json:"range,omitzero"`
+
+	Keep    int64 `json:"keep,omitempty"`    // default lifetime of an item; 0: forever
+	Removes bool  `json:"removes,omitempty"` // the job itself removes expired items that are not files on a member
+}
+
+// JobSchedule says when a job fires. At most one way is set. With none, a range fires whenever it has blocks left, and
+// any other job only on request.
+type JobSchedule struct {
+	Every   int64  `json:"every,omitempty"`
+	Cron    string `json:"cron,omitempty"`
+	Zone    string `json:"zone,omitempty"`  // of Cron; "": UTC
+	After   int64  `json:"after,omitempty"` // counted from the last success
+	Blocks  uint32 `json:"blocks,omitempty"`
+	AtBlock uint32 `json:"at_block,omitempty"`
+	On      string `json:"on,omitempty"` // a kind of Event
+}
+
+// Periodic reports whether each firing has a next due time or block.
+func (w JobSchedule) Periodic() bool { return w.Every != 0 || w.Cron != "" || w.Blocks != 0 }
+
+// ByBlock reports whether Job.Due is a block number.
+func (w JobSchedule) ByBlock() bool { return w.Blocks != 0 || w.AtBlock != 0 }
+
+// ActionSpec is the action of an action job.
+type ActionSpec struct {
+	Account    string   `json:"account"` // of the contract
+	Name       string   `json:"name"`
+	Actor      string   `json:"actor"`
+	Permission string   `json:"permission"`
+	KeyFile    string   `json:"key_file"`
+	Data       string   `json:"data,omitempty"`    // JSON; "" if a program supplies it
+	NotYet     []string `json:"not_yet,omitempty"` // parts of refusals that mean "later"
+}
+
+// RangeSpec makes a job work through irreversible blocks. The zero value is no range.
+type RangeSpec struct {
+	From     uint32 `json:"from,omitempty"` // 0: the last irreversible block at the first firing
+	To       uint32 `json:"to,omitempty"`   // 0: it follows the chain
+	Piece    uint32 `json:"piece"`          // blocks per attempt, at most
+	Parallel int    `json:"parallel"`       // pieces at a time; with 1, blocks are handed over in order
+}
+
+// HasRange reports whether the job works through blocks.
+func (j JobSpec) HasRange() bool { return j.Range != RangeSpec{} }
+
+func (j JobSpec) sameWork(other JobSpec) bool { return j.Kind == other.Kind && j.Range == other.Range }
+
+// hourlyFirings returns how often the schedule can fire in an hour, at most.
+func (j JobSpec) hourlyFirings() int64 {
+	const second, minute, hour = 1000, 60_000, 3_600_000
+	period := max(j.When.Every, j.When.After, int64(j.When.Blocks)*chain.SlotMillis)
+	switch {
+	case j.When.Cron != "":
+		period = minute
+	case j.When == JobSchedule{} && j.HasRange():
+		period = second
+	case period == 0:
+		return 0
+	}
+	return (hour + period - 1) / period
+}
+
+// JobName reports whether text can name a job, a worker or an ability: lowercase letters, digits, '-' and '_'.
+func JobName(text string) bool {
+	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+	return text != "" && len(text) <= MaxJobID && text[0] != '-' && strings.Trim(text, alphabet) == ""
+}
+
+// Check refuses a definition that the state cannot hold or run. A job file's reader checks more, and names the key.
+func (j JobSpec) Check() error {
+	const tenYears = 3650 * 24 * 3_600_000
+	durations := []int64{j.When.Every, j.When.After, j.Jitter, j.Late, j.Timeout, j.Stall, j.Backoff, j.Keep}
+	switch size := encodedSize(j); {
+	case !JobName(j.ID):
+		return ErrJob.with("the name %q must have 1 to %d lowercase letters, digits, '-' or '_'", j.ID, MaxJobID)
+	case size > MaxJobSpec:
+		return ErrJob.with("its definition takes %d bytes; the limit is %d", size, MaxJobSpec)
+	case slices.Min(durations) < 0 || slices.Max(durations) > tenYears:
+		return ErrJob.with("a duration is negative, or longer than ten years")
+	case j.Timeout == 0 || j.Backoff == 0:
+		return ErrJob.with("it needs a timeout and a back-off")
+	case j.Retries < 0 || j.Retries > MaxJobRetries:
+		return ErrJob.with("%d retries; the limit is %d", j.Retries, MaxJobRetries)
+	case j.Params != "" && !json.Valid([]byte(j.Params)):
+		return ErrJob.with("its parameters are not JSON")
+	}
+	if err := j.When.check(); err != nil {
+		return err
+	}
+	if err := j.checkKind(); err != nil {
+		return err
+	}
+	return j.checkRange()
+}
+
+func (w JobSchedule) check() error {
+	ways := 0
+	for _, set := range []bool{w.Every != 0, w.Cron != "", w.After != 0, w.Blocks != 0, w.AtBlock != 0, w.On != ""} {
+		if set {
+			ways++
+		}
+	}
+	switch {
+	case ways > 1:
+		return ErrJob.with("it has %d schedules, but can have only one", ways)
+	case w.Every != 0 && w.Every < 1000, w.After != 0 && w.After < 1000, w.Blocks == 1:
+		return ErrJob.with("a job can fire at most once a second")
+	case w.Zone != "" && w.Cron == "":
+		return ErrJob.with("a time zone needs a cron expression")
+	case strings.HasPrefix(w.On, "job."):
+		return ErrJob.with("an event of a job cannot fire a job")
+	}
+	return nil
+}
+
+func (j JobSpec) checkKind() error {
+	a := j.Action
+	switch {
+	case j.Kind != JobAction && j.Kind != JobCommand && j.Kind != JobWorker:
+		return ErrJob.with("the kind %q is not action, command or worker", j.Kind)
+	case (j.Kind == JobAction) != (a.Account != "" && a.Name != "" && a.Actor != "" && a.Permission != ""):
+		return ErrJob.with("an action job, and no other, needs an account, a name and a permission")
+	case a.Permission == "owner" || a.Permission == "active":
+		return ErrJob.with("a job must not sign with the permission %s", a.Permission)
+	case j.Kind == JobAction && (j.HasProgram == (a.Data != "") || a.Data != "" && !json.Valid([]byte(a.Data))):
+		return ErrJob.with("an action needs either data as JSON, or a program that supplies it")
+	case j.Kind == JobCommand && !j.HasProgram:
+		return ErrJob.with("a command job needs a program")
+	case (j.Kind == JobWorker) != JobName(j.Needs), j.Kind == JobWorker && (j.HasProgram || j.Member != ""):
+		return ErrJob.with("a worker job, and no other, needs an ability, and it has no program or member")
+	}
+	return nil
+}
+
+func (j JobSpec) checkRange() error {
+	switch r := j.Range; {
+	case !j.HasRange():
+	case j.Kind == JobAction:
+		return ErrJob.with("an action job cannot have a range")
+	case r.Piece == 0 || r.Parallel < 1 || r.Parallel > MaxParallel:
+		return ErrJob.with("a range needs a piece size, and 1 to %d pieces at a time", MaxParallel)
+	case r.To != 0 && (r.From == 0 || r.To < r.From):
+		return ErrJob.with("the range from %d to %d is empty", r.From, r.To)
+	}
+	return nil
+}

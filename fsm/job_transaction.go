@@ -1,0 +1,90 @@
+package fsm
+
+import "slices"
+
+// Transaction is the signed transaction of an action job. It is committed before it is sent, and every retry sends the
+// same bytes, which a chain accepts only once [J4].
+type Transaction struct {
+	ID        string `json:"id"`
+	Packed    []byte `json:"packed"`
+	Signature string `json:"signature"`
+	Expires   int64  `json:"expires"` // Unix ms: no later block can have it
+	LIB       uint32 `json:"lib"`     // the block it refers to: only later blocks can have it
+}
+
+// CommitTransaction stores an attempt's transaction. It is refused while the firing has one.
+type CommitTransaction struct {
+	ID      string      `json:"id"`
+	Attempt uint64      `json:"attempt"`
+	Tx      Transaction `json:"tx"`
+}
+
+// ExpireTransaction drops a transaction that can never take effect, so that the action may be signed again.
+type ExpireTransaction struct {
+	ID      string `json:"id"`
+	Attempt uint64 `json:"attempt"`
+	Tx      string `json:"tx"`
+	// Searched is the time of an irreversible block (Unix ms). The proposer saw that no block up to it has Tx.
+	Searched int64 `json:"searched"`
+}
+
+func (CommitTransaction) Kind() string { return "job.sign" }
+
+func (ExpireTransaction) Kind() string { return "job.expire" }
+
+func (c CommitTransaction) apply(s *State, _ Entry) error {
+	const maxSignature = 128
+	j, _, err := s.attempt(c.ID, c.Attempt)
+	switch {
+	case err != nil:
+		return err
+	case j.Spec.Kind != JobAction || !hashed(c.Tx.ID) || encodedSize(c.Tx.Signature) > maxSignature:
+		return ErrReport.with("%q is no action job, or the transaction is malformed", c.ID)
+	case len(c.Tx.Packed) > MaxTransaction:
+		return ErrReport.with("the transaction has %d bytes; the limit is %d", len(c.Tx.Packed), MaxTransaction)
+	case j.Firing.Tx != nil:
+		return ErrTransaction.with("%s is still unresolved", j.Firing.Tx.ID)
+	}
+	unresolved := 0
+	for _, other := range s.Jobs {
+		if other.Firing != nil && other.Firing.Tx != nil {
+			unresolved++
+		}
+	}
+	switch {
+	case s.usedTransaction(c.Tx.ID):
+		return ErrJobStale.with("another firing has signed the same bytes")
+	case unresolved >= maxTransactions:
+		return ErrJobLimit.with("%d transactions are waiting for an irreversible block", unresolved)
+	}
+	j.Firing.Tx = &c.Tx
+	s.putJob(j)
+	return nil
+}
+
+// usedTransaction reports whether a firing has or had this transaction. Two equal actions that are signed at the same
+// head block give the same bytes, which would take effect once and be counted twice.
+func (s *State) usedTransaction(id string) bool {
+	for _, j := range s.Jobs {
+		if j.Firing != nil && j.Firing.Tx != nil && j.Firing.Tx.ID == id ||
+			slices.ContainsFunc(j.Results, func(r JobResult) bool { return r.Text == id }) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c ExpireTransaction) apply(s *State, _ Entry) error {
+	j, _, err := s.attempt(c.ID, c.Attempt)
+	switch {
+	case err != nil:
+		return err
+	case j.Firing.Tx == nil || j.Firing.Tx.ID != c.Tx:
+		return ErrJobStale.with("%q has no transaction %q", c.ID, c.Tx)
+	case c.Searched <= j.Firing.Tx.Expires:
+		return ErrTransaction.with("%s has not expired yet", c.Tx)
+	}
+	j.Firing.Tx = nil
+	s.putJob(j)
+	return nil
+}
