@@ -1,0 +1,40 @@
+// Package runner runs the attempts that the state assigns to this member's process, and reports how they go. An
+// Executor does the work of one kind of job. The output of attempts stays on the member.
+package runner
+
+import (
+	"context"
+	"io"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
+type Executor interface {
+	// Execute returns when nothing of the work runs any more, which must be soon after ctx ends. In that case the
+	// runner replaces any result but EndFinal by its own, and adds Text to the reason of a timeout.
+	Execute(ctx context.Context, a Attempt) Result
+}
+
+// Attempt is one attempt as its executor sees it.
+type Attempt struct {
+	Job  fsm.Job   // as it was when the attempt began
+	Work wire.Work // Work.Attempt is the attempt's id
+	Dir  string    // the job's folder on this member; it exists if the job has a program
+	Log  io.Writer // the attempt's output; safe for concurrent use, and never fails
+
+	// Report passes on progress, and never waits for the cluster. It ignores Final, Later and Error: the result ends
+	// the attempt. After an error, the executor must end the work with that error.
+	Report func(wire.WorkReport) error
+}
+
+// Result is how an attempt ended.
+type Result struct {
+	End   fsm.Ending
+	Text  string // a message, or the reason for EndLater and EndError
+	Block uint32 // with EndFinal of an action: the irreversible block that has its transaction
+}
+
+// Failed returns the result of an attempt that ended with an error.
+func Failed(err error) Result { return Result{End: fsm.EndError, Text: err.Error()} }

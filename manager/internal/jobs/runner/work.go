@@ -1,0 +1,132 @@
+package runner
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// maxReportItems is how many items one report may have. With more, it might not fit into a log entry.
+const maxReportItems = 20
+
+// maxPlace is the longest path or place of an item, in bytes of JSON. The rest of the item's 512 bytes is for numbers.
+const maxPlace = 320
+
+// Work returns the request for the running attempt of a piece. The caller sets Silence or Node.
+func Work(job fsm.Job, piece fsm.Piece) wire.Work {
+	trigger := job.Firing.Trigger
+	w := wire.Work{
+		Job: job.Spec.ID, Firing: job.NextFiring(), Attempt: piece.Attempt.ID, Trigger: string(trigger.Kind),
+		Due: formatTime(trigger.At), Timeout: job.Spec.Timeout, Block: trigger.Block,
+		Params: rawJSON(job.Spec.Params), State: rawJSON(job.State), Space: job.Spec.Space,
+	}
+	if piece.Last != 0 {
+		// An attempt may fail after it has reported the last block. The next one gets that block again, so that no
+		// request has an empty range.
+		w.From, w.To = min(piece.Cursor+1, piece.Last), piece.Last
+	}
+	if trigger.Kind == fsm.TriggerEvent {
+		w.Event = &wire.WorkEvent{Kind: job.Spec.When.On, Subject: trigger.Subject}
+	}
+	if trigger.Kind == fsm.TriggerRemoval {
+		w.Firing, w.Space, w.Remove = 0, 0, expiredItem(job)
+	}
+	return w
+}
+
+// expiredItem returns the item of a removal, or nil if it was forgotten meanwhile.
+func expiredItem(job fsm.Job) *wire.WorkItem {
+	for _, item := range job.Items {
+		if item.Name() != job.Firing.Trigger.Subject {
+			continue
+		}
+		w := &wire.WorkItem{Size: item.Size, From: item.First, To: item.Last, Expires: formatTime(item.Expires)}
+		if item.Member == "" {
+			w.Place = item.Place
+		} else {
+			w.Path = item.Place
+		}
+		return w
+	}
+	return nil
+}
+
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+
+func rawJSON(text string) json.RawMessage {
+	if text == "" {
+		return nil
+	}
+	return json.RawMessage(text)
+}
+
+// Report converts a report, or says what is wrong with it. The caller sets ID, Attempt and Order. member is the owner
+// of items that have a path; with "", as for a worker, such items are refused.
+func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
+	c := fsm.ReportAttempt{Cursor: r.Cursor, Progress: r.Progress, Text: r.Message}
+	switch failed := r.Error != ""; {
+	case r.Final && r.Later, failed && (r.Final || r.Later):
+		return c, errors.New("a report can have only one of final, later and error")
+	case r.Final:
+		c.End = fsm.EndFinal
+	case r.Later:
+		c.End = fsm.EndLater
+	case failed:
+		c.End, c.Text = fsm.EndError, r.Error
+	}
+	if len(r.State) > 0 {
+		var state bytes.Buffer
+		if err := json.Compact(&state, r.State); err != nil {
+			return c, fmt.Errorf("the state is not JSON: %w", err)
+		}
+		if c.State = state.String(); quotedSize(c.State) > fsm.MaxJobState {
+			return c, fmt.Errorf("the state takes %d bytes; the limit is %d", quotedSize(c.State), fsm.MaxJobState)
+		}
+	}
+	if len(r.Items) > maxReportItems {
+		return c, fmt.Errorf("a report can have up to %d items, not %d: send several", maxReportItems, len(r.Items))
+	}
+	for i, w := range r.Items {
+		item, err := reportedItem(w, member)
+		if err != nil {
+			return c, fmt.Errorf("item %d: %w", i+1, err)
+		}
+		c.Items = append(c.Items, item)
+	}
+	return c, nil
+}
+
+func reportedItem(w wire.WorkItem, member string) (fsm.Item, error) {
+	item := fsm.Item{Place: w.Place, Size: w.Size, First: w.From, Last: w.To}
+	switch {
+	case (w.Path == "") == (w.Place == ""):
+		return item, errors.New("it needs either a path or a place")
+	case w.Path != "" && member == "":
+		return item, errors.New("a path is for a command's file on a member: use place")
+	case quotedSize(w.Path+w.Place) > maxPlace:
+		return item, fmt.Errorf("its path or place is longer than %d bytes", maxPlace)
+	case w.To < w.From:
+		return item, fmt.Errorf("its blocks from %d to %d are not in order", w.From, w.To)
+	case w.Path != "":
+		item.Place, item.Member = w.Path, member
+	}
+	if w.Expires != "" {
+		at, err := time.Parse(time.RFC3339, w.Expires)
+		if err != nil || at.UnixMilli() <= 0 {
+			return item, errors.New("expires must be a time such as 2027-01-31T12:00:00Z")
+		}
+		item.Expires = at.UnixMilli()
+	}
+	return item, nil
+}
+
+// quotedSize returns how many bytes text takes in a log entry.
+func quotedSize(text string) int {
+	b, _ := json.Marshal(text) //nolint:errchkjson // a string always encodes
+	return len(b)
+}
