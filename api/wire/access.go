@@ -3,13 +3,14 @@ package wire
 // Role is what a client may do, or what a route requires.
 type Role string
 
-// Each of the first four roles includes the ones before it. Peer and Host are requirements of routes only: no token has
-// them.
+// Each of the first four roles includes the ones before it. Worker stands apart: it includes no other, and only Admin
+// includes it. Peer and Host are requirements of routes only: no token has them.
 const (
 	None    Role = "none"
 	Read    Role = "read"
 	Operate Role = "operate"
 	Admin   Role = "admin"
+	Worker  Role = "worker" // claims the work of jobs and reports on it
 	Peer    Role = "member" // requires another member's certificate
 	Host    Role = "host"   // requires the manager's local socket
 )
@@ -27,7 +28,7 @@ type Token struct {
 // TokenRequest is the body of POST /cluster/tokens.
 type TokenRequest struct {
 	Name string `json:"name"`
-	Role string `json:"role"`          // read, operate or admin
+	Role string `json:"role"`          // read, operate, admin or worker
 	TTL  string `json:"ttl,omitempty"` // default: never expires
 }
 

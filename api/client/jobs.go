@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+func jobPath(id string) string { return "/cluster/jobs/" + url.PathEscape(id) }
+
+// withWait adds ?wait= to a path, unless wait is 0.
+func withWait(path string, wait time.Duration) string {
+	if wait == 0 {
+		return path
+	}
+	return withQuery(path, url.Values{"wait": {wait.String()}})
+}
+
+// Jobs lists the jobs, and the job files that members have refused.
+func (c *Client) Jobs(ctx context.Context, opts ...Option) (wire.JobList, error) {
+	return get[wire.JobList](ctx, c, "/cluster/jobs", opts)
+}
+
+// Job returns one job, with its last results.
+func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, error) {
+	return get[wire.Job](ctx, c, jobPath(id), opts)
+}
+
+// AddJob adds a job. It replaces one of the same name that was added this way, and keeps that one's record. The member
+// that answers checks an action's key against the chain, so it needs a node and the key file.
+func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
+	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
+}
+
+// UpdateJob enables or disables a job.
+func (c *Client) UpdateJob(ctx context.Context, id string, patch wire.JobPatch, opts ...Option) (wire.JobSet, error) {
+	return call[wire.JobSet](ctx, c, http.MethodPatch, jobPath(id), patch, opts)
+}
+
+// RemoveJob removes a job and its record. Without force, it refuses to forget items or an unresolved transaction.
+func (c *Client) RemoveJob(ctx context.Context, id string, force bool, opts ...Option) (wire.Removed, error) {
+	path := jobPath(id)
+	if force {
+		path += "?force=true"
+	}
+	return call[wire.Removed](ctx, c, http.MethodDelete, path, nil, opts)
+}
+
+// RunJob requests a firing, and waits up to wait for its end. A firing that fails is no error: see JobRun.Result.
+func (c *Client) RunJob(ctx context.Context, id string, wait time.Duration, opts ...Option) (wire.JobRun, error) {
+	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/run", wait), nil, opts)
+}
+
+// RedoJob is RunJob for blocks behind the job's cursor. The cursor stays where it is.
+func (c *Client) RedoJob(
+	ctx context.Context, id string, req wire.RedoRequest, wait time.Duration, opts ...Option,
+) (wire.JobRun, error) {
+	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/redo", wait), req, opts)
+}
+
+// JobItems lists what a job has produced, newest first.
+func (c *Client) JobItems(ctx context.Context, id string, opts ...Option) ([]wire.JobItem, error) {
+	return get[[]wire.JobItem](ctx, c, jobPath(id)+"/items", opts)
+}
+
+// JobLogs returns the end of a job's output on one member, or with member "" on all that have any or do not answer.
+func (c *Client) JobLogs(ctx context.Context, id, member string, opts ...Option) ([]wire.JobLog, error) {
+	return get[[]wire.JobLog](ctx, c, withQuery(jobPath(id)+"/logs", url.Values{"member": {member}}), opts)
+}
+
+// Workers lists the remote workers that have asked for work.
+func (c *Client) Workers(ctx context.Context, opts ...Option) ([]wire.RemoteWorker, error) {
+	return get[[]wire.RemoteWorker](ctx, c, "/cluster/workers", opts)
+}

@@ -1,0 +1,224 @@
+package wire
+
+import (
+	"encoding/json"
+
+	"roundtable/fsm"
+)
+
+// JobList is the response to GET /cluster/jobs.
+type JobList struct {
+	Jobs    []Job            `json:"jobs"`    // by name, each with its newest result only
+	Refused []RefusedJobFile `json:"refused"` // by member
+}
+
+// RefusedJobFile is a file in a member's jobs.d that cannot be used.
+type RefusedJobFile struct {
+	Member  string `json:"member"`
+	File    string `json:"file"`
+	Problem string `json:"problem"`
+}
+
+// Values of Job.Status.
+const (
+	JobRunning  = "running"  // an attempt is running
+	JobWaiting  = "waiting"  // a firing has begun or is queued, but no attempt is running
+	JobIdle     = "idle"     // until its next firing
+	JobFinished = "finished" // its range is done, or its only block has passed
+	JobDisabled = "disabled"
+	JobOrphaned = "orphaned" // no member has its file any more
+)
+
+// Job is a job's definition and record.
+type Job struct {
+	ID         string        `json:"id"`
+	Kind       fsm.JobKind   `json:"kind"`
+	Status     string        `json:"status"`
+	Disabled   bool          `json:"disabled"` // also while its last firing is still running
+	Schedule   string        `json:"schedule"` // in words, such as "every 1m"
+	Definition JobDefinition `json:"definition"`
+	Actor      string        `json:"actor,omitempty"` // who added it through the API
+
+	FromFile   bool               `json:"from_file"`
+	Members    []string           `json:"members,omitempty"`    // that have the version of its file that is in force
+	Outdated   []string           `json:"outdated,omitempty"`   // members that have another version
+	Unconfined []UnconfinedMember `json:"unconfined,omitempty"` // where its program can read the manager's keys
+	Refused    []RefusedJobFile   `json:"refused,omitempty"`    // files with its name
+
+	Next      string `json:"next,omitempty"` // time of the next firing, if it is known
+	NextBlock uint32 `json:"next_block,omitempty"`
+	Waits     string `json:"waits,omitempty"`  // why work that is due has not started
+	Queued    int    `json:"queued,omitempty"` // events and requests that wait for a firing
+
+	Firing *JobFiring      `json:"firing,omitempty"` // the one in progress
+	Cursor uint32          `json:"cursor,omitempty"` // every block of the range up to this one is done
+	State  json.RawMessage `json:"state,omitempty"`  // from the last report that had one
+
+	Counts    JobCounts   `json:"counts"`
+	Failures  int         `json:"failures"`            // failed firings since the last success
+	Succeeded string      `json:"succeeded,omitempty"` // the end of the last successful firing
+	Results   []JobResult `json:"results"`             // newest first
+	Items     int         `json:"items"`
+	ItemsSize uint64      `json:"items_size"` // bytes
+}
+
+// JobDefinition is what all members know of a job's definition, with the defaults filled in. A program and its arguments
+// are known only to the members that have the file.
+type JobDefinition struct {
+	Every       string `json:"every,omitempty"`
+	Cron        string `json:"cron,omitempty"`
+	Timezone    string `json:"timezone,omitempty"`
+	After       string `json:"after,omitempty"`
+	EveryBlocks uint32 `json:"every_blocks,omitempty"`
+	AtBlock     uint32 `json:"at_block,omitempty"`
+	On          string `json:"on,omitempty"`
+
+	Jitter  string `json:"jitter,omitempty"`
+	Late    string `json:"late,omitempty"`
+	CatchUp bool   `json:"catch_up"`
+	Member  string `json:"member,omitempty"`
+	Holder  bool   `json:"holder"`
+	Timeout string `json:"timeout"`
+	Stall   string `json:"stall,omitempty"`
+	Retries int    `json:"retries"`
+	Backoff string `json:"backoff"`
+	Space   uint64 `json:"space,omitempty"`
+
+	Program bool            `json:"program"` // its file names a program
+	Action  *JobAction      `json:"action,omitempty"`
+	Needs   string          `json:"needs,omitempty"` // the ability that a worker must have
+	Params  json.RawMessage `json:"params,omitempty"`
+	Range   *JobRange       `json:"range,omitempty"`
+	Keep    string          `json:"keep,omitempty"` // default lifetime of an item; omitted: forever
+	Removes bool            `json:"removes,omitempty"`
+}
+
+// JobAction is the action of an action job.
+type JobAction struct {
+	Account    string          `json:"account"`
+	Name       string          `json:"name"`
+	Permission string          `json:"permission"` // actor@permission
+	KeyFile    string          `json:"key_file"`
+	Data       json.RawMessage `json:"data,omitempty"` // omitted: a program supplies it
+	NotYet     []string        `json:"not_yet,omitempty"`
+}
+
+// JobRange is the blocks that a job works through.
+type JobRange struct {
+	From     uint32 `json:"from,omitempty"` // omitted: the last irreversible block at the first firing
+	To       uint32 `json:"to,omitempty"`   // omitted: it follows the chain
+	Piece    uint32 `json:"piece"`
+	Parallel int    `json:"parallel"`
+}
+
+// UnconfinedMember is a member whose kernel cannot keep a program from the manager's keys.
+type UnconfinedMember struct {
+	Member string `json:"member"`
+	Reason string `json:"reason"`
+}
+
+// JobCounts counts a job's ended firings.
+type JobCounts struct {
+	Done    uint64 `json:"done"`
+	Failed  uint64 `json:"failed"`  // or ended with an unknown outcome
+	Skipped uint64 `json:"skipped"` // or canceled
+	Dropped uint64 `json:"dropped"` // events that found the queue full
+}
+
+// JobFiring is a firing in progress.
+type JobFiring struct {
+	Number      uint64          `json:"number"` // 0 for the removal of an item
+	Trigger     fsm.TriggerKind `json:"trigger"`
+	Subject     string          `json:"subject,omitempty"` // of the event, or the name of the item
+	Started     string          `json:"started"`
+	From        uint32          `json:"from,omitempty"`
+	To          uint32          `json:"to,omitempty"`
+	Attempts    int             `json:"attempts"` // started so far
+	Running     []JobAttempt    `json:"running"`
+	Message     string          `json:"message,omitempty"`     // the last message or error
+	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
+	Expires     string          `json:"expires,omitempty"`     // of that transaction
+}
+
+// JobAttempt is a running attempt. It has either a member or a worker.
+type JobAttempt struct {
+	ID       uint64 `json:"id"`
+	Member   string `json:"member,omitempty"`
+	Worker   string `json:"worker,omitempty"`
+	Started  string `json:"started"`
+	Advanced string `json:"advanced"` // the last report that showed progress, or the start
+	Progress uint64 `json:"progress,omitempty"`
+	From     uint32 `json:"from,omitempty"` // its piece
+	To       uint32 `json:"to,omitempty"`
+	Cursor   uint32 `json:"cursor,omitempty"`
+}
+
+// JobResult is an ended firing.
+type JobResult struct {
+	Firing   uint64          `json:"firing"`
+	Trigger  fsm.TriggerKind `json:"trigger"`
+	Request  uint64          `json:"request,omitempty"` // JobRun.Request, or the index of the event
+	Outcome  fsm.JobOutcome  `json:"outcome"`
+	Runner   string          `json:"runner,omitempty"` // the member or worker of the last attempt
+	Attempts int             `json:"attempts"`
+	Ended    string          `json:"ended"`
+	Took     int64           `json:"took_ms"`
+	Block    uint32          `json:"block,omitempty"`   // that has the transaction, or the last one of the range
+	Message  string          `json:"message,omitempty"` // or the error, or the id of an action's transaction
+}
+
+// JobRequest is the body of POST /cluster/jobs.
+type JobRequest struct {
+	ID   string `json:"id"`
+	TOML string `json:"toml"` // the text of a job file
+}
+
+// JobPatch is the body of PATCH /cluster/jobs/:id.
+type JobPatch struct {
+	Disabled *bool `json:"disabled,omitempty"`
+}
+
+// JobSet is the response to a request that adds or changes a job.
+type JobSet struct {
+	Index uint64 `json:"index"`
+	Job   Job    `json:"job"`
+}
+
+// RedoRequest is the body of POST /cluster/jobs/:id/redo. Both blocks are included.
+type RedoRequest struct {
+	From uint32 `json:"from"`
+	To   uint32 `json:"to"`
+}
+
+// JobRun is the response to a request for a firing.
+type JobRun struct {
+	Job     string     `json:"job"`
+	Request uint64     `json:"request"`          // identifies the firing: see JobResult.Request
+	Result  *JobResult `json:"result,omitempty"` // with any outcome; omitted: it has not been seen to end
+}
+
+// JobItem is an element of GET /cluster/jobs/:id/items.
+type JobItem struct {
+	Place    string `json:"place"`            // a path in the job's folder on Member, or else any text, such as a URL
+	Member   string `json:"member,omitempty"` // omitted: it is not a file on a member
+	Size     uint64 `json:"size"`
+	From     uint32 `json:"from,omitempty"`
+	To       uint32 `json:"to,omitempty"`
+	Created  string `json:"created"`
+	Expires  string `json:"expires,omitempty"`  // omitted: never
+	Failures int    `json:"failures,omitempty"` // failed removals
+	Problem  string `json:"problem,omitempty"`
+}
+
+// JobLog is an element of GET /cluster/jobs/:id/logs: the end of the output that one member has kept.
+type JobLog struct {
+	Member  string `json:"member"`
+	Text    string `json:"text"`              // as the program wrote it, so it may contain control characters
+	Problem string `json:"problem,omitempty"` // why this member's output is unknown
+}
+
+// Values of Error.Code for jobs, besides the rules of package fsm.
+const (
+	CodeJobCheck     = "job.check"     // the key, its permission or the data is wrong
+	CodeJobUnchecked = "job.unchecked" // this member cannot check them
+)
