@@ -22,9 +22,12 @@ import (
 )
 
 const (
+	// maxDelay is half of what a handoff within a window has to spare: a probe does next to no work, so a busy machine
+	// delays it less than it delays a manager.
+	maxDelay = 50 * time.Millisecond
+
 	probeTime     = 250 * time.Millisecond // one round on an idle machine
 	minStall      = probeTime + maxDelay   // a round this long was stalled
-	maxDelay      = 100 * time.Millisecond // a handoff within a window has little more to spare
 	longStall     = time.Second            // may outlast the lease
 	failoverSlots = 7                      // the most that a failover may cost
 	maxCPUs       = 4                      // probed
@@ -86,12 +89,7 @@ func Watch(dir string) (*Monitor, error) {
 	}
 	m.probes.Go(func() {
 		defer file.Close()
-		m.probe(ctx, "the disk", func() {
-			if _, err := file.WriteAt([]byte{0}, 0); err == nil { // a probe that fails explains nothing
-				_ = file.Sync()
-			}
-			_ = clock.Sleep(ctx, probeTime)
-		})
+		m.probeDisk(ctx, file)
 	})
 	return m, nil
 }
@@ -118,6 +116,23 @@ func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 	m.probe(ctx, fmt.Sprint("CPU ", cpu), func() {
 		for range steps {
 			_ = unix.Nanosleep(&step, nil) // a signal only shortens the round
+		}
+	})
+}
+
+// probeDisk syncs several times a round, as a handoff does: the delays add up, and a stall cannot hide in one long
+// sleep. The disk's fastest sync counts as normal.
+func (m *Monitor) probeDisk(ctx context.Context, file *os.File) {
+	const steps = 5
+	fastest := probeTime / steps
+	m.probe(ctx, "the disk", func() {
+		for range steps {
+			began := time.Now()
+			if _, err := file.WriteAt([]byte{0}, 0); err == nil { // a probe that fails explains nothing
+				_ = file.Sync()
+			}
+			fastest = min(fastest, time.Since(began))
+			_ = clock.Sleep(ctx, probeTime/steps-fastest)
 		}
 	})
 }

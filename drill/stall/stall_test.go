@@ -22,7 +22,7 @@ func TestStallsCoverOnlyNearbySlots(t *testing.T) {
 		}
 		delete(m.current, probe)
 	}
-	rounds("CPU", -349*ms, 0, 500*ms, 750*ms)
+	rounds("CPU", -299*ms, 0, 500*ms, 750*ms)
 	rounds("CPU", 10000*ms, 10700*ms)
 	rounds("disk", 10500*ms, 11200*ms) // overlaps: together they are a long stall
 	for after, want := range map[time.Duration]int{-time.Hour: 2, 11000 * ms: 1, 11200 * ms: 0} {
@@ -44,7 +44,7 @@ func TestStallsCoverOnlyNearbySlots(t *testing.T) {
 
 func TestOngoingStall(t *testing.T) {
 	m := &Monitor{current: map[string]time.Time{"disk": start}}
-	if got := m.between(start, start.Add(349*ms)); len(got) > 0 {
+	if got := m.between(start, start.Add(299*ms)); len(got) > 0 {
 		t.Errorf("too early: %v", got)
 	}
 	if got := m.between(start, start.Add(3000*ms)); !slices.Equal(got, []Stall{{"disk", start, start.Add(3000 * ms)}}) {
