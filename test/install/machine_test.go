@@ -94,8 +94,9 @@ func boot(t *testing.T, network, names string, options ...string) *machine {
 	m := &machine{t, fmt.Sprintf("rt-%d-%s-%s", os.Getpid(), t.Name(), name)}
 	args := []string{"run", "--detach", "--name", m.name, "--hostname", name, "--network", network, "--env", "container=docker", "--stop-signal", "SIGRTMIN+3",
 		"--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp:exec",
-		// A real file system for the data: on fuse-overlayfs, rename and unlink of a plain file can fail with ENOTDIR.
-		"--volume", "/var/lib",
+		// A real file system for data, logs and programs. On fuse-overlayfs, rename and unlink of a plain file can fail
+		// with ENOTDIR, and one daemon serves all files, so that dpkg or docker exec can freeze a node.
+		"--volume", "/var/lib", "--volume", "/home", "--volume", "/var/log", "--volume", "/usr/bin",
 		// Mounts, for the sandboxes of services. Not the right to set the clock, which belongs to this machine.
 		"--cap-add", "SYS_ADMIN", "--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined"}
 	args = slices.Concat(args, hierarchy(), options)
