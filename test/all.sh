@@ -33,7 +33,7 @@ short=(./chain ./config ./logkey ./node/k1 ./node/options ./node/tx ./textfile .
 # These repeat a scenario at every byte, step or seed. The race detector gets the sample that -short takes.
 exhaustive=(./attach ./backup)
 # Packages that the functions below name.
-named=(./backup/worker ./fsm/... ./test ./test/{backup,balance,deploy,docs,drills,install,observe,operations,page,public,sim})
+named=(./backup/worker ./fsm/... ./test ./test/{backup,balance,deploy,docs,drills,install,jobs,lastresort,observe,operations,page,public,sim})
 mapfile -t others < <(go list ./... | grep -vxF -f <(go list "${short[@]}" "${exhaustive[@]}" "${named[@]}"))
 
 units() {
@@ -69,6 +69,7 @@ second_queue() {
 	plain -p 2 -parallel 2 ./test/{docs,page,balance,public}
 	plain -parallel 6 ./test/operations
 	plain -p 1 -parallel 5 ./test/{drills,backup}
+	plain -p 2 -parallel 3 ./test/{jobs,lastresort}
 }
 
 units

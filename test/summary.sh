@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs a command that runs tests. If it fails, the output ends with the failed tests' own output and then their names.
+# Runs a command that runs tests. If it fails, the output ends with the failed tests' own output and then their names
+# with their last messages.
 # usage: summary.sh COMMAND [ARGUMENT...]
 set -uo pipefail
 [ -z "${SUMMARY_LOG:-}" ] || exec "$@" # an enclosing summary.sh reports
@@ -23,7 +24,7 @@ awk -v file="$SUMMARY_LOG" -v most=40 '
 			if (left-- > 0) print line[i]
 		}
 		if (!tests) names = names "\n" $0
-		for (i = 1; i <= tests; i++) names = names "\nFAIL\t" $2 "\t" test[i]
+		for (i = 1; i <= tests; i++) names = names "\nFAIL\t" $2 "\t" test[i] said[i]
 		reset(); next
 	}
 	/^make.*: \*\*\* / {
@@ -31,7 +32,9 @@ awk -v file="$SUMMARY_LOG" -v most=40 '
 		if (kept) names = names "\nFAIL\t" $0
 		reset(); next
 	}
-	/^ *--- FAIL: / { test[++tests] = $3 }
+	/^ *--- FAIL: / { test[++tests] = $3; said[tests] = last = "" }
+	# The last two messages of a test that are not the heading of a dump usually say why it failed.
+	tests && /^ +[a-z0-9_]+_test\.go:[0-9]+: .*[^:]$/ { this = "\n" substr($0, 1, 240); said[tests] = last this; last = this }
 	{ line[++kept] = substr($0, 1, 400) }
 	BEGIN { print "\n== what failed" }
 	END { print "\n== failed; the whole output is in " file names }

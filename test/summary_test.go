@@ -18,7 +18,8 @@ func TestSummaryEndsWithTheFailures(t *testing.T) {
 		t.Fatalf("exit code %d, want 3 and the command's whole output:\n%s", code, out)
 	}
 	if !strings.Contains(summary, "the cause") || !strings.Contains(summary, "d.go:1: unused") ||
-		!strings.HasSuffix(summary, "FAIL\tb\tTestB\nFAIL\tmake: *** [lint] Error 1\n") || strings.Count(summary, "\n") > 60 {
+		!strings.HasSuffix(summary, "FAIL\tb\tTestB\n    b_test.go:3: the cause\nFAIL\tmake: *** [lint] Error 1\n") ||
+		strings.Count(summary, "\n") > 60 {
 		t.Errorf("the summary is:\n%s", summary)
 	}
 }
