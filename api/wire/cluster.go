@@ -23,6 +23,8 @@ type Overview struct {
 
 	Signing *Signing `json:"signing,omitempty"` // omitted by older managers
 
+	Jobs *JobSummary `json:"jobs,omitempty"` // omitted without jobs or job files
+
 	FinalizerKeys map[string][]string `json:"finalizer_keys,omitempty"` // public BLS keys of the nodes, by member
 }
 

@@ -59,7 +59,7 @@ func requester(actor, by string) string {
 func Event(w *term.Printer, id string, e wire.Event) {
 	style := term.Plain
 	switch first, last, _ := strings.Cut(e.Kind, "."); {
-	case first == "alarm" || last == "failed" || last == "expired":
+	case first == "alarm" || last == "failed" || last == "failing" || last == "expired":
 		style = term.Red
 	case first == "lease":
 		style = term.Green

@@ -23,6 +23,9 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	for _, b := range o.Backups {
 		w.Para("", "backup    ", backupSummary(b))
 	}
+	if o.Jobs != nil {
+		w.Para("", "jobs      ", jobsLine(*o.Jobs))
+	}
 	for _, op := range o.Operations {
 		w.Para(term.Yellow, "running   ", operationLine(op))
 	}
@@ -63,6 +66,20 @@ func signer(l wire.Lease, now string) string {
 // externalSigner describes the signer while production is yielded.
 func externalSigner(y *wire.Yielded) string {
 	return "a node outside of this cluster, from " + DateTime(y.FromAt) + " on"
+}
+
+func jobsLine(s wire.JobSummary) string {
+	line := fmt.Sprintf("%s, %d running", Plural(s.Total, "job"), s.Running)
+	if len(s.Failing) > 0 {
+		line += "; failing: " + strings.Join(s.Failing, ", ")
+	}
+	if len(s.Disabled) > 0 {
+		line += "; disabled: " + strings.Join(s.Disabled, ", ")
+	}
+	if s.RefusedFiles > 0 {
+		line += "; " + Plural(s.RefusedFiles, "file") + " refused"
+	}
+	return line
 }
 
 func operationLine(o wire.Operation) string {
