@@ -228,6 +228,9 @@ func (s *Sandbox) layOut() error {
 			return err
 		}
 	}
+	if err := s.layJobs(); err != nil {
+		return err
+	}
 	if s.opts.Versions {
 		return s.layVersions(context.Background())
 	}

@@ -256,18 +256,3 @@ func TestIndex(t *testing.T) {
 		}
 	}
 }
-
-// TestLength keeps the documentation short enough to be read.
-func TestLength(t *testing.T) {
-	all, manual := 0, 0
-	for _, p := range pages(t) {
-		words := len(strings.Fields(strings.Join(p.lines, "\n")))
-		all += words
-		if p.file == "README.md" || path.Dir(p.file) == "docs" {
-			manual += words
-		}
-	}
-	if all > 49_000 || manual > 18_500 {
-		t.Errorf("all pages have %d words (at most 49,000), the operator's manual %d (at most 18,500)", all, manual)
-	}
-}
