@@ -144,7 +144,7 @@ func (c *Config) checkBackup(found *problems) {
 	b := c.Backup
 	if _, ok := b.Repositories[b.Repository]; b.Repository != "" && !ok {
 		hint := "write a section [" + repositoriesKey + "." + b.Repository + "] with its url"
-		if n := nearest(b.Repository, slices.Sorted(maps.Keys(b.Repositories))); n != "" {
+		if n := Nearest(b.Repository, slices.Sorted(maps.Keys(b.Repositories))); n != "" {
 			hint = "did you mean " + n + "?"
 		}
 		found.add(c, "backup.repository", hint, "there is no such repository")
@@ -189,7 +189,7 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 		found.add(c, at("url"), "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is not a URL")
 	case !slices.Contains(schemes, u.Scheme):
 		hint := "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix"
-		if n := nearest(u.Scheme, schemes); n != "" {
+		if n := Nearest(u.Scheme, schemes); n != "" {
 			hint = "did you mean " + n + "://?"
 		}
 		found.add(c, at("url"), hint, "is a URL of no kind that is known here")

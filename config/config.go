@@ -32,6 +32,7 @@ type Config struct {
 	TLS       TLS       `toml:"tls"`
 	Notify    Notify    `toml:"notify"`
 	PublicAPI PublicAPI `toml:"public_api"`
+	Jobs      Jobs      `toml:"jobs"`
 
 	file    string          // for messages
 	set     map[string]bool // keys that were given, not defaulted
@@ -247,6 +248,7 @@ func (c *Config) fill() {
 		c.Upgrade.Folders[tag] = folder
 	}
 	c.fillBackup(under)
+	under(&c.Jobs.Dir, "jobs.d")
 	under(&c.Notify.OnEvent)
 	under(&c.Notify.WebhookFile)
 	if !c.set["node.stop_limit"] {

@@ -205,8 +205,8 @@ func holdsURL(key string) bool {
 		strings.HasPrefix(key, repositoriesKey+".") && strings.HasSuffix(key, ".url")
 }
 
-// nearest is the known name that a mistyped one most likely means, or "".
-func nearest(name string, known []string) string {
+// Nearest is the known name that a mistyped one most likely means, or "".
+func Nearest(name string, known []string) string {
 	best, distance := "", len(name)/2+1
 	for _, k := range known {
 		if d := edits(name, k); d < distance {

@@ -105,7 +105,7 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 // suggest is the hint for an unknown key.
 func (c *Config) suggest(key string) string {
 	if !strings.Contains(key, ".") {
-		if n := nearest(key, c.sections()); n != "" {
+		if n := Nearest(key, c.sections()); n != "" {
 			return "did you mean [" + n + "]?"
 		}
 	}
@@ -119,7 +119,7 @@ func (c *Config) suggest(key string) string {
 			return "did you mean " + f.key + "?" // the right name in the wrong section
 		}
 	}
-	if n := nearest(key, keys); n != "" {
+	if n := Nearest(key, keys); n != "" {
 		return "did you mean " + n + "?"
 	}
 	return "the sections are " + strings.Join(c.sections(), ", ")
@@ -147,7 +147,7 @@ func (c *Config) overlay(environ []string, flags map[string]string, found *probl
 		ours := slices.ContainsFunc(c.sections(), func(s string) bool { return strings.HasPrefix(name, env(s)+"_") })
 		if ours && !kubernetes.MatchString(name) {
 			hint := "unset it"
-			if n := nearest(name, names); n != "" {
+			if n := Nearest(name, names); n != "" {
 				hint = "did you mean " + n + "?"
 			}
 			*found = append(*found, &Problem{File: "environment", Key: name, Message: "unknown key", Hint: hint})

@@ -50,3 +50,9 @@ func (s Size) String() string {
 
 // MarshalText writes it as it is read.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText reads a size as config.toml has it.
+func (s *Size) UnmarshalText(text []byte) (err error) {
+	*s, err = parseSize(string(text))
+	return err
+}

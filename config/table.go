@@ -54,7 +54,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 		inner, ok := table[name].(map[string]any)
 		if !ok {
 			hint := "write a section [" + key + "]"
-			if n := nearest(name, names(f.inside(""))); n != "" {
+			if n := Nearest(name, names(f.inside(""))); n != "" {
 				hint = "write it in a section [" + f.key + ".NAME]"
 			}
 			bad(key, "must be a section", hint)
@@ -66,7 +66,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 			i := slices.IndexFunc(fields, func(o field) bool { return o.key == key+"."+k })
 			if i < 0 || strings.Contains(k, ".") {
 				hint := "known are " + strings.Join(names(fields), ", ")
-				if n := nearest(k, names(fields)); n != "" {
+				if n := Nearest(k, names(fields)); n != "" {
 					hint = "did you mean " + n + "?"
 				}
 				bad(key+"."+k, "unknown key", hint)

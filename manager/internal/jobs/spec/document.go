@@ -1,0 +1,114 @@
+package spec
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2/unstable"
+
+	"roundtable/fsm"
+	"roundtable/textfile"
+)
+
+// document is a decoded file. It keeps the first problem, so that its readers need not check after each key.
+type document struct {
+	file   string
+	text   []byte
+	values map[string]any
+	err    *Error
+}
+
+var (
+	privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b|PRIVATE KEY-----`)
+	// longWord also matches a key that was damaged by pasting.
+	longWord = regexp.MustCompile(`[A-Za-z0-9_]{41,}`)
+	// quoted matches where the TOML library quotes the file.
+	quoted = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"`)
+)
+
+func decode(id string, text []byte) (*document, *Error) {
+	doc := &document{file: printable(id) + extension}
+	if !fsm.JobName(id) {
+		return nil, &Error{File: doc.file, Cause: "this is not a valid name for a job",
+			Hint: fmt.Sprintf("use up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID)}
+	}
+	if len(text) > MaxText {
+		return nil, &Error{File: doc.file, Cause: fmt.Sprintf("it is larger than %d KiB", MaxText>>10),
+			Hint: "is it the right file?"}
+	}
+	text, err := textfile.Decode(text)
+	if err != nil || !utf8.Valid(text) {
+		return nil, &Error{File: doc.file, Cause: "it is not UTF-8 text, or was cut off", Hint: "save it as UTF-8"}
+	}
+	// Line ends must not change a string of several lines.
+	doc.text = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
+	if err := toml.Unmarshal(doc.text, &doc.values); err != nil {
+		return nil, doc.syntaxError(err)
+	}
+	return doc, nil
+}
+
+func (d *document) syntaxError(err error) *Error {
+	cause := quoted.ReplaceAllString(strings.TrimPrefix(err.Error(), "toml: "), "")
+	e := &Error{File: d.file, Cause: "it is not valid TOML: " + printable(cause),
+		Hint: `write key = value, with text and durations in quotes, such as every = "1m"`}
+	var at *toml.DecodeError
+	if !errors.As(err, &at) {
+		return e
+	}
+	e.Line, _ = at.Position()
+	if lines := bytes.Split(d.text, []byte("\n")); e.Line >= 1 && e.Line <= len(lines) &&
+		bytes.ContainsAny(lines[e.Line-1], "“”„‘’\u00a0") {
+		e.Hint = "replace the typographic quotes or no-break spaces with plain ones"
+	}
+	return e
+}
+
+// fail records a problem with a key, unless there is one already.
+func (d *document) fail(key, hint, cause string) {
+	if d.err == nil {
+		d.err = &Error{File: d.file, Line: d.line(key), Key: printable(key), Cause: printable(cause), Hint: hint}
+	}
+}
+
+// line returns the line of a key, or of the innermost table around it; 0 if there is neither.
+func (d *document) line(key string) int {
+	var p unstable.Parser
+	p.Reset(d.text)
+	section, line, longest := "", 0, 0
+	for p.NextExpression() {
+		e := p.Expression()
+		var parts []string
+		var last unstable.Range
+		for it := e.Key(); it.Next(); {
+			parts, last = append(parts, string(it.Node().Data)), it.Node().Raw
+		}
+		name := strings.Join(parts, ".") + "."
+		if e.Kind == unstable.KeyValue {
+			name = section + name
+		} else {
+			section = name
+		}
+		if len(name) > longest && strings.HasPrefix(key+".", name) {
+			line, longest = p.Shape(last).Start.Line, len(name)
+		}
+	}
+	return line
+}
+
+// printable makes text from a file safe for a message: without control characters or anything like a private key.
+func printable(text string) string {
+	text = longWord.ReplaceAllString(privateKey.ReplaceAllString(text, "(not shown)"), "(not shown)")
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return unicode.ReplacementChar
+	}, text)
+}

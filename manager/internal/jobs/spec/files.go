@@ -1,0 +1,168 @@
+package spec
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+)
+
+const (
+	lookEvery = time.Second
+	// A changed file counts once this many looks in a row have found the same, because half of a file may be valid.
+	looksToAccept = 2
+	// A bad or missing file takes longer. Until then its last good version stays in use.
+	looksToRefuse = 5
+)
+
+// Cluster is the part of the raft group that Files needs.
+type Cluster interface {
+	View() (*fsm.State, <-chan struct{})
+	Propose(ctx context.Context, cmd fsm.Command, key string) (uint64, error)
+}
+
+// Config is what Files needs. All fields are required.
+type Config struct {
+	Dir     string // the jobs folder
+	Member  string
+	Cluster Cluster
+	// FirstDue returns fsm.PutJob.Due for a job whose schedule starts now.
+	FirstDue func(fsm.JobSpec) (int64, error)
+	// Unconfined returns fsm.JobHost.Unconfined. It is not called while there are no jobs.
+	Unconfined func() string
+	Log        *slog.Logger
+}
+
+// Files offers the jobs in a member's folder to the cluster, and reports the files that are refused.
+type Files struct {
+	cfg Config
+
+	mu      sync.Mutex
+	usable  map[string]version // by job: from its current file
+	offered map[string]Job     // by job: the version that the state lists for this member
+
+	// The rest belongs to Run.
+	seen        map[string]*sighting // by file name
+	folder      *Error
+	folderLooks int                    // in a row that found folder
+	logged      map[fsm.FileFault]bool // the current faults
+	waiting     bool                   // for older members, and the log says so
+	failures    int                    // rounds in a row in which a proposal failed
+}
+
+// version is a good file.
+type version struct {
+	job      Job
+	modified time.Time
+}
+
+// sighting is a file's latest content, which may still be changing.
+type sighting struct {
+	reading
+	job     Job
+	problem *Error // of reading or parsing it
+	fault   *Error // the last problem that has lasted
+	looks   int    // in a row that found this content
+	missing int    // looks in a row that did not find the file
+}
+
+// NewFiles reads the folder once, so that Lookup works at once. It does not use the cluster yet.
+func NewFiles(cfg Config) *Files {
+	f := &Files{cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{}}
+	f.look(1)
+	return f
+}
+
+// Run follows the folder until ctx ends.
+func (f *Files) Run(ctx context.Context) {
+	for pause := 0; ; pause-- {
+		if pause <= 0 {
+			pause = f.offer(ctx)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(clock.NextTick(lookEvery)):
+			f.look(looksToAccept)
+		}
+	}
+}
+
+// Lookup returns this member's version of a job. The caller must compare its digest with the one in force, and must
+// not change it. While the state refuses a changed file, it returns the version before the change.
+func (f *Files) Lookup(id string) (Job, bool) {
+	state, _ := f.cfg.Cluster.View()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	current, ok := f.usable[id]
+	listed := state.Jobs[id].Files[f.cfg.Member]
+	if before, was := f.offered[id]; ok && was && before.Digest == listed && current.job.Digest != listed {
+		return before, true
+	}
+	return current.job, ok
+}
+
+// look reads the folder, and accepts each good file that has been the same for the given number of looks.
+func (f *Files) look(accept int) {
+	found := readFolder(f.cfg.Dir)
+	if f.folder, f.folderLooks = found.err, f.folderLooks+1; found.err == nil {
+		f.folderLooks = 0
+	}
+	if found.unknown {
+		return
+	}
+	for name, r := range found.files {
+		f.see(name, r, accept)
+	}
+	for name, s := range f.seen {
+		if _, there := found.files[name]; there {
+			continue
+		}
+		if s.missing++; s.missing >= looksToRefuse {
+			delete(f.seen, name)
+			f.drop(jobID(name))
+		}
+	}
+}
+
+func (f *Files) see(name string, r reading, accept int) {
+	id, s := jobID(name), f.seen[name]
+	if s == nil {
+		s = &sighting{}
+		f.seen[name] = s
+	}
+	if s.looks == 0 || !s.same(r) {
+		s.reading, s.problem, s.looks = r, r.err, 0
+		if r.err == nil {
+			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
+		}
+	}
+	s.looks, s.missing = s.looks+1, 0
+	switch {
+	case s.problem == nil && s.looks == accept:
+		s.fault = nil
+		modified := r.modified
+		if now := time.Now(); modified.After(now) { // or no later change on another member could replace it
+			modified = now
+		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.usable[id] = version{s.job, modified}
+	case s.problem != nil && s.looks == looksToRefuse:
+		s.fault = s.problem
+		f.drop(id)
+	}
+}
+
+func (f *Files) drop(id string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.usable, id)
+	delete(f.offered, id)
+}
+
+func jobID(file string) string { return strings.TrimSuffix(file, extension) }

@@ -1,0 +1,165 @@
+package spec
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/fsm"
+)
+
+// maxFiles bounds the work of one look at the folder.
+const maxFiles = 4 * fsm.MaxJobs
+
+// reading is what one look found in one file.
+type reading struct {
+	text     []byte
+	modified time.Time
+	err      *Error // why it cannot be read or trusted
+}
+
+func (r reading) same(other reading) bool {
+	return bytes.Equal(r.text, other.text) && r.modified.Equal(other.modified) &&
+		(r.err == nil) == (other.err == nil) && (r.err == nil || *r.err == *other.err)
+}
+
+// listing is what one look found in the folder.
+type listing struct {
+	files map[string]reading // by file name
+	err   *Error             // of the folder itself
+	// unknown means that the folder could not be read, so that files says nothing about what is in it.
+	unknown bool
+}
+
+// readFolder reads all job files. A folder that does not exist has none.
+func readFolder(dir string) listing {
+	name := printable(filepath.Base(dir)) + "/"
+	unreadable := func(cause string) listing {
+		return listing{unknown: true, err: &Error{File: name, Cause: "the folder cannot be read: " + cause,
+			Hint: "jobs.dir must be a folder that the manager's user can read"}}
+	}
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		if _, err := os.Lstat(dir); err == nil {
+			return unreadable("its link leads nowhere")
+		}
+		return listing{}
+	case err != nil:
+		return unreadable(reason(err))
+	case !info.IsDir():
+		return unreadable("it is not a folder")
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return unreadable(reason(err))
+	}
+	var names []string
+	for _, entry := range entries {
+		if isJobFile(entry.Name()) {
+			names = append(names, entry.Name())
+		}
+	}
+	if len(names) == 0 {
+		return listing{}
+	}
+	if err := checkWriters(dir, name, info); err != nil {
+		return listing{err: err}
+	}
+	if len(names) > maxFiles {
+		return listing{unknown: true, err: &Error{File: name, Cause: fmt.Sprintf("the folder has %d job files", len(names)),
+			Hint: fmt.Sprintf("a cluster has at most %d jobs; is jobs.dir the right folder?", fsm.MaxJobs)}}
+	}
+	found := listing{files: make(map[string]reading, len(names))}
+	for _, name := range names {
+		found.files[name] = readFile(filepath.Join(dir, name))
+	}
+	return found
+}
+
+// isJobFile leaves out keys, scripts, hidden files and what editors and package managers put beside a file. It includes
+// near misses, which are refused so that they do not go unnoticed.
+func isJobFile(name string) bool {
+	lower := strings.ToLower(name)
+	return !strings.ContainsAny(name[:1], ".#~") &&
+		(strings.HasSuffix(lower, extension) || strings.HasSuffix(lower, extension+".txt"))
+}
+
+func readFile(path string) reading {
+	name := printable(filepath.Base(path))
+	refuse := func(cause, hint string) reading { return reading{err: &Error{File: name, Cause: cause, Hint: hint}} }
+	unreadable := func(err error) reading {
+		return refuse("it cannot be read: "+reason(err), "the manager's user must be able to read it")
+	}
+	if !strings.HasSuffix(path, extension) {
+		return refuse("the name of a job's file must end in "+extension, "rename it")
+	}
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe must not block
+	if err != nil {
+		return unreadable(err)
+	}
+	defer func() { _ = file.Close() }()
+	info, err := file.Stat()
+	switch {
+	case err != nil:
+		return unreadable(err)
+	case !info.Mode().IsRegular():
+		return refuse("it is not a regular file", "rename or remove it")
+	}
+	if err := checkWriters(path, name, info); err != nil {
+		return reading{err: err}
+	}
+	text, err := io.ReadAll(io.LimitReader(file, MaxText+1))
+	if err != nil {
+		return unreadable(err)
+	}
+	return reading{text: text, modified: info.ModTime()}
+}
+
+// checkWriters refuses what another user could change, and so run a program as the manager's user.
+func checkWriters(path, name string, info fs.FileInfo) *Error {
+	var cause, hint string
+	switch owner, ok := info.Sys().(*syscall.Stat_t); {
+	case ok && owner.Uid != 0 && int(owner.Uid) != os.Geteuid():
+		cause, hint = fmt.Sprintf("it belongs to user %d", owner.Uid), "give it to root or the manager's user with chown"
+	case info.Mode()&0o002 != 0, info.Mode()&0o020 != 0 && (!ok || !privateGroup(owner.Uid, owner.Gid)):
+		cause = fmt.Sprintf("other users can write it (mode %04o)", info.Mode().Perm())
+		hint = "chmod go-w " + printable(path)
+	default:
+		return nil
+	}
+	if errors.Is(unix.Access(path, unix.W_OK), unix.EROFS) { // Kubernetes mounts a ConfigMap read-only with mode 0777
+		return nil
+	}
+	return &Error{File: name, Cause: cause, Hint: hint}
+}
+
+// privateGroup reports whether a group is the user's own. Such users commonly have the umask 002.
+func privateGroup(uid, gid uint32) bool {
+	owner, err := user.LookupId(strconv.FormatUint(uint64(uid), 10))
+	if err != nil || uid == 0 || owner.Gid != strconv.FormatUint(uint64(gid), 10) {
+		return false // containers put every user into root's group
+	}
+	group, err := user.LookupGroupId(owner.Gid)
+	return err == nil && group.Name == owner.Username
+}
+
+// reason returns an error of the file system without its path.
+func reason(err error) string {
+	var onPath *fs.PathError
+	if errors.As(err, &onPath) {
+		err = onPath.Err
+	}
+	return err.Error()
+}

@@ -1,0 +1,253 @@
+package spec
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/fsm"
+)
+
+const (
+	// An action's attempt lasts until its block is irreversible, which takes three minutes before Savanna.
+	defaultTimeout = 10 * time.Minute
+	// A piece of a range may take longer, as long as it advances.
+	rangeTimeout = time.Hour
+	rangeStall   = 10 * time.Minute
+
+	defaultRetries = 3
+	defaultBackoff = 5 * time.Second
+	defaultPiece   = 1000
+	defaultMemory  = 1 << 30
+	defaultOutput  = 16 << 20
+)
+
+var (
+	accountName  = regexp.MustCompile(`^[.1-5a-z]{0,11}[1-5a-z]$|^[.1-5a-z]{12}[1-5a-j]$`)
+	memberName   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+)
+
+// readJob reads all sections. The result is only meaningful if the document has no error afterwards.
+func readJob(id string, root table) Job {
+	root.refuseUnknown()
+	action, command, worker := root.section("action"), root.section("command"), root.section("worker")
+	blocks, items := root.section("range"), root.section("items")
+
+	job := Job{Spec: fsm.JobSpec{ID: id, Kind: readKind(root), HasProgram: root.has("command")}}
+	s := &job.Spec
+	if s.HasProgram {
+		job.Command = readCommand(command)
+		s.Removes = len(job.Command.Remove) > 0
+	}
+	switch s.Kind {
+	case fsm.JobAction:
+		s.Action = readAction(action, s.HasProgram)
+		root.refuse("an action has no blocks, files or items", "range", "items", "space")
+		command.refuse("an action has no items", "remove")
+		if !s.HasProgram {
+			root.refuse("only a command or a worker can use it", "params", "stall")
+		}
+	case fsm.JobWorker:
+		s.Needs, s.Removes = readAbility(worker, id), worker.flag("removes")
+		root.refuse("a worker's job runs on no member", "member", "holder")
+	case fsm.JobCommand:
+	}
+	if root.has("range") {
+		s.Range = readRange(blocks)
+	}
+	s.Keep = items.millis("keep", 0, time.Second)
+	if s.Params = root.object("params", time.RFC3339Nano); s.Params == "{}" {
+		s.Params = ""
+	}
+	readSchedule(root, s)
+	readAttempts(root, s)
+
+	var refusal *fsm.Refusal
+	if errors.As(s.Check(), &refusal) {
+		root.fail("", "shorten its data or params", "%s", refusal.Message)
+	}
+	return job
+}
+
+func readKind(root table) fsm.JobKind {
+	switch {
+	case root.has("worker") && (root.has("action") || root.has("command")):
+		root.fail("worker", "keep one of them", "cannot be combined with [action] or [command]")
+	case root.has("worker"):
+		return fsm.JobWorker
+	case root.has("action"):
+		return fsm.JobAction
+	case !root.has("command"):
+		root.fail("", "add a section [action], [command] or [worker]", "it does not say what to do")
+	}
+	return fsm.JobCommand
+}
+
+func readAttempts(root table, s *fsm.JobSpec) {
+	s.Member, s.Holder = root.text("member"), root.flag("holder")
+	root.refusePrivateKey("member", s.Member)
+	if s.Member != "" && !memberName.MatchString(s.Member) {
+		root.fail("member", "list them with: roundtable members", "is not the name of a member")
+	}
+	timeout, stall := defaultTimeout, time.Duration(0)
+	if s.HasRange() {
+		timeout, stall = rangeTimeout, rangeStall
+	}
+	s.Timeout, s.Stall = root.millis("timeout", timeout, time.Second), root.millis("stall", stall, 0)
+	switch {
+	case s.Stall >= s.Timeout && !root.has("stall"):
+		s.Stall = 0
+	case s.Stall > s.Timeout:
+		root.fail("stall", "raise timeout, or lower stall", "is longer than the timeout of %s",
+			time.Duration(s.Timeout)*time.Millisecond)
+	case s.Stall > 0 && s.Stall < time.Second.Milliseconds():
+		root.fail("stall", `"0s" turns it off`, "must be at least 1s")
+	}
+	s.Retries = int(root.number("retries", defaultRetries, 0, fsm.MaxJobRetries))
+	s.Backoff = root.millis("backoff", defaultBackoff, 100*time.Millisecond)
+	s.Space = root.size("space", 0, 0)
+}
+
+func readAction(t table, hasProgram bool) fsm.ActionSpec {
+	t.require("account", `"eosio"`)
+	t.require("name", `"claimrewards"`)
+	t.require("permission", `"myproducer@claim"`)
+	t.require("key_file", `"claim.key"`)
+	a := fsm.ActionSpec{Account: t.text("account"), Name: t.text("name"), KeyFile: t.text("key_file")}
+	checkName(t, "account", a.Account)
+	checkName(t, "name", a.Name)
+
+	var ok bool
+	if a.Actor, a.Permission, ok = strings.Cut(t.text("permission"), "@"); !ok {
+		t.fail("permission", `such as "myproducer@claim"`, "must be written as ACCOUNT@PERMISSION")
+	}
+	checkName(t, "permission", a.Actor)
+	checkName(t, "permission", a.Permission)
+	if a.Permission == "owner" || a.Permission == "active" {
+		t.fail("permission", "create a permission with a key of its own, and link it to this action only",
+			"a job must not sign with %s, which controls the whole account", a.Permission)
+	}
+
+	t.refusePrivateKey("key_file", a.KeyFile)
+	if !strings.ContainsAny(a.KeyFile, "./") && longWord.MatchString(a.KeyFile) {
+		t.fail("key_file", `name the file that holds the key, such as "claim.key"`, "looks like a key, not a file name")
+	}
+	a.NotYet = t.texts("not_yet", `["already claimed rewards"]`)
+	for _, part := range a.NotYet {
+		t.refusePrivateKey("not_yet", part)
+		if strings.TrimSpace(part) == "" {
+			t.fail("not_yet", "quote a part of the contract's message", "an empty text would match every refusal")
+		}
+	}
+	switch {
+	case hasProgram:
+		t.refuse("the command supplies the data", "data")
+	case t.has("data"):
+		a.Data = t.object("data", chainTime)
+	default:
+		a.Data = "{}"
+	}
+	return a
+}
+
+func checkName(t table, key, name string) {
+	if !accountName.MatchString(name) {
+		t.fail(key, "a name has up to 12 of the characters a-z, 1-5 and '.'", "%q is not a name on the chain",
+			shorten(name))
+	}
+}
+
+// shorten cuts a wrong value for a message. It hides keys first, because a cut key would not be recognized.
+func shorten(text string) string { return fmt.Sprintf("%.40s", printable(text)) }
+
+func readCommand(t table) *Command {
+	t.require("run", `["/usr/local/bin/report", "--daily"]`)
+	return &Command{
+		Run: readProgram(t, "run"), Remove: readProgram(t, "remove"), Env: readEnv(t),
+		Read: readPaths(t, "read"), Write: readPaths(t, "write"),
+		Memory: t.size("memory", defaultMemory, 1<<20), Output: t.size("output", defaultOutput, 1<<10),
+	}
+}
+
+func readProgram(t table, key string) []string {
+	const example = `["/usr/local/bin/report", "--daily"]`
+	argv := t.texts(key, example+"; no shell splits a text into arguments")
+	if t.has(key) && (len(argv) == 0 || strings.TrimSpace(argv[0]) == "") {
+		t.fail(key, "such as "+key+" = "+example, "names no program")
+	} else if len(argv) > 0 {
+		checkPath(t, key, argv[0])
+	}
+	return argv
+}
+
+func readPaths(t table, key string) []string {
+	paths := t.texts(key, `["/srv/snapshots"]`)
+	for _, path := range paths {
+		checkPath(t, key, path)
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+func checkPath(t table, key, path string) {
+	switch {
+	case path == "":
+		t.fail(key, "remove the empty text", "has an empty path")
+	case path[0] == '~' || path[0] == '$':
+		t.fail(key, "write the whole path", "no shell expands %q", path[:1])
+	}
+}
+
+func readEnv(t table) map[string]string {
+	const example = `such as env = { PAIR = "eosusd" }`
+	values, ok := t.values["env"].(map[string]any)
+	if t.has("env") && !ok {
+		t.fail("env", example, "must be a table of texts")
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	env := make(map[string]string, len(values))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !variableName.MatchString(name) { // not quoted: it may be NAME=SECRET
+			t.fail("env", example, "the name of a variable may only have letters, digits and '_'")
+		}
+		if env[name], ok = values[name].(string); !ok || strings.ContainsRune(env[name], 0) {
+			t.fail("env."+name, "write it in quotes", "must be a text")
+		}
+	}
+	return env
+}
+
+func readAbility(t table, id string) string {
+	if !t.has("needs") {
+		return id
+	}
+	needs := t.text("needs")
+	if !fsm.JobName(needs) {
+		t.fail("needs", fmt.Sprintf("use up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID),
+			"is not a valid name for an ability")
+	}
+	return needs
+}
+
+func readRange(t table) fsm.RangeSpec {
+	r := fsm.RangeSpec{
+		From: t.blocks("from", 1), To: t.blocks("to", 1),
+		Piece:    t.number("piece", defaultPiece, 1, math.MaxUint32),
+		Parallel: int(t.number("parallel", 1, 1, fsm.MaxParallel)),
+	}
+	if r.To != 0 {
+		t.require("from", "1")
+		if r.To < r.From {
+			t.fail("to", "both ends are included; without to, the job follows the chain", "is below from, %d", r.From)
+		}
+	}
+	return r
+}

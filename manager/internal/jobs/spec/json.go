@@ -1,0 +1,72 @@
+package spec
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// chainTime is how nodeos writes a time point: in UTC, without a zone.
+const chainTime = "2006-01-02T15:04:05.999999"
+
+// object returns a table as compact JSON with sorted keys, and its times in the given layout; "" if it is missing.
+// A text that holds a JSON object is accepted too, because TOML has no null and no integer above 2^63-1.
+func (t table) object(key, timeLayout string) string {
+	if !t.has(key) {
+		return ""
+	}
+	value := t.values[key]
+	if text, ok := value.(string); ok && json.Valid([]byte(text)) {
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.UseNumber()
+		value = nil
+		_ = decoder.Decode(&value) // it is valid
+	}
+	if _, ok := value.(map[string]any); !ok {
+		t.fail(key, "such as "+key+` = { owner = "alice" }`, "must be a table, or a text with a JSON object")
+		return ""
+	}
+	var out strings.Builder
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(t.jsonValue(key, value, timeLayout)); err != nil {
+		t.fail(key, "use texts, numbers, lists and tables", "cannot be written as JSON")
+	}
+	return strings.TrimSpace(out.String())
+}
+
+// jsonValue checks a value that will be replicated, and replaces its times with texts. Integers stay int64.
+func (t table) jsonValue(path string, value any, timeLayout string) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			t.refusePrivateKey(path, key)
+			v[key] = t.jsonValue(path+"."+key, v[key], timeLayout)
+		}
+	case []any:
+		for i := range v {
+			v[i] = t.jsonValue(fmt.Sprintf("%s.%d", path, i), v[i], timeLayout)
+		}
+	case string:
+		t.refusePrivateKey(path, v)
+	case float64:
+		if math.IsNaN(v) || math.IsInf(v, 0) {
+			t.fail(path, "write it as a text, in quotes", "JSON has no such number")
+		}
+	case time.Time:
+		return v.UTC().Format(timeLayout)
+	}
+	return value
+}
+
+// refusePrivateKey keeps a pasted key out of the log, which every member stores and every viewer can read.
+func (t table) refusePrivateKey(key, text string) {
+	if privateKey.MatchString(text) {
+		t.fail(key, "put the key into a file with mode 0600, and name that file in action.key_file",
+			"contains a private key, which all members and viewers would see")
+	}
+}

@@ -1,0 +1,156 @@
+package spec
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// maxPause is the largest number of looks between two rounds of failing proposals.
+const maxPause = 10
+
+// round is one comparison of the folder with the state.
+type round struct {
+	*Files
+	faults []fsm.FileFault
+	err    error // of the first proposal that failed; nothing is proposed after it
+}
+
+// offer proposes what the state lacks, and returns the number of looks until it should be called again.
+func (f *Files) offer(ctx context.Context) int {
+	r := round{Files: f}
+	if f.folderLooks >= looksToRefuse {
+		r.faults = append(r.faults, f.folder.fault())
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.seen)) {
+		if fault := f.seen[name].fault; fault != nil {
+			r.faults = append(r.faults, fault.fault())
+		}
+	}
+	if f.mayPropose() {
+		r.withdrawFiles(ctx)
+		for _, id := range slices.Sorted(maps.Keys(f.usable)) {
+			r.putJob(ctx, f.usable[id])
+		}
+		r.putHost(ctx)
+	}
+	f.logFaults(r.faults)
+	if r.err == nil || ctx.Err() != nil {
+		f.failures = 0
+		return 1
+	}
+	if f.failures++; f.failures == looksToRefuse {
+		f.cfg.Log.Warn("job files have not reached the cluster yet", logkey.Err, r.err)
+	}
+	return min(f.failures, maxPause)
+}
+
+func (f *Files) state() *fsm.State {
+	state, _ := f.cfg.Cluster.View()
+	return state
+}
+
+func (f *Files) mayPropose() bool {
+	state := f.state()
+	if _, member := state.Members[f.cfg.Member]; !member {
+		return false
+	}
+	err := state.Understood(fsm.PutJobHost{})
+	if err != nil && len(f.usable) > 0 && !f.waiting {
+		f.waiting = true
+		f.cfg.Log.Warn("job files wait until every member is upgraded", logkey.Reason, err.Error())
+	}
+	return err == nil
+}
+
+func (r *round) propose(ctx context.Context, cmd fsm.Command) {
+	if r.err == nil {
+		_, r.err = r.cfg.Cluster.Propose(ctx, cmd, "")
+	}
+}
+
+// withdrawFiles takes back what the state lists for this member, if this member cannot run it.
+func (r *round) withdrawFiles(ctx context.Context) {
+	jobs := r.state().Jobs
+	for _, id := range slices.Sorted(maps.Keys(jobs)) {
+		_, listed := jobs[id].Files[r.cfg.Member]
+		if _, usable := r.usable[id]; listed && !usable {
+			r.propose(ctx, fsm.WithdrawJobFile{ID: id})
+		}
+	}
+}
+
+// putJob offers a file that the state does not list, or that should replace the version in force. An older version is
+// offered once and then left alone, so members with different files do not take turns.
+func (r *round) putJob(ctx context.Context, v version) {
+	id, state := v.job.Spec.ID, r.state()
+	job := state.Jobs[id]
+	listed := job.Files[r.cfg.Member]
+	if listed == v.job.Digest {
+		r.mu.Lock()
+		r.offered[id] = v.job
+		r.mu.Unlock()
+		if job.HasFile(r.cfg.Member) || job.File != nil && !job.Orphaned() && v.modified.UnixMilli() <= job.File.Modified {
+			return
+		}
+	}
+	put, problem := r.prepare(state, v)
+	if problem == nil {
+		r.propose(ctx, put)
+		return
+	}
+	if s := r.seen[id+extension]; s.looks >= looksToRefuse { // a short firing or a starting node is no fault
+		r.faults = append(r.faults, problem.fault())
+	}
+	if listed != "" && r.offered[id].Digest != listed { // the file changed while the manager was down
+		r.propose(ctx, fsm.WithdrawJobFile{ID: id})
+	}
+}
+
+// prepare tries the command on the local state. A refused entry would still take a place in the log, every second.
+func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
+	spec := v.job.Spec
+	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
+	var dueErr error
+	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule stays as it is
+	_, result := state.Apply(fsm.Entry{Index: state.Index + 1, At: time.Now().UnixMilli(), By: r.cfg.Member, Command: put})
+	var refusal *fsm.Refusal
+	switch {
+	case !errors.As(result.Err, &refusal):
+		return put, nil
+	case dueErr != nil && errors.Is(refusal, fsm.ErrJob):
+		return put, &Error{File: spec.ID + extension, Cause: "its first firing is not known: " + dueErr.Error()}
+	}
+	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint}
+}
+
+// putHost reports the faults. A cluster that does not use jobs gets no entry.
+func (r *round) putHost(ctx context.Context) {
+	state := r.state()
+	stored, known := state.JobHosts[r.cfg.Member]
+	if len(r.faults) == 0 && len(stored.Faults) == 0 && len(state.Jobs) == 0 {
+		return
+	}
+	slices.SortStableFunc(r.faults, func(a, b fsm.FileFault) int { return strings.Compare(a.File, b.File) })
+	host := fsm.JobHost{Faults: r.faults, Unconfined: r.cfg.Unconfined()}.Clipped()
+	if !known || host.Unconfined != stored.Unconfined || !slices.Equal(host.Faults, stored.Faults) {
+		r.propose(ctx, fsm.PutJobHost{Host: host})
+	}
+}
+
+// logFaults logs each fault once for as long as it lasts.
+func (f *Files) logFaults(faults []fsm.FileFault) {
+	current := make(map[fsm.FileFault]bool, len(faults))
+	for _, fault := range faults {
+		if current[fault] = true; !f.logged[fault] {
+			f.cfg.Log.Error("job file refused", "file", fault.File, logkey.Reason, fault.Problem)
+		}
+	}
+	f.logged = current
+}

@@ -1,0 +1,94 @@
+package spec
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+	_ "time/tzdata" // all members must know the same zones, also in an image without any
+
+	"roundtable/chain"
+	"roundtable/cluster/control/operations"
+	"roundtable/config"
+	"roundtable/fsm"
+)
+
+// events lists the kinds of lines in the history that can fire a job. Those of jobs cannot, so that no loop forms.
+var events = strings.Fields(`
+	alarm.backup alarm.blocks alarm.bootstrap alarm.config alarm.dirty alarm.doubled alarm.finality alarm.join
+	alarm.superseded alarm.votes
+	backup.damaged backup.done backup.dropped backup.expired backup.found backup.set
+	cluster.chain cluster.overlay cluster.recovered cluster.set
+	leader.transferred lease.granted lease.released lease.transferred maintenance.ended
+	member.admitted member.back member.invited member.joined member.lost member.removed member.set member.started
+	operation.cancel operation.canceled operation.done operation.expired operation.failed operation.fault
+	operation.started operation.step plan.put plan.removed plan.set plan.skipped
+	production.reclaimed production.withheld production.yielded quorum.lost
+	round.corrected round.filled round.missed round.schedule round.uncounted token.created token.removed`)
+
+func readSchedule(root table, s *fsm.JobSpec) {
+	ways := slices.DeleteFunc([]string{"every", "cron", "after", "every_blocks", "at_block", "on"},
+		func(key string) bool { return !root.has(key) })
+	if len(ways) > 1 {
+		root.fail(ways[1], "keep one of them, or make two jobs", "cannot be combined with %s", ways[0])
+	}
+	s.When = fsm.JobSchedule{
+		Every: root.millis("every", 0, time.Second), After: root.millis("after", 0, time.Second),
+		Blocks: root.blocks("every_blocks", 2), AtBlock: root.blocks("at_block", 1),
+		Cron: readCron(root), Zone: readZone(root), On: readEvent(root),
+	}
+	s.Jitter, s.Late = root.millis("jitter", 0, 0), root.millis("late", 0, time.Second)
+	s.CatchUp = root.flag("catch_up")
+
+	if !s.When.Periodic() && s.When.AtBlock == 0 {
+		root.refuse("only applies to every, cron, every_blocks and at_block", "late", "catch_up")
+		if s.When.After == 0 {
+			root.refuse("only applies to a schedule by time or by blocks", "jitter")
+		}
+	}
+	if period := max(s.When.Every, int64(s.When.Blocks)*chain.SlotMillis); period > 0 && s.Jitter >= period {
+		root.fail("jitter", "lower it", "must be shorter than the time between two firings")
+	}
+}
+
+func readCron(root table) string {
+	cron := strings.Join(strings.Fields(root.text("cron")), " ")
+	if cron == "" {
+		return ""
+	}
+	var bad *operations.PlanError
+	if _, err := operations.NextDue(fsm.Plan{Cron: cron}, time.Now()); errors.As(err, &bad) {
+		root.fail("cron", `such as "30 4 * * *" for 04:30 every day`, "%s", bad.Problem)
+	}
+	return cron
+}
+
+func readZone(root table) string {
+	zone := root.text("timezone")
+	if !root.has("cron") {
+		root.refuse("only applies to cron", "timezone")
+	}
+	if _, err := time.LoadLocation(zone); err != nil || zone == "Local" || zone == "localtime" {
+		root.fail("timezone", `such as "Europe/Berlin" or "UTC"`, "%q is not a zone of the IANA database", shorten(zone))
+	}
+	if zone == "UTC" {
+		return ""
+	}
+	return zone
+}
+
+func readEvent(root table) string {
+	kind := root.text("on")
+	switch {
+	case kind == "" || slices.Contains(events, kind):
+	case strings.HasPrefix(kind, "job."):
+		root.fail("on", "let one command do both steps", "an event of a job cannot fire a job")
+	default:
+		hint := `such as "backup.done" or "lease.granted"; roundtable events shows recent ones`
+		if near := config.Nearest(kind, events); near != "" {
+			hint = "did you mean " + near + "?"
+		}
+		root.fail("on", hint, "%q is not a kind of event", shorten(kind))
+	}
+	return kind
+}

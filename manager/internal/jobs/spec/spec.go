@@ -1,0 +1,168 @@
+// Package spec reads the definitions of jobs: TOML files in jobs.d, or the same text sent through the API.
+//
+// Parse turns one text into a Job, and Files keeps the replicated state in step with a member's folder. Only
+// fsm.JobSpec is replicated. A program, its arguments and its environment stay on the member that has the file.
+package spec
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"roundtable/fsm"
+)
+
+// MaxText is the size of the largest definition, in bytes.
+const MaxText = 64 << 10
+
+const extension = ".toml"
+
+// Job is a checked definition with all defaults filled in.
+type Job struct {
+	Spec    fsm.JobSpec
+	Command *Command // nil unless Spec.HasProgram
+	// Digest identifies the meaning. Comments, layout, the order of keys and the folder's path do not change it.
+	Digest string
+}
+
+// Command is the program of a job. A program is an absolute path, or a bare name to look up in PATH.
+type Command struct {
+	Run    []string // the program and its arguments
+	Remove []string // the same for removing an expired item; may be empty
+	Env    map[string]string
+	Read   []string // further absolute paths that it may read
+	Write  []string // and write
+	Memory uint64   // bytes
+	Output uint64   // bytes of one attempt
+}
+
+// Parse reads the file of the job id. Its command's relative paths, and arguments such as "./feed.py", are resolved
+// against dir, the jobs folder. The error is an *Error.
+func Parse(id string, text []byte, dir string) (Job, error) {
+	job, err := parse(id, text, dir)
+	if err != nil {
+		return Job{}, err
+	}
+	return job, nil
+}
+
+func parse(id string, text []byte, dir string) (Job, *Error) {
+	doc, err := decode(id, text)
+	if err != nil {
+		return Job{}, err
+	}
+	job := readJob(id, doc.root())
+	if doc.err != nil {
+		return Job{}, doc.err
+	}
+	job.Digest = job.digest()
+	if job.Command != nil {
+		job.Command.resolve(dir)
+	}
+	return job, nil
+}
+
+// ParseRequest reads a definition that came through the API. It cannot name a program, or a key outside the jobs
+// folder. The error is an *Error; for a program it wraps fsm.ErrJobProgram.
+func ParseRequest(id string, text []byte) (fsm.JobSpec, error) {
+	doc, err := decode(id, text)
+	if err != nil {
+		return fsm.JobSpec{}, err
+	}
+	root := doc.root()
+	if root.has("command") {
+		root.fail("command", fsm.ErrJobProgram.Hint, "a job that runs a program cannot be added through the API")
+		doc.err.rule = fsm.ErrJobProgram
+		return fsm.JobSpec{}, doc.err
+	}
+	spec := readJob(id, root).Spec
+	if name := spec.Action.KeyFile; strings.Contains(name, "/") || strings.HasPrefix(name, ".") {
+		root.fail("action.key_file", `put the key into jobs.d on each member, and write its name, such as "claim.key"`,
+			"must be a plain file name in a job that is added through the API")
+	}
+	if doc.err != nil {
+		return fsm.JobSpec{}, doc.err
+	}
+	return spec, nil
+}
+
+// Path resolves a path of a definition, such as an action's key file, against the jobs folder.
+func Path(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(dir, path)
+}
+
+func (j Job) digest() string {
+	meaning, _ := json.Marshal([]any{j.Spec, j.Command}) //nolint:errchkjson // these types always encode
+	sum := sha256.Sum256(meaning)
+	return hex.EncodeToString(sum[:8])
+}
+
+func (c *Command) resolve(dir string) {
+	for _, argv := range [][]string{c.Run, c.Remove} {
+		for i, arg := range argv {
+			if i == 0 && strings.Contains(arg, "/") || strings.HasPrefix(arg, "./") && arg != "./" {
+				argv[i] = Path(dir, arg)
+			}
+		}
+	}
+	for _, paths := range [][]string{c.Read, c.Write} {
+		for i, path := range paths {
+			paths[i] = Path(dir, path)
+		}
+	}
+}
+
+// Error says why a definition is refused. It never quotes a private key or the value of an environment variable.
+type Error struct {
+	File  string // without its folder
+	Line  int    // 0: no single line is wrong
+	Key   string // such as "action.permission"; "": the file as a whole
+	Cause string
+	Hint  string
+
+	rule error
+}
+
+// Error returns the file, line, key, cause and hint.
+func (e *Error) Error() string { return e.Message() + e.hint() }
+
+// Message is Error without the hint.
+func (e *Error) Message() string {
+	where := e.File
+	if e.Line > 0 {
+		where = fmt.Sprintf("%s:%d", e.File, e.Line)
+	}
+	return where + ": " + e.keyAndCause()
+}
+
+// Unwrap returns the rule of the state that the definition breaks, if there is one.
+func (e *Error) Unwrap() error { return e.rule }
+
+// fault returns the error as the state stores it.
+func (e *Error) fault() fsm.FileFault {
+	problem := e.keyAndCause() + e.hint()
+	if e.Line > 0 {
+		problem = fmt.Sprintf("line %d: %s", e.Line, problem)
+	}
+	return fsm.FileFault{File: e.File, Problem: problem}
+}
+
+func (e *Error) keyAndCause() string {
+	if e.Key == "" {
+		return e.Cause
+	}
+	return e.Key + ": " + e.Cause
+}
+
+func (e *Error) hint() string {
+	if e.Hint == "" {
+		return ""
+	}
+	return " (hint: " + e.Hint + ")"
+}

@@ -1,0 +1,188 @@
+package spec
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"roundtable/config"
+)
+
+const (
+	day         = 24 * time.Hour
+	maxDuration = 3650 * day
+)
+
+// keys lists the keys of each section; "" is the top level.
+var keys = map[string][]string{
+	"": {"every", "cron", "timezone", "after", "every_blocks", "at_block", "on", "jitter", "late", "catch_up", "member",
+		"holder", "timeout", "stall", "retries", "backoff", "space", "params", "action", "command", "worker", "range",
+		"items"},
+	"action":  {"account", "name", "permission", "key_file", "not_yet", "data"},
+	"command": {"run", "remove", "env", "read", "write", "memory", "output"},
+	"worker":  {"needs", "removes"},
+	"range":   {"from", "to", "piece", "parallel"},
+	"items":   {"keep"},
+}
+
+// table reads typed values from one section. A missing or wrong value yields the default, and a wrong one is recorded
+// in the document. Values of the wrong type are never quoted: they may be secrets in the wrong place.
+type table struct {
+	doc    *document
+	name   string
+	values map[string]any // nil: the section is missing
+}
+
+func (d *document) root() table { return table{doc: d, values: d.values} }
+
+func (t table) has(key string) bool { return t.values[key] != nil }
+
+func (t table) fail(key, hint, format string, args ...any) {
+	t.doc.fail(strings.Trim(t.name+"."+key, "."), hint, fmt.Sprintf(format, args...))
+}
+
+// section returns a section of the top level, after checking its keys.
+func (t table) section(name string) table {
+	values, ok := t.values[name].(map[string]any)
+	if !ok && t.has(name) {
+		t.fail(name, "write it as ["+name+"], with its keys on the following lines", "must be a section")
+	}
+	inner := table{t.doc, name, values}
+	inner.refuseUnknown()
+	return inner
+}
+
+func (t table) refuseUnknown() {
+	for _, key := range slices.Sorted(maps.Keys(t.values)) {
+		if !slices.Contains(keys[t.name], key) {
+			t.fail(key, t.suggest(key), "unknown key")
+		}
+	}
+}
+
+func (t table) suggest(key string) string {
+	switch {
+	case t.name == "" && (key == "id" || key == "name"):
+		return "a job is named after its file; the name of an action belongs under [action]"
+	case slices.Contains(keys[""], key):
+		return "move it to the top of the file, above the first [section]"
+	}
+	for _, section := range slices.Sorted(maps.Keys(keys)) {
+		if slices.Contains(keys[section], key) {
+			return "move it under [" + section + "]"
+		}
+	}
+	if near := config.Nearest(strings.ToLower(key), keys[t.name]); near != "" {
+		return "did you mean " + near + "?"
+	}
+	return "the keys here are " + strings.Join(keys[t.name], ", ")
+}
+
+// refuse fails if one of the keys is present.
+func (t table) refuse(cause string, keys ...string) {
+	for _, key := range keys {
+		if t.has(key) {
+			t.fail(key, "remove it", "%s", cause)
+		}
+	}
+}
+
+func (t table) require(key, example string) {
+	if !t.has(key) {
+		t.fail(key, "add a line such as "+key+" = "+example, "is missing")
+	}
+}
+
+func (t table) text(key string) string {
+	text, ok := t.values[key].(string)
+	if t.has(key) && (!ok || strings.TrimSpace(text) == "" || strings.ContainsRune(text, 0)) {
+		t.fail(key, "write it in quotes, or remove the key", "must be a text that is not empty")
+	}
+	return text
+}
+
+func (t table) texts(key, example string) []string {
+	list, ok := t.values[key].([]any)
+	var texts []string
+	for _, v := range list {
+		text, isText := v.(string)
+		texts, ok = append(texts, text), ok && isText && !strings.ContainsRune(text, 0)
+	}
+	if t.has(key) && !ok {
+		t.fail(key, "such as "+key+" = "+example, "must be a list of texts")
+	}
+	return texts
+}
+
+func (t table) flag(key string) bool {
+	set, ok := t.values[key].(bool)
+	if t.has(key) && !ok {
+		t.fail(key, "write it without quotes", "must be true or false")
+	}
+	return set
+}
+
+func (t table) number(key string, byDefault, least, most uint32) uint32 {
+	if !t.has(key) {
+		return byDefault
+	}
+	n, ok := t.values[key].(int64)
+	if !ok || n < int64(least) || n > int64(most) {
+		t.fail(key, "write it without quotes or a unit", "must be a whole number from %d to %d", least, most)
+		return byDefault
+	}
+	return uint32(n) //nolint:gosec // G115: checked above
+}
+
+// blocks returns a block number or a number of blocks; 0 if it is missing.
+func (t table) blocks(key string, least uint32) uint32 {
+	return t.number(key, 0, least, math.MaxUint32)
+}
+
+// millis returns a duration in ms.
+func (t table) millis(key string, byDefault, least time.Duration) int64 {
+	if !t.has(key) {
+		return byDefault.Milliseconds()
+	}
+	text, _ := t.values[key].(string)
+	d, ok := parseDuration(text)
+	switch {
+	case !ok:
+		t.fail(key, `such as "30s", "5m", "24h1s" or "7d"`, "must be a duration with a unit, in quotes")
+	case d < least || d > maxDuration || d > 0 && d < time.Millisecond:
+		t.fail(key, fmt.Sprintf("write %q or more, and at most ten years", least), "%q is out of range", text)
+	}
+	return d.Milliseconds()
+}
+
+var daysOrWeeks = regexp.MustCompile(`^(\d{1,4})([dw])(\d.*)?$`)
+
+// parseDuration is time.ParseDuration with leading days or weeks, such as "30d" and "1d12h".
+func parseDuration(text string) (time.Duration, bool) {
+	var long time.Duration
+	if m := daysOrWeeks.FindStringSubmatch(text); m != nil {
+		n, _ := strconv.Atoi(m[1]) // at most four digits
+		if long, text = time.Duration(n)*day, "0s"+m[3]; m[2] == "w" {
+			long *= 7
+		}
+	}
+	d, err := time.ParseDuration(text)
+	return long + min(d, maxDuration+1), err == nil
+}
+
+func (t table) size(key string, byDefault, least config.Size) uint64 {
+	size := byDefault
+	if t.has(key) {
+		if err := size.UnmarshalText(fmt.Append(nil, t.values[key])); err != nil {
+			t.fail(key, "write the unit inside the quotes", "%v", err)
+		} else if size < least {
+			t.fail(key, "a number without a unit counts bytes", "must be at least %s", least)
+		}
+	}
+	return uint64(size) //nolint:gosec // G115: a Size is not negative
+}
