@@ -1,0 +1,84 @@
+package abi
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// ABI is the compiled interface of a contract. It is immutable and safe for concurrent use.
+type ABI struct {
+	actions, results, tables map[string]*node
+}
+
+// Type is the type of an action's data, of its result, or of a table's rows. The zero Type converts nothing.
+type Type struct{ root *node }
+
+var errNoType = errors.New("the ABI has no such type")
+
+// Parse reads an ABI in the binary form of setabi and get_raw_abi. It keeps no reference to binary.
+//
+// A type that is undefined, or defined only by itself, is no error here: it fails the conversions that reach it. Of two
+// definitions with the same name, the first counts.
+func Parse(binary []byte) (*ABI, error) {
+	def, err := readDefinition(binary)
+	if err != nil {
+		return nil, fmt.Errorf("not an ABI: %w", err)
+	}
+	return compile(def)
+}
+
+// ParseJSON is Parse for the JSON form of an .abi file.
+func ParseJSON(text []byte) (*ABI, error) {
+	var def definition
+	if err := json.Unmarshal(text, &def); err != nil {
+		return nil, fmt.Errorf("not an ABI: %w", err)
+	}
+	return compile(def)
+}
+
+// Action returns the type of an action's data, and whether the ABI has that action.
+func (a *ABI) Action(name string) (Type, bool) { return lookup(a.actions, name) }
+
+// Result returns the type of an action's return value, and whether the ABI declares one.
+func (a *ABI) Result(action string) (Type, bool) { return lookup(a.results, action) }
+
+// Table returns the type of a table's rows, and whether the ABI has that table.
+func (a *ABI) Table(name string) (Type, bool) { return lookup(a.tables, name) }
+
+func lookup(types map[string]*node, name string) (Type, bool) {
+	n, ok := types[name]
+	return Type{n}, ok
+}
+
+// Encode returns the binary form of one JSON value. It refuses unknown, repeated and missing fields, numbers out of
+// range, and times that the type would have to round. An error begins with the path of the field, such as
+// quotes[2].pair, and never repeats a value.
+func (t Type) Encode(text []byte) ([]byte, error) {
+	if t.root == nil {
+		return nil, errNoType
+	}
+	v, err := parseValue(text)
+	if err != nil {
+		return nil, err
+	}
+	e := encoder{out: []byte{}, budget: limitFor(len(text))}
+	if err := e.value(t.root, v, 0, true); err != nil {
+		return nil, err
+	}
+	return e.out, nil
+}
+
+// AppendJSON appends the JSON form of data to dst. On an error it returns dst at its old length. Like a contract, it
+// ignores data after the end of the value. If dst has room, only keys, signatures and errors allocate.
+func (t Type) AppendJSON(dst, data []byte) ([]byte, error) {
+	if t.root == nil {
+		return dst, errNoType
+	}
+	d := decoder{reader: reader{data: data}, out: dst, limit: len(dst) + limitFor(len(data))}
+	d.value(t.root, 0)
+	if !d.fits(0) {
+		return d.out[:len(dst)], d.err
+	}
+	return d.out, nil
+}

@@ -1,0 +1,82 @@
+package abi
+
+// definition is the part of an ABI that conversions need.
+type definition struct {
+	Version  string       `json:"version"`
+	Aliases  []aliasDef   `json:"types"`
+	Structs  []structDef  `json:"structs"`
+	Actions  []typedName  `json:"actions"`
+	Tables   []typedName  `json:"tables"`
+	Variants []variantDef `json:"variants"`
+	Results  []resultDef  `json:"action_results"`
+}
+
+type typedName struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+}
+
+type aliasDef struct {
+	Name string `json:"new_type_name"`
+	Type string `json:"type"`
+}
+
+type resultDef struct {
+	Name string `json:"name"`
+	Type string `json:"result_type"`
+}
+
+type structDef struct {
+	Name   string      `json:"name"`
+	Base   string      `json:"base"`
+	Fields []typedName `json:"fields"`
+}
+
+type variantDef struct {
+	Name  string   `json:"name"`
+	Types []string `json:"types"`
+}
+
+// readDefinition reads nodeos' abi_def. It ignores the sections that later versions append.
+func readDefinition(binary []byte) (definition, error) {
+	r := &reader{data: binary}
+	text := func() string { return string(r.blob()) }
+	name := func() string { return string(appendName(nil, r.uint(8))) }
+
+	def := definition{Version: text()}
+	def.Aliases = list(r, func() aliasDef { return aliasDef{text(), text()} })
+	def.Structs = list(r, func() structDef {
+		return structDef{text(), text(), list(r, func() typedName { return typedName{text(), text()} })}
+	})
+	def.Actions = list(r, func() typedName {
+		action := typedName{name(), text()}
+		r.blob() // the Ricardian contract
+		return action
+	})
+	def.Tables = list(r, func() typedName {
+		table := name()
+		r.blob()        // the index's type
+		list(r, r.blob) // the keys' names
+		list(r, r.blob) // and types
+		return typedName{table, text()}
+	})
+	// Ricardian clauses, error messages and extensions: each is a key and a blob.
+	for _, skipKey := range []func(){func() { r.blob() }, func() { r.take(8) }, func() { r.take(2) }} {
+		list(r, func() []byte { skipKey(); return r.blob() })
+	}
+	if len(r.data) > 0 {
+		def.Variants = list(r, func() variantDef { return variantDef{text(), list(r, text)} })
+	}
+	if len(r.data) > 0 {
+		def.Results = list(r, func() resultDef { return resultDef{name(), text()} })
+	}
+	return def, r.err
+}
+
+// list reads a count and as many elements. It does not trust the count: read must consume data or fail.
+func list[T any](r *reader, read func() T) (all []T) {
+	for n := r.varuint(); n > 0 && r.err == nil; n-- {
+		all = append(all, read())
+	}
+	return all
+}

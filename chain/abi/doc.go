@@ -1,0 +1,43 @@
+// Package abi converts the data of Antelope contracts between its binary form and JSON, by the contract's ABI.
+//
+//	contract, err := abi.Parse(raw)
+//	transfer, ok := contract.Action("transfer")
+//	data, err := transfer.Encode([]byte(`{"from":"a","to":"b","quantity":"1.0000 EOS","memo":""}`))
+//	text, err := transfer.AppendJSON(nil, data)
+//
+// # JSON
+//
+// AppendJSON writes the first form, which is that of Firehose. Encode accepts both.
+//
+//	bool                   0 or 1                              true, false
+//	integers to 32 bits    a number                            a decimal string
+//	int64, uint64          a number up to 0xffffffff in        either, at any size
+//	                       magnitude, else a decimal string
+//	int128, uint128        a decimal string                    a number
+//	float32, float64       a string with 17 decimals,          a number
+//	                       "inf", "-inf", "nan"
+//	float128               "0x" and its 16 bytes in hex
+//	time_point             "2023-01-02T03:04:05.000", in UTC   RFC 3339
+//	time_point_sec         "2023-01-02T03:04:05"               RFC 3339
+//	block_timestamp_type   the same, without the half second   RFC 3339, with it
+//	name, string           a string; invalid UTF-8 is U+FFFD
+//	bytes, checksums       hex
+//	public_key             "EOS…", "PUB_R1_…", "PUB_WA_…"      "PUB_K1_…"
+//	signature              "SIG_K1_…", "SIG_R1_…", "SIG_WA_…"
+//	symbol_code, symbol    "EOS", "4,EOS"
+//	asset                  "1.0000 EOS"
+//	extended_asset         {"quantity":…,"contract":…}
+//	bitset                 "0110", with bit 0 last
+//	struct                 an object, in the ABI's order       any order
+//	variant                ["type", value]
+//	T[], T[3]              an array
+//	T?                     null if absent                      a field may be left out
+//	T$                     left out if absent
+//
+// # Limits
+//
+// Anyone can publish an ABI, so neither it nor the data is trusted. Parsing takes time and memory in proportion to the
+// ABI's size, and a conversion in proportion to the size of its input. Values nest at most 64 deep. JSON is at most
+// 16 KiB plus 128 times the size of its data, and never more than 32 MiB. A WebAuthn key or signature has at most
+// 4 KiB. Anything beyond that is an error.
+package abi

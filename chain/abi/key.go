@@ -1,0 +1,125 @@
+package abi
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
+)
+
+// The schemes of keys and signatures, by their number in the binary form.
+const (
+	schemeK1 = 0
+	schemeWA = 2
+)
+
+var schemes = [...]string{"K1", "R1", "WA"}
+
+const checksumSize = 4
+
+var (
+	errScheme  = errors.New("a key or signature is not of the type K1, R1 or WA")
+	errKeySize = fmt.Errorf("a key or signature has more than %d bytes", maxKeySize)
+)
+
+// keyFormat describes public keys or signatures. Their text is the prefix, the scheme, and the content with a checksum
+// in base58.
+type keyFormat struct {
+	prefix string
+	legacy string // if set, this alone precedes K1, and the checksum does not cover the scheme
+	size   uint64 // of K1 and R1
+	// WebAuthn adds some bytes, and then some blobs.
+	extraBytes uint64
+	extraBlobs int
+	expected   string
+}
+
+var (
+	publicKeys = keyFormat{
+		prefix: "PUB_", legacy: "EOS", size: 33, extraBytes: 1, extraBlobs: 1,
+		expected: "a public key (EOS..., PUB_K1_..., PUB_R1_... or PUB_WA_...)",
+	}
+	signatures = keyFormat{
+		prefix: "SIG_", size: 65, extraBlobs: 2, expected: "a signature (SIG_K1_..., SIG_R1_... or SIG_WA_...)",
+	}
+)
+
+// content reads what follows the scheme's number.
+func (f *keyFormat) content(r *reader, scheme uint64) []byte {
+	all := r.data
+	r.take(f.size)
+	if scheme == schemeWA {
+		r.take(f.extraBytes)
+		for range f.extraBlobs {
+			r.blob()
+		}
+	}
+	size := len(all) - len(r.data)
+	if size > maxKeySize {
+		r.fail(errKeySize)
+	}
+	return all[:size]
+}
+
+func (f *keyFormat) appendText(dst []byte, r *reader) []byte {
+	scheme := r.varuint()
+	if scheme >= uint64(len(schemes)) {
+		r.fail(errScheme)
+	}
+	content := f.content(r, scheme)
+	if r.err != nil {
+		return dst
+	}
+	suffix := schemes[scheme]
+	if scheme == schemeK1 && f.legacy != "" {
+		dst, suffix = append(dst, f.legacy...), ""
+	} else {
+		dst = append(append(append(dst, f.prefix...), suffix...), '_')
+	}
+	var buffer [80]byte
+	sum := checksum(content, suffix)
+	return appendBase58(dst, append(append(buffer[:0], content...), sum[:]...))
+}
+
+func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
+	scheme, suffix, digits := f.split(text)
+	if scheme < 0 || len(digits) > 2*maxKeySize {
+		return nil, fmt.Errorf("must be %s", f.expected)
+	}
+	b, ok := decodeBase58(digits)
+	if !ok || len(b) < checksumSize {
+		return nil, fmt.Errorf("must be %s", f.expected)
+	}
+	content := b[:len(b)-checksumSize]
+	if sum := checksum(content, suffix); !bytes.Equal(sum[:], b[len(content):]) {
+		return nil, errors.New("has a wrong checksum (hint: a character may be mistyped or missing)")
+	}
+	r := reader{data: content}
+	if f.content(&r, uint64(scheme)); r.err != nil || len(r.data) > 0 {
+		return nil, fmt.Errorf("has the wrong length for %s", f.expected)
+	}
+	return append(append(dst, byte(scheme)), content...), nil
+}
+
+// split returns the number of the text's scheme or -1, the suffix of its checksum, and its base58 digits.
+func (f *keyFormat) split(text string) (scheme int, suffix, digits string) {
+	if rest, ok := strings.CutPrefix(text, f.prefix); ok {
+		suffix, digits, _ = strings.Cut(rest, "_")
+		return slices.Index(schemes[:], suffix), suffix, digits
+	}
+	if digits, ok := strings.CutPrefix(text, f.legacy); ok && f.legacy != "" {
+		return schemeK1, "", digits
+	}
+	return -1, "", ""
+}
+
+func checksum(content []byte, suffix string) [checksumSize]byte {
+	var sum [ripemd160.Size]byte
+	h := ripemd160.New()
+	h.Write(content)
+	h.Write([]byte(suffix))
+	return [checksumSize]byte(h.Sum(sum[:0]))
+}

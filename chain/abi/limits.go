@@ -1,0 +1,27 @@
+package abi
+
+import (
+	"errors"
+	"fmt"
+)
+
+const (
+	// maxDepth limits the nesting of values, bases, aliases and a type's suffixes. nodeos stops at 32.
+	maxDepth = 64
+	// maxKeySize limits WebAuthn keys and signatures, because base58 takes quadratic time.
+	maxKeySize = 4 << 10
+
+	baseOutput    = 16 << 10
+	outputPerByte = 128
+	maxOutput     = 32 << 20
+)
+
+var (
+	errDepth    = fmt.Errorf("nested more than %d deep", maxDepth)
+	errTooLarge = errors.New("the result would be too large")
+)
+
+// limitFor returns how much a conversion may produce from size bytes. Work without output counts as well.
+func limitFor(size int) int {
+	return min(baseOutput+outputPerByte*min(size, maxOutput/outputPerByte), maxOutput)
+}
