@@ -1,15 +1,11 @@
 package operations
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/adhocore/gronx"
-
 	"roundtable/chain"
+	"roundtable/clock/due"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
@@ -17,35 +13,19 @@ import (
 // NextDue returns when a time-based plan is due next after a moment. A plan with an interval keeps its rhythm, and a new
 // one starts an interval after that moment; cron expressions are in UTC. The jitter is added later (FiresAt). It is pure.
 func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
-	every := time.Duration(p.Every) * time.Millisecond
 	switch {
 	case p.Every > 0 && p.Due == 0:
-		return after.Add(every), nil
+		return after.Add(time.Duration(p.Every) * time.Millisecond), nil
 	case p.Every > 0:
-		due := time.UnixMilli(p.Due)
-		if !after.Before(due) {
-			due = due.Add((after.Sub(due)/every + 1) * every)
-		}
-		return due, nil
+		return time.UnixMilli(due.Step(p.Due, p.Every, after.UnixMilli())), nil
 	case p.Cron == "":
 		return time.Time{}, noPlan("it comes by blocks, not by time")
-	case len(strings.Fields(p.Cron)) != 5:
-		return time.Time{}, noPlan(fmt.Sprintf("cron %q has not five fields: minute, hour, day of the month, month, day of the week", p.Cron))
-	case !gronx.IsValid(p.Cron):
-		return time.Time{}, noPlan(fmt.Sprintf("cron %q is not understood", p.Cron))
 	}
-	due := after.UTC()
-	for due.Before(after.AddDate(cronYears, 0, 0)) {
-		var err error
-		if due, err = gronx.NextTickAfter(p.Cron, due, false); err != nil {
-			return time.Time{}, noPlan(fmt.Sprintf("cron %q: %v", p.Cron, err))
-		}
-		// gronx 1.20 returns a day of the next month if this one is too short.
-		if is, err := gronx.New().IsDue(p.Cron, due); err == nil && is {
-			return due.UTC(), nil
-		}
+	next, err := due.Cron(p.Cron, time.UTC, after)
+	if err != nil {
+		return time.Time{}, noPlan(err.Error())
 	}
-	return time.Time{}, noPlan(fmt.Sprintf("cron %q is never due", p.Cron))
+	return next, nil
 }
 
 // Closest returns the shortest time between two due times of a cron expression, at most a day. It checks as many due times
@@ -64,9 +44,6 @@ func Closest(cron string, after time.Time, least time.Duration) (time.Duration, 
 	return closest, err
 }
 
-// cronYears is how far ahead a plan may be due: two 29ths of February are at most eight years apart.
-const cronYears = 9
-
 // PlanError reports why a plan can never be due. It wraps a refusal with the rule of fsm.ErrPlan.
 type PlanError struct{ Problem string }
 
@@ -80,16 +57,7 @@ func noPlan(problem string) error { return &PlanError{problem} }
 // FiresAt returns the earliest time at which a time-based plan fires: its due time plus its jitter. It is the same on
 // every leader.
 func FiresAt(p fsm.Plan) time.Time {
-	return time.UnixMilli(p.Due).Add(time.Duration(jitter(p.ID, p.Due, p.Jitter)) * time.Millisecond)
-}
-
-// jitter returns a number from 0 to most, always the same for a plan and due time.
-func jitter(id string, due, most int64) int64 {
-	if most <= 0 {
-		return 0
-	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", id, due))
-	return int64(binary.BigEndian.Uint64(sum[:8]) % uint64(most+1)) //nolint:gosec // G115: less than most
+	return time.UnixMilli(p.Due).Add(time.Duration(due.Jitter(p.ID, p.Due, p.Jitter)) * time.Millisecond)
 }
 
 // planStatus is the state of a plan at a moment.
@@ -105,7 +73,7 @@ type planStatus struct {
 // planStanding returns the state of a plan. head is for plans by blocks; 0 if unknown.
 func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	if p.Blocks != 0 {
-		fires := uint64(p.DueBlock) + uint64(jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis)) //nolint:gosec // G115: it is not negative
+		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis)) //nolint:gosec // G115: it is not negative
 		h := uint64(head)
 		next := uint64(p.DueBlock) + uint64(p.Blocks)
 		d := planStatus{due: h >= fires && head != 0, again: h >= next, what: fmt.Sprintf("block %d", p.DueBlock)}

@@ -10,6 +10,7 @@ import (
 	"github.com/adhocore/gronx"
 	"pgregory.net/rapid"
 
+	"roundtable/clock/due"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -110,14 +111,14 @@ func TestCronMinuteByMinute(t *testing.T) {
 
 func TestJitter(t *testing.T) {
 	seen := map[int64]bool{}
-	for due := range int64(1000) {
-		j := jitter("p", due, 9)
-		if j < 0 || j > 9 || j != jitter("p", due, 9) {
+	for at := range int64(1000) {
+		j := due.Jitter("p", at, 9)
+		if j < 0 || j > 9 || j != due.Jitter("p", at, 9) {
 			t.Fatalf("%d", j)
 		}
 		seen[j] = true
 	}
-	if len(seen) != 10 || jitter("p", 1, 0) != 0 {
+	if len(seen) != 10 || due.Jitter("p", 1, 0) != 0 {
 		t.Errorf("%v", seen)
 	}
 }
@@ -265,7 +266,7 @@ const jitterMost = 60_000
 // jitterOf returns how long before the test's time a plan must be due for its jitter to still delay it.
 func jitterOf(int64) int64 {
 	for ago := int64(1); ; ago++ {
-		if jitter("p", testNow.UnixMilli()-ago+1, jitterMost) > ago {
+		if due.Jitter("p", testNow.UnixMilli()-ago+1, jitterMost) > ago {
 			return ago
 		}
 	}
