@@ -27,12 +27,13 @@ type Job struct {
 
 	Counts    JobCounts   `json:"counts,omitzero"`
 	Results   []JobResult `json:"results,omitempty"`   // oldest first
-	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the end of the last successful firing
+	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the end of the last successful firing, or its block
 	Failures  int         `json:"failures,omitempty"`  // failed firings since then
 	Announced bool        `json:"announced,omitempty"` // the history says that it is failing
 	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last said so
 
 	Items []Item `json:"items,omitempty"` // oldest first
+	Swept int64  `json:"swept,omitempty"` // Unix ms: the end of the last removal of an item
 }
 
 // JobFile identifies one version of a file in jobs.d.

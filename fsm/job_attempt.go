@@ -60,6 +60,8 @@ type ReportAttempt struct {
 	End      Ending `json:"end,omitempty"`
 
 	Block uint32 `json:"block,omitempty"` // with EndFinal of an action: the irreversible block that has its transaction
+	// BlockTime is that block's time in Unix ms. JobSchedule.After counts from it, not from when it became irreversible.
+	BlockTime int64 `json:"block_time,omitempty"`
 }
 
 // AbandonAttempt fails an attempt that is silent, overdue or without progress. It loses against a newer report.
@@ -136,6 +138,9 @@ func (c StartAttempt) apply(s *State, e Entry) error {
 	if f == nil || f.Failed || c.Firing != j.NextFiring() || c.Attempts != f.Attempts {
 		return ErrJobStale.with("firing %d of %q has had another attempt, or has ended", c.Firing, c.ID)
 	}
+	if j.Disabled && f.Tx == nil {
+		return ErrJobDisabled.with("%q", c.ID)
+	}
 	i := slices.IndexFunc(f.Pieces, func(p Piece) bool { return p.First == c.Piece && p.Waiting() })
 	if i < 0 {
 		return ErrJobStale.with("piece %d of %q is not waiting", c.Piece, c.ID)
@@ -206,6 +211,8 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 		return ErrReport.with("an action, or a range with parallel pieces, cannot keep a state")
 	case c.State != "" && (encodedSize(c.State) > MaxJobState || !json.Valid([]byte(c.State))):
 		return ErrReport.with("the state must be JSON of up to %d bytes", MaxJobState)
+	case slices.ContainsFunc(c.Items, func(i Item) bool { return i.Member != "" && i.Member != p.Attempt.On.Member }):
+		return ErrReport.with("an attempt cannot list a file on another member")
 	case c.Cursor != 0 && p.Last == 0:
 		return ErrReport.with("it has a cursor, but the work has no blocks")
 	case c.Cursor != 0 && (c.Cursor < p.Cursor || c.Cursor > p.Last):
@@ -262,6 +269,9 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 			f.Text = f.Tx.ID
 		}
 		s.endFiring(j, e, JobResult{Outcome: JobDone, Attempt: last.Attempt, Block: cmp.Or(f.Trigger.Last, last.Block)})
+		if f.Tx != nil && last.BlockTime > 0 {
+			j.Succeeded = min(max(last.BlockTime, f.Started), e.At)
+		}
 	case f.Failed && f.Running() == 0:
 		s.endFiring(j, e, JobResult{Outcome: JobFailed, Attempt: last.Attempt})
 	}

@@ -67,6 +67,14 @@ func (f *Firing) Running() int {
 	return n
 }
 
+// Item returns the name of the item that the firing removes; "" if it is no removal.
+func (f *Firing) Item() string {
+	if f.Trigger.Kind != TriggerRemoval {
+		return ""
+	}
+	return f.Trigger.Subject
+}
+
 // JobOutcome is how a firing ended. The values are stored.
 type JobOutcome string
 
@@ -123,7 +131,8 @@ type FireJob struct {
 type CancelFiring struct {
 	ID      string     `json:"id"`
 	Firing  uint64     `json:"firing"`
-	Outcome JobOutcome `json:"outcome"` // anything but done; unknown if and only if a transaction is unresolved
+	Item    string     `json:"item,omitempty"` // of a removal, which has no number of its own
+	Outcome JobOutcome `json:"outcome"`        // anything but done; unknown if and only if a transaction is unresolved
 	Reason  string     `json:"reason"`
 }
 
@@ -192,7 +201,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 		return ErrJobBusy.with("%q is firing", c.ID)
 	case c.Revision != j.Revision || c.Firing != j.NextFiring():
 		return ErrJobStale.with("%q has revision %d, and its next firing is %d", c.ID, j.Revision, j.NextFiring())
-	case j.Disabled && c.Item == "":
+	case j.Disabled:
 		return ErrJobDisabled.with("%q", c.ID)
 	}
 	t, err := c.take(&j, e)
@@ -305,7 +314,7 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 	switch {
 	case err != nil:
 		return err
-	case j.Firing == nil || c.Firing != j.NextFiring() || j.Firing.Running() > 0:
+	case j.Firing == nil || c.Firing != j.NextFiring() || c.Item != j.Firing.Item() || j.Firing.Running() > 0:
 		return ErrJobStale.with("firing %d of %q is running or has ended", c.Firing, c.ID)
 	case !slices.Contains([]JobOutcome{JobFailed, JobSkipped, JobCanceled, JobUnknown}, c.Outcome),
 		(j.Firing.Tx != nil) != (c.Outcome == JobUnknown):
@@ -352,7 +361,7 @@ func (s *State) announce(j *Job, e Entry, reason string) {
 	case j.Failures == 0 && j.Announced:
 		j.Announced = false
 		s.note(e, "job.recovered", j.Spec.ID, "")
-	case j.Failures > 0 && !j.Announced && e.At-j.Alarmed >= announceEvery:
+	case j.Failures > 0 && !j.Announced && (j.Alarmed == 0 || e.At-j.Alarmed >= announceEvery):
 		j.Announced, j.Alarmed = true, e.At
 		s.note(e, "job.failing", j.Spec.ID, "%s", reason)
 	}

@@ -74,6 +74,7 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 
 // endRemoval drops a removed item, or notes the failure for the next try. Only the newest failure keeps its text.
 func (j *Job) endRemoval(f *Firing, outcome JobOutcome, at int64) {
+	j.Swept = at
 	i := j.itemIndex(f.Trigger.Subject)
 	switch {
 	case i < 0: // forgotten meanwhile

@@ -12,7 +12,7 @@ const (
 	MaxParallel      = 8       // pieces of one range at a time
 	MaxAttempts      = 32      // running in the whole cluster
 	MaxTransaction   = 2 << 10 // packed bytes
-	maxTransactions  = 16      // unresolved in the whole cluster
+	MaxTransactions  = 16      // unresolved in the whole cluster
 	MaxItems         = 1024    // of all jobs together
 	maxItemsSize     = 160 << 10
 	maxItemSize      = 512

@@ -19,7 +19,8 @@ type CommitTransaction struct {
 	Tx      Transaction `json:"tx"`
 }
 
-// ExpireTransaction drops a transaction that can never take effect, so that the action may be signed again.
+// ExpireTransaction drops a transaction that can never take effect, so that the action may be signed again. If the job
+// is disabled or has no retry left, it ends the attempt and the firing instead: only the transaction kept them going.
 type ExpireTransaction struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
@@ -54,7 +55,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 	switch {
 	case s.usedTransaction(c.Tx.ID):
 		return ErrJobStale.with("another firing has signed the same bytes")
-	case unresolved >= maxTransactions:
+	case unresolved >= MaxTransactions:
 		return ErrJobLimit.with("%d transactions are waiting for an irreversible block", unresolved)
 	}
 	j.Firing.Tx = &c.Tx
@@ -74,8 +75,8 @@ func (s *State) usedTransaction(id string) bool {
 	return false
 }
 
-func (c ExpireTransaction) apply(s *State, _ Entry) error {
-	j, _, err := s.attempt(c.ID, c.Attempt)
+func (c ExpireTransaction) apply(s *State, e Entry) error {
+	j, p, err := s.attempt(c.ID, c.Attempt)
 	switch {
 	case err != nil:
 		return err
@@ -85,6 +86,13 @@ func (c ExpireTransaction) apply(s *State, _ Entry) error {
 		return ErrTransaction.with("%s has not expired yet", c.Tx)
 	}
 	j.Firing.Tx = nil
+	switch {
+	case p.Failures > j.Spec.Retries:
+		s.endFiring(&j, e, JobResult{Outcome: JobFailed, Attempt: c.Attempt})
+	case j.Disabled:
+		j.Firing.Text = "the job was disabled, and its transaction has expired"
+		s.endFiring(&j, e, JobResult{Outcome: JobCanceled, Attempt: c.Attempt})
+	}
 	s.putJob(j)
 	return nil
 }
