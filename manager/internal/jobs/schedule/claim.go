@@ -1,0 +1,82 @@
+package schedule
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+// Times of workers, in ms.
+const (
+	workerGone = 150_000 // without a renewal, which comes about once a minute
+	turnTime   = 100     // that a worker leaves to each one whose turn comes before its own
+	mostTurns  = 500     // that it leaves to all of them: they may have gone
+)
+
+// Claimable returns the attempt that a registered worker may start now. If there is none, again says when to ask next
+// although the state has not changed; 0: only after a change.
+//
+// The leader fires, and workers claim. They may wait at different members, so they take turns by time: the one that was
+// served longest ago may claim at once, and each of the others a little later.
+func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
+	l := &look{state: s, at: now, attempts: s.RunningAttempts()}
+	for _, j := range inTurn(s) {
+		if j.Spec.Kind != fsm.JobWorker || !slices.Contains(s.Workers[worker].Can, j.Spec.Needs) {
+			continue
+		}
+		p, at, ok := l.nextPiece(j)
+		if !ok || l.noRoom(j) != "" {
+			continue
+		}
+		wait := time.Duration(at+l.headStart(j, p, worker)-l.millis()) * time.Millisecond
+		if wait <= 0 {
+			start := newStart(j, p, fsm.Runner{Worker: worker})
+			return &start, 0
+		}
+		again = min(cmp.Or(again, wait), wait)
+	}
+	return nil, again
+}
+
+// headStart returns how long a worker leaves a piece to the idle workers that come before it.
+func (l *look) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
+	var wait int64
+	for _, other := range l.workers(j) {
+		before := cmp.Or(
+			control.CompareBool(other == p.FailedOn, worker == p.FailedOn),
+			cmp.Compare(l.state.Workers[other].Served, l.state.Workers[worker].Served),
+			cmp.Compare(other, worker),
+		) < 0
+		switch {
+		case !before || l.working(other):
+		case worker == p.FailedOn:
+			return mostTurns
+		default:
+			wait += turnTime
+		}
+	}
+	return min(wait, mostTurns)
+}
+
+// workers returns the workers that can do a job and have been heard from lately, in no order.
+func (l *look) workers(j fsm.Job) []string {
+	var names []string
+	for name, w := range l.state.Workers {
+		if slices.Contains(w.Can, j.Spec.Needs) && (l.millis()-w.Seen < workerGone || l.working(name)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (l *look) working(worker string) bool {
+	for _, j := range l.state.Jobs {
+		if j.Spec.Kind == fsm.JobWorker && runningOn(j, worker) > 0 {
+			return true
+		}
+	}
+	return false
+}

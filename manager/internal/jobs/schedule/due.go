@@ -1,0 +1,118 @@
+package schedule
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/clock/due"
+	"roundtable/fsm"
+)
+
+// ErrNoHead means that a schedule by blocks cannot begin yet.
+var ErrNoHead = errors.New("no synced node has reported its head block yet")
+
+// FirstDue returns the Due of fsm.PutJob and fsm.SetJob: a time in Unix ms, a block, or 0 if the schedule has none. An
+// interval begins now. head is from Head, and 0 if unknown. Any error but ErrNoHead is a fault of the schedule.
+func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
+	switch when := spec.When; {
+	case when.Every != 0:
+		return now.UnixMilli() + when.Every, nil
+	case when.Cron != "":
+		return following(when, 0, now.UnixMilli())
+	case when.Blocks != 0 && head == 0:
+		return 0, ErrNoHead
+	case when.Blocks != 0:
+		return int64(head) + int64(when.Blocks), nil
+	default:
+		return int64(when.AtBlock), nil
+	}
+}
+
+// following returns a periodic schedule's first due time or block after another. An interval keeps the rhythm of first.
+func following(when fsm.JobSchedule, first, after int64) (int64, error) {
+	if when.Cron == "" {
+		return due.Step(first, max(when.Every, int64(when.Blocks)), after), nil
+	}
+	zone, err := due.Zone(when.Zone)
+	if err != nil {
+		return 0, err
+	}
+	next, err := due.Cron(when.Cron, zone, time.UnixMilli(after))
+	return next.UnixMilli(), err
+}
+
+// latest returns the last due time or block up to at; first is one of them.
+func latest(when fsm.JobSchedule, first, at int64) (int64, error) {
+	// Searching backwards in growing steps keeps this cheap after a long downtime.
+	for back := int64(1); ; back *= 8 {
+		last := int64(0)
+		next, err := following(when, first, max(at-back, first))
+		for err == nil && next <= at {
+			last = next
+			next, err = following(when, first, next)
+		}
+		if err != nil || last != 0 || at-back <= first {
+			return max(last, first), err
+		}
+	}
+}
+
+// unit returns the milliseconds in one step of Job.Due.
+func unit(when fsm.JobSchedule) int64 {
+	if when.ByBlock() {
+		return chain.SlotMillis
+	}
+	return 1
+}
+
+// firesAt returns Job.Due plus its jitter, which is the same on every leader.
+func firesAt(j fsm.Job) int64 {
+	return j.Due + due.Jitter(j.Spec.ID, j.Due, j.Spec.Jitter/unit(j.Spec.When))
+}
+
+// standing returns whether a due job is too late to fire, and the Due that follows. now is a time or the head block.
+func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
+	when, late := j.Spec.When, j.Spec.Late/unit(j.Spec.When)
+	now -= firesAt(j) - j.Due // jitter makes nothing late
+	skip = !j.Spec.CatchUp && j.Spec.Late != 0 && now-j.Due > late
+	switch {
+	case !when.Periodic():
+		return skip, 0, nil
+	case skip: // but not a later due time that is still in time
+		next, err = following(when, j.Due, now-late-1)
+		return true, next, err
+	case !j.Spec.CatchUp && j.Spec.Late == 0:
+		if next, err = latest(when, j.Due, now); err != nil || next != j.Due {
+			return true, next, err
+		}
+	}
+	next, err = following(when, j.Due, now)
+	return false, next, err
+}
+
+// dueText names a job's Due for people.
+func dueText(j fsm.Job) string {
+	if j.Spec.When.ByBlock() {
+		return fmt.Sprintf("block %d", j.Due)
+	}
+	return time.UnixMilli(j.Due).UTC().Format(time.RFC3339)
+}
+
+// Pauses, in ms.
+const (
+	leastPause   = 100    // between two attempts, whatever the job's back-off
+	firingPause  = 1000   // between the starts of two firings that have no due time
+	mostLater    = 30_000 // after "later", and while a transaction is unresolved
+	removalPause = 10_000 // the unit of the back-off between removals of one item
+)
+
+// backoffHalves are the pauses after the first, second... failure, in halves of the back-off.
+var backoffHalves = [...]int64{1, 2, 2, 3, 4, 8, 8, 16, 16, 32, 32, 64}
+
+// backoff returns the pause after the nth failure in a row, give or take a quarter. ended is the time of that failure.
+func backoff(id string, unit int64, n int, ended int64) int64 {
+	pause := unit * backoffHalves[min(max(n, 1), len(backoffHalves))-1] / 2
+	return max(pause-pause/4+due.Jitter(id, ended, pause/2), leastPause)
+}

@@ -1,0 +1,68 @@
+package schedule
+
+import (
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// Outlook says what a job does next.
+type Outlook struct {
+	At    time.Time // of the next firing, with its jitter; zero if it has no time. It is in the past while the job waits.
+	Block uint32    // of the next firing, if the schedule goes by blocks
+	Retry time.Time // when the firing in progress gets its next attempt; zero unless it pauses
+
+	Waits string    // why nothing starts now; "" if nothing is due, or nothing is in the way
+	Stuck bool      // Waits is a problem, such as that no member is fit
+	Since time.Time // when the work that is stuck was due; zero if unknown
+}
+
+// Explain returns a job's outlook as the leader would see it, apart from doubts about the leader's own clock.
+func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Outlook {
+	l := newLook(s, peers, now)
+	var d, next decision
+	if j.Firing != nil {
+		d = l.proceed(j)
+	} else if !j.Disabled {
+		d = l.fire(j)
+		next = d
+	}
+	o := Outlook{Waits: d.wait, Stuck: d.stuck}
+	if j.Firing != nil && d.at > l.millis() {
+		o.Retry = time.UnixMilli(d.at)
+	}
+	if j.Firing != nil && !j.Disabled && j.Due != 0 {
+		next = upcoming(j)
+	}
+	if o.Block = next.block; next.at > 0 && next.block == 0 {
+		o.At = time.UnixMilli(next.at)
+	}
+	if d.stuck && d.at > 0 {
+		o.Since = time.UnixMilli(stuckSince(j, d.at))
+	}
+	return o
+}
+
+// stuckSince goes back from a due time over the firings that were skipped without an attempt just before it.
+func stuckSince(j fsm.Job, since int64) int64 {
+	if j.Firing != nil {
+		return since
+	}
+	for i := len(j.Results) - 1; i >= 0; i-- {
+		if r := j.Results[i]; r.Outcome != fsm.JobSkipped || r.Attempts > 0 {
+			return since
+		}
+		since = min(since, j.Results[i].Ended)
+	}
+	if j.Succeeded != 0 && len(j.Results) > 0 { // the record does not reach back far enough
+		return min(since, j.Succeeded)
+	}
+	return since
+}
+
+// Head returns the highest head block and irreversible block of the synced members; 0 if there is no such member.
+func Head(s *fsm.State, peers map[string]health.Peer, now time.Time) (head, lib uint32) {
+	l := newLook(s, peers, now)
+	return l.head, l.lib
+}

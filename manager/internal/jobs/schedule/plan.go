@@ -1,0 +1,216 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/clock/due"
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// look is the planner's input.
+type look struct {
+	state *fsm.State
+	peers map[string]health.Peer
+	at    time.Time
+	since time.Time // when this leader began to lead; zero on other members
+
+	unfit     map[string]string // by member: why its node is not synced and well; "": it is
+	head, lib uint32            // the highest of the fit members; 0: unknown
+	attempts  int               // running or proposed
+	actions   int               // action jobs that have a transaction, or may soon
+}
+
+func newLook(s *fsm.State, peers map[string]health.Peer, at time.Time) *look {
+	l := &look{state: s, peers: peers, at: at, unfit: map[string]string{}, attempts: s.RunningAttempts()}
+	best := control.BestHead(s, peers)
+	for id := range s.Members {
+		if l.unfit[id] = control.Unfit(s, id, peers[id], best, at, true); l.unfit[id] == "" {
+			l.head, l.lib = max(l.head, peers[id].Report.Head.Num), max(l.lib, peers[id].Report.LIB)
+		}
+	}
+	for _, j := range s.Jobs {
+		if j.Spec.Kind == fsm.JobAction && j.Firing != nil && (j.Firing.Tx != nil || j.Firing.Running() > 0) {
+			l.actions++
+		}
+	}
+	return l
+}
+
+func (l *look) millis() int64 { return l.at.UnixMilli() }
+
+// pauseEnd returns when a pause is over. One that begins in the future was stamped by a wrong clock, and is over.
+func (l *look) pauseEnd(began, pause int64) int64 {
+	if began > l.millis()+maxApart.Milliseconds() {
+		return l.millis()
+	}
+	return began + pause
+}
+
+// decision is the next entry of a job, or else what it waits for.
+type decision struct {
+	command fsm.Command
+	starts  bool // the command starts an attempt
+
+	at    int64  // Unix ms: when the next firing or attempt is due; 0: at no time
+	block uint32 // the block at which the next firing is due
+	wait  string
+	stuck bool // wait is a problem, not just work in progress
+	poll  bool // wait may end with a member's report, which is not in the state
+}
+
+func stuck(since int64, reason string) decision {
+	return decision{at: since, wait: reason, stuck: true, poll: true}
+}
+
+const (
+	orphaned = "no member has its file any more"
+	noBlocks = "no synced node has reported its blocks"
+)
+
+// plan decides a job's next step. Each command names the state that it was planned for, so a repeated or delayed one is
+// refused [J2].
+func (l *look) plan(j fsm.Job) decision {
+	switch {
+	case j.Firing != nil:
+		return l.proceed(j)
+	case j.Disabled:
+		return decision{}
+	}
+	d := l.fire(j)
+	removal, expired := l.sweep(j)
+	// Firings come first. If they leave no gap, removals take every other turn.
+	starved := expired+removalPause < l.millis() && j.Swept <= lastResult(j).Ended
+	if removal != nil && (d.command == nil || starved) {
+		fire, _ := removal.(fsm.FireJob)
+		d.command, d.starts = removal, fire.On != nil
+	}
+	return d
+}
+
+func lastResult(j fsm.Job) fsm.JobResult {
+	if len(j.Results) == 0 {
+		return fsm.JobResult{}
+	}
+	return j.Results[len(j.Results)-1]
+}
+
+func newFire(j fsm.Job) fsm.FireJob {
+	return fsm.FireJob{ID: j.Spec.ID, Revision: j.Revision, Firing: j.NextFiring()}
+}
+
+// fire decides whether a firing begins: for the oldest request or event, or else by the schedule.
+func (l *look) fire(j fsm.Job) decision {
+	when, r := j.Spec.When, j.Spec.Range
+	switch {
+	case len(j.Queue) > 0:
+		fire := newFire(j)
+		fire.Queued = j.Queue[0].Index
+		return l.start(j, fire, j.Queue[0].At, j.Queue[0].Last)
+	case j.Orphaned():
+		return decision{wait: orphaned, stuck: true}
+	case r.To != 0 && j.Cursor >= r.To:
+		return decision{}
+	case when.After != 0, when == fsm.JobSchedule{} && j.Spec.HasRange():
+		return l.fireAfterLast(j)
+	case j.Due != 0:
+		return l.fireWhenDue(j)
+	}
+	return decision{}
+}
+
+// fireAfterLast plans a job that counts from its last firing: one with After, or a range that follows the chain.
+func (l *look) fireAfterLast(j fsm.Job) decision {
+	spec, last := j.Spec, lastResult(j)
+	at := l.pauseEnd(last.Ended-last.Took, firingPause)
+	if j.Failures > 0 { // the back-off goes on where the firing's attempts left off
+		pause := backoff(spec.ID, spec.Backoff, spec.Retries+j.Failures, last.Ended)
+		at = max(at, l.pauseEnd(last.Ended, min(pause, cmp.Or(spec.When.After, pause))))
+	}
+	if spec.When.After != 0 && j.Succeeded != 0 {
+		at = max(at, j.Succeeded+spec.When.After+due.Jitter(spec.ID, j.Succeeded, spec.Jitter))
+	}
+	if last.Ended == 0 {
+		at = 0
+	}
+	switch {
+	case l.millis() < at:
+		return decision{at: at}
+	case !spec.HasRange():
+		return l.start(j, newFire(j), at, 0)
+	case l.lib == 0:
+		return stuck(at, noBlocks)
+	case l.lib <= j.Cursor:
+		return decision{wait: fmt.Sprintf("block %d is not irreversible yet", j.Cursor+1), poll: true}
+	}
+	return l.start(j, newFire(j), at, j.Cursor+1)
+}
+
+// upcoming returns the time or block at which a job with a Due fires.
+func upcoming(j fsm.Job) decision {
+	if j.Spec.When.ByBlock() {
+		return decision{block: uint32(min(firesAt(j), math.MaxUint32))} //nolint:gosec // G115: it fits
+	}
+	return decision{at: firesAt(j)}
+}
+
+// fireWhenDue plans a job with a due time or block. It waits for a runner until it is too late, and is then skipped.
+func (l *look) fireWhenDue(j fsm.Job) decision {
+	now, fires := l.millis(), firesAt(j)
+	next, since := upcoming(j), fires
+	if j.Spec.When.ByBlock() {
+		now = int64(l.head)
+		next.poll = fires-now <= 4
+		since = l.millis() - (now-fires)*chain.SlotMillis
+		if l.head == 0 {
+			next.wait, next.stuck = noBlocks, true
+		}
+	}
+	if now < fires {
+		return next
+	}
+	skip, follows, err := standing(j, now)
+	if err != nil {
+		return decision{at: since, wait: err.Error(), stuck: true}
+	}
+	fire := newFire(j)
+	fire.Due, fire.Next = j.Due, follows
+	d := l.start(j, fire, since, 0)
+	if skip {
+		why := "nothing could start it in time"
+		if last := lastResult(j); last.Ended > since && last.Attempts > 0 {
+			why = fmt.Sprintf("firing %d was still running", last.Firing)
+		}
+		fire.Skip = fmt.Sprintf("it was due at %s: %s", dueText(j), cmp.Or(d.wait, why))
+		d.command, d.starts = fire, false
+	}
+	d.block = next.block
+	return d
+}
+
+// start completes a firing that is due since a time, with its first attempt if members run the job. Their node must
+// have the irreversible block needs.
+func (l *look) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
+	if j.Orphaned() {
+		return stuck(since, orphaned)
+	}
+	on, reason := l.choose(j, "", needs)
+	if reason != "" {
+		return stuck(since, reason)
+	}
+	if j.Spec.HasRange() {
+		if fire.LIB = l.lib; on != nil {
+			fire.LIB = l.peers[on.Member].Report.LIB
+		}
+		if fire.LIB == 0 {
+			return stuck(since, noBlocks)
+		}
+	}
+	fire.On = on
+	return decision{command: fire, starts: on != nil, at: since}
+}

@@ -1,0 +1,108 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+
+	"roundtable/fsm"
+)
+
+// proceed plans a firing in progress: it hands out the lowest piece that is ready, or gives the firing up.
+func (l *look) proceed(j fsm.Job) decision {
+	f := j.Firing
+	if outcome, reason := l.giveUp(j); outcome != "" {
+		return decision{command: fsm.CancelFiring{
+			ID: j.Spec.ID, Firing: j.NextFiring(), Item: f.Item(), Outcome: outcome, Reason: reason,
+		}}
+	}
+	p, at, ok := l.nextPiece(j)
+	switch {
+	case !ok:
+		return decision{}
+	case l.millis() < at && p.Laters > 0:
+		return decision{at: at, wait: "the last attempt asked for a later one", poll: j.Spec.When.Periodic()}
+	case l.millis() < at:
+		return decision{at: at, wait: "the last attempt failed on " + p.FailedOn}
+	}
+	on, reason := l.choose(j, p.FailedOn, p.Last)
+	switch {
+	case reason != "":
+		return stuck(at, reason)
+	case on == nil:
+		reason = fmt.Sprintf("no worker that can %q has claimed it yet", j.Spec.Needs)
+		return decision{at: at, wait: reason, stuck: f.Running() == 0 && l.millis()-at > WorkerSilence.Milliseconds()}
+	}
+	return decision{command: newStart(j, p, *on), starts: true, at: at}
+}
+
+func newStart(j fsm.Job, p fsm.Piece, on fsm.Runner) fsm.StartAttempt {
+	return fsm.StartAttempt{ID: j.Spec.ID, Firing: j.NextFiring(), Attempts: j.Firing.Attempts, Piece: p.First, On: on}
+}
+
+// nextPiece returns the lowest piece that may start now, or else the one that may start first, and that time.
+func (l *look) nextPiece(j fsm.Job) (next fsm.Piece, at int64, ok bool) {
+	f := j.Firing
+	if f == nil || f.Failed || j.Disabled && f.Tx == nil {
+		return next, 0, false
+	}
+	for _, p := range f.Pieces {
+		if ready := l.readyAt(j, p); p.Waiting() && (!ok || at > l.millis() && ready < at) {
+			next, at, ok = p, ready, true
+		}
+	}
+	return next, at, ok
+}
+
+// readyAt returns when a waiting piece may get its next attempt.
+func (l *look) readyAt(j fsm.Job, p fsm.Piece) int64 {
+	if p.Failures+p.Laters == 0 {
+		return l.pauseEnd(cmp.Or(p.Ended, j.Firing.Started), 0)
+	}
+	pause := backoff(j.Spec.ID, j.Spec.Backoff, cmp.Or(p.Laters, p.Failures), p.Ended)
+	if p.Laters > 0 || j.Firing.Tx != nil {
+		pause = min(pause, mostLater)
+	}
+	return l.pauseEnd(p.Ended, pause)
+}
+
+// giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose transaction may still take
+// effect always goes on [J4].
+func (l *look) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
+	f := j.Firing
+	if f.Tx != nil || f.Running() > 0 {
+		return "", ""
+	}
+	first := f.Pieces[0]
+	switch {
+	case j.Disabled:
+		return fsm.JobCanceled, "the job was disabled"
+	case j.Orphaned():
+		return fsm.JobCanceled, orphaned
+	case f.Item() != "" && f.Attempts > 0: // it answered "later": other firings must not wait for that
+		return fsm.JobFailed, cmp.Or(f.Text, "the removal was put off")
+	case f.Item() != "" && l.millis()-f.Started > WorkerSilence.Milliseconds():
+		return fsm.JobFailed, "no worker claimed the removal"
+	case f.Item() == "" && f.Trigger.Kind != fsm.TriggerRedo && first.Laters > 0 && l.dueAgain(j):
+		return fsm.JobSkipped, "it was put off until the next one was due: " + cmp.Or(f.Text, "no reason was given")
+	case f.Trigger.Kind == fsm.TriggerSchedule && f.Attempts == 0 && !j.Spec.CatchUp && l.unclaimedTooLong(j):
+		return fsm.JobSkipped, fmt.Sprintf("no worker that can %q claimed it in time", j.Spec.Needs)
+	}
+	return "", ""
+}
+
+// dueAgain reports whether the next periodic firing is due.
+func (l *look) dueAgain(j fsm.Job) bool {
+	if j.Spec.When.ByBlock() {
+		return j.Spec.When.Periodic() && int64(l.head) >= firesAt(j)
+	}
+	return j.Spec.When.Periodic() && l.millis() >= firesAt(j)
+}
+
+// unclaimedTooLong reports whether a scheduled firing is too late. The workers get the time to take their turns first.
+func (l *look) unclaimedTooLong(j fsm.Job) bool {
+	waited := l.millis() - j.Firing.Started
+	if j.Spec.Late != 0 {
+		return waited > max(j.Spec.Late, 2*mostTurns)
+	}
+	return waited > 2*mostTurns && l.dueAgain(j)
+}

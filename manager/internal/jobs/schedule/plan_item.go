@@ -1,0 +1,45 @@
+package schedule
+
+import (
+	"cmp"
+
+	"roundtable/fsm"
+)
+
+// sweep returns the command that removes or forgets an expired item, and since when that is due; nil if there is none.
+// An item that cannot be removed now does not hold up the others.
+func (l *look) sweep(j fsm.Job) (command fsm.Command, since int64) {
+	var elsewhere *fsm.Runner
+	chosen, reason := false, ""
+	for _, item := range j.Items {
+		if !item.Expired(l.millis()) {
+			continue
+		}
+		at := item.Expires
+		if item.Failures > 0 {
+			at = l.pauseEnd(item.Tried, backoff(j.Spec.ID, removalPause, item.Failures, item.Tried))
+		}
+		if at > l.millis() || command != nil && at >= since {
+			continue
+		}
+		member, known := l.state.Members[item.Member]
+		fire := newFire(j)
+		fire.Item = item.Name()
+		switch {
+		case item.Member == "" && !j.Spec.Removes, item.Member != "" && (!known || j.Spec.Kind != fsm.JobCommand):
+			command, since = fsm.ForgetItem{ID: j.Spec.ID, Item: item.Name()}, at
+		case item.Member == "":
+			if !chosen {
+				elsewhere, reason = l.choose(j, "", 0)
+				chosen = true
+			}
+			if fire.On = elsewhere; reason == "" && !j.Orphaned() {
+				command, since = fire, at
+			}
+		case cmp.Or(l.away(item.Member), l.noRoom(j)) == "": // deleting a file needs no node, and the holder may do it
+			fire.On = &fsm.Runner{Member: item.Member, Incarnation: member.Incarnation}
+			command, since = fire, at
+		}
+	}
+	return command, since
+}

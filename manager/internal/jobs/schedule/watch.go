@@ -1,0 +1,87 @@
+package schedule
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// watch times the running attempts, by id. It uses the leader's monotonic clock, from when this leader first saw each
+// change: the times in the state come from other clocks, and no report can be committed while there is no leader.
+type watch map[uint64]sighting
+
+type sighting struct {
+	attempt                     fsm.Attempt
+	started, reported, advanced time.Time
+}
+
+// update notes what has changed, and forgets the attempts that have ended.
+func (w watch) update(s *fsm.State, now time.Time) {
+	running := make(map[uint64]bool, len(w))
+	for _, j := range s.Jobs {
+		if j.Firing == nil {
+			continue
+		}
+		for _, p := range j.Firing.Pieces {
+			if p.Attempt != nil {
+				running[p.Attempt.ID] = true
+				w.see(*p.Attempt, now)
+			}
+		}
+	}
+	maps.DeleteFunc(w, func(id uint64, _ sighting) bool { return !running[id] })
+}
+
+func (w watch) see(a fsm.Attempt, now time.Time) {
+	seen, known := w[a.ID]
+	if !known {
+		seen.started = now
+	}
+	if !known || a.Order != seen.attempt.Order {
+		seen.reported = now
+	}
+	if !known || a.Advanced != seen.attempt.Advanced {
+		seen.advanced = now
+	}
+	seen.attempt = a
+	w[a.ID] = seen
+}
+
+// abandon returns the command that ends a job's first lost attempt, or nil.
+func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
+	if j.Firing == nil {
+		return nil
+	}
+	for _, p := range j.Firing.Pieces {
+		if a := p.Attempt; a != nil {
+			if reason := w[a.ID].lost(s, j.Spec, now); reason != "" {
+				return fsm.AbandonAttempt{ID: j.Spec.ID, Attempt: a.ID, Order: a.Order, Reason: reason}
+			}
+		}
+	}
+	return nil
+}
+
+// lost returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it reports, its
+// work may be running, and another attempt would overlap it [J1].
+func (seen sighting) lost(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
+	on := seen.attempt.On
+	member, known := s.Members[on.Member]
+	timeout, stall := time.Duration(spec.Timeout)*time.Millisecond, time.Duration(spec.Stall)*time.Millisecond
+	switch {
+	case known && member.Incarnation != on.Incarnation:
+		return fmt.Sprintf("the manager of %s was restarted", on.Member)
+	case on.Worker == "" && now.Sub(seen.reported) >= Silence:
+		return fmt.Sprintf("%s sent no report for %s", on.Member, Silence)
+	case on.Worker == "":
+	case now.Sub(seen.reported) >= WorkerSilence:
+		return fmt.Sprintf("the worker %s sent no report for %s", on.Worker, WorkerSilence)
+	case now.Sub(seen.started) >= timeout:
+		return fmt.Sprintf("the worker %s did not finish within %s", on.Worker, timeout)
+	case stall != 0 && now.Sub(seen.advanced) >= stall:
+		return fmt.Sprintf("the worker %s made no progress for %s", on.Worker, stall)
+	}
+	return ""
+}
