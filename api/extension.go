@@ -30,6 +30,7 @@ type Route struct {
 	Method string    // GET (which also serves HEAD), POST, PUT, PATCH or DELETE
 	Path   string    // a segment :name matches any value, which Request.PathValue returns
 	Role   wire.Role // the minimum role; required, so a public route must specify wire.None
+	Peers  bool      // other members may call it whatever its role, to serve a client; see Request.GetFromMember
 	Query  []string  // the accepted parameters
 	Body   bool      // it accepts a JSON object; see Request.Decode
 	Handle Handler
@@ -45,7 +46,7 @@ type Handler func(*Request) (Response, error)
 type Response struct {
 	Status   int    // 0: 200
 	Location string // the Location header, if any
-	Body     any    // a string is sent as a line of text, anything else as JSON
+	Body     any    // a string is sent as a line of text, anything else as JSON; nothing with status 204
 }
 
 // checkExtensions refuses extensions that are incomplete, or whose names or routes conflict.
@@ -75,7 +76,7 @@ func (rt Route) validate(others []Route) error {
 		return fmt.Errorf("the method must be one of %s", strings.Join(methods, ", "))
 	case !strings.HasPrefix(rt.Path, "/") || strings.ContainsAny(strings.ReplaceAll(rt.Path, "/:", "/"), "*:?"):
 		return errors.New("the path must start with /, and each segment must be a literal or a :name")
-	case !slices.Contains(roleOrder, rt.Role) && rt.Role != wire.Peer && rt.Role != wire.Host:
+	case !hasRole(wire.Admin, rt.Role) && rt.Role != wire.Peer && rt.Role != wire.Host:
 		return fmt.Errorf("the role %q is missing or unknown (hint: use wire.None for a public route)", rt.Role)
 	case rt.Handle == nil:
 		return errors.New("the handler is missing")

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/logkey"
@@ -24,7 +25,7 @@ func (r *Request) forwardToLeader() (Response, bool) {
 	s := r.server
 	id, _ := s.cfg.Cluster.Leader()
 	leader, known := s.state().Members[id]
-	if !known || id == s.cfg.Self || r.Header.Get(viaHeader) != "" {
+	if !known || id == s.cfg.Self || r.Forwarded() {
 		return Response{}, false
 	}
 	text, err := getFromMember(r.Context(), &s.cfg, leader.API, r.URL.EscapedPath(), r.Header.Get("Authorization"))
@@ -35,10 +36,26 @@ func (r *Request) forwardToLeader() (Response, bool) {
 	return Response{Body: rawBody{jsonType, text}}, true
 }
 
+// Forwarded reports whether another member sent the request for its own client. Such a request is answered locally.
+func (r *Request) Forwarded() bool { return r.Header.Get(viaHeader) != "" }
+
+// GetFromMember repeats this GET at another member's API and decodes the response. It is safe for concurrent use.
+func (r *Request) GetFromMember(api string, timeout time.Duration, into any) error {
+	text, err := getWithin(r.Context(), timeout, &r.server.cfg, api, r.URL.RequestURI(), r.Header.Get("Authorization"))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
 // getFromMember sends a GET to another member. It authenticates with this member's certificate, or on a plain loopback
 // cluster with the client's credentials.
 func getFromMember(ctx context.Context, cfg *Config, api, path, credentials string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	return getWithin(ctx, memberTimeout, cfg, api, path, credentials)
+}
+
+func getWithin(ctx context.Context, timeout time.Duration, cfg *Config, api, path, credentials string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(api, "/")+path, nil)
 	if err != nil {
@@ -51,7 +68,7 @@ func getFromMember(ctx context.Context, cfg *Config, api, path, credentials stri
 	resp, err := cfg.Client.Do(req)
 	switch urlErr, ok := errors.AsType[*url.Error](err); {
 	case ok && urlErr.Timeout():
-		return nil, fmt.Errorf("no answer in %s", memberTimeout)
+		return nil, fmt.Errorf("no answer in %s", timeout)
 	case ok:
 		return nil, urlErr.Err // without the URL, since callers name the member
 	case err != nil:

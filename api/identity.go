@@ -12,10 +12,16 @@ import (
 	"roundtable/security"
 )
 
-// roleOrder lists the roles that a client can have. Each includes the ones before it.
+// roleOrder lists the roles that a client can have, except wire.Worker. Each includes the ones before it.
 var roleOrder = []wire.Role{wire.None, wire.Read, wire.Operate, wire.Admin}
 
 func hasRole(have, required wire.Role) bool {
+	switch {
+	case required == wire.Worker:
+		return have == wire.Worker || have == wire.Admin
+	case have == wire.Worker:
+		return required == wire.None
+	}
 	rank := slices.Index(roleOrder, required)
 	return rank >= 0 && slices.Index(roleOrder, have) >= rank
 }

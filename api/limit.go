@@ -19,6 +19,7 @@ import (
 const (
 	readRate, readBurst           = 10_000, 2_000
 	changeRate, changeBurst       = 20, 40
+	workRate, workBurst           = 100, 200 // claims and reports, since all workers may share a token
 	failureRate, failureBurst     = 10, 20   // failed authentication or authorization; always by address
 	handshakeRate, handshakeBurst = 200, 400 // TLS; always by address
 )
@@ -30,7 +31,7 @@ const (
 	maxConnectionsPerClient = 256
 )
 
-type limiter struct{ reads, changes, failures, handshakes *rate.Limiter }
+type limiter struct{ reads, changes, work, failures, handshakes *rate.Limiter }
 
 // limiters holds the rate limiters of recent clients in two generations. When the young one is full it replaces the old
 // one, and a client in neither gets a new limiter.
@@ -49,6 +50,7 @@ func (ls *limiters) of(client string) *limiter {
 	if l == nil {
 		l = &limiter{
 			rate.NewLimiter(readRate, readBurst), rate.NewLimiter(changeRate, changeBurst),
+			rate.NewLimiter(workRate, workBurst),
 			rate.NewLimiter(failureRate, failureBurst), rate.NewLimiter(handshakeRate, handshakeBurst),
 		}
 	}
@@ -79,14 +81,17 @@ func clientAddress(remote string) string {
 	return a.Unmap().String()
 }
 
-func (s *Server) checkRate(r *http.Request, client Identity) error {
+func (s *Server) checkRate(r *http.Request, client Identity, required wire.Role) error {
 	key, name := client.Actor, client.Actor
 	if key == "" {
 		key, name = clientAddress(r.RemoteAddr), "one address"
 	}
 	l := s.limiters.of(key)
 	mutates := r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions
-	if mutates && !l.changes.Allow() {
+	switch working := required == wire.Worker && hasRole(client.Role, required); {
+	case working && !l.work.Allow():
+		return rateLimited(workRate, "claims and reports", name)
+	case !working && mutates && !l.changes.Allow():
 		return rateLimited(changeRate, "changes", name)
 	}
 	if !l.reads.Allow() {

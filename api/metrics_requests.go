@@ -7,6 +7,8 @@ import (
 
 	"github.com/labstack/echo/v4"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"roundtable/api/wire"
 )
 
 // requestCounters counts responses. The label is the route's pattern, so that clients cannot create time series.
@@ -54,7 +56,7 @@ func (s *Server) countRequests() echo.MiddlewareFunc {
 			}
 			started, serve := time.Now(), next
 			if route == noRoute { // known routes are limited in admit
-				if err := s.checkRate(c.Request(), Identity{}); err != nil {
+				if err := s.checkRate(c.Request(), Identity{}, wire.None); err != nil {
 					serve = func(echo.Context) error { return err }
 				}
 			}

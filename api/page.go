@@ -44,6 +44,9 @@ func (s *Server) postSession(w http.ResponseWriter, r *Request) error {
 	token := strings.TrimSpace(body.Token) // it was probably pasted
 	r.Header["Authorization"] = []string{"Bearer " + token}
 	client, err := s.identify(r.Request)
+	if err == nil {
+		err = authorize(client, wire.Read) // a worker's token could see nothing
+	}
 	if err != nil {
 		return s.throttleFailure(r.Request, err)
 	}

@@ -28,6 +28,12 @@ type ChangeFunc func(ctx context.Context, key string) (uint64, error)
 // Require returns an error unless the client has the role. It is for fields that need more than the route's role.
 func (r *Request) Require(role wire.Role) error { return authorize(r.client, role) }
 
+// Recheck returns an error if the client's credentials have expired or were revoked since the request arrived.
+func (r *Request) Recheck() error {
+	_, err := r.server.identify(r.Request)
+	return err
+}
+
 // Change calls do with a timeout, once a leader is known. If the log already has a request with the same client,
 // method, path, Idempotency-Key and body, Change returns that request's result instead. body is the decoded request,
 // including any parameter that distinguishes it from another, or nil.
@@ -60,14 +66,24 @@ func (r *Request) Change(body any, do ChangeFunc) (uint64, error) {
 // Start is Change for a request that starts an operation: it responds with 202 and the operation's id. If the route
 // declares the parameter "wait" and the client sets it, Start waits up to that long for the outcome.
 func (r *Request) Start(body any, do ChangeFunc) (Response, error) {
-	var wait time.Duration
-	if text := r.URL.Query().Get("wait"); text != "" {
-		var err error
-		if wait, err = time.ParseDuration(text); err != nil || wait <= 0 || wait > maxWait {
-			return Response{}, badInput("such as ?wait=30s", "wait must be a duration up to %s, not %.32q", maxWait, text)
-		}
+	wait, err := r.Wait()
+	if err != nil {
+		return Response{}, err
 	}
 	return r.startAndWait(body, wait, do)
+}
+
+// Wait returns the parameter "wait", or 0 if the client did not set it.
+func (r *Request) Wait() (time.Duration, error) {
+	text := r.URL.Query().Get("wait")
+	if text == "" {
+		return 0, nil
+	}
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait <= 0 || wait > maxWait {
+		return 0, badInput("such as ?wait=30s", "wait must be a duration up to %s, not %.32q", maxWait, text)
+	}
+	return wait, nil
 }
 
 // startAndWait is Start with the timeout already parsed.

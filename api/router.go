@@ -74,7 +74,7 @@ func (s *Server) serve(rt Route) echo.HandlerFunc {
 				err = fmt.Errorf("panic: %v", p)
 			}
 		}()
-		client, err := s.admit(c.Request(), rt.Role)
+		client, err := s.admit(c.Request(), rt)
 		w, r := c.Response(), &Request{server: s, client: client}
 		r.Request = c.Request().WithContext(cluster.WithActor(c.Request().Context(), client.Actor))
 		r.Pattern = rt.Path // logged instead of the path, which may contain a pasted secret
@@ -108,17 +108,17 @@ func (s *Server) serve(rt Route) echo.HandlerFunc {
 }
 
 // admit authenticates the client and checks its rate limit and role.
-func (s *Server) admit(r *http.Request, required wire.Role) (Identity, error) {
-	if required == wire.None { // a bad token must not fail a health check
+func (s *Server) admit(r *http.Request, rt Route) (Identity, error) {
+	if rt.Role == wire.None { // a bad token must not fail a health check
 		anonymous := Identity{Role: wire.None}
-		return anonymous, s.checkRate(r, anonymous)
+		return anonymous, s.checkRate(r, anonymous, rt.Role)
 	}
 	client, err := s.identify(r)
-	if err := s.checkRate(r, client); err != nil {
+	if err := s.checkRate(r, client, rt.Role); err != nil {
 		return client, err
 	}
-	if err == nil {
-		err = authorize(client, required)
+	if err == nil && (!rt.Peers || client.Member == "") {
+		err = authorize(client, rt.Role)
 	}
 	return client, s.throttleFailure(r, err)
 }
@@ -197,9 +197,13 @@ func encode(body any) rawBody {
 
 // write sends a response. Write errors are ignored: they only mean that the client is gone.
 func write(w http.ResponseWriter, status int, body any) {
-	raw := encode(body)
 	setWriteDeadline(w, writeTimeout)
 	w.Header().Set("Cache-Control", "no-store")
+	if status == http.StatusNoContent {
+		w.WriteHeader(status)
+		return
+	}
+	raw := encode(body)
 	w.Header().Set("Content-Type", raw.contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(raw.data))) // avoids chunked encoding
 	w.WriteHeader(status)

@@ -32,9 +32,9 @@ func (s *Server) postToken(r *Request) (Response, error) {
 	if err := checkID("name", body.Name); err != nil {
 		return Response{}, err
 	}
-	if !hasRole(wire.Role(body.Role), wire.Read) {
-		return Response{}, badInput("read views, operate runs operations and sets maintenance, admin manages members",
-			`"role" must be read, operate or admin, not %.32q`, body.Role)
+	if role := wire.Role(body.Role); !hasRole(role, wire.Read) && role != wire.Worker {
+		return Response{}, badInput("read views, operate runs operations and sets maintenance, admin manages members, "+
+			"worker does the work of jobs", `"role" must be read, operate, admin or worker, not %.32q`, body.Role)
 	}
 	ttl, err := ttlField(body.TTL, maxTTL)
 	if err != nil {

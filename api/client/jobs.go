@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"roundtable/api/wire"
@@ -66,9 +67,21 @@ func (c *Client) JobItems(ctx context.Context, id string, opts ...Option) ([]wir
 	return get[[]wire.JobItem](ctx, c, jobPath(id)+"/items", opts)
 }
 
-// JobLogs returns the end of a job's output on one member, or with member "" on all that have any or do not answer.
-func (c *Client) JobLogs(ctx context.Context, id, member string, opts ...Option) ([]wire.JobLog, error) {
-	return get[[]wire.JobLog](ctx, c, withQuery(jobPath(id)+"/logs", url.Values{"member": {member}}), opts)
+// JobLogFilter selects the output of attempts. A zero field matches all.
+type JobLogFilter struct {
+	Member          string
+	Firing, Attempt uint64
+}
+
+// JobLogs returns each member's newest output that matches, newest first, and then the members that did not answer.
+func (c *Client) JobLogs(ctx context.Context, id string, f JobLogFilter, opts ...Option) ([]wire.JobLog, error) {
+	query := url.Values{"member": {f.Member}}
+	for name, n := range map[string]uint64{"firing": f.Firing, "attempt": f.Attempt} {
+		if n != 0 {
+			query.Set(name, strconv.FormatUint(n, 10))
+		}
+	}
+	return get[[]wire.JobLog](ctx, c, withQuery(jobPath(id)+"/logs", query), opts)
 }
 
 // Workers lists the remote workers that have asked for work.

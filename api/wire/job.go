@@ -210,9 +210,11 @@ type JobItem struct {
 	Problem  string `json:"problem,omitempty"`
 }
 
-// JobLog is an element of GET /cluster/jobs/:id/logs: the end of the output that one member has kept.
+// JobLog is an element of GET /cluster/jobs/:id/logs: the output of one member's newest matching attempt.
 type JobLog struct {
 	Member  string `json:"member"`
+	Firing  uint64 `json:"firing"`            // 0 for the removal of an item
+	Attempt uint64 `json:"attempt"`           // 0 with a Problem
 	Text    string `json:"text"`              // as the program wrote it, so it may contain control characters
 	Problem string `json:"problem,omitempty"` // why this member's output is unknown
 }

@@ -1,0 +1,181 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/fsm"
+)
+
+const (
+	reportInterval    = time.Second // the cluster commits no more often
+	heartbeatInterval = 3 * time.Second
+	defaultSilence    = 30 * time.Second
+	farewellTimeout   = 3 * time.Second // for the last reports of a worker that is stopping
+	maxReportItems    = 20
+)
+
+var (
+	// ErrLater, or an error that wraps it, is returned by Worker.Do for work that cannot be done yet.
+	ErrLater = errors.New("not yet")
+	// ErrAttemptLost is the cause with which the context of Worker.Do ends when the cluster has refused a report, or
+	// has accepted none for so long that it may soon give the work to another worker.
+	ErrAttemptLost = errors.New("the attempt is lost")
+
+	errUnheard = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
+)
+
+// Attempt is the work that Worker.Do is asked to do.
+type Attempt struct {
+	wire.Work
+
+	mu      sync.Mutex
+	pending wire.WorkReport
+	changed bool
+}
+
+// Report notes how far the work has come, and returns at once. The newest cursor, state, progress and message, and all
+// items, are sent about once a second and when Do returns. Final, Later and Error are ignored: Do's result decides. It
+// is safe for concurrent use.
+func (a *Attempt) Report(r wire.WorkReport) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := &a.pending
+	p.Cursor, p.Progress, p.Message = max(p.Cursor, r.Cursor), max(p.Progress, r.Progress), cmp.Or(r.Message, p.Message)
+	p.Items, a.changed = append(p.Items, r.Items...), true
+	if len(r.State) > 0 {
+		p.State = slices.Clone(r.State)
+	}
+}
+
+// take returns the next report, whether it has any news, and whether more is left. The cursor and the state wait for
+// the last items, or else a failure could leave those items unlisted for good.
+func (a *Attempt) take() (r wire.WorkReport, news, more bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if items := a.pending.Items; len(items) > maxReportItems {
+		a.pending.Items = items[maxReportItems:]
+		return wire.WorkReport{Items: items[:maxReportItems]}, true, true
+	}
+	r, news = a.pending, a.changed
+	a.pending, a.changed = wire.WorkReport{Message: r.Message}, false
+	return r, news, false
+}
+
+// reporter sends the reports of one attempt in order.
+type reporter struct {
+	client   *Client
+	work     wire.Work
+	order    uint32
+	sent     time.Time     // when the last accepted report was first sent
+	patience time.Duration // after which the attempt counts as lost
+}
+
+// runAttempt calls do and reports on it. It returns why the cluster did not get do's result.
+func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context.Context, *Attempt) error) error {
+	silence := cmp.Or(time.Duration(work.Silence)*time.Millisecond, defaultSilence)
+	a, r := &Attempt{Work: work}, &reporter{client: c, work: work, sent: time.Now(), patience: silence * 2 / 3}
+
+	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopReporting()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(farewellTimeout, stopReporting) })()
+
+	working, lose := context.WithCancelCause(ctx)
+	defer lose(nil)
+	working, cancel := context.WithTimeout(working, time.Duration(work.Timeout)*time.Millisecond)
+	defer cancel()
+
+	returned, failed := make(chan struct{}), make(chan error, 1)
+	go func() {
+		err := r.keepAlive(reporting, a, returned)
+		if err != nil {
+			lose(err)
+		}
+		failed <- err
+	}()
+	result := do(working, a)
+	close(returned)
+
+	err := <-failed
+	if err == nil {
+		if result != nil && ctx.Err() != nil {
+			result = fmt.Errorf("%w: the worker is stopping", ErrLater)
+		}
+		err = r.finish(reporting, a, result)
+	}
+	if rejection, ok := errors.AsType[*Error](err); ok && rejection.Code != fsm.ErrAttempt.Rule {
+		// The attempt is still running. Without this, the job would only show that its worker fell silent.
+		_ = r.send(reporting, wire.WorkReport{Error: "a report was refused: " + rejection.Message})
+	}
+	if err != nil {
+		return fmt.Errorf("attempt %d of %s: %w", work.Attempt, work.Job, err)
+	}
+	return nil
+}
+
+// keepAlive sends news and heartbeats until returned is closed.
+func (r *reporter) keepAlive(ctx context.Context, a *Attempt, returned <-chan struct{}) error {
+	for {
+		select {
+		case <-returned:
+			return nil
+		case <-time.After(reportInterval):
+		}
+		if report, news, _ := a.take(); news || time.Since(r.sent) >= heartbeatInterval {
+			if err := r.send(ctx, report); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// finish sends what is left, and ends the attempt with the result of Worker.Do.
+func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
+	last, _, more := a.take()
+	for ; more; last, _, more = a.take() {
+		if err := r.send(ctx, last); err != nil {
+			return err
+		}
+	}
+	switch {
+	case result == nil:
+		last.Final, last.Cursor = true, r.work.To
+	case errors.Is(result, ErrLater):
+		last.Later, last.Message = true, result.Error()
+	default:
+		last.Error = cmp.Or(result.Error(), "the work failed")
+	}
+	return r.send(ctx, last)
+}
+
+// send repeats a report until it is accepted or refused, or the attempt must be given up.
+func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
+	const maxText = 1000 // characters; the cluster keeps fewer, and a whole stack trace would exceed a request's size
+	report.Message, report.Error = fmt.Sprintf("%.*s", maxText, report.Message), fmt.Sprintf("%.*s", maxText, report.Error)
+	ctx, cancel := context.WithDeadline(ctx, r.sent.Add(r.patience))
+	defer cancel()
+	for first := time.Now(); ; {
+		_, err := r.client.Report(ctx, wire.NewReportRequest(r.work, r.order+1, report))
+		if err == nil {
+			r.order, r.sent = r.order+1, first
+			return nil
+		}
+		if rejection, ok := errors.AsType[*Error](err); ok && !rejection.transient() {
+			return fmt.Errorf("%w: %w", ErrAttemptLost, rejection)
+		}
+		if _, invalid := errors.AsType[*json.MarshalerError](err); invalid {
+			return fmt.Errorf("%w: %w", ErrAttemptLost, &Error{Code: wire.CodeBadInput, Message: "the state is not JSON"})
+		}
+		if clock.Sleep(ctx, workRetry) != nil {
+			return errUnheard
+		}
+	}
+}

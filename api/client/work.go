@@ -1,0 +1,113 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+)
+
+const (
+	claimWait = 20 * time.Second // of one long poll, which is also how long a frozen member can hold up a worker
+	workRetry = time.Second
+	// A member that lags may not know a new token yet, so a 401 is only final once it has persisted this long.
+	tokenGrace = 5 * time.Second
+)
+
+// Claim asks for work, and waits up to wait for some. It returns false if there is none. A worker has one attempt at
+// a time, and must Report on it before Work.Silence has passed. Client.Work does all that.
+//
+// After an error, repeat the call with the same IdempotencyKey: if only the response was lost, it returns that work.
+func (c *Client) Claim(
+	ctx context.Context, req wire.ClaimRequest, wait time.Duration, opts ...Option,
+) (work wire.Work, ok bool, err error) {
+	resp, err := c.Do(ctx, http.MethodPost, withWait("/cluster/work/claim", wait), req, opts...)
+	if err != nil || resp.Status == http.StatusNoContent {
+		return wire.Work{}, false, err
+	}
+	if err := resp.Decode(&work); err != nil {
+		c.move(resp.Server.URL, false) // a long poll at the next member never answers in time to be preferred
+		return wire.Work{}, false, err
+	}
+	return work, true, nil
+}
+
+// Report sends an attempt's next report. Repeating the last one is safe. If the attempt has ended in any other way, the
+// error has the code job.attempt, and the work must stop.
+func (c *Client) Report(ctx context.Context, req wire.ReportRequest, opts ...Option) (wire.Reported, error) {
+	return call[wire.Reported](ctx, c, http.MethodPost, "/cluster/work/report", req, opts)
+}
+
+// Worker describes a remote worker for Client.Work.
+type Worker struct {
+	Name string   // no other worker may use it
+	Can  []string // its abilities: it gets the work of jobs that need one of them
+
+	// Do does one attempt. nil means that all of it is done, up to block To. An error that matches ErrLater has the
+	// work tried again without alarm, and any other fails the attempt.
+	//
+	// Do must return soon after ctx ends: when the attempt's time is up, when Work's context ends, or with the cause
+	// ErrAttemptLost. The same blocks may be handed out twice, so doing them again must be harmless.
+	Do func(ctx context.Context, a *Attempt) error
+	// OnError, if set, receives the errors that Work survives, except those that Do returns.
+	OnError func(error)
+}
+
+// Work claims work and does it, one attempt at a time, until ctx ends or the cluster rejects the token or the worker's
+// description. It sends heartbeats while Do runs, and retries at the other servers when one fails. A worker's token
+// cannot list the members, so name them all in Config.Servers.
+//
+// For several attempts at a time, call Work from several goroutines, each with its own Name.
+func (c *Client) Work(ctx context.Context, w Worker) error {
+	if w.Do == nil {
+		return errors.New("client: Worker.Do is nil")
+	}
+	if w.OnError == nil {
+		w.OnError = func(error) {}
+	}
+	for {
+		work, err := c.nextWork(ctx, w)
+		if err != nil {
+			return err
+		}
+		if err := c.runAttempt(ctx, work, w.Do); err != nil {
+			w.OnError(err)
+		}
+	}
+}
+
+// nextWork claims until it gets work, or an error that will not pass.
+func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
+	req, key := wire.ClaimRequest{Worker: w.Name, Can: w.Can}, IdempotencyKey(rand.Text())
+	var unknownSince time.Time // when the token was first rejected
+	for {
+		asked := time.Now()
+		work, ok, err := c.Claim(ctx, req, claimWait, key)
+		rejection, rejected := errors.AsType[*Error](err)
+		switch {
+		case ok:
+			return work, nil
+		case ctx.Err() != nil:
+			return wire.Work{}, ctx.Err()
+		case !rejected || rejection.transient():
+			unknownSince = time.Time{}
+		case rejection.Status == http.StatusUnauthorized:
+			if unknownSince = cmp.Or(unknownSince, asked); asked.Sub(unknownSince) >= tokenGrace {
+				return wire.Work{}, err
+			}
+		case rejection.Status != http.StatusConflict && rejection.Status != http.StatusNotFound: // 404: an old member
+			return wire.Work{}, err
+		}
+		if err != nil {
+			w.OnError(err)
+		}
+		if err := clock.Sleep(ctx, workRetry-time.Since(asked)); err != nil {
+			return wire.Work{}, err
+		}
+	}
+}
