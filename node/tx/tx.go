@@ -30,19 +30,34 @@ func Sign(info node.Info, lifetime time.Duration, key *k1.PrivateKey, actions ..
 	if err != nil || len(chainID) != sha256.Size {
 		return node.Transaction{}, errors.New("tx: the node's chain id is none")
 	}
+	t, packed, err := build(info, lifetime, actions)
+	if err == nil {
+		t.Signatures = []string{key.Sign(digest(chainID, packed)).String()}
+	}
+	return t, err
+}
+
+// Unsigned is Sign without the signature. It suits node.Client.ComputeTransaction, and can never take effect.
+func Unsigned(info node.Info, lifetime time.Duration, actions ...Action) (node.Transaction, error) {
+	t, _, err := build(info, lifetime, actions)
+	return t, err
+}
+
+// build returns an unsigned transaction and its binary form.
+func build(info node.Info, lifetime time.Duration, actions []Action) (node.Transaction, []byte, error) {
 	block, err := hex.DecodeString(info.LIBID)
 	if err != nil || len(block) != sha256.Size {
-		return node.Transaction{}, errors.New("tx: the node's last irreversible block has no id")
+		return node.Transaction{}, nil, errors.New("tx: the node's last irreversible block has no id")
 	}
 	expires := info.HeadTime.Add(lifetime).UTC().Truncate(time.Second)
 	packed, err := pack(expires, block, actions)
 	if err != nil {
-		return node.Transaction{}, fmt.Errorf("tx: %w", err)
+		return node.Transaction{}, nil, fmt.Errorf("tx: %w", err)
 	}
 	return node.Transaction{
 		ID: fmt.Sprintf("%x", sha256.Sum256(packed)), Expires: expires,
-		Signatures: []string{key.Sign(digest(chainID, packed)).String()}, Compression: "none", Packed: hex.EncodeToString(packed),
-	}, nil
+		Signatures: []string{}, Compression: "none", Packed: hex.EncodeToString(packed),
+	}, packed, nil
 }
 
 // pack returns the transaction's binary form. block is the id of the block it refers to.

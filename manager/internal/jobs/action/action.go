@@ -1,0 +1,105 @@
+// Package action runs the attempts of action jobs, so that each firing takes effect exactly once on the chain.
+//
+// Three rules make it so. Signed bytes leave the process only after the log has them. While the log has a transaction,
+// every attempt sends those bytes and no others. The log drops them only after irreversible blocks were searched,
+// without a hole, up to one that is later than their expiry.
+package action
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"roundtable/fsm"
+	"roundtable/node"
+)
+
+const (
+	// lifetime is how long a transaction is valid. It outlasts a failover and a few producers that miss their turn.
+	lifetime = 30 * time.Second
+	// pollEvery is the pause between two looks at the node or the log: a block's time.
+	pollEvery = 500 * time.Millisecond
+	// resendEvery is far more than a block's time, because nodeos shuts out an account whose transactions keep failing.
+	resendEvery = 3 * time.Second
+	// nodePatience is how long a node may be unable to help before the attempt makes way for another member.
+	nodePatience = 15 * time.Second
+)
+
+// The steps at which Config.Hold can stop an attempt.
+const (
+	StepSigned    = "job signed"    // before the commit
+	StepCommitted = "job committed" // before the first send
+	StepSent      = "job sent"
+	StepFound     = "job found" // before the final report
+)
+
+// Caller sends a request to a chain API, as node.Client does.
+type Caller interface {
+	Call(ctx context.Context, path string, in, out any) error
+}
+
+// Node is the member's nodeos: a *node.Client.
+type Node interface {
+	Caller
+	Info(ctx context.Context) (node.Info, error)
+	ComputeTransaction(ctx context.Context, t node.Transaction) error
+	SendTransaction(ctx context.Context, t node.Transaction) (uint32, error)
+}
+
+// Cluster is the replicated log.
+type Cluster interface {
+	View() (*fsm.State, <-chan struct{})
+	Propose(ctx context.Context, cmd fsm.Command, key string) (uint64, error)
+}
+
+// Config configures a Sender.
+type Config struct {
+	Node    Node
+	Cluster Cluster
+	Dir     string // the jobs folder, which key files are relative to
+	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
+	BlockKeys func() []string
+	// Hold reports whether an attempt must wait at a step. It is nil outside of sandboxes.
+	Hold func(step string) bool
+}
+
+// Sender checks and runs action jobs on one member. It is safe for concurrent use.
+type Sender struct{ cfg Config }
+
+// New creates a Sender.
+func New(cfg Config) *Sender { return &Sender{cfg} }
+
+// Attempt is one attempt that the log has assigned to this member.
+type Attempt struct {
+	Job string
+	ID  uint64
+	// Data runs the job's program and returns the action's data. It is nil for a job without a program. If it returns
+	// ErrLater, so does the attempt end.
+	Data func(context.Context) (json.RawMessage, error)
+	// Progress is told what the attempt is doing. step grows with each call. It may be nil.
+	Progress func(step uint64, text string)
+}
+
+// Result is the content of an attempt's last report.
+type Result struct {
+	End   fsm.Ending
+	Text  string
+	Block uint32 // with fsm.EndFinal: the irreversible block that has the transaction
+}
+
+// ErrLater matches the errors that end an attempt with "later".
+var ErrLater = errors.New("later")
+
+// later makes an error match ErrLater, and keeps its text.
+type later struct{ error }
+
+func (later) Is(target error) bool { return target == ErrLater }
+
+// ErrUnchecked means that the node did not answer, so that a job is neither accepted nor refused.
+var ErrUnchecked = errors.New("cannot check the action against the chain")
+
+// Problem is a fault of a job's definition, of its key or of its account.
+type Problem struct{ Text, Hint string }
+
+func (p *Problem) Error() string { return p.Text + "; " + p.Hint }

@@ -1,0 +1,261 @@
+package action
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+	"roundtable/node"
+	"roundtable/node/tx"
+)
+
+var errReplaced = errors.New("the attempt is no longer running")
+
+// run is the state of one attempt.
+type run struct {
+	*Sender
+	Attempt
+	steps uint64
+}
+
+// Run runs an attempt until it has a result or ctx ends. The caller sends the heartbeats and the last report.
+func (s *Sender) Run(ctx context.Context, a Attempt) Result {
+	r := &run{Sender: s, Attempt: a}
+	block, err := r.deliver(ctx)
+	switch {
+	case err == nil:
+		return Result{End: fsm.EndFinal, Block: block}
+	case errors.Is(err, ErrLater):
+		return Result{End: fsm.EndLater, Text: err.Error()}
+	}
+	return Result{End: fsm.EndError, Text: err.Error()}
+}
+
+// deliver returns the irreversible block that has the firing's transaction. It commits at most one transaction, so
+// that one which keeps expiring uses up retries and moves to other members.
+func (r *run) deliver(ctx context.Context) (uint32, error) {
+	job, err := r.job()
+	if err != nil {
+		return 0, err
+	}
+	if inherited := job.Firing.Tx; inherited != nil {
+		block, err := r.settle(ctx, *inherited)
+		if expired := new(expiredError); !errors.As(err, &expired) {
+			return block, err
+		}
+	}
+	t, err := r.signAndCommit(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if err := r.hold(ctx, StepCommitted); err != nil {
+		return 0, err
+	}
+	block, err := r.settle(ctx, t)
+	return block, classify(job.Spec.Action, err)
+}
+
+// job returns the job as this member's state has it, as long as the attempt is running.
+func (r *run) job() (fsm.Job, error) {
+	state, _ := r.cfg.Cluster.View()
+	job := state.Jobs[r.Job]
+	if _, running := job.PieceOf(r.ID); !running {
+		return job, errReplaced
+	}
+	return job, nil
+}
+
+// signAndCommit returns a new transaction once the log has it.
+func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
+	job, err := r.job()
+	if err != nil {
+		return fsm.Transaction{}, err
+	}
+	spec := job.Spec.Action
+	key, err := r.key(ctx, spec)
+	if err != nil {
+		return fsm.Transaction{}, err
+	}
+	act, err := r.action(ctx, job.Spec)
+	if err != nil {
+		return fsm.Transaction{}, err
+	}
+	for {
+		info, err := r.caughtUp(ctx, lastBlock(job))
+		if err != nil {
+			return fsm.Transaction{}, err
+		}
+		err = r.dryRun(ctx, info, act)
+		if err == nil {
+			var signed node.Transaction
+			if signed, err = tx.Sign(info, lifetime, key, act); err != nil {
+				return fsm.Transaction{}, err
+			}
+			var t fsm.Transaction
+			if t, err = r.commit(ctx, signed, info.LIBNum); err == nil {
+				return t, nil
+			}
+		}
+		// Another job has signed the same action at the same block. A later block gives other bytes.
+		if !errors.Is(err, fsm.ErrJobStale) && !errors.Is(err, node.ErrDuplicateTransaction) {
+			return fsm.Transaction{}, classify(spec, err)
+		}
+		if err := clock.Sleep(ctx, pollEvery); err != nil {
+			return fsm.Transaction{}, err
+		}
+	}
+}
+
+// action gets the data and encodes it.
+func (r *run) action(ctx context.Context, spec fsm.JobSpec) (tx.Action, error) {
+	dataType, err := r.dataType(ctx, spec.Action)
+	if err != nil {
+		return tx.Action{}, err
+	}
+	data := []byte(spec.Action.Data)
+	if spec.HasProgram {
+		if r.Data == nil {
+			return tx.Action{}, errors.New("this member does not have the program that supplies the data")
+		}
+		if data, err = r.Data(ctx); err != nil {
+			return tx.Action{}, err
+		}
+	}
+	return encode(spec.Action, dataType, data)
+}
+
+// lastBlock returns the block that has the job's last transaction; 0 if the record has none.
+func lastBlock(job fsm.Job) uint32 {
+	for _, result := range slices.Backward(job.Results) {
+		if result.Outcome == fsm.JobDone {
+			return result.Block
+		}
+	}
+	return 0
+}
+
+// caughtUp waits until a block is irreversible on this node. A node that is behind the job's last success could give
+// that firing's bytes again, and would try the action on a state without its effect.
+func (r *run) caughtUp(ctx context.Context, block uint32) (node.Info, error) {
+	for began := time.Now(); ; {
+		info, err := r.cfg.Node.Info(ctx)
+		if err == nil && info.LIBNum < block {
+			err = fmt.Errorf("the node's last irreversible block is %d, but the job's last transaction is in block %d",
+				info.LIBNum, block)
+		}
+		if err == nil || time.Since(began) >= nodePatience || clock.Sleep(ctx, pollEvery) != nil {
+			return info, err
+		}
+	}
+}
+
+// dryRun executes the action without a signature, and discards its effects.
+func (s *Sender) dryRun(ctx context.Context, info node.Info, act tx.Action) error {
+	unsigned, err := tx.Unsigned(info, lifetime, act)
+	if err != nil {
+		return err
+	}
+	return asRefusal(s.cfg.Node.ComputeTransaction(ctx, unsigned))
+}
+
+// commit proposes a signed transaction until this member's state has one, and returns that.
+func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (fsm.Transaction, error) {
+	packed, err := hex.DecodeString(signed.Packed)
+	if err != nil {
+		return fsm.Transaction{}, err
+	}
+	if err := r.hold(ctx, StepSigned); err != nil {
+		return fsm.Transaction{}, err
+	}
+	t := fsm.Transaction{
+		ID: signed.ID, Packed: packed, Signature: signed.Signatures[0], Expires: signed.Expires.UnixMilli(), LIB: lib,
+	}
+	committed, err := r.propose(ctx, fsm.CommitTransaction{ID: r.Job, Attempt: r.ID, Tx: t}, fsm.ErrTransaction,
+		func(now *fsm.Transaction) bool { return now != nil })
+	switch {
+	case errors.Is(err, fsm.ErrJobLimit):
+		return fsm.Transaction{}, later{err}
+	case err != nil:
+		return fsm.Transaction{}, err
+	}
+	return *committed, nil
+}
+
+// propose repeats a command until the firing's transaction in this member's state is as wanted, and returns it. Only
+// the state counts, because a proposal's outcome may be unknown. repeated is the refusal of a second copy.
+func (r *run) propose(
+	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Transaction) bool,
+) (*fsm.Transaction, error) {
+	for pause := time.Duration(0); ; pause = pollEvery {
+		job, err := r.job()
+		switch {
+		case err != nil:
+			return nil, err
+		case wanted(job.Firing.Tx):
+			return job.Firing.Tx, nil
+		}
+		if err := clock.Sleep(ctx, pause); err != nil {
+			return nil, err
+		}
+		_, err = r.cfg.Cluster.Propose(ctx, cmd, "")
+		if refusal := new(fsm.Refusal); errors.As(err, &refusal) && !errors.Is(err, repeated) {
+			return nil, err
+		}
+	}
+}
+
+// hold waits at a step while a test asks for it.
+func (r *run) hold(ctx context.Context, step string) error {
+	const look = 20 * time.Millisecond
+	for r.cfg.Hold != nil && r.cfg.Hold(step) {
+		if err := clock.Sleep(ctx, look); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (r *run) progress(format string, args ...any) {
+	if r.steps++; r.Progress != nil {
+		r.Progress(r.steps, fmt.Sprintf(format, args...))
+	}
+}
+
+// refusedError is the chain's refusal of a transaction.
+type refusedError struct{ *node.APIError }
+
+func (e refusedError) Error() string {
+	return fmt.Sprintf("the chain refuses the action: %s (%s)", e.Message, e.Name)
+}
+
+func (e refusedError) Unwrap() error { return e.APIError }
+
+// asRefusal tells the chain's refusals from failures to reach it.
+func asRefusal(err error) error {
+	if answer := new(node.APIError); errors.As(err, &answer) && answer.Name != "" &&
+		!errors.Is(err, node.ErrUnknownEndpoint) {
+		return refusedError{answer}
+	}
+	return err
+}
+
+// classify makes a refusal that the job lists under not_yet match ErrLater. It compares with the chain's own words.
+func classify(spec fsm.ActionSpec, err error) error {
+	var refused refusedError
+	if !errors.As(err, &refused) {
+		return err
+	}
+	text := strings.ToLower(refused.Name + "\n" + refused.Message)
+	for _, part := range spec.NotYet {
+		if part != "" && strings.Contains(text, strings.ToLower(part)) {
+			return later{err}
+		}
+	}
+	return err
+}

@@ -1,0 +1,177 @@
+package action
+
+import (
+	"bytes"
+	"compress/zlib"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"roundtable/fsm"
+	"roundtable/node"
+)
+
+const (
+	// headerSize covers the fields of fixed size at the start of a packed transaction: expiry and reference block.
+	headerSize = 10
+	// searchBatch is how many blocks are read in a row, so that a long search still reports progress and resends.
+	searchBatch = 128
+
+	executed = "executed"
+)
+
+// search looks for a transaction in irreversible blocks, in order and without a hole.
+type search struct {
+	node Node
+	tx   fsm.Transaction
+
+	searched uint32 // the last block that was read
+	time     int64  // its timestamp in Unix ms
+	found    bool   // that block has the transaction
+}
+
+func newSearch(n Node, t fsm.Transaction) search { return search{node: n, tx: t, searched: t.LIB} }
+
+// expired reports whether no block has the transaction, and none ever can.
+func (s *search) expired() bool { return !s.found && s.time > s.tx.Expires }
+
+// upTo continues the search as far as the last irreversible block. A block that cannot be read stops it.
+func (s *search) upTo(ctx context.Context, lib uint32) error {
+	if len(s.tx.Packed) < headerSize {
+		return errors.New("the committed transaction is cut off")
+	}
+	next := *s
+	var failure error
+	for failure == nil && next.searched < min(lib, s.searched+searchBatch) && !next.found && !next.expired() {
+		failure = next.read(ctx, next.searched+1)
+	}
+	if next.searched == s.searched {
+		return failure
+	}
+	// A node that was restored meanwhile may have answered with reversible blocks.
+	info, err := s.node.Info(ctx)
+	if err != nil {
+		return err
+	}
+	if info.LIBNum < next.searched {
+		return fmt.Errorf("the node's last irreversible block went back from %d to %d", lib, info.LIBNum)
+	}
+	*s = next
+	return failure
+}
+
+// block holds the used fields of get_raw_block and get_block.
+type block struct {
+	Time     node.Time `json:"timestamp"`
+	Previous string    `json:"previous"`
+	Receipts []receipt `json:"transactions"` // nil if the answer lacks them
+}
+
+type receipt struct {
+	Status string          `json:"status"`
+	Trx    json.RawMessage `json:"trx"`
+}
+
+// read searches one block. It prefers get_raw_block, for which nodeos decodes no action with its ABI.
+func (s *search) read(ctx context.Context, num uint32) error {
+	b, err := s.fetch(ctx, "/v1/chain/get_raw_block", num)
+	found, certain := false, false
+	switch {
+	case err == nil:
+		found, certain = s.inRawBlock(b)
+	case !errors.Is(err, node.ErrUnknownEndpoint):
+		return err
+	}
+	if !certain {
+		if b, err = s.fetch(ctx, "/v1/chain/get_block", num); err != nil {
+			return err
+		}
+		if found, err = s.inDecodedBlock(b); err != nil {
+			return fmt.Errorf("block %d: %w", num, err)
+		}
+	}
+	s.searched, s.time, s.found = num, b.Time.UnixMilli(), found
+	return nil
+}
+
+// fetch requests a block, and checks that the answer is that block of the transaction's chain.
+func (s *search) fetch(ctx context.Context, path string, num uint32) (b block, err error) {
+	if err := s.node.Call(ctx, path, map[string]uint32{"block_num_or_id": num}, &b); err != nil {
+		return b, fmt.Errorf("block %d: %w", num, err)
+	}
+	previous, err := hex.DecodeString(b.Previous)
+	switch {
+	case err != nil || len(previous) != 32 || binary.BigEndian.Uint32(previous) != num-1,
+		b.Time.IsZero(), b.Receipts == nil:
+		return b, fmt.Errorf("the node's answer is not block %d", num)
+	case num-1 == s.tx.LIB && !bytes.Equal(previous[8:12], s.tx.Packed[6:headerSize]):
+		return b, fmt.Errorf("the node's block %d is not the one that the transaction refers to", s.tx.LIB)
+	}
+	return b, nil
+}
+
+// inRawBlock looks for the transaction in a block without ids. Whoever relays a transaction can compress it or encode
+// its lengths differently without changing its id. So other bytes with the same header leave the result uncertain.
+func (s *search) inRawBlock(b block) (found, certain bool) {
+	packed := hex.EncodeToString(s.tx.Packed)
+	certain = true
+	for _, r := range b.Receipts {
+		var variant []json.RawMessage // [0, ID] or [1, TRANSACTION]
+		if json.Unmarshal(r.Trx, &variant) != nil || len(variant) != 2 || r.Status == "" {
+			return false, false
+		}
+		var id string
+		var t node.Transaction
+		switch {
+		case r.Status != executed:
+		case string(variant[0]) == "0" && json.Unmarshal(variant[1], &id) == nil:
+			found = found || id == s.tx.ID
+		case json.Unmarshal(variant[1], &t) != nil:
+			certain = false
+		case t.Compression == "none" && t.Packed == packed:
+			found = true
+		default:
+			header, ok := headerOf(t)
+			certain = certain && ok && !bytes.Equal(header, s.tx.Packed[:headerSize])
+		}
+	}
+	return found, found || certain
+}
+
+// headerOf returns the first bytes of a transaction, uncompressed.
+func headerOf(t node.Transaction) (header []byte, ok bool) {
+	packed, err := hex.DecodeString(t.Packed)
+	if err != nil || !slices.Contains([]string{"none", "zlib"}, t.Compression) {
+		return nil, false
+	}
+	var plain io.Reader = bytes.NewReader(packed)
+	if t.Compression == "zlib" {
+		if plain, err = zlib.NewReader(plain); err != nil {
+			return nil, false
+		}
+	}
+	header = make([]byte, headerSize)
+	_, err = io.ReadFull(plain, header)
+	return header, err == nil
+}
+
+// inDecodedBlock looks for the transaction's id in an answer of get_block.
+func (s *search) inDecodedBlock(b block) (bool, error) {
+	for _, r := range b.Receipts {
+		var t struct {
+			ID string `json:"id"`
+		}
+		if json.Unmarshal(r.Trx, &t.ID) != nil && json.Unmarshal(r.Trx, &t) != nil || t.ID == "" || r.Status == "" {
+			return false, errors.New("a transaction has no id or no status")
+		}
+		if t.ID == s.tx.ID && r.Status == executed {
+			return true, nil
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,104 @@
+package action
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+	"roundtable/node"
+)
+
+// expiredError means that a transaction can never take effect, and that the log has dropped it.
+type expiredError struct {
+	id    string
+	cause error // why the node last refused it, if it did
+}
+
+func (e *expiredError) Error() string {
+	if e.cause != nil {
+		return fmt.Sprintf("transaction %.8s expired without effect: %v", e.id, e.cause)
+	}
+	return fmt.Sprintf("transaction %.8s expired without effect: no producer put it into a block", e.id)
+}
+
+func (e *expiredError) Unwrap() error { return e.cause }
+
+// delivery is what an attempt knows about a committed transaction.
+type delivery struct {
+	search
+	sent    time.Time // the last try
+	refusal error     // of the last try
+}
+
+// settle sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
+func (r *run) settle(ctx context.Context, t fsm.Transaction) (uint32, error) {
+	d := &delivery{search: newSearch(r.cfg.Node, t)}
+	for helped := time.Now(); ; {
+		if _, err := r.job(); err != nil {
+			return 0, err
+		}
+		before := d.searched
+		err := r.advance(ctx, d)
+		switch {
+		case d.found:
+			return d.searched, r.hold(ctx, StepFound)
+		case d.expired():
+			return 0, r.expire(ctx, d)
+		case d.searched != before:
+			helped = time.Now()
+			r.progress("transaction %.8s is not irreversible yet; searched up to block %d", t.ID, d.searched)
+		case err == nil:
+			helped = time.Now()
+		case time.Since(helped) >= nodePatience:
+			return 0, fmt.Errorf("cannot tell whether transaction %.8s took effect: %w", t.ID, err)
+		}
+		if err := clock.Sleep(ctx, pollEvery); err != nil {
+			return 0, fmt.Errorf("transaction %.8s is neither irreversible nor expired yet: %w", t.ID, err)
+		}
+	}
+}
+
+// advance sends the transaction if that is due, and searches the new irreversible blocks.
+func (r *run) advance(ctx context.Context, d *delivery) error {
+	info, err := r.cfg.Node.Info(ctx)
+	if err != nil {
+		return err
+	}
+	if info.HeadTime.UnixMilli() < d.tx.Expires && (d.sent.IsZero() || time.Since(d.sent) >= resendEvery) {
+		r.send(ctx, d)
+		if err := r.hold(ctx, StepSent); err != nil {
+			return err
+		}
+	}
+	return d.upTo(ctx, info.LIBNum)
+}
+
+// send submits the committed bytes. No answer settles anything: an accepted transaction may be lost in a fork, and a
+// refused one may have reached another node before.
+func (r *run) send(ctx context.Context, d *delivery) {
+	_, err := r.cfg.Node.SendTransaction(ctx, node.Transaction{
+		Signatures: []string{d.tx.Signature}, Compression: "none", Packed: hex.EncodeToString(d.tx.Packed),
+	})
+	d.sent = time.Now()
+	switch {
+	case err == nil:
+		d.refusal = nil
+		r.progress("sent transaction %.8s", d.tx.ID)
+	case !errors.Is(err, node.ErrDuplicateTransaction) && !errors.Is(err, node.ErrExpiredTransaction):
+		d.refusal = asRefusal(err)
+	}
+}
+
+// expire has the log drop a transaction that the search has ruled out. It returns an *expiredError once it has.
+func (r *run) expire(ctx context.Context, d *delivery) error {
+	cmd := fsm.ExpireTransaction{ID: r.Job, Attempt: r.ID, Tx: d.tx.ID, Searched: d.time}
+	gone := func(now *fsm.Transaction) bool { return now == nil }
+	if _, err := r.propose(ctx, cmd, fsm.ErrJobStale, gone); err != nil {
+		return err
+	}
+	return &expiredError{d.tx.ID, d.refusal}
+}
