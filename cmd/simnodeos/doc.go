@@ -1,6 +1,6 @@
 // Command simnodeos is a TEST DOUBLE of nodeos (AntelopeIO Spring v1.2.2) and a demo chain. It behaves as a
 // real nodeos did when it was recorded (docs/design/nodeos.md): command line and config.ini, logging.json, log lines, HTTP answers, exit codes, files on disk,
-// timing of production, requests to its signature provider. It executes no contracts, holds nothing of value and speaks a p2p
+// timing of production, requests to its signature provider. It executes no WebAssembly, holds nothing of value and speaks a p2p
 // protocol of its own. The logic is in package sim.
 //
 // Everything nodeos accepts is accepted; what has no meaning here is ignored. The double's own knobs, as flags or config.ini keys:
@@ -56,5 +56,13 @@
 // Its data directory is nodeos': the same files, of formats of its own but for their names, the first bytes of blocks.log and
 // blocks.index, with the same answers to what is missing, cut off, damaged or mixed up. A copy of it, complete or in one of the sets that nodeos can come back from, starts elsewhere and syncs.
 //
-// Not imitated: deep-mind and the state history, transactions but actfinkey, the signatures of finalizers, setprods.
+// For jobs it has a few built-in actions with their ABIs: eosio::claimrewards (once in 24 hours), voteproducer and
+// unregprod (which changes no schedule), eosio.token::transfer, delphioracle::write (once in 55 s) and
+// eosmechanics::cpu. Their signatures, links, expiry and duplicates are checked. genesis.json may list accounts:
+//
+//	"sim_accounts": [{"name": "mybp", "balance": 10000, "permissions": [
+//	  {"name": "jobs", "key": "EOS...", "links": ["eosio::claimrewards"]}]}]
+//
+// Not imitated: deep-mind and the state history, other transactions but actfinkey, the signatures of finalizers,
+// setprods.
 package main

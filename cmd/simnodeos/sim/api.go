@@ -57,7 +57,9 @@ func (n *Node) endpoints() map[string]handler {
 	}
 	set("/v1/chain/get_info", anyParams, func([]byte) response { return ok200(n.info.Load().body) })
 	set("/v1/chain/get_block", requiredParams, onMain(n.getBlock))
-	set("/v1/chain/get_raw_block", requiredParams, onMain(n.getBlock))
+	set("/v1/chain/get_raw_block", requiredParams, onMain(n.getRawBlock))
+	set("/v1/chain/get_raw_abi", requiredParams, onMain(n.getRawABI))
+	set("/v1/chain/get_currency_balance", requiredParams, onMain(n.getCurrencyBalance))
 	set("/v1/chain/get_block_info", requiredParams, onMain(n.getBlockInfo))
 	set("/v1/chain/get_block_header", requiredParams, onMain(n.getBlockHeader))
 	set("/v1/chain/get_block_header_state", requiredParams, onMain(n.getBlockHeaderState))
@@ -198,14 +200,44 @@ func firstSignature(b *Block) string {
 
 func refPrefix(id Hash) uint32 { return binary.LittleEndian.Uint32(id[8:12]) }
 
+// getBlock shows a made-up transaction as nodeos shows a deferred one: by its id alone.
 func (n *Node) getBlock(body []byte) response {
+	return n.blockWith(body, func(id Hash, s *signedTransaction) string {
+		if s == nil {
+			return `"` + id.String() + `"`
+		}
+		return fmt.Sprintf(`{"id":"%s",%s}`, id, s.fields())
+	})
+}
+
+func (n *Node) getRawBlock(body []byte) response {
+	return n.blockWith(body, func(id Hash, s *signedTransaction) string {
+		if s == nil {
+			return `[0,"` + id.String() + `"]`
+		}
+		return `[1,{` + s.fields() + `}]`
+	})
+}
+
+func (s signedTransaction) fields() string {
+	signatures, _ := json.Marshal(s.Signatures)
+	return fmt.Sprintf(`"signatures":%s,"compression":"none","packed_context_free_data":"","packed_trx":%s`,
+		signatures, quoteJSON(s.Packed))
+}
+
+// blockWith answers with a block. format gets nil for a made-up transaction.
+func (n *Node) blockWith(body []byte, format func(Hash, *signedTransaction) string) response {
 	b, bad := n.blockRef(body, 1966, "get_raw_block")
 	if bad != nil {
 		return *bad
 	}
-	trxs := make([]string, len(b.Trxs))
-	for i, t := range b.Trxs {
-		trxs[i] = fmt.Sprintf(`{"status":"executed","cpu_usage_us":100,"net_usage_words":15,"trx":"%s"}`, t)
+	trxs, madeUp := make([]string, len(b.Trxs)), len(b.Trxs)-len(b.Sent)
+	for i, id := range b.Trxs {
+		var s *signedTransaction
+		if i >= madeUp {
+			s = &b.Sent[i-madeUp]
+		}
+		trxs[i] = fmt.Sprintf(`{"status":"executed","cpu_usage_us":100,"net_usage_words":15,"trx":%s}`, format(id, s))
 	}
 	return ok200(fmt.Sprintf(`{%s,"new_producers":null,"producer_signature":"%s","transactions":[%s],"id":"%s","block_num":%d,"ref_block_prefix":%d}`,
 		headerFields(b), firstSignature(b), strings.Join(trxs, ","), b.ID(), b.Num(), refPrefix(b.ID())))
@@ -244,7 +276,9 @@ func (n *Node) getProducers([]byte) response {
 	names, _ := n.chain.sched.at(n.chain.head.block.Slot)
 	for _, name := range names {
 		a := n.chain.sched.auth(name)
-		rows = append(rows, fmt.Sprintf(`{"owner":"%s","producer_authority":%s,"url":"","total_votes":"0.00000000000000000","producer_key":"%s"}`, name, a.json(), a.keys[0]))
+		rows = append(rows, fmt.Sprintf(`{"owner":"%s","producer_authority":%s,"url":"","is_active":%d,`+
+			`"total_votes":"0.00000000000000000","producer_key":"%s"}`,
+			name, a.json(), n.chain.head.effects.active(name), a.keys[0]))
 	}
 	return ok200(`{"rows":[` + strings.Join(rows, ",") + `],"total_producer_vote_weight":"0.00000000000000000","more":""}`)
 }
@@ -254,14 +288,14 @@ func (n *Node) getAccount(body []byte) response {
 		Name string `json:"account_name"`
 	}
 	_ = json.Unmarshal(body, &q) // an absent name is an unknown account
-	auth, ok := n.chain.sched.auths[q.Name]
-	if !ok || q.Name == "" {
-		return failure(400, "Account lookup", 3060002, "account_query_exception", "Account Query Exception",
-			httpDetail{"unable to retrieve account info (unknown key: (0 " + q.Name + "))", "chain_plugin.cpp", 2579, "get_account"})
+	a, ok := n.chain.account(q.Name)
+	if !ok {
+		return unknownAccount(q.Name, "get_account")
 	}
+	auth, further := n.chain.sched.auth(q.Name), n.chain.finalizers.permissionsJSON(q.Name)+a.permissionsJSON()
 	h := n.chain.head
 	required := strings.TrimSuffix(strings.TrimPrefix(auth.json(), "[0,"), "}]") + `,"accounts":[],"waits":[]}`
 	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,"permissions":[`+
 		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}%s]}`,
-		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", required, required, n.chain.finalizers.permissionsJSON(q.Name)))
+		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", required, required, further))
 }

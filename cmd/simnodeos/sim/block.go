@@ -1,4 +1,4 @@
-// Package sim is the stand-in for nodeos behind cmd/simnodeos: a chain without contracts that shows a manager the face of
+// Package sim is the stand-in for nodeos behind cmd/simnodeos: a chain without WebAssembly that shows a manager the face of
 // nodeos v1.2.2. It owns everything the double does and is used by nothing in the product: only cmd/simnodeos, the tests and the
 // drills run it, as a process of its own. Read node.go first (the process and its main loop), then producer.go (when blocks are
 // started, signed and given up), forkdb.go, peer.go. Facts: docs/design/nodeos.md, and nodeos' source.
@@ -94,6 +94,8 @@ type Block struct {
 	Sigs []string `json:"signatures"`
 	Trxs []Hash   `json:"transactions"`
 	Fill []byte   `json:"fill,omitempty"` // makes it large (--sim-block-bytes)
+
+	Sent []signedTransaction `json:"sent,omitempty"` // those of Trxs that are not made up: the last ones
 
 	Certificate *certificate `json:"certificate,omitempty"`
 

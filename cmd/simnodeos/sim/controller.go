@@ -32,6 +32,7 @@ type controller struct {
 	safety *safetyFile
 
 	finalizers *finalizers
+	pool       []transaction
 
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed

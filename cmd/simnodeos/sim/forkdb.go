@@ -19,6 +19,8 @@ type node struct {
 
 	certified uint32 // newest block of this branch that finalizers' votes are in it for
 
+	effects effects // of the transactions up to this block
+
 	lastProduced map[string]uint32 // producer -> its last block of this branch
 	lastImplied  map[string]uint32 // producer -> what its last block proposed as irreversible
 }
@@ -35,7 +37,7 @@ type finality struct {
 // 2/3+1 producers have built on it, and irreversible once 2/3+1 producers' last blocks propose that much; one producer
 // alone makes its previous block irreversible. Savanna: head - 2, as if all finalizers voted.
 func (f finality) extend(parent *node, b *Block) *node {
-	n := &node{block: b, id: b.ID(), num: b.Num(), parent: parent, lib: parent.lib}
+	n := &node{block: b, id: b.ID(), num: b.Num(), parent: parent, lib: parent.lib, effects: parent.effects.after(b)}
 	if f.savanna && f.voted {
 		n.certified = parent.certified
 		if c := b.Certificate; c != nil {

@@ -289,7 +289,7 @@ func (n *Node) startNetwork() error {
 		deaf: o.flag("sim-never-sync"), cycle: o.duration("sim-p2p-reconnect"), cuts: newCuts(), conns: map[int]*peer{}, wanted: map[string]*want{},
 	}
 	nw.ctx, nw.cancel = context.WithCancel(context.Background())
-	n.net = nw
+	n.net, nw.relayed = nw, n.relayed
 	var waiting atomic.Bool // on_incoming_block is posted once, however many blocks came
 	nw.incoming = func() {
 		if waiting.CompareAndSwap(false, true) {

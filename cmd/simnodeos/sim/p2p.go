@@ -29,6 +29,7 @@ type network struct {
 	deaf      bool // no block from a peer is taken, nor asked for
 	cycle     time.Duration
 	cuts      *cuts
+	relayed   func(*peer, signedTransaction)
 	mute      atomic.Bool // see watchdogs.go
 	incoming  func()      // posts on_incoming_block to the main thread
 	listeners []net.Listener

@@ -261,6 +261,12 @@ func (p *peer) handle(kind byte, data []byte) error {
 		if p.net.chain.finalizers.take(v) {
 			p.net.vote(p, v)
 		}
+	case msgTransaction:
+		var s signedTransaction
+		if err := json.Unmarshal(data, &s); err != nil {
+			return err
+		}
+		p.net.relayed(p, s)
 	case msgEnd:
 		var e endOfBlocks
 		if err := json.Unmarshal(data, &e); err != nil {

@@ -310,6 +310,10 @@ func (p *producer) produce() error {
 		b.Fill = make([]byte, p.fill)
 		_, _ = rand.Read(b.Fill)
 	}
+	sent, _ := p.chain.pack(parent, pb.slot)
+	for _, t := range sent {
+		b.Trxs, b.Sent = append(b.Trxs, t.id), append(b.Sent, t.signed)
+	}
 	b.TrxRoot = trxRoot(b.Trxs, b.Fill)
 	digest := b.Digest(p.chain.savanna)
 	sigs, err := p.signers.sign(p.chain.sched.authAt(pb.slot, pb.owner), digest)

@@ -19,6 +19,7 @@ type genesis struct {
 	raw       json.RawMessage
 	timestamp time.Time
 	key       k1.PublicKey
+	accounts  []account
 }
 
 // defaultGenesis is what nodeos uses without --genesis-json on an empty data directory.
@@ -34,8 +35,9 @@ func readGenesis(path string) (*genesis, error) {
 
 func parseGenesis(data []byte) (*genesis, error) {
 	var g struct {
-		Timestamp string `json:"initial_timestamp"`
-		Key       string `json:"initial_key"`
+		Timestamp string    `json:"initial_timestamp"`
+		Key       string    `json:"initial_key"`
+		Accounts  []account `json:"sim_accounts"`
 	}
 	if err := json.Unmarshal(data, &g); err != nil {
 		return nil, fmt.Errorf("genesis: %w", err)
@@ -56,7 +58,7 @@ func parseGenesis(data []byte) (*genesis, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &genesis{raw: raw, timestamp: t, key: key}, nil
+	return &genesis{raw: raw, timestamp: t, key: key, accounts: g.Accounts}, nil
 }
 
 // block is block 1, which is not signed.

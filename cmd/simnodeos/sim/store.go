@@ -44,12 +44,16 @@ type savedNode struct {
 	Lib          uint32            `json:"lib"`
 	LastProduced map[string]uint32 `json:"last_produced,omitempty"`
 	LastImplied  map[string]uint32 `json:"last_implied,omitempty"`
+	Effects      effects           `json:"effects,omitzero"`
 }
 
-func save(n *node) savedNode { return savedNode{n.block, n.lib, n.lastProduced, n.lastImplied} }
+func save(n *node) savedNode {
+	return savedNode{n.block, n.lib, n.lastProduced, n.lastImplied, n.effects}
+}
 
 func (s savedNode) node() *node {
-	return &node{block: s.Block, id: s.Block.ID(), num: s.Block.Num(), lib: s.Lib, certified: s.Lib, lastProduced: s.LastProduced, lastImplied: s.LastImplied}
+	return &node{block: s.Block, id: s.Block.ID(), num: s.Block.Num(), lib: s.Lib, certified: s.Lib, lastProduced: s.LastProduced, lastImplied: s.LastImplied,
+		effects: s.Effects}
 }
 
 type savedForks struct {

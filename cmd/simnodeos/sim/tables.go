@@ -39,7 +39,8 @@ func (n *Node) getTableRows(body []byte) response {
 	account = account && q.Code != "" || q.Code == "eosio"
 	table := false
 	var rows []tableRow
-	for line := range strings.Lines(n.chain.finalizers.finkeyRows() + readSim(n.opts.get("sim-table"))) {
+	lines := n.chain.finalizers.finkeyRows() + n.chain.producerRows() + readSim(n.opts.get("sim-table"))
+	for line := range strings.Lines(lines) {
 		var r tableRow
 		if json.Unmarshal([]byte(line), &r) != nil || r.Code != q.Code { // half a line is being written
 			continue

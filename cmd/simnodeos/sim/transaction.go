@@ -2,15 +2,14 @@ package sim
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 )
 
-// sendTransaction answers send_transaction2. Of all actions only eosio::actfinkey does anything: it puts another key into
-// the file of sim-finalizers, as the system contract changes the finalizer policy. Signatures are not checked.
+// sendTransaction answers send_transaction2. The actions of the built-in contracts go into a block. eosio::actfinkey
+// puts another key into the file of sim-finalizers, as the system contract changes the finalizer policy, without a
+// check of signatures. Any other action does nothing.
 func (n *Node) sendTransaction(body []byte) response { return n.transact(body, false) }
 
 // computeTransaction answers compute_transaction: nothing changes, and a refusal is part of a successful answer.
@@ -29,26 +28,23 @@ func contractRefusal(message string) *chainRefusal {
 
 func (n *Node) transact(body []byte, dry bool) response {
 	var in struct {
-		Transaction struct {
-			Packed string `json:"packed_trx"`
-		} `json:"transaction"`
+		Transaction signedTransaction `json:"transaction"`
 	}
-	packed := []byte(nil)
+	var t transaction
 	err := json.Unmarshal(body, &in)
 	if err == nil {
-		packed, err = hex.DecodeString(in.Transaction.Packed)
-	}
-	var actions []action
-	if err == nil {
-		actions, err = unpackActions(packed)
+		t, err = in.Transaction.unpack()
 	}
 	if err != nil {
 		return failure(400, "Invalid Request", 3010010, "packed_transaction_type_exception", "Invalid packed transaction",
 			httpDetail{err.Error(), "chain_plugin.cpp", 0, "send_transaction2"})
 	}
 	var r *chainRefusal
-	for _, a := range actions {
-		if r == nil && a.account == nameValue("eosio") && a.name == nameValue("actfinkey") {
+	if slices.ContainsFunc(t.actions, builtInAction) {
+		r = n.admit(t, nil, dry)
+	}
+	for _, a := range t.actions {
+		if r == nil && a.account == "eosio" && a.name == "actfinkey" {
 			r = n.actfinkey(a.data, dry)
 		}
 	}
@@ -63,49 +59,8 @@ func (n *Node) transact(body []byte, dry bool) response {
 	case r != nil:
 		return failure(500, "Internal Service Error", r.code, r.name, r.what, httpDetail{r.message, "wasm_interface.cpp", 0, "apply"})
 	}
-	return response{status: status, body: fmt.Sprintf(`{"transaction_id":"%064x","processed":{"block_num":%d,"except":%s}}`,
-		len(packed), n.chain.head.num+1, except)}
-}
-
-type action struct {
-	account, name uint64
-	data          []byte
-}
-
-var errPacked = errors.New("the packed transaction is cut off")
-
-// unpackActions reads the actions of a packed transaction.
-func unpackActions(b []byte) (list []action, err error) {
-	take := func(n uint64) []byte {
-		if err != nil || n > uint64(len(b)) {
-			err = errPacked
-			return make([]byte, 8)
-		}
-		part := b[:n]
-		b = b[n:]
-		return part
-	}
-	number := func() uint64 {
-		v, n := binary.Uvarint(b)
-		take(uint64(max(n, 1)))
-		return v
-	}
-	take(4 + 2 + 4) // expiration and reference block
-	number()        // net usage
-	take(1)         // CPU time
-	number()        // delay
-	if number() != 0 {
-		return nil, errors.New("context-free actions are not imitated")
-	}
-	for left := number(); left > 0 && err == nil; left-- {
-		a := action{account: binary.LittleEndian.Uint64(take(8)), name: binary.LittleEndian.Uint64(take(8))}
-		for levels := number(); levels > 0 && err == nil; levels-- {
-			take(16)
-		}
-		a.data = take(number())
-		list = append(list, a)
-	}
-	return list, err
+	return response{status: status, body: fmt.Sprintf(`{"transaction_id":"%s","processed":{"block_num":%d,"except":%s}}`,
+		t.id, n.chain.head.num+1, except)}
 }
 
 // actfinkey runs that action; nil means that it was accepted.

@@ -17,6 +17,8 @@ const (
 	msgEnd       byte = 5 // end of the blocks that were asked for
 	msgTime      byte = 6
 	msgVote      byte = 7
+
+	msgTransaction byte = 8
 )
 
 const maxMessage = 8 << 20

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/node/k1"
+)
+
+// account is an entry of "sim_accounts" in genesis.json. Its owner and active keys are the block signing keys if it is
+// a producer, and otherwise the genesis key.
+type account struct {
+	Name        string       `json:"name"`
+	Balance     int64        `json:"balance"` // in 0.0001 SYS
+	Permissions []permission `json:"permissions"`
+}
+
+// permission is a child of active that one key satisfies.
+type permission struct {
+	Name  string   `json:"name"`
+	Key   string   `json:"key"`
+	Links []string `json:"links"` // CONTRACT::ACTION
+}
+
+// permissionLevel is a permission that an action declares.
+type permissionLevel struct{ actor, permission string }
+
+// account finds an account of the genesis, a producer or a contract.
+func (c *controller) account(name string) (account, bool) {
+	if i := slices.IndexFunc(c.genesis.accounts, func(a account) bool { return a.Name == name }); i >= 0 {
+		return c.genesis.accounts[i], true
+	}
+	_, producer := c.sched.auths[name]
+	return account{Name: name}, producer && name != "" || contracts[name] != nil
+}
+
+// permissionsJSON returns the further permissions for get_account, each after a comma.
+func (a account) permissionsJSON() string {
+	var text strings.Builder
+	for _, p := range a.Permissions {
+		var links []string
+		for _, l := range p.Links {
+			contract, action, _ := strings.Cut(l, "::")
+			links = append(links, fmt.Sprintf(`{"account":%s,"action":%s}`, quoteJSON(contract), quoteJSON(action)))
+		}
+		fmt.Fprintf(&text, `,{"perm_name":%s,"parent":"active","required_auth":{"threshold":1,`+
+			`"keys":[{"key":%s,"weight":1}],"accounts":[],"waits":[]},"linked_actions":[%s]}`,
+			quoteJSON(p.Name), quoteJSON(p.Key), strings.Join(links, ","))
+	}
+	return text.String()
+}
+
+// authorize checks that each declared permission is linked to the action and, except in a dry run, has signed.
+func (c *controller) authorize(a action, signers []k1.PublicKey, dry bool) *chainRefusal {
+	for _, l := range a.auth {
+		actor, exists := c.account(l.actor)
+		i := slices.IndexFunc(actor.Permissions, func(p permission) bool { return p.Name == l.permission })
+		declared := fmt.Sprintf(`{"actor":%q,"permission":%q}`, l.actor, l.permission)
+		keys := slices.Clone(c.sched.auth(l.actor).keys) // a parent satisfies its children
+		switch {
+		case !exists || i < 0 && l.permission != "active" && l.permission != "owner":
+			return &chainRefusal{3040000, "transaction_exception", "Transaction exception",
+				"action's authorizations include a non-existent permission: " + declared}
+		case i < 0:
+		case !slices.Contains(actor.Permissions[i].Links, a.account+"::"+a.name):
+			return &chainRefusal{3090005, "irrelevant_auth_exception", "Irrelevant authority included",
+				"action declares irrelevant authority '" + declared + "'"}
+		default:
+			if key, err := k1.ParsePublic(actor.Permissions[i].Key); err == nil {
+				keys = append(keys, key)
+			}
+		}
+		if !dry && !slices.ContainsFunc(keys, func(key k1.PublicKey) bool { return slices.Contains(signers, key) }) {
+			return &chainRefusal{3090003, "unsatisfied_authorization",
+				"Provided keys, permissions, and delays do not satisfy declared authorizations",
+				"transaction declares authority '" + declared + "', but does not have signatures for it"}
+		}
+	}
+	return nil
+}
+
+func unknownAccount(name, method string) response {
+	return failure(400, "Account lookup", 3060002, "account_query_exception", "Account Query Exception",
+		httpDetail{"unable to retrieve account info (unknown key: (0 " + name + "))", "chain_plugin.cpp", 2579, method})
+}
+
+// getCurrencyBalance answers for the one token, SYS of eosio.token.
+func (n *Node) getCurrencyBalance(body []byte) response {
+	var q struct {
+		Code    string `json:"code"`
+		Account string `json:"account"`
+	}
+	if json.Unmarshal(body, &q) != nil || q.Code != tokenAccount {
+		return unknownAccount(q.Code, "get_currency_balance")
+	}
+	a, _ := n.chain.account(q.Account)
+	change, changed := n.chain.head.effects.Balances[q.Account]
+	if !changed && a.Balance == 0 {
+		return ok200(`[]`)
+	}
+	balance := a.Balance + change
+	return ok200(fmt.Sprintf(`["%d.%04d SYS"]`, balance/tokenUnit, balance%tokenUnit))
+}

@@ -1,0 +1,97 @@
+package sim
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"roundtable/node/k1"
+)
+
+// A transaction of the built-in contracts travels to all nodes and waits in their pools. It stays there until it
+// expires, so that a fork which drops its block does not lose it. Main thread only.
+
+// maxPool bounds the transactions that wait or have not expired.
+const maxPool = 4096
+
+func duplicateRefusal(id Hash) *chainRefusal {
+	return &chainRefusal{3040008, "tx_duplicate", "Duplicate transaction", "duplicate transaction " + id.String()}
+}
+
+// pack executes the pool on top of a block. It returns the transactions for the next block and the effects after
+// them, and drops those that have expired or fail.
+func (c *controller) pack(parent *node, slot uint32) (packed []transaction, e effects) {
+	e = parent.effects
+	c.pool = slices.DeleteFunc(c.pool, func(t transaction) bool {
+		if _, included := e.Recent[t.id]; included {
+			return t.expires.Before(slotStart(slot))
+		}
+		next, refusal := c.execute(e, t, slot)
+		if refusal == nil {
+			packed, e = append(packed, t), next
+		}
+		return refusal != nil
+	})
+	return packed, e
+}
+
+// admit checks a transaction against the head and the pool. Unless it is a dry run, it then adds it to the pool and
+// sends it to all peers but the one it came from.
+func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
+	c, slot := n.chain, n.prod.pendingSlot()
+	_, pending := c.pack(c.head, slot)
+	if _, duplicate := pending.Recent[t.id]; duplicate && !t.expires.Before(slotStart(slot)) {
+		return duplicateRefusal(t.id)
+	}
+	if !c.refers(t) {
+		return &chainRefusal{3040007, "invalid_ref_block_exception", "Invalid Reference Block",
+			"Transaction's reference block did not match. Is this transaction from a different fork?"}
+	}
+	signers := c.signers(t)
+	for _, a := range t.actions {
+		if r := c.authorize(a, signers, dry); r != nil {
+			return r
+		}
+	}
+	if _, r := c.execute(pending, t, slot); r != nil || dry {
+		return r
+	}
+	if len(c.pool) >= maxPool {
+		return &chainRefusal{3040018, "tx_resource_exhaustion", "Transaction exceeded transient resource limit",
+			"too many transactions are waiting"}
+	}
+	c.pool = append(c.pool, t)
+	for _, p := range n.net.peers() {
+		if p != from && p.ready() {
+			p.send(msgTransaction, t.signed)
+		}
+	}
+	return nil
+}
+
+// refers reports whether the transaction's reference block is on this chain, as far as the node still has the block.
+func (c *controller) refers(t transaction) bool {
+	back := uint32(uint16(c.head.num) - t.refNum) //nolint:gosec // the reference has only the lower bits
+	if back >= c.head.num {
+		return false
+	}
+	b := c.blockAt(c.head.num - back)
+	return b == nil || refPrefix(b.ID()) == t.refPrefix
+}
+
+// signers returns the keys that have signed a transaction for this chain.
+func (c *controller) signers(t transaction) (keys []k1.PublicKey) {
+	digest := Hash(sha256.Sum256(slices.Concat(c.chainID[:], t.packed, make([]byte, sha256.Size))))
+	for _, signature := range t.signed.Signatures {
+		if key, err := recoverKey(digest, signature); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// relayed takes a transaction from a network thread.
+func (n *Node) relayed(from *peer, s signedTransaction) {
+	if t, err := s.unpack(); err == nil {
+		n.post(func() { n.admit(t, from, false) })
+	}
+}
