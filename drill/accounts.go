@@ -33,6 +33,9 @@ func (s *Sandbox) UnregisterKeyFile() string { return filepath.Join(s.Dir, "unre
 
 // withAccounts adds the accounts that jobs need to the stand-in's genesis, and writes their keys.
 func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
+	if !s.simulated() {
+		return genesis, nil
+	}
 	jobs, err := newKeyFile(s.JobKeyFile())
 	if err != nil {
 		return nil, err

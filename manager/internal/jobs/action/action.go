@@ -7,11 +7,11 @@ package action
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/runner"
 	"roundtable/node"
 )
 
@@ -58,6 +58,9 @@ type Config struct {
 	Node    Node
 	Cluster Cluster
 	Dir     string // the jobs folder, which key files are relative to
+	// Data runs the job's program and returns the JSON object that it printed. An error that matches ErrLater ends the
+	// attempt with "later".
+	Data func(context.Context, runner.Attempt) ([]byte, error)
 	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
 	BlockKeys func() []string
 	// Hold reports whether an attempt must wait at a step. It is nil outside of sandboxes.
@@ -69,24 +72,6 @@ type Sender struct{ cfg Config }
 
 // New creates a Sender.
 func New(cfg Config) *Sender { return &Sender{cfg} }
-
-// Attempt is one attempt that the log has assigned to this member.
-type Attempt struct {
-	Job string
-	ID  uint64
-	// Data runs the job's program and returns the action's data. It is nil for a job without a program. If it returns
-	// ErrLater, so does the attempt end.
-	Data func(context.Context) (json.RawMessage, error)
-	// Progress is told what the attempt is doing. step grows with each call. It may be nil.
-	Progress func(step uint64, text string)
-}
-
-// Result is the content of an attempt's last report.
-type Result struct {
-	End   fsm.Ending
-	Text  string
-	Block uint32 // with fsm.EndFinal: the irreversible block that has the transaction
-}
 
 // ErrLater matches the errors that end an attempt with "later".
 var ErrLater = errors.New("later")

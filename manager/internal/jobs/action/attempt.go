@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/runner"
 	"roundtable/node"
 	"roundtable/node/tx"
 )
@@ -20,52 +22,59 @@ var errReplaced = errors.New("the attempt is no longer running")
 // run is the state of one attempt.
 type run struct {
 	*Sender
-	Attempt
-	steps uint64
+	attempt runner.Attempt
+	steps   uint64
 }
 
-// Run runs an attempt until it has a result or ctx ends. The caller sends the heartbeats and the last report.
-func (s *Sender) Run(ctx context.Context, a Attempt) Result {
-	r := &run{Sender: s, Attempt: a}
-	block, err := r.deliver(ctx)
+// inclusion is the irreversible block that has a transaction.
+type inclusion struct {
+	block uint32
+	time  int64 // Unix ms
+}
+
+// Execute implements runner.Executor.
+func (s *Sender) Execute(ctx context.Context, a runner.Attempt) runner.Result {
+	r := &run{Sender: s, attempt: a}
+	in, err := r.deliver(ctx)
 	switch {
 	case err == nil:
-		return Result{End: fsm.EndFinal, Block: block}
+		r.log("it is in block %d, which is irreversible", in.block)
+		return runner.Result{End: fsm.EndFinal, Block: in.block}
 	case errors.Is(err, ErrLater):
-		return Result{End: fsm.EndLater, Text: err.Error()}
+		return runner.Result{End: fsm.EndLater, Text: err.Error()}
 	}
-	return Result{End: fsm.EndError, Text: err.Error()}
+	return runner.Failed(err)
 }
 
 // deliver returns the irreversible block that has the firing's transaction. It commits at most one transaction, so
 // that one which keeps expiring uses up retries and moves to other members.
-func (r *run) deliver(ctx context.Context) (uint32, error) {
+func (r *run) deliver(ctx context.Context) (inclusion, error) {
 	job, err := r.job()
 	if err != nil {
-		return 0, err
+		return inclusion{}, err
 	}
 	if inherited := job.Firing.Tx; inherited != nil {
-		block, err := r.settle(ctx, *inherited)
-		if expired := new(expiredError); !errors.As(err, &expired) {
-			return block, err
+		in, err := r.settle(ctx, *inherited)
+		if _, expired := errors.AsType[*expiredError](err); !expired {
+			return in, err
 		}
 	}
 	t, err := r.signAndCommit(ctx)
 	if err != nil {
-		return 0, err
+		return inclusion{}, err
 	}
 	if err := r.hold(ctx, StepCommitted); err != nil {
-		return 0, err
+		return inclusion{}, err
 	}
-	block, err := r.settle(ctx, t)
-	return block, classify(job.Spec.Action, err)
+	in, err := r.settle(ctx, t)
+	return in, classify(job.Spec.Action, err)
 }
 
 // job returns the job as this member's state has it, as long as the attempt is running.
 func (r *run) job() (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
-	job := state.Jobs[r.Job]
-	if _, running := job.PieceOf(r.ID); !running {
+	job := state.Jobs[r.attempt.Work.Job]
+	if _, running := job.PieceOf(r.attempt.Work.Attempt); !running {
 		return job, errReplaced
 	}
 	return job, nil
@@ -73,10 +82,7 @@ func (r *run) job() (fsm.Job, error) {
 
 // signAndCommit returns a new transaction once the log has it.
 func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
-	job, err := r.job()
-	if err != nil {
-		return fsm.Transaction{}, err
-	}
+	job := r.attempt.Job
 	spec := job.Spec.Action
 	key, err := r.key(ctx, spec)
 	if err != nil {
@@ -120,10 +126,7 @@ func (r *run) action(ctx context.Context, spec fsm.JobSpec) (tx.Action, error) {
 	}
 	data := []byte(spec.Action.Data)
 	if spec.HasProgram {
-		if r.Data == nil {
-			return tx.Action{}, errors.New("this member does not have the program that supplies the data")
-		}
-		if data, err = r.Data(ctx); err != nil {
+		if data, err = r.cfg.Data(ctx, r.attempt); err != nil {
 			return tx.Action{}, err
 		}
 	}
@@ -176,8 +179,8 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 	t := fsm.Transaction{
 		ID: signed.ID, Packed: packed, Signature: signed.Signatures[0], Expires: signed.Expires.UnixMilli(), LIB: lib,
 	}
-	committed, err := r.propose(ctx, fsm.CommitTransaction{ID: r.Job, Attempt: r.ID, Tx: t}, fsm.ErrTransaction,
-		func(now *fsm.Transaction) bool { return now != nil })
+	cmd := fsm.CommitTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: t}
+	committed, err := r.propose(ctx, cmd, fsm.ErrTransaction, func(now *fsm.Transaction) bool { return now != nil })
 	switch {
 	case errors.Is(err, fsm.ErrJobLimit):
 		return fsm.Transaction{}, later{err}
@@ -204,7 +207,7 @@ func (r *run) propose(
 			return nil, err
 		}
 		_, err = r.cfg.Cluster.Propose(ctx, cmd, "")
-		if refusal := new(fsm.Refusal); errors.As(err, &refusal) && !errors.Is(err, repeated) {
+		if _, refused := errors.AsType[*fsm.Refusal](err); refused && !errors.Is(err, repeated) {
 			return nil, err
 		}
 	}
@@ -222,9 +225,14 @@ func (r *run) hold(ctx context.Context, step string) error {
 }
 
 func (r *run) progress(format string, args ...any) {
-	if r.steps++; r.Progress != nil {
-		r.Progress(r.steps, fmt.Sprintf(format, args...))
-	}
+	r.steps++
+	// Such a report is always valid.
+	_ = r.attempt.Report(wire.WorkReport{Progress: r.steps, Message: fmt.Sprintf(format, args...)})
+}
+
+// log adds a line to the attempt's output.
+func (r *run) log(format string, args ...any) {
+	_, _ = fmt.Fprintf(r.attempt.Log, format+"\n", args...)
 }
 
 // refusedError is the chain's refusal of a transaction.
@@ -238,8 +246,8 @@ func (e refusedError) Unwrap() error { return e.APIError }
 
 // asRefusal tells the chain's refusals from failures to reach it.
 func asRefusal(err error) error {
-	if answer := new(node.APIError); errors.As(err, &answer) && answer.Name != "" &&
-		!errors.Is(err, node.ErrUnknownEndpoint) {
+	answer, ok := errors.AsType[*node.APIError](err)
+	if ok && answer.Name != "" && !errors.Is(err, node.ErrUnknownEndpoint) {
 		return refusedError{answer}
 	}
 	return err

@@ -35,29 +35,30 @@ type delivery struct {
 }
 
 // settle sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
-func (r *run) settle(ctx context.Context, t fsm.Transaction) (uint32, error) {
+func (r *run) settle(ctx context.Context, t fsm.Transaction) (inclusion, error) {
 	d := &delivery{search: newSearch(r.cfg.Node, t)}
+	r.log("transaction %s is committed, and expires at %s", t.ID, time.UnixMilli(t.Expires).UTC().Format(time.RFC3339))
 	for helped := time.Now(); ; {
 		if _, err := r.job(); err != nil {
-			return 0, err
+			return inclusion{}, err
 		}
 		before := d.searched
 		err := r.advance(ctx, d)
 		switch {
 		case d.found:
-			return d.searched, r.hold(ctx, StepFound)
+			return inclusion{d.searched, d.time}, r.hold(ctx, StepFound)
 		case d.expired():
-			return 0, r.expire(ctx, d)
+			return inclusion{}, r.expire(ctx, d)
 		case d.searched != before:
 			helped = time.Now()
-			r.progress("transaction %.8s is not irreversible yet; searched up to block %d", t.ID, d.searched)
+			r.progress("transaction %.8s is not irreversible yet", t.ID)
 		case err == nil:
 			helped = time.Now()
 		case time.Since(helped) >= nodePatience:
-			return 0, fmt.Errorf("cannot tell whether transaction %.8s took effect: %w", t.ID, err)
+			return inclusion{}, fmt.Errorf("cannot tell whether transaction %.8s took effect: %w", t.ID, err)
 		}
 		if err := clock.Sleep(ctx, pollEvery); err != nil {
-			return 0, fmt.Errorf("transaction %.8s is neither irreversible nor expired yet: %w", t.ID, err)
+			return inclusion{}, fmt.Errorf("transaction %.8s is neither irreversible nor expired yet: %w", t.ID, err)
 		}
 	}
 }
@@ -87,15 +88,17 @@ func (r *run) send(ctx context.Context, d *delivery) {
 	switch {
 	case err == nil:
 		d.refusal = nil
-		r.progress("sent transaction %.8s", d.tx.ID)
+		r.log("the node has accepted it")
 	case !errors.Is(err, node.ErrDuplicateTransaction) && !errors.Is(err, node.ErrExpiredTransaction):
 		d.refusal = asRefusal(err)
+		r.log("sending it failed: %v", d.refusal)
 	}
 }
 
 // expire has the log drop a transaction that the search has ruled out. It returns an *expiredError once it has.
 func (r *run) expire(ctx context.Context, d *delivery) error {
-	cmd := fsm.ExpireTransaction{ID: r.Job, Attempt: r.ID, Tx: d.tx.ID, Searched: d.time}
+	r.log("it has expired: no block from %d to %d has it", d.tx.LIB+1, d.searched)
+	cmd := fsm.ExpireTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: d.tx.ID, Searched: d.time}
 	gone := func(now *fsm.Transaction) bool { return now == nil }
 	if _, err := r.propose(ctx, cmd, fsm.ErrJobStale, gone); err != nil {
 		return err
