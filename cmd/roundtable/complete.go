@@ -11,6 +11,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 )
 
@@ -77,6 +78,9 @@ var (
 	completePlans = fromCluster((*client.Client).Plans, each(func(p wire.Plan) (string, string) {
 		return p.ID, view.PlanSummary(p)
 	}))
+	completeJobs = fromCluster((*client.Client).Jobs, func(list wire.JobList) []string {
+		return each(func(j wire.Job) (string, string) { return j.ID, term.Printable(view.JobSummary(j)) })(list.Jobs)
+	})
 	completeBackups = fromCluster(allBackups, each(func(b wire.Backup) (string, string) {
 		return b.ID, fmt.Sprintf("%s, %s, block %s", b.Kind, b.State, view.HeadBlock(b))
 	}))

@@ -134,7 +134,7 @@ func (d *dashboard) address(l net.Listener) string {
 
 // forwarded lists the requests that the page needs. No others reach the cluster.
 var forwarded = []string{
-	"GET /cluster", "GET /cluster/history", "GET /cluster/operations/{id}", "GET /session",
+	"GET /cluster", "GET /cluster/history", "GET /cluster/operations/{id}", "GET /cluster/jobs", "GET /session",
 	"POST /cluster/handoff", "POST /cluster/maintenance", "DELETE /cluster/operations/{id}",
 }
 

@@ -19,8 +19,8 @@ func tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Aliases: []string{"tokens"}, Short: "Manage API tokens and their roles", Args: onlyArgs(),
 		Long: `A token identifies a client and gives it a role: read for status, operate for handoffs and
-maintenance, admin for membership. Only hashes are stored: a token is shown once, at creation.
-Managing tokens needs the admin role.`,
+maintenance, admin for membership, worker for nothing but the work of jobs. Only hashes are stored: a
+token is shown once, at creation. Managing tokens needs the admin role.`,
 		Example: "roundtable token create grafana --role read > grafana.token\nroundtable token list",
 		RunE:    showHelp,
 	}
@@ -79,14 +79,14 @@ func tokenCreateCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
 		Long: `Creates a token and prints only the token to stdout. It is not stored. The history shows its name
-with each change made with it. Roles: read, operate, admin.`,
+with each change made with it. Roles: read, operate, admin, and worker for a job's remote worker.`,
 		Example: "roundtable token create alice --role operate --ttl 90d > alice.token",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		switch role {
-		case "read", "operate", "admin":
+		case "read", "operate", "admin", "worker":
 		default:
-			return exit.Usagef("read for status, operate for handoffs and maintenance, admin for membership",
-				"--role must be read, operate or admin, not %q", role)
+			return exit.Usagef("read for status, operate for handoffs and maintenance, admin for membership, worker for jobs",
+				"--role must be read, operate, admin or worker, not %q", role)
 		}
 		body := wire.TokenRequest{Name: args[0], Role: role, TTL: ttl}
 		return change(cmd.Context(), con, bind(cl.CreateToken, body), func(w *term.Printer, v wire.NewToken) {
@@ -98,9 +98,9 @@ with each change made with it. Roles: read, operate, admin.`,
 			w.Line("%s", v.Token)
 		})
 	})
-	cmd.Flags().StringVar(&role, "role", "", "read, operate or admin")
+	cmd.Flags().StringVar(&role, "role", "", "read, operate, admin or worker")
 	addDuration(cmd, &ttl, "ttl", "lifetime, such as 90d (default: until revoked)")
-	completeFlag(cmd, "role", oneOf("read", "operate", "admin"))
+	completeFlag(cmd, "role", oneOf("read", "operate", "admin", "worker"))
 	return cmd
 }
 

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/fsm"
+	"roundtable/textfile"
+)
+
+// maxJobFile is the size of the largest definition that a manager accepts.
+const maxJobFile = 64 << 10
+
+func jobAddCommand() *cobra.Command {
+	cmd := remote(&cobra.Command{
+		Use: "add FILE", Aliases: []string{"put"}, Short: "Add or change a job from a TOML file, or from stdin with -",
+		Args: cobra.MatchAll(cobra.ExactArgs(1), checkJobInput),
+		Long: `Adds the job that FILE defines, and names it after the file. A job of that name is replaced, and
+keeps its record. Needs the admin role.
+
+An action's key_file must be in jobs.d on each member that may send it. The member that answers checks
+the key, its permission and the data against the chain first.
+
+A job with a [command] is refused, because no token may start a program on a member. Copy such a file
+to jobs.d instead.`,
+		Example: "roundtable job add claim.toml\nroundtable job add - --name claim",
+		ValidArgsFunction: firstArg(
+			cobra.FixedCompletions([]string{"toml"}, cobra.ShellCompDirectiveFilterFileExt)),
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		text, err := readJobFile(args[0], con.stdin)
+		if err != nil {
+			return err
+		}
+		send := bind(cl.AddJob, wire.JobRequest{ID: jobName(cmd, args[0]), TOML: text})
+		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.JobSet) {
+			w.Line("job %s: %s; next firing: %s", v.Job.ID, view.JobSummary(v.Job), view.JobNext(v.Job, con.now()))
+		})
+	})
+	cmd.Flags().String("name", "", "the job's `NAME` (default: the file's, without .toml)")
+	return cmd
+}
+
+func jobName(cmd *cobra.Command, file string) string {
+	return cmp.Or(stringFlag(cmd, "name"), strings.TrimSuffix(filepath.Base(file), ".toml"))
+}
+
+func checkJobInput(cmd *cobra.Command, args []string) error {
+	switch name := jobName(cmd, args[0]); {
+	case args[0] == "-" && stringFlag(cmd, "name") == "":
+		return exit.Usagef("such as: roundtable job add - --name claim", "a job from stdin needs --name")
+	case args[0] == "-" && stringFlag(cmd, "token-file") == "-":
+		return exit.Usagef("put one of them into a file", "the job and the token cannot both come from stdin")
+	case !fsm.JobName(name):
+		return exit.Usagef(fmt.Sprintf("give --name with up to %d lowercase letters, digits, '-' or '_'", fsm.MaxJobID),
+			"%q is not a valid name for a job", name)
+	}
+	return nil
+}
+
+// readJobFile returns a file as UTF-8, because a request in JSON cannot carry another encoding.
+func readJobFile(file string, stdin io.Reader) (string, error) {
+	name, input := "stdin", stdin
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return "", exit.New(exit.Failed, err.Error(), "name the job's TOML file, or - for stdin")
+		}
+		defer func() { _ = f.Close() }()
+		name, input = file, f
+	}
+	text, err := io.ReadAll(io.LimitReader(input, maxJobFile+1))
+	switch {
+	case err != nil:
+		return "", exit.New(exit.Failed, err.Error(), "name the job's TOML file, or - for stdin")
+	case len(text) > maxJobFile:
+		return "", exit.New(exit.Failed, fmt.Sprintf("%s is larger than %d KiB", name, maxJobFile>>10),
+			"is it the right file?")
+	}
+	if text, err = textfile.Decode(text); err != nil || !utf8.Valid(text) {
+		return "", exit.New(exit.Failed, name+" is not UTF-8 text, or was cut off", "save it as UTF-8")
+	}
+	if strings.TrimSpace(string(text)) == "" {
+		return "", exit.New(exit.Failed, name+" is empty", "a job needs a section [action] or [worker]")
+	}
+	return string(text), nil
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/fsm"
+)
+
+// jobWait is the default of --timeout. It exceeds the default timeout of one attempt.
+const jobWait = 15 * time.Minute
+
+// lostAfter is the number of polls in a row that must show no trace of a request before it counts as lost. One is not
+// enough, because the member that answers may be behind. Tests lower it.
+var lostAfter = 30
+
+func jobRunCommand() *cobra.Command {
+	return withResult(remote(&cobra.Command{
+		Use: "run NAME", Short: "Fire a job now, and wait for its result", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: firstArg(completeJobs),
+		Long: `Fires a job once, after its current firing if it has one. An action is done when its block is
+irreversible. The exit code is 0 only if the firing was seen to succeed. Needs the operate role.`,
+		Example: "roundtable job run claim\nroundtable job run claim --no-wait",
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		return fire(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
+	}))
+}
+
+func jobRedoCommand() *cobra.Command {
+	var blocks wire.RedoRequest
+	cmd := withResult(remote(&cobra.Command{
+		Use: "redo NAME", Short: "Hand blocks behind a job's cursor to it again", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: firstArg(completeJobs),
+		Long: `Works through the blocks --from to --to once more, both included, and waits for the result. The cursor
+stays where it is. Needs the operate role.`,
+		Example: "roundtable job redo index --from 1000 --to 2000",
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		switch hint := "such as --from 1000 --to 2000; the first block is 1"; {
+		case blocks.From == 0 || blocks.To == 0:
+			return exit.Usagef(hint, "--from and --to must both name a block")
+		case blocks.To < blocks.From:
+			return exit.Usagef(hint, "--to %d is below --from %d", blocks.To, blocks.From)
+		}
+		return fire(cmd, con, cl, args[0], func(ctx context.Context, opts ...client.Option) (wire.JobRun, error) {
+			return cl.RedoJob(ctx, args[0], blocks, 0, opts...)
+		})
+	}))
+	cmd.Flags().Uint32Var(&blocks.From, "from", 0, "the first `BLOCK`")
+	cmd.Flags().Uint32Var(&blocks.To, "to", 0, "the last `BLOCK`")
+	return cmd
+}
+
+// withResult is withWait for a command that waits by default. It accepts --wait, which other commands need.
+func withResult(cmd *cobra.Command) *cobra.Command {
+	withWait(cmd, jobWait).Flag("wait").Hidden = true
+	cmd.Flag("timeout").Usage = "maximum wait; the firing continues afterward"
+	cmd.Flags().Bool("no-wait", false, "return once the request is queued")
+	return cmd
+}
+
+// fire requests a firing and reports how it ended.
+func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
+	noWait, _ := cmd.Flags().GetBool("no-wait")
+	if noWait && shouldWait(cmd) {
+		return exit.Usagef("give one of them", "--wait and --no-wait contradict each other")
+	}
+	w, ctx, stop := newWaiter(cmd, con, cl)
+	defer stop()
+	show := "roundtable job show " + id
+	run, err := send(ctx)
+	if err != nil {
+		return unconfirmed(err, show)
+	}
+	if noWait || cmd.Flags().Changed("wait") && !shouldWait(cmd) {
+		return con.showLine(run, "a firing of %s is queued; see its result with: %s", id, show)
+	}
+	if run.Result == nil {
+		if run.Result, err = w.firing(ctx, id, run.Request); err != nil {
+			return err
+		}
+	}
+	if run.Result.Outcome != fsm.JobDone {
+		return cmp.Or(con.showValue(run, func(*term.Printer) {}), view.JobFailure(id, *run.Result))
+	}
+	return con.showLine(run, "%s", view.JobEnding(id, *run.Result))
+}
+
+// firing shows a job's progress until the firing of a request has ended.
+func (w waiter) firing(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
+	s := &subject{name: "the firing of " + id, check: "check with: roundtable job show " + id}
+	unseen := 0
+	err = w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
+		job, err := w.cl.Job(ctx, id)
+		switch {
+		case refusedWith(err, http.StatusNotFound, http.StatusUnauthorized, http.StatusForbidden):
+			return "", false, fmt.Errorf("the result of the firing is not known: %w", err)
+		case err != nil:
+			return explain(err).Error(), false, nil
+		}
+		if i := slices.IndexFunc(job.Results, func(r wire.JobResult) bool { return r.Request == request }); i >= 0 {
+			result = &job.Results[i]
+			return "", true, nil
+		}
+		if unseen++; hasRequests(job) {
+			unseen = 0
+		}
+		switch {
+		case unseen >= lostAfter && job.Disabled:
+			return "", false, exit.New(exit.Failed, id+" was disabled, and the request has no result", s.check)
+		case unseen >= lostAfter:
+			return "", false, exit.New(exit.Failed,
+				"the result of the firing is not known: it is neither queued nor among the last results of "+id, s.check)
+		}
+		activity := view.JobActivity(job)
+		p.Show(activity)
+		return activity, false, nil
+	})
+	return result, err
+}
+
+// hasRequests reports whether a requested firing may be queued or running.
+func hasRequests(j wire.Job) bool {
+	return j.Queued > 0 || j.Firing != nil && (j.Firing.Trigger == fsm.TriggerManual || j.Firing.Trigger == fsm.TriggerRedo)
+}
