@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy drill sim sim-day mutants clean
+.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs drill sim sim-day mutants clean
 
 all: build
 
@@ -144,6 +144,11 @@ bench-backup:
 bench-proxy:
 	go build -o bin/bench-proxy ./test/bench/proxy
 	bin/bench-proxy $(BENCH_PROXY)
+
+# Command jobs on a cluster of three: none, 10,000 firings an hour, then the limit. Ten minutes, or BENCH_JOBS="-phase 20m".
+bench-jobs: build
+	go build -o bin/bench-jobs ./test/bench/jobs
+	bin/bench-jobs $(BENCH_JOBS)
 
 # The long set of drills (docs/measurements.md), two to three hours; reports in bin/drills. RUNS, SEED and LOAD change it.
 RUNS   ?= 50
