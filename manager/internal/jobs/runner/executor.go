@@ -5,6 +5,7 @@ package runner
 import (
 	"context"
 	"io"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
@@ -27,6 +28,9 @@ type Attempt struct {
 	// Report passes on progress, and never waits for the cluster. It ignores Final, Later and Error: the result ends
 	// the attempt. After an error, the executor must end the work with that error.
 	Report func(wire.WorkReport) error
+	// Until returns when the work must have stopped, because the leader may soon hand it to another member. Each
+	// committed report postpones it. ctx ends then, too; Until is for work that goes on while this process is frozen.
+	Until func() time.Time
 }
 
 // Result is how an attempt ended.

@@ -1,0 +1,182 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/manager/internal/jobs/spec"
+	"roundtable/node"
+)
+
+// Guard says what commands are kept from. All paths are absolute, and need not exist.
+type Guard struct {
+	Secrets []string // files and folders that no command may read or change
+	Shared  []string // folders that a job may ask to read but not to change, also if they lie in a secret one
+	Jobs    string   // the folder of the job files; shared, except for its key files
+}
+
+// systemFiles is what every command may read. Of /etc that is only what programs commonly need, since a producer's host
+// tends to have keys there of which the manager knows nothing.
+var systemFiles = strings.Fields(`/usr /bin /sbin /lib /lib32 /lib64 /nix/store
+	/etc/alternatives /etc/ca-certificates /etc/ca-certificates.conf /etc/crypto-policies /etc/fonts /etc/gai.conf
+	/etc/gitconfig /etc/gnutls /etc/group /etc/host.conf /etc/hostname /etc/hosts /etc/java* /etc/ld-musl* /etc/ld.so.*
+	/etc/locale.alias /etc/localtime /etc/magic /etc/mime.types /etc/nsswitch.conf /etc/os-release /etc/passwd /etc/perl
+	/etc/php /etc/pki/ca-trust /etc/pki/tls/certs /etc/pki/tls/openssl.cnf /etc/protocols /etc/python* /etc/resolv.conf
+	/etc/services /etc/ssh/ssh_config /etc/ssh/ssh_config.d /etc/ssh/ssh_known_hosts /etc/ssl/cert.pem /etc/ssl/certs
+	/etc/ssl/openssl.cnf /etc/terminfo /etc/timezone /etc/wgetrc /run/systemd/resolve
+	/dev/random /dev/urandom /sys/devices/system/cpu /sys/fs/cgroup /sys/kernel/mm/transparent_hugepage`)
+
+// procFiles is what every command may read in /proc, besides the folder of its first process. The rest is secret:
+// the arguments of nodeos may have keys.
+var procFiles = strings.Fields(`/proc/cpuinfo /proc/filesystems /proc/loadavg /proc/meminfo /proc/stat /proc/uptime
+	/proc/version /proc/sys/kernel /proc/sys/net/core /proc/sys/vm`)
+
+var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
+
+// rules returns what a program may access. It refuses a job that asks for a secret.
+func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
+	jobs := resolve(g.Jobs)
+	r := &ruleList{jobs: jobs, shared: []string{jobs}, secrets: []string{"/proc"}}
+	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs)) {
+		if path != "" {
+			r.secrets = append(r.secrets, resolve(path))
+		}
+	}
+	for _, path := range g.Shared {
+		r.shared = append(r.shared, resolve(path))
+	}
+	for _, path := range procFiles {
+		r.rules = append(r.rules, rule{path, accessRead})
+	}
+	for _, path := range append([]string{p.Dir, temp}, devices...) {
+		r.rules = append(r.rules, rule{resolve(path), accessWrite})
+	}
+	for _, pattern := range systemFiles {
+		paths, _ := filepath.Glob(pattern) // the patterns are valid
+		for _, path := range paths {
+			r.read(resolve(path))
+		}
+	}
+	for _, arg := range p.Args[1:] {
+		if info, err := os.Stat(arg); err == nil && info.Mode().IsRegular() && (within(arg, g.Jobs) || within(arg, jobs)) {
+			r.read(resolve(arg))
+		}
+	}
+	err := r.addRequested(p, c)
+	return r.rules, err
+}
+
+// ruleList collects rules. Its paths have no links.
+type ruleList struct {
+	secrets, shared []string
+	jobs            string
+	rules           []rule
+}
+
+// addRequested grants what the job's file asks for.
+func (r *ruleList) addRequested(p plan, c spec.Command) error {
+	own := resolve(p.Dir)
+	for _, path := range append([]string{p.Program}, c.Read...) {
+		switch target := resolve(path); {
+		case within(target, own):
+		case r.secret(target):
+			return fmt.Errorf("a command may not read %s, which is among the manager's own files and keys; "+
+				"put what it needs into the jobs folder", path)
+		default:
+			r.read(target)
+		}
+	}
+	for _, path := range c.Write {
+		target := resolve(path)
+		overlaps := func(other string) bool { return within(other, target) || within(target, other) }
+		if within(target, own) {
+			continue
+		}
+		if slices.ContainsFunc(r.secrets, overlaps) || slices.ContainsFunc(r.shared, overlaps) {
+			return fmt.Errorf("a command may not write to %s, which overlaps the files of the manager or its node; "+
+				"give it a folder of its own", path)
+		}
+		if _, err := os.Stat(target); err != nil {
+			return fmt.Errorf("write in [command] needs a path that exists: %w", err)
+		}
+		r.rules = append(r.rules, rule{target, accessWrite})
+	}
+	return nil
+}
+
+// secret reports whether a path lies in a secret, and not in a shared folder below that.
+func (r *ruleList) secret(path string) bool {
+	return slices.ContainsFunc(r.secrets, func(secret string) bool {
+		return within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {
+			return shared != secret && within(shared, secret) && within(path, shared)
+		})
+	})
+}
+
+// read grants reading a path without the secrets in it. Landlock has no exceptions, so a folder with a secret below it
+// is granted entry by entry. So is the jobs folder, which may get a new key while the command runs.
+func (r *ruleList) read(path string) {
+	if r.secret(path) {
+		return
+	}
+	split, listable := within(r.jobs, path), true
+	for _, secret := range r.secrets {
+		if within(secret, path) {
+			info, err := os.Stat(secret)
+			split, listable = true, listable && (err != nil || !info.IsDir())
+		}
+	}
+	if !split {
+		r.rules = append(r.rules, rule{path, accessRead})
+		return
+	}
+	entries, err := os.ReadDir(path)
+	if err == nil && listable { // this right is inherited, but shows only names
+		r.rules = append(r.rules, rule{path, accessList})
+	}
+	for _, e := range entries {
+		if e.Type()&os.ModeSymlink == 0 {
+			r.read(filepath.Join(path, e.Name()))
+		}
+	}
+}
+
+// keyFiles returns the files in a folder that have a private key on a line of its own, whether or not a job names them.
+func keyFiles(dir string) (found []string) {
+	const largest = 4 << 10
+	entries, _ := os.ReadDir(dir) // what the manager cannot list, a command is not granted
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > largest {
+			continue
+		}
+		text, _ := os.ReadFile(path)
+		for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
+			if line = strings.TrimSpace(line); line != "***" && node.Mask(line) == "***" {
+				found = append(found, path)
+				break
+			}
+		}
+	}
+	return found
+}
+
+// resolve follows the links in a path, as far as it exists.
+func resolve(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(resolve(parent), filepath.Base(path))
+	}
+	return path
+}
+
+// within reports whether a path is a folder or lies below it.
+func within(path, folder string) bool {
+	rest, ok := strings.CutPrefix(path, folder)
+	return ok && (rest == "" || rest[0] == '/' || folder == "/")
+}

@@ -1,0 +1,138 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	ownProgram = "/proc/self/exe" // also after an upgrade has replaced the file
+	keepAlive  = 500 * time.Millisecond
+	// pipeWait is how long output is still read after the launcher has ended. Only a process that outlived a killed
+	// launcher makes it matter.
+	pipeWait = 5 * time.Second
+)
+
+// plan is what the manager tells the launcher. It goes through a pipe, since Env may hold secrets.
+type plan struct {
+	Program string   `json:"program"`
+	Args    []string `json:"args"`
+	Env     []string `json:"env"`
+	Dir     string   `json:"dir"`
+	Memory  uint64   `json:"memory"`
+	Rules   []rule   `json:"rules"`
+}
+
+// notice is a line from the launcher: one when the program has started, and one when all its processes are gone.
+type notice struct {
+	Group   int    `json:"group,omitempty"`
+	Ended   bool   `json:"ended,omitempty"`
+	Problem string `json:"problem,omitempty"` // "": it exited with status 0
+}
+
+// launch runs a plan through a launcher, and returns when all its processes are gone.
+func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
+	cmd := exec.Command(ownProgram, launcherArg) //nolint:noctx // it is ended by SIGTERM
+	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", helperEnv, "/"
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(request), &out.stdout, &out.stderr, pipeWait
+	// Not a new session: the kernel may give each session an equal share of the CPU, whatever its priority.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	orders, notices, err := startWithPipes(cmd)
+	if err != nil {
+		return fmt.Errorf("cannot start the command's launcher: %w", err)
+	}
+	defer orders.Close()
+	defer notices.Close()
+
+	ended := make(chan notice, 1)
+	go func() { ended <- await(cmd, notices) }()
+	// A write fails only if the launcher has ended, which await reports.
+	_ = json.NewEncoder(orders).Encode(p)
+	tick := time.NewTicker(keepAlive)
+	defer tick.Stop()
+	for canceled, failed := ctx.Done(), out.failed; ; {
+		now := monotonic() // first, so that a freeze in between can only shorten the time
+		_ = binary.Write(orders, binary.BigEndian, now+time.Until(until()))
+		select {
+		case n := <-ended:
+			return verdict(n, out)
+		case <-tick.C:
+			continue
+		case <-canceled:
+		case <-failed:
+		}
+		canceled, failed = nil, nil
+		_ = cmd.Process.Signal(syscall.SIGTERM)
+	}
+}
+
+// startWithPipes starts a process with a pipe from this one as ordersFD, and a pipe to this one as noticesFD.
+func startWithPipes(cmd *exec.Cmd) (orders, notices *os.File, err error) {
+	theirOrders, orders, err := os.Pipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer theirOrders.Close()
+	notices, theirNotices, err := os.Pipe()
+	if err != nil {
+		return nil, nil, errors.Join(err, orders.Close())
+	}
+	defer theirNotices.Close()
+	cmd.ExtraFiles = []*os.File{theirOrders, theirNotices}
+	if err := cmd.Start(); err != nil {
+		return nil, nil, errors.Join(err, orders.Close(), notices.Close())
+	}
+	return orders, notices, nil
+}
+
+// await waits for the launcher's end, and returns its last notice.
+func await(cmd *exec.Cmd, notices io.Reader) notice {
+	var n notice
+	for decoder := json.NewDecoder(notices); !n.Ended; {
+		if decoder.Decode(&n) != nil {
+			break
+		}
+	}
+	if !n.Ended && n.Group > 1 {
+		_ = unix.Kill(-n.Group, unix.SIGKILL) // the launcher was killed before it could do so
+	}
+	switch err := cmd.Wait(); {
+	case !n.Ended:
+		n.Problem = fmt.Sprintf("the command's launcher ended early (%v)", cmd.ProcessState)
+	case n.Problem == "" && errors.Is(err, exec.ErrWaitDelay):
+		n.Problem = "the command's output could not be read to the end"
+	}
+	return n
+}
+
+// verdict returns why a command has failed, or nil.
+func verdict(n notice, out *output) error {
+	switch stderr, err := out.finish(); {
+	case err != nil:
+		return err
+	case n.Problem == "":
+		return nil
+	case stderr == "":
+		return errors.New(n.Problem)
+	default:
+		return fmt.Errorf("%s: %s", n.Problem, stderr)
+	}
+}
+
+// monotonic returns the time on a clock that all processes share.
+func monotonic() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // fails only for an unknown clock
+	return time.Duration(now.Nano())
+}

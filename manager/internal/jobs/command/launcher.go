@@ -1,0 +1,167 @@
+package command
+
+import (
+	"bufio"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// The hidden subcommands, and the pipes that each gets from its parent.
+const (
+	launcherArg = "job-launcher"
+	confineArg  = "job-confine"
+	ordersFD    = 3
+	noticesFD   = 4
+)
+
+const (
+	grace        = time.Second // between SIGTERM and SIGKILL
+	measureEvery = time.Second
+	maxProcesses = 512
+)
+
+// helperEnv is the environment of both subcommands. They need no more than one CPU.
+var helperEnv = []string{"GOMAXPROCS=1"}
+
+// Main does not return if this process was started as one of the hidden subcommands. Call it first in main.
+func Main() {
+	if len(os.Args) != 2 || os.Args[1] != launcherArg && os.Args[1] != confineArg {
+		return
+	}
+	for _, fd := range []int{ordersFD, noticesFD} {
+		var info unix.Stat_t
+		if unix.Fstat(fd, &info) != nil || info.Mode&unix.S_IFMT != unix.S_IFIFO {
+			fmt.Fprintln(os.Stderr, "error: only a manager can start", os.Args[1])
+			os.Exit(2)
+		}
+		unix.CloseOnExec(fd)
+	}
+	// The confinement applies to one thread, and a child's Pdeathsig to the thread that started it.
+	runtime.LockOSThread()
+	orders, notices := bufio.NewReader(os.NewFile(ordersFD, "orders")), os.NewFile(noticesFD, "notices")
+	line, err := orders.ReadBytes('\n')
+	var p plan
+	if err != nil || json.Unmarshal(line, &p) != nil {
+		os.Exit(1) // the parent is gone
+	}
+	if os.Args[1] == confineArg {
+		fmt.Fprint(notices, become(p))
+		os.Exit(1)
+	}
+	end := notice{Ended: true}
+	if err := supervise(p, orders, json.NewEncoder(notices)); err != nil {
+		end.Problem = err.Error()
+	}
+	_ = json.NewEncoder(notices).Encode(end) // the manager may be dead
+	os.Exit(0)
+}
+
+// supervise runs the program, and returns when none of its processes is left.
+func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
+	stop, children := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	signal.Notify(children, syscall.SIGCHLD)
+	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
+		return fmt.Errorf("cannot adopt the command's processes: %w", err)
+	}
+	deadlines := make(chan time.Duration)
+	go readDeadlines(orders, deadlines)
+	deadline, alive := <-deadlines
+	if !alive || deadline <= monotonic() {
+		return errSilent
+	}
+
+	cmd := exec.Command(ownProgram, confineArg) //nolint:noctx // the tree ends it
+	cmd.Args[0], cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = "roundtable", helperEnv, os.Stdin, os.Stdout, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	toChild, fromChild, err := startWithPipes(cmd)
+	if err != nil {
+		return fmt.Errorf("cannot start the command: %w", err)
+	}
+	t := &tree{first: cmd.Process.Pid}
+	_ = notices.Encode(notice{Group: t.first})
+	_ = json.NewEncoder(toChild).Encode(p) // if the child is dead, its status says why
+
+	err = t.watch(p.Memory, deadline, deadlines, stop, children)
+	t.kill()
+	if why, _ := io.ReadAll(fromChild); len(why) > 0 { // the pipe closes when the child becomes the program
+		return errors.New(string(why))
+	}
+	return err
+}
+
+var (
+	errSilent  = errors.New("the command was killed, because its manager stood still or was cut off")
+	errStopped = errors.New("the command was stopped")
+)
+
+// readDeadlines passes on the times until which the program may run, and closes the channel when the manager is dead.
+func readDeadlines(orders io.Reader, deadlines chan<- time.Duration) {
+	defer close(deadlines)
+	for {
+		var deadline time.Duration
+		if binary.Read(orders, binary.BigEndian, &deadline) != nil {
+			return
+		}
+		deadlines <- deadline
+	}
+}
+
+// watch waits until the program has ended or must be killed. It returns nil only if it has succeeded.
+func (t *tree) watch(memory uint64, deadline time.Duration, deadlines <-chan time.Duration,
+	stop, children <-chan os.Signal) error {
+	silent, measure := time.NewTimer(deadline-monotonic()), time.NewTicker(measureEvery)
+	defer silent.Stop()
+	defer measure.Stop()
+	var graceOver <-chan time.Time
+	for {
+		select {
+		case <-children:
+			if t.reap(); t.ended && graceOver != nil {
+				return errStopped // even with status 0: a program that exits on SIGTERM has not done its work
+			} else if t.ended {
+				return exitError(t.status)
+			}
+		case deadline, alive := <-deadlines:
+			if !alive {
+				return errSilent
+			}
+			silent.Reset(deadline - monotonic())
+		case <-silent.C:
+			return errSilent
+		case <-stop:
+			if t.reap(); t.ended {
+				return exitError(t.status)
+			}
+			t.signal(unix.SIGTERM)
+			stop, graceOver = nil, time.After(grace)
+		case <-graceOver:
+			return errStopped
+		case <-measure.C:
+			if err := checkUsage(descendants(), memory); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func exitError(status unix.WaitStatus) error {
+	switch {
+	case status.Signaled():
+		return fmt.Errorf("the command was ended by %s", unix.SignalName(status.Signal()))
+	case status.ExitStatus() != 0:
+		return fmt.Errorf("exit status %d", status.ExitStatus())
+	}
+	return nil
+}

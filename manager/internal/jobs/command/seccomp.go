@@ -1,0 +1,62 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// auditArch names the system call conventions for which the filter is right.
+var auditArch = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
+
+// seccompAvailable returns why restrictSockets cannot work on this host, or nil.
+func seccompAvailable() error {
+	const consequence = "commands can open the manager's local socket"
+	if auditArch == 0 {
+		return fmt.Errorf("%s: there is no system call filter for %s", consequence, runtime.GOARCH)
+	}
+	// A kernel that takes filters complains about the missing one.
+	if err := unix.Prctl(unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, 0, 0, 0); !errors.Is(err, unix.EFAULT) {
+		return fmt.Errorf("%s: the kernel takes no seccomp filter", consequence)
+	}
+	return nil
+}
+
+// restrictSockets forbids the calling thread to create unix sockets, other than connected pairs. Landlock does not
+// govern connecting to one, and the manager's API, the gate and keosd trust every process of the manager's user.
+func restrictSockets() error {
+	const (
+		load    = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
+		equal   = unix.BPF_JMP | unix.BPF_JEQ
+		atLeast = unix.BPF_JMP | unix.BPF_JGE
+		verdict = unix.BPF_RET | unix.BPF_K
+
+		number, arch, firstArgument = 0, 4, 16 // offsets in struct seccomp_data
+		x32Calls                    = 0x40000000
+	)
+	// Jt and Jf are how many instructions to skip if the comparison is true or false.
+	filter := []unix.SockFilter{
+		{Code: load, K: arch},
+		{Code: equal, K: auditArch, Jf: 8}, // other conventions have other numbers
+		{Code: load, K: number},
+		{Code: atLeast, K: x32Calls, Jt: 6},
+		{Code: equal, K: unix.SYS_IO_URING_SETUP, Jt: 5}, // a ring can create sockets, too
+		{Code: equal, K: unix.SYS_SOCKET, Jf: 2},
+		{Code: load, K: firstArgument},
+		{Code: equal, K: unix.AF_UNIX, Jt: 1},
+		{Code: verdict, K: unix.SECCOMP_RET_ALLOW},
+		{Code: verdict, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)},
+		{Code: verdict, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)},
+	}
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]} //nolint:gosec // G115: 11
+	//nolint:gosec // G103: the kernel reads the program during the call
+	_, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
+		uintptr(unsafe.Pointer(&program)))
+	if errno != 0 {
+		return errno
+	}
+	return nil
+}

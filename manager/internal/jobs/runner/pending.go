@@ -1,0 +1,85 @@
+package runner
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync"
+
+	"roundtable/fsm"
+)
+
+// pending merges an executor's reports until they are proposed.
+type pending struct {
+	last uint32 // block of the piece; 0: it has none
+
+	mu     sync.Mutex
+	latest fsm.ReportAttempt // the newest value of each field; its Items are those not taken yet
+	dirty  bool
+	state  bool // latest.State has not been taken
+}
+
+func newPending(job fsm.Job, piece fsm.Piece) *pending {
+	return &pending{last: piece.Last, latest: fsm.ReportAttempt{Cursor: piece.Cursor, State: job.State}}
+}
+
+// add merges a report, and returns whether it shows progress. It checks the cursor itself, since a later report would
+// hide a wrong one from the state.
+func (p *pending) add(r fsm.ReportAttempt) (progress bool, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l := &p.latest
+	switch {
+	case r.Cursor != 0 && p.last == 0:
+		return false, errors.New("it has a cursor, but the work has no blocks")
+	case r.Cursor != 0 && (r.Cursor < l.Cursor || r.Cursor > p.last):
+		return false, fmt.Errorf("the cursor must be from %d to %d, not %d", l.Cursor, p.last, r.Cursor)
+	case len(l.Items)+len(r.Items) > fsm.MaxItems:
+		return false, fmt.Errorf("more than %d items are waiting to be listed", fsm.MaxItems)
+	}
+	newState := r.State != "" && r.State != l.State
+	progress = r.Cursor > l.Cursor || r.Progress > l.Progress || len(r.Items) > 0 || newState
+	p.dirty, p.state = p.dirty || progress || r.Text != "" && r.Text != l.Text, p.state || newState
+	l.Cursor, l.Progress, l.Items = max(l.Cursor, r.Cursor), max(l.Progress, r.Progress), append(l.Items, r.Items...)
+	l.State, l.Text = cmp.Or(r.State, l.State), cmp.Or(r.Text, l.Text)
+	return progress, nil
+}
+
+func (p *pending) empty() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.dirty
+}
+
+// take returns the next report, and whether that is all. Items go first, so that the cursor never passes an item that
+// is not listed.
+func (p *pending) take() (r fsm.ReportAttempt, all bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch items := p.latest.Items; {
+	case !p.dirty:
+		return r, true
+	case len(items) > maxReportItems:
+		r.Items, p.latest.Items = items[:maxReportItems:maxReportItems], items[maxReportItems:]
+		return r, false
+	}
+	if r = p.latest; !p.state {
+		r.State = ""
+	}
+	p.latest.Items, p.dirty, p.state = nil, false, false
+	return r, true
+}
+
+// drop forgets what has not been taken.
+func (p *pending) drop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dirty = false
+}
+
+// message returns the last message.
+func (p *pending) message() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.latest.Text
+}
