@@ -36,7 +36,7 @@ func (m *manager) features() []feature {
 		Extension:   api.Backups,
 	}
 	configMap := feature{RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) }}
-	return append([]feature{lease, operations, backups, configMap}, m.opts.features...)
+	return append([]feature{lease, operations, backups, configMap, m.jobsFeature()}, m.opts.features...)
 }
 
 // runNode runs the local node and the features' loops that belong to it.

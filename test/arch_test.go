@@ -21,7 +21,7 @@ const folders = "api attach backup chain clock cluster cmd config deploy docs do
 	"logkey manager meter node notify observe packaging publicapi pulse security test textfile watch web"
 
 // basics are leaves that every package may import, except those in bare.
-const basics = "clock logkey meter notify"
+const basics = "clock clock/due logkey meter notify"
 
 var bare = []string{"fsm", "api/wire", "test/baseline"}
 
@@ -71,7 +71,7 @@ var siblings = map[string]string{
 
 // only lists the folders that may use otherwise forbidden imports. Raft: cluster, the drills' reader of raft logs, the baseline that the
 // drills compare with, and the simulator. Processes: node, attach, which tries nodeos as another user,
-// the drills, which start complete managers, config, which looks up programs, and packaging, which asks go for the modules.
+// the launcher of jobs, the drills, which start complete managers, config, which looks up programs, and packaging, which asks go for the modules.
 // Templates: tests only, because templates look up methods by name, so that the linker would keep every exported method of all libraries, a
 // quarter of the program.
 var only = []struct {
@@ -80,7 +80,8 @@ var only = []struct {
 	inTests  bool // whether the rule also applies to test files
 }{
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
-	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging"}, false},
+	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging",
+		"manager/internal/jobs/command"}, false},
 	{"github.com/labstack/echo", []string{"api", "cmd"}, false},
 	{"github.com/spf13/cobra", []string{"cmd"}, false},
 	{"text/template", []string{"test"}, false},

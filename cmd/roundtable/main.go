@@ -21,6 +21,7 @@ import (
 	"roundtable/cmd/simnodeos/sim"
 	"roundtable/config"
 	"roundtable/drill"
+	"roundtable/manager"
 	"roundtable/node"
 	"roundtable/node/gate"
 )
@@ -28,6 +29,7 @@ import (
 const exitHelp = "Exit codes: 0 done, 1 refused or failed, 2 usage, 3 unreachable, 4 timed out (still running)"
 
 func main() {
+	manager.RunJobHelper()
 	// A sandbox runs its simulated nodes through a link to this program.
 	if filepath.Base(os.Args[0]) == drill.StandIn {
 		os.Exit(sim.Main(os.Args[1:]))

@@ -47,15 +47,15 @@ func landlockVersion() (int, error) {
 
 // handled returns what a version of Landlock can forbid.
 func handled(version int) unix.LandlockRulesetAttr {
-	attr := unix.LandlockRulesetAttr{Access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
+	attr := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
 	if version >= 2 {
-		attr.Access_fs |= unix.LANDLOCK_ACCESS_FS_REFER
+		attr.Handled_access_fs |= unix.LANDLOCK_ACCESS_FS_REFER
 	}
 	if version >= 3 {
-		attr.Access_fs |= unix.LANDLOCK_ACCESS_FS_TRUNCATE
+		attr.Handled_access_fs |= unix.LANDLOCK_ACCESS_FS_TRUNCATE
 	}
 	if version >= 5 {
-		attr.Access_fs |= unix.LANDLOCK_ACCESS_FS_IOCTL_DEV
+		attr.Handled_access_fs |= unix.LANDLOCK_ACCESS_FS_IOCTL_DEV
 	}
 	if version >= 6 {
 		attr.Scoped = unix.LANDLOCK_SCOPE_SIGNAL | unix.LANDLOCK_SCOPE_ABSTRACT_UNIX_SOCKET
@@ -74,7 +74,7 @@ func restrictFiles(version int, rules []rule) error {
 	}
 	defer unix.Close(int(ruleset)) //nolint:gosec // G115: a file descriptor
 	for _, r := range rules {
-		if err := addRule(ruleset, r.Path, r.Access&access(attr.Access_fs)); err != nil {
+		if err := addRule(ruleset, r.Path, r.Access&access(attr.Handled_access_fs)); err != nil {
 			return fmt.Errorf("%s: %w", r.Path, err)
 		}
 	}

@@ -203,7 +203,7 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	var err error
 	for last := false; !last && err == nil; {
 		if r, last = a.pending.take(); last {
-			r.End, r.Block = result.End, result.Block
+			r.End, r.Block, r.BlockTime = result.End, result.Block, result.BlockTime
 			if r.Text = result.Text; r.Text == "" {
 				r.Text = a.pending.message()
 			}

@@ -38,6 +38,8 @@ type Result struct {
 	End   fsm.Ending
 	Text  string // a message, or the reason for EndLater and EndError
 	Block uint32 // with EndFinal of an action: the irreversible block that has its transaction
+	// BlockTime is the time of Block in Unix ms.
+	BlockTime int64
 }
 
 // Failed returns the result of an attempt that ended with an error.

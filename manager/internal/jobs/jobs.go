@@ -1,0 +1,89 @@
+// Package jobs assembles the parts of jobs for one member: its job files (spec), the leader's planner (schedule), the
+// runner with its executors (runner, action, command), the routes (jobapi), and the alerts and metrics (monitor).
+package jobs
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/command"
+	"roundtable/manager/internal/jobs/runner"
+	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/manager/internal/jobs/spec"
+	"roundtable/node"
+)
+
+// Config is what jobs need from their manager.
+type Config struct {
+	Settings    func() *config.Config // the current ones
+	Incarnation string
+	Cluster     schedule.Cluster
+	Clock       func() (off bool, apart time.Duration) // as control.Manager.Clock
+
+	Node      *node.Client    // nil on a witness
+	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
+
+	Hold func(step string) bool // nil outside of sandboxes
+	Now  func() time.Time
+	Log  *slog.Logger
+}
+
+// Jobs is one member's part in jobs.
+type Jobs struct {
+	cfg    Config
+	logs   runner.Logs
+	files  *spec.Files
+	runner *runner.Runner
+}
+
+// New connects the parts, without starting anything or touching a file.
+func New(cfg Config) *Jobs {
+	c := cfg.Settings()
+	home := filepath.Join(c.Manager.Home, "jobs")
+	j := &Jobs{cfg: cfg, logs: runner.Logs(filepath.Join(home, "logs"))}
+	j.files = spec.NewFiles(spec.Config{
+		Dir: c.Jobs.Dir, Member: c.Manager.ID, Cluster: cfg.Cluster, FirstDue: j.firstDue,
+		Unconfined: command.Unconfined, Log: cfg.Log,
+	})
+	commands := command.New(command.Config{
+		Lookup: j.files.Lookup, Temp: filepath.Join(home, "tmp"), Check: c.CheckProgram,
+		Guard: func() command.Guard {
+			state, _ := cfg.Cluster.View()
+			return guard(cfg.Settings(), c.Jobs.Dir, state)
+		},
+	})
+	run := runner.Config{
+		Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster, Dir: filepath.Join(home, "work"),
+		Logs: j.logs, Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: commands}, Now: cfg.Now, Log: cfg.Log,
+	}
+	if cfg.Node != nil {
+		run.Node = "http://" + c.Node.HTTP
+	}
+	j.runner = runner.New(run)
+	return j
+}
+
+func (j *Jobs) firstDue(job fsm.JobSpec) (int64, error) {
+	state, _ := j.cfg.Cluster.View()
+	now := j.cfg.Now()
+	head, _ := schedule.Head(state, j.cfg.Cluster.Peers(), now)
+	return schedule.FirstDue(job, now, head)
+}
+
+// Run follows this member's job files and runs its attempts until ctx ends.
+func (j *Jobs) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { j.files.Run(ctx) })
+	j.runner.Run(ctx)
+}
+
+// Lead fires jobs and assigns their attempts while this member leads.
+func (j *Jobs) Lead(ctx context.Context, since time.Time) {
+	schedule.Lead(ctx, schedule.Config{Cluster: j.cfg.Cluster, Clock: j.cfg.Clock, Now: j.cfg.Now, Log: j.cfg.Log}, since)
+}

@@ -1,0 +1,66 @@
+package jobs
+
+import (
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/backup/store"
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/command"
+	"roundtable/manager/internal/jobs/spec"
+)
+
+// hostSecrets are the places of credentials that no setting names.
+var hostSecrets = []string{"/etc/roundtable/environment", "/run/credentials", "/run/secrets", "/var/run/secrets"}
+
+// credentialFiles are the environment variables that name a file with a repository's credentials.
+var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE AWS_SHARED_CREDENTIALS_FILE
+	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE GOOGLE_APPLICATION_CREDENTIALS`)
+
+// guard lists what commands are kept from. A new setting that names a file with a secret belongs here.
+func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
+	g := command.Guard{Jobs: jobsDir, Shared: []string{c.Node.DataDir}}
+	secrets := slices.Concat(hostSecrets, credentials(os.Environ()), []string{
+		c.Manager.Home, c.File(), c.Signer.KeyFile, c.Finalizer.KeyFile, c.Node.ConfigDir, c.Node.ConfigTemplate,
+		c.TLS.CAKey, c.TLS.Key, c.TLS.GossipKey, c.Upgrade.TokenFile, c.Notify.WebhookFile,
+	})
+	if home, err := os.UserHomeDir(); err == nil {
+		for _, name := range []string{".aws", ".azure", ".config/gcloud", ".config/roundtable", "eosio-wallet"} {
+			secrets = append(secrets, filepath.Join(home, name))
+		}
+	}
+	for _, r := range c.Backup.Repositories {
+		secrets = append(secrets, r.EnvFile, r.EncryptionKeyFile)
+		if env, err := store.ReadEnv(r.EnvFile); err == nil {
+			secrets = append(secrets, credentials(env)...)
+		}
+		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "file" && filepath.IsAbs(u.Path) {
+			g.Shared = append(g.Shared, u.Path)
+		}
+	}
+	for _, job := range state.Jobs {
+		if file := job.Spec.Action.KeyFile; file != "" {
+			secrets = append(secrets, spec.Path(jobsDir, file))
+		}
+	}
+	for _, path := range secrets {
+		if absolute, err := filepath.Abs(path); err == nil && path != "" {
+			g.Secrets = append(g.Secrets, absolute)
+		}
+	}
+	return g
+}
+
+// credentials returns the files with credentials that an environment names.
+func credentials(env []string) (files []string) {
+	for _, entry := range env {
+		if name, value, _ := strings.Cut(entry, "="); slices.Contains(credentialFiles, name) {
+			files = append(files, value)
+		}
+	}
+	return files
+}

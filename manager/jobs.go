@@ -1,0 +1,39 @@
+package manager
+
+import (
+	"context"
+	"os"
+	"sync"
+	"time"
+
+	"roundtable/logkey"
+	"roundtable/manager/internal/jobs"
+	"roundtable/manager/internal/jobs/command"
+)
+
+// RunJobHelper must be the first call in the main function of a program that runs a manager. A manager runs the
+// commands of jobs through copies of its own program; in such a copy, RunJobHelper does not return.
+func RunJobHelper() { command.Main() }
+
+// jobsFeature runs the cluster's jobs.
+func (m *manager) jobsFeature() feature {
+	parts := sync.OnceValue(m.newJobs)
+	return feature{
+		Run:  func(ctx context.Context) { parts().Run(ctx) },
+		Lead: func(ctx context.Context, since time.Time) { parts().Lead(ctx, since) },
+	}
+}
+
+func (m *manager) newJobs() *jobs.Jobs {
+	conf := jobs.Config{
+		Settings: m.config, Incarnation: m.incarnation, Cluster: m.cluster, Clock: m.control.Clock, Now: m.opts.Now,
+		Log: m.log.With(logkey.Part, "jobs"),
+	}
+	if m.local != nil {
+		conf.Node = m.local.Client
+	}
+	if m.cfg.Sandbox {
+		conf.Hold = holdFile(os.Getenv(EnvHold))
+	}
+	return jobs.New(conf)
+}
