@@ -30,7 +30,7 @@ func (m *manager) newJobs() *jobs.Jobs {
 		Log: m.log.With(logkey.Part, "jobs"),
 	}
 	if m.local != nil {
-		conf.Node = m.local.Client
+		conf.Node, conf.BlockKeys = m.local.Client, m.local.BlockKeys
 	}
 	if m.cfg.Sandbox {
 		conf.Hold = holdFile(os.Getenv(EnvHold))

@@ -74,7 +74,7 @@ func rootCommand() *cobra.Command {
 		"change": {
 			handoffCommand(), takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),
 			backupCommand(), planCommand(), maintenanceCommand(), leaderCommand(), configCommand(), finalizerCommand(),
-			tokenCommand(),
+			jobCommand(), tokenCommand(),
 		},
 		"run": {
 			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),

@@ -79,6 +79,9 @@ func (n *Node) cannotSign(s node.Schedule) string {
 	return ""
 }
 
+// BlockKeys returns the public keys that the signer holds.
+func (n *Node) BlockKeys() []string { return slices.Clone(n.keySet().held) }
+
 // keySet is a snapshot of a member's public keys.
 type keySet struct {
 	held     []string // by the signer

@@ -4,6 +4,8 @@ package jobs
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"sync"
@@ -11,6 +13,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/schedule"
@@ -35,10 +38,11 @@ type Config struct {
 
 // Jobs is one member's part in jobs.
 type Jobs struct {
-	cfg    Config
-	logs   runner.Logs
-	files  *spec.Files
-	runner *runner.Runner
+	cfg     Config
+	logs    runner.Logs
+	files   *spec.Files
+	runner  *runner.Runner
+	actions *action.Sender // nil on a witness
 }
 
 // New connects the parts, without starting anything or touching a file.
@@ -63,9 +67,25 @@ func New(cfg Config) *Jobs {
 	}
 	if cfg.Node != nil {
 		run.Node = "http://" + c.Node.HTTP
+		j.actions = action.New(action.Config{
+			Node: cfg.Node, Cluster: cfg.Cluster, Dir: c.Jobs.Dir, Data: actionData(commands), BlockKeys: cfg.BlockKeys,
+			Hold: cfg.Hold,
+		})
+		run.Executors[fsm.JobAction] = j.actions
 	}
 	j.runner = runner.New(run)
 	return j
+}
+
+// actionData gets the data of an action from its program.
+func actionData(commands *command.Executor) func(context.Context, runner.Attempt) ([]byte, error) {
+	return func(ctx context.Context, a runner.Attempt) ([]byte, error) {
+		data, err := commands.Data(ctx, a)
+		if errors.Is(err, command.ErrChanged) {
+			err = fmt.Errorf("%w: %w", action.ErrLater, err)
+		}
+		return data, err
+	}
 }
 
 func (j *Jobs) firstDue(job fsm.JobSpec) (int64, error) {
