@@ -14,6 +14,9 @@ const (
 	RoleAdmin   = "admin"
 )
 
+// RoleWorker is the role of a remote worker's token, which may claim and report work, and nothing else. Version 6.
+const RoleWorker = "worker"
+
 // Token is an API token. Only its owner knows the text; the state stores its SHA-256.
 type Token struct {
 	ID      string `json:"id"`
@@ -69,13 +72,15 @@ func (PutInvite) Kind() string { return "invite.put" }
 
 func (UseInvite) Kind() string { return "invite.use" }
 
+func (c PutToken) needs() uint32 { return sinceIf(6, c.Token.Role == RoleWorker) }
+
 func (c PutToken) apply(s *State, e Entry) error {
 	t := c.Token
 	t.Created, t.Actor = e.At, clip(e.Actor)
 	switch old, known := s.Tokens[t.ID]; {
 	case !named(t.ID) || !named(t.Name):
 		return ErrToken.with("id %q, name %q: 1 to %d bytes each, none of them a control character", t.ID, t.Name, maxNamed)
-	case t.Role != RoleRead && t.Role != RoleOperate && t.Role != RoleAdmin:
+	case t.Role != RoleRead && t.Role != RoleOperate && t.Role != RoleAdmin && t.Role != RoleWorker:
 		return ErrToken.with("role %q is none of %s, %s, %s", t.Role, RoleRead, RoleOperate, RoleAdmin)
 	case !hashed(t.Hash):
 		return ErrToken.with("its hash is no SHA-256 in lowercase hex")

@@ -131,6 +131,9 @@ func TestFreeze(t *testing.T) {
 	start(failoverTo(w.live, "b"))
 	start(critical("doubled", "alice"))
 	start(NoteIncident{Name: ProductionWithheld, Subject: "b", Since: 3000, Details: Details{Reason: "no recent votes"}})
+	for _, next := range frozenJobSteps() {
+		start(next(w.live))
+	}
 	w.at = int64(w.live.Index) * 1000
 	var keyed []Entry
 	for i := range 93 {

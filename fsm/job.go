@@ -145,7 +145,7 @@ func (c PutJob) apply(s *State, e Entry) error {
 	if from := c.Spec.Range.From; from != 0 && from != j.Spec.Range.From {
 		j.Cursor = from - 1
 	}
-	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, cut(e.Actor, maxRunner)
+	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, clip(e.Actor)
 	s.putJob(j)
 	s.note(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
 	return nil

@@ -9,7 +9,7 @@ import (
 // Runner is who does an attempt: a member's process, or a remote worker.
 type Runner struct {
 	Member      string `json:"member,omitempty"`
-	Incarnation string `json:"incarnation,omitempty"`
+	Incarnation string `json:"incarnation,omitempty"` // of the member, or what identifies the worker's claim
 	Worker      string `json:"worker,omitempty"`
 }
 
@@ -156,10 +156,12 @@ func (s *State) startAttempt(j *Job, e Entry, piece int, on Runner) error {
 	_, isMember := s.Members[on.Member]
 	w, isWorker := s.Workers[on.Worker]
 	switch {
-	case j.Spec.Kind == JobWorker && (!isWorker || on != Runner{Worker: on.Worker}):
+	case j.Spec.Kind == JobWorker && (!isWorker || on.Member != "" || len(on.Incarnation) > maxRunner):
 		return ErrJobStale.with("%q needs a registered worker, which %q is not", j.Spec.ID, on.Worker)
 	case j.Spec.Kind != JobWorker && (!isMember || on.Worker != "" || len(on.Incarnation) > maxRunner):
 		return ErrMember.with("%q", on.Member)
+	case s.workerBusy(on.Worker):
+		return ErrJobStale.with("the worker %q has an attempt already", on.Worker)
 	case s.RunningAttempts() >= MaxAttempts:
 		return ErrJobLimit.with("%d attempts are running", MaxAttempts)
 	case isWorker:
@@ -195,6 +197,10 @@ func (c ReportAttempt) apply(s *State, e Entry) error {
 		j.setText(c.Text)
 		j.advance()
 	} else {
+		if w, ok := s.Workers[a.On.Worker]; ok {
+			w.Ended = LastReport{Attempt: c.Attempt, Order: c.Order, End: c.End}
+			s.Workers = withKey(s.Workers, a.On.Worker, w)
+		}
 		s.endAttempt(&j, p, e, c)
 	}
 	s.putJob(j)

@@ -13,9 +13,39 @@ type Worker struct {
 	Via    string   `json:"via"`              // the member that it asked
 	Seen   int64    `json:"seen"`             // Unix ms; renewed about once a minute
 	Served uint64   `json:"served,omitempty"` // index of its last attempt: the lowest is next in turn
+	// Ended is the report that ended its last attempt. With it, a report whose answer was lost can be sent again.
+	Ended LastReport `json:"ended,omitzero"`
+}
+
+// LastReport identifies a report that ended an attempt.
+type LastReport struct {
+	Attempt uint64 `json:"attempt"`
+	Order   uint32 `json:"order"`
+	End     Ending `json:"end"`
+}
+
+// WorkOf returns the job and the piece that a worker is working on. It has at most one attempt at a time.
+func (s *State) WorkOf(worker string) (Job, Piece, bool) {
+	for _, j := range s.Jobs {
+		if j.Firing == nil {
+			continue
+		}
+		for _, p := range j.Firing.Pieces {
+			if p.Attempt != nil && worker != "" && p.Attempt.On.Worker == worker {
+				return j, p, true
+			}
+		}
+	}
+	return Job{}, Piece{}, false
+}
+
+func (s *State) workerBusy(name string) bool {
+	_, _, busy := s.WorkOf(name)
+	return busy
 }
 
 // PutWorker registers or renews a worker. At the limit, it replaces one that has been silent for ten minutes.
+// While a worker has an attempt, its name belongs to its token.
 type PutWorker struct {
 	Name string   `json:"name"`
 	Can  []string `json:"can"`
@@ -65,16 +95,21 @@ func (c PutWorker) apply(s *State, e Entry) error {
 			"'-' or '_'", MaxAbilities, MaxJobID)
 	}
 	w, known := s.Workers[c.Name]
+	if known && w.Actor != clip(e.Actor) && s.workerBusy(c.Name) {
+		return ErrWorker.with("%q is at work for %s", c.Name, w.Actor)
+	}
 	if !known && len(s.Workers) >= MaxWorkers {
-		oldest := slices.MinFunc(slices.Collect(maps.Keys(s.Workers)), func(a, b string) int {
-			return cmp.Or(cmp.Compare(s.Workers[a].Seen, s.Workers[b].Seen), cmp.Compare(a, b))
+		gone := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Workers)), func(name string) bool {
+			return e.At-s.Workers[name].Seen < forgetAfter || s.workerBusy(name)
 		})
-		if e.At-s.Workers[oldest].Seen < forgetAfter {
+		if len(gone) == 0 {
 			return ErrJobLimit.with("%d workers", MaxWorkers)
 		}
-		s.Workers = without(s.Workers, oldest)
+		s.Workers = without(s.Workers, slices.MinFunc(gone, func(a, b string) int {
+			return cmp.Compare(s.Workers[a].Seen, s.Workers[b].Seen)
+		}))
 	}
-	w.Can, w.Actor, w.Via, w.Seen = c.Can, cut(e.Actor, maxRunner), e.By, e.At
+	w.Can, w.Actor, w.Via, w.Seen = c.Can, clip(e.Actor), e.By, e.At
 	s.Workers = withKey(s.Workers, c.Name, w)
 	return nil
 }

@@ -23,6 +23,9 @@ const (
 // served longest ago may claim at once, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
 	l := &look{state: s, at: now, attempts: s.RunningAttempts()}
+	if l.working(worker) {
+		return nil, 0
+	}
 	for _, j := range inTurn(s) {
 		if j.Spec.Kind != fsm.JobWorker || !slices.Contains(s.Workers[worker].Can, j.Spec.Needs) {
 			continue
@@ -73,10 +76,6 @@ func (l *look) workers(j fsm.Job) []string {
 }
 
 func (l *look) working(worker string) bool {
-	for _, j := range l.state.Jobs {
-		if j.Spec.Kind == fsm.JobWorker && runningOn(j, worker) > 0 {
-			return true
-		}
-	}
-	return false
+	_, _, busy := l.state.WorkOf(worker)
+	return busy
 }
