@@ -1,0 +1,35 @@
+package wire
+
+import "roundtable/chain"
+
+// BlockLookup is the response of GET /cluster/blocks.
+type BlockLookup struct {
+	Block  ChainBlock `json:"block"`         // the block with the number, or the last one at or before the time
+	At     string     `json:"at,omitempty"`  // the time that was asked for
+	Gap    *BlockGap  `json:"gap,omitempty"` // set if that time's slot has no block
+	Member string     `json:"member"`        // whose node was asked
+	Calls  int        `json:"calls"`         // requests to that node
+}
+
+// ChainBlock is a block of a node's current chain.
+type ChainBlock struct {
+	Num          uint32     `json:"num"`
+	ID           string     `json:"id"`
+	Time         string     `json:"time"`
+	Slot         chain.Slot `json:"slot"`
+	Producer     string     `json:"producer"`
+	Irreversible bool       `json:"irreversible"` // if not, a fork may still replace it
+}
+
+// BlockGap is a run of slots without a block.
+type BlockGap struct {
+	MissedSlots uint64     `json:"missed_slots"`
+	Next        ChainBlock `json:"next"` // the block that ends it
+}
+
+// Values of Error.Code for GET /cluster/blocks.
+const (
+	CodeBlockTooEarly    = "block.too_early"   // before the node's earliest block
+	CodeBlockNotYet      = "block.not_yet"     // after the node's head
+	CodeBlockUnavailable = "block.unavailable" // the member has no node, or its node did not answer
+)

@@ -1,0 +1,27 @@
+package view
+
+import (
+	"fmt"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+)
+
+// BlockLookup shows a block, and the missed slots after it if the time that was asked for is among them.
+func BlockLookup(w *term.Printer, v wire.BlockLookup) {
+	const width = 10
+	state := "reversible: a fork may still replace it"
+	if v.Block.Irreversible {
+		state = "irreversible"
+	}
+	w.Line("block %d", v.Block.Num)
+	w.Field(width, "time", v.Block.Time)
+	w.Field(width, "producer", v.Block.Producer)
+	w.Field(width, "id", v.Block.ID)
+	w.Field(width, "state", state)
+	if gap := v.Gap; gap != nil {
+		w.Field(width, "missed", fmt.Sprintf("there is no block at %s: the chain missed %s",
+			v.At, Plural(int(gap.MissedSlots), "slot")))
+		w.Field(width, "next", fmt.Sprintf("block %d at %s", gap.Next.Num, gap.Next.Time))
+	}
+}
