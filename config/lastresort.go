@@ -1,0 +1,85 @@
+package config
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// LastResort unregisters the producer when the chain shows that it has stopped producing. It needs neither a quorum nor
+// a node, so a witness can do it. It never registers the producer again.
+type LastResort struct {
+	// send unregprod after this many rounds in a row without a block of ours; 0: off
+	MissedRounds int `toml:"missed_rounds" change:"manager"`
+	// URLs of chain APIs outside the cluster that you trust; name several
+	APIs []string `toml:"apis" change:"manager"`
+	// the chain's id; an API of another chain is ignored
+	ChainID string `toml:"chain_id" change:"manager"`
+	// PRODUCER@PERMISSION; the permission must be linked to eosio::unregprod and nothing else
+	Permission string `toml:"permission" change:"manager"`
+	// file with that permission's private key, mode 0600
+	KeyFile string `toml:"key_file" change:"manager"`
+}
+
+// Limits of the last resort. A single missed round may be no more than a failover.
+const (
+	minMissedRounds   = 2
+	maxMissedRounds   = 100
+	maxLastResortAPIs = 8
+)
+
+var chainIDPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// checkLastResort does not open the key file: a problem with it raises an alert, and keeps no manager from starting.
+func (c *Config) checkLastResort(found *problems) {
+	l := c.LastResort
+	if l.MissedRounds == 0 {
+		return
+	}
+	if l.MissedRounds < minMissedRounds || l.MissedRounds > maxMissedRounds {
+		found.add(c, "last_resort.missed_rounds", "a round of 21 producers takes 126 seconds",
+			"must be %d to %d, or 0 for off", minMissedRounds, maxMissedRounds)
+	}
+	if !chainIDPattern.MatchString(l.ChainID) {
+		found.add(c, "last_resort.chain_id", "`cleos get info` shows it", "must be 64 hex digits in lower case")
+	}
+	if l.KeyFile == "" {
+		found.add(c, "last_resort.key_file", "name a file with the permission's private key", "is required")
+	}
+	c.checkLastResortPermission(found)
+	c.checkLastResortAPIs(found)
+}
+
+func (c *Config) checkLastResortPermission(found *problems) {
+	const key = "last_resort.permission"
+	producer, permission, _ := strings.Cut(c.LastResort.Permission, "@")
+	switch {
+	case !accountPattern.MatchString(producer) || !accountPattern.MatchString(permission):
+		found.add(c, key, "such as myproducer@unregprod", "must be PRODUCER@PERMISSION")
+	case permission == "owner" || permission == "active":
+		found.add(c, key, "create a permission with a key of its own, and link it to eosio::unregprod",
+			"must not be owner or active")
+	case len(c.Cluster.Producers) > 0 && !slices.Contains(c.Cluster.Producers, producer):
+		found.add(c, key, "a cluster unregisters only its own producer", "%s is not in cluster.producers", producer)
+	}
+}
+
+// checkLastResortAPIs quotes no URL: a refused one may contain a password.
+func (c *Config) checkLastResortAPIs(found *problems) {
+	const key, example = "last_resort.apis", `such as ["https://api.example.com", "https://api.example.org"]`
+	apis := c.LastResort.APIs
+	if len(apis) == 0 || len(apis) > maxLastResortAPIs {
+		found.add(c, key, example, "must have 1 to %d URLs", maxLastResortAPIs)
+	}
+	for i, api := range apis {
+		switch u, err := url.Parse(api); {
+		case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
+			found.add(c, key, example, "entry %d is not an https:// URL", i+1)
+		case u.User != nil || strings.ContainsAny(api, "?#"):
+			found.add(c, key, "these URLs appear in logs and alerts", "entry %d has a user, a query or a fragment", i+1)
+		case u.Scheme == "http" && !nearby(u.Hostname()):
+			found.add(c, key, "use https://", "entry %d uses http://, so anybody between could fake missed rounds", i+1)
+		}
+	}
+}

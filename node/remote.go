@@ -1,0 +1,25 @@
+package node
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// NewRemoteClient creates a client for somebody else's chain API, such as https://api.example.com, without connecting.
+// timeout applies to each request. It uses the environment's proxy and follows no redirect.
+func NewRemoteClient(api string, timeout time.Duration) (*Client, error) {
+	u, err := url.Parse(api)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
+		return nil, errors.New("node: the address of an API must begin with https:// or http://")
+	}
+	return &Client{
+		base: strings.TrimRight(api, "/"), host: u.Host, timeout: timeout,
+		http: &http.Client{
+			Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+	}, nil
+}
