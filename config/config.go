@@ -34,6 +34,8 @@ type Config struct {
 	PublicAPI PublicAPI `toml:"public_api"`
 	Jobs      Jobs      `toml:"jobs"`
 
+	LastResort LastResort `toml:"last_resort"`
+
 	file    string          // for messages
 	set     map[string]bool // keys that were given, not defaulted
 	origin  map[string]string
@@ -249,6 +251,7 @@ func (c *Config) fill() {
 	}
 	c.fillBackup(under)
 	under(&c.Jobs.Dir, "jobs.d")
+	under(&c.LastResort.KeyFile)
 	under(&c.Notify.OnEvent)
 	under(&c.Notify.WebhookFile)
 	if !c.set["node.stop_limit"] {

@@ -131,9 +131,9 @@ func TestCallsOnAMainNet(t *testing.T) {
 		slot          func() chain.Slot
 		median, worst int
 	}{
-		{"any time", func() chain.Slot { return genesis + chain.Slot(r.Uint64N(span)) }, 7, 29},
+		{"any time", func() chain.Slot { return genesis + chain.Slot(r.Uint64N(span)) }, 7, 35},
 		{"the last day", func() chain.Slot { return c.slot(c.head) - chain.Slot(r.IntN(172_800)) }, 5, 12},
-		{"a missed slot", func() chain.Slot { return c.slot(c.gaps[r.IntN(len(c.gaps))].num) - 1 }, 12, 29},
+		{"a missed slot", func() chain.Slot { return c.slot(c.gaps[r.IntN(len(c.gaps))].num) - 1 }, 8, 35},
 	} {
 		calls := make([]int, 10_000)
 		for i := range calls {

@@ -1,0 +1,17 @@
+package manager
+
+import (
+	"roundtable/api"
+	"roundtable/manager/internal/blocktime"
+)
+
+// blockTime is the feature that converts between times and block numbers.
+func (m *manager) blockTime() feature {
+	return feature{Extension: func(c api.Config) api.Extension {
+		var local blocktime.Node
+		if m.local != nil {
+			local = m.local.Client
+		}
+		return blocktime.Extension(c.Self, local, c.Now)
+	}}
+}

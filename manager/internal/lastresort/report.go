@@ -1,0 +1,127 @@
+package lastresort
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"roundtable/api"
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/logkey"
+)
+
+// The codes of the alerts. Only the member concerned raises them: it may have nobody to tell.
+const (
+	alertSent    = "last_resort_sent"
+	alertUnready = "last_resort_unready"
+)
+
+// report is what a Switch shows of itself.
+type report struct {
+	problem      string // why it could not act now; "" if it could
+	problemSince time.Time
+	missed       int // the highest count among the usable APIs; -1 if there is none
+
+	sent        int       // transactions that an API accepted
+	sentAt      time.Time // of the last one; zero once the producer is registered again
+	transaction string
+}
+
+// publish completes the report after a step, and logs what has changed.
+func (s *Switch) publish(problem error) {
+	r, before := &s.report, s.report
+	r.missed, r.problem = -1, ""
+	for _, w := range s.watchers {
+		if !w.failing {
+			r.missed = max(r.missed, len(w.missed))
+		}
+	}
+	if r.missed > max(before.missed, 0) {
+		s.cfg.Log.Warn("the producer has missed a round", "in_a_row", r.missed, "limit", s.cfg.MissedRounds)
+	}
+	unregistered := func(w *watcher) bool { return !w.failing && !w.registered }
+	if r.missed >= 0 && s.pending == nil && !slices.ContainsFunc(s.watchers, unregistered) {
+		r.sentAt = time.Time{}
+	}
+	if problem != nil {
+		r.problem = fmt.Sprintf("%.400s", strings.Join(strings.Fields(problem.Error()), " "))
+	}
+	switch {
+	case problem != nil && before.problem == "":
+		r.problemSince = s.cfg.Now()
+		s.cfg.Log.Warn("the last resort is not ready", logkey.Err, r.problem)
+	case problem == nil && before.problem != "":
+		s.cfg.Log.Info("the last resort is ready again")
+	}
+	s.published.Store(new(*r))
+}
+
+// Extension returns the switch's alerts and metrics.
+func (s *Switch) Extension() api.Extension {
+	return api.Extension{Name: "last resort", Metrics: metrics{s}, Alerts: status.Rule{
+		Check: s.addAlerts,
+		Types: []status.AlertType{
+			{Code: alertSent, Severity: wire.Critical, Link: "jobs.md#last-resort", Hint: "roundtable status"},
+			{
+				Code: alertUnready, Severity: wire.Warning, Grace: time.Minute, Link: "jobs.md#last-resort",
+				Hint: "roundtable config check",
+			},
+		},
+	}}
+}
+
+func (s *Switch) addAlerts(snapshot *status.Snapshot, alerts *status.Alerts) {
+	r := s.published.Load()
+	if r == nil {
+		return
+	}
+	if !r.sentAt.IsZero() {
+		alerts.Add(alertSent, "%s sent unregprod for %s", snapshot.Self, s.producer).
+			Detail(" at %s, after %d missed rounds (transaction %s); register it again when it can produce",
+				chain.UTC(r.sentAt.UnixMilli()), s.cfg.MissedRounds, r.transaction).
+			Member(snapshot.Self).Subject(s.producer).Since(r.sentAt.UnixMilli())
+	}
+	if r.problem != "" {
+		alerts.Add(alertUnready, "the last resort on %s is not ready", snapshot.Self).Detail(": %s", r.problem).
+			Member(snapshot.Self).Since(r.problemSince.UnixMilli())
+	}
+}
+
+var (
+	readyDesc = prometheus.NewDesc("roundtable_last_resort_ready",
+		"1 if this member sees the chain through an outside API and has a usable key for unregprod.", nil, nil)
+	missedDesc = prometheus.NewDesc("roundtable_last_resort_missed_rounds",
+		"Rounds in a row that the producer has missed according to outside APIs. Absent if none is usable.", nil, nil)
+	sentDesc = prometheus.NewDesc("roundtable_last_resort_sent_total",
+		"Transactions with unregprod that an outside API accepted from this member.", nil, nil)
+)
+
+// metrics collects nothing while the switch is off.
+type metrics struct{ s *Switch }
+
+func (metrics) Describe(out chan<- *prometheus.Desc) {
+	out <- readyDesc
+	out <- missedDesc
+	out <- sentDesc
+}
+
+func (m metrics) Collect(out chan<- prometheus.Metric) {
+	r := m.s.published.Load()
+	if r == nil {
+		return
+	}
+	ready := 0.0
+	if r.problem == "" {
+		ready = 1
+	}
+	out <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, ready)
+	out <- prometheus.MustNewConstMetric(sentDesc, prometheus.CounterValue, float64(r.sent))
+	if r.missed >= 0 {
+		out <- prometheus.MustNewConstMetric(missedDesc, prometheus.GaugeValue, float64(r.missed))
+	}
+}

@@ -1,0 +1,139 @@
+package lastresort
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/logkey"
+	"roundtable/node"
+	"roundtable/node/tx"
+)
+
+const (
+	// lifetime is short, so that a transaction that got stuck cannot take effect after the producer has recovered.
+	lifetime   = maxHeadAge + 30*time.Second
+	retryAfter = 15 * time.Second
+)
+
+// unregistration is a signed unregprod. The chain executes it at most once, however often it is sent.
+type unregistration struct {
+	node.Transaction
+	since    chain.Slot // the first of the windows that justify it
+	accepted bool
+}
+
+// decide signs unregprod if one API has counted enough missed rounds and no other contradicts it.
+func (s *Switch) decide(ctx context.Context, usable []*watcher) {
+	i := slices.IndexFunc(usable, (*watcher).due)
+	if i < 0 {
+		s.failure = nil
+		return
+	}
+	if s.cfg.Now().Before(s.retryAt) {
+		return
+	}
+	s.retryAt = s.cfg.Now().Add(retryAfter)
+	counter := usable[i]
+	err := corroborate(ctx, counter, usable)
+	if errors.Is(err, errProduced) {
+		s.cfg.Log.Info("not sending unregprod", "reason", err)
+		counter.restart()
+		s.failure = nil
+		return
+	}
+	if err == nil {
+		s.pending, err = s.sign(ctx, counter, usable)
+	}
+	s.fail(err)
+}
+
+// restart makes all watchers count from zero.
+func (s *Switch) restart() {
+	for _, w := range s.watchers {
+		w.restart()
+	}
+}
+
+func (s *Switch) fail(err error) {
+	if s.failure = nil; err != nil {
+		s.failure = fmt.Errorf("unregprod is due, but was not sent: %w", err)
+	}
+}
+
+// corroborate asks all APIs about the windows that counter found empty, and about those since. counter must answer;
+// another API that fails to has no say.
+func corroborate(ctx context.Context, counter *watcher, usable []*watcher) error {
+	for _, w := range usable {
+		if !w.registered || !slices.Equal(w.schedule, counter.schedule) {
+			return fmt.Errorf("%s and %s disagree about the registration or the schedule", counter.url, w.url)
+		}
+	}
+	first := counter.missed[0]
+	errs := each(ctx, usable, func(ctx context.Context, w *watcher) error { return w.confirm(ctx, first) })
+	if i := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, errProduced) }); i >= 0 {
+		return errs[i]
+	}
+	return errs[slices.Index(usable, counter)]
+}
+
+func (s *Switch) sign(ctx context.Context, counter *watcher, usable []*watcher) (*unregistration, error) {
+	key, err := s.authorize(ctx, usable)
+	if err != nil {
+		return nil, err
+	}
+	var data tx.Packer
+	data.Name(tx.Name(s.producer))
+	packed, err := data.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	signed, err := tx.Sign(counter.info, lifetime, key, tx.Action{
+		Account: contract, Name: unregprod, Data: packed,
+		Auth: []tx.Permission{{Actor: tx.Name(s.producer), Name: tx.Name(s.permission)}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &unregistration{Transaction: signed, since: counter.missed[0]}, nil
+}
+
+// deliver sends the pending transaction through every API, because "accepted" does not mean that it reaches a block. It
+// gives up when the producer is unregistered or producing, or the transaction has expired.
+func (s *Switch) deliver(ctx context.Context, usable []*watcher) {
+	p := s.pending
+	switch {
+	case slices.ContainsFunc(usable, func(w *watcher) bool { return !w.registered }):
+		s.cfg.Log.Warn("the producer is unregistered; register it again when it can produce", "producer", s.producer)
+		s.pending, s.failure = nil, nil
+		s.restart()
+		return
+	case !slices.ContainsFunc(usable, (*watcher).due) || usable[0].info.HeadTime.After(p.Expires):
+		s.pending = nil
+		if p.accepted { // it was lost, or the producer was registered again between two looks: that is not known
+			s.restart()
+		}
+		return
+	}
+	errs := each(ctx, usable, func(ctx context.Context, w *watcher) error {
+		if _, err := w.api.SendTransaction(ctx, p.Transaction); !errors.Is(err, node.ErrDuplicateTransaction) {
+			return err
+		}
+		return nil
+	})
+	switch {
+	case p.accepted:
+	case slices.Contains(errs, nil):
+		p.accepted, s.failure = true, nil
+		s.report.sent++
+		s.report.sentAt, s.report.transaction = s.cfg.Now(), p.ID
+		s.cfg.Log.Error("sent unregprod: the producer has stopped producing", "producer", s.producer,
+			"missed_rounds", s.cfg.MissedRounds, "since", chain.UTC(p.since.UnixMilli()), "transaction", p.ID)
+	default:
+		s.cfg.Log.Debug("no API accepted unregprod", logkey.Err, errors.Join(errs...))
+		s.fail(errors.Join(errs...))
+	}
+}

@@ -1,0 +1,151 @@
+package lastresort
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/manager/internal/blocktime"
+	"roundtable/node"
+)
+
+const (
+	// maxHeadAge is how far an API's head may be from the local clock.
+	maxHeadAge = 30 * time.Second
+	// maxBlind is how long a count survives without a view of the chain. In a longer time, the producer may have been
+	// unregistered and registered again unseen.
+	maxBlind = 30 * time.Second
+)
+
+// watcher counts the rounds that our producer misses, according to one API. A round is missed if the producer was
+// registered and scheduled, its window is irreversible and empty, and the chain was running.
+type watcher struct {
+	url      string
+	api      chainAPI
+	chainID  string
+	producer string
+	limit    int // of len(missed)
+	now      func() time.Time
+
+	failing bool // the last observation failed
+
+	// The last view of the chain.
+	seen       time.Time
+	info       node.Info
+	registered bool
+	version    uint32
+	schedule   []string
+
+	next   chain.Slot   // the start of our first window that is not judged yet; 0 if nothing is being counted
+	missed []chain.Slot // the starts of the windows that were missed since our last block
+}
+
+// restart forgets the count. The next one begins with a window that lies in the future.
+func (w *watcher) restart() { w.next, w.missed = 0, nil }
+
+func (w *watcher) due() bool { return len(w.missed) >= w.limit }
+
+func (w *watcher) round() chain.Slot { return chain.Slot(len(w.schedule) * chain.WindowSlots) }
+
+// observe reads the chain's state, and judges the windows that have become irreversible.
+func (w *watcher) observe(ctx context.Context) error {
+	info, err := w.currentInfo(ctx)
+	if err != nil {
+		return err
+	}
+	schedules, err := w.api.Schedule(ctx)
+	if err != nil {
+		return err
+	}
+	schedule := schedules.Active.Names()
+	if len(schedule) == 0 {
+		return errors.New("it shows no producer schedule")
+	}
+	_, registered, err := w.api.Registration(ctx, w.producer)
+	if err != nil {
+		return err
+	}
+	// Windows can be located only while the schedule is known not to have changed.
+	changed := schedules.Active.Version != w.version || !slices.Equal(schedule, w.schedule)
+	if changed || !registered || w.now().Sub(w.seen).Abs() > maxBlind {
+		w.restart()
+	}
+	w.seen, w.info, w.registered = w.now(), info, registered
+	w.version, w.schedule = schedules.Active.Version, schedule
+	if w.next == 0 && registered {
+		// One window later, because the schedule was read after the head.
+		start := info.Head().Slot.WindowLast() + 1 + chain.WindowSlots
+		w.next, _ = start.Next(schedule, func(name string) bool { return name == w.producer })
+	}
+	return w.judge(ctx)
+}
+
+// currentInfo returns get_info, unless the API has another chain or does not know the present.
+func (w *watcher) currentInfo(ctx context.Context) (node.Info, error) {
+	info, err := w.api.Info(ctx)
+	switch age := w.now().Sub(info.HeadTime.Time).Round(time.Second); {
+	case err != nil:
+		return info, err
+	case info.ChainID != w.chainID:
+		return info, fmt.Errorf("it serves the chain %.64q, not that of last_resort.chain_id", info.ChainID)
+	case age > maxHeadAge:
+		return info, fmt.Errorf("its head is %s old: it is behind, or the chain has stopped", age)
+	case age < -maxHeadAge:
+		return info, fmt.Errorf("its head is %s ahead of this machine's clock", age.Abs())
+	}
+	return info, nil
+}
+
+// judge counts our windows up to the last irreversible block. Later ones prove nothing: the API may be on a fork that
+// lacks our blocks.
+func (w *watcher) judge(ctx context.Context) error {
+	if w.next == 0 || w.next.WindowLast() > w.info.Head().Slot {
+		return nil
+	}
+	final, err := w.api.BlockInfo(ctx, w.info.LIBNum)
+	if err != nil {
+		return err
+	}
+	for ; w.next.WindowLast() <= min(final.Block().Slot, w.info.Head().Slot); w.next += w.round() {
+		last, err := w.lastBlockUpTo(ctx, w.next.WindowLast())
+		switch slot := last.Block().Slot; {
+		case err != nil:
+			return err
+		case slot >= w.next || last.Producer == w.producer:
+			w.missed = nil
+		case slot+w.round() > w.next.WindowLast(): // others produced since our previous window
+			w.missed = append(w.missed, w.next)
+			w.missed = w.missed[max(0, len(w.missed)-w.limit):]
+		}
+	}
+	return nil
+}
+
+func (w *watcher) lastBlockUpTo(ctx context.Context, slot chain.Slot) (node.BlockInfo, error) {
+	found, err := blocktime.Search(ctx, w.api, w.info, min(slot, w.info.Head().Slot))
+	return found.Block, err
+}
+
+var errProduced = errors.New("it shows a recent block of the producer")
+
+// confirm checks that a window of ours and all later ones are empty, reversible ones included. It begins with the
+// newest, in which a producer that has recovered is most likely to show.
+func (w *watcher) confirm(ctx context.Context, first chain.Slot) error {
+	head := w.info.Head().Slot
+	if head < first {
+		return errors.New("it is behind")
+	}
+	for window := head - (head-first)%w.round(); window >= first; window -= w.round() {
+		last, err := w.lastBlockUpTo(ctx, window.WindowLast())
+		switch {
+		case err != nil:
+			return err
+		case last.Block().Slot >= window || last.Producer == w.producer:
+			return errProduced
+		}
+	}
+	return nil
+}
