@@ -1,13 +1,21 @@
 package drill
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"roundtable/node/k1"
+	"roundtable/node/tx"
+)
+
+const (
+	jobPermission = "jobs"
+	payeeAccount  = "alice" // starts without tokens
 )
 
 // simAccount is an account of the stand-in's chain, as its genesis lists it.
@@ -24,7 +32,7 @@ type simPermission struct {
 }
 
 // JobKeyFile has the key of our producer's permission jobs. On the stand-in's chain it is linked to claimrewards,
-// voteproducer, eosio.token::transfer, delphioracle::write and eosmechanics::cpu. A real chain has no such permission.
+// voteproducer, eosio.token::transfer, delphioracle::write and eosmechanics::cpu. For a real chain, see DeployToken.
 func (s *Sandbox) JobKeyFile() string { return filepath.Join(s.JobsDir(), "jobs.key") }
 
 // UnregisterKeyFile has the key of our producer's permission unregprod, which is linked to that action alone. It exists
@@ -45,7 +53,7 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 		return nil, err
 	}
 	producer := simAccount{Name: s.Producer, Balance: 1_000_000 * 10_000, Permissions: []simPermission{
-		{"jobs", jobs.String(), []string{
+		{jobPermission, jobs.String(), []string{
 			"eosio::claimrewards", "eosio::voteproducer", "eosio.token::transfer", "delphioracle::write", "eosmechanics::cpu",
 		}},
 		{"unregprod", unregister.String(), []string{"eosio::unregprod"}},
@@ -54,10 +62,48 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	if err := json.Unmarshal(genesis, &fields); err != nil {
 		return nil, fmt.Errorf("drill: genesis: %w", err)
 	}
-	if fields["sim_accounts"], err = json.Marshal([]simAccount{producer, {Name: "alice"}}); err != nil {
+	if fields["sim_accounts"], err = json.Marshal([]simAccount{producer, {Name: payeeAccount}}); err != nil {
 		return nil, fmt.Errorf("drill: genesis: %w", err)
 	}
 	return json.MarshalIndent(fields, "", "  ")
+}
+
+// DeployToken gives a real chain whose only producer is eosio what the stand-in has for transfers: eosio.token from a
+// folder like Options.Contracts, tokens, the account alice, and the permission of JobKeyFile. The members must run.
+func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
+	ctx, cancel := context.WithTimeout(ctx, systemBootTime)
+	defer cancel()
+	key, err := newKeyFile(s.JobKeyFile())
+	if err != nil {
+		return err
+	}
+	accounts := new(batch)
+	for _, name := range []tx.Name{tokenAccount, payeeAccount} {
+		account, err := newAccount(name, s.genesisKey().Public())
+		accounts.add(err, account)
+	}
+	permission := new(batch).call(systemAccount, "updateauth", systemAccount, func(p *tx.Packer) {
+		p.Name(systemAccount)
+		p.Name(jobPermission)
+		p.Name("active") // its parent
+		packAuthority(p, key)
+	}).call(systemAccount, "linkauth", systemAccount, func(p *tx.Packer) {
+		p.Name(systemAccount)
+		p.Name(tokenAccount)
+		p.Name("transfer")
+		p.Name(jobPermission)
+	})
+	token := new(batch).deploy(tokenAccount, contracts, "eosio.token")
+	for _, step := range []*batch{accounts, token, issueTokens(), permission} {
+		err := step.err
+		if err == nil { // on a busy machine, transactions run out of time
+			err = Poll(ctx, time.Second, func(ctx context.Context) error { return s.push(ctx, s.Members[0], step.actions...) })
+		}
+		if err != nil {
+			return fmt.Errorf("drill: deploying the token: %w", err)
+		}
+	}
+	return nil
 }
 
 // newKeyFile writes a new private key, and returns its public key.

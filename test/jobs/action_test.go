@@ -1,0 +1,223 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/drill"
+	"roundtable/node"
+	"roundtable/test/box"
+)
+
+// The steps at which a sender can be held: before and after the commit and the send, and before the final report.
+const (
+	stepSigned    = "job signed"
+	stepCommitted = "job committed"
+	stepSent      = "job sent"
+	stepFound     = "job found"
+)
+
+// victims says whose managers are killed while the sender is held.
+type victims string
+
+const (
+	theSender       victims = "the sender"
+	theLeader       victims = "the leader" // never the sender
+	senderAndLeader victims = "the sender and the leader"
+)
+
+const transferJob = `
+holder = true
+retries = 8
+backoff = "1s"
+
+[action]
+account = "eosio.token"
+name = "transfer"
+permission = "%[1]s@jobs"
+key_file = "jobs.key"
+data = { from = "%[1]s", to = "alice", quantity = "1.0000 SYS", memo = "" }
+`
+
+// transfers drives a job that pays alice one token per firing. All its transactions have the same action.
+type transfers struct {
+	cluster
+	requested int
+}
+
+func TestTransfersTakeEffectOnceThroughKills(t *testing.T) {
+	c := newCluster(t, drill.Options{})
+	c.Up()
+	x := startTransfers(c)
+	x.interrupt(stepCommitted, theSender)
+	x.interrupt(stepSent, senderAndLeader)
+	x.runUpTo(x.requested + 2)
+	x.checkBalance()
+}
+
+// TestTwoHundredTransfersOnARealNode kills each kind of victim twice at each step, and lets one transaction expire.
+func TestTwoHundredTransfersOnARealNode(t *testing.T) {
+	const total, repeats = 200, 2
+	nodeos, contracts := os.Getenv("ROUNDTABLE_TEST_NODEOS"), os.Getenv("ROUNDTABLE_TEST_CONTRACTS")
+	if nodeos == "" || contracts == "" {
+		t.Skip("needs ROUNDTABLE_TEST_NODEOS and ROUNDTABLE_TEST_CONTRACTS")
+	}
+	c := newCluster(t, drill.Options{Nodeos: nodeos})
+	c.Up()
+	box.Must(t, c.DeployToken(t.Context(), contracts))
+	x := startTransfers(c)
+	steps := []string{stepSigned, stepCommitted, stepSent, stepFound}
+	kinds := []victims{theSender, theLeader, senderAndLeader}
+	rounds := repeats * len(steps) * len(kinds)
+	x.outlastTransaction()
+	for i := range rounds {
+		x.interrupt(steps[i%len(steps)], kinds[i/len(steps)%len(kinds)])
+		x.runUpTo((i + 1) * total / rounds)
+	}
+	if x.requested != total {
+		t.Errorf("%d transfers were requested, want %d", x.requested, total)
+	}
+	x.checkBalance()
+}
+
+func startTransfers(c cluster) *transfers {
+	c.T.Helper()
+	x := &transfers{cluster: c}
+	c.put("pay.toml", fmt.Sprintf(transferJob, c.Producer))
+	x.await("the job on all members", func(j wire.Job) bool { return len(j.Members) == len(c.Members) })
+	return x
+}
+
+// await returns the job once it is as wanted. A firing that does not succeed ends the test.
+func (x *transfers) await(what string, wanted func(wire.Job) bool) (job wire.Job) {
+	x.T.Helper()
+	x.Eventually(patience, what, func(ctx context.Context) (err error) {
+		if job, err = x.API().Job(ctx, "pay"); err != nil || job.Counts.Failed+job.Counts.Skipped > 0 || wanted(job) {
+			return err
+		}
+		return fmt.Errorf("%+v; waits: %q; firing: %+v", job.Counts, job.Waits, job.Firing)
+	})
+	if job.Counts.Failed+job.Counts.Skipped > 0 {
+		x.T.Fatalf("a firing did not succeed: %+v", job.Results)
+	}
+	return job
+}
+
+// awaitOpen waits until at most so many requested firings have not ended.
+func (x *transfers) awaitOpen(most int) wire.Job {
+	x.T.Helper()
+	done := x.requested - most
+	return x.await(fmt.Sprintf("transfer %d", done), func(j wire.Job) bool { return int(j.Counts.Done) >= done })
+}
+
+func (x *transfers) request() {
+	x.T.Helper()
+	_, err := x.API().RunJob(x.T.Context(), "pay", 0)
+	box.Must(x.T, err)
+	x.requested++
+}
+
+// runUpTo requests firings, a few at a time, until so many are done.
+func (x *transfers) runUpTo(count int) {
+	x.T.Helper()
+	for x.requested < count {
+		x.awaitOpen(2)
+		x.request()
+	}
+	x.awaitOpen(0)
+}
+
+// holdNext requests a firing, and returns its sender once that waits at a step.
+func (x *transfers) holdNext(step string) (sender *drill.Member) {
+	x.T.Helper()
+	x.HoldAll(step)
+	x.request()
+	x.Eventually(patience, "a sender at "+step, func(context.Context) error {
+		i := slices.IndexFunc(x.Members, func(m *drill.Member) bool { return m.Held(step) })
+		if i < 0 {
+			return errors.New("nobody is held")
+		}
+		sender = x.Members[i]
+		return nil
+	})
+	return sender
+}
+
+// interrupt runs one firing, kills managers at a step of it, and starts them again.
+func (x *transfers) interrupt(step string, who victims) {
+	x.T.Helper()
+	x.Whole()
+	sender := x.holdNext(step)
+	leader := x.Get(x.View().Leader)
+	if leader == sender && who != theSender {
+		leader = x.LeadElsewhere(sender)
+	}
+	killed := map[victims][]*drill.Member{
+		theSender: {sender}, theLeader: {leader}, senderAndLeader: {sender, leader},
+	}[who]
+	for _, m := range killed {
+		box.Must(x.T, x.KillManager(m))
+	}
+	x.HoldAll("")
+	for _, m := range killed {
+		box.Must(x.T, x.StartMember(m))
+	}
+	result := x.awaitOpen(0).Results[0]
+	x.T.Logf("transfer %d: killed %s at %q (sender %s, leader %s); attempt %d on %s found it in block %d after %d ms",
+		x.requested, who, step, sender.ID, leader.ID, result.Attempts, result.Runner, result.Block, result.Took)
+	if who != theLeader && result.Attempts < 2 {
+		x.T.Errorf("the kill did not interrupt the attempt: %+v", result)
+	}
+}
+
+// outlastTransaction holds a sender until its committed transaction has expired, so that the action is signed again.
+func (x *transfers) outlastTransaction() {
+	x.T.Helper()
+	x.holdNext(stepCommitted)
+	firing := x.await("a transaction", func(j wire.Job) bool { return j.Firing != nil && j.Firing.Expires != "" }).Firing
+	expires, err := time.Parse(time.RFC3339, firing.Expires)
+	box.Must(x.T, err)
+	time.Sleep(time.Until(expires) + time.Second)
+	x.HoldAll("")
+	result := x.awaitOpen(0).Results[0]
+	x.T.Logf("transfer %d: %.8s expired unsent; %.8s is in block %d", x.requested, firing.Transaction, result.Message,
+		result.Block)
+	if result.Message == firing.Transaction {
+		x.T.Errorf("the expired transaction %s is recorded as done", firing.Transaction)
+	}
+}
+
+// checkBalance compares every node's balance of alice with the number of firings.
+func (x *transfers) checkBalance() {
+	x.T.Helper()
+	x.Whole()
+	job := x.awaitOpen(0)
+	if int(job.Counts.Done) != x.requested {
+		x.T.Errorf("%d firings are recorded, want %d", job.Counts.Done, x.requested)
+	}
+	want := []string{fmt.Sprintf("%d.0000 SYS", x.requested)}
+	for _, m := range x.Members {
+		client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
+		box.Must(x.T, err)
+		var got []string
+		x.Eventually(patience, "the balance on "+m.ID, func(ctx context.Context) error {
+			if _, err := client.BlockInfo(ctx, job.Results[0].Block+1); err != nil {
+				return err
+			}
+			query := map[string]string{"code": "eosio.token", "account": "alice"}
+			return client.Call(ctx, "/v1/chain/get_currency_balance", query, &got)
+		})
+		client.Close()
+		x.T.Logf("alice has %v on %s", got, m.ID)
+		if !slices.Equal(got, want) {
+			x.T.Errorf("the balance on %s is not %v", m.ID, want)
+		}
+	}
+}
