@@ -39,7 +39,7 @@ func (s *Sender) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	switch {
 	case err == nil:
 		r.log("it is in block %d, which is irreversible", in.block)
-		return runner.Result{End: fsm.EndFinal, Block: in.block}
+		return runner.Result{End: fsm.EndFinal, Block: in.block, BlockTime: in.time}
 	case errors.Is(err, ErrLater):
 		return runner.Result{End: fsm.EndLater, Text: err.Error()}
 	}
