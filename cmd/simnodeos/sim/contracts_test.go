@@ -105,7 +105,7 @@ func TestATransferReachesTheProducerAndTakesEffectOnce(t *testing.T) {
 		return strings.Contains(block, id)
 	})
 	process.term()
-	relay.start("-x")
+	relay.start(args([]string{"-x"}, peers(producer))...).stderr.wait(t, 4, `Received block`)
 	send("tx_duplicate", info, time.Hour, key, pay)
 	_, balance := relay.post("/v1/chain/get_currency_balance", `{"code":"eosio.token","account":"alice"}`)
 	if balance != `["1.0000 SYS"]` {
