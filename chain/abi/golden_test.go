@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -85,19 +86,16 @@ func goldenSamples(t testing.TB) (samples []sample) {
 			samples = append(samples, sample{kind, account + "::" + name, text, typ, data})
 		}
 	}
-	addActions := func(actions ...goldenAction) {
+	addActions := func(kind string, actions ...goldenAction) {
 		for _, a := range actions {
-			add("action", (*abi.ABI).Action, a.Account, a.Name, a.JSONData, a.RawData)
+			add(kind, (*abi.ABI).Action, a.Account, a.Name, a.JSONData, a.RawData)
 		}
 	}
 	for _, b := range blocks {
-		for _, op := range b.UnfilteredImplicitTransactionOps {
-			addActions(op.actions()...)
-		}
 		for _, trace := range b.UnfilteredTransactionTraces {
 			for _, at := range trace.ActionTraces {
 				a := at.Action
-				addActions(a)
+				addActions("action", a)
 				add("result", (*abi.ABI).Result, a.Account, a.Name, at.JSONReturnValue, at.RawReturnValue)
 				var set struct{ Account, ABI string }
 				if a.Account == "eosio" && a.Name == "setabi" && json.Unmarshal([]byte(a.JSONData), &set) == nil {
@@ -105,11 +103,14 @@ func goldenSamples(t testing.TB) (samples []sample) {
 				}
 			}
 			for _, op := range trace.DtrxOps {
-				addActions(op.actions()...)
+				addActions("action outside a trace", op.actions()...)
 			}
 			for _, op := range trace.DBOps {
 				add("row", (*abi.ABI).Table, op.Code, op.TableName, op.NewDataJSON, op.NewData)
 			}
+		}
+		for _, op := range b.UnfilteredImplicitTransactionOps { // Firehose decodes these with the block's last ABIs
+			addActions("action outside a trace", op.actions()...)
 		}
 	}
 	return samples
@@ -120,11 +121,19 @@ func sameJSON(a, b []byte) bool {
 	return json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
 }
 
+// authority matches the one variant that Firehose writes without its type, unlike nodeos and this package.
+var authority = regexp.MustCompile(`("producer_authority":)\["block_signing_authority_v0",(.*)\]}$`)
+
 func TestDecodingGivesTheJSONOfFirehose(t *testing.T) {
 	counts := map[string]int{}
 	for _, s := range goldenSamples(t) {
 		counts[s.kind]++
-		if got, err := s.typ.AppendJSON(nil, s.data); err != nil || !sameJSON(got, []byte(s.text)) {
+		got, err := s.typ.AppendJSON(nil, s.data)
+		if s.name == "eosio::producers" {
+			got = authority.ReplaceAll(got, []byte("$1$2}"))
+			counts["row with a bare variant"]++
+		}
+		if err != nil || !sameJSON(got, []byte(s.text)) {
 			t.Fatalf("%s %s: %v\n got %.900s\nwant %.900s", s.kind, s.name, err, got, s.text)
 		}
 	}
@@ -132,7 +141,7 @@ func TestDecodingGivesTheJSONOfFirehose(t *testing.T) {
 }
 
 func TestEncodingTheActionsOfFirehoseGivesTheirData(t *testing.T) {
-	exact, halfSeconds := 0, 0
+	exact, headers := 0, 0
 	for _, s := range goldenSamples(t) {
 		if s.kind != "action" {
 			continue
@@ -141,15 +150,15 @@ func TestEncodingTheActionsOfFirehoseGivesTheirData(t *testing.T) {
 		switch {
 		case err == nil && bytes.Equal(got, s.data):
 			exact++
-		case err == nil && s.name == "eosio::onblock" && got[0]+1 == s.data[0] && bytes.Equal(got[1:], s.data[1:]):
-			halfSeconds++ // the JSON of a block's timestamp lacks it
+		case err == nil && s.name == "eosio::onblock" && len(got) == 115 && bytes.HasPrefix(s.data, got):
+			headers++ // the system contract's ABI leaves out the header's last field, its extensions
 		default:
-			t.Errorf("%s: %v\n got %.200x (%d)\nwant %.200x (%d)", s.name, err, got, len(got), s.data, len(s.data))
+			t.Errorf("%s: %v\n got %.60x (%d)\nwant %.60x (%d)", s.name, err, got, len(got), s.data, len(s.data))
 		}
 	}
-	t.Logf("%d actions are exact, %d lack a half second", exact, halfSeconds)
-	if exact+halfSeconds != 585 {
-		t.Errorf("%d actions agree, want 585", exact+halfSeconds)
+	t.Logf("%d actions are exact, %d are block headers without their extensions", exact, headers)
+	if exact+headers != 585 {
+		t.Errorf("%d actions agree, want 585", exact+headers)
 	}
 }
 

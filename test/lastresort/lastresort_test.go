@@ -1,0 +1,87 @@
+package lastresort
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/drill"
+	"roundtable/node/k1"
+	"roundtable/test/box"
+)
+
+const (
+	producers    = 2
+	missedRounds = 2
+	patience     = 3 * time.Minute
+)
+
+func awaitMetric(b *box.Box, m *drill.Member, name string, want float64, labels ...string) {
+	b.T.Helper()
+	b.Eventually(patience, name, func(ctx context.Context) error {
+		got, err := box.Metric(ctx, m, name, labels...)
+		if err == nil && got != want {
+			err = fmt.Errorf("it is %v, not %v", got, want)
+		}
+		return err
+	})
+}
+
+// One member has the last resort, and is cut off from all others. It must stay quiet while they produce, and send
+// unregprod when they are gone, although it was started without a quorum.
+func TestOnlyTheChainDecides(t *testing.T) {
+	b := box.New(t, built, drill.Options{Producers: producers, Savanna: true, Wire: true})
+	b.Up()
+	lonely := b.Other(b.View().Holder(), b.View().Leader)
+	info, err := box.NodeInfo(t.Context(), b.Rest().NodeHTTP())
+	box.Must(t, err)
+	key, err := k1.Generate(rand.Reader)
+	box.Must(t, err)
+	api := newOutside(t, strings.TrimPrefix(b.Rest().NodeHTTP(), "http://"), b.Producer, info.ChainID, key.Public())
+
+	b.Stop(lonely)
+	box.Write(t, filepath.Join(lonely.Home, "unreg.key"), key.Export())
+	file := filepath.Join(lonely.Home, "config.toml")
+	box.Write(t, file, box.Read(t, file)+fmt.Sprintf(`
+[last_resort]
+missed_rounds = %d
+apis = [%q]
+chain_id = %q
+permission = "%s@unreg"
+key_file = "unreg.key"
+`, missedRounds, api.URL, info.ChainID, b.Producer))
+	var others []*drill.Member
+	for _, m := range append([]*drill.Member{b.Rest()}, b.Members...) {
+		if m != lonely {
+			box.Must(t, errors.Join(b.Cut(lonely, m), b.Cut(m, lonely)))
+			others = append(others, m)
+		}
+	}
+	box.Must(t, b.StartMember(lonely))
+	awaitMetric(b, lonely, "roundtable_last_resort_ready", 1)
+
+	box.AwaitSlot(drill.SlotNow() + (missedRounds+2)*producers*chain.WindowSlots)
+	if api.received.Load() > 0 {
+		t.Fatal("a member that was cut off sent unregprod while the others produced")
+	}
+	awaitMetric(b, lonely, "roundtable_last_resort_ready", 1)
+
+	for _, m := range others[1:] {
+		box.Must(t, b.KillMember(t.Context(), m))
+	}
+	awaitMetric(b, lonely, "roundtable_last_resort_sent_total", 1)
+	awaitMetric(b, lonely, "roundtable_alerts", 1, `code="last_resort_sent"`)
+	if !api.unregistered.Load() {
+		t.Error("the producer is still registered")
+	}
+	log := box.Read(t, filepath.Join(lonely.Home, "manager.log"))
+	if !strings.Contains(log, "sent unregprod") || strings.Contains(log, key.Export()) {
+		t.Error("the log must tell of unregprod, and must not have the key")
+	}
+}
