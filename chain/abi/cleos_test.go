@@ -19,7 +19,7 @@ func TestCleosAgrees(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "test.abi")
 	for _, e := range examples() {
-		if e.typ == "bitset" || e.typ == "uint8[2]" || e.typ == "uint8[]?" { // Spring 1.2 lacks these
+		if e.typ == "bitset" || e.typ == "uint8[2]" || e.typ == "uint8[]?" { // cleos 1.2 lacks these
 			continue
 		}
 		text := fmt.Sprintf(`{%s, {"name": "act", "base": "", "fields": [{"name": "v", "type": %q}]}],

@@ -134,6 +134,8 @@ func appendEscaped(dst, text []byte) []byte {
 		switch c := text[0]; {
 		case c == '"' || c == '\\':
 			dst = append(dst, '\\', c)
+		case c == '\n':
+			dst = append(dst, '\\', 'n')
 		case c < ' ':
 			dst = append(dst, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
 		case c < utf8.RuneSelf:

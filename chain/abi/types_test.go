@@ -73,7 +73,7 @@ func examples() []example {
 		ex("name", `"eosio"`, "0000000000ea3055"), ex("name", `""`, times("00", 8)),
 		ex("name", `"zzzzzzzzzzzzj"`, times("ff", 8)), ex("name", `"............1"`, "01"+times("00", 7)),
 		ex("bytes", `"00ff"`, "0200ff", `"00FF"`), ex("bytes", `""`, "00"),
-		ex("string", `"é\"\\\u000a"`, "05c3a9225c0a", `"é\"\\\n"`),
+		ex("string", `"é\"\\\n"`, "05c3a9225c0a", `"é\"\\\u000a"`),
 		ex("checksum160", quoted(times("01", 20)), times("01", 20)),
 		ex("checksum256", quoted(times("02", 32)), times("02", 32)),
 		ex("checksum512", quoted(times("03", 64)), times("03", 64)),
