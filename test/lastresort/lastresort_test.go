@@ -33,6 +33,21 @@ func awaitMetric(b *box.Box, m *drill.Member, name string, want float64, labels 
 	})
 }
 
+// configure turns the last resort on from a member's next start.
+func configure(b *box.Box, m *drill.Member, api, chainID string, key *k1.PrivateKey) {
+	b.T.Helper()
+	box.Write(b.T, filepath.Join(m.Home, "unreg.key"), key.Export())
+	file := filepath.Join(m.Home, "config.toml")
+	box.Write(b.T, file, box.Read(b.T, file)+fmt.Sprintf(`
+[last_resort]
+missed_rounds = %d
+apis = [%q]
+chain_id = %q
+permission = "%s@unreg"
+key_file = "unreg.key"
+`, missedRounds, api, chainID, b.Producer))
+}
+
 // One member has the last resort, and is cut off from all others. It must stay quiet while they produce, and send
 // unregprod when they are gone, although it was started without a quorum.
 func TestOnlyTheChainDecides(t *testing.T) {
@@ -46,16 +61,7 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	api := newOutside(t, strings.TrimPrefix(b.Rest().NodeHTTP(), "http://"), b.Producer, info.ChainID, key.Public())
 
 	b.Stop(lonely)
-	box.Write(t, filepath.Join(lonely.Home, "unreg.key"), key.Export())
-	file := filepath.Join(lonely.Home, "config.toml")
-	box.Write(t, file, box.Read(t, file)+fmt.Sprintf(`
-[last_resort]
-missed_rounds = %d
-apis = [%q]
-chain_id = %q
-permission = "%s@unreg"
-key_file = "unreg.key"
-`, missedRounds, api.URL, info.ChainID, b.Producer))
+	configure(b, lonely, api.URL, info.ChainID, key)
 	var others []*drill.Member
 	for _, m := range append([]*drill.Member{b.Rest()}, b.Members...) {
 		if m != lonely {
