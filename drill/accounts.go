@@ -54,7 +54,8 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	}
 	producer := simAccount{Name: s.Producer, Balance: 1_000_000 * 10_000, Permissions: []simPermission{
 		{jobPermission, jobs.String(), []string{
-			"eosio::claimrewards", "eosio::voteproducer", "eosio.token::transfer", "delphioracle::write", "eosmechanics::cpu",
+			"eosio::claimrewards", "eosio::voteproducer", "eosio.token::transfer",
+			"delphioracle::write", "eosmechanics::cpu",
 		}},
 		{"unregprod", unregister.String(), []string{"eosio::unregprod"}},
 	}}
@@ -97,7 +98,9 @@ func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 	for _, step := range []*batch{accounts, token, issueTokens(), permission} {
 		err := step.err
 		if err == nil { // on a busy machine, transactions run out of time
-			err = Poll(ctx, time.Second, func(ctx context.Context) error { return s.push(ctx, s.Members[0], step.actions...) })
+			err = Poll(ctx, time.Second, func(ctx context.Context) error {
+				return s.push(ctx, s.Members[0], step.actions...)
+			})
 		}
 		if err != nil {
 			return fmt.Errorf("drill: deploying the token: %w", err)

@@ -181,7 +181,9 @@ func (x *transfers) interrupt(step string, who victims) {
 func (x *transfers) outlastTransaction() {
 	x.T.Helper()
 	x.holdNext(stepCommitted)
-	firing := x.await("a transaction", func(j wire.Job) bool { return j.Firing != nil && j.Firing.Expires != "" }).Firing
+	firing := x.await("a transaction", func(j wire.Job) bool {
+		return j.Firing != nil && j.Firing.Expires != ""
+	}).Firing
 	expires, err := time.Parse(time.RFC3339, firing.Expires)
 	box.Must(x.T, err)
 	time.Sleep(time.Until(expires) + time.Second)

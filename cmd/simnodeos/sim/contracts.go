@@ -139,10 +139,11 @@ func (c *controller) refusal(e effects, a action, slot uint32) *chainRefusal {
 	cooldown, limited := cooldowns[a.name]
 	from, _ := c.account(args.caller)
 	_, receiver := c.account(args.to)
+	byCaller := slices.ContainsFunc(a.auth, func(l permissionLevel) bool { return l.actor == args.caller })
 	switch {
 	case args.err != nil:
 		return contractRefusal("datastream attempted to read past the end")
-	case a.name != "cpu" && !slices.ContainsFunc(a.auth, func(l permissionLevel) bool { return l.actor == args.caller }):
+	case a.name != "cpu" && !byCaller:
 		return &chainRefusal{3090004, "missing_auth_exception", "Missing required authority",
 			"missing authority of " + args.caller}
 	case limited && called && slotStart(slot).Sub(slotStart(last)) <= cooldown.pause:
@@ -172,7 +173,8 @@ func (n *Node) getRawABI(body []byte) response {
 	if _, ok := n.chain.account(q.Name); !ok {
 		return unknownAccount(q.Name, "get_raw_abi")
 	}
-	return ok200(fmt.Sprintf(`{"account_name":%q,"abi":%q}`, q.Name, base64.StdEncoding.EncodeToString(packABI(q.Name))))
+	abi := base64.StdEncoding.EncodeToString(packABI(q.Name))
+	return ok200(fmt.Sprintf(`{"account_name":%q,"abi":%q}`, q.Name, abi))
 }
 
 // packABI returns the binary ABI of a built-in contract; nil for another account.

@@ -63,8 +63,9 @@ func TestATransferReachesTheProducerAndTakesEffectOnce(t *testing.T) {
 	g := writeGenesis(t)
 	text, err := os.ReadFile(g)
 	noError(t, err)
-	noError(t, os.WriteFile(g, fmt.Appendf(text[:len(text)-1], `,"sim_accounts":[{"name":"alice"},{"name":"bp",`+
-		`"balance":15000,"permissions":[{"name":"jobs","key":%q,"links":["eosio.token::transfer"]}]}]}`, key.Public()), 0o600))
+	text = fmt.Appendf(text[:len(text)-1], `,"sim_accounts":[{"name":"alice"},{"name":"bp",`+
+		`"balance":15000,"permissions":[{"name":"jobs","key":%q,"links":["eosio.token::transfer"]}]}]}`, key.Public())
+	noError(t, os.WriteFile(g, text, 0o600))
 	producer, relay := newRig(t, "a", g, keyConfig), newRig(t, "b", g, keyConfig)
 	producer.start("-e", "--genesis-json", g).produced(2)
 	process := relay.start(args([]string{"-x", "--genesis-json", g}, peers(producer))...)

@@ -52,8 +52,8 @@ func save(n *node) savedNode {
 }
 
 func (s savedNode) node() *node {
-	return &node{block: s.Block, id: s.Block.ID(), num: s.Block.Num(), lib: s.Lib, certified: s.Lib, lastProduced: s.LastProduced, lastImplied: s.LastImplied,
-		effects: s.Effects}
+	return &node{block: s.Block, id: s.Block.ID(), num: s.Block.Num(), lib: s.Lib, certified: s.Lib,
+		lastProduced: s.LastProduced, lastImplied: s.LastImplied, effects: s.Effects}
 }
 
 type savedForks struct {

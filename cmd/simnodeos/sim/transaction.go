@@ -59,8 +59,8 @@ func (n *Node) transact(body []byte, dry bool) response {
 	case r != nil:
 		return failure(500, "Internal Service Error", r.code, r.name, r.what, httpDetail{r.message, "wasm_interface.cpp", 0, "apply"})
 	}
-	return response{status: status, body: fmt.Sprintf(`{"transaction_id":"%s","processed":{"block_num":%d,"except":%s}}`,
-		t.id, n.chain.head.num+1, except)}
+	const answer = `{"transaction_id":"%s","processed":{"block_num":%d,"except":%s}}`
+	return response{status: status, body: fmt.Sprintf(answer, t.id, n.chain.head.num+1, except)}
 }
 
 // actfinkey runs that action; nil means that it was accepted.

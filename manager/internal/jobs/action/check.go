@@ -87,7 +87,9 @@ func (s *Sender) dataType(ctx context.Context, spec fsm.ActionSpec) (none abi.Ty
 	}
 	contract, err := abi.Parse(packed)
 	if err != nil {
-		return none, &Problem{fmt.Sprintf("the ABI of %s is not usable: %v", spec.Account, err), "tell the contract's owner"}
+		return none, &Problem{
+			fmt.Sprintf("the ABI of %s is not usable: %v", spec.Account, err), "tell the contract's owner",
+		}
 	}
 	dataType, ok := contract.Action(spec.Name)
 	if !ok {
@@ -107,7 +109,8 @@ func encode(spec fsm.ActionSpec, dataType abi.Type, data []byte) (tx.Action, err
 		}
 	case len(packed) > maxData:
 		return tx.Action{}, &Problem{
-			fmt.Sprintf("the data takes %d bytes, and the limit is %d", len(packed), maxData), "split it over several jobs",
+			fmt.Sprintf("the data takes %d bytes, and the limit is %d", len(packed), maxData),
+			"split it over several jobs",
 		}
 	}
 	return withData(spec, packed), nil

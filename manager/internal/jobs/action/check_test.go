@@ -25,7 +25,8 @@ func TestCheck(t *testing.T) {
 		{"the second of two keys", func(w *world, _ *spec) { w.writeKeys(newKey(w.t), w.key) }, ""},
 		{"a link to the contract", func(w *world, _ *spec) { edit(w, claimLink, wholeContract) }, ""},
 		{"a link of a child", func(w *world, _ *spec) {
-			w.permit(permissionJSON("jobs", "active", w.key, ""), permissionJSON("child", "jobs", newKey(w.t), claimLink))
+			w.permit(permissionJSON("jobs", "active", w.key, ""),
+				permissionJSON("child", "jobs", newKey(w.t), claimLink))
 		}, ""},
 		{"a link to eosio.any", func(w *world, _ *spec) {
 			edit(w, claimLink, "")

@@ -99,7 +99,9 @@ func newWorld(t *testing.T, edit ...func(*fsm.JobSpec)) *world {
 	w.sender = New(Config{Node: w, Cluster: w, Dir: t.TempDir()})
 	w.writeKeys(w.key)
 	w.state.Members["m1"] = fsm.Member{ID: "m1"}
-	spec := fsm.JobSpec{ID: "pay", Kind: fsm.JobAction, Timeout: 600_000, Backoff: 1000, Retries: 16, Action: testAction()}
+	spec := fsm.JobSpec{
+		ID: "pay", Kind: fsm.JobAction, Timeout: 600_000, Backoff: 1000, Retries: 16, Action: testAction(),
+	}
 	for _, f := range edit {
 		f(&spec)
 	}
