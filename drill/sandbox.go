@@ -252,6 +252,9 @@ func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(
 
 func (s *Sandbox) writeGenesis(key string) error {
 	b, err := Genesis(key, time.Now())
+	if err == nil {
+		b, err = s.withAccounts(b)
+	}
 	if err != nil {
 		return err
 	}
