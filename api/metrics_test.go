@@ -222,15 +222,19 @@ func TestMetricsReference(t *testing.T) {
 	if diff := gocmp.Diff(want, is); diff != "" {
 		t.Errorf("declared and gathered differ:\n%s", diff)
 	}
-	text := referenceText()
-	if *rewrite {
-		if err := os.WriteFile(reference, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	have, err := os.ReadFile(reference)
 	if err != nil {
 		t.Fatal(err)
+	}
+	text := referenceText()
+	if i := strings.Index(string(have), "\n## "); i >= 0 { // the sections of features, which their own tests write
+		text += string(have[i:])
+	}
+	if *rewrite {
+		have = []byte(text)
+		if err := os.WriteFile(reference, have, 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if diff := gocmp.Diff(string(have), text); diff != "" {
 		t.Errorf("docs/reference/metrics.md is out of date; run: go test ./api -run TestMetricsReference -rewrite\n%s", diff)

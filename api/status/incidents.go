@@ -48,7 +48,7 @@ func Incidents(history []fsm.Event, now int64) []wire.Event {
 			list = append(list, i)
 		}
 	}
-	list = addMissedSlots(mergeMemberOutages(list), history)
+	list = append(addMissedSlots(mergeMemberOutages(list), history), jobIncidents(history)...)
 	slices.SortStableFunc(list, func(a, b *incident) int { return cmp.Compare(b.Index, a.Index) })
 	events := []wire.Event{}
 	for _, i := range list {
@@ -94,10 +94,6 @@ func incidentOf(e fsm.Event, now int64) *incident {
 	case fsm.QuorumLost, fsm.ProductionWithheld:
 		i.blameFrom, i.blameTo = e.Since, cmp.Or(e.Until, now)
 	case fsm.MemberLost, fsm.MemberBack, "backup.damaged":
-	case "job.failing":
-		i.text = "job " + e.Subject + " started failing" + format.Prefixed(": ", e.Text)
-	case "job.recovered":
-		i.text = "job " + e.Subject + " recovered"
 	case "cluster.recovered":
 		i.text = e.Subject + " recovered the cluster without " + e.Details().Lost
 	case "operation.failed", "operation.expired":

@@ -4,7 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"roundtable/api/internal/format"
 	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 // jobSummary returns nil if there is neither a job nor a refused job file.
@@ -28,4 +30,22 @@ func (s *Snapshot) jobSummary() *wire.JobSummary {
 		}
 	}
 	return &sum
+}
+
+// jobIncidents returns each job's latest failure only, so that an unreliable job cannot crowd out a failover.
+func jobIncidents(history []fsm.Event) (list []*incident) {
+	latest := map[string]*incident{}
+	for _, e := range history {
+		switch last := latest[e.Subject]; {
+		case e.Kind == "job.failing":
+			text := "job " + e.Subject + " started failing" + format.Prefixed(": ", e.Text)
+			latest[e.Subject] = &incident{Event: e, text: text}
+		case e.Kind == "job.recovered" && last != nil && last.Until == 0:
+			last.text, last.Since, last.Until = last.text+"; it has recovered", last.At, e.At
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(latest)) {
+		list = append(list, latest[id])
+	}
+	return list
 }
