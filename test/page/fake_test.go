@@ -22,6 +22,7 @@ type fakeServer struct {
 	*httptest.Server
 	state        atomic.Pointer[wire.Overview] // nil: 502
 	events       atomic.Pointer[[]wire.Event]
+	jobs         atomic.Pointer[wire.JobList] // nil: 502
 	unauthorized atomic.Bool
 	polls        atomic.Int64
 }
@@ -51,6 +52,13 @@ func newFakeServer(t *testing.T, state *wire.Overview) *fakeServer {
 		s.polls.Add(1)
 		if o := s.state.Load(); o != nil {
 			respond(w, o)
+		} else {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	})
+	mux.HandleFunc("GET /cluster/jobs", func(w http.ResponseWriter, _ *http.Request) {
+		if list := s.jobs.Load(); list != nil {
+			respond(w, list)
 		} else {
 			w.WriteHeader(http.StatusBadGateway)
 		}

@@ -111,9 +111,16 @@ func TestTextStaysText(t *testing.T) {
 	o.Operations[0].Message, o.Operations[0].Steps[0].Parts[0].Text = evil, evil
 	o.Alerts = []wire.Alert{newAlert(wire.Warning, evil, evil, ": "+evil)}
 	o.Alerts[0].Hint, o.Alerts[0].Link, o.Backups[0].Kind = evil, "javascript:document.title='taken'", evil
+	o.Jobs = &wire.JobSummary{Total: 1}
 	s, b := newFakeServer(t, o), openBrowser(t)
 	s.events.Store(&[]wire.Event{{Index: 1, At: ago(0), Kind: evil, Subject: evil, Text: evil}})
+	s.jobs.Store(&wire.JobList{
+		Jobs:    []wire.Job{{ID: evil, Status: evil, Schedule: evil, Waits: evil}},
+		Refused: []wire.RefusedJobFile{{Member: evil, File: evil, Problem: evil}},
+	})
 	b.open(s.URL)
+	b.awaitText("job-list", evil)
+	b.awaitText("job-files", evil)
 	for id := range strings.FieldsSeq("headline detail cluster producer seen alerts round list operations backups incidents") {
 		b.awaitText(id, evil)
 	}

@@ -9,12 +9,14 @@ import * as round from './round.js'
 import * as windows from './windows.js'
 import * as members from './members.js'
 import * as incidents from './incidents.js'
+import * as jobs from './jobs.js'
 
 let overview = null // the newest response
 let receivedAt = performance.now()
 let lastError = '' // why there is no newer one
 let polling = false, lastSecond = 0
 let historyKey = '', historyAt = 0
+let jobsKey = '', jobsAt = 0
 let sessionAt = 0, version = null
 let servedByMember = false, wasLoggedIn = false
 
@@ -32,7 +34,7 @@ async function poll() {
     setVisible($('waiting'), false)
     setVisible($('board'), true)
     show()
-    await Promise.all([pollHistory(), pollSession()])
+    await Promise.all([pollHistory(), pollJobs(), pollSession()])
   } catch (error) {
     if (error.status === 401) {
       wasLoggedIn = overview !== null
@@ -64,6 +66,24 @@ async function pollHistory() {
   }
   historyKey = key
   historyAt = performance.now()
+}
+
+// pollJobs fetches the jobs when their summary changes, and otherwise every 3 s. Its failure concerns their card only.
+async function pollJobs() {
+  if (!overview.jobs) {
+    jobsKey = ''
+    jobs.hide()
+    return
+  }
+  const key = JSON.stringify(overview.jobs)
+  if (document.hidden || key === jobsKey && performance.now() - jobsAt < 3000) return
+  jobsKey = key
+  jobsAt = performance.now()
+  try {
+    jobs.show(await request('GET', 'cluster/jobs'))
+  } catch (error) {
+    jobs.showError(error)
+  }
 }
 
 // pollSession fetches our role once a minute, and reloads the page if the server has a new version of it.

@@ -78,7 +78,7 @@ const factsOf = m => ({
   clock: `${m.clock_offset_ms < 0 ? '−' : '+'}${Math.abs(m.clock_offset_ms)} ms`, nodeos: m.node_version || m.home?.runs_tag || '–'
 })
 
-function showFacts(node, facts) {
+export function showFacts(node, facts) {
   syncRows(node, Object.entries(facts), ([name]) => name, () => make('div', '', {name: 'dt', value: 'dd'}), (row, [name, value]) => {
     setText(row.parts.name, name)
     setText(row.parts.value, value)

@@ -29,7 +29,9 @@ function verdictOf(o, age, error) {
   }
   const signer = signerOf(o)
   const alerts = o.alerts ?? []
-  const worst = alerts.find(a => a.severity === 'critical') ?? alerts.find(a => a.severity === 'warning')
+  // A job's alert is listed, but is never the headline: it says nothing about production.
+  const grave = alerts.filter(a => !a.code.startsWith('job_'))
+  const worst = grave.find(a => a.severity === 'critical') ?? grave.find(a => a.severity === 'warning')
   const round = o.round
   const absent = round.schedule.length > 0 && round.producers.length > 0 && !round.producers.some(p => round.schedule.includes(p.producer))
   if (!worst && !signer) {
@@ -46,6 +48,10 @@ function verdictOf(o, age, error) {
     }
   }
   const headline = absent ? `${who} is not in the schedule.` : alerts.length ? 'We sign.' : 'We sign.\nNothing is wrong.'
+  if (alerts.some(a => a.severity === 'warning')) {
+    const title = `▲ jobs need attention · ${who}`
+    return {tone: 'warning', headline: `${headline}\nCheck the jobs.`, detail: turn.text, title, rest: alerts}
+  }
   return {tone: 'calm', headline, detail: turn.text, title: ['●', turn.short, who].filter(Boolean).join(' '), rest: alerts}
 }
 
@@ -80,7 +86,7 @@ export function showVerdict(o, age, error) {
   const rest = v.tone === 'critical' ? v.rest.filter(a => !a.member || a.severity === 'critical') : v.rest
   const list = v.worst ? [v.worst, ...rest] : rest
   const more = list.length - maxAlerts
-  const alerts = more > 1 ? [...list.slice(0, maxAlerts), {code: 'more', text: `and ${more} more: see the members below`}] : list
+  const alerts = more > 1 ? [...list.slice(0, maxAlerts), {code: 'more', text: `and ${more} more: see below`}] : list
   syncRows($('alerts'), alerts, alertKey, buildAlert, (row, a) => fillAlert(row, a, a === v.worst))
   announce(v, signerOf(o))
   return v
