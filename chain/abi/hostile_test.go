@@ -132,7 +132,8 @@ func TestHostileABIs(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), test.want) || len(out) > 0 || cap(out) > 64<<10 {
 			t.Errorf("%s: decoding: %d bytes, %v", name, cap(out), err)
 		}
-		if _, err := typ.Encode([]byte(test.json)); test.json != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
+		_, err = typ.Encode([]byte(test.json))
+		if test.json != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
 			t.Errorf("%s: encoding: %v", name, err)
 		}
 	}

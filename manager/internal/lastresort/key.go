@@ -61,7 +61,8 @@ func (s *Switch) authorizeAt(ctx context.Context, api chainAPI) (*k1.PrivateKey,
 		return nil, err
 	}
 	var producer account
-	if err := api.Call(ctx, "/v1/chain/get_account", map[string]string{"account_name": s.producer}, &producer); err != nil {
+	err = api.Call(ctx, "/v1/chain/get_account", map[string]string{"account_name": s.producer}, &producer)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", action.ErrUnchecked, err)
 	}
 	return key, producer.allowsOnlyUnregprod(key.Public())

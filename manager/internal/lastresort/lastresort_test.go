@@ -144,18 +144,18 @@ func TestTheCountStartsAgain(t *testing.T) {
 
 func TestAShortHaltOfASmallChainIsNotOurFault(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.set(func() { w.schedule = []string{"bp"} })
+		w.set(func() { w.schedule = []string{"bp", "other"} })
 		s := w.start(w.api())
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // to the start of our window
+		w.produce(allButUs)
+		time.Sleep(9 * time.Second)
 		w.produce(nobody)
-		time.Sleep(maxHeadAge - time.Second) // four windows
-		w.produce(everybody)
-		for range 20 {
-			if time.Sleep(time.Second); s.published.Load().missed != 0 {
-				t.Fatalf("%+v", s.published.Load())
-			}
+		time.Sleep(21 * time.Second) // two windows of ours, and nobody produces between them
+		w.produce(allButUs)
+		time.Sleep(5 * time.Second)
+		if r := s.published.Load(); r.missed != 1 {
+			t.Errorf("%+v", r)
 		}
-		w.expectSent(0)
 	})
 }
 

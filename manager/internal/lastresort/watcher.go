@@ -73,14 +73,17 @@ func (w *watcher) observe(ctx context.Context) error {
 	if changed || !registered || w.now().Sub(w.seen).Abs() > maxBlind {
 		w.restart()
 	}
-	w.seen, w.info, w.registered = w.now(), info, registered
-	w.version, w.schedule = schedules.Active.Version, schedule
+	w.info, w.registered, w.version, w.schedule = info, registered, schedules.Active.Version, schedule
 	if w.next == 0 && registered {
 		// One window later, because the schedule was read after the head.
 		start := info.Head().Slot.WindowLast() + 1 + chain.WindowSlots
 		w.next, _ = start.Next(schedule, func(name string) bool { return name == w.producer })
 	}
-	return w.judge(ctx)
+	if err := w.judge(ctx); err != nil {
+		return err // if that lasts, as when the API has pruned the blocks, the count starts again
+	}
+	w.seen = w.now()
+	return nil
 }
 
 // currentInfo returns get_info, unless the API has another chain or does not know the present.
