@@ -29,7 +29,7 @@ var (
 	// longWord also matches a key that was damaged by pasting.
 	longWord = regexp.MustCompile(`[A-Za-z0-9_]{41,}`)
 	// quoted matches where the TOML library quotes the file.
-	quoted = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"`)
+	quoted = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"|:? ?U\+[0-9A-F]{4,}( '.')?`)
 )
 
 func decode(id string, text []byte) (*document, *Error) {

@@ -32,7 +32,7 @@ type Config struct {
 	Cluster Cluster
 	// FirstDue returns fsm.PutJob.Due for a job whose schedule starts now.
 	FirstDue func(fsm.JobSpec) (int64, error)
-	// Unconfined returns fsm.JobHost.Unconfined. It is not called while there are no jobs.
+	// Unconfined returns fsm.JobHost.Unconfined.
 	Unconfined func() string
 	Log        *slog.Logger
 }
@@ -66,6 +66,7 @@ type sighting struct {
 	job     Job
 	problem *Error // of reading or parsing it
 	fault   *Error // the last problem that has lasted
+	refusal *Error // why the state does not take job
 	looks   int    // in a row that found this content
 	missing int    // looks in a row that did not find the file
 }
@@ -136,7 +137,7 @@ func (f *Files) see(name string, r reading, accept int) {
 		f.seen[name] = s
 	}
 	if s.looks == 0 || !s.same(r) {
-		s.reading, s.problem, s.looks = r, r.err, 0
+		s.reading, s.problem, s.refusal, s.looks = r, r.err, nil, 0
 		if r.err == nil {
 			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
 		}

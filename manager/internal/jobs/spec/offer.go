@@ -106,7 +106,10 @@ func (r *round) putJob(ctx context.Context, v version) {
 		return
 	}
 	if s := r.seen[id+extension]; s.looks >= looksToRefuse { // a short firing or a starting node is no fault
-		r.faults = append(r.faults, problem.fault())
+		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its figures may change with every look
+			s.refusal = problem
+		}
+		r.faults = append(r.faults, s.refusal.fault())
 	}
 	if listed != "" && r.offered[id].Digest != listed { // the file changed while the manager was down
 		r.propose(ctx, fsm.WithdrawJobFile{ID: id})
@@ -125,9 +128,9 @@ func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	case !errors.As(result.Err, &refusal):
 		return put, nil
 	case dueErr != nil && errors.Is(refusal, fsm.ErrJob):
-		return put, &Error{File: spec.ID + extension, Cause: "its first firing is not known: " + dueErr.Error()}
+		return put, &Error{File: spec.ID + extension, Cause: "its first firing is not known: " + dueErr.Error(), rule: dueErr}
 	}
-	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint}
+	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint, rule: refusal}
 }
 
 // putHost reports the faults. A cluster that does not use jobs gets no entry.

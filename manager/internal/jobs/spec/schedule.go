@@ -1,14 +1,12 @@
 package spec
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
-	_ "time/tzdata" // all members must know the same zones, also in an image without any
 
 	"roundtable/chain"
-	"roundtable/cluster/control/operations"
+	"roundtable/clock/due"
 	"roundtable/config"
 	"roundtable/fsm"
 )
@@ -56,9 +54,8 @@ func readCron(root table) string {
 	if cron == "" {
 		return ""
 	}
-	var bad *operations.PlanError
-	if _, err := operations.NextDue(fsm.Plan{Cron: cron}, time.Now()); errors.As(err, &bad) {
-		root.fail("cron", `such as "30 4 * * *" for 04:30 every day`, "%s", bad.Problem)
+	if _, err := due.Cron(cron, time.UTC, time.Now()); err != nil {
+		root.fail("cron", `such as "30 4 * * *" for 04:30 every day`, "%v", err)
 	}
 	return cron
 }
@@ -68,7 +65,7 @@ func readZone(root table) string {
 	if !root.has("cron") {
 		root.refuse("only applies to cron", "timezone")
 	}
-	if _, err := time.LoadLocation(zone); err != nil || zone == "Local" || zone == "localtime" {
+	if _, err := due.Zone(zone); err != nil {
 		root.fail("timezone", `such as "Europe/Berlin" or "UTC"`, "%q is not a zone of the IANA database", shorten(zone))
 	}
 	if zone == "UTC" {
