@@ -318,6 +318,41 @@ groups:
           description: 'None was verified in the last two weeks. Run roundtable backup verify ID --trial, or add a plan for it.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-verifyold
 
+  - name: roundtable-jobs
+    rules:
+      - alert: JobFailing
+        # A member that is cut off keeps its last value, so only those with a leader count.
+        expr: max by (cluster, name) (roundtable_job_failing and on (cluster, instance) roundtable_raft_leader_known == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Job {{ $labels.name }} of {{ $labels.cluster }} is failing'
+          description: 'Production is not affected. roundtable job show {{ $labels.name }} gives the reason.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-jobfailing
+      - alert: JobNeedsAttention
+        expr: max by (cluster, code) (roundtable_alerts{code=~"job_.+", code!="job_failing", severity="warning"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The jobs of {{ $labels.cluster }} have the alert {{ $labels.code }}'
+          description: 'Production is not affected. roundtable status names the job and the reason.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-jobneedsattention
+      - alert: LastResortSent
+        expr: max by (cluster) (roundtable_alerts{code="last_resort_sent"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The last resort of {{ $labels.cluster }} has sent unregprod'
+          description: 'The producer missed too many rounds. Repair production, then send regproducer yourself.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-lastresortsent
+      - alert: LastResortUnready
+        expr: roundtable_last_resort_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last resort of {{ $labels.instance }} is not ready'
+          description: 'It has no usable outside API or key. roundtable status on that member gives the reason.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-lastresortunready
+
   - name: roundtable-access
     rules:
       - alert: APIRefusals

@@ -280,6 +280,27 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { s.each("roundtable_plan_skipped_total", nightly, "2x11 3"+forever) },
 	},
 	{
+		name: "a job that keeps failing", step: "1m", quiet: "8m", end: "12m", fires: []string{"JobFailing/warning"},
+		turn: func(s series) { s.each("roundtable_job_failing", `name="oracle"`, "0 1 1 0 0 1"+forever) },
+	},
+	{
+		name: "a job that is behind", step: "1m", quiet: "4m", end: "8m", fires: []string{"JobNeedsAttention/warning"},
+		turn: func(s series) {
+			s.each("roundtable_alerts", `code="job_behind",severity="info"`, "1x4 stale")
+			s.each("roundtable_alerts", `code="job_behind",severity="warning"`, "_x5 1"+forever)
+		},
+	},
+	{
+		name: "unregprod is sent", quiet: "55s", end: "1m20s", fires: []string{"LastResortSent/critical"},
+		turn: func(s series) {
+			s.one("m2", "roundtable_alerts", `code="last_resort_sent",severity="critical"`, "_x12 1"+forever)
+		},
+	},
+	{
+		name: "a last resort without an API", step: "1m", quiet: "8m", end: "12m", fires: []string{"LastResortUnready/warning"},
+		turn: func(s series) { s.one("m2", "roundtable_last_resort_ready", "", "1 0 0 1 1 0"+forever) },
+	},
+	{
 		name: "a plan that does not come", step: "1m", quiet: "1h", end: "1h20m", fires: []string{"PlanMissed/warning"},
 		turn: func(s series) { s.each("roundtable_plan_due_timestamp_seconds", nightly, "600"+forever) },
 	},

@@ -1,0 +1,37 @@
+package monitor
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+func checkRefusedFiles(state *fsm.State, alerts *status.Alerts) {
+	for _, member := range slices.Sorted(maps.Keys(state.JobHosts)) {
+		for _, f := range state.JobHosts[member].Faults {
+			alerts.Add(wire.AlertJobFileRefused, "member %s refused the job file %s", member, f.File).
+				Detail("%s", because(f.Problem)).Member(member).Subject(f.File).Hint("roundtable job list")
+		}
+	}
+}
+
+// checkVersions reports members with another version of the file. One without the file is no problem: that is how an
+// operator chooses where a job runs.
+func (j job) checkVersions() {
+	var current, other []string
+	for _, member := range slices.Sorted(maps.Keys(j.Files)) {
+		if j.HasFile(member) {
+			current = append(current, member)
+		} else {
+			other = append(other, member)
+		}
+	}
+	if len(other) > 0 {
+		j.add(wire.AlertJobFilesDiffer, "the members have different files for job %s", j.Spec.ID).
+			Detail(": the one on %s is in force; copy it to %s", strings.Join(current, ", "), strings.Join(other, ", "))
+	}
+}

@@ -1,0 +1,65 @@
+package monitor
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+const (
+	// An expired item raises an alert after this many failed removals, or after this time, for example on a lost member.
+	removalTries    = 3
+	removalPatience = 6 * time.Hour
+
+	nearlyFull = 0.875
+)
+
+func (j job) checkRemovals() {
+	var first fsm.Item
+	stuck, problem := 0, ""
+	for _, item := range j.Items {
+		// A long firing delays removals, and so does a slow job that has many of them to do.
+		late := item.Expires != 0 && age(j.snapshot, item.Expires) > removalPatience && j.Firing.Running() == 0
+		if item.Failures >= removalTries || late && j.snapshot.Leader != "" {
+			first, stuck = cmp.Or(first, item), stuck+1
+		}
+		problem = cmp.Or(item.Problem, problem) // only the newest failure has one
+	}
+	if stuck == 0 {
+		return
+	}
+	if first.Member != "" && first.Member != j.snapshot.Self && !j.snapshot.Peers[first.Member].Alive {
+		problem = "member " + first.Member + " is not alive"
+	}
+	d := j.add(wire.AlertJobItemStuck, "job %s cannot remove an expired item", j.Spec.ID).
+		Detail(", %s", first.Name()).SinceAbout(first.Expires)
+	if stuck > 1 {
+		d.Detail(", and %d more", stuck-1)
+	}
+	d.Detail("%s", because(problem))
+}
+
+// checkItemRoom warns before the list reaches either of its limits, at which reports with new items are refused.
+func checkItemRoom(state *fsm.State, alerts *status.Alerts) {
+	count, size, largest := 0, 0, fsm.Job{}
+	for id, j := range state.Jobs {
+		if len(j.Items) == 0 {
+			continue
+		}
+		encoded, _ := json.Marshal(j.Items) //nolint:errchkjson // items always encode
+		count, size = count+len(j.Items), size+len(encoded)
+		if cmp.Or(cmp.Compare(len(j.Items), len(largest.Items)), cmp.Compare(largest.Spec.ID, id)) > 0 {
+			largest = j
+		}
+	}
+	if used := max(float64(count)/fsm.MaxItems, float64(size)/(160<<10)); used > nearlyFull {
+		alerts.Add(wire.AlertJobItemsFull, "the list of the jobs' items is nearly full").
+			Detail(", at %.0f %%: job %s has %d of its %d items; keep them for a shorter time",
+				100*used, largest.Spec.ID, len(largest.Items), count).
+			Hint("roundtable job show %s", largest.Spec.ID)
+	}
+}

@@ -1,0 +1,173 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/meter"
+)
+
+const (
+	// startPatience is how long due work may wait for a runner. It outlasts a failover and most restarts of a node.
+	startPatience = 5 * time.Minute
+	// laterPatience is how much longer than its period a job may answer "later". A daily claim that was last made by
+	// hand rightly does so for a day.
+	laterPatience = time.Hour
+	// laterFirings is how many periodic firings in a row may be put off until the next one is due.
+	laterFirings = 8
+	// finalityPatience is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
+	// three minutes to become irreversible.
+	finalityPatience = 10 * time.Minute
+	// A range is behind if it lacks the blocks of its period and of behindBy. It has behindGrace to catch up.
+	behindBy    = 10 * time.Minute
+	behindGrace = 30 * time.Minute
+)
+
+// job checks one job in one evaluation.
+type job struct {
+	fsm.Job
+	snapshot *status.Snapshot
+	alerts   *status.Alerts
+}
+
+func (j job) add(code, format string, args ...any) *status.Draft {
+	return j.alerts.Add(code, format, args...).Subject(j.Spec.ID).Hint("roundtable job show %s", j.Spec.ID)
+}
+
+func (j job) checkFailures() {
+	if j.Failures == 0 {
+		return
+	}
+	reason, since := "", int64(0)
+	for _, r := range slices.Backward(j.Results) {
+		if r.Outcome == fsm.JobDone {
+			break
+		}
+		if r.Outcome == fsm.JobFailed || r.Outcome == fsm.JobUnknown {
+			reason, since = cmp.Or(reason, r.Text), r.Ended
+		}
+	}
+	d := j.add(wire.AlertJobFailing, "job %s is failing", j.Spec.ID).Detail("%s", because(reason)).SinceAbout(since)
+	if j.Failures > 1 {
+		d.Detail("; %d firings have failed", j.Failures)
+	}
+	if j.Succeeded != 0 {
+		d.Detail("; its last success was %s ago", ageText(j.snapshot, j.Succeeded))
+	}
+}
+
+// unresolved reports whether the job's transaction should long have been found or given up.
+func (j job) unresolved() bool {
+	return j.Firing != nil && j.Firing.Tx != nil && age(j.snapshot, j.Firing.Tx.Expires) > finalityPatience
+}
+
+func (j job) outlook() schedule.Outlook {
+	return schedule.Explain(j.snapshot.State, j.Job, j.snapshot.Peers, j.snapshot.Now)
+}
+
+func (j job) checkTransaction() {
+	if !j.unresolved() {
+		return
+	}
+	tx, reason := j.Firing.Tx, j.Firing.Text
+	if o := j.outlook(); o.Stuck {
+		reason = o.Waits
+	}
+	j.add(wire.AlertJobStuck, "job %s does not know whether its transaction took effect", j.Spec.ID).
+		Detail(": %s expired %s ago%s", tx.ID, ageText(j.snapshot, tx.Expires), because(reason)).
+		Since(tx.Expires).Severity(wire.Warning)
+}
+
+// checkProgress raises at most one alert, for the most direct cause. Where the state does not tell when the problem
+// began, the alert is raised at once, and its grace period does the waiting.
+func (j job) checkProgress() {
+	if j.snapshot.Leader == "" || j.unresolved() { // without a leader, this member's state may be out of date
+		return
+	}
+	s, id, o := j.snapshot, j.Spec.ID, j.outlook()
+	missed := j.skipped(func(r fsm.JobResult) bool { return r.Attempts == 0 })
+	putOff := j.skipped(func(r fsm.JobResult) bool { return r.Attempts > 0 })
+	_, lib := schedule.Head(s.State, s.Peers, s.Now)
+	lag, _ := lagOf(j.Job, lib)
+	switch {
+	case o.Stuck && o.Since.IsZero():
+		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits)
+	case o.Stuck && s.Now.Sub(o.Since) > startPatience:
+		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits).SinceAbout(o.Since.UnixMilli())
+	case len(missed) > 0 && !j.Spec.HasRange() && !j.attempting() && age(s, j.Succeeded) > startPatience:
+		j.add(wire.AlertJobOverdue, "job %s skipped its last firing", id).
+			Detail("%s", because(missed[len(missed)-1].Text)).SinceAbout(missed[0].Ended)
+	case j.saysLater() && age(s, j.Firing.Started) > period(j.Job)+laterPatience:
+		j.add(wire.AlertJobStuck, "job %s keeps answering later", id).
+			Detail("%s", because(j.Firing.Text)).Since(j.Firing.Started)
+	case len(putOff) >= laterFirings && age(s, j.Succeeded) > laterPatience:
+		j.add(wire.AlertJobStuck, "job %s keeps answering later", id).
+			Detail("%s", because(putOff[len(putOff)-1].Text)).SinceAbout(cmp.Or(j.Succeeded, putOff[0].Ended))
+	case j.follows() && blocksTime(lag) > period(j.Job)+behindBy:
+		j.add(wire.AlertJobBehind, "job %s is far behind the chain", id).
+			Detail(", by %d blocks (%s)%s", lag, meter.FormatDuration(blocksTime(lag)), because(o.Waits))
+	}
+}
+
+// skipped returns the latest results, oldest first, as long as they were skipped and match.
+func (j job) skipped(match func(fsm.JobResult) bool) []fsm.JobResult {
+	i := len(j.Results)
+	for i > 0 && j.Results[i-1].Outcome == fsm.JobSkipped && match(j.Results[i-1]) {
+		i--
+	}
+	return j.Results[i:]
+}
+
+func (j job) attempting() bool { return j.Firing != nil && j.Firing.Attempts > 0 }
+
+func (j job) saysLater() bool {
+	later := func(p fsm.Piece) bool { return p.Laters > 0 && !p.Done }
+	return j.Firing != nil && slices.ContainsFunc(j.Firing.Pieces, later)
+}
+
+// follows reports whether the job should keep up with the chain. A range with an end may begin years back.
+func (j job) follows() bool {
+	return j.Spec.HasRange() && j.Spec.Range.To == 0 && j.Spec.When.On == "" && j.Spec.When.AtBlock == 0
+}
+
+// checkEvents reports dropped events for as long as the job has a backlog.
+func (j job) checkEvents() {
+	if j.Counts.Dropped > 0 && len(j.Queue) > 1 {
+		j.add(wire.AlertJobEventsDropped, "job %s has dropped events", j.Spec.ID).
+			Detail(": they came faster than it ran; %d so far", j.Counts.Dropped)
+	}
+}
+
+// period returns the usual time between two firings, or 0 if there is none.
+func period(j fsm.Job) time.Duration {
+	when := j.Spec.When
+	switch {
+	case when.Cron == "":
+		return max(time.Duration(max(when.Every, when.After))*time.Millisecond, blocksTime(when.Blocks))
+	case j.Fired == 0:
+		return 24 * time.Hour
+	}
+	return time.Duration(j.Due-j.Fired) * time.Millisecond
+}
+
+func blocksTime(n uint32) time.Duration {
+	return time.Duration(n) * chain.SlotMillis * time.Millisecond
+}
+
+// lagOf returns how many irreversible blocks of its range a job has not done yet.
+func lagOf(j fsm.Job, lib uint32) (blocks uint32, known bool) {
+	r := j.Spec.Range
+	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first firing decides where it begins
+		return 0, false
+	}
+	if r.To != 0 {
+		lib = min(lib, r.To)
+	}
+	return lib - min(lib, j.Cursor), true
+}

@@ -1,0 +1,240 @@
+package monitor
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+const (
+	day     = 24 * time.Hour
+	testLIB = 1_000_000
+)
+
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+func ago(d time.Duration) int64 { return now.Add(-d).UnixMilli() }
+
+// world returns a healthy cluster, and a command job that runs every minute. The job is not in the state yet.
+func world() (*status.Snapshot, *fsm.Job) {
+	s := &status.Snapshot{
+		Self: "m1", Leader: "m1", Now: now, Peers: map[string]health.Peer{},
+		State: &fsm.State{Members: map[string]fsm.Member{}, Jobs: map[string]fsm.Job{}},
+	}
+	j := &fsm.Job{
+		Spec: fsm.JobSpec{
+			ID: "feed", Kind: fsm.JobCommand, HasProgram: true, When: fsm.JobSchedule{Every: 60_000}, Timeout: 60_000,
+			Backoff: 1000,
+		},
+		File: &fsm.JobFile{Digest: "new"}, Files: map[string]string{},
+		Due: ago(-30 * time.Second), Fired: ago(30 * time.Second), Succeeded: ago(29 * time.Second),
+		Results: []fsm.JobResult{{Outcome: fsm.JobDone, Attempts: 1, Ended: ago(29 * time.Second)}},
+	}
+	for _, id := range []string{"m1", "m2", "m3"} {
+		j.Files[id] = "new"
+		s.State.Members[id] = fsm.Member{ID: id, Incarnation: "i"}
+		s.Peers[id] = health.Peer{Alive: true, Seen: now, Report: health.Report{
+			Member: id, Incarnation: "i", At: now.UnixMilli(), Node: "running", Fit: true, Peers: 2, LIB: testLIB,
+			Head: chain.Block{Num: testLIB + 2, Slot: chain.SlotAt(now.UnixMilli())},
+		}}
+	}
+	return s, j
+}
+
+func stopNodes(s *status.Snapshot) {
+	for id, p := range s.Peers {
+		p.Report.Node, p.Report.Fit, p.Report.Reason = "stopped", false, "its node is stopped"
+		s.Peers[id] = p
+	}
+}
+
+// claimSayingLater makes j a daily claim whose firing has answered "later" for some time.
+func claimSayingLater(j *fsm.Job, d time.Duration) {
+	j.Spec.When, j.Due, j.Succeeded = fsm.JobSchedule{After: day.Milliseconds()}, 0, ago(day+d)
+	j.Firing = &fsm.Firing{
+		Trigger: fsm.Trigger{Kind: fsm.TriggerSchedule, At: ago(d)}, Started: ago(d), Attempts: 9,
+		Text: "already claimed", Pieces: []fsm.Piece{{Laters: 9, Ended: ago(time.Second)}},
+	}
+}
+
+// skip adds n skipped firings, a minute apart. The last success is older than d.
+func skip(j *fsm.Job, n, attempts int, d time.Duration) {
+	j.Succeeded = ago(d)
+	for i := range n {
+		ended := ago(time.Duration(n-i) * time.Minute)
+		j.Results = append(j.Results, fsm.JobResult{Outcome: fsm.JobSkipped, Attempts: attempts, Ended: ended, Text: "why"})
+	}
+}
+
+// follow makes j a range that follows the chain, and is running.
+func follow(j *fsm.Job, lag uint32) {
+	j.Spec.When, j.Due, j.Spec.Range, j.Cursor = fsm.JobSchedule{}, 0, fsm.RangeSpec{Piece: 100, Parallel: 1}, testLIB-lag
+	j.Firing = &fsm.Firing{Started: ago(time.Second), Attempts: 1, Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1}}}}
+}
+
+func fail(j *fsm.Job) {
+	j.Failures = 2
+	j.Results = append(j.Results,
+		fsm.JobResult{Outcome: fsm.JobFailed, Attempts: 1, Ended: ago(20 * time.Second), Text: "old"},
+		fsm.JobResult{Outcome: fsm.JobUnknown, Attempts: 1, Ended: ago(10 * time.Second), Text: "100%s down"},
+		fsm.JobResult{Outcome: fsm.JobSkipped, Ended: ago(time.Second), Text: "skipped"})
+}
+
+func sign(j *fsm.Job, expired time.Duration) {
+	j.Firing = &fsm.Firing{
+		Started: ago(expired + time.Minute), Attempts: 1, Tx: &fsm.Transaction{ID: "8f1c", Expires: ago(expired)},
+		Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{ID: 1}}},
+	}
+}
+
+func addItems(j *fsm.Job, n, nameSize int) {
+	for i := range n {
+		j.Items = append(j.Items, fsm.Item{Place: fmt.Sprintf("%0*d", nameSize, i), Size: 10})
+	}
+}
+
+type (
+	snapshot = *status.Snapshot
+	jobState = *fsm.Job
+)
+
+var ruleCases = []struct {
+	name   string
+	change func(snapshot, jobState)
+	want   string // the start of "severity code: text"; "": no alert
+}{
+	{"healthy", func(snapshot, jobState) {}, ""},
+	{"failing", func(_ snapshot, j jobState) { fail(j) },
+		"warning job_failing: job feed is failing: 100%s down; 2 firings have failed; its last success was 29 s ago"},
+	{"failing, but disabled", func(_ snapshot, j jobState) { fail(j); j.Disabled = true }, ""},
+
+	{"no member for a minute", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(time.Minute) }, ""},
+	{"no member for long", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(6 * time.Minute) },
+		"warning job_overdue: job feed cannot start: no member can run it: m1: "},
+	{"cut off from the leader", func(s snapshot, j jobState) { stopNodes(s); j.Due, s.Leader = ago(day), "" }, ""},
+	{"no member, so it is skipped", func(s snapshot, j jobState) { stopNodes(s); skip(j, 7, 0, 8*time.Minute) },
+		"warning job_overdue: job feed skipped its last firing: why"},
+	{"a skip just after a success", func(_ snapshot, j jobState) { skip(j, 1, 0, 2*time.Minute) }, ""},
+	{"no worker, ever", func(_ snapshot, j jobState) {
+		*j = fsm.Job{Spec: fsm.JobSpec{
+			ID: "feed", Kind: fsm.JobWorker, Needs: "index", Range: fsm.RangeSpec{Piece: 1, Parallel: 1},
+		}}
+	}, `info job_overdue: job feed cannot start: no worker that can "index"`},
+
+	{"a claim that is minutes early", func(_ snapshot, j jobState) { claimSayingLater(j, 10*time.Minute) }, ""},
+	{"a claim last made by hand", func(_ snapshot, j jobState) { claimSayingLater(j, day) }, ""},
+	{"a claim that is never possible", func(_ snapshot, j jobState) { claimSayingLater(j, 26*time.Hour) },
+		"warning job_stuck: job feed keeps answering later: already claimed"},
+	{"some firings put off", func(_ snapshot, j jobState) { skip(j, 8, 3, 9*time.Minute) }, ""},
+	{"all firings put off", func(_ snapshot, j jobState) { skip(j, 8, 3, 2*time.Hour) },
+		"warning job_stuck: job feed keeps answering later: why"},
+	{"a transaction awaits finality", func(_ snapshot, j jobState) { sign(j, 4*time.Minute) }, ""},
+	{"an unresolved transaction", func(_ snapshot, j jobState) { sign(j, 11*time.Minute); j.Disabled = true },
+		"warning job_stuck: job feed does not know whether its transaction took effect: 8f1c expired 11 min ago"},
+
+	{"a range keeps up", func(_ snapshot, j jobState) { follow(j, 1200) }, ""},
+	{"a range is behind", func(_ snapshot, j jobState) { follow(j, 7200) },
+		"info job_behind: job feed is far behind the chain, by 7200 blocks (1 h)"},
+	{"an hourly range", func(_ snapshot, j jobState) { follow(j, 7200); j.Spec.When.Every = 3_600_000 }, ""},
+	{"a range with an end", func(_ snapshot, j jobState) { follow(j, 900_000); j.Spec.Range.To = testLIB }, ""},
+
+	{"a refused file", func(s snapshot, _ jobState) {
+		s.State.JobHosts = map[string]fsm.JobHost{"m2": {Faults: []fsm.FileFault{{File: "a.toml", Problem: "evry"}}}}
+	}, "warning job_file_refused: member m2 refused the job file a.toml: evry"},
+	{"a member without the file", func(_ snapshot, j jobState) { delete(j.Files, "m3") }, ""},
+	{"another version", func(_ snapshot, j jobState) { j.Files["m3"] = "old" },
+		"info job_files_differ: the members have different files for job feed: the one on m1, m2 is in force; copy it to m3"},
+	{"no file", func(_ snapshot, j jobState) { fail(j); j.Files = nil },
+		"info job_file_missing: no member has the file of job feed"},
+
+	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.Queue = 2, make([]fsm.Trigger, 4) },
+		"warning job_events_dropped: job feed has dropped events"},
+	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.Queue = 2, nil }, ""},
+
+	{"one failed removal", func(_ snapshot, j jobState) {
+		j.Items = []fsm.Item{{Place: "a", Member: "m2", Expires: ago(time.Minute), Failures: 1}}
+	}, ""},
+	{"failed removals", func(_ snapshot, j jobState) {
+		j.Items = []fsm.Item{
+			{Place: "a", Member: "m2", Expires: ago(time.Minute), Failures: 3},
+			{Place: "b", Member: "m2", Expires: ago(time.Minute), Failures: 3, Problem: "read-only"},
+		}
+	}, "warning job_item_stuck: job feed cannot remove an expired item, m2:a, and 1 more: read-only"},
+	{"an item on a lost member", func(s snapshot, j jobState) {
+		j.Items, s.Peers["m2"] = []fsm.Item{{Place: "a", Member: "m2", Expires: ago(day)}}, health.Peer{}
+	}, "warning job_item_stuck: job feed cannot remove an expired item, m2:a: member m2 is not alive"},
+	{"a month of hourly items", func(_ snapshot, j jobState) { addItems(j, 720, 40) }, ""},
+	{"too many items", func(_ snapshot, j jobState) { addItems(j, 900, 4) },
+		"warning job_items_full: the list of the jobs' items is nearly full, at 88 %: job feed has 900 of its 900"},
+	{"too long items", func(_ snapshot, j jobState) { addItems(j, 350, 400) }, "warning job_items_full"},
+}
+
+func newTracker(t *testing.T) *status.Tracker {
+	t.Helper()
+	tracker, err := status.NewTracker(Rule().Types...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tracker
+}
+
+func evaluate(tracker *status.Tracker, s *status.Snapshot, j *fsm.Job) []wire.Alert {
+	s.State.Jobs[j.Spec.ID] = *j
+	return tracker.Evaluate(s.Now, func(alerts *status.Alerts) { Rule().Check(s, alerts) })
+}
+
+// TestRule also requires a case for every code, and a row in the manual for every alert.
+func TestRule(t *testing.T) {
+	manual, err := os.ReadFile("../../../../docs/troubleshooting.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	untested := Rule().Types
+	for _, c := range ruleCases {
+		s, j := world()
+		c.change(s, j)
+		list := evaluate(newTracker(t), s, j)
+		if c.want == "" && len(list) == 0 {
+			continue
+		}
+		if c.want == "" || len(list) != 1 {
+			t.Errorf("%s: got %+v, want %q", c.name, list, c.want)
+			continue
+		}
+		a := list[0]
+		if got := a.Severity + " " + a.Code + ": " + a.Text; !strings.HasPrefix(got, c.want) || a.Hint == "" {
+			t.Errorf("%s: got %q with the hint %q, want %q", c.name, got, a.Hint, c.want)
+		}
+		phrase := strings.NewReplacer("job feed", "", "member m2", "", "a.toml", "").Replace(a.Summary)
+		if phrase = strings.TrimSpace(phrase); !strings.Contains(string(manual), "`"+phrase+"`") {
+			t.Errorf("%s: troubleshooting.md has no row for `%s`", c.name, phrase)
+		}
+		untested = slices.DeleteFunc(untested, func(typ status.AlertType) bool { return typ.Code == a.Code })
+	}
+	if len(untested) > 0 {
+		t.Errorf("no case raises %+v", untested)
+	}
+}
+
+// TestAJobThatNeverRanBecomesAWarning: its record has no time to count from, so the alert's own age decides.
+func TestAJobThatNeverRanBecomesAWarning(t *testing.T) {
+	s, _ := world()
+	j := &fsm.Job{Spec: fsm.JobSpec{ID: "feed", Kind: fsm.JobWorker, Needs: "index", When: fsm.JobSchedule{After: 1000}}}
+	tracker := newTracker(t)
+	for waited := time.Duration(0); waited <= startPatience; waited += 5 * time.Second {
+		s.Now = now.Add(waited)
+		list := evaluate(tracker, s, j)
+		if len(list) != 1 || (list[0].Severity == wire.Warning) != (waited == startPatience) {
+			t.Fatalf("after %s: %+v", waited, list)
+		}
+	}
+}
