@@ -30,3 +30,37 @@ func (s *Sandbox) layJobs() error {
 	}
 	return nil
 }
+
+// The jobs that the sandbox's greeting suggests. Only the stand-in's chain has a contract and a key for an action.
+const (
+	exampleAction = `every = "5s"
+
+[action]
+account = "eosmechanics"
+name = "cpu"
+permission = "%s@%s"
+key_file = %q
+`
+	exampleCommand = `every = "5s"
+
+[command]
+run = ["date"]
+`
+)
+
+// suggestJob writes the file of a job without adding it, and returns the commands that add and show it.
+func (s *Sandbox) suggestJob() ([]string, error) {
+	name, text := "date", exampleCommand
+	if s.simulated() {
+		name, text = "cpu", fmt.Sprintf(exampleAction, s.Producer, jobPermission, filepath.Base(s.JobKeyFile()))
+	}
+	file := filepath.Join(s.Dir, name+".toml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		return nil, fmt.Errorf("drill: %w", err)
+	}
+	add := "roundtable job add " + shellWord(file)
+	if !s.simulated() { // a command comes only from the jobs folder
+		add = "cp " + shellWord(file) + " " + shellWord(s.JobsDir())
+	}
+	return []string{add, "roundtable job show " + name}, nil
+}

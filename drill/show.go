@@ -37,10 +37,16 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		if err != nil {
 			return err
 		}
+		job, err := s.suggestJob()
+		if err != nil {
+			return err
+		}
 		fmt.Fprintln(w, "\nIn another terminal:")
 		program, alias := s.call()
 		fmt.Fprintf(w, "  %s\n\n", strings.Join(append(alias, exports...), "\n  "))
 		fmt.Fprintf(w, "  %s\n", strings.Join(s.suggestions(o.Holder()), "\n  "))
+		fmt.Fprintln(w, "\nTry a job. It runs every 5 s on the standbys in turn, and goes on if you kill one:")
+		fmt.Fprintf(w, "  %s\n", strings.Join(job, "\n  "))
 		fmt.Fprintf(w, "\nEverything is in %s. ^C ends it.\n", s.Dir)
 		if length > 0 {
 			var done context.CancelFunc

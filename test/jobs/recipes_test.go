@@ -1,0 +1,250 @@
+package jobs
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/drill"
+	"roundtable/fsm"
+	"roundtable/test/box"
+)
+
+// TestRecipes runs the manual's recipes on one cluster with TLS and tokens. Only addresses and paths are replaced.
+func TestRecipes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, drill.Options{Secure: true})
+	c.run("backup", "keygen", c.backupKey())
+	for _, m := range c.Members {
+		const section = "[backup.repositories.default]\n"
+		box.Edit(t, m, map[string]string{
+			`\[backup\.repositories\.default\]\n`: fmt.Sprintf("%sencryption_key_file = %q\n", section, c.backupKey()),
+		})
+	}
+	c.Up()
+
+	t.Run("claim rewards", func(t *testing.T) { c.in(t).claimRewards() })
+	t.Run("refresh a vote", func(t *testing.T) { c.in(t).refreshVote() })
+	t.Run("feed an oracle", func(t *testing.T) { c.in(t).feedOracle() })
+	t.Run("follow the chain", func(t *testing.T) { c.in(t).followChain() })
+	t.Run("publish a snapshot", func(t *testing.T) { c.in(t).publishSnapshot() })
+	c.Judge(false)
+}
+
+func (c cluster) backupKey() string { return filepath.Join(c.Dir, "backup.key") }
+
+func (c cluster) terminal() terminal { return terminal{c.T, c.T.TempDir(), c.env()} }
+
+// until returns a job once it is as wanted.
+func (c cluster) until(id, what string, wanted func(wire.Job) bool) (job wire.Job) {
+	c.T.Helper()
+	c.Eventually(patience, id+": "+what, func(ctx context.Context) (err error) {
+		if job, err = c.API().Job(ctx, id); err != nil || wanted(job) {
+			return err
+		}
+		text, err := json.Marshal(job)
+		logs, _ := c.try(ctx, "job", "logs", id)
+		return errors.Join(err, fmt.Errorf("the job is %s\n%s", text, logs))
+	})
+	return job
+}
+
+// install puts a job file of the manual into the jobs folder, and waits until every member has it.
+func (c cluster) install(id string, places ...string) {
+	c.T.Helper()
+	c.put(id+".toml", excerpt(c.T, id+".toml", places...))
+	c.until(id, "its file on all members", func(j wire.Job) bool { return len(j.Members) == len(c.Members) })
+}
+
+// installScript puts a script of the manual into the jobs folder.
+func (c cluster) installScript(name string, places ...string) {
+	c.T.Helper()
+	box.Program(c.T, filepath.Join(c.JobsDir(), name), excerpt(c.T, name, places...))
+}
+
+// expectOnChain checks that the block of an action's result has its transaction.
+func (c cluster) expectOnChain(id string) {
+	c.T.Helper()
+	done := func(r wire.JobResult) bool { return r.Outcome == fsm.JobDone }
+	job := c.until(id, "a success", func(j wire.Job) bool { return slices.ContainsFunc(j.Results, done) })
+	result := job.Results[slices.IndexFunc(job.Results, done)]
+	c.Eventually(patience, "the transaction of "+id, func(ctx context.Context) error {
+		block, err := c.block(ctx, result.Block)
+		if err == nil && (len(result.Message) != 64 || !strings.Contains(block, result.Message)) {
+			err = fmt.Errorf("%q is not in %s", result.Message, block)
+		}
+		return err
+	})
+}
+
+// block returns a node's answer to get_block.
+func (c cluster) block(ctx context.Context, num uint32) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Running().NodeHTTP()+"/v1/chain/get_block",
+		strings.NewReader(fmt.Sprintf(`{"block_num_or_id":%d}`, num)))
+	if err != nil {
+		return "", err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return string(text), err
+}
+
+func (c cluster) claimRewards() {
+	shell := c.terminal()
+	box.Write(c.T, filepath.Join(shell.dir, "claim.toml"), excerpt(c.T, "claim.toml"))
+	shell.enter(excerpt(c.T, "add claim"))
+	c.expectOnChain("claim")
+
+	c.run("job", "run", "claim")
+	job := c.until("claim", "the refusal of a second claim", func(j wire.Job) bool {
+		return j.Firing != nil && strings.Contains(j.Firing.Message, "already claimed")
+	})
+	if job.Counts.Done != 1 || job.Counts.Failed != 0 {
+		c.T.Errorf("after an early claim, the job has the counts %+v", job.Counts)
+	}
+}
+
+func (c cluster) refreshVote() {
+	shell := c.terminal()
+	box.Write(c.T, filepath.Join(shell.dir, "vote.toml"), excerpt(c.T, "vote.toml"))
+	shell.enter(excerpt(c.T, "add vote"))
+	c.expectOnChain("vote")
+}
+
+func (c cluster) feedOracle() {
+	needPrograms(c.T, "curl", "jq")
+	var asked atomic.Int32
+	prices := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if asked.Add(1) == 1 { // the retry must make up for it
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		fmt.Fprint(w, `{"price": "0.7312"}`)
+	}))
+	defer prices.Close()
+	c.installScript("price.sh")
+	c.install("oracle", "https://prices.example.com", prices.URL)
+	c.run("job", "run", "oracle")
+	c.expectOnChain("oracle")
+	c.run("job", "disable", "oracle")
+
+	const want = `{"owner":"mybp","quotes":[{"pair":"eosusd","value":7312}]}`
+	got := c.terminal().enter(fmt.Sprintf("PRICES=%s %s/price.sh", prices.URL, c.JobsDir()))
+	if strings.TrimSpace(got) != want {
+		c.T.Errorf("price.sh prints %s, want %s", got, want)
+	}
+}
+
+func (c cluster) followChain() {
+	t := c.T
+	needPrograms(t, "curl", "jq", "sqlite3", "go")
+	shell := c.terminal()
+	box.Write(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
+	box.Write(t, filepath.Join(shell.dir, "worker.go"), excerpt(t, "worker.go"))
+	box.Program(t, filepath.Join(shell.dir, "worker.sh"), excerpt(t, "worker.sh"))
+	box.Write(t, filepath.Join(shell.dir, "ca.pem"), box.Read(t, c.Members[0].Files().CA))
+	checkout, err := filepath.Abs(root)
+	box.Must(t, err)
+	shell.enter(excerpt(t, "add blocks") + excerpt(t, "build worker.go", "~/roundtable", checkout))
+	settings := excerpt(t, "settings of a worker", "https://bp1.example.org:9080", c.Members[0].API,
+		"https://bp2.example.org:9080", c.Members[1].API, "https://bp3.example.org:9080", c.Members[2].API,
+		"http://127.0.0.1:8888", c.Members[0].NodeHTTP())
+
+	// The workers take turns at one job and one database.
+	var job wire.Job
+	for _, w := range []struct{ name, block string }{{"sh1", "start worker.sh"}, {"go1", "start worker.go"}} {
+		shell.leave(settings + excerpt(t, w.block))
+		job = c.until("blocks", "work done by "+w.name, func(j wire.Job) bool {
+			return slices.ContainsFunc(j.Results, func(r wire.JobResult) bool {
+				return r.Runner == w.name && r.Outcome == fsm.JobDone
+			})
+		})
+	}
+	query := func(sql string) string {
+		return strings.TrimSpace(shell.enter(fmt.Sprintf("sqlite3 -cmd '.timeout 60000' blocks.db %q", sql)))
+	}
+	expectAll := func() {
+		t.Helper()
+		got := query(fmt.Sprintf("SELECT count(*) FROM blocks WHERE num <= %d AND producer = 'mybp'", job.Cursor))
+		if want := strconv.Itoa(int(job.Cursor) - 1); got != want {
+			t.Errorf("the database has %s of the %s blocks from 2 to the cursor", got, want)
+		}
+	}
+	expectAll()
+	for _, num := range []uint32{2, job.Cursor} {
+		block, err := c.block(t.Context(), num)
+		box.Must(t, err)
+		id := query(fmt.Sprintf("SELECT id FROM blocks WHERE num = %d", num))
+		if !strings.Contains(block, `"id":"`+id+`"`) {
+			t.Errorf("the database has the id %q for %s", id, block)
+		}
+	}
+
+	query("DELETE FROM blocks WHERE num BETWEEN 3 AND 4")
+	c.until("blocks", "block 5", func(j wire.Job) bool { return j.Cursor >= 5 })
+	shell.enter(excerpt(t, "redo blocks"))
+	expectAll()
+	c.run("job", "disable", "blocks")
+	c.until("blocks", "its last firing", func(j wire.Job) bool { return j.Firing == nil })
+}
+
+func (c cluster) publishSnapshot() {
+	t := c.T
+	needPrograms(t, "jq", "gzip")
+	public, key := t.TempDir(), filepath.Join(t.TempDir(), "backup.key")
+	box.Write(t, key, box.Read(t, c.backupKey()))
+	program := filepath.Join(built, "roundtable")
+	c.installScript("publish.sh", "/usr/bin/roundtable", program)
+	c.installScript("unpublish.sh")
+	places := []string{
+		"/srv/snapshots", public, "/mnt/backups", c.Repository(), "/etc/roundtable/backup.key", key,
+		`read = [`, fmt.Sprintf("read = [%q, ", program), // it is not below /usr here
+	}
+	c.install("publish", places...)
+	c.terminal().enter(excerpt(t, "make a backup"))
+	c.until("publish", "a success", func(j wire.Job) bool { return j.Counts.Done == 1 })
+
+	var backups []wire.Backup
+	box.Must(t, json.Unmarshal([]byte(c.run("backup", "list", "--output", "json")), &backups))
+	file := filepath.Join(public, fmt.Sprintf("snapshot-%d.bin.gz", backups[0].Head))
+	packed := box.Read(t, file)
+	unpacked, err := gzip.NewReader(strings.NewReader(packed))
+	box.Must(t, err)
+	if size, err := io.Copy(io.Discard, unpacked); err != nil || size != backups[0].Size {
+		t.Errorf("the snapshot has %d bytes of %d: %v", size, backups[0].Size, err)
+	}
+	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o644 {
+		t.Errorf("a web server could not read the file: %v, %v", info, err)
+	}
+	items, err := c.API().JobItems(t.Context(), "publish")
+	box.Must(t, err)
+	if len(items) != 1 || items[0].Place != file || items[0].To != backups[0].Head || items[0].Size != uint64(len(packed)) {
+		t.Errorf("the items are %+v, want %s with %d bytes", items, file, len(packed))
+	}
+
+	// The next snapshot expires at once.
+	c.install("publish", append(places, `keep = "7d"`, `keep = "1s"`)...)
+	c.until("publish", "its new definition", func(j wire.Job) bool { return j.Definition.Keep == "1s" })
+	c.terminal().enter(excerpt(t, "make a backup"))
+	c.until("publish", "a removal", func(j wire.Job) bool { return j.Counts.Done == 2 && j.Items == 1 })
+	if left, err := filepath.Glob(filepath.Join(public, "*")); err != nil || !slices.Equal(left, []string{file}) {
+		t.Errorf("the folder has %v (%v), want only %s", left, err, file)
+	}
+}
