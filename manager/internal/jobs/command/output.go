@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -26,6 +27,7 @@ type output struct {
 	limit uint64
 	size  uint64
 	last  []string // of stderr
+	crash string   // why a Go program has crashed, which it prints before its stacks
 	err   error    // why the command must be stopped
 }
 
@@ -45,6 +47,9 @@ func (o *output) fail(err error) {
 func (o *output) remember(line []byte, _ bool) error {
 	if line = bytes.TrimSpace(line); len(line) > 0 {
 		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], node.Mask(string(line)))
+		if bytes.HasPrefix(line, []byte("panic: ")) || bytes.HasPrefix(line, []byte("fatal error: ")) {
+			o.crash = o.last[len(o.last)-1]
+		}
 	}
 	return nil
 }
@@ -61,7 +66,7 @@ func (o *output) finish() (stderr string, err error) {
 	for len(o.last) > 1 && len(strings.Join(o.last, " | ")) > lastBytes {
 		o.last = o.last[1:]
 	}
-	stderr = strings.Join(o.last, " | ")
+	stderr = cmp.Or(o.crash, strings.Join(o.last, " | "))
 	return strings.ToValidUTF8(stderr[:min(len(stderr), lastBytes)], "?"), o.err
 }
 

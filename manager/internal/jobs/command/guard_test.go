@@ -1,0 +1,118 @@
+package command
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"roundtable/fsm"
+)
+
+func TestACommandCannotReadKeys(t *testing.T) {
+	r := confinedRig(t)
+	outside := r.file(t, "etc/roundtable/keys", "secret")
+	linked := r.file(t, "etc/real/tls.key", "secret")
+	must(t, os.Symlink("real", filepath.Join(r.root, "etc/link")))
+	must(t, os.Symlink(outside, filepath.Join(r.root, "etc/alias")))
+	named := r.file(t, "home/jobs.d/named.key", "secret")
+	hidden := []string{
+		outside, linked, named, filepath.Join(r.root, "etc/alias"), r.file(t, "home/keys", "secret"),
+		r.file(t, "home/jobs.d/unused", "# new\r\n"+testKey+"\r\n"), r.file(t, "home/jobs/work/other/f", "secret"),
+		r.file(t, "home/node/data/config/config.ini", "secret"), r.file(t, "elsewhere", "secret"),
+		fmt.Sprintf("/proc/%d/cmdline", os.Getpid()), fmt.Sprintf("/proc/%d/environ", os.Getpid()),
+	}
+	open := []string{
+		r.file(t, "etc/roundtable/notes", ""), r.file(t, "etc/other/deep/file", ""), r.file(t, "home/jobs.d/lib.sh", ""),
+		r.file(t, "home/node/data/snapshots/s.bin", ""), r.file(t, "home/jobs/work/j/own", ""), "/dev/null",
+	}
+	data := filepath.Join(r.home, "node/data")
+	r.guard.Shared = []string{data}
+	r.guard.Secrets = append(r.guard.Secrets, outside, filepath.Join(r.root, "etc/link/tls.key"), named, data+"/config")
+	r.command.Read = []string{filepath.Join(r.root, "etc"), r.guard.Jobs, data}
+	for _, path := range hidden {
+		expect(t, r.run(t.Context(), "cat", path), fsm.EndError, "Permission denied")
+	}
+	expect(t, r.run(t.Context(), append([]string{"cat"}, open...)...), fsm.EndFinal, "")
+	expect(t, r.run(t.Context(), "ls", r.guard.Jobs), fsm.EndFinal, "")
+	expect(t, r.run(t.Context(), "ls", r.home), fsm.EndError, "Permission denied")
+
+	r.command.Read = []string{r.root}
+	expect(t, r.run(t.Context(), "cat", filepath.Join(r.root, "elsewhere")), fsm.EndFinal, "")
+	expect(t, r.run(t.Context(), "cat", filepath.Join(r.home, "keys")), fsm.EndError, "Permission denied")
+	expect(t, r.run(t.Context(), "ls", r.home), fsm.EndError, "Permission denied")
+}
+
+func TestAJobsFolderBehindALink(t *testing.T) {
+	r := confinedRig(t)
+	r.file(t, "shared/script", "cat \"$1\"")
+	r.file(t, "shared/jobs.key", testKey)
+	r.file(t, "shared/other.toml", "")
+	must(t, os.Remove(r.guard.Jobs))
+	must(t, os.Symlink(filepath.Join(r.root, "shared"), r.guard.Jobs))
+	in := func(name string) string { return filepath.Join(r.guard.Jobs, name) }
+	expect(t, r.run(t.Context(), "sh", in("script"), in("other.toml")), fsm.EndFinal, "")
+	expect(t, r.run(t.Context(), "sh", in("script"), in("jobs.key")), fsm.EndError, "Permission denied")
+	expect(t, r.shell(t.Context(), "cat "+in("other.toml")), fsm.EndError, "Permission denied")
+}
+
+func TestACommandWritesOnlyWhereItMay(t *testing.T) {
+	r := confinedRig(t)
+	readOnly, writable := r.file(t, "in/file", "text"), r.file(t, "out/file", "")
+	r.command.Read, r.command.Write = []string{filepath.Dir(readOnly)}, []string{filepath.Dir(writable)}
+	expect(t, r.shell(t.Context(), `echo >"$1" && mkdir d && echo >d/f && mv d/f "$1.new"`, writable), fsm.EndFinal, "")
+	for _, script := range []string{`echo >>"$1"`, `rm -f "$1"`, `echo >"$2/new"`, `echo >../new`} {
+		expect(t, r.shell(t.Context(), script, readOnly, r.guard.Jobs), fsm.EndError, "Permission denied")
+	}
+}
+
+func TestAJobThatAsksForASecretIsRefused(t *testing.T) {
+	r := newRig(t)
+	key := r.file(t, "etc/key", "")
+	r.guard.Secrets, r.guard.Shared = append(r.guard.Secrets, key), []string{filepath.Join(r.root, "data")}
+	must(t, os.Symlink(r.home, filepath.Join(r.root, "link")))
+	for _, path := range []string{key, r.home, filepath.Join(r.root, "link/tls"), "/proc"} {
+		r.command.Read = []string{path}
+		expect(t, r.run(t.Context(), "true"), fsm.EndError, "may not read")
+	}
+	r.command.Read = nil
+	for _, path := range []string{key, filepath.Dir(key), r.root, r.guard.Jobs, filepath.Join(r.root, "data/blocks")} {
+		r.command.Write = []string{path}
+		expect(t, r.run(t.Context(), "true"), fsm.EndError, "may not write")
+	}
+	r.command.Write = []string{filepath.Join(r.root, "missing")}
+	expect(t, r.run(t.Context(), "true"), fsm.EndError, "needs a path that exists")
+}
+
+func TestACommandCannotOpenAUnixSocket(t *testing.T) {
+	r := confinedRig(t)
+	r.command.Memory = 1 << 46           // for the race detector
+	dir, err := os.MkdirTemp("", "sock") //nolint:usetesting // the path of a socket must be short
+	must(t, err)
+	defer os.RemoveAll(dir)
+	for network, address := range map[string]string{"unix": filepath.Join(dir, "api.sock"), "tcp": "127.0.0.1:0"} {
+		l, err := new(net.ListenConfig).Listen(t.Context(), network, address)
+		must(t, err)
+		if got := r.run(t.Context(), self(t), "act", "dial", network, l.Addr().String()); network == "unix" {
+			expect(t, got, fsm.EndError, "permission denied")
+		} else {
+			expect(t, got, fsm.EndFinal, "")
+		}
+		must(t, l.Close())
+	}
+}
+
+func TestACommandHasNoPrivileges(t *testing.T) {
+	r := confinedRig(t)
+	expect(t, r.run(t.Context(), "grep", "-q", "^CapPrm:.0*$", "/proc/self/status"), fsm.EndFinal, "")
+	if version, _ := landlockVersion(); version < 6 {
+		t.Skip("this kernel's Landlock does not govern signals")
+	}
+	other := exec.CommandContext(t.Context(), "sleep", "3600")
+	must(t, other.Start())
+	t.Cleanup(func() { _ = other.Wait() })
+	expect(t, r.shell(t.Context(), `kill -0 "$1"`, strconv.Itoa(other.Process.Pid)), fsm.EndError, "not permitted")
+}
