@@ -36,7 +36,8 @@ func (m *manager) features() []feature {
 		Extension:   api.Backups,
 	}
 	configMap := feature{RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) }}
-	return append([]feature{lease, operations, backups, configMap, m.jobsFeature()}, m.opts.features...)
+	all := []feature{lease, operations, backups, configMap, m.jobsFeature(), m.blockTime(), m.lastResort()}
+	return append(all, m.opts.features...)
 }
 
 // runNode runs the local node and the features' loops that belong to it.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/api"
 	"roundtable/logkey"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/command"
@@ -19,8 +20,9 @@ func RunJobHelper() { command.Main() }
 func (m *manager) jobsFeature() feature {
 	parts := sync.OnceValue(m.newJobs)
 	return feature{
-		Run:  func(ctx context.Context) { parts().Run(ctx) },
-		Lead: func(ctx context.Context, since time.Time) { parts().Lead(ctx, since) },
+		Run:       func(ctx context.Context) { parts().Run(ctx) },
+		Lead:      func(ctx context.Context, since time.Time) { parts().Lead(ctx, since) },
+		Extension: func(c api.Config) api.Extension { return parts().Extension(c) },
 	}
 }
 

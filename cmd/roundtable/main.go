@@ -69,7 +69,7 @@ func rootCommand() *cobra.Command {
 	for group, commands := range map[string][]*cobra.Command{
 		"inspect": {
 			statusCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
-			raftCommand(), operationsCommand(), historyCommand(), eventsCommand(),
+			raftCommand(), operationsCommand(), historyCommand(), eventsCommand(), blockCommand(),
 		},
 		"change": {
 			handoffCommand(), takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),

@@ -11,13 +11,16 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/api"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
+	"roundtable/manager/internal/jobs/monitor"
 	"roundtable/manager/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/schedule"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -42,6 +45,7 @@ type Jobs struct {
 	logs    runner.Logs
 	files   *spec.Files
 	runner  *runner.Runner
+	delays  *meter.Histogram
 	actions *action.Sender // nil on a witness
 }
 
@@ -49,7 +53,7 @@ type Jobs struct {
 func New(cfg Config) *Jobs {
 	c := cfg.Settings()
 	home := filepath.Join(c.Manager.Home, "jobs")
-	j := &Jobs{cfg: cfg, logs: runner.Logs(filepath.Join(home, "logs"))}
+	j := &Jobs{cfg: cfg, logs: runner.Logs(filepath.Join(home, "logs")), delays: meter.NewHistogram(monitor.Delays)}
 	j.files = spec.NewFiles(spec.Config{
 		Dir: c.Jobs.Dir, Member: c.Manager.ID, Cluster: cfg.Cluster, FirstDue: j.firstDue,
 		Unconfined: command.Unconfined, Log: cfg.Log,
@@ -64,6 +68,7 @@ func New(cfg Config) *Jobs {
 	run := runner.Config{
 		Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster, Dir: filepath.Join(home, "work"),
 		Logs: j.logs, Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: commands}, Now: cfg.Now, Log: cfg.Log,
+		Started: j.delays.Observe,
 	}
 	if cfg.Node != nil {
 		run.Node = "http://" + c.Node.HTTP
@@ -106,4 +111,9 @@ func (j *Jobs) Run(ctx context.Context) {
 // Lead fires jobs and assigns their attempts while this member leads.
 func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 	schedule.Lead(ctx, schedule.Config{Cluster: j.cfg.Cluster, Clock: j.cfg.Clock, Now: j.cfg.Now, Log: j.cfg.Log}, since)
+}
+
+// Extension returns the routes, alerts and metrics of jobs.
+func (j *Jobs) Extension(c api.Config) api.Extension {
+	return api.Extension{Name: "jobs", Alerts: monitor.Rule(), Metrics: monitor.NewMetrics(c, j.delays.Read)}
 }

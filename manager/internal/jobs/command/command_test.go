@@ -129,7 +129,7 @@ func TestMemoryIsLimited(t *testing.T) {
 	r := newRig(t)
 	r.command.Memory = 192 << 20
 	expect(t, r.run(t.Context(), self(t), "act", "allocate", "16"), fsm.EndFinal, "")
-	expect(t, r.run(t.Context(), self(t), "act", "allocate", "256"), fsm.EndError, "out of memory")
+	expect(t, r.run(t.Context(), self(t), "act", "allocate", "256", "stay"), fsm.EndError, "memory")
 	r.command.Read = []string{self(t)}
 	expect(t, r.shell(t.Context(), `for i in 1 2 3 4; do "$1" act allocate 56 stay & done; wait`, self(t)),
 		fsm.EndError, "may use 192 MiB")

@@ -47,8 +47,11 @@ func (o *output) fail(err error) {
 func (o *output) remember(line []byte, _ bool) error {
 	if line = bytes.TrimSpace(line); len(line) > 0 {
 		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], node.Mask(string(line)))
-		if bytes.HasPrefix(line, []byte("panic: ")) || bytes.HasPrefix(line, []byte("fatal error: ")) {
-			o.crash = o.last[len(o.last)-1]
+		switch text := o.last[len(o.last)-1]; {
+		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
+			o.crash = text
+		case strings.HasPrefix(text, "SIGSEGV: "): // Go's runtime does not check every allocation
+			o.crash = text + "; it may have reached its limit, memory in [command]"
 		}
 	}
 	return nil
