@@ -36,9 +36,9 @@ const (
 
 // countRequests is the router's middleware. It writes error responses itself, so that it can count their status.
 func (s *Server) countRequests() echo.MiddlewareFunc {
-	timed := map[string]bool{} // false for a stream, whose duration is up to the client
+	timed := map[string]bool{} // false for a stream or a worker's request, whose duration is up to the client
 	for _, rt := range s.routes {
-		timed[rt.name()] = rt.stream == nil
+		timed[rt.name()] = rt.stream == nil && rt.Role != wire.Worker
 	}
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {

@@ -9,7 +9,11 @@
 // Start with Overview, in cluster.go.
 package wire
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+)
 
 // FormatTime formats t like all times in responses.
 func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
@@ -20,4 +24,21 @@ func FormatMillis(ms int64) string {
 		return ""
 	}
 	return FormatTime(time.UnixMilli(ms))
+}
+
+// FormatLength formats milliseconds in the shortest form that requests accept, such as 30d or 1h30m; "" for 0.
+func FormatLength(ms int64) string {
+	const day = 24 * time.Hour
+	d := time.Duration(ms) * time.Millisecond
+	switch {
+	case d == 0:
+		return ""
+	case d%day == 0:
+		return strconv.FormatInt(int64(d/day), 10) + "d"
+	case d%time.Hour == 0:
+		return strings.TrimSuffix(d.String(), "0m0s")
+	case d%time.Minute == 0:
+		return strings.TrimSuffix(d.String(), "0s")
+	}
+	return d.String()
 }

@@ -8,7 +8,7 @@ import (
 
 // JobList is the response to GET /cluster/jobs.
 type JobList struct {
-	Jobs    []Job            `json:"jobs"`    // by name, each with its newest result only
+	Jobs    []Job            `json:"jobs"`    // by name
 	Refused []RefusedJobFile `json:"refused"` // by member
 }
 
@@ -22,7 +22,7 @@ type RefusedJobFile struct {
 // Values of Job.Status.
 const (
 	JobRunning  = "running"  // an attempt is running
-	JobWaiting  = "waiting"  // a firing has begun or is queued, but no attempt is running
+	JobWaiting  = "waiting"  // a firing is due, queued or has begun, but no attempt is running
 	JobIdle     = "idle"     // until its next firing
 	JobFinished = "finished" // its range is done, or its only block has passed
 	JobDisabled = "disabled"
@@ -135,6 +135,7 @@ type JobFiring struct {
 	To          uint32          `json:"to,omitempty"`
 	Attempts    int             `json:"attempts"` // started so far
 	Running     []JobAttempt    `json:"running"`
+	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during a pause
 	Message     string          `json:"message,omitempty"`     // the last message or error
 	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
 	Expires     string          `json:"expires,omitempty"`     // of that transaction
@@ -222,5 +223,5 @@ type JobLog struct {
 // Values of Error.Code for jobs, besides the rules of package fsm.
 const (
 	CodeJobCheck     = "job.check"     // the key, its permission or the data is wrong
-	CodeJobUnchecked = "job.unchecked" // this member cannot check them
+	CodeJobUnchecked = "job.unchecked" // this member cannot check them, or knows no head block
 )

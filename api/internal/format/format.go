@@ -2,10 +2,6 @@
 package format
 
 import (
-	"strconv"
-	"strings"
-	"time"
-
 	"roundtable/api/wire"
 	"roundtable/chain"
 )
@@ -33,21 +29,7 @@ func Prefixed(prefix, text string) string {
 }
 
 // Length formats a duration in milliseconds in the shortest form that requests accept, such as 30d or 1h30m; "" for 0.
-func Length(ms int64) string {
-	const day = 24 * time.Hour
-	d := time.Duration(ms) * time.Millisecond
-	switch {
-	case d == 0:
-		return ""
-	case d%day == 0:
-		return strconv.FormatInt(int64(d/day), 10) + "d"
-	case d%time.Hour == 0:
-		return strings.TrimSuffix(d.String(), "0m0s")
-	case d%time.Minute == 0:
-		return strings.TrimSuffix(d.String(), "0s")
-	}
-	return d.String()
-}
+func Length(ms int64) string { return wire.FormatLength(ms) }
 
 // Row formats a row condition as the command line accepts it; "" for nil.
 func Row(r *wire.TableRow) string {

@@ -1,0 +1,235 @@
+package jobapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/action"
+	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/manager/internal/jobs/spec"
+)
+
+// add adds a job, or replaces one that was added this way.
+func (s *server) add(r *api.Request) (api.Response, error) {
+	var body wire.JobRequest
+	if err := r.Decode(&body); err != nil {
+		return api.Response{}, err
+	}
+	job, err := parseJob(body)
+	if err != nil {
+		return api.Response{}, err
+	}
+	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
+		put := fsm.PutJob{Spec: job}
+		if err := s.state().Understood(put); err != nil { // before the operator is sent to repair a key
+			return 0, err
+		}
+		if err := s.checkJob(ctx, job); err != nil {
+			return 0, err
+		}
+		if put.Due, err = s.firstDue(job); err != nil {
+			return 0, err
+		}
+		return s.control.Change(ctx, put, key)
+	})
+	if err != nil {
+		return api.Response{}, err
+	}
+	resp, err := s.changed(index, job.ID)
+	resp.Status, resp.Location = http.StatusCreated, "/cluster/jobs/"+job.ID
+	return resp, err
+}
+
+func parseJob(q wire.JobRequest) (fsm.JobSpec, error) {
+	if err := checkName("id", q.ID); err != nil {
+		return fsm.JobSpec{}, err
+	}
+	job, err := spec.ParseRequest(q.ID, []byte(q.TOML))
+	invalid, ok := errors.AsType[*spec.Error](err)
+	if !ok {
+		return job, err
+	}
+	code := fsm.ErrJob.Rule
+	if errors.Is(err, fsm.ErrJobProgram) {
+		code = fsm.ErrJobProgram.Rule
+	}
+	hint := cmp.Or(invalid.Hint, "docs/jobs.md describes the keys")
+	return job, &wire.Error{Status: http.StatusBadRequest, Code: code, Message: invalid.Message(), Hint: hint}
+}
+
+// checkJob refuses a job that could never run, and an action that this member cannot check.
+func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
+	if _, known := s.state().Members[job.Member]; job.Member != "" && !known {
+		return notFound(fsm.ErrMember, job.Member)
+	}
+	if job.Kind != fsm.JobAction {
+		return nil
+	}
+	if s.Check == nil {
+		return s.unchecked("it has no node")
+	}
+	err := s.Check(ctx, job.Action)
+	if err == nil {
+		return nil
+	}
+	text, hint := err.Error(), "nothing was changed"
+	if problem, ok := errors.AsType[*action.Problem](err); ok {
+		text, hint = problem.Text, cmp.Or(problem.Hint, hint)
+	}
+	if errors.Is(err, action.ErrUnchecked) || ctx.Err() != nil {
+		return s.unchecked(text)
+	}
+	message := fmt.Sprintf("%s checked the action: %s", s.self, text)
+	return &wire.Error{Status: http.StatusBadRequest, Code: wire.CodeJobCheck, Message: message, Hint: hint}
+}
+
+// unchecked is a 503, so that a client with several addresses tries the next member.
+func (s *server) unchecked(reason string) error {
+	return &wire.Error{
+		Status: http.StatusServiceUnavailable, Code: wire.CodeJobUnchecked,
+		Message: fmt.Sprintf("%s cannot check the action's key, permission and data: %s", s.self, reason),
+		Hint:    "nothing was changed; ask a member that has the key file and a running node",
+	}
+}
+
+// firstDue returns the time or block at which a schedule that begins now is due.
+func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
+	now := s.now()
+	head, _ := schedule.Head(s.state(), s.cluster.Peers(), now)
+	due, err := schedule.FirstDue(job, now, head)
+	switch {
+	case errors.Is(err, schedule.ErrNoHead):
+		return 0, &wire.Error{
+			Status: http.StatusServiceUnavailable, Code: wire.CodeJobUnchecked,
+			Message: "a schedule by blocks cannot begin: " + err.Error(),
+			Hint:    "nothing was changed; try again when a node is synced",
+		}
+	case err != nil:
+		return 0, refuse(fsm.ErrJob, "%v", err)
+	}
+	return due, nil
+}
+
+// changed is the response to a change of a job.
+func (s *server) changed(index uint64, id string) (api.Response, error) {
+	state := s.state()
+	j, err := findJob(state, id)
+	if err != nil { // it was removed since
+		return api.Response{}, err
+	}
+	return api.Response{Body: wire.JobSet{Index: index, Job: jobView(state, s.cluster.Peers(), j, s.now())}}, nil
+}
+
+// change proposes the command that build makes for the job in the request's path. The job is looked up only after the
+// Idempotency-Key, since a repeated request must get its first result even if the job is gone.
+func (s *server) change(r *api.Request, body any, build func(fsm.Job) (fsm.Command, error)) (uint64, error) {
+	return r.Change(body, func(ctx context.Context, key string) (uint64, error) {
+		j, err := findJob(s.state(), r.PathValue("id"))
+		if err != nil {
+			return 0, err
+		}
+		c, err := build(j)
+		if err != nil {
+			return 0, err
+		}
+		return s.control.Change(ctx, c, key)
+	})
+}
+
+// update enables or disables a job.
+func (s *server) update(r *api.Request) (api.Response, error) {
+	var body wire.JobPatch
+	if err := r.Decode(&body); err != nil {
+		return api.Response{}, err
+	}
+	if body.Disabled == nil {
+		return api.Response{}, badInput(`send {"disabled":true} or {"disabled":false}`, "the request names nothing to change")
+	}
+	index, err := s.change(r, body, func(j fsm.Job) (_ fsm.Command, err error) {
+		set := fsm.SetJob{ID: j.Spec.ID, Disabled: *body.Disabled}
+		if j.Disabled && !set.Disabled {
+			set.Due, err = s.firstDue(j.Spec)
+		}
+		return set, err
+	})
+	if err != nil {
+		return api.Response{}, err
+	}
+	return s.changed(index, r.PathValue("id"))
+}
+
+func (s *server) remove(r *api.Request) (api.Response, error) {
+	text := r.URL.Query().Get("force")
+	if text != "" && text != "true" && text != "false" {
+		return api.Response{}, badInput("such as ?force=true", "force must be true or false, not %.32q", text)
+	}
+	force := text == "true"
+	index, err := s.change(r, force, func(j fsm.Job) (fsm.Command, error) {
+		return fsm.RemoveJob{ID: j.Spec.ID, Force: force}, nil
+	})
+	return api.Response{Body: wire.Removed{Index: index, ID: r.PathValue("id")}}, err
+}
+
+func (s *server) run(r *api.Request) (api.Response, error) { return s.queue(r, wire.RedoRequest{}) }
+
+func (s *server) redo(r *api.Request) (api.Response, error) {
+	var body wire.RedoRequest
+	if err := r.Decode(&body); err != nil {
+		return api.Response{}, err
+	}
+	if body.From == 0 || body.To < body.From {
+		return api.Response{}, badInput(`such as {"from":1000,"to":1999}; both blocks are included`,
+			`"from" and "to" must be block numbers in order, not %d and %d`, body.From, body.To)
+	}
+	return s.queue(r, body)
+}
+
+// queue requests a firing. It responds with the result if this member sees one within ?wait=, and otherwise with 202.
+func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, error) {
+	wait, err := r.Wait()
+	if err != nil {
+		return api.Response{}, err
+	}
+	run := wire.JobRun{Job: r.PathValue("id")}
+	run.Request, err = s.change(r, blocks, func(j fsm.Job) (fsm.Command, error) {
+		return fsm.QueueJob{ID: j.Spec.ID, First: blocks.From, Last: blocks.To}, nil
+	})
+	if err != nil {
+		return api.Response{}, err
+	}
+	resp := api.Response{Status: http.StatusAccepted, Location: "/cluster/jobs/" + run.Job, Body: run}
+	if wait == 0 {
+		return resp, nil
+	}
+	state, over := s.await(r.Context(), wait, func(state *fsm.State) bool {
+		return !pending(state.Jobs[run.Job], run.Request)
+	})
+	if !over {
+		return resp, nil
+	}
+	for _, result := range state.Jobs[run.Job].Results {
+		if result.Request == run.Request {
+			run.Result = new(resultView(result))
+			resp.Status, resp.Body = http.StatusOK, run
+			return resp, nil
+		}
+	}
+	return api.Response{}, &wire.Error{
+		Status: http.StatusConflict, Code: fsm.ErrJobStale.Rule, Hint: "see: roundtable job show " + run.Job,
+		Message: fmt.Sprintf("request %d of %q has no result: the job was disabled or removed meanwhile, "+
+			"or newer results have replaced it", run.Request, run.Job),
+	}
+}
+
+// pending reports whether a request for a firing is still queued or in progress.
+func pending(j fsm.Job, request uint64) bool {
+	return j.Firing != nil && j.Firing.Trigger.Index == request ||
+		slices.ContainsFunc(j.Queue, func(t fsm.Trigger) bool { return t.Index == request })
+}

@@ -1,0 +1,193 @@
+package jobapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/cluster"
+	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/runner"
+	"roundtable/manager/internal/jobs/schedule"
+)
+
+const (
+	maxPolls      = 4 * fsm.MaxWorkers // at one member; a worker that has reconnected may have left some behind
+	renewEvery    = time.Minute        // a waiting worker's record
+	lookEvery     = time.Second        // at the leader and the token, even if the state does not change
+	leaderTimeout = 2 * time.Second    // without a leader, after which a worker is sent to another member
+	// turnWait is how long a claim without ?wait= waits for work that is ready but for its turn. Workers that poll would
+	// otherwise be passed over in favor of those that are not even asking.
+	turnWait = time.Second
+)
+
+// claimant is a worker that is asking for work.
+type claimant struct {
+	fsm.PutWorker
+	actor string
+	// key is the digest of the request's Idempotency-Key, or "". The attempt stores it, so that a claim whose response
+	// was lost can be repeated at any member, while a second process under the same name never gets the same work.
+	key string
+}
+
+// claim hands out the next work that a worker can do, and waits for some if the worker asks it to.
+func (s *server) claim(r *api.Request) (api.Response, error) {
+	c, err := parseClaim(r)
+	if err != nil {
+		return api.Response{}, err
+	}
+	wait, err := r.Wait()
+	if err != nil {
+		return api.Response{}, err
+	}
+	select {
+	case s.polls <- struct{}{}:
+		defer func() { <-s.polls }()
+	default:
+		return api.Response{}, &wire.Error{
+			Status: http.StatusTooManyRequests, Code: wire.CodeRateLimited,
+			Message: fmt.Sprintf("%d claims are waiting at this member", maxPolls), Hint: "send one claim per worker at a time",
+		}
+	}
+	work, err := s.poll(r, c, wait)
+	if work == nil {
+		return api.Response{Status: http.StatusNoContent}, err
+	}
+	return api.Response{Body: work}, nil
+}
+
+func parseClaim(r *api.Request) (claimant, error) {
+	var body wire.ClaimRequest
+	if err := r.Decode(&body); err != nil {
+		return claimant{}, err
+	}
+	if err := checkName("worker", body.Worker); err != nil {
+		return claimant{}, err
+	}
+	can := slices.Compact(slices.Sorted(slices.Values(body.Can)))
+	if len(can) == 0 || len(can) > fsm.MaxAbilities {
+		return claimant{}, badInput(`such as "can":["index"], for the jobs with needs = "index"`,
+			`"can" must list 1 to %d abilities`, fsm.MaxAbilities)
+	}
+	for _, ability := range can {
+		if err := checkName("can", ability); err != nil {
+			return claimant{}, err
+		}
+	}
+	c := claimant{PutWorker: fsm.PutWorker{Name: body.Worker, Can: can}, actor: cluster.Actor(r.Context())}
+	if key := r.Header.Get("Idempotency-Key"); key != "" {
+		sum := sha256.Sum256([]byte(key))
+		c.key = hex.EncodeToString(sum[:12])
+	}
+	return c, nil
+}
+
+// poll returns nil if there was no work in time, or if the server is stopping.
+func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Work, error) {
+	ctx, began := r.Context(), time.Now()
+	led, renewed := began, time.Time{}
+	for ctx.Err() == nil {
+		state, changed := s.cluster.View()
+		if err := r.Recheck(); err != nil {
+			return nil, err
+		}
+		if work := c.repeated(state); work != nil {
+			return work, nil
+		}
+		leader, _ := s.cluster.Leader()
+		if leader != "" {
+			led = time.Now()
+		}
+		var again time.Duration
+		switch _, _, busy := state.WorkOf(c.Name); {
+		case leader == "" && (time.Since(led) >= leaderTimeout || time.Since(began) >= wait):
+			return nil, &cluster.NoLeaderError{} // "no work" would be a guess
+		case leader == "":
+		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewEvery):
+			// At most once in a while: two processes with one name would otherwise overwrite each other without end.
+			if _, err := s.control.Change(ctx, c.PutWorker, ""); err != nil {
+				return nil, err
+			}
+			renewed = time.Now()
+			continue
+		case !busy && c.registered(state):
+			var start *fsm.StartAttempt
+			if start, again = schedule.Claimable(state, c.Name, s.now()); start == nil {
+				break
+			}
+			if work, err := s.start(ctx, c, *start); work != nil || err != nil {
+				return work, err
+			}
+			if again = 0; time.Since(began) < max(wait, turnWait) {
+				continue // another worker was faster, and the state has moved on
+			}
+		}
+		left := wait - time.Since(began)
+		if again > 0 && time.Since(began)+again < turnWait {
+			left = max(left, again)
+		}
+		if left <= 0 {
+			break
+		}
+		if again > 0 {
+			left = min(left, again)
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-time.After(min(left, lookEvery)):
+		}
+	}
+	return nil, nil //nolint:nilnil // no work is no error
+}
+
+// start proposes an attempt and returns its work, or nil if the proposal lost a race.
+func (s *server) start(ctx context.Context, c claimant, start fsm.StartAttempt) (*wire.Work, error) {
+	start.On.Incarnation = c.key
+	index, err := s.control.Change(ctx, start, "")
+	state := s.state()
+	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
+		if state.Index < index {
+			return nil, cluster.ErrLagging
+		}
+		if index != 0 { // the log refused it, for a reason that the state now shows
+			err = nil
+		}
+	}
+	if p, running := state.Jobs[start.ID].PieceOf(index); running {
+		return workOf(state.Jobs[start.ID], p), nil
+	}
+	return nil, err
+}
+
+// registered reports whether the state has the worker as it describes itself.
+func (c claimant) registered(state *fsm.State) bool {
+	w := state.Workers[c.Name]
+	return w.Actor == c.actor && slices.Equal(w.Can, c.Can)
+}
+
+func (c claimant) stale(state *fsm.State, now time.Time) bool {
+	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewEvery
+}
+
+// repeated returns the work that an earlier request with the same key has claimed, unless it has been begun.
+func (c claimant) repeated(state *fsm.State) *wire.Work {
+	j, p, busy := state.WorkOf(c.Name)
+	if !busy || c.key == "" || p.Attempt.On.Incarnation != c.key || p.Attempt.Order != 0 || !c.registered(state) {
+		return nil
+	}
+	return workOf(j, p)
+}
+
+func workOf(j fsm.Job, p fsm.Piece) *wire.Work {
+	work := runner.Work(j, p)
+	work.Silence = schedule.WorkerSilence.Milliseconds()
+	return &work
+}

@@ -1,0 +1,61 @@
+package jobapi
+
+import (
+	"maps"
+	"slices"
+
+	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+func (s *server) list(*api.Request) (api.Response, error) {
+	state, peers, now := s.state(), s.cluster.Peers(), s.now()
+	list := wire.JobList{Jobs: []wire.Job{}, Refused: refusedFiles(state)}
+	for _, id := range slices.Sorted(maps.Keys(state.Jobs)) {
+		list.Jobs = append(list.Jobs, jobView(state, peers, state.Jobs[id], now))
+	}
+	return api.Response{Body: list}, nil
+}
+
+func (s *server) show(r *api.Request) (api.Response, error) {
+	id, state := r.PathValue("id"), s.state()
+	j, err := findJob(state, id)
+	if err == nil {
+		return api.Response{Body: jobView(state, s.cluster.Peers(), j, s.now())}, nil
+	}
+	if refused := refusedFilesOf(state, id); len(refused) > 0 {
+		missing := notFound(fsm.ErrNoJob, id)
+		missing.Hint = refused[0].Member + " refused its file: " + refused[0].Problem
+		err = missing
+	}
+	return api.Response{}, err
+}
+
+func (s *server) items(r *api.Request) (api.Response, error) {
+	j, err := findJob(s.state(), r.PathValue("id"))
+	list := []wire.JobItem{}
+	for _, i := range slices.Backward(j.Items) {
+		list = append(list, wire.JobItem{
+			Place: i.Place, Member: i.Member, Size: i.Size, From: i.First, To: i.Last,
+			Created: wire.FormatMillis(i.Created), Expires: wire.FormatMillis(i.Expires),
+			Failures: i.Failures, Problem: i.Problem,
+		})
+	}
+	return api.Response{Body: list}, err
+}
+
+func (s *server) workers(*api.Request) (api.Response, error) {
+	state, list := s.state(), []wire.RemoteWorker{}
+	for _, name := range slices.Sorted(maps.Keys(state.Workers)) {
+		w := state.Workers[name]
+		v := wire.RemoteWorker{
+			Name: name, Can: w.Can, Actor: w.Actor, Via: w.Via, Seen: wire.FormatMillis(w.Seen), Working: []string{},
+		}
+		if j, _, busy := state.WorkOf(name); busy {
+			v.Working = append(v.Working, j.Spec.ID)
+		}
+		list = append(list, v)
+	}
+	return api.Response{Body: list}, nil
+}

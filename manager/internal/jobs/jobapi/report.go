@@ -1,0 +1,164 @@
+package jobapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"roundtable/api"
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cluster"
+	"roundtable/fsm"
+	"roundtable/manager/internal/jobs/runner"
+)
+
+const (
+	reportInterval = time.Second     // the least time between two commits of reports that do not end their attempt
+	catchUpTimeout = 3 * time.Second // for this member to learn of an attempt that was claimed at another
+)
+
+// report commits a worker's report. Attempt and order fence it, so it needs no idempotency key.
+func (s *server) report(r *api.Request) (api.Response, error) {
+	var body wire.ReportRequest
+	if err := r.Decode(&body); err != nil {
+		return api.Response{}, err
+	}
+	c, err := parseReport(body)
+	if err != nil {
+		return api.Response{}, err
+	}
+	if err := s.commit(r.Context(), c); err != nil {
+		return api.Response{}, err
+	}
+	return api.Response{Body: wire.Reported{Order: c.Order, Ended: c.End != ""}}, nil
+}
+
+func parseReport(q wire.ReportRequest) (fsm.ReportAttempt, error) {
+	if err := checkName("job", q.Job); err != nil {
+		return fsm.ReportAttempt{}, err
+	}
+	if q.Attempt == 0 || q.Order == 0 {
+		return fsm.ReportAttempt{}, badInput(`copy "attempt" from the work, and number its reports 1, 2, 3, ...`,
+			`"attempt" and "order" are required`)
+	}
+	c, err := runner.Report(q.Report(), "")
+	if err != nil {
+		return c, badInput("nothing was recorded: correct the report, and send it with the same order", "%v", err)
+	}
+	c.ID, c.Attempt, c.Order = q.Job, q.Attempt, q.Order
+	return c, nil
+}
+
+// commit returns nil once c is in the log, through this request or an earlier one.
+func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
+	// An attempt's id is the index of its start. From there on, an attempt that is missing has ended for good.
+	state, caughtUp := s.await(ctx, catchUpTimeout, func(state *fsm.State) bool { return state.Index >= c.Attempt })
+	if !caughtUp {
+		return s.lagging(c)
+	}
+	actor := cluster.Actor(ctx)
+	if repeated, err := judge(state, c, actor); repeated || err != nil {
+		return err
+	}
+	if c.End == "" {
+		if err := s.pacer.wait(ctx, c.Attempt); err != nil {
+			return err
+		}
+		if repeated, err := judge(s.state(), c, actor); repeated || err != nil {
+			return err
+		}
+	}
+	index, err := s.control.Change(ctx, c, "")
+	refusal, refused := errors.AsType[*fsm.Refusal](err)
+	if !refused {
+		return err
+	}
+	if state = s.state(); state.Index < index {
+		return s.lagging(c)
+	}
+	if repeated, _ := judge(state, c, actor); repeated { // another member committed it first
+		return nil
+	}
+	if errors.Is(refusal, fsm.ErrGap) {
+		// If this is lost, the attempt ends in silence, and its cursor has not moved either way.
+		_, _ = s.control.Change(ctx, fsm.AbandonAttempt{
+			ID: c.ID, Attempt: c.Attempt, Order: c.Order - 1, Reason: refusal.Message,
+		}, "")
+	}
+	return refusal
+}
+
+func (s *server) lagging(c fsm.ReportAttempt) error {
+	return &wire.Error{
+		Status: http.StatusServiceUnavailable, Code: wire.CodeLagging,
+		Message: fmt.Sprintf("%s is behind the cluster, or there is no attempt %d", s.self, c.Attempt),
+		Hint:    "send the same report again, to another member if you can",
+	}
+}
+
+// judge reports whether c is in the log already, or refuses it. state must include the attempt's start but may be old,
+// so it refuses only what no later entry can make right.
+func judge(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
+	p, running := state.Jobs[c.ID].PieceOf(c.Attempt)
+	if !running {
+		for _, w := range state.Workers {
+			if w.Ended == (fsm.LastReport{Attempt: c.Attempt, Order: c.Order, End: c.End}) && w.Actor == actor {
+				return true, nil
+			}
+		}
+		return false, refuse(fsm.ErrAttempt, "attempt %d of %q", c.Attempt, c.ID)
+	}
+	switch a := p.Attempt; {
+	case a.On.Worker == "" || state.Workers[a.On.Worker].Actor != actor:
+		return false, &fsm.Refusal{
+			Rule: fsm.ErrWorker.Rule, Hint: "report with the token that claimed the work",
+			Message: fmt.Sprintf("attempt %d of %q was not claimed by %s", c.Attempt, c.ID, actor),
+		}
+	case c.Order > a.Order:
+		return false, nil
+	case c.Order == a.Order && c.End == "" && c.Cursor <= p.Cursor && c.Progress <= a.Progress:
+		return true, nil
+	default: // an old report, or a new one under an old number
+		return false, refuse(fsm.ErrReportOrder, "got %d, but %d is recorded already", c.Order, a.Order)
+	}
+}
+
+// pacer spaces out the reports of each attempt. The zero value is ready for use.
+type pacer struct {
+	mu   sync.Mutex
+	last map[uint64]time.Time // by attempt; only of the last reportInterval
+}
+
+// wait returns when reportInterval has passed since it last returned for the attempt.
+func (p *pacer) wait(ctx context.Context, attempt uint64) error {
+	for {
+		pause := p.take(attempt)
+		if pause <= 0 {
+			return nil
+		}
+		if err := clock.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// take uses the attempt's turn, or returns the time until it has one.
+func (p *pacer) take(attempt uint64) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(p.last, func(_ uint64, at time.Time) bool { return now.Sub(at) >= reportInterval })
+	if at, recent := p.last[attempt]; recent {
+		return reportInterval - now.Sub(at)
+	}
+	if p.last == nil {
+		p.last = map[uint64]time.Time{}
+	}
+	p.last[attempt] = now
+	return 0
+}
