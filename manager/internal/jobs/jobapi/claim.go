@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/wire"
+	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/fsm"
 	"roundtable/manager/internal/jobs/runner"
@@ -19,10 +20,11 @@ import (
 )
 
 const (
-	maxPolls      = 4 * fsm.MaxWorkers // at one member; a worker that has reconnected may have left some behind
-	renewEvery    = time.Minute        // a waiting worker's record
-	lookEvery     = time.Second        // at the leader and the token, even if the state does not change
-	leaderTimeout = 2 * time.Second    // without a leader, after which a worker is sent to another member
+	maxPolls      = 4 * fsm.MaxWorkers    // at one member; a worker that has reconnected may have left some behind
+	renewEvery    = time.Minute           // a waiting worker's record
+	lookEvery     = time.Second           // at the leader and the token, even if the state does not change
+	leaderTimeout = 2 * time.Second       // without a leader, after which a worker is sent to another member
+	racePause     = 20 * time.Millisecond // after a refused proposal, so that a claim can never flood the log
 	// turnWait is how long a claim without ?wait= waits for work that is ready but for its turn. Workers that poll would
 	// otherwise be passed over in favor of those that are not even asking.
 	turnWait = time.Second
@@ -125,9 +127,8 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 			if work, err := s.start(ctx, c, *start); work != nil || err != nil {
 				return work, err
 			}
-			if again = 0; time.Since(began) < max(wait, turnWait) {
-				continue // another worker was faster, and the state has moved on
-			}
+			_ = clock.Sleep(ctx, racePause) // another worker was faster; the loop checks ctx
+			again = racePause
 		}
 		left := wait - time.Since(began)
 		if again > 0 && time.Since(began)+again < turnWait {
