@@ -55,11 +55,31 @@ type caller struct {
 	token string
 }
 
+// addDescribedRoutes adds the routes of the manager's other extensions, with the roles that openapi.yaml gives them and
+// a handler that does nothing. The manager's TestOpenAPIMatchesRoutes compares those roles with the real ones.
+func addDescribedRoutes(t *testing.T, s *Server) {
+	t.Helper()
+	for path, item := range document(t).Paths.Map() {
+		for method, op := range item.Operations() {
+			role, _ := op.Extensions["x-role"].(string)
+			rt := Route{
+				Method: method, Path: strings.NewReplacer("{", ":", "}", "").Replace(path), Role: wire.Role(role),
+				Peers: op.Extensions["x-peers"] == true, Handle: func(*Request) (Response, error) { return Response{}, nil },
+			}
+			if !slices.ContainsFunc(s.routes, func(other Route) bool { return other.name() == rt.name() }) {
+				s.routes = append(s.routes, rt)
+			}
+		}
+	}
+	s.handler = s.router()
+}
+
 // TestAccess calls every route as every kind of client, and compares the results with the table.
 func TestAccess(t *testing.T) {
 	w := newWorld(t)
 	w.handoff = func(context.Context, string, string, string) (uint64, error) { return 0, fsm.ErrHandoff }
 	s, tokens := authServer(t, w)
+	addDescribedRoutes(t, s)
 	g := newTLSServer(t, s)
 	w.apply(t, fsm.RemoveMember{ID: "c", Ban: true})
 	revoked, id, hash := security.NewToken()
@@ -67,7 +87,7 @@ func TestAccess(t *testing.T) {
 	w.apply(t, fsm.RemoveToken{ID: id})
 	who := map[string]caller{
 		"nobody": {g.over(nil), ""}, "read": {g.over(nil), tokens[wire.Read]}, "operate": {g.over(nil), tokens[wire.Operate]},
-		"admin":  {g.over(nil), tokens[wire.Admin]},
+		"admin": {g.over(nil), tokens[wire.Admin]}, "worker": {g.over(nil), w.token(t, "worker", fsm.RoleWorker, 0)},
 		"member": {g.over(g.member("b")), ""}, "removed": {g.over(g.member("c")), ""},
 		"revoked": {g.over(nil), revoked}, "expired": {g.over(nil), w.token(t, "expired", "admin", now.UnixMilli())}, "api.sock": {g.local(), ""},
 	}

@@ -11,7 +11,7 @@ info:
     `member:ID`, `local:UID` or `sandbox`.
 
     **Roles.** Each request has a minimum role (`x-role`), in ascending order `none`, `read`, `operate` or `admin`. `member` requires another member's
-    certificate; `host` requires `api.sock`.
+    certificate; `host` requires `api.sock`. A `worker` token can only claim work and report on it, which otherwise only `admin` can.
 
     **Changes** return 200 and their log `index` once applied on the responding member. Longer ones are operations: they return 202 with an ID and
     `Location`, unless you use `?wait=30s`. `PATCH` leaves omitted fields unchanged. Repeating a change with the same `Idempotency-Key` and content
@@ -23,7 +23,7 @@ info:
     - 401, 403: access denied; names the caller and what is required
     - 404, 408, 413, 415: not found, too slow, too large, not JSON
     - 409: refused by the cluster rule in `code`
-    - 429, with `Retry-After`: over 10,000 requests, 20 changes or 10 denials (401, 403) per second, per token or anonymous address
+    - 429, with `Retry-After`: over 10,000 requests, 20 changes, 100 claims and reports, or 10 denials (401, 403) per second, per token or anonymous address
     - 503: no leader (lists the members tried), or this manager is unavailable
 
     **Times** are RFC 3339 in UTC with milliseconds, or `""` if unset. **Slots** count half seconds since 2000-01-01; `..._at` fields give their
@@ -34,6 +34,8 @@ tags:
   - {name: status, description: Current state as the responding member knows it. These requests never block.}
   - {name: production, description: Block production and the lease.}
   - {name: backups, description: The backup catalog and plans.}
+  - {name: jobs, description: "Actions, commands and work that happen once, on any member."}
+  - {name: workers, description: Remote workers and their work.}
   - {name: node, description: "Commands for the responding member's node, compatible with the dfuse and StreamingFast node-manager."}
   - {name: members, description: Cluster membership.}
   - {name: access, description: Tokens and certificates.}
@@ -790,6 +792,194 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs:
+    get:
+      tags: [jobs]
+      operationId: getJobs
+      x-role: read
+      summary: List jobs and refused job files
+      responses:
+        "200": {description: "The jobs, sorted by name", content: {application/json: {schema: {$ref: "#/components/schemas/JobList"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      tags: [jobs]
+      operationId: putJob
+      x-role: admin
+      summary: Add or replace a job
+      description: |
+        The definition is the text of a job file. It cannot name a program (`job.program`), and a `key_file` must be a plain name in `jobs.d`.
+        Reusing an ID replaces a job that was added this way and keeps its record.
+
+        The responding member checks an action's key, permission link and data against the chain (400 `job.check`). A witness, or a member whose
+        node does not answer, cannot check them and refuses with 503 `job.unchecked`.
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/JobRequest"}}}}
+      responses:
+        "201": {description: "The stored job", content: {application/json: {schema: {$ref: "#/components/schemas/JobSet"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs/{id}:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    get:
+      tags: [jobs]
+      operationId: getJob
+      x-role: read
+      summary: Get a job with its next firing and last results
+      responses:
+        "200": {description: "The job", content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+    patch:
+      tags: [jobs]
+      operationId: setJob
+      x-role: operate
+      summary: Enable or disable a job
+      description: |
+        Disabling drops queued firings; running attempts continue.
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/JobPatchRequest"}}}}
+      responses:
+        "200": {description: "The updated job", content: {application/json: {schema: {$ref: "#/components/schemas/JobSet"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      tags: [jobs]
+      operationId: removeJob
+      x-role: admin
+      summary: Remove a job and its record
+      description: |
+        A job from a file is refused until no member has the file.
+      parameters:
+        - {name: force, in: query, description: "`true` also forgets items and an unresolved transaction", schema: {type: string, enum: ["true", "false"]}}
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      responses:
+        "200": {description: "Removed", content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs/{id}/run:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    post:
+      tags: [jobs]
+      operationId: runJob
+      x-role: operate
+      summary: Fire a job now
+      description: |
+        The firing follows the one in progress; the schedule is unchanged. If the job is disabled or removed during the wait, the response is 409
+        `job.stale`.
+      parameters:
+        - {$ref: "#/components/parameters/wait"}
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      responses:
+        "200": {description: "The firing ended within the wait; see `result.outcome`", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
+        "202": {description: "Queued", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs/{id}/redo:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    post:
+      tags: [jobs]
+      operationId: redoJob
+      x-role: operate
+      summary: Work through finished blocks again
+      description: |
+        The blocks must be behind the job's cursor, which stays where it is.
+      parameters:
+        - {$ref: "#/components/parameters/wait"}
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RedoRequest"}}}}
+      responses:
+        "200": {description: "The firing ended within the wait; see `result.outcome`", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
+        "202": {description: "Queued", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs/{id}/items:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    get:
+      tags: [jobs]
+      operationId: getJobItems
+      x-role: read
+      summary: List what a job has produced
+      responses:
+        "200": {description: "The items, newest first", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/JobItem"}}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs/{id}/logs:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    get:
+      tags: [jobs]
+      operationId: getJobLogs
+      x-role: operate
+      x-peers: true
+      summary: Get a job's output
+      description: |
+        Output stays on the member that ran the attempt, so the responding member asks the others, with its certificate. Each contributes its newest
+        attempt that matches. One that does not answer within 3 s has a `problem`.
+      parameters:
+        - {name: member, in: query, description: Ask only this member, schema: {type: string}}
+        - {name: firing, in: query, description: Number of the firing, schema: {type: integer, format: int64, minimum: 1}}
+        - {name: attempt, in: query, description: ID of the attempt, schema: {type: integer, format: int64, minimum: 1}}
+      responses:
+        "200": {description: "The output, newest first", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/JobLog"}}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/workers:
+    get:
+      tags: [workers]
+      operationId: getWorkers
+      x-role: read
+      summary: List remote workers
+      responses:
+        "200": {description: "The workers, sorted by name", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/RemoteWorker"}}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/work/claim:
+    post:
+      tags: [workers]
+      operationId: claimWork
+      x-role: worker
+      summary: Claim work
+      description: |
+        Work goes in turn to the workers that have the ability that a job needs. A worker has one attempt at a time: while it has one, it gets no
+        other. It must report within `silence_ms` of the claim and of each report, or it is replaced.
+
+        If the response is lost, a claim with the same `Idempotency-Key` returns the same work, on any member, until its first report. Without a
+        key, that work is handed out again after `silence_ms`. A member that is stopping ends the wait with 204.
+      parameters:
+        - {name: wait, in: query, description: "Time to wait for work, such as 20s (Go duration, maximum 1h)", schema: {type: string}}
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ClaimRequest"}}}}
+      responses:
+        "200": {description: "The work", content: {application/json: {schema: {$ref: "#/components/schemas/Work"}}}}
+        "204": {description: "No work within the wait"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/work/report:
+    post:
+      tags: [workers]
+      operationId: reportWork
+      x-role: worker
+      summary: Report on an attempt
+      description: |
+        Send it to any member, with the token that claimed the work (else 409 `job.worker`). Repeating the last report is safe, also one that ended
+        the attempt, so no `Idempotency-Key` is needed. A member commits one report a second that does not end its attempt, and delays faster ones.
+
+        - 409 `job.attempt`: the attempt has ended or was replaced; stop the work
+        - 409 `job.gap`: `final` came before the cursor reached `to`; the attempt has failed
+        - 400, or any other 409: nothing was recorded; the next report takes the same `order`
+        - 503: send the same report again
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ReportRequest"}}}}
+      responses:
+        "200": {description: "The report is in the log", content: {application/json: {schema: {$ref: "#/components/schemas/Reported"}}}}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/maintenance:
     post:
       tags: [production]
@@ -1141,6 +1331,7 @@ components:
     member: {name: id, in: path, required: true, description: Member ID, schema: {type: string}}
     backup: {name: id, in: path, required: true, description: Backup ID, schema: {type: string}}
     plan: {name: id, in: path, required: true, description: Plan ID, schema: {type: string}}
+    job: {name: id, in: path, required: true, description: Name of the job, schema: {type: string}}
     wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (Go duration, maximum 1h)", schema: {type: string}}
     sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
@@ -1207,6 +1398,7 @@ components:
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
         backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
+        jobs: {$ref: "#/components/schemas/JobSummary"}
         signing: {$ref: "#/components/schemas/Signing"}
         finalizer_keys: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Public BLS keys of the nodes, by member"}
     Signing:
@@ -1396,6 +1588,16 @@ components:
         | `catalogue_full` | warning | the backup catalog is full or nearly full |
         | `plan_failed` | warning | |
         | `plan_late` | warning | a plan is an hour overdue |
+        | `job_failing` | warning | a job's last firing failed |
+        | `job_overdue` | warning | a job is due and cannot start, or its firings are skipped |
+        | `job_stuck` | warning | a firing answers "later", or waits for its transaction, for too long |
+        | `job_behind` | warning | a range is far behind the last irreversible block |
+        | `job_file_refused` | warning | a member refused a file in jobs.d |
+        | `job_files_differ` | warning | members have different versions of a job's file |
+        | `job_file_missing` | warning | no member has a job's file |
+        | `job_events_dropped` | warning | events found a job's queue full |
+        | `job_item_stuck` | warning | an expired item cannot be removed |
+        | `job_items_full` | warning | the list of items is nearly full |
         | `produced_outside` | info | production was yielded; warning if the external node misses a window |
         | `node_without_blocks` | warning | a node receives no blocks while others do |
         | `chain_stands` | warning | no node received a block for 30 minutes |
@@ -1673,6 +1875,293 @@ components:
       properties:
         index: {type: integer, format: int64}
         plan: {$ref: "#/components/schemas/Plan"}
+    JobList:
+      type: object
+      required: [jobs, refused]
+      properties:
+        jobs: {type: array, items: {$ref: "#/components/schemas/Job"}, description: "By name"}
+        refused: {type: array, items: {$ref: "#/components/schemas/RefusedJobFile"}, description: "By member"}
+    RefusedJobFile:
+      type: object
+      required: [member, file, problem]
+      properties:
+        member: {type: string}
+        file: {type: string}
+        problem: {type: string}
+    Job:
+      type: object
+      required: [id, kind, status, disabled, schedule, definition, from_file, counts, failures, results, items, items_size]
+      properties:
+        id: {type: string}
+        kind: {type: string, enum: [action, command, worker]}
+        status: {type: string, enum: [running, waiting, idle, finished, disabled, orphaned], description: "`waiting`: a firing is due, queued or has begun, but no attempt is running. `orphaned`: no member has its file any more"}
+        disabled: {type: boolean, description: "Also while its last firing is still running"}
+        schedule: {type: string, description: "In words, such as \"every 1m\""}
+        definition: {$ref: "#/components/schemas/JobDefinition"}
+        actor: {type: string, description: "Who added it through the API"}
+        from_file: {type: boolean}
+        members: {type: array, items: {type: string}, description: "That have the version of its file that is in force"}
+        outdated: {type: array, items: {type: string}, description: "Members that have another version"}
+        unconfined: {type: array, items: {$ref: "#/components/schemas/UnconfinedMember"}, description: "Where its program can read the manager's keys"}
+        refused: {type: array, items: {$ref: "#/components/schemas/RefusedJobFile"}, description: "Files with its name"}
+        next: {type: string, description: "Time of the next firing, if it is known"}
+        next_block: {type: integer, format: int64}
+        waits: {type: string, description: "Why work that is due has not started"}
+        queued: {type: integer, description: "Events and requests that wait for a firing"}
+        firing: {$ref: "#/components/schemas/JobFiring"}
+        cursor: {type: integer, format: int64, description: "Every block of the range up to this one is done"}
+        state: {nullable: true, description: "Any JSON, from the last report that had one"}
+        counts: {$ref: "#/components/schemas/JobCounts"}
+        failures: {type: integer, description: "Failed firings since the last success"}
+        succeeded: {type: string, description: "The end of the last successful firing"}
+        results: {type: array, items: {$ref: "#/components/schemas/JobResult"}, description: "Newest first"}
+        items: {type: integer}
+        items_size: {type: integer, format: int64, description: "Bytes"}
+    JobDefinition:
+      type: object
+      description: "What all members know of a job's definition, with the defaults filled in; the names are those of its file. A program and its arguments stay on the members."
+      required: [catch_up, holder, timeout, retries, backoff, program]
+      properties:
+        every: {type: string}
+        cron: {type: string}
+        timezone: {type: string}
+        after: {type: string}
+        every_blocks: {type: integer, format: int64}
+        at_block: {type: integer, format: int64}
+        on: {type: string}
+        jitter: {type: string}
+        late: {type: string}
+        catch_up: {type: boolean}
+        member: {type: string}
+        holder: {type: boolean}
+        timeout: {type: string}
+        stall: {type: string}
+        retries: {type: integer}
+        backoff: {type: string}
+        space: {type: integer, format: int64}
+        program: {type: boolean, description: "Its file names a program"}
+        action: {$ref: "#/components/schemas/JobAction"}
+        needs: {type: string, description: "The ability that a worker must have"}
+        params: {nullable: true, description: "Any JSON, passed to each attempt"}
+        range: {$ref: "#/components/schemas/JobRange"}
+        keep: {type: string, description: "Default lifetime of an item; omitted: forever"}
+        removes: {type: boolean}
+    JobAction:
+      type: object
+      required: [account, name, permission, key_file]
+      properties:
+        account: {type: string}
+        name: {type: string}
+        permission: {type: string, description: "Actor@permission"}
+        key_file: {type: string}
+        data: {nullable: true, description: "Any JSON, omitted: a program supplies it"}
+        not_yet: {type: array, items: {type: string}}
+    JobRange:
+      type: object
+      required: [piece, parallel]
+      properties:
+        from: {type: integer, format: int64, description: "Omitted: the last irreversible block at the first firing"}
+        to: {type: integer, format: int64, description: "Omitted: it follows the chain"}
+        piece: {type: integer, format: int64}
+        parallel: {type: integer}
+    UnconfinedMember:
+      type: object
+      required: [member, reason]
+      properties:
+        member: {type: string}
+        reason: {type: string}
+    JobCounts:
+      type: object
+      required: [done, failed, skipped, dropped]
+      properties:
+        done: {type: integer, format: int64}
+        failed: {type: integer, format: int64, description: "Or ended with an unknown outcome"}
+        skipped: {type: integer, format: int64, description: "Or canceled"}
+        dropped: {type: integer, format: int64, description: "Events that found the queue full"}
+    JobFiring:
+      type: object
+      required: [number, trigger, started, attempts, running]
+      properties:
+        number: {type: integer, format: int64, description: "0 for the removal of an item"}
+        trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
+        subject: {type: string, description: "Of the event, or the name of the item"}
+        started: {type: string}
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64}
+        attempts: {type: integer, description: "Started so far"}
+        running: {type: array, items: {$ref: "#/components/schemas/JobAttempt"}}
+        retry: {type: string, description: "Time of the next attempt, during a pause"}
+        message: {type: string, description: "The last message or error"}
+        transaction: {type: string, description: "Id of the signed one, which is not irreversible yet"}
+        expires: {type: string, description: "Of that transaction"}
+    JobAttempt:
+      type: object
+      required: [id, started, advanced]
+      properties:
+        id: {type: integer, format: int64}
+        member: {type: string}
+        worker: {type: string}
+        started: {type: string}
+        advanced: {type: string, description: "The last report that showed progress, or the start"}
+        progress: {type: integer, format: int64}
+        from: {type: integer, format: int64, description: "Its piece"}
+        to: {type: integer, format: int64}
+        cursor: {type: integer, format: int64}
+    JobResult:
+      type: object
+      required: [firing, trigger, outcome, attempts, ended, took_ms]
+      properties:
+        firing: {type: integer, format: int64}
+        trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
+        request: {type: integer, format: int64, description: "The `request` of a run or redo, or the index of the event"}
+        outcome: {type: string, enum: [done, failed, skipped, canceled, unknown]}
+        runner: {type: string, description: "The member or worker of the last attempt"}
+        attempts: {type: integer}
+        ended: {type: string}
+        took_ms: {type: integer, format: int64}
+        block: {type: integer, format: int64, description: "That has the transaction, or the last one of the range"}
+        message: {type: string, description: "Or the error, or the id of an action's transaction"}
+    JobRequest:
+      type: object
+      additionalProperties: false
+      required: [id, toml]
+      properties:
+        id: {type: string}
+        toml: {type: string, description: "The text of a job file"}
+    JobPatchRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        disabled: {type: boolean}
+    JobSet:
+      type: object
+      required: [index, job]
+      properties:
+        index: {type: integer, format: int64}
+        job: {$ref: "#/components/schemas/Job"}
+    RedoRequest:
+      type: object
+      additionalProperties: false
+      required: [from, to]
+      properties:
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64}
+    JobRun:
+      type: object
+      description: "`result` is absent until the firing is seen to end, and may have any outcome."
+      required: [job, request]
+      properties:
+        job: {type: string}
+        request: {type: integer, format: int64, description: "Identifies the firing among the results"}
+        result: {$ref: "#/components/schemas/JobResult"}
+    JobItem:
+      type: object
+      required: [place, size, created]
+      properties:
+        place: {type: string, description: "A path in the job's folder on `member`, or else any text, such as a URL"}
+        member: {type: string, description: "Omitted: it is not a file on a member"}
+        size: {type: integer, format: int64}
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64}
+        created: {type: string}
+        expires: {type: string, description: "Omitted: never"}
+        failures: {type: integer, description: "Failed removals"}
+        problem: {type: string}
+    JobLog:
+      type: object
+      required: [member, firing, attempt, text]
+      properties:
+        member: {type: string}
+        firing: {type: integer, format: int64, description: "0 for the removal of an item"}
+        attempt: {type: integer, format: int64, description: "0 with a `problem`"}
+        text: {type: string, description: "As the program wrote it, so it may contain control characters"}
+        problem: {type: string, description: "Why this member's output is unknown"}
+    JobSummary:
+      type: object
+      required: [total, running, failing, disabled, refused_files]
+      properties:
+        total: {type: integer}
+        running: {type: integer, description: "Jobs with a running attempt"}
+        failing: {type: array, items: {type: string}, description: "Enabled jobs that have not succeeded since a failed firing"}
+        disabled: {type: array, items: {type: string}, description: "By name"}
+        refused_files: {type: integer, description: "Of all members together"}
+    RemoteWorker:
+      type: object
+      required: [name, can, actor, via, seen, working]
+      properties:
+        name: {type: string}
+        can: {type: array, items: {type: string}}
+        actor: {type: string, description: "Its token"}
+        via: {type: string, description: "The member that it asked"}
+        seen: {type: string, description: "Renewed about once a minute while it asks for work"}
+        working: {type: array, items: {type: string}, description: "The jobs of its running attempts"}
+    ClaimRequest:
+      type: object
+      additionalProperties: false
+      required: [worker, can]
+      properties:
+        worker: {type: string, description: "Its name, which no other worker may use"}
+        can: {type: array, items: {type: string}, description: "Its abilities: it gets the work of jobs that need one of them"}
+    ReportRequest:
+      type: object
+      description: "At most one of `final`, `later` and `error` is set, and ends the attempt. A report without optional fields is a heartbeat."
+      additionalProperties: false
+      required: [job, attempt, order]
+      properties:
+        job: {type: string}
+        attempt: {type: integer, format: int64}
+        order: {type: integer, format: int64, description: "1 for the attempt's first report, then 2, 3, ..."}
+        cursor: {type: integer, format: int64, description: "The last finished block"}
+        state: {nullable: true, description: "Any JSON, up to 1 KiB, passed to the next attempt"}
+        progress: {type: integer, format: int64, description: "Any number that grows while the work advances"}
+        items: {type: array, items: {$ref: "#/components/schemas/WorkItem"}, description: "Up to 20"}
+        message: {type: string}
+        final: {type: boolean, description: "The work is done; with blocks, the cursor must have reached `to`"}
+        later: {type: boolean, description: "Try again without alarm, and without using up a retry"}
+        error: {type: string, description: "Why the attempt failed"}
+    Reported:
+      type: object
+      required: [order, ended]
+      properties:
+        order: {type: integer, format: int64}
+        ended: {type: boolean, description: "The report has ended its attempt"}
+    Work:
+      type: object
+      description: "One attempt. A command reads the same object from stdin."
+      required: [job, firing, attempt, trigger, due, timeout_ms]
+      properties:
+        job: {type: string}
+        firing: {type: integer, format: int64, description: "The same for all attempts of one firing; 0 for a removal"}
+        attempt: {type: integer, format: int64, description: "Never reused; a higher one replaces a lower one"}
+        trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
+        due: {type: string}
+        timeout_ms: {type: integer, format: int64}
+        silence_ms: {type: integer, format: int64, description: "A worker that sends no report for this long is replaced"}
+        block: {type: integer, format: int64, description: "The due block, if the schedule has one"}
+        event: {$ref: "#/components/schemas/WorkEvent"}
+        from: {type: integer, format: int64, description: "The blocks to work through, both included"}
+        to: {type: integer, format: int64}
+        remove: {$ref: "#/components/schemas/WorkItem"}
+        params: {nullable: true, description: "Any JSON, from the job's definition"}
+        state: {nullable: true, description: "Any JSON, from the last report that had one"}
+        space: {type: integer, format: int64, description: "Free bytes that the work needs"}
+        node: {type: string, description: "For a command: the URL of its member's chain API"}
+    WorkEvent:
+      type: object
+      required: [kind, subject]
+      properties:
+        kind: {type: string}
+        subject: {type: string}
+    WorkItem:
+      type: object
+      description: "Something that an attempt has produced. A worker sets `place`; `path` is for commands."
+      properties:
+        path: {type: string, description: "Of a command's file, relative to its working directory"}
+        place: {type: string, description: "Of anything else, such as a URL"}
+        size: {type: integer, format: int64}
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64}
+        expires: {type: string, description: "RFC 3339; default: after the job's keep time"}
     Event:
       type: object
       required: [index, at, kind, by, subject, text]
@@ -2029,7 +2518,7 @@ components:
       properties:
         id: {type: string}
         name: {type: string, description: "Appears in the history as token:NAME"}
-        role: {type: string, enum: [read, operate, admin]}
+        role: {type: string, enum: [read, operate, admin, worker]}
         created: {type: string}
         expires: {type: string, description: "Empty: never"}
         actor: {type: string, description: Who made it}
@@ -2039,7 +2528,7 @@ components:
       required: [name, role]
       properties:
         name: {type: string, pattern: '^[a-zA-Z0-9][a-zA-Z0-9._-]{0,62}$'}
-        role: {type: string, enum: [read, operate, admin]}
+        role: {type: string, enum: [read, operate, admin, worker]}
         ttl: {type: string, description: "Lifetime as a Go duration, such as 2160h, at least 1m; empty: unlimited"}
     NewToken:
       type: object
@@ -2047,7 +2536,7 @@ components:
       properties:
         id: {type: string}
         name: {type: string}
-        role: {type: string, enum: [read, operate, admin]}
+        role: {type: string, enum: [read, operate, admin, worker]}
         token: {type: string, description: The secret; shown only once}
         expires: {type: string, description: "Empty: never"}
     JoinRequest:

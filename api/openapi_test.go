@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -40,64 +39,6 @@ func document(t *testing.T) *openapi3.T {
 
 var parameter = regexp.MustCompile(`:(\w+)`)
 
-func TestOpenAPIMatchesRoutes(t *testing.T) {
-	doc, s := document(t), newWorld(t).server(t)
-	described := map[string]bool{}
-	for path, item := range doc.Paths.Map() {
-		for method := range item.Operations() {
-			described[method+" "+path] = true
-		}
-	}
-	for _, rt := range s.routes {
-		path := parameter.ReplaceAllString(rt.Path, "{$1}")
-		name := rt.Method + " " + path
-		if !described[name] {
-			t.Errorf("%s is not described", name)
-			continue
-		}
-		delete(described, name)
-		item := doc.Paths.Value(path)
-		op := item.GetOperation(rt.Method)
-		if role := op.Extensions["x-role"]; role != string(rt.Role) {
-			t.Errorf("%s: x-role is %v, not %s", name, role, rt.Role)
-		}
-		if open := op.Security != nil && len(*op.Security) == 0; open != (rt.Role == wire.None) {
-			t.Errorf("%s: security says %v, the role is %s", name, open, rt.Role)
-		}
-		if (op.RequestBody != nil) != rt.Body {
-			t.Errorf("%s: a body is described: %v, taken: %v", name, op.RequestBody != nil, rt.Body)
-		}
-		var query, inPath []string
-		keyed := false
-		for _, p := range slices.Concat(item.Parameters, op.Parameters) {
-			switch p.Value.In {
-			case openapi3.ParameterInQuery:
-				query = append(query, p.Value.Name)
-			case openapi3.ParameterInPath:
-				inPath = append(inPath, ":"+p.Value.Name)
-			}
-			keyed = keyed || p.Value.Name == "Idempotency-Key"
-		}
-		if !slices.Contains(rt.Query, anyQuery) {
-			if d := cmp.Diff(slices.Sorted(slices.Values(rt.Query)), slices.Sorted(slices.Values(query))); d != "" {
-				t.Errorf("%s: parameters: %s", name, d)
-			}
-		}
-		if d := cmp.Diff(parameter.FindAllString(rt.Path, -1), inPath); d != "" {
-			t.Errorf("%s: parameters of the path: %s", name, d)
-		}
-		if acts := rt.Method != http.MethodGet && rt.Role != wire.Peer && rt.Role != wire.Host; keyed != acts {
-			t.Errorf("%s: an Idempotency-Key is described: %v", name, keyed)
-		}
-		if op.Summary == "" || op.OperationID == "" || len(op.Tags) != 1 {
-			t.Errorf("%s has no summary, no id or no tag", name)
-		}
-	}
-	for name := range described {
-		t.Errorf("%s is described, but is not a route", name)
-	}
-}
-
 func TestOpenAPISchemasMatchTypes(t *testing.T) {
 	doc := document(t)
 	shapes := map[string]any{
@@ -124,6 +65,16 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
 		"RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
 		"ScanRequest": wire.ScanRequest{}, "BackupPatchRequest": wire.BackupPatch{}, "PlanRequest": wire.PlanRequest{}, "PlanPatchRequest": wire.PlanPatch{},
+
+		"JobList": wire.JobList{}, "RefusedJobFile": wire.RefusedJobFile{}, "Job": wire.Job{},
+		"JobDefinition": wire.JobDefinition{}, "JobAction": wire.JobAction{}, "JobRange": wire.JobRange{},
+		"UnconfinedMember": wire.UnconfinedMember{}, "JobCounts": wire.JobCounts{}, "JobFiring": wire.JobFiring{},
+		"JobAttempt": wire.JobAttempt{}, "JobResult": wire.JobResult{}, "JobRequest": wire.JobRequest{},
+		"JobPatchRequest": wire.JobPatch{}, "JobSet": wire.JobSet{}, "RedoRequest": wire.RedoRequest{},
+		"JobRun": wire.JobRun{}, "JobItem": wire.JobItem{}, "JobLog": wire.JobLog{},
+		"JobSummary": wire.JobSummary{}, "RemoteWorker": wire.RemoteWorker{}, "ClaimRequest": wire.ClaimRequest{},
+		"ReportRequest": wire.ReportRequest{}, "Reported": wire.Reported{}, "Work": wire.Work{},
+		"WorkEvent": wire.WorkEvent{}, "WorkItem": wire.WorkItem{},
 	}
 	for name, ref := range doc.Components.Schemas {
 		shape, ok := shapes[name]
@@ -418,41 +369,4 @@ func TestContract(t *testing.T) {
 			t.Errorf("%s: valid request sent: %v, invalid: %v", name, requested[true], requested[false])
 		}
 	}
-}
-
-// TestAlertCodes: openapi.yaml lists each code with its severity, and each links to a section of the manual.
-func TestAlertCodes(t *testing.T) {
-	types := newWorld(t).server(t).status.Types()
-	have, want := map[string]string{}, map[string]string{}
-	for _, k := range types {
-		want[k.Code] = k.Severity
-	}
-	rows := regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| (critical|warning|info) \\|")
-	for _, m := range rows.FindAllStringSubmatch(document(t).Components.Schemas["Alert"].Value.Description, -1) {
-		have[m[1]] = m[2]
-	}
-	if d := cmp.Diff(want, have); d != "" {
-		t.Errorf("the codes: -program +openapi.yaml\n%s", d)
-	}
-	for _, k := range types {
-		page, anchor, _ := strings.Cut(k.Link, "#")
-		if !anchorsOf(t, page)[anchor] {
-			t.Errorf("%s: docs has no %q", k.Code, k.Link)
-		}
-	}
-}
-
-// anchorsOf are the headings and anchors of a page of the manual.
-func anchorsOf(t *testing.T, page string) map[string]bool {
-	t.Helper()
-	text, err := os.ReadFile("../docs/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	anchors := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`).FindAllStringSubmatch(string(text), -1) {
-		heading := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
-		anchors[strings.ReplaceAll(heading, " ", "-")+m[2]] = true
-	}
-	return anchors
 }

@@ -10,7 +10,7 @@ import (
 // anyQuery in Route.Query accepts every parameter: load balancers and browsers add their own.
 const anyQuery = "*"
 
-// builtInRoutes lists the routes that belong to no extension. Tests compare all routes with openapi.yaml and
+// builtInRoutes lists the routes that belong to no extension. Tests compare all of a manager's routes with openapi.yaml and
 // testdata/access.txt.
 func (s *Server) builtInRoutes() []Route {
 	return append([]Route{

@@ -118,6 +118,9 @@ func (s *Server) Alerts() []wire.Alert { return s.status.Alerts() }
 // Registry returns the registry that GET /metrics serves.
 func (s *Server) Registry() *prometheus.Registry { return s.registry }
 
+// Routes returns the built-in routes and those of the extensions.
+func (s *Server) Routes() []Route { return slices.Clone(s.routes) }
+
 // ServeHTTP serves one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
 
@@ -46,7 +47,7 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 	routes := maps.Clone(uncalled)
 	c, n := connect(t, Config{Direct: true}, reject(400, "bad_input"))
 	for m, call := range reflect.ValueOf(c).Methods() {
-		if slices.Contains([]string{"Close", "Discover", "Do", "Prefer", "Servers", "Split"}, m.Name) {
+		if slices.Contains([]string{"Close", "Discover", "Do", "Prefer", "Servers", "Split", "Work"}, m.Name) {
 			continue
 		}
 		args, body := sampleArguments(t.Context(), call.Type())
@@ -85,7 +86,10 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 
 // sampleArguments returns arguments for a method, and the type of its request body if it has one.
 func sampleArguments(ctx context.Context, method reflect.Type) (args []reflect.Value, body reflect.Type) {
-	samples := []any{ctx, "ID", 5, BackupFilter{"k", "s", "r", "m"}, wire.Cursor{}}
+	samples := []any{
+		ctx, "ID", 5, BackupFilter{"k", "s", "r", "m"}, wire.Cursor{},
+		true, time.Second, time.Unix(1, 0), JobLogFilter{"m", 1, 2},
+	}
 	for in := range method.Ins() {
 		i := slices.IndexFunc(samples, func(v any) bool { return reflect.TypeOf(v).AssignableTo(in) })
 		switch {

@@ -1,0 +1,216 @@
+package manager
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/getkin/kin-openapi/openapi3"
+	gocmp "github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"roundtable/api"
+	"roundtable/api/wire"
+)
+
+// These tests compare the references with the routes, alerts and metrics of all features, which package api cannot see.
+
+var rewrite = flag.Bool("rewrite", false, "write the features' part of docs/reference/metrics.md anew")
+
+// realAPI starts a manager and returns its API's configuration, with the extensions of all features.
+func realAPI(t *testing.T) api.Config {
+	t.Helper()
+	c := witnessConfig(t)
+	if err := PermitFounding(c.Manager.Home); err != nil {
+		t.Fatal(err)
+	}
+	var conf api.Config
+	startManager(t, c, feature{Extension: func(before api.Config) api.Extension { // it comes last
+		conf = before
+		return api.Extension{Name: "test"}
+	}})
+	return conf
+}
+
+func document(t *testing.T) *openapi3.T {
+	t.Helper()
+	doc, err := openapi3.NewLoader().LoadFromFile("../api/openapi.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doc
+}
+
+func TestOpenAPIMatchesRoutes(t *testing.T) {
+	s, err := api.New(realAPI(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	doc, parameter := document(t), regexp.MustCompile(`:(\w+)`)
+	described := map[string]bool{}
+	for path, item := range doc.Paths.Map() {
+		for method := range item.Operations() {
+			described[method+" "+path] = true
+		}
+	}
+	for _, rt := range s.Routes() {
+		path := parameter.ReplaceAllString(rt.Path, "{$1}")
+		name := rt.Method + " " + path
+		if !described[name] {
+			t.Errorf("%s is not described", name)
+			continue
+		}
+		delete(described, name)
+		item := doc.Paths.Value(path)
+		op := item.GetOperation(rt.Method)
+		if role := op.Extensions["x-role"]; role != string(rt.Role) {
+			t.Errorf("%s: x-role is %v, not %s", name, role, rt.Role)
+		}
+		if peers := op.Extensions["x-peers"] == true; peers != rt.Peers {
+			t.Errorf("%s: x-peers is %v, not %v", name, peers, rt.Peers)
+		}
+		if open := op.Security != nil && len(*op.Security) == 0; open != (rt.Role == wire.None) {
+			t.Errorf("%s: security says %v, the role is %s", name, open, rt.Role)
+		}
+		if (op.RequestBody != nil) != rt.Body {
+			t.Errorf("%s: a body is described: %v, taken: %v", name, op.RequestBody != nil, rt.Body)
+		}
+		var query, inPath []string
+		keyed := false
+		for _, p := range slices.Concat(item.Parameters, op.Parameters) {
+			switch p.Value.In {
+			case openapi3.ParameterInQuery:
+				query = append(query, p.Value.Name)
+			case openapi3.ParameterInPath:
+				inPath = append(inPath, ":"+p.Value.Name)
+			}
+			keyed = keyed || p.Value.Name == "Idempotency-Key"
+		}
+		if !slices.Contains(rt.Query, "*") {
+			if d := gocmp.Diff(slices.Sorted(slices.Values(rt.Query)), slices.Sorted(slices.Values(query))); d != "" {
+				t.Errorf("%s: parameters: %s", name, d)
+			}
+		}
+		if d := gocmp.Diff(parameter.FindAllString(rt.Path, -1), inPath); d != "" {
+			t.Errorf("%s: parameters of the path: %s", name, d)
+		}
+		if acts := rt.Method != http.MethodGet && rt.Role != wire.Peer && rt.Role != wire.Host; keyed != acts {
+			t.Errorf("%s: an Idempotency-Key is described: %v", name, keyed)
+		}
+		if op.Summary == "" || op.OperationID == "" || len(op.Tags) != 1 {
+			t.Errorf("%s has no summary, no id or no tag", name)
+		}
+	}
+	for name := range described {
+		t.Errorf("%s is described, but is not a route", name)
+	}
+}
+
+// TestAlertCodes: openapi.yaml lists each code with its severity, and each links to a section of the manual.
+func TestAlertCodes(t *testing.T) {
+	evaluator, err := api.NewEvaluator(realAPI(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	types := evaluator.Types()
+	have, want := map[string]string{}, map[string]string{}
+	for _, k := range types {
+		want[k.Code] = k.Severity
+	}
+	rows := regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| (critical|warning|info) \\|")
+	for _, m := range rows.FindAllStringSubmatch(document(t).Components.Schemas["Alert"].Value.Description, -1) {
+		have[m[1]] = m[2]
+	}
+	if d := gocmp.Diff(want, have); d != "" {
+		t.Errorf("the codes: -program +openapi.yaml\n%s", d)
+	}
+	for _, k := range types {
+		page, anchor, _ := strings.Cut(k.Link, "#")
+		if !anchorsOf(t, page)[anchor] {
+			t.Errorf("%s: docs has no %q", k.Code, k.Link)
+		}
+	}
+}
+
+// anchorsOf are the headings and anchors of a page of the manual.
+func anchorsOf(t *testing.T, page string) map[string]bool {
+	t.Helper()
+	text, err := os.ReadFile("../docs/" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	anchors := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`).FindAllStringSubmatch(string(text), -1) {
+		heading := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
+		anchors[strings.ReplaceAll(heading, " ", "-")+m[2]] = true
+	}
+	return anchors
+}
+
+// TestMetricsReference checks the last section of the reference. The test of that name in package api checks the rest.
+func TestMetricsReference(t *testing.T) {
+	const reference, heading = "../docs/reference/metrics.md", "\n## Jobs and other features\n"
+	text, err := os.ReadFile(reference)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, have, _ := strings.Cut(string(text), heading)
+	var rows []string
+	for _, e := range realAPI(t).Extensions {
+		if e.Metrics != nil && e.Name != api.Backups(api.Config{}).Name {
+			rows = append(rows, metricRows(t, e.Metrics)...)
+		}
+	}
+	want := "\n| name | type | labels | meaning |\n|---|---|---|---|\n" + strings.Join(rows, "")
+	if *rewrite {
+		if err := os.WriteFile(reference, []byte(before+heading+want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if d := gocmp.Diff(have, want); d != "" {
+		t.Errorf("%s is out of date; run: go test ./manager -run TestMetricsReference -rewrite\n%s", reference, d)
+	}
+}
+
+// metricRows returns the reference's row for each metric that c describes. A description does not include the type. For
+// a metric without a value so far, it follows from Prometheus's rule that counters, and only they, end in _total.
+func metricRows(t *testing.T, c prometheus.Collector) (rows []string) {
+	t.Helper()
+	registry, kinds := prometheus.NewPedanticRegistry(), map[string]string{}
+	registry.MustRegister(c)
+	gathered, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, g := range gathered {
+		kinds[g.GetName()] = strings.ToLower(g.GetType().String())
+	}
+	descs := make(chan *prometheus.Desc, 1000)
+	c.Describe(descs)
+	close(descs)
+	fields := regexp.MustCompile(`fqName: "(\w+)", help: ("(?:[^"\\]|\\.)*"), .*variableLabels: \{(.*)\}\}$`)
+	for desc := range descs {
+		m := fields.FindStringSubmatch(desc.String())
+		if m == nil {
+			t.Fatalf("cannot read %s", desc)
+		}
+		name, labels := m[1], cmp.Or(strings.ReplaceAll(m[3], ",", ", "), "-")
+		help, _ := strconv.Unquote(m[2])
+		if !strings.HasSuffix(help, ".") {
+			t.Errorf("%s: its help is not a sentence: %s", name, help)
+		}
+		kind := "gauge"
+		if strings.HasSuffix(name, "_total") {
+			kind = "counter"
+		}
+		kind = cmp.Or(kinds[name], kind)
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", name, kind, labels, strings.ReplaceAll(help, "|", `\|`)))
+	}
+	return rows
+}
