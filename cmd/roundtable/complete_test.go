@@ -21,6 +21,7 @@ func TestCompletion(t *testing.T) {
 	f.on("GET /cluster/operations", []wire.Operation{exampleOperation()})
 	f.on("GET /cluster/tokens", []wire.Token{{ID: "k1", Name: "alice", Role: "admin"}})
 	f.on("GET /cluster/backups", []wire.Backup{exampleBackup()})
+	f.on("GET /cluster/jobs", wire.JobList{Jobs: []wire.Job{rangeJob()}})
 	f.on("GET /cluster/plans", []wire.Plan{examplePlan()})
 	f.on("GET /cluster", wire.Overview{
 		Backups: []wire.BackupStanding{
@@ -47,7 +48,7 @@ func TestCompletion(t *testing.T) {
 		"leader transfer --to ":           members,
 		"operations cancel ":              "123\thandoff a -> b (safe), running\n:4\n",
 		"token revoke ":                   "k1\talice, admin\n:4\n",
-		"token create x --role ":          "read\noperate\nadmin\n:4\n",
+		"token create x --role ":          "read\noperate\nadmin\nworker\n:4\n",
 		"backup show ":                    backups,
 		"backup verify ":                  backups,
 		"backup restore ":                 backups,
@@ -57,6 +58,9 @@ func TestCompletion(t *testing.T) {
 		"backup create --kind ":           "data\nsnapshot\n:4\n",
 		"backup create --repository ":     "default\nfar\n:4\n",
 		"backup list --state ":            "running\ndone\ndamaged\nfailed\nexpired\n:4\n",
+		"job run ":                        "index\tcommand, every 120 blocks\n:4\n",
+		"job logs index --member ":        members,
+		"job add ":                        "toml\n:8\n",
 		"plan show ":                      plans,
 		"plan run ":                       plans,
 		"plan disable ":                   plans,
