@@ -1,6 +1,17 @@
 package config
 
+import "path/filepath"
+
 // Jobs is where this member finds its job files.
 type Jobs struct {
-	Dir string `toml:"dir" change:"manager"` // folder of job files (NAME.toml) and their keys; default: jobs.d in the home
+	// folder of job files (NAME.toml) and their keys; default: jobs.d in the home
+	Dir string `toml:"dir" change:"manager"`
+}
+
+// checkJobs keeps the manager's own files out of the jobs folder, where a request could name one as an action's key.
+func (c *Config) checkJobs(found *problems) {
+	if dir := filepath.Clean(c.Jobs.Dir); dir == c.Manager.Home || c.file != "" && dir == filepath.Dir(c.file) {
+		found.add(c, "jobs.dir", "give jobs a folder of their own, such as jobs.d",
+			"must not be the home or the folder of config.toml")
+	}
 }

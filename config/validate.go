@@ -60,6 +60,7 @@ func (c *Config) validate() error {
 	c.checkTLS(&found)
 	c.checkAccess(&found)
 	c.checkNotify(&found)
+	c.checkJobs(&found)
 	c.checkLastResort(&found)
 	c.checkPublicAPI(&found)
 	if !c.HasNode() {

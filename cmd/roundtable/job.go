@@ -14,8 +14,8 @@ import (
 
 func jobCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "job", Aliases: []string{"jobs"}, Short: "Manage jobs: actions, commands and workers that run on one member",
-		Args: onlyArgs(),
+		Use: "job", Aliases: []string{"jobs"}, Args: onlyArgs(),
+		Short: "Manage jobs: actions, commands and workers that run on one member",
 		Long: `A job sends an action to the chain, runs a command, or hands work to a remote worker. It fires once
 in the whole cluster, and moves to another member if its own fails. Define it in a TOML file, and
 either copy that to jobs.d on the members or add it with roundtable job add.`,
@@ -99,7 +99,7 @@ stdout, and notes about it to stderr. A worker keeps its own output. Needs the o
 
 func jobItemsCommand() *cobra.Command {
 	return remote(&cobra.Command{
-		Use: "items NAME", Short: "List what a job has produced, with size, blocks and expiry", Args: cobra.ExactArgs(1),
+		Use: "items NAME", Short: "List what a job has produced, and when it expires", Args: cobra.ExactArgs(1),
 		Example: "roundtable job items snapshots", ValidArgsFunction: firstArg(completeJobs),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, bind(cl.JobItems, args[0]), view.JobItems)
@@ -130,7 +130,8 @@ that from jobs.d on every member first. Needs the admin role.`,
 		}); err != nil {
 			return err
 		}
-		return changeJob(cmd.Context(), con, bind2(cl.RemoveJob, args[0], force), func(w *term.Printer, v wire.Removed) {
+		send := bind2(cl.RemoveJob, args[0], force)
+		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.Removed) {
 			w.Line("job %s is removed", v.ID)
 		})
 	}))

@@ -51,10 +51,12 @@ func rangeJob() wire.Job {
 		Refused:    []wire.RefusedJobFile{{Member: "d", File: "index.toml", Problem: "line 1: evrey: unknown key"}},
 		NextBlock:  1000320, Waits: "a is the holder", Queued: 1, Cursor: 4200, State: json.RawMessage(`{"rows":9}`),
 		Firing: &wire.JobFiring{
-			Number: 3, Trigger: fsm.TriggerSchedule, Started: started, From: 4001, To: 9000, Attempts: 2, Message: hostile,
-			Running: []wire.JobAttempt{
-				{ID: 88, Member: "b", Started: started, Advanced: "2026-11-21T11:59:58.000Z", From: 4001, To: 5000, Cursor: 4200},
-			},
+			Number: 3, Trigger: fsm.TriggerSchedule, Started: started, From: 4001, To: 9000, Attempts: 2,
+			Message: hostile,
+			Running: []wire.JobAttempt{{
+				ID: 88, Member: "b", Started: started, Advanced: "2026-11-21T11:59:58.000Z",
+				From: 4001, To: 5000, Cursor: 4200,
+			}},
 		},
 		Counts: wire.JobCounts{Done: 1, Failed: 1, Dropped: 2}, Failures: 1, Items: 2, ItemsSize: 3e6,
 		Results: []wire.JobResult{jobResult(2, fsm.JobFailed, hostile), jobResult(1, fsm.JobDone, "")},
@@ -99,9 +101,9 @@ func TestJobCommands(t *testing.T) {
 	f.on("PATCH /cluster/jobs/claim", wire.JobSet{Job: off}, wire.JobSet{Job: actionJob()})
 	f.answer("DELETE /cluster/jobs/index", http.StatusConflict, refusal("job.in_use", "it has 2 items", "add --force"))
 	f.on("DELETE /cluster/jobs/index?force=true", wire.Removed{Index: 9, ID: "index"})
-	for line := range strings.SplitSeq(`list,ls,show claim,show index,show old,show,items claim,items index,workers,workers,`+
-		`logs index,logs index --firing 9,logs index --member c --attempt 5,disable claim,enable claim,remove index,`+
-		`remove index --yes,rm index --yes --force -o json`, ",") {
+	for line := range strings.SplitSeq(`list,ls,show claim,show index,show old,show,items claim,items index,`+
+		`workers,workers,logs index,logs index --firing 9,logs index --member c --attempt 5,disable claim,`+
+		`enable claim,remove index,remove index --yes,rm index --yes --force -o json`, ",") {
 		s.run("job " + line)
 	}
 	golden(t, "jobs", s.text.String())
@@ -184,8 +186,8 @@ func TestJobRun(t *testing.T) {
 	golden(t, "job-run", s.text.String())
 
 	f.on("GET /cluster/jobs/claim", queued)
-	if code, out, errs := command("job", "run", "claim", "--timeout", "200ms", "--server", f.URL); code != exit.Timeout ||
-		out != "" || !strings.Contains(errs, "roundtable job show claim") {
+	code, out, errs := command("job", "run", "claim", "--timeout", "200ms", "--server", f.URL)
+	if code != exit.Timeout || out != "" || !strings.Contains(errs, "roundtable job show claim") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 }

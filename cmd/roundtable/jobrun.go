@@ -119,8 +119,8 @@ func (w waiter) firing(ctx context.Context, id string, request uint64) (result *
 		case unseen >= lostAfter && job.Disabled:
 			return "", false, exit.New(exit.Failed, id+" was disabled, and the request has no result", s.check)
 		case unseen >= lostAfter:
-			return "", false, exit.New(exit.Failed,
-				"the result of the firing is not known: it is neither queued nor among the last results of "+id, s.check)
+			return "", false, exit.New(exit.Failed, "the result of the firing is not known: "+
+				"it is neither queued nor among the last results of "+id, s.check)
 		}
 		activity := view.JobActivity(job)
 		p.Show(activity)
@@ -131,5 +131,6 @@ func (w waiter) firing(ctx context.Context, id string, request uint64) (result *
 
 // hasRequests reports whether a requested firing may be queued or running.
 func hasRequests(j wire.Job) bool {
-	return j.Queued > 0 || j.Firing != nil && (j.Firing.Trigger == fsm.TriggerManual || j.Firing.Trigger == fsm.TriggerRedo)
+	return j.Queued > 0 ||
+		j.Firing != nil && (j.Firing.Trigger == fsm.TriggerManual || j.Firing.Trigger == fsm.TriggerRedo)
 }

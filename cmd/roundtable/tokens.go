@@ -85,7 +85,8 @@ with each change made with it. Roles: read, operate, admin, and worker for a job
 		switch role {
 		case "read", "operate", "admin", "worker":
 		default:
-			return exit.Usagef("read for status, operate for handoffs and maintenance, admin for membership, worker for jobs",
+			return exit.Usagef(
+				"read for status, operate for handoffs and maintenance, admin for membership, worker for jobs",
 				"--role must be read, operate, admin or worker, not %q", role)
 		}
 		body := wire.TokenRequest{Name: args[0], Role: role, TTL: ttl}

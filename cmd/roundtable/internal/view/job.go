@@ -242,7 +242,8 @@ func jobAttempts(w *term.Printer, list []wire.JobAttempt) {
 			cursor = fmt.Sprint(a.Cursor)
 		}
 		rows = append(rows, []any{
-			a.ID, attemptRunner(a), Relative(a.Started, w.Now()), Relative(a.Advanced, w.Now()), blockSpan(a.From, a.To), cursor,
+			a.ID, attemptRunner(a), Relative(a.Started, w.Now()), Relative(a.Advanced, w.Now()),
+			blockSpan(a.From, a.To), cursor,
 		})
 	}
 	w.Table([]string{"attempt", "on", "started", "advanced", "blocks", "cursor"}, rows)

@@ -22,8 +22,8 @@ func jobResults(w *term.Printer, list []wire.JobResult) {
 			block = fmt.Sprint(r.Block)
 		}
 		rows = append(rows, []any{
-			r.Firing, Relative(r.Ended, w.Now()), jobOutcome(r.Outcome), OrDash(r.Runner), block, r.Attempts, jobTook(r),
-			r.Trigger, OrDash(r.Message),
+			r.Firing, Relative(r.Ended, w.Now()), jobOutcome(r.Outcome), OrDash(r.Runner), block, r.Attempts,
+			jobTook(r), r.Trigger, OrDash(r.Message),
 		})
 	}
 	w.Table([]string{"firing", "ended", "outcome", "on", "block?", "attempts?", "took?", "trigger?", "message"}, rows)

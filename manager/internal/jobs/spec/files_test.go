@@ -92,7 +92,8 @@ func (m *member) Propose(_ context.Context, cmd fsm.Command, _ string) (uint64, 
 		return 0, m.down
 	}
 	var result fsm.Result
-	m.state, result = m.state.Apply(fsm.Entry{Index: m.state.Index + 1, At: time.Now().UnixMilli(), By: m.id, Command: cmd})
+	entry := fsm.Entry{Index: m.state.Index + 1, At: time.Now().UnixMilli(), By: m.id, Command: cmd}
+	m.state, result = m.state.Apply(entry)
 	return result.Index, result.Err
 }
 
@@ -184,7 +185,8 @@ func TestNothingIsProposedWithoutJobs(t *testing.T) {
 		g.must(os.Remove(b.dir))
 		g.must(os.Chmod(a.dir, 0o777))
 		for _, name := range []string{
-			".x.toml", ".x.toml.swp", "x.toml~", "#x.toml#", "x.toml.bak", "x.toml.dpkg-old", "~$x.toml", "4913", "x.key",
+			".x.toml", ".x.toml.swp", "x.toml~", "#x.toml#", "x.toml.bak", "x.toml.dpkg-old", "~$x.toml",
+			"4913", "x.key",
 		} {
 			a.write(name, "junk")
 		}
@@ -347,7 +349,8 @@ func TestAChangeWaitsForTheFiring(t *testing.T) {
 		a.write("x.toml", every("1s"))
 		g.settle()
 		job := g.job("x")
-		_, err := a.Propose(t.Context(), fsm.FireJob{ID: "x", Revision: job.Revision, Firing: 1, Due: job.Due, Next: job.Due + 1}, "")
+		fire := fsm.FireJob{ID: "x", Revision: job.Revision, Firing: 1, Due: job.Due, Next: job.Due + 1}
+		_, err := a.Propose(t.Context(), fire, "")
 		g.must(err)
 		a.write("x.toml", every("2m")+"[range]")
 		g.expect("a job.fire", "a job.host")

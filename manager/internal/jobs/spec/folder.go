@@ -78,7 +78,7 @@ func readFolder(dir string) listing {
 		return listing{err: err}
 	}
 	if len(names) > maxFiles {
-		return listing{unknown: true, err: &Error{File: name, Cause: fmt.Sprintf("the folder has %d job files", len(names)),
+		return listing{unknown: true, err: &Error{File: name, Cause: fmt.Sprintf("it has %d job files", len(names)),
 			Hint: fmt.Sprintf("a cluster has at most %d jobs; is jobs.dir the right folder?", fsm.MaxJobs)}}
 	}
 	found := listing{files: make(map[string]reading, len(names))}
@@ -132,7 +132,8 @@ func checkWriters(path, name string, info fs.FileInfo) *Error {
 	var cause, hint string
 	switch owner, ok := info.Sys().(*syscall.Stat_t); {
 	case ok && owner.Uid != 0 && int(owner.Uid) != os.Geteuid():
-		cause, hint = fmt.Sprintf("it belongs to user %d", owner.Uid), "give it to root or the manager's user with chown"
+		cause = fmt.Sprintf("it belongs to user %d", owner.Uid)
+		hint = "give it to root or the manager's user with chown"
 	case info.Mode()&0o002 != 0, info.Mode()&0o020 != 0 && (!ok || !privateGroup(owner.Uid, owner.Gid)):
 		cause = fmt.Sprintf("other users can write it (mode %04o)", info.Mode().Perm())
 		hint = "chmod go-w " + printable(path)

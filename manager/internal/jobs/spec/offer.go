@@ -96,7 +96,8 @@ func (r *round) putJob(ctx context.Context, v version) {
 		r.mu.Lock()
 		r.offered[id] = v.job
 		r.mu.Unlock()
-		if job.HasFile(r.cfg.Member) || job.File != nil && !job.Orphaned() && v.modified.UnixMilli() <= job.File.Modified {
+		outdated := job.File != nil && !job.Orphaned() && v.modified.UnixMilli() <= job.File.Modified
+		if job.HasFile(r.cfg.Member) || outdated {
 			return
 		}
 	}
@@ -122,13 +123,15 @@ func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
 	var dueErr error
 	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule stays as it is
-	_, result := state.Apply(fsm.Entry{Index: state.Index + 1, At: time.Now().UnixMilli(), By: r.cfg.Member, Command: put})
+	entry := fsm.Entry{Index: state.Index + 1, At: time.Now().UnixMilli(), By: r.cfg.Member, Command: put}
+	_, result := state.Apply(entry)
 	var refusal *fsm.Refusal
 	switch {
 	case !errors.As(result.Err, &refusal):
 		return put, nil
 	case dueErr != nil && errors.Is(refusal, fsm.ErrJob):
-		return put, &Error{File: spec.ID + extension, Cause: "its first firing is not known: " + dueErr.Error(), rule: dueErr}
+		cause := "its first firing is not known: " + dueErr.Error()
+		return put, &Error{File: spec.ID + extension, Cause: cause, rule: dueErr}
 	}
 	return put, &Error{File: spec.ID + extension, Cause: refusal.Message, Hint: refusal.Hint, rule: refusal}
 }

@@ -66,7 +66,7 @@ func readZone(root table) string {
 		root.refuse("only applies to cron", "timezone")
 	}
 	if _, err := due.Zone(zone); err != nil {
-		root.fail("timezone", `such as "Europe/Berlin" or "UTC"`, "%q is not a zone of the IANA database", shorten(zone))
+		root.fail("timezone", `such as "Europe/Berlin" or "UTC"`, "%q is not a known time zone", shorten(zone))
 	}
 	if zone == "UTC" {
 		return ""

@@ -48,7 +48,8 @@ func TestParse(t *testing.T) {
 		change  func(*fsm.JobSpec)
 		command *Command
 	}{
-		"action": {`after = "24h1s"` + claim + `not_yet = ["already"]` + "\ndata = { owner = \"mybp\" }", func(s *fsm.JobSpec) {
+		"action": {`after = "24h1s"` + claim + `not_yet = ["already"]` +
+			"\ndata = { owner = \"mybp\" }", func(s *fsm.JobSpec) {
 			s.Kind, s.When.After, s.Action = fsm.JobAction, 24*hour+second, action
 			s.Action.NotYet, s.Action.Data = []string{"already"}, `{"owner":"mybp"}`
 		}, nil},
@@ -100,7 +101,8 @@ func TestParse(t *testing.T) {
 			s.Needs, s.Range, s.Timeout, s.Stall = "job", fsm.RangeSpec{Piece: 1000, Parallel: 1}, hour, 10*minute
 		}, nil},
 		"range": {"every_blocks = 120\ntimeout = \"1m\"" + worker +
-			"needs = \"index\"\nremoves = true\n[range]\nfrom = 5\nto = 5\npiece = 2\nparallel = 8", func(s *fsm.JobSpec) {
+			"needs = \"index\"\nremoves = true\n" +
+			"[range]\nfrom = 5\nto = 5\npiece = 2\nparallel = 8", func(s *fsm.JobSpec) {
 			s.When.Blocks, s.Needs, s.Removes, s.Timeout = 120, "index", true, minute
 			s.Range = fsm.RangeSpec{From: 5, To: 5, Piece: 2, Parallel: 8}
 		}, nil},
@@ -120,8 +122,8 @@ func TestDataBecomesJSON(t *testing.T) {
 	for data, want := range map[string]string{
 		"{ b = 9223372036854775807, a = -9007199254740993 }":     `{"a":-9007199254740993,"b":9223372036854775807}`,
 		`{ quotes = [{ value = 0x10, pair = "é&" }], x = 0.25 }`: `{"quotes":[{"pair":"é&","value":16}],"x":0.25}`,
-		"{ at = 2030-01-02T03:04:05.5+01:00, ok = true }":        `{"at":"2030-01-02T02:04:05.5","ok":true}`,
-		"{ at = 2030-01-02T03:04:05, day = 2030-01-02, l = [] }": `{"at":"2030-01-02T03:04:05","day":"2030-01-02","l":[]}`,
+		"{ at = 2030-01-02T03:04:05.5+01:00, l = [] }":           `{"at":"2030-01-02T02:04:05.5","l":[]}`,
+		"{ at = 2030-01-02T03:04:05, day = 2030-01-02 }":         `{"at":"2030-01-02T03:04:05","day":"2030-01-02"}`,
 		`'{"n": 18446744073709551615, "a": null}'`:               `{"a":null,"n":18446744073709551615}`,
 	} {
 		if got := mustParse(t, claim+"data = "+data).Spec.Action.Data; got != want {
@@ -159,8 +161,8 @@ func TestRefusals(t *testing.T) {
 		{`cron = "61 * * * *"` + report, "job.toml:1: cron: "},
 		{`cron = "0 0 30 2 *"` + report, "job.toml:1: cron: "},
 		{`cron = ""` + report, "cron: must be a text that is not empty"},
-		{"cron = \"0 0 * * *\"\ntimezone = \"Local\"" + report, "timezone: \"Local\" is not a zone"},
-		{"cron = \"0 0 * * *\"\ntimezone = \"Berlin\"" + report, "timezone: \"Berlin\" is not a zone"},
+		{"cron = \"0 0 * * *\"\ntimezone = \"Local\"" + report, "timezone: \"Local\" is not a known time zone"},
+		{"cron = \"0 0 * * *\"\ntimezone = \"Berlin\"" + report, "timezone: \"Berlin\" is not a known time zone"},
 		{`timezone = "UTC"` + report, "timezone: only applies to cron"},
 		{"every_blocks = 1" + report, "every_blocks: must be a whole number from 2"},
 		{"at_block = 4294967296" + report, "at_block: must be a whole number"},
@@ -253,7 +255,8 @@ func TestParseRequest(t *testing.T) {
 	}
 	for _, file := range []string{"../keys", "/etc/claim.key", "a/b", ".."} {
 		text := strings.Replace(claim, "claim.key", file, 1)
-		if _, err := ParseRequest("job", []byte(text)); err == nil || !strings.Contains(err.Error(), "plain file name") {
+		_, err := ParseRequest("job", []byte(text))
+		if err == nil || !strings.Contains(err.Error(), "plain file name") {
 			t.Errorf("%s: %v", file, err)
 		}
 		mustParse(t, text)
@@ -286,7 +289,8 @@ func TestDigestIsOfTheMeaning(t *testing.T) {
 
 // FuzzParse: the state takes whatever is accepted, and a refusal is one printable line.
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{claim + "data.a = [1]", report, worker + "[range]", `"\u001b[31m" = 1`, "[[a.b]]\nc=1"} {
+	seeds := []string{claim + "data.a = [1]", report, worker + "[range]", `"\u001b[31m" = 1`, "[[a.b]]\nc=1"}
+	for _, text := range seeds {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
