@@ -16,6 +16,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
+	"roundtable/manager/internal/jobs/jobapi"
 	"roundtable/manager/internal/jobs/monitor"
 	"roundtable/manager/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/schedule"
@@ -115,5 +116,11 @@ func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 
 // Extension returns the routes, alerts and metrics of jobs.
 func (j *Jobs) Extension(c api.Config) api.Extension {
-	return api.Extension{Name: "jobs", Alerts: monitor.Rule(), Metrics: monitor.NewMetrics(c, j.delays.Read)}
+	routes := jobapi.Config{Logs: j.logs}
+	if j.actions != nil {
+		routes.Check = j.actions.Check
+	}
+	return api.Extension{
+		Name: "jobs", Routes: jobapi.Routes(c, routes), Alerts: monitor.Rule(), Metrics: monitor.NewMetrics(c, j.delays.Read),
+	}
 }
