@@ -197,7 +197,9 @@ func (c *Config) show(key string) string {
 }
 
 // secret reports whether a key's value must never be printed.
-func secret(key string) bool { return key == "node.args" || key == "node.env" || key == "last_resort.apis" }
+func secret(key string) bool {
+	return key == "node.args" || key == "node.env" || key == "last_resort.apis"
+}
 
 // holdsURL reports whether a key's value may contain a password.
 func holdsURL(key string) bool {
