@@ -19,6 +19,8 @@ type Job struct {
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
 	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing
 	Queue []Trigger `json:"queue,omitempty"` // events and requests that wait for a firing, oldest first
+	// DroppedAt is when an event last found the queue full, in Unix ms.
+	DroppedAt int64 `json:"dropped_at,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the one in progress
 	Runner string  `json:"runner,omitempty"` // the member or worker that got the last attempt

@@ -183,7 +183,7 @@ func (s *State) queueEvent(line Event) {
 		case j.Spec.When.On != line.Kind || j.Disabled:
 			continue
 		case len(j.Queue) >= maxJobQueue:
-			j.Counts.Dropped++
+			j.Counts.Dropped, j.DroppedAt = j.Counts.Dropped+1, line.At
 		default:
 			t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
 			j.Queue = appendBounded(j.Queue, t, maxJobQueue)

@@ -66,8 +66,8 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 			count, size = count+len(other.Items), size+encodedSize(other.Items)
 		}
 	}
-	if count > MaxItems || size > maxItemsSize {
-		return ErrItemLimit.with("it would have %d items of %d, in %d bytes of %d", count, MaxItems, size, maxItemsSize)
+	if count > MaxItems || size > MaxItemsSize {
+		return ErrItemLimit.with("it would have %d items of %d, in %d bytes of %d", count, MaxItems, size, MaxItemsSize)
 	}
 	return nil
 }

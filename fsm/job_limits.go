@@ -14,7 +14,7 @@ const (
 	MaxTransaction   = 2 << 10 // packed bytes
 	MaxTransactions  = 16      // unresolved in the whole cluster
 	MaxItems         = 1024    // of all jobs together
-	maxItemsSize     = 160 << 10
+	MaxItemsSize     = 160 << 10
 	maxItemSize      = 512
 	MaxWorkers       = 32
 	MaxAbilities     = 8 // of one worker

@@ -148,7 +148,7 @@ func TestTheSnapshotOfJobsStaysSmall(t *testing.T) {
 			}
 		}
 		full := len(bytesOf(t, f.s))
-		if full-size < maxItemsSize*9/10 || full-size > maxItemsSize+100 {
+		if full-size < MaxItemsSize*9/10 || full-size > MaxItemsSize+100 {
 			t.Errorf("%s: the items take %d bytes", name, full-size)
 		}
 		t.Logf("%s: %d KiB without jobs, %d KiB with them, %d KiB with a full list of items too",

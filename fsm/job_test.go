@@ -212,7 +212,7 @@ func TestAJobFiresOnce(t *testing.T) { // [J2]
 			steps: repeating(2, putJob(byWorker, onAlarm), alarm, fireJob(), succeed)},
 		{name: "events beyond the queue are counted",
 			steps: append(append(steps(putJob(onAlarm)), slices.Repeat(steps(request), maxJobQueue)...), alarm),
-			check: func(_ *State, j Job) bool { return len(j.Queue) == maxJobQueue && j.Counts.Dropped == 1 }},
+			check: func(_ *State, j Job) bool { return j.Counts.Dropped == 1 && j.DroppedAt != 0 }},
 		{name: "requests beyond the queue", want: ErrJobBusy,
 			steps: append(steps(putJob()), slices.Repeat(steps(request), maxJobQueue+1)...)},
 	})
