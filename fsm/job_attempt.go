@@ -269,6 +269,11 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 		f.Failed = f.Failed || p.Failures > j.Spec.Retries && f.Tx == nil || f.Trigger.Kind == TriggerRemoval
 	}
 	j.advance()
+	for i, next := range f.Pieces { // the workers' turns count from when a piece became available
+		if next.Waiting() && next.Ended == 0 {
+			f.Pieces[i].Ended = e.At
+		}
+	}
 	switch {
 	case len(f.Pieces) == 0:
 		if f.Tx != nil {

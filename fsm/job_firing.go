@@ -47,7 +47,7 @@ type Piece struct {
 	Attempt  *Attempt `json:"attempt,omitempty"`  // the running one
 	Failures int      `json:"failures,omitempty"` // failed or lost attempts
 	Laters   int      `json:"laters,omitempty"`   // attempts in a row that ended with "later"
-	Ended    int64    `json:"ended,omitempty"`    // Unix ms: the end of the last attempt
+	Ended    int64    `json:"ended,omitempty"`    // Unix ms: the end of its last attempt, or of the one before it
 	FailedOn string   `json:"failed_on,omitempty"`
 }
 
