@@ -36,7 +36,7 @@ const cronYears = 9
 // Cron returns the first due time of a cron expression after a moment, in UTC. The expression is read in zone.
 //
 // Times that a change of the clocks skips are due once, at the change. A time that it repeats is due only the first
-// time, unless the hour is "*": such an expression keeps its rhythm.
+// time. Neither applies if the hour is "*": such an expression keeps its rhythm.
 func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) {
 	fields := strings.Fields(expr)
 	switch {
@@ -57,7 +57,7 @@ func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) 
 		if !start.IsZero() {
 			// Up to here the wall clock had come before the change.
 			reached := start.Add(offsetAt(start.Add(-time.Second), zone))
-			if from.Equal(start) && reached.Before(earliest) || fields[1] != "*" && reached.After(earliest) {
+			if fields[1] != "*" && (from.Equal(start) || reached.After(earliest)) {
 				earliest = reached
 			}
 		}
