@@ -1,0 +1,63 @@
+package mutation_test
+
+// The rules of docs/design/jobs.md.
+const (
+	jobNoOverlap = "a job never overlaps itself [J1]"
+	jobFiresOnce = "a job fires once [J2]"
+	jobFenced    = "only the running attempt reports [J3]"
+	jobActsOnce  = "an action takes effect once [J4]"
+	jobNoGap     = "a range has no gap [J5]"
+
+	jobPlanner = "manager/internal/jobs/schedule"
+)
+
+var _ = register(
+	mutant{
+		name: "job: fires during a firing", guard: jobNoOverlap, file: "fsm/job_firing.go",
+		edits: []string{"case j.Firing != nil:", "case false:"},
+		pkg:   "fsm", by: []string{"TestAJobNeverOverlapsItself"},
+		world: "two copies of an indexer write to one database",
+	},
+	mutant{
+		name: "job: the leader replaces a member that still works", guard: jobNoOverlap, file: jobPlanner + "/watch.go",
+		edits: []string{"now.Sub(seen.reported) >= Silence", "now.Sub(seen.reported) >= 2*Heartbeat"},
+		pkg:   jobPlanner, by: []string{"TestLostAttempts"},
+		world: "a member that is cut off works on beside its replacement",
+	},
+	mutant{
+		name: "job: a firing's number is not checked", guard: jobFiresOnce, file: "fsm/job_firing.go",
+		edits: []string{"c.Revision != j.Revision || c.Firing != j.NextFiring()", "c.Revision != j.Revision"},
+		pkg:   "fsm", by: []string{"TestAJobFiresOnce"},
+		world: "a former leader's delayed proposal fires the job again",
+	},
+	mutant{
+		name: "job: any attempt may report", guard: jobFenced, file: "fsm/job_attempt.go",
+		edits: []string{"p.Attempt != nil && p.Attempt.ID == attempt", "p.Attempt != nil"},
+		pkg:   "fsm", by: []string{"TestOnlyTheRunningAttemptReports"},
+		world: "a frozen worker wakes up and ends the work of its replacement",
+	},
+	mutant{
+		name: "job: signs while a transaction is unresolved", guard: jobActsOnce, file: "fsm/job_transaction.go",
+		edits: []string{"case j.Firing.Tx != nil:", "case false:"},
+		pkg:   "fsm", by: []string{"TestAnActionTakesEffectOnce"},
+		world: "a transfer is made twice",
+	},
+	mutant{
+		name: "job: drops a transaction before its expiry", guard: jobActsOnce, file: "fsm/job_transaction.go",
+		edits: []string{"case c.Searched <= j.Firing.Tx.Expires:", "case false:"},
+		pkg:   "fsm", by: []string{"TestAnActionTakesEffectOnce"},
+		world: "as above, when a block takes the first transaction late",
+	},
+	mutant{
+		name: "job: final before the last block", guard: jobNoGap, file: "fsm/job_attempt.go",
+		edits: []string{"case c.End == EndFinal && max(c.Cursor, p.Cursor) != p.Last:", "case false:"},
+		pkg:   "fsm", by: []string{"TestARangeHasNoGap"},
+		world: "an index lacks blocks, and nobody knows",
+	},
+	mutant{
+		name: "job: the cursor follows the highest piece", guard: jobNoGap, file: "fsm/job_firing.go",
+		edits: []string{"\t\tcursor = f.Pieces[0].Cursor", "\t\tcursor = f.Pieces[len(f.Pieces)-1].Cursor"},
+		pkg:   "fsm", by: []string{"TestARangeHasNoGap"},
+		world: "the blocks of a failed piece are never handed out again",
+	},
+)
