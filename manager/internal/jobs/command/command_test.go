@@ -171,10 +171,10 @@ func TestNoProcessOutlivesItsAttempt(t *testing.T) {
 		expect(t, <-done, fsm.EndError, "launcher ended early")
 		eventually(t, "the group is dead", func() bool { return dead(pids) })
 	})
-	for name, signal := range map[string]syscall.Signal{"dies": syscall.SIGKILL, "freezes": syscall.SIGSTOP} {
-		t.Run("the manager "+name, func(t *testing.T) {
+	for signal, patience := range map[syscall.Signal]string{syscall.SIGKILL: "1h", syscall.SIGSTOP: "10s"} {
+		t.Run("the manager is "+signal.String(), func(t *testing.T) {
 			r := newRig(t)
-			manager := exec.CommandContext(t.Context(), self(t), "act", "manager", r.root)
+			manager := exec.CommandContext(t.Context(), self(t), "act", "manager", r.root, patience)
 			must(t, manager.Start())
 			t.Cleanup(func() { _ = manager.Wait() })
 			pids := r.pids(t)

@@ -1,12 +1,14 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -52,10 +54,7 @@ func become(p plan) error {
 	if err := lowerPriority(); err != nil {
 		return fmt.Errorf("cannot lower the command's priority: %w", err)
 	}
-	if err := limitMemory(p.Memory); err != nil {
-		return fmt.Errorf("cannot limit the command's memory: %w", err)
-	}
-	err := syscall.Exec(p.Program, p.Args, p.Env) //nolint:gosec // G204: the program of a file in the jobs folder
+	err := execute(p)
 	return fmt.Errorf("cannot run %s: %w%s", p.Program, err, execHint(err))
 }
 
@@ -88,13 +87,26 @@ func lowerPriority() error {
 	return unix.Setpriority(unix.PRIO_PROCESS, 0, 19)
 }
 
-// limitMemory limits writable private memory. A limit on the address space would break Go and Java programs, which
-// reserve far more than they use.
-func limitMemory(bytes uint64) error {
+// execute limits the memory and replaces this process. It allocates nothing in between, as syscall.Exec would: this
+// process may be above the limit already.
+//
+// The limit is on writable private memory. One on the address space would break Go and Java programs, which reserve far
+// more than they use.
+func execute(p plan) error {
+	program, programErr := syscall.BytePtrFromString(p.Program)
+	args, argsErr := syscall.SlicePtrFromStrings(p.Args)
+	env, envErr := syscall.SlicePtrFromStrings(p.Env)
 	var limit unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_DATA, &limit); err != nil {
+	if err := cmp.Or(programErr, argsErr, envErr, unix.Getrlimit(unix.RLIMIT_DATA, &limit)); err != nil {
 		return err
 	}
-	bytes = min(bytes, limit.Max)
-	return unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: bytes, Max: bytes})
+	limit.Max = min(p.Memory, limit.Max)
+	limit.Cur = limit.Max
+	if err := unix.Setrlimit(unix.RLIMIT_DATA, &limit); err != nil {
+		return fmt.Errorf("cannot limit its memory: %w", err)
+	}
+	//nolint:gosec // G103: the kernel reads the strings during the call
+	_, _, errno := unix.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(program)), uintptr(unsafe.Pointer(&args[0])),
+		uintptr(unsafe.Pointer(&env[0])))
+	return errno
 }

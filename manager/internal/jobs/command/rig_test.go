@@ -51,7 +51,7 @@ func act(part string, args []string) error {
 		runtime.KeepAlive(memory)
 	case "manager":
 		r := rigIn(args[0])
-		r.patience = 5 * time.Second
+		r.patience, _ = time.ParseDuration(args[1])
 		fmt.Print(r.shell(context.Background(), daemonScript).Text)
 	}
 	return nil
