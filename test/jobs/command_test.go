@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/fsm"
 	"roundtable/test/box"
 )
 
@@ -54,7 +54,7 @@ run = ["sh", "-c", "echo $$ >draft; mv draft pid; exec sleep 3600"]
 	}
 	c.sleeper(first)
 	job, err := c.API().Job(t.Context(), "long")
-	if box.Must(t, err); job.Counts != (fsm.JobCounts{}) {
+	if box.Must(t, err); job.Counts != (wire.JobCounts{}) {
 		t.Errorf("a planned stop has ended the firing: %+v", job)
 	}
 }

@@ -111,7 +111,8 @@ func (j *Jobs) Run(ctx context.Context) {
 
 // Lead fires jobs and assigns their attempts while this member leads.
 func (j *Jobs) Lead(ctx context.Context, since time.Time) {
-	schedule.Lead(ctx, schedule.Config{Cluster: j.cfg.Cluster, Clock: j.cfg.Clock, Now: j.cfg.Now, Log: j.cfg.Log}, since)
+	c := j.cfg
+	schedule.Lead(ctx, schedule.Config{Cluster: c.Cluster, Clock: c.Clock, Now: c.Now, Log: c.Log}, since)
 }
 
 // Extension returns the routes, alerts and metrics of jobs.
@@ -121,6 +122,7 @@ func (j *Jobs) Extension(c api.Config) api.Extension {
 		routes.Check = j.actions.Check
 	}
 	return api.Extension{
-		Name: "jobs", Routes: jobapi.Routes(c, routes), Alerts: monitor.Rule(), Metrics: monitor.NewMetrics(c, j.delays.Read),
+		Name: "jobs", Routes: jobapi.Routes(c, routes),
+		Alerts: monitor.Rule(), Metrics: monitor.NewMetrics(c, j.delays.Read),
 	}
 }

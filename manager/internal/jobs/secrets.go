@@ -19,7 +19,8 @@ var hostSecrets = []string{"/etc/roundtable/environment", "/run/credentials", "/
 
 // credentialFiles are the environment variables that name a file with a repository's credentials.
 var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE AWS_SHARED_CREDENTIALS_FILE
-	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE GOOGLE_APPLICATION_CREDENTIALS`)
+	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
+	GOOGLE_APPLICATION_CREDENTIALS`)
 
 // guard lists what commands are kept from. A new setting that names a file with a secret belongs here.
 func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {

@@ -80,7 +80,7 @@ func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 		return nil, err
 	}
 	if data = bytes.TrimSpace(data); !bytes.HasPrefix(data, []byte("{")) || !json.Valid(data) {
-		return nil, errors.New("the command must print the action's data as one JSON object, and anything else on stderr")
+		return nil, errors.New("the command must print the action's data as one JSON object, and the rest on stderr")
 	}
 	return data, nil
 }

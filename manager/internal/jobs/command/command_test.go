@@ -134,8 +134,8 @@ func TestMemoryIsLimited(t *testing.T) {
 	expect(t, r.shell(t.Context(), `for i in 1 2 3 4; do "$1" act allocate 56 stay & done; wait`, self(t)),
 		fsm.EndError, "may use 192 MiB")
 	if _, err := findProgram("python3", defaultPath); err == nil {
-		expect(t, r.run(t.Context(), "python3", "-c", "import asyncio; asyncio.run(asyncio.sleep(0)); bytearray(16<<20)"),
-			fsm.EndFinal, "")
+		const small = "import asyncio; asyncio.run(asyncio.sleep(0)); bytearray(16<<20)"
+		expect(t, r.run(t.Context(), "python3", "-c", small), fsm.EndFinal, "")
 		expect(t, r.run(t.Context(), "python3", "-c", "bytearray(256<<20)"), fsm.EndError, "MemoryError")
 	}
 }

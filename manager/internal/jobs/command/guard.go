@@ -61,7 +61,8 @@ func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 		}
 	}
 	for _, arg := range p.Args[1:] {
-		if info, err := os.Stat(arg); err == nil && info.Mode().IsRegular() && (within(arg, g.Jobs) || within(arg, jobs)) {
+		info, err := os.Stat(arg)
+		if err == nil && info.Mode().IsRegular() && (within(arg, g.Jobs) || within(arg, jobs)) {
 			r.read(resolve(arg))
 		}
 	}

@@ -26,7 +26,8 @@ func TestACommandCannotReadKeys(t *testing.T) {
 		fmt.Sprintf("/proc/%d/cmdline", os.Getpid()), fmt.Sprintf("/proc/%d/environ", os.Getpid()),
 	}
 	open := []string{
-		r.file(t, "etc/roundtable/notes", ""), r.file(t, "etc/other/deep/file", ""), r.file(t, "home/jobs.d/lib.sh", ""),
+		r.file(t, "etc/roundtable/notes", ""), r.file(t, "etc/other/deep/file", ""),
+		r.file(t, "home/jobs.d/lib.sh", ""),
 		r.file(t, "home/node/data/snapshots/s.bin", ""), r.file(t, "home/jobs/work/j/own", ""), "/dev/null",
 	}
 	data := filepath.Join(r.home, "node/data")
@@ -92,7 +93,7 @@ func TestACommandCannotOpenAUnixSocket(t *testing.T) {
 	r.command.Memory = 1 << 46           // for the race detector
 	dir, err := os.MkdirTemp("", "sock") //nolint:usetesting // the path of a socket must be short
 	must(t, err)
-	defer os.RemoveAll(dir)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	for network, address := range map[string]string{"unix": filepath.Join(dir, "api.sock"), "tcp": "127.0.0.1:0"} {
 		l, err := new(net.ListenConfig).Listen(t.Context(), network, address)
 		must(t, err)

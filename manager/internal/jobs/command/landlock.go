@@ -72,7 +72,7 @@ func restrictFiles(version int, rules []rule) error {
 	if errno != 0 {
 		return errno
 	}
-	defer unix.Close(int(ruleset)) //nolint:gosec // G115: a file descriptor
+	defer func() { _ = unix.Close(int(ruleset)) }() //nolint:gosec // G115: a file descriptor
 	for _, r := range rules {
 		if err := addRule(ruleset, r.Path, r.Access&access(attr.Handled_access_fs)); err != nil {
 			return fmt.Errorf("%s: %w", r.Path, err)
@@ -97,7 +97,7 @@ func addRule(ruleset uintptr, path string, rights access) error {
 	if err != nil {
 		return err
 	}
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	var info unix.Stat_t
 	if err := unix.Fstat(fd, &info); err != nil {
 		return err

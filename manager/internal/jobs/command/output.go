@@ -96,7 +96,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 		}
 	}
 	if len(allowed) < len(p) {
-		w.fail(fmt.Errorf("the command printed more than %d bytes; raise output in [command], or write to a file", w.limit))
+		w.fail(fmt.Errorf("the command printed more than %d bytes; raise output in [command]", w.limit))
 	}
 	return len(p), nil
 }

@@ -52,7 +52,7 @@ func act(part string, args []string) error {
 	case "manager":
 		r := rigIn(args[0])
 		r.patience, _ = time.ParseDuration(args[1])
-		fmt.Print(r.shell(context.Background(), daemonScript).Text)
+		r.shell(context.Background(), daemonScript)
 	}
 	return nil
 }

@@ -76,7 +76,8 @@ func (a *attempt) run(manager, current context.Context) {
 	go func() { done <- a.execute(work, stop) }()
 	result := a.follow(current, done, stop)
 	if result.End == fsm.EndError && current.Err() == nil {
-		a.cfg.Log.Warn("an attempt of a job failed", "job", a.work.Job, "attempt", a.work.Attempt, "reason", result.Text)
+		a.cfg.Log.Warn("an attempt of a job failed", "job", a.work.Job, "attempt", a.work.Attempt,
+			"reason", result.Text)
 	}
 	a.finish(current, result)
 }
@@ -243,7 +244,7 @@ func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 			return nil
 		case !current, errors.Is(err, fsm.ErrAttempt), errors.Is(err, fsm.ErrNoJob):
 			return errGone
-		case refused && !errors.Is(err, fsm.ErrReportOrder): // that one means an earlier proposal is not applied here yet
+		case refused && !errors.Is(err, fsm.ErrReportOrder): // which means that an earlier proposal took effect
 			return &refusedError{refusal}
 		}
 		select {

@@ -56,7 +56,7 @@ func observeFile(dir string, item *fsm.Item) error {
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	info, err := root.Lstat(path)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		return failed.Err
@@ -79,7 +79,7 @@ func (a *attempt) removeFile() Result {
 	}
 	root, err := os.OpenRoot(a.dir)
 	if err == nil {
-		defer root.Close()
+		defer func() { _ = root.Close() }()
 		err = root.Remove(item.Place)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

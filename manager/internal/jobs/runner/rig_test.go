@@ -125,7 +125,9 @@ func (r *rig) job() fsm.Job {
 func (r *rig) firing(on fsm.Runner) fsm.FireJob {
 	r.must(fsm.QueueJob{ID: "j"})
 	j := r.job()
-	return fsm.FireJob{ID: "j", Revision: j.Revision, Firing: j.NextFiring(), Queued: j.Queue[0].Index, LIB: 100, On: &on}
+	return fsm.FireJob{
+		ID: "j", Revision: j.Revision, Firing: j.NextFiring(), Queued: j.Queue[0].Index, LIB: 100, On: &on,
+	}
 }
 
 func (r *rig) fire() { r.must(r.firing(here)) }

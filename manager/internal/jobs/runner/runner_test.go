@@ -226,7 +226,8 @@ func TestManyItemsAreListedBeforeTheCursorPassesThem(t *testing.T) {
 	work := func(_ context.Context, a Attempt) Result {
 		var err error
 		for block := uint32(1); block <= 100 && err == nil; block++ {
-			err = a.Report(wire.WorkReport{Cursor: block, Items: []wire.WorkItem{{Place: fmt.Sprintf("%0300d", block)}}})
+			item := wire.WorkItem{Place: fmt.Sprintf("%0300d", block)}
+			err = a.Report(wire.WorkReport{Cursor: block, Items: []wire.WorkItem{item}})
 		}
 		return finalUnless(err)
 	}
