@@ -929,6 +929,22 @@ paths:
         "200": {description: "The output, newest first", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/JobLog"}}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/blocks:
+    get:
+      tags: [jobs]
+      operationId: getBlock
+      x-role: read
+      summary: "Find the block at a time, or the time of a block"
+      description: |
+        Searches the responding member's node. Give either `at` or `num`. 404 `block.too_early` is before the node's earliest block, and
+        `block.not_yet` after its head. A witness, or a member whose node does not answer, responds with 503 `block.unavailable`.
+      parameters:
+        - {name: at, in: query, description: "RFC 3339, a time in UTC without a zone, or a date", schema: {type: string}}
+        - {name: num, in: query, description: Number of a block, schema: {type: integer, format: int64, minimum: 1, maximum: 4294967295}}
+      responses:
+        "200": {description: The block, content: {application/json: {schema: {$ref: "#/components/schemas/BlockLookup"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/workers:
     get:
       tags: [workers]
@@ -1588,6 +1604,8 @@ components:
         | `catalogue_full` | warning | the backup catalog is full or nearly full |
         | `plan_failed` | warning | |
         | `plan_late` | warning | a plan is an hour overdue |
+        | `last_resort_sent` | critical | this member sent `unregprod`; ends when the producer is registered again |
+        | `last_resort_unready` | warning | the last resort has no usable outside API or key, or its `unregprod` was refused |
         | `job_failing` | warning | a job's last firing failed |
         | `job_overdue` | warning | a job is due and cannot start, or its firings are skipped |
         | `job_stuck` | warning | a firing answers "later", or waits for its transaction, for too long |
@@ -2162,6 +2180,31 @@ components:
         from: {type: integer, format: int64}
         to: {type: integer, format: int64}
         expires: {type: string, description: "RFC 3339; default: after the job's keep time"}
+    BlockLookup:
+      type: object
+      required: [block, member, calls]
+      properties:
+        block: {$ref: "#/components/schemas/ChainBlock"}
+        at: {type: string, description: "The time that was asked for"}
+        gap: {$ref: "#/components/schemas/BlockGap"}
+        member: {type: string, description: "Whose node was asked"}
+        calls: {type: integer, description: "Requests to that node"}
+    ChainBlock:
+      type: object
+      required: [num, id, time, slot, producer, irreversible]
+      properties:
+        num: {type: integer, format: int64}
+        id: {type: string}
+        time: {type: string}
+        slot: {type: integer, format: int64}
+        producer: {type: string}
+        irreversible: {type: boolean, description: "If not, a fork may still replace it"}
+    BlockGap:
+      type: object
+      required: [missed_slots, next]
+      properties:
+        missed_slots: {type: integer, format: int64}
+        next: {$ref: "#/components/schemas/ChainBlock"}
     Event:
       type: object
       required: [index, at, kind, by, subject, text]

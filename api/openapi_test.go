@@ -66,6 +66,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
 		"ScanRequest": wire.ScanRequest{}, "BackupPatchRequest": wire.BackupPatch{}, "PlanRequest": wire.PlanRequest{}, "PlanPatchRequest": wire.PlanPatch{},
 
+		"BlockLookup": wire.BlockLookup{}, "ChainBlock": wire.ChainBlock{}, "BlockGap": wire.BlockGap{},
 		"JobList": wire.JobList{}, "RefusedJobFile": wire.RefusedJobFile{}, "Job": wire.Job{},
 		"JobDefinition": wire.JobDefinition{}, "JobAction": wire.JobAction{}, "JobRange": wire.JobRange{},
 		"UnconfinedMember": wire.UnconfinedMember{}, "JobCounts": wire.JobCounts{}, "JobFiring": wire.JobFiring{},

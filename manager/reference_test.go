@@ -1,19 +1,15 @@
 package manager
 
 import (
-	"cmp"
-	"flag"
-	"fmt"
 	"net/http"
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
-	gocmp "github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api"
@@ -21,8 +17,6 @@ import (
 )
 
 // These tests compare the references with the routes, alerts and metrics of all features, which package api cannot see.
-
-var rewrite = flag.Bool("rewrite", false, "write the features' part of docs/reference/metrics.md anew")
 
 // realAPI starts a manager and returns its API's configuration, with the extensions of all features.
 func realAPI(t *testing.T) api.Config {
@@ -94,11 +88,11 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 			keyed = keyed || p.Value.Name == "Idempotency-Key"
 		}
 		if !slices.Contains(rt.Query, "*") {
-			if d := gocmp.Diff(slices.Sorted(slices.Values(rt.Query)), slices.Sorted(slices.Values(query))); d != "" {
+			if d := cmp.Diff(slices.Sorted(slices.Values(rt.Query)), slices.Sorted(slices.Values(query))); d != "" {
 				t.Errorf("%s: parameters: %s", name, d)
 			}
 		}
-		if d := gocmp.Diff(parameter.FindAllString(rt.Path, -1), inPath); d != "" {
+		if d := cmp.Diff(parameter.FindAllString(rt.Path, -1), inPath); d != "" {
 			t.Errorf("%s: parameters of the path: %s", name, d)
 		}
 		if acts := rt.Method != http.MethodGet && rt.Role != wire.Peer && rt.Role != wire.Host; keyed != acts {
@@ -128,7 +122,7 @@ func TestAlertCodes(t *testing.T) {
 	for _, m := range rows.FindAllStringSubmatch(document(t).Components.Schemas["Alert"].Value.Description, -1) {
 		have[m[1]] = m[2]
 	}
-	if d := gocmp.Diff(want, have); d != "" {
+	if d := cmp.Diff(want, have); d != "" {
 		t.Errorf("the codes: -program +openapi.yaml\n%s", d)
 	}
 	for _, k := range types {
@@ -154,63 +148,23 @@ func anchorsOf(t *testing.T, page string) map[string]bool {
 	return anchors
 }
 
-// TestMetricsReference checks the last section of the reference. The test of that name in package api checks the rest.
-func TestMetricsReference(t *testing.T) {
-	const reference, heading = "../docs/reference/metrics.md", "\n## Jobs and other features\n"
-	text, err := os.ReadFile(reference)
+// TestEveryMetricIsInTheReference finds a feature whose metrics no test writes into the reference.
+func TestEveryMetricIsInTheReference(t *testing.T) {
+	text, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
-	}
-	before, have, _ := strings.Cut(string(text), heading)
-	var rows []string
-	for _, e := range realAPI(t).Extensions {
-		if e.Metrics != nil && e.Name != api.Backups(api.Config{}).Name {
-			rows = append(rows, metricRows(t, e.Metrics)...)
-		}
-	}
-	want := "\n| name | type | labels | meaning |\n|---|---|---|---|\n" + strings.Join(rows, "")
-	if *rewrite {
-		if err := os.WriteFile(reference, []byte(before+heading+want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if d := gocmp.Diff(have, want); d != "" {
-		t.Errorf("%s is out of date; run: go test ./manager -run TestMetricsReference -rewrite\n%s", reference, d)
-	}
-}
-
-// metricRows returns the reference's row for each metric that c describes. A description does not include the type. For
-// a metric without a value so far, it follows from Prometheus's rule that counters, and only they, end in _total.
-func metricRows(t *testing.T, c prometheus.Collector) (rows []string) {
-	t.Helper()
-	registry, kinds := prometheus.NewPedanticRegistry(), map[string]string{}
-	registry.MustRegister(c)
-	gathered, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, g := range gathered {
-		kinds[g.GetName()] = strings.ToLower(g.GetType().String())
 	}
 	descs := make(chan *prometheus.Desc, 1000)
-	c.Describe(descs)
-	close(descs)
-	fields := regexp.MustCompile(`fqName: "(\w+)", help: ("(?:[^"\\]|\\.)*"), .*variableLabels: \{(.*)\}\}$`)
-	for desc := range descs {
-		m := fields.FindStringSubmatch(desc.String())
-		if m == nil {
-			t.Fatalf("cannot read %s", desc)
+	for _, e := range realAPI(t).Extensions {
+		if e.Metrics != nil {
+			e.Metrics.Describe(descs)
 		}
-		name, labels := m[1], cmp.Or(strings.ReplaceAll(m[3], ",", ", "), "-")
-		help, _ := strconv.Unquote(m[2])
-		if !strings.HasSuffix(help, ".") {
-			t.Errorf("%s: its help is not a sentence: %s", name, help)
-		}
-		kind := "gauge"
-		if strings.HasSuffix(name, "_total") {
-			kind = "counter"
-		}
-		kind = cmp.Or(kinds[name], kind)
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", name, kind, labels, strings.ReplaceAll(help, "|", `\|`)))
 	}
-	return rows
+	close(descs)
+	for desc := range descs {
+		name := regexp.MustCompile(`roundtable_\w+`).FindString(desc.String()) // a Desc has no accessors
+		if !strings.Contains(string(text), "| `"+name+"` |") {
+			t.Errorf("docs/reference/metrics.md has no row for %s", desc)
+		}
+	}
 }

@@ -44,3 +44,27 @@ func Example() {
 	}
 	log.Printf("%s produces now", op.To)
 }
+
+// A worker for the jobs that have needs = "index". It follows their range of blocks, and resumes at its last report.
+func ExampleClient_Work() {
+	c, err := client.New(client.Config{
+		Servers: []string{"https://bp1:9080", "https://bp2:9080", "https://bp3:9080"},
+		Token:   os.Getenv("ROUNDTABLE_TOKEN"), // from: roundtable token create indexer --role worker
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	index := func(ctx context.Context, a *client.Attempt) error {
+		for block := a.From; block <= a.To; block++ {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			fmt.Println("indexing block", block) // may happen twice for a block
+			a.Report(wire.WorkReport{Cursor: block})
+		}
+		return nil
+	}
+	log.Print(c.Work(context.Background(), client.Worker{
+		Name: "indexer-1", Can: []string{"index"}, Do: index, OnError: func(err error) { log.Print(err) },
+	}))
+}

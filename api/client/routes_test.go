@@ -88,7 +88,7 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 func sampleArguments(ctx context.Context, method reflect.Type) (args []reflect.Value, body reflect.Type) {
 	samples := []any{
 		ctx, "ID", 5, BackupFilter{"k", "s", "r", "m"}, wire.Cursor{},
-		true, time.Second, time.Unix(1, 0), JobLogFilter{"m", 1, 2},
+		true, time.Second, uint32(7), JobLogFilter{"m", 1, 2},
 	}
 	for in := range method.Ins() {
 		i := slices.IndexFunc(samples, func(v any) bool { return reflect.TypeOf(v).AssignableTo(in) })
