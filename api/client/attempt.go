@@ -24,7 +24,7 @@ const (
 )
 
 var (
-	// ErrLater, or an error that wraps it, is returned by Worker.Do for work that cannot be done yet.
+	// ErrLater is returned by Worker.Do, wrapped or not, for work that cannot be done yet.
 	ErrLater = errors.New("not yet")
 	// ErrAttemptLost is the cause with which the context of Worker.Do ends when the cluster has refused a report, or
 	// has accepted none for so long that it may soon give the work to another worker.
@@ -159,7 +159,8 @@ func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
 // send repeats a report until it is accepted or refused, or the attempt must be given up.
 func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
 	const maxText = 1000 // characters; the cluster keeps fewer, and a whole stack trace would exceed a request's size
-	report.Message, report.Error = fmt.Sprintf("%.*s", maxText, report.Message), fmt.Sprintf("%.*s", maxText, report.Error)
+	report.Message = fmt.Sprintf("%.*s", maxText, report.Message)
+	report.Error = fmt.Sprintf("%.*s", maxText, report.Error)
 	ctx, cancel := context.WithDeadline(ctx, r.sent.Add(r.patience))
 	defer cancel()
 	for first := time.Now(); ; {

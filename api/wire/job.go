@@ -62,8 +62,8 @@ type Job struct {
 	ItemsSize uint64      `json:"items_size"` // bytes
 }
 
-// JobDefinition is what all members know of a job's definition, with the defaults filled in. A program and its arguments
-// are known only to the members that have the file.
+// JobDefinition is what all members know of a job's definition, with the defaults filled in. A program and its
+// arguments are known only to the members that have the file.
 type JobDefinition struct {
 	Every       string `json:"every,omitempty"`
 	Cron        string `json:"cron,omitempty"`

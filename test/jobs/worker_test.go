@@ -116,8 +116,9 @@ func TestFrozenCurlWorkerIsReplaced(t *testing.T) {
 		}
 		return err
 	})
-	status, err := exec.CommandContext(t.Context(), "curl", "-sS", "--noproxy", "*", "-o", os.DevNull, "-w", "%{http_code}",
-		"--cacert", c.Members[0].Files().CA, "-H", "Authorization: Bearer "+token, c.Members[0].API+"/cluster/jobs").Output()
+	status, err := exec.CommandContext(t.Context(), "curl", "-sS", "--noproxy", "*", "-o", os.DevNull,
+		"-w", "%{http_code}", "--cacert", c.Members[0].Files().CA,
+		"-H", "Authorization: Bearer "+token, c.Members[0].API+"/cluster/jobs").Output()
 	if err != nil || string(status) != strconv.Itoa(http.StatusForbidden) {
 		t.Errorf("a worker lists the jobs: %s, %v", status, err)
 	}

@@ -55,7 +55,8 @@ func (s *server) claim(r *api.Request) (api.Response, error) {
 	default:
 		return api.Response{}, &wire.Error{
 			Status: http.StatusTooManyRequests, Code: wire.CodeRateLimited,
-			Message: fmt.Sprintf("%d claims are waiting at this member", maxPolls), Hint: "send one claim per worker at a time",
+			Message: fmt.Sprintf("%d claims are waiting at this member", maxPolls),
+			Hint:    "send one claim per worker at a time",
 		}
 	}
 	work, err := s.poll(r, c, wait)

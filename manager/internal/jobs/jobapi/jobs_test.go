@@ -78,13 +78,14 @@ func TestActionJobFromAddToRemove(t *testing.T) {
 		must(t, err)
 		w.fire()
 		attempt := w.apply(fsm.StartAttempt{ID: "index", Firing: 1, On: fsm.Runner{Member: "a", Incarnation: "a"}})
-		tx := fsm.Transaction{ID: strings.Repeat("ab", 32), Packed: []byte("signed bytes"), Signature: "SIG_K1_x", Expires: 1}
+		tx := fsm.Transaction{ID: strings.Repeat("ab", 32), Packed: []byte("signed"), Signature: "SIG_K1_x", Expires: 1}
 		w.apply(fsm.CommitTransaction{ID: "index", Attempt: attempt, Tx: tx})
 
 		var raw []byte
 		job, err := c.Job(ctx, "index", client.RawBody(&raw))
 		must(t, err)
-		if job.Status != wire.JobRunning || job.Firing.Transaction != tx.ID || strings.Contains(string(raw), tx.Signature) ||
+		if job.Status != wire.JobRunning || job.Firing.Transaction != tx.ID ||
+			strings.Contains(string(raw), tx.Signature) ||
 			strings.Contains(string(raw), base64.StdEncoding.EncodeToString(tx.Packed)) {
 			t.Errorf("%s", raw)
 		}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -95,14 +97,16 @@ func TestLateReportIsRefused(t *testing.T) {
 		w.set(func() { w.members["b"].stale = w.state })
 		w.abandon()
 		for _, member := range []string{"a", "b"} {
-			wantError(t, w.report(member, work, 1, wire.WorkReport{Cursor: 10, Final: true}), http.StatusConflict, "job.attempt")
+			err := w.report(member, work, 1, wire.WorkReport{Cursor: 10, Final: true})
+			wantError(t, err, http.StatusConflict, "job.attempt")
 		}
 	})
 }
 
 func TestGapFailsTheAttempt(t *testing.T) {
 	inRange(t, func(t *testing.T, w *world) {
-		wantError(t, w.report("a", w.claim("w1"), 1, wire.WorkReport{Cursor: 9, Final: true}), http.StatusConflict, "job.gap")
+		err := w.report("a", w.claim("w1"), 1, wire.WorkReport{Cursor: 9, Final: true})
+		wantError(t, err, http.StatusConflict, "job.gap")
 		if j := w.job(); j.Cursor != 0 || j.Firing.Running() != 0 || j.Firing.Pieces[0].Failures != 1 {
 			t.Errorf("cursor %d, firing %+v", j.Cursor, j.Firing)
 		}
@@ -160,6 +164,33 @@ func TestLongPollEnds(t *testing.T) {
 	})
 }
 
+func TestLongPollEndsAtShutdown(t *testing.T) {
+	inRange(t, func(t *testing.T, w *world) {
+		serving, stop := context.WithTimeout(t.Context(), time.Minute) // a request's context is the server's
+		defer stop()
+		r := httptest.NewRequestWithContext(serving, http.MethodPost, "/cluster/work/claim?wait=1h",
+			strings.NewReader(`{"worker":"w1","can":["other"]}`))
+		r.Header.Set("Authorization", "Bearer "+w.tokens["pool"])
+		resp, began := httptest.NewRecorder(), time.Now()
+		w.members["a"].server.ServeHTTP(resp, r)
+		if took := time.Since(began); resp.Code != http.StatusNoContent || resp.Body.Len() > 0 || took != time.Minute {
+			t.Errorf("%d %q after %s", resp.Code, resp.Body, took)
+		}
+	})
+}
+
+func TestWorkersHaveTheirOwnRateLimit(t *testing.T) {
+	inRange(t, func(t *testing.T, w *world) {
+		c, idle := w.client("pool", "a"), wire.ClaimRequest{Worker: "w1", Can: []string{"other"}}
+		for range 200 { // five times the burst of changes
+			_, _, err := c.Claim(t.Context(), idle, 0)
+			must(t, err)
+		}
+		_, _, err := c.Claim(t.Context(), idle, 0)
+		wantError(t, err, http.StatusTooManyRequests, wire.CodeRateLimited)
+	})
+}
+
 func TestWorkersTakeTurnsThroughFaults(t *testing.T) {
 	inRange(t, func(t *testing.T, w *world) {
 		w.apply(fsm.PutWorker{Name: "dead", Can: []string{"index"}})
@@ -185,7 +216,8 @@ func TestWorkersTakeTurnsThroughFaults(t *testing.T) {
 		time.Sleep(time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
-		if j := w.job(); j.Cursor != 100 || j.Counts.Done != 1 || len(j.Items) != 250 || len(slices.Compact(order)) != 10 {
+		turns := len(slices.Compact(slices.Clone(order)))
+		if j := w.job(); j.Cursor != 100 || j.Counts.Done != 1 || len(j.Items) != 250 || turns != 10 {
 			t.Errorf("cursor %d, %+v, %d items, by %v", j.Cursor, j.Counts, len(j.Items), order)
 		}
 	})
