@@ -132,3 +132,13 @@ func TestRootServesPageOrJSON(t *testing.T) {
 		t.Error("the page has no manual")
 	}
 }
+
+func TestWorkerTokenCannotLogIn(t *testing.T) {
+	w := newWorld(t)
+	s, _ := authServer(t, w)
+	body := `{"token":"` + w.token(t, "pool", "worker", 0) + `"}`
+	resp := call(t, listen(t, s), http.MethodPost, "/session", body, nil)
+	if resp.StatusCode != http.StatusForbidden || len(resp.Cookies()) > 0 {
+		t.Errorf("%s, %d cookies", resp.Status, len(resp.Cookies()))
+	}
+}
