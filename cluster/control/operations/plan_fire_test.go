@@ -212,26 +212,26 @@ func TestPlanFire(t *testing.T) {
 		"not due":                       {plans(dueIn(time.Second)), "wait: "},
 		"disabled":                      {plans(plan(func(p *fsm.Plan) { p.Disabled = true })), "wait: "},
 		"a little late":                 {plans(dueIn(-50 * time.Minute)), `fire backup of "new", next in 10m0s`},
-		"later than it may be":          {plans(dueIn(-50*time.Minute), plan(func(p *fsm.Plan) { p.Late = 600_000 })), "skip: it was due at " + due(-50*time.Minute) + ": nobody led the cluster then, next in 10m0s"},
-		"missed":                        {plans(dueIn(-150 * time.Minute)), "skip: it was due at " + due(-150*time.Minute) + ": nobody led the cluster then, next in 30m0s"},
+		"later than it may be":          {plans(dueIn(-50*time.Minute), plan(func(p *fsm.Plan) { p.Late = 600_000 })), "skip: it was due at " + timeText(-50*time.Minute) + ": nobody led the cluster then, next in 10m0s"},
+		"missed":                        {plans(dueIn(-150 * time.Minute)), "skip: it was due at " + timeText(-150*time.Minute) + ": nobody led the cluster then, next in 30m0s"},
 		"missed, and made up for":       {plans(dueIn(-150*time.Minute), catchUp), `fire backup of "new", next in 30m0s`},
 		"the one before still runs":     {plans(started(9, fsm.Running, "c", 0)), "wait: backup 9, which it started before, is still running"},
-		"and it is due again":           {plans(dueIn(-61*time.Minute), catchUp, started(9, fsm.Running, "c", 0)), "skip: it was due at " + due(-61*time.Minute) + ": backup 9, which it started before, is still running, next in 59m0s"},
+		"and it is due again":           {plans(dueIn(-61*time.Minute), catchUp, started(9, fsm.Running, "c", 0)), "skip: it was due at " + timeText(-61*time.Minute) + ": backup 9, which it started before, is still running, next in 59m0s"},
 		"the one before is done":        {plans(started(9, fsm.Done, "c", time.Minute)), `fire backup of "new", next in 1h0m0s`},
 		"beside another one":            {plans(seen(otherTask(fsm.KindSweep, fsm.StepSweep, "b"))), "wait: sweep 40 goes first"},
 		"nobody is fit":                 {plans(unfit), "wait: nobody is fit for it: a holds the lease; b is sick; c is sick"},
-		"nobody was fit for an hour":    {plans(dueIn(-time.Hour), unfit), "skip: it was due at " + due(-time.Hour) + ": nobody is fit for it: a holds the lease; b is sick; c is sick, next in 1h0m0s"},
+		"nobody was fit for an hour":    {plans(dueIn(-time.Hour), unfit), "skip: it was due at " + timeText(-time.Hour) + ": nobody is fit for it: a holds the lease; b is sick; c is sick, next in 1h0m0s"},
 		"nobody was, and it catches up": {plans(dueIn(-time.Hour), unfit, catchUp), "wait: nobody is fit for it: a holds the lease; b is sick; c is sick"},
 		"a full catalogue":              {plans(full), "wait: the catalogue is full"},
-		"a full one for an hour":        {plans(dueIn(-time.Hour), full), "skip: it was due at " + due(-time.Hour) + ": the catalogue is full, next in 1h0m0s"},
+		"a full one for an hour":        {plans(dueIn(-time.Hour), full), "skip: it was due at " + timeText(-time.Hour) + ": the catalogue is full, next in 1h0m0s"},
 		"a full one, and a sweep":       {plans(full, plan(func(p *fsm.Plan) { p.Name, p.Task = fsm.KindSweep, fsm.Task{Repository: "main", Limit: 1000} })), `fire sweep of "", next in 1h0m0s`},
 		"near our window":               {plans(plan(func(p *fsm.Plan) { p.Blackout = 10_000 }), seen(gaps(21, 0))), "wait: a window of ours is near"},
 		"away from it":                  {plans(plan(func(p *fsm.Plan) { p.Blackout = 10_000 }), seen(gaps(21, 9))), `fire backup of "new", next in 1h0m0s`},
 		"within the jitter":             {plans(dueIn(-time.Duration(jitterOf(0)-1)*time.Millisecond), plan(func(p *fsm.Plan) { p.Jitter = jitterMost })), "wait: "},
 		"failed":                        {plans(dueIn(time.Minute), tries, started(9, fsm.Failed, "c", 61*time.Second)), "again, avoiding [c]"},
-		"failed a moment ago":           {plans(dueIn(time.Minute), tries, started(9, fsm.Failed, "c", 59*time.Second)), "wait: backup 9 failed: try 1 of 3 at " + due(time.Second)},
+		"failed a moment ago":           {plans(dueIn(time.Minute), tries, started(9, fsm.Failed, "c", 59*time.Second)), "wait: backup 9 failed: try 1 of 3 at " + timeText(time.Second)},
 		"failed twice":                  {plans(dueIn(time.Minute), tries, plan(func(p *fsm.Plan) { p.Try = 1 }), started(8, fsm.Failed, "b", 5*time.Minute), started(9, fsm.Expired, "c", 121*time.Second)), "again, avoiding [b c]"},
-		"failed twice, a moment ago":    {plans(dueIn(time.Minute), tries, plan(func(p *fsm.Plan) { p.Try = 1 }), started(9, fsm.Failed, "c", 119*time.Second)), "wait: backup 9 failed: try 2 of 3 at " + due(time.Second)},
+		"failed twice, a moment ago":    {plans(dueIn(time.Minute), tries, plan(func(p *fsm.Plan) { p.Try = 1 }), started(9, fsm.Failed, "c", 119*time.Second)), "wait: backup 9 failed: try 2 of 3 at " + timeText(time.Second)},
 		"failed too often":              {plans(dueIn(time.Minute), tries, plan(func(p *fsm.Plan) { p.Try = 3 }), started(9, fsm.Failed, "c", time.Hour)), "wait: "},
 		"canceled":                      {plans(dueIn(time.Minute), tries, started(9, fsm.Canceled, "c", time.Hour)), "wait: "},
 		"failed, and due again":         {plans(tries, started(9, fsm.Failed, "c", 61*time.Second)), `fire backup of "new", next in 1h0m0s`},
@@ -244,7 +244,7 @@ func TestPlanFire(t *testing.T) {
 		"blocks, a little late":         {plans(blocks(50), head(149)), `fire backup of "new", next at 150`},
 		"blocks, later than it may be":  {plans(blocks(50), head(71), plan(func(p *fsm.Plan) { p.Late = 10_000 })), "skip: it was due at block 50: nobody led the cluster then, next at 150"},
 		"verify: nothing":               {plans(verify), "wait: " + nothingToVerify},
-		"verify: nothing for an hour":   {plans(verify, catchUp, dueIn(-time.Hour)), "skip: it was due at " + due(-time.Hour) + ": " + nothingToVerify + ", next in 1h0m0s"},
+		"verify: nothing for an hour":   {plans(verify, catchUp, dueIn(-time.Hour)), "skip: it was due at " + timeText(-time.Hour) + ": " + nothingToVerify + ", next in 1h0m0s"},
 		"verify: the newest one":        {plans(verify, made("x", 1, 0, false), made("y", 2, 0, false)), `fire verify of "y", next in 1h0m0s`},
 		"verify: the one that was not":  {plans(verify, made("x", 1, 0, false), made("y", 2, 5, false)), `fire verify of "x", next in 1h0m0s`},
 		"verify: the one long ago":      {plans(verify, made("x", 1, 4, false), made("y", 2, 5, false)), `fire verify of "x", next in 1h0m0s`},
@@ -258,8 +258,8 @@ func TestPlanFire(t *testing.T) {
 	}
 }
 
-// due formats a time relative to the test's.
-func due(d time.Duration) string { return testNow.Add(d).UTC().Format(time.RFC3339) }
+// timeText formats a time relative to the test's.
+func timeText(d time.Duration) string { return testNow.Add(d).UTC().Format(time.RFC3339) }
 
 const jitterMost = 60_000
 
