@@ -52,7 +52,7 @@ var (
 	ErrReport      = &Refusal{"job.report", "the report is not valid", ""}
 	ErrGap         = &Refusal{"job.gap", "blocks were left out", "report the last finished block as the cursor"}
 	ErrTransaction = &Refusal{"job.transaction", "the transaction could take effect twice", ""}
-	ErrWorker      = &Refusal{"job.worker", "the worker's name is used with another token", "give each worker its own name"}
+	ErrWorker      = &Refusal{"job.worker", "the name is used with another token", "give each worker its own name"}
 	ErrItemLimit   = &Refusal{"job.items", "the list of items is full", "keep items for a shorter time"}
 )
 

@@ -21,7 +21,7 @@ var _ = register(
 	mutant{
 		name: "job: the leader replaces a member that still works", guard: jobNoOverlap, file: jobPlanner + "/watch.go",
 		edits: []string{"now.Sub(seen.reported) >= Silence", "now.Sub(seen.reported) >= 2*Heartbeat"},
-		pkg:   jobPlanner, by: []string{"TestLostAttempts"},
+		pkg:   jobPlanner, by: []string{"TestLostAttempts", "TestSeeds"},
 		world: "a member that is cut off works on beside its replacement",
 	},
 	mutant{

@@ -11,8 +11,8 @@ import (
 
 func txID(n uint64) string { return fmt.Sprintf("%064x", n) }
 
-// TestThirtyDaysOfRewards claims from a contract that wants more than 24 hours between two claims. Nodes are slow, their
-// clocks differ, and a block takes up to three minutes to become irreversible.
+// TestThirtyDaysOfRewards claims from a contract that wants more than 24 hours between two claims. Nodes are slow,
+// their clocks differ, and a block takes up to three minutes to become irreversible.
 func TestThirtyDaysOfRewards(t *testing.T) {
 	const day = 24 * time.Hour
 	for seed := range uint64(20) {

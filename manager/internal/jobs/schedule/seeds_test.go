@@ -85,7 +85,8 @@ func (w *witness) send(ctx context.Context, p *process, a runner.Attempt) error 
 	tx := a.Job.Firing.Tx
 	if tx == nil {
 		tx = &fsm.Transaction{ID: fmt.Sprintf("%064x", a.Work.Attempt), Expires: time.Now().UnixMilli() + 5000}
-		if _, err := p.Propose(ctx, fsm.CommitTransaction{ID: transfer.ID, Attempt: a.Work.Attempt, Tx: *tx}, ""); err != nil {
+		commit := fsm.CommitTransaction{ID: transfer.ID, Attempt: a.Work.Attempt, Tx: *tx}
+		if _, err := p.Propose(ctx, commit, ""); err != nil {
 			return err
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"roundtable/manager/internal/jobs/schedule"
 )
 
-// world is three members in virtual time, with the real state, leader's loop and runners. Raft is one log: a member that
-// is cut off neither sees it grow nor adds to it. The chain makes a block every 500 ms.
+// world is three members in virtual time, with the real state, leader's loop and runners. Raft is one log: a member
+// that is cut off neither sees it grow nor adds to it. The chain makes a block every 500 ms.
 type world struct {
 	*testing.T
 	seed    uint64
