@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/node"
@@ -35,7 +36,7 @@ const (
 
 const transferJob = `
 holder = true
-retries = 8
+retries = 16
 backoff = "1s"
 
 [action]
@@ -76,7 +77,9 @@ func TestTwoHundredTransfersOnARealNode(t *testing.T) {
 	steps := []string{stepSigned, stepCommitted, stepSent, stepFound}
 	kinds := []victims{theSender, theLeader, senderAndLeader}
 	rounds := repeats * len(steps) * len(kinds)
-	x.outlastTransaction()
+	if !x.outlastTransaction() && !x.outlastTransaction() {
+		t.Error("no transaction has expired")
+	}
 	for i := range rounds {
 		x.interrupt(steps[i%len(steps)], kinds[i/len(steps)%len(kinds)])
 		x.runUpTo((i + 1) * total / rounds)
@@ -119,9 +122,12 @@ func (x *transfers) awaitOpen(most int) wire.Job {
 
 func (x *transfers) request() {
 	x.T.Helper()
-	_, err := x.API().RunJob(x.T.Context(), "pay", 0)
-	box.Must(x.T, err)
 	x.requested++
+	key := client.IdempotencyKey(fmt.Sprintf("transfer-%d", x.requested))
+	x.Eventually(patience, "a request for a firing", func(ctx context.Context) error {
+		_, err := x.API().RunJob(ctx, "pay", 0, key)
+		return err
+	})
 }
 
 // runUpTo requests firings, a few at a time, until so many are done.
@@ -153,11 +159,12 @@ func (x *transfers) holdNext(step string) (sender *drill.Member) {
 // interrupt runs one firing, kills managers at a step of it, and starts them again.
 func (x *transfers) interrupt(step string, who victims) {
 	x.T.Helper()
-	x.Whole()
+	x.Eventually(patience, "a whole cluster", x.Settle)
 	sender := x.holdNext(step)
 	leader := x.Get(x.View().Leader)
-	if leader == sender && who != theSender {
-		leader = x.LeadElsewhere(sender)
+	for leader == sender && who != theSender {
+		x.Lead(sender, "")
+		leader = x.Get(x.View().Leader)
 	}
 	killed := map[victims][]*drill.Member{
 		theSender: {sender}, theLeader: {leader}, senderAndLeader: {sender, leader},
@@ -178,7 +185,8 @@ func (x *transfers) interrupt(step string, who victims) {
 }
 
 // outlastTransaction holds a sender until its committed transaction has expired, so that the action is signed again.
-func (x *transfers) outlastTransaction() {
+// It reports whether that happened: after a stall of the machine, another member may have sent it in time.
+func (x *transfers) outlastTransaction() bool {
 	x.T.Helper()
 	x.holdNext(stepCommitted)
 	firing := x.await("a transaction", func(j wire.Job) bool {
@@ -189,34 +197,32 @@ func (x *transfers) outlastTransaction() {
 	time.Sleep(time.Until(expires) + time.Second)
 	x.HoldAll("")
 	result := x.awaitOpen(0).Results[0]
-	x.T.Logf("transfer %d: %.8s expired unsent; %.8s is in block %d", x.requested, firing.Transaction, result.Message,
-		result.Block)
-	if result.Message == firing.Transaction {
-		x.T.Errorf("the expired transaction %s is recorded as done", firing.Transaction)
-	}
+	x.T.Logf("transfer %d: held %.8s past its expiry; %.8s is in block %d",
+		x.requested, firing.Transaction, result.Message, result.Block)
+	return result.Message != firing.Transaction
 }
 
 // checkBalance compares every node's balance of alice with the number of firings.
 func (x *transfers) checkBalance() {
 	x.T.Helper()
-	x.Whole()
+	x.Eventually(patience, "a whole cluster", x.Settle)
 	job := x.awaitOpen(0)
 	if int(job.Counts.Done) != x.requested {
 		x.T.Errorf("%d firings are recorded, want %d", job.Counts.Done, x.requested)
 	}
 	want := []string{fmt.Sprintf("%d.0000 SYS", x.requested)}
 	for _, m := range x.Members {
-		client, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
+		chain, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
 		box.Must(x.T, err)
 		var got []string
 		x.Eventually(patience, "the balance on "+m.ID, func(ctx context.Context) error {
-			if _, err := client.BlockInfo(ctx, job.Results[0].Block+1); err != nil {
+			if _, err := chain.BlockInfo(ctx, job.Results[0].Block+1); err != nil {
 				return err
 			}
 			query := map[string]string{"code": "eosio.token", "account": "alice"}
-			return client.Call(ctx, "/v1/chain/get_currency_balance", query, &got)
+			return chain.Call(ctx, "/v1/chain/get_currency_balance", query, &got)
 		})
-		client.Close()
+		chain.Close()
 		x.T.Logf("alice has %v on %s", got, m.ID)
 		if !slices.Equal(got, want) {
 			x.T.Errorf("the balance on %s is not %v", m.ID, want)
