@@ -56,7 +56,7 @@ func checkItemRoom(state *fsm.State, alerts *status.Alerts) {
 			largest = j
 		}
 	}
-	if used := max(float64(count)/fsm.MaxItems, float64(size)/(160<<10)); used > nearlyFull {
+	if used := max(float64(count)/fsm.MaxItems, float64(size)/fsm.MaxItemsSize); used > nearlyFull {
 		alerts.Add(wire.AlertJobItemsFull, "the list of the jobs' items is nearly full").
 			Detail(", at %.0f %%: job %s has %d of its %d items; keep them for a shorter time",
 				100*used, largest.Spec.ID, len(largest.Items), count).

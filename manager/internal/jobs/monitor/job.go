@@ -27,6 +27,8 @@ const (
 	// A range is behind if it lacks the blocks of its period and of behindBy. It has behindGrace to catch up.
 	behindBy    = 10 * time.Minute
 	behindGrace = 30 * time.Minute
+	// droppedFor is how long a dropped event raises an alert.
+	droppedFor = time.Hour
 )
 
 // job checks one job in one evaluation.
@@ -136,11 +138,11 @@ func (j job) follows() bool {
 	return j.Spec.HasRange() && j.Spec.Range.To == 0 && j.Spec.When.On == "" && j.Spec.When.AtBlock == 0
 }
 
-// checkEvents reports dropped events for as long as the job has a backlog.
 func (j job) checkEvents() {
-	if j.Counts.Dropped > 0 && len(j.Queue) > 1 {
+	if j.DroppedAt != 0 && age(j.snapshot, j.DroppedAt) < droppedFor {
 		j.add(wire.AlertJobEventsDropped, "job %s has dropped events", j.Spec.ID).
-			Detail(": they came faster than it ran; %d so far", j.Counts.Dropped)
+			Detail(": %s came faster than it ran; %d so far, the last %s ago", cmp.Or(j.Spec.When.On, "they"),
+				j.Counts.Dropped, ageText(j.snapshot, j.DroppedAt)).SinceAbout(j.DroppedAt)
 	}
 }
 

@@ -156,9 +156,9 @@ var ruleCases = []struct {
 	{"no file", func(_ snapshot, j jobState) { fail(j); j.Files = nil },
 		"info job_file_missing: no member has the file of job feed"},
 
-	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.Queue = 2, make([]fsm.Trigger, 4) },
+	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(time.Minute) },
 		"warning job_events_dropped: job feed has dropped events"},
-	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.Queue = 2, nil }, ""},
+	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(2*time.Hour) }, ""},
 
 	{"one failed removal", func(_ snapshot, j jobState) {
 		j.Items = []fsm.Item{{Place: "a", Member: "m2", Expires: ago(time.Minute), Failures: 1}}
