@@ -325,6 +325,20 @@ func TestAFolderThatOthersCanWriteIsRefused(t *testing.T) {
 	})
 }
 
+func TestAFileOfAnotherUserIsRefused(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	inGroup(t, func(g *group, a, _ *member) {
+		a.write("group.toml", every("1m"))
+		g.must(os.Chmod(a.path("group.toml"), 0o664))
+		a.write("user.toml", every("1m"))
+		g.must(os.Chown(a.path("user.toml"), 1, 1))
+		g.expect("a job.host")
+		a.expectFaults("group.toml: other users can write it", "user.toml: it belongs to user 1")
+	})
+}
+
 func TestAFileOverALimitWaitsWithoutProposals(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		for i := range fsm.MaxHourlyFirings / 3600 {
@@ -373,10 +387,12 @@ func TestAChangeWaitsForTheFiring(t *testing.T) {
 func TestFilesWaitForOlderMembers(t *testing.T) {
 	inGroup(t, func(g *group, a, _ *member) {
 		setVersion := func(v uint32) {
-			g.locked(func() { g.state.Members["b"] = fsm.Member{ID: "b", EntryVersion: v} })
-			synctest.Wait()
+			g.locked(func() {
+				next := *g.state
+				next.Members = map[string]fsm.Member{"a": next.Members["a"], "b": {ID: "b", EntryVersion: v}}
+				g.state = &next
+			})
 		}
-		synctest.Wait()
 		setVersion(fsm.Needs(fsm.PutJobHost{}) - 1)
 		a.write("x.toml", every("1m"))
 		a.write("bad.toml", "")
