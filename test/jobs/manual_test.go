@@ -66,7 +66,7 @@ func (s terminal) enter(commands string) string {
 	return string(out)
 }
 
-// leave leaves commands running until the test ends, and then interrupts them as Ctrl-C does. It returns the file that
+// leave leaves commands running until the test ends, and then stops them. It returns the file that
 // gets their output.
 func (s terminal) leave(commands string) string {
 	s.t.Helper()
@@ -83,10 +83,10 @@ func (s terminal) leave(commands string) string {
 		}
 	}
 	s.t.Cleanup(func() {
-		signal(syscall.SIGINT)
+		signal(syscall.SIGTERM) // not SIGINT, which a test in the background passes on as ignored
 		timer := time.AfterFunc(patience, func() { signal(syscall.SIGKILL) })
 		defer timer.Stop()
-		_ = cmd.Wait() // it was interrupted
+		_ = cmd.Wait() // it was stopped
 		if s.t.Failed() {
 			s.t.Logf("%s%s", commands, box.Read(s.t, out.Name()))
 		}

@@ -112,7 +112,7 @@ func (c cluster) claimRewards() {
 	shell.enter(excerpt(c.T, "add claim"))
 	c.expectOnChain("claim")
 
-	c.run("job", "run", "claim")
+	c.run("job", "run", "claim", "--no-wait")
 	job := c.until("claim", "the refusal of a second claim", func(j wire.Job) bool {
 		return j.Firing != nil && strings.Contains(j.Firing.Message, "already claimed")
 	})
