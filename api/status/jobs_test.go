@@ -20,7 +20,9 @@ func TestJobSummary(t *testing.T) {
 		"oracle": {Failures: 1, Firing: &fsm.Firing{Pieces: []fsm.Piece{{Attempt: &fsm.Attempt{}}}}},
 		"vote":   {Failures: 1, Disabled: true},
 	}
-	want := &wire.JobSummary{Total: 3, Running: 1, Failing: []string{"oracle"}, Disabled: []string{"vote"}, RefusedFiles: 2}
+	want := &wire.JobSummary{
+		Total: 3, Running: 1, Failing: []string{"oracle"}, Disabled: []string{"vote"}, RefusedFiles: 2,
+	}
 	if diff := cmp.Diff(want, s.jobSummary()); diff != "" {
 		t.Error(diff)
 	}

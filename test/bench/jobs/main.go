@@ -1,6 +1,6 @@
 // Command jobs measures what command jobs cost a cluster of three members on a chain with three producers and
-// transactions: without jobs, at 10,000 firings an hour, and at the limit. It fails if a slot is missed, a firing fails,
-// or the cluster accepts more than the limit.
+// transactions: without jobs, at 10,000 firings an hour, and at the limit. It fails if a slot is missed, a firing
+// fails, or the cluster accepts more than the limit.
 package main
 
 import (

@@ -35,7 +35,8 @@ func scrape(t *testing.T, s *status.Snapshot) map[string]float64 {
 	delays.Observe(20 * time.Millisecond)
 	delays.Observe(200 * time.Millisecond)
 	delays.Observe(time.Hour)
-	registry.MustRegister(NewMetrics(api.Config{Cluster: fakeCluster{s: s}, Now: func() time.Time { return now }}, delays.Read))
+	cfg := api.Config{Cluster: fakeCluster{s: s}, Now: func() time.Time { return now }}
+	registry.MustRegister(NewMetrics(cfg, delays.Read))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
