@@ -60,7 +60,7 @@ func TestNewcomer(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if before == 0 {
+		if before == 0 && len(job.Results) > 0 {
 			before = job.Results[0].Firing
 		}
 		survived := func(r wire.JobResult) bool { return r.Firing > before && r.Outcome == fsm.JobDone }

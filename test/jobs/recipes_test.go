@@ -34,12 +34,14 @@ func TestRecipes(t *testing.T) {
 			`\[backup\.repositories\.default\]\n`: fmt.Sprintf("%sencryption_key_file = %q\n", section, c.backupKey()),
 		})
 	}
+	worker := c.buildWorker()
 	c.Up()
 
+	// This one comes first, while the chain is short.
+	t.Run("follow the chain", func(t *testing.T) { c.in(t).followChain(worker) })
 	t.Run("claim rewards", func(t *testing.T) { c.in(t).claimRewards() })
 	t.Run("refresh a vote", func(t *testing.T) { c.in(t).refreshVote() })
 	t.Run("feed an oracle", func(t *testing.T) { c.in(t).feedOracle() })
-	t.Run("follow the chain", func(t *testing.T) { c.in(t).followChain() })
 	t.Run("publish a snapshot", func(t *testing.T) { c.in(t).publishSnapshot() })
 	c.Judge(false)
 }
@@ -152,17 +154,24 @@ func (c cluster) feedOracle() {
 	}
 }
 
-func (c cluster) followChain() {
-	t := c.T
-	needPrograms(t, "curl", "jq", "sqlite3", "go")
+// buildWorker builds the manual's worker in Go, and returns its folder.
+func (c cluster) buildWorker() string {
 	shell := c.terminal()
+	box.Write(c.T, filepath.Join(shell.dir, "worker.go"), excerpt(c.T, "worker.go"))
+	checkout, err := filepath.Abs(root)
+	box.Must(c.T, err)
+	shell.enter(excerpt(c.T, "build worker.go", "~/roundtable", checkout))
+	return shell.dir
+}
+
+func (c cluster) followChain(dir string) {
+	t := c.T
+	needPrograms(t, "curl", "jq", "sqlite3")
+	shell := terminal{t, dir, c.env()}
 	box.Write(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
-	box.Write(t, filepath.Join(shell.dir, "worker.go"), excerpt(t, "worker.go"))
 	box.Program(t, filepath.Join(shell.dir, "worker.sh"), excerpt(t, "worker.sh"))
 	box.Write(t, filepath.Join(shell.dir, "ca.pem"), box.Read(t, c.Members[0].Files().CA))
-	checkout, err := filepath.Abs(root)
-	box.Must(t, err)
-	shell.enter(excerpt(t, "add blocks") + excerpt(t, "build worker.go", "~/roundtable", checkout))
+	shell.enter(excerpt(t, "add blocks"))
 	settings := excerpt(t, "settings of a worker", "https://bp1.example.org:9080", c.Members[0].API,
 		"https://bp2.example.org:9080", c.Members[1].API, "https://bp3.example.org:9080", c.Members[2].API,
 		"http://127.0.0.1:8888", c.Members[0].NodeHTTP())
@@ -235,7 +244,8 @@ func (c cluster) publishSnapshot() {
 	}
 	items, err := c.API().JobItems(t.Context(), "publish")
 	box.Must(t, err)
-	if len(items) != 1 || items[0].Place != file || items[0].To != backups[0].Head || items[0].Size != uint64(len(packed)) {
+	if len(items) != 1 || items[0].Place != file || items[0].To != backups[0].Head ||
+		items[0].Size != uint64(len(packed)) {
 		t.Errorf("the items are %+v, want %s with %d bytes", items, file, len(packed))
 	}
 
