@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -86,7 +87,7 @@ func run() (err error) {
 		}
 		results = append(results, r)
 	}
-	return errors.Join(report(os.Stdout, results), b.exceed(ctx))
+	return errors.Join(report(os.Stdout, results), b.exceed(ctx, os.Stdout))
 }
 
 // bench is the cluster and the jobs that it has been given.
@@ -156,11 +157,11 @@ func (b *bench) inForce(ctx context.Context) error {
 }
 
 // exceed asks for one more firing an hour than the limit allows.
-func (b *bench) exceed(ctx context.Context) error {
+func (b *bench) exceed(ctx context.Context, out io.Writer) error {
 	job := wire.JobRequest{ID: "one-more", TOML: "every = \"1h\"\n\n[worker]\nneeds = \"probe\"\n"}
 	_, err := b.Members[0].APIClient().AddJob(ctx, job)
 	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == fsm.ErrJobLimit.Rule {
-		fmt.Println("\nOne more firing an hour is refused:", refusal.Message)
+		fmt.Fprintln(out, "\nOne more firing an hour is refused:", refusal.Message)
 		return nil
 	}
 	return errors.Join(fmt.Errorf("a job beyond %d firings an hour was not refused for the limit", b.hourly), err)
