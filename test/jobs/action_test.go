@@ -77,8 +77,10 @@ func TestTwoHundredTransfersOnARealNode(t *testing.T) {
 	steps := []string{stepSigned, stepCommitted, stepSent, stepFound}
 	kinds := []victims{theSender, theLeader, senderAndLeader}
 	rounds := repeats * len(steps) * len(kinds)
-	if !x.outlastTransaction() && !x.outlastTransaction() {
-		t.Error("no transaction has expired")
+	for !x.outlastTransaction() {
+		if x.requested == 2 {
+			t.Fatal("no transaction has expired")
+		}
 	}
 	for i := range rounds {
 		x.interrupt(steps[i%len(steps)], kinds[i/len(steps)%len(kinds)])
