@@ -15,16 +15,13 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 )
 
 func main() {
-	started, run := time.Now(), run
-	if len(os.Args) == 3 && os.Args[1] == probeCommand { // this program is also the jobs' program
-		run = func() error { return probe(started, os.Args[2]) }
-	}
 	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -93,24 +90,20 @@ func run() (err error) {
 // bench is the cluster and the jobs that it has been given.
 type bench struct {
 	*drill.Sandbox
-	probe  string // this program
 	jobs   int
 	hourly int
 }
 
 func newBench(program, nodeos string) (*bench, error) {
-	self, err := os.Executable()
+	program, err := filepath.Abs(program)
 	if err != nil {
-		return nil, err
-	}
-	if program, err = filepath.Abs(program); err != nil {
 		return nil, err
 	}
 	s, err := drill.NewSandbox(drill.Options{Roundtable: program, Nodeos: nodeos, Producers: 3})
 	if err != nil {
 		return nil, err
 	}
-	return &bench{Sandbox: s, probe: self}, nil
+	return &bench{Sandbox: s}, nil
 }
 
 // add puts a phase's files on every member, spread over one period, and waits until all of them are in force.
@@ -118,10 +111,10 @@ func (b *bench) add(ctx context.Context, p phase, together bool) error {
 	if err := os.MkdirAll(b.starts(), 0o700); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("every = %q\n\n[command]\nrun = [%q, %q, %q]\nwrite = [%[4]q]\n",
-		p.every, b.probe, probeCommand, b.starts())
 	for range p.jobs {
 		b.jobs++
+		text := fmt.Sprintf("every = %q\n\n[command]\nrun = [\"bash\", \"-c\", %q, %q, \"%d\"]\nwrite = [%[3]q]\n",
+			p.every, probe, b.starts(), b.jobs)
 		for _, m := range b.Members {
 			dir := filepath.Join(m.Home, "jobs.d")
 			file := filepath.Join(dir, fmt.Sprintf("probe-%d.toml", b.jobs))
@@ -160,7 +153,7 @@ func (b *bench) inForce(ctx context.Context) error {
 func (b *bench) exceed(ctx context.Context, out io.Writer) error {
 	job := wire.JobRequest{ID: "one-more", TOML: "every = \"1h\"\n\n[worker]\nneeds = \"probe\"\n"}
 	_, err := b.Members[0].APIClient().AddJob(ctx, job)
-	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == fsm.ErrJobLimit.Rule {
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == fsm.ErrJobLimit.Rule {
 		fmt.Fprintln(out, "\nOne more firing an hour is refused:", refusal.Message)
 		return nil
 	}

@@ -2,37 +2,20 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"roundtable/api/wire"
 )
 
-const probeCommand = "probe"
-
-// probe is the jobs' program. It notes when its firing was due and when its main function began, so the delay includes
-// the launcher and the start of a Go program.
-func probe(started time.Time, dir string) error {
-	var work wire.Work
-	if err := json.NewDecoder(os.Stdin).Decode(&work); err != nil {
-		return err
-	}
-	due, err := time.Parse(time.RFC3339, work.Due)
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(filepath.Join(dir, work.Job), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(f, due.UnixMicro(), started.UnixMicro())
-	return errors.Join(err, f.Close(), json.NewEncoder(os.Stdout).Encode(wire.WorkReport{Final: true}))
-}
+// probe is the jobs' program, for bash 5. It appends its start time and its request to a file in the folder $0. A Go
+// program would add its own start to every figure.
+const probe = `started=$EPOCHREALTIME; read -r request; echo "$started $request" >>"$0/$1"`
 
 // starts is the folder with the probes' notes.
 func (b *bench) starts() string { return filepath.Join(b.Dir, "starts") }
@@ -49,18 +32,32 @@ func (b *bench) delays(from, to time.Time) (list []time.Duration, err error) {
 			return nil, err
 		}
 		for line := range strings.Lines(string(text)) {
-			var due, started int64
 			if !strings.HasSuffix(line, "\n") { // it is being written
 				break
 			}
-			if _, err := fmt.Sscan(line, &due, &started); err != nil {
+			due, started, err := parseNote(line)
+			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file.Name(), err)
 			}
-			if from.UnixMicro() <= due && due < to.UnixMicro() {
-				list = append(list, time.Duration(started-due)*time.Microsecond)
+			if !due.Before(from) && due.Before(to) {
+				list = append(list, started.Sub(due))
 			}
 		}
 	}
 	slices.Sort(list)
 	return list, nil
+}
+
+func parseNote(line string) (due, started time.Time, err error) {
+	stamp, request, _ := strings.Cut(line, " ")
+	seconds, err := strconv.ParseFloat(stamp, 64)
+	if err != nil {
+		return due, started, err
+	}
+	var work wire.Work
+	if err := json.Unmarshal([]byte(request), &work); err != nil {
+		return due, started, err
+	}
+	due, err = time.Parse(time.RFC3339, work.Due)
+	return due, time.UnixMicro(int64(seconds * 1e6)), err
 }
