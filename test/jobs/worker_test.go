@@ -64,7 +64,7 @@ func TestFrozenCurlWorkerIsReplaced(t *testing.T) {
 
 	out, late := filepath.Join(c.Dir, "blocks"), filepath.Join(c.Dir, "late")
 	start := func(name string, m *drill.Member, freeze string) *os.Process {
-		cmd := exec.Command("sh", "-c", curlWorker) //nolint:noctx // the cleanup ends its whole group
+		cmd := exec.Command("sh", "-c", curlWorker)
 		cmd.Env = append(os.Environ(), "NAME="+name, "API="+m.API, "CA="+m.Files().CA, "TOKEN="+token,
 			"OUT="+out, "FREEZE="+freeze, "no_proxy=*")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -33,6 +33,10 @@ var undrilled = map[string]string{
 	"VerifyOld":            "it takes two weeks",
 	"PlanMissed":           "it takes an hour",
 	"CatalogueFull":        "it takes hundreds of backups",
+	"JobFailing":           "it takes five minutes",
+	"JobNeedsAttention":    "the members here have no jobs",
+	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/lastresort",
+	"LastResortUnready":    "it takes five minutes",
 }
 
 // The alerts that each drill causes; any other alert is a failure, unless the drill itself allows it.

@@ -162,6 +162,9 @@ func TestFiles(t *testing.T) {
 	all, files := read()
 	for _, p := range all {
 		for _, name := range fileNamed.FindAllString(p.text, -1) {
+			if strings.Contains(p.text, "<!-- tested: "+path.Base(name)+" -->") {
+				continue // the page has the file's text
+			}
 			// A name without a folder refers to the same folder.
 			if !files[path.Clean(name)] && !files[path.Join(path.Dir(p.file), name)] {
 				t.Errorf("%s:%d: there is no %s", p.file, p.line, name)
