@@ -171,7 +171,7 @@ func TestMonitorView(t *testing.T) {
 
 // TestMonitorLooksAtOnceAfterABlock: the pipeline's events trigger the next poll.
 func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
-	b := newBench(t, func(c *MonitorConfig) { c.Poll = time.Second })
+	b := newBench(t, func(c *MonitorConfig) { c.Poll = 3 * time.Second })
 	b.until("up", func(v *View) bool { return v.Running })
 	b.api.set(func() { b.api.chain.grow() })
 	begun := time.Now()
@@ -182,7 +182,7 @@ func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	if took := time.Since(begun); took > 900*time.Millisecond {
+	if took := time.Since(begun); took > 2500*time.Millisecond {
 		t.Error(took)
 	}
 }

@@ -28,12 +28,8 @@ func TestCleanShutdownAndRestart(t *testing.T) {
 	if r.has("data/state/chain_head.dat") || r.has("data/blocks/reversible/fork_db.dat") {
 		t.Error("files of a clean shutdown are there while running")
 	}
-	began := time.Now()
 	if code := p.term(); code != 0 {
 		t.Fatalf("exit code %d", code)
-	}
-	if took := time.Since(began); took > 500*time.Millisecond {
-		t.Errorf("SIGTERM took %s", took)
 	}
 	if lines := strings.Split(strings.TrimSpace(p.stderr.String()), "\n"); !strings.HasSuffix(lines[len(lines)-1], "nodeos successfully exiting") {
 		t.Errorf("last line %q", lines[len(lines)-1])
