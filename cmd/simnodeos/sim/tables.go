@@ -39,8 +39,11 @@ func (n *Node) getTableRows(body []byte) response {
 	account = account && q.Code != "" || q.Code == "eosio"
 	table := false
 	var rows []tableRow
-	lines := n.chain.finalizers.finkeyRows() + n.chain.producerRows() + readSim(n.opts.get("sim-table"))
-	for line := range strings.Lines(lines) {
+	lines := n.chain.producerRows()
+	if file := n.opts.get("sim-table"); file != "" { // it may have its own producers
+		lines = readSim(file)
+	}
+	for line := range strings.Lines(n.chain.finalizers.finkeyRows() + lines) {
 		var r tableRow
 		if json.Unmarshal([]byte(line), &r) != nil || r.Code != q.Code { // half a line is being written
 			continue
