@@ -38,6 +38,7 @@ const (
 	plantedArg      = "planted-argument-c04d"
 
 	aPlan = "weekly"
+	aJob  = "index"
 )
 
 // TestNoSecretIsTold runs a cluster with TLS and searches for its secrets wherever they could be read: in every log and file, every member's
@@ -60,6 +61,7 @@ func TestNoSecretIsTold(t *testing.T) {
 	b.Whole()
 	b.Complete(box.Backup(wire.BackupRequest{Kind: "snapshot"}), time.Minute)
 	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: aPlan, Kind: "data", Every: "7d"})
+	box.Call(t, b.API().AddJob, wire.JobRequest{ID: aJob, TOML: "[worker]\n"})
 	secrets = append(secrets, b.handedOut()...)
 
 	told := func(where string, text []byte) {
@@ -270,6 +272,10 @@ func (b *sandbox) paths(m *drill.Member) (list []string) {
 				list = append(list, "/cluster/backups/"+backup.Backup)
 			case "/cluster/plans/{id}":
 				list = append(list, "/cluster/plans/"+aPlan)
+			case "/cluster/jobs/{id}", "/cluster/jobs/{id}/items", "/cluster/jobs/{id}/logs":
+				list = append(list, strings.Replace(path, "{id}", aJob, 1))
+			case "/cluster/blocks":
+				list = append(list, path+"?num=2")
 			case "/health/{role}":
 				list = append(list, "/health/live", "/health/ready", "/health/holder")
 			case "/page/{name}":
@@ -300,7 +306,7 @@ func (b *sandbox) commands() map[string][]byte {
 	home := b.Members[0].Home
 	for _, line := range []string{
 		"status", "members", "raft --all", "lease", "round", "operations", "history", "config get", "token list", "version", "certificate show",
-		"events --since 1h",
+		"events --since 1h", "job list", "job show " + aJob,
 	} {
 		for _, output := range []string{"table", "json", "yaml"} {
 			args := append(strings.Fields(line), "--home", home, "--output", output)
