@@ -7,7 +7,7 @@ export ROUNDTABLE_PROGRAMS="$PWD/bin" CGO_ENABLED=0
 failed=0
 step() { printf '\n== %s (%s)\n' "$*" "$(date -u +%H:%M:%S)"; }
 # -count=1: the cache of test results does not know the programs that tests start.
-plain() { go test -count=1 -timeout 25m -trimpath -ldflags '-s -w' -vet=off "$@" || failed=1; }
+plain() { go test -count=1 -timeout 40m -trimpath -ldflags '-s -w' -vet=off "$@" || failed=1; }
 if command -v "${CC:-cc}" >/dev/null; then
 	raced() { CGO_ENABLED=1 plain -race "$@"; }
 else
@@ -54,11 +54,11 @@ computations() {
 }
 
 # The clusters of real processes run in two queues of equal length. A cluster takes about a seventh of a CPU: two CPUs
-# carry nine, and stall at twelve. test/install starts with a burst, so the other queue starts with its light packages.
+# carry seven with room to spare. test/install starts with a burst, so the other queue starts with its light packages.
 first_queue() {
 	step "clusters, first queue"
 	plain ./test/install
-	plain -p 1 -parallel 4 ./test ./test/observe
+	plain -p 1 -parallel 3 ./test ./test/observe
 	if docker info >/dev/null 2>&1; then
 		step "Compose"
 		make compose-drill || failed=1
@@ -67,8 +67,8 @@ first_queue() {
 second_queue() {
 	step "clusters, second queue"
 	plain -p 2 -parallel 2 ./test/{docs,page,balance,public}
-	plain -parallel 6 ./test/operations
-	plain -p 1 -parallel 5 ./test/{drills,backup}
+	plain -parallel 4 ./test/operations
+	plain -p 1 -parallel 4 ./test/{drills,backup}
 	plain -p 2 -parallel 3 ./test/{jobs,lastresort}
 }
 
