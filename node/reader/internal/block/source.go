@@ -1,0 +1,35 @@
+package block
+
+import (
+	"context"
+	"errors"
+	"iter"
+)
+
+var (
+	// ErrNotFound means that a block is known to be absent: before the first, after the head, or on an unseen fork.
+	ErrNotFound = errors.New("block not found")
+	// ErrGap means that a block of the chain is missing here and may be filled in later.
+	ErrGap = errors.New("the block is in a gap")
+)
+
+// Span is the part of the chain that a Source has. All fields are zero until it has a block.
+type Span struct {
+	First uint32 // the lowest block
+	Final Header // the last irreversible block; zero while none of the Source's blocks is
+	Head  Header
+}
+
+// Source is a chain of blocks that grows and forks. It is safe for concurrent use. An error other than ErrNotFound and
+// ErrGap leaves open whether the block exists.
+type Source interface {
+	// Span returns the present span, and a channel that is closed at the next change or when a gap is filled.
+	Span() (Span, <-chan struct{})
+	// ByNumber returns a block of the head's branch. The branch can change between two calls: compare Parent.
+	ByNumber(ctx context.Context, number uint32) (*Block, error)
+	// ByID returns a block of any branch, also of a lost one.
+	ByID(ctx context.Context, id ID) (*Block, error)
+	// Final yields the irreversible blocks in order, from a number to the one that was Span's Final at the call. It
+	// reads each bundle once, and ends after an error.
+	Final(ctx context.Context, from uint32) iter.Seq2[*Block, error]
+}
