@@ -7,6 +7,7 @@ const (
 	RoleHolder  = "holder"
 	RoleStandby = "standby"
 	RoleWitness = "witness"
+	RoleReader  = "reader"
 )
 
 // Member is a manager and its node, from its record in the state and its latest gossip report.

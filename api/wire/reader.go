@@ -1,0 +1,119 @@
+package wire
+
+// Values of Reader.State.
+const (
+	ReaderStarting = "starting" // its process has not reported yet: the numbers are unknown
+	ReaderRunning  = "running"
+	ReaderStopping = "stopping" // it is draining streams and awaiting uploads
+	ReaderFinished = "finished" // the stop block is final and everything is uploaded
+	ReaderStopped  = "stopped"  // its process has ended and will be started again
+	ReaderFailed   = "failed"   // it cannot go on until an operator acts; see Reader.Error
+	ReaderUnknown  = "unknown"  // its process or its member does not report
+)
+
+// Values of Reader.Held.
+const (
+	HeldForBacklog   = "backlog"    // too much deep mind is unread
+	HeldForSpool     = "spool"      // too much is waiting for the store
+	HeldForFailure   = "failure"    // the reader has failed
+	HeldForStopBlock = "stop_block" // the reader has finished
+)
+
+// Reader is the response to GET /v1/reader: the state of one member's reader. A block number of 0 means that there is
+// no such block yet.
+type Reader struct {
+	Member    string `json:"member"`
+	State     string `json:"state"`
+	Error     string `json:"error,omitempty"` // why it has failed or stopped
+	Hint      string `json:"hint,omitempty"`  // what to do about Error
+	Held      string `json:"held,omitempty"`  // why the manager keeps the node stopped
+	Replaying bool   `json:"replaying"`       // the node replays blocks to fill a gap
+	Restarts  uint64 `json:"restarts"`        // of the reader's process, since the manager started
+
+	Head      uint32 `json:"head"` // the newest block that clients can get
+	HeadID    string `json:"head_id"`
+	HeadTime  string `json:"head_time"`
+	Final     uint32 `json:"final"`
+	First     uint32 `json:"first"`                // the oldest block that clients can get
+	StopBlock uint32 `json:"stop_block,omitempty"` // as configured
+
+	// LastBundled and LastUploaded are the last blocks of the newest bundle that is written, and that is in the store.
+	LastBundled  uint32 `json:"last_bundled"`
+	LastUploaded uint32 `json:"last_uploaded"`
+
+	Store        string       `json:"store"`                 // its URL, with secrets masked
+	StoreError   string       `json:"store_error,omitempty"` // of the last attempt, until one succeeds
+	Spool        ReaderSpool  `json:"spool"`
+	Conflicts    []string     `json:"conflicts,omitempty"` // files in the store that have other blocks than ours
+	BacklogBytes int64        `json:"backlog_bytes"`       // deep mind that nodeos has written and the reader has not read
+	Gaps         []BlockRange `json:"gaps,omitempty"`      // oldest first
+
+	Listen   string         `json:"listen"` // the gRPC address; "" while it does not listen
+	TLS      bool           `json:"tls"`
+	Streams  int            `json:"streams"` // open ones
+	Counters ReaderCounters `json:"counters"`
+}
+
+// ReaderSpool describes the files that wait for their upload.
+type ReaderSpool struct {
+	Files      int     `json:"files"`
+	Bytes      int64   `json:"bytes"`
+	AgeSeconds float64 `json:"age_seconds"` // of the oldest
+}
+
+// BlockRange is a range of blocks that includes both ends.
+type BlockRange struct {
+	From uint32 `json:"from"`
+	To   uint32 `json:"to"`
+}
+
+// ReaderCounters count from the start of the reader's process.
+type ReaderCounters struct {
+	Lines          uint64 `json:"lines"`
+	Bytes          uint64 `json:"bytes"`  // of those lines
+	Blocks         uint64 `json:"blocks"` // decoded, including repeated ones and those of lost forks
+	Uploads        uint64 `json:"uploads"`
+	UploadFailures uint64 `json:"upload_failures"`
+	Streams        uint64 `json:"streams"`         // opened
+	StreamsRefused uint64 `json:"streams_refused"` // for a limit
+	SentBlocks     uint64 `json:"sent_blocks"`
+	SentBytes      uint64 `json:"sent_bytes"`
+}
+
+// ReaderSummary is the part of a Member about its reader, from gossip. The numbers are meaningless while State is
+// ReaderStarting or ReaderUnknown.
+type ReaderSummary struct {
+	State        string  `json:"state"`
+	Error        string  `json:"error,omitempty"` // may be shortened
+	Held         string  `json:"held,omitempty"`
+	Replaying    bool    `json:"replaying,omitempty"`
+	Head         uint32  `json:"head"`
+	Final        uint32  `json:"final"`
+	LastUploaded uint32  `json:"last_uploaded"`
+	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file that waits for its upload
+	Conflicts    int     `json:"conflicts"`      // files in the store that have other blocks than ours
+	Missing      uint32  `json:"missing_blocks"` // in all gaps together
+	Streams      int     `json:"streams"`
+}
+
+// Summary returns what the other members learn about r.
+func (r Reader) Summary() ReaderSummary {
+	s := ReaderSummary{
+		State: r.State, Error: r.Error, Held: r.Held, Replaying: r.Replaying, Head: r.Head, Final: r.Final,
+		LastUploaded: r.LastUploaded, SpoolSeconds: r.Spool.AgeSeconds, Conflicts: len(r.Conflicts), Streams: r.Streams,
+	}
+	for _, gap := range r.Gaps {
+		s.Missing += gap.To - gap.From + 1
+	}
+	return s
+}
+
+// Values of Alert.Code for readers. Their Alert.Member is the reader.
+const (
+	AlertReaderDown     = "reader_down"
+	AlertReaderBehind   = "reader_behind"
+	AlertReaderGap      = "reader_gap"
+	AlertReaderUploads  = "reader_uploads_late"
+	AlertReaderConflict = "reader_conflict"
+	AlertReaderHeld     = "reader_node_held"
+)
