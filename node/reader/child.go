@@ -1,0 +1,23 @@
+package reader
+
+import (
+	"roundtable/node/reader/internal/child"
+	"roundtable/node/reader/internal/follow"
+)
+
+// Subcommand is the hidden command of this program that runs a reader for a manager.
+const Subcommand = "reader-worker"
+
+// Job configures the child process. It is a protocol between two processes of one program, and changes with it.
+type Job = child.Job
+
+// Link returns the path that nodeos' dmlog appender must open. dir is Job.Dir.
+func Link(dir string) string { return follow.In(dir).Link() }
+
+// Rotate points Link to a new, empty piece, and creates the folder if necessary. Call it before each start of nodeos.
+// A running nodeos moves to the new piece at its next SIGHUP. Calls must not overlap.
+func Rotate(dir string) error { return follow.In(dir).Rotate() }
+
+// Measure returns the size of the piece that Link points to, and the bytes of deep mind after the last checkpoint,
+// which an idle child writes within seconds. It needs no running child.
+func Measure(dir string) (piece, backlog int64, err error) { return follow.In(dir).Measure() }

@@ -1,0 +1,39 @@
+package child
+
+import (
+	"log/slog"
+
+	"roundtable/fsm"
+	"roundtable/security"
+)
+
+// Job is one line of JSON on the child's stdin. The manager sends it again when the fields of the last group change.
+// All others are read only from the first line.
+type Job struct {
+	Dir      string // the reader's own folder, HOME/reader
+	Member   string
+	LogLevel slog.Level
+
+	Store      string // a URL of package store
+	EnvFile    string // with the store's credentials; may be empty
+	StartBlock uint32
+	StopBlock  uint32 // 0: none
+	OneBlocks  bool   // upload one-block files too
+
+	Listen     string // host:port; empty: no gRPC
+	ChainName  string
+	MaxStreams int  // 0: the server's default
+	Open       bool // clients need no credentials
+
+	// Identity is the member's certificate, by which readers know each other. It is zero in a cluster without TLS.
+	Identity security.Files
+	// TLS is whether clients must use TLS. They see Cert if it is set, and otherwise the member's certificate.
+	TLS       bool
+	Cert, Key string
+
+	Tokens      map[string]fsm.Token // by id
+	TokensKnown bool                 // Tokens is complete; until then a client with an unknown one is told to retry
+	Admitted    map[string]int64     // fsm.State.Admitted, by member
+	Removed     []string             // members whose certificates no longer count
+	Peers       map[string]string    // the gRPC addresses of the other readers, by member
+}
