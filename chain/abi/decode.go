@@ -153,7 +153,7 @@ func (d *decoder) integer(n *node) {
 func (d *decoder) text(n *node) {
 	switch n.kind {
 	case kindName:
-		d.out = appendName(d.out, d.uint(8))
+		d.out = AppendName(d.out, d.uint(8))
 	case kindAsset:
 		amount := d.int(8)
 		d.out = appendAsset(d.out, amount, d.uint(8))

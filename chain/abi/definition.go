@@ -41,7 +41,7 @@ type variantDef struct {
 func readDefinition(binary []byte) (definition, error) {
 	r := &reader{data: binary}
 	text := func() string { return string(r.blob()) }
-	name := func() string { return string(appendName(nil, r.uint(8))) }
+	name := func() string { return string(AppendName(nil, r.uint(8))) }
 
 	def := definition{Version: text()}
 	def.Aliases = list(r, func() aliasDef { return aliasDef{text(), text()} })

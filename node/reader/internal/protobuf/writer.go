@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"time"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -17,6 +18,8 @@ type Field = protowire.Number
 // must be written even if it is empty: use Element, or Begin and End.
 type Writer struct {
 	Buf []byte
+
+	tagSize int // of the latest Begin
 }
 
 // Reset empties the buffer and keeps its memory.
@@ -61,6 +64,21 @@ func (w *Writer) String(f Field, v string) {
 	}
 }
 
+// Text writes a string from an untrusted source. Each byte of invalid UTF-8 becomes U+FFFD, because parsers refuse a
+// message that contains one.
+func (w *Writer) Text(f Field, v []byte) {
+	if utf8.Valid(v) {
+		w.Bytes(f, v)
+		return
+	}
+	start := w.Begin(f)
+	for len(v) > 0 {
+		r, size := utf8.DecodeRune(v)
+		w.Buf, v = utf8.AppendRune(w.Buf, r), v[size:]
+	}
+	w.End(start)
+}
+
 // Hex writes bytes as a string of hex digits.
 func (w *Writer) Hex(f Field, v []byte) {
 	if len(v) > 0 {
@@ -80,7 +98,9 @@ func (w *Writer) Time(f Field, t time.Time) {
 
 // Begin opens a message, or a string that the caller appends to Buf. Pass its result to End.
 func (w *Writer) Begin(f Field) (start int) {
+	before := len(w.Buf)
 	w.tag(f, protowire.BytesType)
+	w.tagSize = len(w.Buf) - before
 	w.Buf = append(w.Buf, 0)
 	return len(w.Buf)
 }
@@ -93,4 +113,13 @@ func (w *Writer) End(start int) {
 		copy(w.Buf[start+extra:], w.Buf[start:])
 	}
 	binary.PutUvarint(w.Buf[start-1:], uint64(size))
+}
+
+// EndString is End for a string or bytes field, which it takes back if nothing was appended.
+func (w *Writer) EndString(start int) {
+	if len(w.Buf) > start {
+		w.End(start)
+		return
+	}
+	w.Buf = w.Buf[:start-1-w.tagSize]
 }

@@ -1,0 +1,10 @@
+// Package unpack converts the structures that nodeos prints into fields of sf.antelope.type.v1 messages. It has the
+// conversions that need no state: blocks, transactions, exceptions, and the JSON of resource limits, permissions and
+// protocol features.
+//
+// Everything goes straight from the input to a protobuf.Writer, and the common cases allocate nothing. No input is
+// trusted: time and memory are in proportion to its size. After an error, the Writer holds an unfinished message that
+// the caller must discard.
+//
+// What differs between two nodes that execute the same block is left out, so that they write the same bytes.
+package unpack
