@@ -1,0 +1,100 @@
+package deepmind
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+)
+
+const (
+	// MaxLine is the length of the longest line, without its newline.
+	MaxLine = 200 << 20
+
+	minBuffer = 256 << 10
+	// keptBuffer is the largest buffer that outlives the line or block that needed it.
+	keptBuffer = 8 << 20
+)
+
+var errLongLine = fmt.Errorf("the line is longer than %d MiB", MaxLine>>20)
+
+// Scanner splits a stream into lines. Unlike bufio.Scanner, it can go on after io.EOF.
+type Scanner struct {
+	r        io.Reader
+	maxLine  int
+	buf      []byte // buf[start:] is read but not consumed
+	start    int
+	searched int   // that many bytes from start have no newline
+	err      error // from a read that also returned data
+	offset   int64
+	line     int64
+}
+
+// NewScanner returns a Scanner that reads from r.
+func NewScanner(r io.Reader) *Scanner { return &Scanner{r: r, maxLine: MaxLine} }
+
+// Next returns the next line without its newline. The line is valid until the next call. An error, io.EOF included,
+// keeps an incomplete last line, so Next can be called again when the file has grown.
+func (s *Scanner) Next() ([]byte, error) {
+	for {
+		rest := s.Rest()
+		if i := bytes.IndexByte(rest[s.searched:], '\n'); i >= 0 {
+			size := s.searched + i
+			s.start += size + 1
+			s.searched = 0
+			s.offset += int64(size + 1)
+			s.line++
+			return rest[:size:size], nil
+		}
+		s.searched = len(rest)
+		if len(rest) > s.maxLine {
+			return nil, errLongLine
+		}
+		if err := s.fill(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// Rest returns what was read but not consumed. After io.EOF, that is the incomplete last line.
+func (s *Scanner) Rest() []byte { return s.buf[s.start:] }
+
+// Offset returns the size of the lines that Next has returned, with their newlines.
+func (s *Scanner) Offset() int64 { return s.offset }
+
+// Line returns the number of lines that Next has returned.
+func (s *Scanner) Line() int64 { return s.line }
+
+// fill reads at least one more byte, or fails.
+func (s *Scanner) fill() error {
+	if err := s.err; err != nil {
+		s.err = nil
+		return err
+	}
+	s.makeRoom()
+	const attempts = 100 // as in bufio
+	for range attempts {
+		// Short reads keep the data in the processor's cache, and little of it behind a huge line.
+		n, err := s.r.Read(s.buf[len(s.buf):min(cap(s.buf), len(s.buf)+minBuffer)])
+		s.buf = s.buf[:len(s.buf)+n]
+		if n > 0 {
+			s.err = err
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return io.ErrNoProgress
+}
+
+// makeRoom moves the incomplete line to the front of a buffer that has room after it.
+func (s *Scanner) makeRoom() {
+	rest := s.Rest()
+	switch {
+	case len(rest) == cap(s.buf), cap(s.buf) > keptBuffer && len(rest) < cap(s.buf)/4:
+		s.buf = append(make([]byte, 0, min(max(2*len(rest), minBuffer), s.maxLine+1)), rest...)
+	case s.start > 0:
+		s.buf = append(s.buf[:0], rest...)
+	}
+	s.start = 0
+}

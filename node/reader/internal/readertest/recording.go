@@ -1,0 +1,103 @@
+// Package readertest supports the reader's tests: it opens recordings of deep mind, decodes them, and compares blocks
+// with a reference.
+package readertest
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/deepmind"
+)
+
+// PublicVariable names the folder with the ecosystem's recordings and reference blocks, which are not in the project.
+const PublicVariable = "ROUNDTABLE_TEST_FIREHOSE"
+
+// PublicPath returns the path of a file in the folder that PublicVariable names. Without that variable it skips the test.
+func PublicPath(t testing.TB, name string) string {
+	t.Helper()
+	dir := os.Getenv(PublicVariable)
+	if dir == "" {
+		t.Skipf("set %s to a folder that has %s", PublicVariable, name)
+	}
+	return filepath.Join(dir, name)
+}
+
+// Path returns the path of one of the project's own recordings, a file in this package's testdata.
+func Path(name string) string {
+	_, source, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(source), "testdata", name)
+}
+
+// Read returns the content of a file, unpacked if its name ends in .gz or .zst.
+func Read(t testing.TB, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err == nil {
+		data, err = decompress(path, data)
+	}
+	if err != nil {
+		t.Fatalf("read %s: %v", path, err)
+	}
+	return data
+}
+
+func decompress(name string, data []byte) ([]byte, error) {
+	switch {
+	case strings.HasSuffix(name, ".gz"):
+		r, err := gzip.NewReader(bytes.NewReader(data))
+		if err != nil {
+			return nil, err
+		}
+		return io.ReadAll(r)
+	case strings.HasSuffix(name, ".zst"):
+		r, err := zstd.NewReader(nil)
+		if err != nil {
+			return nil, err
+		}
+		defer r.Close()
+		return r.DecodeAll(data, nil)
+	}
+	return data, nil
+}
+
+// Decode returns the blocks of a recording in the order accepted, lost forks included.
+func Decode(t testing.TB, recording []byte) []*block.Block {
+	t.Helper()
+	var blocks []*block.Block
+	if err := Each(bytes.NewReader(recording), func(b *block.Block) { blocks = append(blocks, b) }); err != nil {
+		t.Fatal(err)
+	}
+	return blocks
+}
+
+// Each calls accept with each block of a recording, up to the end or the first error.
+func Each(recording io.Reader, accept func(*block.Block)) error {
+	lines, decoder := deepmind.NewScanner(recording), deepmind.NewDecoder()
+	for {
+		line, err := lines.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("line %d: %w", lines.Line()+1, err)
+		}
+		b, err := decoder.Decode(line)
+		if err != nil {
+			return fmt.Errorf("line %d: %w", lines.Line(), err)
+		}
+		if b != nil {
+			accept(b)
+		}
+	}
+}
