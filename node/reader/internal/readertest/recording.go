@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -35,8 +34,13 @@ func PublicPath(t testing.TB, name string) string {
 
 // Path returns the path of one of the project's own recordings, a file in this package's testdata.
 func Path(name string) string {
-	_, source, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(source), "testdata", name)
+	root, _ := os.Getwd() // on failure, opening the file reports it
+	for ; root != filepath.Dir(root); root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
+			break
+		}
+	}
+	return filepath.Join(root, "node/reader/internal/readertest/testdata", name)
 }
 
 // Read returns the content of a file, unpacked if its name ends in .gz or .zst.
