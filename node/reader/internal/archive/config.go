@@ -1,0 +1,61 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"roundtable/backup"
+)
+
+var (
+	// ErrContradiction means that a block cannot be on the chain whose final blocks the archive has.
+	ErrContradiction = errors.New("the block contradicts a final block")
+	// ErrOtherChain means that the store has final blocks that differ from ours. Nothing more is uploaded to it.
+	ErrOtherChain = errors.New("the store holds another chain")
+	// ErrClosed is returned after Close.
+	ErrClosed = errors.New("the archive is closed")
+)
+
+// Config configures an Archive.
+type Config struct {
+	Dir       string   // the archive's own folder, created if necessary; it may be a dot folder inside a folder store
+	Store     string   // a URL of backup/store
+	Env       []string // the store's credentials, as from store.ReadEnv
+	Suffix    string   // ends the names of one-block files, after dbin.Suffix; "" is "default"
+	Start     uint32   // the first block to keep; 0: whichever comes first
+	Stop      uint32   // the last block to keep; 0: none
+	OneBlocks bool     // upload each block as a one-block file too
+
+	// Patience is how long Finish and Throttle wait for a store or a disk that keeps failing; 0: until their context
+	// ends.
+	Patience time.Duration
+	Log      *slog.Logger // nil: none
+
+	// For tests.
+	openStore   func(context.Context) (backup.Store, error)
+	segmentSize int64
+}
+
+// Range is the blocks from First to Last, both included.
+type Range struct{ First, Last uint32 }
+
+// Status describes an Archive. A block number of 0 means none.
+type Status struct {
+	First, Final, Head uint32
+	HeadTime           time.Time
+	Bundled            uint32 // the last block of the highest bundle, uploaded or not
+	Uploaded           uint32 // the last block of the highest bundle that is known to be in the store
+
+	// What is due in the store and has not arrived: bundles, one-block files and forked blocks.
+	SpooledFiles int
+	SpooledBytes int64
+	Lag          time.Duration // how long the oldest of them has waited
+
+	StoreError error    // of the last attempt; nil after a success. See store.Hint.
+	DiskError  error    // of the last attempt to write a bundle; nil after a success
+	Gaps       []Range  // missing blocks, in ascending order
+	Conflicts  []string // bundles in the store that are damaged or differ from ours, each with the reason
+	StopFinal  bool     // the stop block is irreversible; there may still be gaps
+}
