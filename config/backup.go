@@ -181,27 +181,7 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 	if !repositoryPattern.MatchString(name) {
 		found.add(c, repositoriesKey+"."+name, "1 to 63 small letters, digits, dashes", "is not a name of a repository")
 	}
-	u, err := url.Parse(r.URL)
-	switch {
-	case r.URL == "":
-		found.add(c, at("url"), "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is missing")
-	case err != nil:
-		found.add(c, at("url"), "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is not a URL")
-	case !slices.Contains(schemes, u.Scheme):
-		hint := "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix"
-		if n := Nearest(u.Scheme, schemes); n != "" {
-			hint = "did you mean " + n + "://?"
-		}
-		found.add(c, at("url"), hint, "is a URL of no kind that is known here")
-	case u.Scheme == "file" && (u.Host != "" || !path.IsAbs(u.Path)):
-		found.add(c, at("url"), "write file:// and the full path, which begins with / : file:///var/backups", "names no folder")
-	case u.Scheme != "file" && u.Host == "":
-		found.add(c, at("url"), "name the bucket after ://", "names no bucket")
-	default:
-		if err := store.CheckURL(r.URL); err != nil {
-			found.add(c, at("url"), store.Hint(err), "%v", err)
-		}
-	}
+	c.checkStoreURL(found, at("url"), r.URL)
 	if r.EncryptionKeyFile == "" && len(r.Recipients) > 0 {
 		found.add(c, at("recipients"), "name encryption_key_file too: a member reads back what it has stored", "stand there without a key of ours")
 	}
@@ -212,6 +192,31 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 	}
 	for key, n := range map[string]int{"keep_last": r.KeepLast, "keep_daily": r.KeepDaily, "keep_weekly": r.KeepWeekly, "keep_monthly": r.KeepMonthly} {
 		c.between(found, at(key), n, 0, 10_000, "leave it out for no such rule")
+	}
+}
+
+// checkStoreURL checks the URL of a folder or bucket.
+func (c *Config) checkStoreURL(found *problems, key, address string) {
+	u, err := url.Parse(address)
+	switch {
+	case address == "":
+		found.add(c, key, "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is missing")
+	case err != nil:
+		found.add(c, key, "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is not a URL")
+	case !slices.Contains(schemes, u.Scheme):
+		hint := "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix"
+		if n := Nearest(u.Scheme, schemes); n != "" {
+			hint = "did you mean " + n + "://?"
+		}
+		found.add(c, key, hint, "is a URL of no kind that is known here")
+	case u.Scheme == "file" && (u.Host != "" || !path.IsAbs(u.Path)):
+		found.add(c, key, "write file:// and the full path, which begins with / : file:///var/backups", "names no folder")
+	case u.Scheme != "file" && u.Host == "":
+		found.add(c, key, "name the bucket after ://", "names no bucket")
+	default:
+		if err := store.CheckURL(address); err != nil {
+			found.add(c, key, store.Hint(err), "%v", err)
+		}
 	}
 }
 

@@ -33,6 +33,7 @@ type Config struct {
 	Notify    Notify    `toml:"notify"`
 	PublicAPI PublicAPI `toml:"public_api"`
 	Jobs      Jobs      `toml:"jobs"`
+	Reader    Reader    `toml:"reader"`
 
 	LastResort LastResort `toml:"last_resort"`
 
@@ -56,6 +57,8 @@ type Manager struct {
 	// never chosen as holder automatically; explicit handoffs still work
 	NoFailover bool `toml:"nofailover" change:"live"`
 	Witness    bool `toml:"witness" change:"manager"` // vote only, without a node; omit [node] and [signer]
+	// turn the node's blocks into Firehose files and streams, and never sign; omit [signer] and [finalizer]
+	Reader bool `toml:"reader" change:"manager"`
 	// how long to report not ready before stopping the node, so load balancers drain it; skipped while producing
 	StopDelay Duration `toml:"stop_delay" change:"live"`
 	LogLevel  string   `toml:"log_level" change:"live"`     // debug, info, warn, error
@@ -206,6 +209,7 @@ func Default() *Config {
 		TLS:       TLS{Renew: true},
 		Notify:    Notify{HookTimeout: Duration(30 * time.Second), Format: FormatJSON, Severity: "warning"},
 		PublicAPI: defaultPublicAPI,
+		Reader:    defaultReader,
 		set:       map[string]bool{}, origin: map[string]string{},
 	}
 }
@@ -250,6 +254,7 @@ func (c *Config) fill() {
 		c.Upgrade.Folders[tag] = folder
 	}
 	c.fillBackup(under)
+	c.fillReader(under)
 	under(&c.Jobs.Dir, "jobs.d")
 	under(&c.LastResort.KeyFile)
 	under(&c.Notify.OnEvent)
@@ -279,7 +284,7 @@ func (c *Config) File() string { return c.file }
 func (c *Config) HasNode() bool { return !c.Manager.Witness }
 
 // MaySign reports whether this member's role allows it to sign blocks, so that it needs the producer's key.
-func (c *Config) MaySign() bool { return !c.Manager.Witness }
+func (c *Config) MaySign() bool { return !c.Manager.Witness && !c.Manager.Reader }
 
 // Plain reports that raft, gossip and API go without TLS, which only loopback addresses may.
 func (c *Config) Plain() bool { return c.Sandbox || c.TLS.Off }
@@ -337,6 +342,9 @@ func (c *Config) Hosts() []string {
 	for _, addr := range []string{c.reached(c.Manager.API), c.reached(c.Manager.Raft)} {
 		list = append(list, hostOf(addr))
 	}
+	if c.Manager.Reader {
+		list = append(list, hostOf(c.ReaderAddr()))
+	}
 	list = append(list, c.TLS.Hosts...)
 	slices.Sort(list)
 	return slices.DeleteFunc(slices.Compact(list), func(h string) bool { return loopback(h) || unspecified(h) })
@@ -359,6 +367,7 @@ func (c *Config) LogValue() slog.Value {
 		slog.String("cluster", c.Cluster.Name), slog.Any("producers", c.Cluster.Producers), slog.String("node", c.Node.Path),
 		slog.String("fence", c.Node.Fence), slog.String("signer", c.Signer.Kind), slog.String("signer_url", maskURL(c.Signer.URL)),
 		slog.Int("slots", c.Lease.Slots), slog.Bool("witness", c.Manager.Witness), slog.Bool("plain", c.Plain()),
+		slog.Bool("reader", c.Manager.Reader),
 	)
 }
 

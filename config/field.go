@@ -204,6 +204,7 @@ func secret(key string) bool {
 // holdsURL reports whether a key's value may contain a password.
 func holdsURL(key string) bool {
 	return key == "signer.url" || key == "upgrade.source" || key == "upgrade.checksums" || key == "bootstrap.archive" || key == "bootstrap.snapshot" ||
+		key == "reader.store" ||
 		strings.HasPrefix(key, repositoriesKey+".") && strings.HasSuffix(key, ".url")
 }
 

@@ -63,6 +63,7 @@ func (c *Config) validate() error {
 	c.checkJobs(&found)
 	c.checkLastResort(&found)
 	c.checkPublicAPI(&found)
+	c.checkReader(&found)
 	if !c.HasNode() {
 		for _, section := range []string{"node", "signer", "finalizer", "upgrade", "backup", "bootstrap", "public_api"} {
 			if c.set[section] {
@@ -144,8 +145,14 @@ func (c *Config) checkAddresses(found *problems) {
 	if c.PublicAPI.Listen != "" {
 		listen["public_api.listen"] = c.PublicAPI.Listen
 	}
+	if c.Manager.Reader {
+		listen["reader.listen"] = c.Reader.Listen
+	}
 	ports := map[string]string{}
-	for _, key := range []string{"manager.api", "manager.raft", "manager.gossip", "manager.agent_check", "public_api.listen", "node.http", "node.p2p"} {
+	for _, key := range []string{
+		"manager.api", "manager.raft", "manager.gossip", "manager.agent_check", "public_api.listen", "node.http", "node.p2p",
+		"reader.listen",
+	} {
 		addr, ok := listen[key]
 		if !ok {
 			continue
@@ -256,6 +263,9 @@ func (c *Config) checkNode(found *problems) {
 	}
 	if err := node.CheckArgs(n.Args); err != nil && !slices.ContainsFunc(n.Args, secondSigner) {
 		found.add(c, "node.args", "roundtable sets this one itself: there is a key for it here, or put it into node.config_template", "%v", err)
+	}
+	if c.Manager.Reader {
+		return // it has no gate
 	}
 	if n.Fence == "gate" && slices.ContainsFunc(n.Args, secondSigner) {
 		found.add(c, "node.args", "put the key into signer.key_file", "names a signature-provider: with the gate there is no other signer than the gate")

@@ -32,7 +32,7 @@ var (
 	ErrIncarnation = &Refusal{"lease.incarnation", "the incarnation is not the one the lease was granted to", "the manager was restarted; it needs a new grant"}
 	ErrReleased    = &Refusal{"lease.released", "the lease is released, which is final for its epoch", "wait for the next grant"}
 	ErrRange       = &Refusal{"lease.range", "the slot range breaks a rule", ""}
-	ErrHolder      = &Refusal{"lease.holder", "this member may not hold the lease", "choose a member that has a node and is not a witness"}
+	ErrHolder      = &Refusal{"lease.holder", "this member may not hold the lease", "choose a member that is neither a witness nor a reader"}
 	ErrYielded     = &Refusal{"lease.yielded", "production is with a node outside of this cluster", "to take it back, stop that node first, then: roundtable takeover"}
 	ErrReclaimed   = &Refusal{"lease.reclaimed", "production was taken back already", "look at it again: roundtable status"}
 	ErrMember      = &Refusal{"member.unknown", "no such member", "list the members with: roundtable members"}

@@ -147,6 +147,11 @@ func TestFreeze(t *testing.T) {
 		}
 		put(e)
 	}
+	reader := member("r", 0)
+	reader.Reader, reader.Firehose = true, "r:10015"
+	start(PutMember{reader})
+	l = w.live.Lease
+	start(grantOf(l.Epoch+1, reader.ID, reader.Incarnation, l.Last+1, l.Last+4, "to a reader"))
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -180,7 +180,7 @@ func (s *State) mayHold(id, incarnation string) error {
 	case !ok:
 		return ErrMember.with("%q", id)
 	case !m.MaySign():
-		return ErrHolder.with("%q is a witness: it votes and has no node", id)
+		return m.neverSigns()
 	case incarnation == "" || m.Incarnation != incarnation:
 		return ErrIncarnation.with("%q has another incarnation now", id)
 	}

@@ -24,13 +24,27 @@ type Member struct {
 	Joined       int64    `json:"joined"`                      // Unix ms of its first join
 	Started      int64    `json:"started"`                     // Unix ms of this incarnation
 	Nonvoter     bool     `json:"nonvoter,omitempty"`          // an operator removed its vote; version 2
+
+	Reader   bool   `json:"reader,omitempty"`   // has a node and never signs; version 6
+	Firehose string `json:"firehose,omitempty"` // host:port of a reader's gRPC service; version 6
 }
 
 // HasNode reports whether the member runs a node, which can be restarted, upgraded and backed up.
 func (m Member) HasNode() bool { return !m.Witness }
 
 // MaySign reports whether the member's role allows it to hold the lease.
-func (m Member) MaySign() bool { return !m.Witness }
+func (m Member) MaySign() bool { return !m.Witness && !m.Reader }
+
+// neverSigns is the refusal of the lease for a member that may not sign.
+func (m Member) neverSigns() error {
+	if m.Reader {
+		return ErrHolder.with("%q is a reader: it never signs", m.ID)
+	}
+	return ErrHolder.with("%q is a witness: it votes and has no node", m.ID)
+}
+
+// TakesTransactions reports whether the member has a node that accepts transactions. With deep mind, nodeos does not.
+func (m Member) TakesTransactions() bool { return m.HasNode() && !m.Reader }
 
 // PutMember adds a member or renews its record at each process start: addresses, versions and the new incarnation. The
 // operator's settings (maintenance, paused, nonvoter) are kept. Refused: a finalizer key of another member, a removed member until
@@ -65,7 +79,8 @@ func (SetMember) Kind() string { return "member.set" }
 func (RemoveMember) Kind() string { return "member.remove" }
 
 func (c PutMember) needs() uint32 {
-	return max(sinceIf(2, c.Member.Nonvoter), sinceIf(5, c.Member.Until != 0 || c.Member.Paused))
+	m := c.Member
+	return max(sinceIf(2, m.Nonvoter), sinceIf(5, m.Until != 0 || m.Paused), sinceIf(6, m.Reader || m.Firehose != ""))
 }
 
 func (c SetMember) needs() uint32 {
@@ -89,6 +104,9 @@ func (c PutMember) apply(s *State, e Entry) error {
 	}
 	if m.ID == "" || len(m.Incarnation) != 32 {
 		return ErrMemberBad.with("id %q, incarnation of %d digits", m.ID, len(m.Incarnation))
+	}
+	if m.Reader && (m.Witness || len(m.Finalizers) > 0) {
+		return ErrMemberBad.with("%q is a reader, which has a node and no finalizer key", m.ID)
 	}
 	if version := max(m.EntryVersion, 1); version < s.Level { // it could not read the log, and its record would keep the others from using that version
 		return ErrTooOld.with("%q understands entry version %d, the log has %d", m.ID, version, s.Level)

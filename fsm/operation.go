@@ -242,7 +242,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	case !ok:
 		return ErrMember.with("%q", h.To)
 	case !target.MaySign():
-		return ErrHolder.with("%q is a witness: it votes and has no node", h.To)
+		return target.neverSigns()
 	case s.Yielded != nil:
 		return ErrYielded.with("from slot %d on", s.Yielded.From)
 	case !s.Lease.Open() && !c.Vacant:

@@ -59,7 +59,7 @@ func (c PlanHandoff) apply(s *State, e Entry) error {
 	case h.To != "" && !known:
 		return ErrMember.with("%q", clip(h.To))
 	case !target.MaySign():
-		return ErrHolder.with("%q is a witness: it votes and has no node", h.To)
+		return target.neverSigns()
 	case h.At <= e.At:
 		return ErrPlan.with("it would have begun %d ms ago", e.At-h.At)
 	case taken, len(s.Handoffs) >= maxHandoffs:

@@ -57,6 +57,8 @@ type Report struct {
 
 	Signing Signing `json:"sk,omitzero"`
 
+	Reader *Reader `json:"rd,omitempty"` // nil: the member is no reader
+
 	// ConfigOK is set if its config.toml is valid and the files that it names are usable.
 	ConfigOK bool     `json:"ok,omitempty"`
 	Problems Problems `json:"pr,omitempty"`

@@ -16,6 +16,11 @@ func (r Report) Shortened() Report {
 		&r.Reason, &r.Sealed, &r.Withheld, &r.Unsure, &r.Finality.Trouble, &r.Finality.Problem, &r.Signing.Problem,
 		&r.Signing.Refusal.Detail,
 	}
+	if r.Reader != nil {
+		reader := *r.Reader // the caller's stays whole
+		r.Reader = &reader
+		texts = append(texts, &reader.Error)
+	}
 	for _, limit := range []int{240, 160, 120, 80, 40} {
 		if encoded, err := json.Marshal(r); err != nil || len(encoded) <= maxEncoded {
 			break

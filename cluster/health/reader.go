@@ -1,0 +1,17 @@
+package health
+
+// Reader is the summary of a reader that every member sees. It has the fields of wire.ReaderSummary, which describes
+// them and their values.
+type Reader struct {
+	State        string  `json:"s"`
+	Error        string  `json:"e,omitempty"`
+	Held         string  `json:"h,omitempty"`
+	Replaying    bool    `json:"r,omitempty"`
+	Head         uint32  `json:"n,omitempty"`
+	Final        uint32  `json:"f,omitempty"`
+	LastUploaded uint32  `json:"u,omitempty"`
+	SpoolSeconds float64 `json:"a,omitempty"`
+	Conflicts    int     `json:"x,omitempty"`
+	Missing      uint32  `json:"m,omitempty"`
+	Streams      int     `json:"c,omitempty"`
+}

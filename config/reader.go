@@ -1,0 +1,162 @@
+package config
+
+import (
+	"math"
+	"net"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"unicode"
+
+	"roundtable/backup/store"
+)
+
+// Reader configures a member with `manager.reader = true`. The section is optional.
+type Reader struct {
+	// where block files go: a URL like that of a backup repository; default: reader/store in the home
+	Store string `toml:"store" change:"manager"`
+	// the store's [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
+	EnvFile string `toml:"env_file" change:"live"`
+	// gRPC listen host:port; default: manager.api's host, port 10015
+	Listen string `toml:"listen" change:"manager"`
+	// serve gRPC with TLS; off in a cluster without TLS, unless cert is set
+	TLS bool `toml:"tls" change:"manager"`
+	// certificate for gRPC clients, such as one from a public CA; default: this member's
+	Cert string `toml:"cert" change:"manager"`
+	Key  string `toml:"key" change:"manager"` // its private key, mode 0600
+	// require a cluster token of any role, or a member's certificate; false: anybody may read
+	Auth bool `toml:"auth" change:"live"`
+	// the chain's name in EndpointInfo, such as `eos`; default: cluster.name
+	ChainName  string `toml:"chain_name" change:"live"`
+	StartBlock int    `toml:"start_block" change:"manager"` // first block to keep; 0: the first that the node applies
+	// last block to keep; once it is final and uploaded, the node is stopped; 0: none
+	StopBlock int `toml:"stop_block" change:"live"`
+	// also upload each block as a one-block file, for an outside merger
+	OneBlocks bool `toml:"one_blocks" change:"live"`
+	// stop the node while unread deep-mind lines, or files that wait for the store, take more than this
+	MaxBacklog Size `toml:"max_backlog" change:"live"`
+	MaxStreams int  `toml:"max_streams" change:"live"` // maximum concurrent gRPC streams
+	// replay the node to fill a gap that neither the store nor another reader can fill
+	Replay bool `toml:"replay" change:"live"`
+}
+
+var defaultReader = Reader{TLS: true, Auth: true, MaxBacklog: 8 << 30, MaxStreams: 100, Replay: true}
+
+const (
+	readerPort = "10015" // the usual one of Firehose
+	minBacklog = 1 << 20
+)
+
+// ReaderDir is the folder of the reader's own files. It is not part of a node's backup.
+func (c *Config) ReaderDir() string { return filepath.Join(c.Manager.Home, "reader") }
+
+// ReaderTLS reports whether the reader serves gRPC with TLS.
+func (c *Config) ReaderTLS() bool { return c.Reader.TLS && (!c.Plain() || c.Reader.Cert != "") }
+
+// ReaderAddr is the host:port that the others reach this member's gRPC service by.
+func (c *Config) ReaderAddr() string { return c.reached(c.Reader.Listen) }
+
+func (c *Config) fillReader(under func(p *string, byDefault ...string)) {
+	if !c.Manager.Reader {
+		return
+	}
+	r := &c.Reader
+	if r.Store == "" {
+		local := url.URL{Scheme: "file", Path: filepath.Join(c.ReaderDir(), "store"), RawQuery: "create_dir=true"}
+		r.Store = local.String()
+	}
+	if r.Listen == "" {
+		r.Listen = net.JoinHostPort(hostOf(c.Manager.API), readerPort)
+	}
+	if r.ChainName == "" {
+		r.ChainName = c.Cluster.Name
+	}
+	under(&r.EnvFile)
+	under(&r.Cert)
+	under(&r.Key)
+}
+
+func (c *Config) checkReader(found *problems) {
+	switch {
+	case !c.Manager.Reader:
+		if c.set["reader"] {
+			found.add(c, "reader", "set manager.reader = true, or take the [reader] section out", "this member is no reader")
+		}
+		return
+	case c.Manager.Witness:
+		found.add(c, "manager.reader", "set only one of manager.reader and manager.witness", "a witness has no node to read")
+		return
+	}
+	c.checkReaderRole(found)
+	c.checkReaderFolder(found)
+	c.checkReaderAccess(found)
+	r := c.Reader
+	c.checkStoreURL(found, "reader.store", r.Store)
+	if before := len(*found); r.EnvFile != "" {
+		c.readable(found, "reader.env_file", r.EnvFile, true)
+		if _, err := store.ReadEnv(r.EnvFile); err != nil && len(*found) == before {
+			found.add(c, "reader.env_file", store.Hint(err), "%v", err)
+		}
+	}
+	if len(r.ChainName) > 100 || strings.ContainsFunc(r.ChainName, unicode.IsControl) {
+		found.add(c, "reader.chain_name", "such as eos or wax", "must be up to 100 printable characters")
+	}
+	for key, n := range map[string]int{"reader.start_block": r.StartBlock, "reader.stop_block": r.StopBlock} {
+		if n < 0 || int64(n) > math.MaxUint32 {
+			found.add(c, key, "leave it out for no limit", "is not a block number")
+		}
+	}
+	if r.StopBlock > 0 && r.StopBlock < max(r.StartBlock, 2) {
+		found.add(c, "reader.stop_block", "leave it out for no limit", "is before the first block, %d", max(r.StartBlock, 2))
+	}
+	if r.MaxBacklog < minBacklog {
+		found.add(c, "reader.max_backlog", "8GiB suits most", "must be %s or more", Size(minBacklog))
+	}
+	c.between(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "100 suits most")
+}
+
+// checkReaderRole refuses what only a member that signs needs.
+func (c *Config) checkReaderRole(found *problems) {
+	for _, section := range []string{"signer", "finalizer"} {
+		if c.set[section] {
+			found.add(c, section, "take the ["+section+"] section out, or set manager.reader = false", "a reader never signs")
+		}
+	}
+	for _, arg := range c.Node.Args {
+		if strings.Contains(arg, "signature-provider") || strings.Contains(arg, "=KEY:") {
+			found.add(c, "node.args", "take the key out, or set manager.reader = false", "names a key, and a reader never signs")
+			return
+		}
+	}
+}
+
+// checkReaderFolder keeps the reader's folder out of the node's data, which backups copy and restores replace.
+func (c *Config) checkReaderFolder(found *problems) {
+	dirs := map[string]string{"node.data_dir": c.ReaderDir()}
+	if u, err := url.Parse(c.Reader.Store); err == nil && u.Scheme == "file" && c.set["reader.store"] {
+		dirs["reader.store"] = u.Path
+	}
+	for key, dir := range dirs {
+		if rel, err := filepath.Rel(c.Node.DataDir, dir); err == nil && filepath.IsLocal(rel) {
+			found.add(c, key, "give the node's data a folder of its own",
+				"%s is inside the node's data directory, which a restore replaces", dir)
+		}
+	}
+}
+
+func (c *Config) checkReaderAccess(found *problems) {
+	r := c.Reader
+	switch {
+	case (r.Cert == "") != (r.Key == ""):
+		found.add(c, "reader.cert", "name both, or neither for this member's certificate", "goes together with reader.key")
+	case r.Cert != "" && !r.TLS:
+		found.add(c, "reader.cert", "take it out, or set reader.tls = true", "is of no use without TLS")
+	case r.Cert != "":
+		c.readable(found, "reader.cert", r.Cert, false)
+		c.readable(found, "reader.key", r.Key, true)
+	}
+	if host := hostOf(r.Listen); !r.TLS && r.Auth && !loopback(host) {
+		found.add(c, "reader.tls", "listen on 127.0.0.1, or set reader.auth = false",
+			"tokens would cross the network unencrypted")
+	}
+}
