@@ -24,7 +24,7 @@
 //	                           holds messages back until it heals, as TCP does; 60 s of silence end the connection
 //	--sim-control              serve POST /sim/cut and /sim/heal (body "AGENT [in|out]"), /sim/hang (body a duration: block the main
 //	                           thread), /sim/mute (hear nothing more of the connected peers; body "all": of any) and /sim/exit (end as
-//	                           by SIGKILL) on the HTTP address
+//	                           by SIGKILL) on the HTTP address; /sim/tear ends it in the middle of the next block's deep mind
 //	--sim-clock-offset D       move this node's clock
 //	--sim-clock-file FILE      move it while it runs: a file of package clock, which a drill writes
 //	--sim-slow-start D         more time before HTTP comes up: it works, and logs nothing
@@ -42,6 +42,8 @@
 //	                           file for all nodes: a transaction with actfinkey puts another key into it. A node with a signature-provider
 //	                           for such a key votes; one that misses votes pauses itself (production-pause-vote-timeout-ms).
 //	                           Lines that begin with + are the system contract's state: see sim/finkeys.go
+//	--sim-deep-mind FILE       under deep-mind: play this recording (also gzip), one accepted block with each block of the chain.
+//	                           A restart goes on at the node's head with a fresh ABI dump; a replay plays its blocks again
 //	--sim-exit-at-start CODE   end at once; 254 as for a wrong option, 1 and 2 as for a full and a dirty state database
 //	--sim-exit-after D         end D after HTTP came up, as for an exception: exit code 254, the state is written
 //	--sim-never-sync           answer, but take no block from peers
@@ -63,6 +65,11 @@
 //	"sim_accounts": [{"name": "mybp", "balance": 10000, "permissions": [
 //	  {"name": "jobs", "key": "EOS...", "links": ["eosio::claimrewards"]}]}]
 //
-// Not imitated: deep-mind and the state history, other transactions but actfinkey, the signatures of finalizers,
-// setprods.
+// With deep-mind, and both api-accept-transactions and p2p-accept-transactions false, it prints its chain in Spring's
+// lines: onblock, the built-in actions with the notifications of a transfer, eosmechanics::cpu for each made-up
+// transaction, and fork switches. They go to the dmlog appender of logging.json, whose file is opened again at SIGHUP,
+// or to standard output if there is no logging.json.
+//
+// Not imitated: deep mind's operations on tables, RAM and limits, the state history, other transactions but
+// actfinkey, the signatures of finalizers, setprods.
 package main

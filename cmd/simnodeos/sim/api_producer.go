@@ -152,6 +152,7 @@ func (n *Node) metrics() string {
 //	/sim/hang  DURATION         block the main thread, as a slow disk would
 //	/sim/mute  [all]            hear nothing of the connected peers any more (watchdogs.go)
 //	/sim/exit                   end at once without cleaning up, as SIGKILL would
+//	/sim/tear                   do the same in the middle of a line of the next block's deep mind
 func (n *Node) control(all map[string]handler) {
 	cut := func(on bool) func([]byte) response {
 		return func(body []byte) response {
@@ -174,5 +175,6 @@ func (n *Node) control(all map[string]handler) {
 		return ok200(resultOK)
 	}}
 	all["/sim/mute"] = handler{"sim", anyParams, n.mute}
+	all["/sim/tear"] = handler{"sim", anyParams, n.tearDeepMind}
 	all["/sim/exit"] = handler{"sim", anyParams, func([]byte) response { kill(); return response{} }}
 }

@@ -33,6 +33,7 @@ type controller struct {
 
 	finalizers *finalizers
 	pool       []transaction
+	mind       *deepMind
 
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
@@ -149,6 +150,7 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 	if old.num == best.num && old.block.Producer == best.block.Producer {
 		c.log.log(logDefault, levelWarn, site{"controller.cpp", 4483, "operator()"}, "%s double produced block %d", best.block.Producer, best.num)
 	}
+	c.mind.switchFork(old.id, best.id)
 	ours := map[Hash]bool{}
 	removed := c.forks.branch(old)
 	for _, n := range removed {
@@ -204,6 +206,7 @@ func loggedLib(n *node) uint32 {
 }
 
 func (c *controller) commit(n *node) {
+	c.mind.block(n, n.parent)
 	c.head = n
 	votes := c.finalizers.applied(n)
 	if err := errors.Join(c.state.touch(n.id), c.safety.vote(n, votes)); err != nil {

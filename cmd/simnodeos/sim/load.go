@@ -260,6 +260,7 @@ func (n *Node) startChain() error {
 		}
 		root = n.snapshot.Head.node()
 		ctl(1975, "startup", "Snapshot loaded, head: %d : %s", root.num, root.id)
+		c.mind.start(root.num)
 		if c.disk == nil {
 			ctl(1714, "should_replay_block_log", "no block log found")
 			d, err := createBlockLog(n.dirs, n.opts.strides(), c.genesis.raw, root.num)
@@ -281,6 +282,7 @@ func (n *Node) startChain() error {
 		}
 		g := c.genesis.block()
 		root = &node{block: g, id: g.ID(), num: 1, lib: 1}
+		c.mind.start(root.num)
 		if c.disk == nil {
 			d, err := createBlockLog(n.dirs, n.opts.strides(), c.genesis.raw, 1)
 			if err != nil {
@@ -334,6 +336,7 @@ func (n *Node) replay(rule finality, root *node) (*node, error) {
 				site{"controller.cpp", 4442, "replay_irreversible_block"}).with("", "", site{"chain_plugin.cpp", 1181, "plugin_startup"})
 		}
 		next := rule.extend(root, b)
+		n.chain.mind.block(next, root)
 		next.parent = nil
 		root = next
 		if num%500 == 0 {
@@ -387,6 +390,7 @@ func (n *Node) resumeChain(rule finality) error {
 			fmt.Sprintf("block log (ranging from %d to %d) does not contain the last irreversible block (%d)", d.first(), d.last(), root.num), "",
 			site{"controller.cpp", 2040, "startup"}).with("", "", site{"chain_plugin.cpp", 1181, "plugin_startup"})
 	}
+	c.mind.start(head.Num)
 	if from := c.disk.last(); from > root.num || from > head.Num { // blocks from elsewhere, or the state is of an earlier time
 		if head.Num < root.num {
 			root = head.Node.node()

@@ -60,6 +60,7 @@ var mainThread = func() string {
 type sink struct {
 	level level
 	fds   []int
+	files []string // of its dmlog appenders
 }
 
 // logger is fc's console logging: one record is the text in one write(2) and the newline in a second one (console_appender.cpp:
@@ -72,6 +73,8 @@ type logger struct {
 	mu     sync.Mutex
 	sinks  map[string]sink
 	broken bool // standard error has no reader any more
+
+	dmlog dmlogAppender
 }
 
 func newLogger(c clock) *logger {
@@ -87,12 +90,13 @@ func (l *logger) setDefault() {
 	l.sinks = map[string]sink{logDefault: {level: levelInfo, fds: []int{2}}}
 }
 
-// load reads logging.json. A file that does not exist gives nodeos' default: info to standard error.
+// load reads logging.json. A file that does not exist gives nodeos' default: info to standard error, and deep
+// mind to standard output.
 func (l *logger) load(path string) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		l.setDefault()
-		return nil
+		return l.dmlog.open("-")
 	}
 	if err != nil {
 		return err
@@ -104,7 +108,10 @@ func (l *logger) load(path string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.sinks = sinks
-	return nil
+	if s := sinks[logDeepMind]; s.level <= levelDebug {
+		return l.dmlog.open(s.files...)
+	}
+	return l.dmlog.open()
 }
 
 func parseLogging(data []byte) (map[string]sink, error) {
@@ -119,6 +126,7 @@ func parseLogging(data []byte) (map[string]sink, error) {
 			Type string `json:"type"`
 			Args struct {
 				Stream string `json:"stream"`
+				File   string `json:"file"`
 			} `json:"args"`
 		} `json:"appenders"`
 		Loggers []struct {
@@ -130,10 +138,13 @@ func parseLogging(data []byte) (map[string]sink, error) {
 	if err := json.Unmarshal(data, &conf); err != nil {
 		return nil, fmt.Errorf("logging.json: %w", err)
 	}
-	streams := map[string]int{}
+	streams, files := map[string]int{}, map[string]string{}
 	for _, a := range conf.Appenders {
 		if a.Enabled == nil {
 			a.Enabled = &enabled
+		}
+		if a.Type == "dmlog" {
+			files[a.Name] = a.Args.File
 		}
 		if a.Type != "console" || !*a.Enabled {
 			continue
@@ -160,6 +171,9 @@ func parseLogging(data []byte) (map[string]sink, error) {
 		for _, name := range lg.Appenders {
 			if fd, ok := streams[name]; ok {
 				s.fds = append(s.fds, fd)
+			}
+			if file, ok := files[name]; ok {
+				s.files = append(s.files, file)
 			}
 		}
 		sinks[lg.Name] = s

@@ -231,6 +231,10 @@ func (n *Node) startPlugins() error {
 		return err
 	}
 	n.chain.safety = safety
+	if len(n.producers) > 0 && !n.opts.flag("api-accept-transactions") && !n.opts.flag("p2p-accept-transactions") {
+		return configError("node cannot have any producer-name configured because no block production is possible "+
+			"with no [api|p2p]-accepted-transactions", "", prodSite(1592, "plugin_startup"))
+	}
 	n.prod.startup()
 	n.apiLines("producer_ro", "producer_rw", "snapshot")
 	if err := n.startNetwork(); err != nil {

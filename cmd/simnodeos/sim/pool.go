@@ -91,7 +91,7 @@ func (c *controller) signers(t transaction) (keys []k1.PublicKey) {
 
 // relayed takes a transaction from a network thread.
 func (n *Node) relayed(from *peer, s signedTransaction) {
-	if t, err := s.unpack(); err == nil {
+	if t, err := s.unpack(); err == nil && n.opts.flag("p2p-accept-transactions") {
 		n.post(func() { n.admit(t, from, false) })
 	}
 }

@@ -36,6 +36,9 @@ func (n *Node) initialize() error {
 	if err := n.loadChain(); err != nil {
 		return n.pluginFailed("chain_plugin", err, chainSite(1130))
 	}
+	if err := n.initDeepMind(); err != nil {
+		return n.pluginFailed("chain_plugin", err, chainSite(1130))
+	}
 	n.calibrate()
 	if err := n.initProducer(); err != nil {
 		return err

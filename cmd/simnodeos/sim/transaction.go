@@ -10,7 +10,13 @@ import (
 // sendTransaction answers send_transaction2. The actions of the built-in contracts go into a block. eosio::actfinkey
 // puts another key into the file of sim-finalizers, as the system contract changes the finalizer policy, without a
 // check of signatures. Any other action does nothing.
-func (n *Node) sendTransaction(body []byte) response { return n.transact(body, false) }
+func (n *Node) sendTransaction(body []byte) response {
+	if !n.opts.flag("api-accept-transactions") {
+		return failure(500, "Internal Service Error", 3110001, "missing_chain_api_plugin_exception", "Missing Chain API Plugin",
+			httpDetail{"Not allowed, node has api-accept-transactions = false", "chain_plugin.cpp", 1210, "validate"})
+	}
+	return n.transact(body, false)
+}
 
 // computeTransaction answers compute_transaction: nothing changes, and a refusal is part of a successful answer.
 func (n *Node) computeTransaction(body []byte) response { return n.transact(body, true) }
