@@ -32,6 +32,9 @@ func (s *Sandbox) up(ctx context.Context, f func(d *drill) error) (err error) {
 	if err := d.settle(ctx); err != nil {
 		return err
 	}
+	if err := s.SettleReaders(ctx); err != nil {
+		return err
+	}
 	return f(d)
 }
 
@@ -81,7 +84,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 	if s.gapped() {
 		producers = fmt.Sprintf("one of the chain's %d producer accounts", s.opts.Producers)
 	}
-	printf("starting %d managers, each with its own node, and %s", len(s.Members), producers)
+	printf("starting %d managers, each with its own node, and %s", len(s.Managers()), producers)
 	machine, err := stall.Watch(s.Dir)
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 		type cost struct{ ticks, rss int }
 		look := func() ([]cost, error) {
 			var list []cost
-			for _, m := range s.Members {
+			for _, m := range s.Managers() {
 				ticks, rss, err := usage(m.process.cmd.Process.Pid)
 				if err != nil {
 					return nil, err
@@ -50,10 +50,13 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 			return err
 		}
 		fmt.Fprintf(w, "one idle manager, over %s (the target is at most 1%% of a core and 64 MiB):\n", time.Since(since).Round(time.Second))
-		for i, m := range s.Members {
+		for i, m := range s.Managers() {
 			role := "standby"
 			if m.ID == o.Holder() {
 				role = "holder"
+			}
+			if m.isReader() {
+				role = "reader, without its child process"
 			}
 			if m.ID == o.Leader {
 				role += ", leader"

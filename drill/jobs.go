@@ -23,7 +23,7 @@ func (s *Sandbox) layJobs() error {
 	if err := os.MkdirAll(s.JobsDir(), 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	for _, m := range s.Members {
+	for _, m := range s.Managers() {
 		if err := os.Symlink(s.JobsDir(), m.JobsDir()); err != nil && !errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("drill: %w", err)
 		}

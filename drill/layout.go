@@ -24,9 +24,13 @@ func (ours) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	} else if err := manager.PermitFounding(m.Home); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	signer := fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", keyFile)
+	signer := fmt.Sprintf("[signer]\nkind = \"file\"\nkey_file = %q\n", keyFile)
 	if url := m.signerURL(); url != "" {
-		signer = fmt.Sprintf("kind = \"keosd\"\nurl = %q\n", url)
+		signer = fmt.Sprintf("[signer]\nkind = \"keosd\"\nurl = %q\n", url)
+	}
+	role, ownSection := "", signer
+	if m.isReader() {
+		role, ownSection = "reader = true\n", fmt.Sprintf("[reader]\nlisten = %q\n", m.Firehose())
 	}
 	template, activation := "", ""
 	if m.finalizer.public != "" {
@@ -49,7 +53,7 @@ gossip = %q
 advertise = %q
 join = %s
 log_level = %q
-
+%s
 [cluster]
 name = "sandbox"
 producers = [%q]
@@ -69,9 +73,8 @@ trailing_logs = 1048576 # the checker replays all of it
 [backup.repositories.default]
 url = %q
 
-[signer]
 %s%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), list(first), s.opts.LogLevel,
-		s.Producer, s.opts.Nodeos, list(m.nodeArgs(s)), template, m.httpBind(), m.p2pBind(), list(m.peerAddresses(s)), (&url.URL{Scheme: "file", Path: s.Repository()}).String(), signer, activation)
+		role, s.Producer, s.opts.Nodeos, list(m.nodeArgs(s)), template, m.httpBind(), m.p2pBind(), list(m.peerAddresses(s)), (&url.URL{Scheme: "file", Path: s.Repository()}).String(), ownSection, activation)
 	if err := os.WriteFile(filepath.Join(m.Home, "config.toml"), []byte(config), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}

@@ -139,7 +139,7 @@ func (s *Sandbox) Kill() error {
 // returns how many did so on purpose. A manager ends itself where it must not go on: its disk hangs, its clock jumped, its binary is wrong.
 func (s *Sandbox) Revive() (int, error) {
 	n := 0
-	for _, m := range s.Members {
+	for _, m := range s.Managers() {
 		if m.process == nil || m.process.running() || m.process.ordered {
 			continue
 		}
@@ -171,7 +171,7 @@ func (m *Member) crashed() bool {
 
 // crashes lists them all, once; the managers that still run are not asked.
 func (s *Sandbox) crashes() (list []string) {
-	for _, m := range s.Members {
+	for _, m := range s.Managers() {
 		m.crashed()
 		list = append(list, m.crashes...)
 		m.crashes = nil

@@ -171,7 +171,7 @@ func (s *Sandbox) closeRest(ctx context.Context) error {
 
 // ends are all that the wire connects.
 func (s *Sandbox) ends() []*Member {
-	all := slices.Clone(s.Members)
+	all := s.Managers()
 	if s.outside != nil && !slices.Contains(all, s.outside.Member) {
 		all = append(all, s.outside.Member)
 	}

@@ -44,13 +44,17 @@ type Options struct {
 	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a folder of its name.
 	// The chain then runs those. It needs a real nodeos and several Producers.
 	Contracts string
+
+	// Readers is the number of further members with the role reader.
+	Readers int
 }
 
 // Sandbox is a whole cluster on this machine, loopback only: managers as processes of their own, each with its node.
 type Sandbox struct {
 	Dir      string
 	Producer string
-	Members  []*Member
+	Members  []*Member // those that may sign: faults and the checker know only these
+	Readers  []*Member
 	opts     Options
 	system   system
 	http     *http.Client
@@ -84,6 +88,8 @@ type Member struct {
 	pid     atomic.Int64 // of process, for the wire
 	signer  *keySigner   // nil without Options.Keosd
 	nodePid atomic.Int64 // of its node as the wire saw it last
+
+	firehose int // a reader's gRPC port; 0 for other members
 
 	finalizer finalizerKey // its node votes with it; of a chain with instant finality
 
@@ -200,7 +206,7 @@ func (s *Sandbox) layOut() error {
 		}
 		s.Members = append(s.Members, m)
 	}
-	if err := s.layRest(); err != nil {
+	if err := errors.Join(s.layReaders(), s.layRest()); err != nil {
 		return err
 	}
 	if err := errors.Join(s.layOutside(), s.layPolicy()); err != nil {
@@ -223,7 +229,7 @@ func (s *Sandbox) layOut() error {
 	for _, m := range s.ends() {
 		m.client = s.http
 	}
-	for _, m := range s.Members {
+	for _, m := range s.Managers() {
 		if err := s.system.writeConfig(s, m, keyFile); err != nil {
 			return err
 		}
@@ -272,7 +278,7 @@ func (s *Sandbox) Start() error {
 	if err := s.openOutside(); err != nil {
 		return err
 	}
-	for _, m := range s.Members {
+	for _, m := range s.Managers() {
 		if err := s.StartMember(m); err != nil {
 			return err
 		}
@@ -307,8 +313,8 @@ func (s *Sandbox) Close(ctx context.Context) error {
 	defer s.closeNetwork()
 	defer s.closeSigners()
 	s.closeTraffic()
-	errs := make(chan error, len(s.Members))
-	for _, m := range s.Members {
+	errs := make(chan error, len(s.Managers()))
+	for _, m := range s.Managers() {
 		go func() {
 			if m.process == nil {
 				errs <- nil
@@ -318,7 +324,7 @@ func (s *Sandbox) Close(ctx context.Context) error {
 		}()
 	}
 	var all error
-	for range s.Members {
+	for range s.Managers() {
 		all = errors.Join(all, <-errs)
 	}
 	return errors.Join(all, s.closeOutside(ctx), s.closeRest(ctx))
@@ -326,11 +332,11 @@ func (s *Sandbox) Close(ctx context.Context) error {
 
 // Member finds a member by its id.
 func (s *Sandbox) Member(id string) (*Member, error) {
-	i := slices.IndexFunc(s.Members, func(m *Member) bool { return m.ID == id })
+	i := slices.IndexFunc(s.Managers(), func(m *Member) bool { return m.ID == id })
 	if i < 0 {
 		return nil, fmt.Errorf("drill: no member %q", id)
 	}
-	return s.Members[i], nil
+	return s.Managers()[i], nil
 }
 
 // get reads JSON from a node or from a baseline's member.

@@ -47,6 +47,9 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		fmt.Fprintf(w, "  %s\n", strings.Join(s.suggestions(o.Holder()), "\n  "))
 		fmt.Fprintln(w, "\nTry a job. It runs every 5 s on the standbys in turn, and goes on if you kill one:")
 		fmt.Fprintf(w, "  %s\n", strings.Join(job, "\n  "))
+		if len(s.Readers) > 0 {
+			fmt.Fprintf(w, "\nFollow the blocks of a reader:\n  %s\n", strings.Join(s.suggestStream(), "\n  "))
+		}
 		fmt.Fprintf(w, "\nEverything is in %s. ^C ends it.\n", s.Dir)
 		if length > 0 {
 			var done context.CancelFunc
@@ -106,7 +109,7 @@ func (s *Sandbox) call() (program string, alias []string) {
 // tellEnds waits until ctx ends, and says so when a manager ends before that.
 func (s *Sandbox) tellEnds(ctx context.Context, w io.Writer, program string) {
 	ends := make(chan *Member)
-	for _, m := range s.Members {
+	for _, m := range s.Managers() {
 		go func() {
 			select {
 			case <-m.process.done:

@@ -88,6 +88,11 @@ func (ours) settled(ctx context.Context, s *Sandbox) error {
 				return fmt.Errorf("%w, as %s reports", err, m.ID)
 			}
 		}
+		for _, r := range s.Readers { // no more is asked of them: a reader may have stopped its node on purpose
+			if v, _ := own.member(r.ID); r.Running() && !v.Alive {
+				return fmt.Errorf("%s does not see the reader %s", m.ID, r.ID)
+			}
+		}
 		o = own
 	}
 	return s.votes(ctx, o.Member)
@@ -122,7 +127,7 @@ func (s *Sandbox) votes(ctx context.Context, ask string) error {
 	}
 	voters := 0
 	for _, p := range raft.Peers {
-		if p.Suffrage == "voter" {
+		if p.Suffrage == "voter" && !slices.ContainsFunc(s.Readers, func(r *Member) bool { return r.ID == p.ID }) {
 			voters++
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,7 +41,7 @@ func (s *Sandbox) openTraffic() {
 	t.done.Go(func() {
 		tick := time.NewTicker(trafficEvery)
 		defer tick.Stop()
-		ends := s.ends()
+		ends := slices.DeleteFunc(s.ends(), (*Member).isReader)
 		for n := uint64(0); ; n++ {
 			select {
 			case <-ctx.Done():

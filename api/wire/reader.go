@@ -30,6 +30,9 @@ type Reader struct {
 	Replaying bool   `json:"replaying"`       // the node replays blocks to fill a gap
 	Restarts  uint64 `json:"restarts"`        // of the reader's process, since the manager started
 
+	// NeedsNodeRestart means that lines were lost. Reading resumes when the manager has restarted the node.
+	NeedsNodeRestart bool `json:"needs_node_restart,omitempty"`
+
 	Head      uint32 `json:"head"` // the newest block that clients can get
 	HeadID    string `json:"head_id"`
 	HeadTime  string `json:"head_time"`
@@ -44,14 +47,16 @@ type Reader struct {
 	Store        string       `json:"store"`                 // its URL, with secrets masked
 	StoreError   string       `json:"store_error,omitempty"` // of the last attempt, until one succeeds
 	Spool        ReaderSpool  `json:"spool"`
-	Conflicts    []string     `json:"conflicts,omitempty"` // files in the store that have other blocks than ours
-	BacklogBytes int64        `json:"backlog_bytes"`       // deep mind that nodeos has written and the reader has not read
-	Gaps         []BlockRange `json:"gaps,omitempty"`      // oldest first
+	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that have other blocks than ours
+	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind that nodeos has written and the reader has not read
+	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
+	FillError    string       `json:"fill_error,omitempty"` // of the last attempt to fill a gap from other readers
 
-	Listen   string         `json:"listen"` // the gRPC address; "" while it does not listen
-	TLS      bool           `json:"tls"`
-	Streams  int            `json:"streams"` // open ones
-	Counters ReaderCounters `json:"counters"`
+	Listen      string         `json:"listen"`                 // the gRPC address; "" while it does not listen
+	ListenError string         `json:"listen_error,omitempty"` // why not; it keeps reading, and tries again
+	TLS         bool           `json:"tls"`
+	Streams     int            `json:"streams"` // open ones
+	Counters    ReaderCounters `json:"counters"`
 }
 
 // ReaderSpool describes the files that wait for their upload.

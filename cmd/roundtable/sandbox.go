@@ -28,7 +28,7 @@ a handoff. Stops on Ctrl-C or after --for.
 ledgers and exits. Exit code 0 only if nothing was signed twice, each handoff missed 0 slots and the
 kill at most 6. Slots missed while this machine stalls are shown but not judged.`,
 		Args:    cobra.NoArgs,
-		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo",
+		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo\nroundtable sandbox --readers 1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
 			defer stop()
@@ -61,6 +61,7 @@ kill at most 6. Slots missed while this machine stalls are shown but not judged.
 		},
 	}
 	sandboxFlags(c, &o)
+	c.Flags().IntVar(&o.Readers, "readers", 0, "number of further members that serve blocks as files and over gRPC")
 	c.Flags().BoolVar(&demo, "demo", false, "demonstrate handoffs and a failover, then exit")
 	c.Flags().DurationVar(&idle, "bench-idle", 0, "measure an idle manager's resource use for this long, then exit")
 	c.Flags().DurationVar(&length, "for", 0, "run time (default: until ^C)")

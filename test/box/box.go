@@ -73,7 +73,7 @@ func (b *Box) checkLedgers() {
 // lastLines returns the ends of the managers' logs, without nodeos' lines, for readers who only have the test's output.
 func (b *Box) lastLines() string {
 	var text strings.Builder
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		log, err := os.ReadFile(filepath.Join(m.Home, "manager.log"))
 		if err != nil {
 			continue // never started
@@ -99,7 +99,7 @@ func (b *Box) In(t *testing.T) *Box {
 // Configure extends every member's config.toml: keys of [node], and complete sections.
 func (b *Box) Configure(node, sections func(m *drill.Member) string) {
 	b.T.Helper()
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		file := filepath.Join(m.Home, "config.toml")
 		text := Read(b.T, file)
 		if node != nil {
@@ -130,7 +130,7 @@ func Edit(t *testing.T, m *drill.Member, changes map[string]string) {
 // Argue adds arguments to every node.
 func (b *Box) Argue(args func(m *drill.Member) []string) {
 	b.T.Helper()
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		file := filepath.Join(m.Home, "config.toml")
 		quoted := ""
 		for _, a := range args(m) {

@@ -1,0 +1,17 @@
+package client
+
+import (
+	"context"
+
+	"roundtable/api/wire"
+)
+
+// Readers returns the state of every reader, by member. A reader that does not answer has wire.ReaderUnknown.
+func (c *Client) Readers(ctx context.Context, opts ...Option) ([]wire.Reader, error) {
+	return get[[]wire.Reader](ctx, c, "/cluster/readers", opts)
+}
+
+// Reader returns the state of the reader on the first configured server. No other member answers in its place.
+func (c *Client) Reader(ctx context.Context, opts ...Option) (wire.Reader, error) {
+	return get[wire.Reader](ctx, c.direct(c.first), "/v1/reader", opts)
+}

@@ -1,0 +1,95 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	apiwire "roundtable/api/wire"
+)
+
+// layReaders adds the members with the role reader, as r1, r2 and so on.
+func (s *Sandbox) layReaders() (err error) {
+	switch {
+	case s.opts.Readers < 0:
+		return fmt.Errorf("drill: the number of readers cannot be %d", s.opts.Readers)
+	case s.opts.Readers > 0 && s.opts.Baseline != "":
+		return errors.New("drill: the baselines have no readers")
+	}
+	for i := range s.opts.Readers {
+		m := &Member{ID: "r" + strconv.Itoa(i+1)}
+		m.Home = filepath.Join(s.Dir, m.ID)
+		for _, port := range []*int{&m.raft, &m.gossip, &m.http, &m.p2p, &m.api, &m.firehose} {
+			if *port, err = freePort(); err != nil {
+				return err
+			}
+		}
+		m.API = "http://" + local(m.api)
+		s.Readers = append(s.Readers, m)
+	}
+	return nil
+}
+
+// Managers returns the members that may sign, and then the readers.
+func (s *Sandbox) Managers() []*Member { return slices.Concat(s.Members, s.Readers) }
+
+func (m *Member) isReader() bool { return m.firehose != 0 }
+
+// Firehose is the address of a reader's gRPC service, which the wire does not affect; "" for another member.
+func (m *Member) Firehose() string {
+	if !m.isReader() {
+		return ""
+	}
+	return join(m.front, m.firehose)
+}
+
+// SettleReaders waits until every reader listens and has the head block that its node had a moment before.
+func (s *Sandbox) SettleReaders(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	defer cancel()
+	for _, m := range s.Readers {
+		var head uint32
+		if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+			r, err := m.APIClient().Reader(ctx)
+			switch {
+			case err != nil:
+				return err
+			case r.State == apiwire.ReaderFailed:
+				return stop{errors.New(r.Error)}
+			case r.State != apiwire.ReaderRunning || r.Listen == "":
+				return fmt.Errorf("it is %s and does not listen", r.State)
+			}
+			if head < 2 { // block 1 is the genesis
+				t, err := tipOf(ctx, s.http, m.NodeHTTP())
+				if err != nil {
+					return err
+				}
+				head = t.Head
+			}
+			if r.Head < max(head, 2) {
+				return fmt.Errorf("it is at block %d, and its node at %d", r.Head, head)
+			}
+			return nil
+		}); err != nil {
+			return fmt.Errorf("drill: reader %s: %w", m.ID, err)
+		}
+	}
+	return nil
+}
+
+// suggestStream returns commands that show the first reader and its stream.
+func (s *Sandbox) suggestStream() []string {
+	access := "-plaintext"
+	if s.secure != nil {
+		access = `-cacert "$ROUNDTABLE_CA" -H "authorization: Bearer $(cat "$ROUNDTABLE_TOKEN_FILE")"`
+	}
+	return []string{
+		"roundtable reader status",
+		fmt.Sprintf(`grpcurl %s -d '{"start_block_num": -1}' %s sf.firehose.v2.Stream/Blocks`,
+			access, s.Readers[0].Firehose()),
+	}
+}
