@@ -1,0 +1,82 @@
+package follow
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+
+	"roundtable/durable"
+)
+
+const failureName = "failure.json"
+
+// Failure is why reading has stopped. It is also kept in a file, so that a restarted reader does not look healthy until
+// it has reached the same line again.
+type Failure struct {
+	Text string   `json:"text"`
+	Hint string   `json:"hint"`
+	At   position `json:"at"` // reading is repaired once it gets beyond this
+
+	// file must be removed or replaced before another attempt makes sense. It is empty if the cause may pass.
+	file string
+}
+
+// Error returns the text.
+func (f *Failure) Error() string { return f.Text }
+
+const resumeHint = "Reading then resumes at the next start of nodeos, and the gap is filled from another reader or " +
+	"by a replay"
+
+// badLine describes the line that begins at a position.
+func badLine(path string, at position, cause error) *Failure {
+	return &Failure{
+		Text: fmt.Sprintf("%s, line %d (at byte %d): %v", path, at.Line+1, at.Offset, cause),
+		Hint: "if nodeos is newer than this program, upgrade Roundtable: no line is lost. If the file is damaged, " +
+			"move it out of its folder. " + resumeHint,
+		At: at, file: path,
+	}
+}
+
+func badCheckpoint(path string, cause error) *Failure {
+	return &Failure{
+		Text: fmt.Sprintf("cannot use %s: %v", path, cause),
+		Hint: "after a downgrade, go back to the later release. Otherwise delete the file. " + resumeHint,
+		file: path,
+	}
+}
+
+// refused describes a block that the sink did not take. Its last line begins at the position.
+func refused(path string, at position, number uint32, cause error) *Failure {
+	return &Failure{
+		Text: fmt.Sprintf("%s, line %d: cannot keep block %d: %v", path, at.Line+1, number, cause),
+		Hint: "the reader keeps the lines and tries again. If the disk is full, make room. If the node is on the " +
+			"wrong chain, restore it, and move this file and later ones out of their folder",
+		At: at,
+	}
+}
+
+func diskFailure(at position, cause error) *Failure {
+	return &Failure{
+		Text: cause.Error(),
+		Hint: "check the disk's free space and the folder's permissions: the reader keeps the lines and tries again",
+		At:   at,
+	}
+}
+
+// loadFailure returns nil if the last process did not fail.
+func (f Folder) loadFailure() *Failure {
+	var failure Failure
+	if data, err := os.ReadFile(f.path(failureName)); err != nil || json.Unmarshal(data, &failure) != nil {
+		return nil
+	}
+	return &failure
+}
+
+// saveFailure ignores errors, since the failure may be a full disk. The next process then finds it by itself.
+func (f Folder) saveFailure(failure *Failure) {
+	if failure == nil {
+		_ = os.Remove(f.path(failureName))
+	} else if data, err := json.Marshal(failure); err == nil {
+		_ = durable.Write(f.path(failureName), data)
+	}
+}

@@ -1,0 +1,125 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/durable"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/block"
+)
+
+const (
+	defaultCheckpointBytes = 64 << 20
+	// idleCheckpoint is how long the lines must stand still for an early checkpoint. The manager measures the backlog
+	// from the checkpoint, and would otherwise never see it empty.
+	idleCheckpoint = 5 * time.Second
+
+	firstRetry = time.Second
+	lastRetry  = time.Minute
+)
+
+// Sink takes the blocks. After a crash it gets those since the last checkpoint again.
+type Sink interface {
+	Append(*block.Block) error
+	// Sync returns when all appended blocks would survive a power loss.
+	Sync() error
+}
+
+// Config configures a Follower.
+type Config struct {
+	Folder          Folder
+	Sink            Sink
+	CheckpointBytes int64 // of lines between two checkpoints; 0: 64 MiB
+	Log             *slog.Logger
+}
+
+// Follower decodes the pieces of a folder as they grow. Only one may use a folder at a time.
+type Follower struct {
+	cfg Config
+
+	lines, bytes, blocks atomic.Uint64
+	reached              atomic.Pointer[position]
+	failure              atomic.Pointer[Failure]
+	needsRestart         atomic.Bool
+}
+
+// Status is the state of a Follower.
+type Status struct {
+	Lines, Bytes, Blocks uint64   // read by this process
+	Backlog              int64    // bytes that have not been read
+	Failure              *Failure // nil while it reads
+	NeedsRestart         bool     // lines were lost, and it waits for the ABI dump of a starting nodeos
+}
+
+// New returns a Follower that will resume at the folder's checkpoint. It creates the folder if necessary.
+func New(cfg Config) (*Follower, error) {
+	if err := durable.MkdirAll(string(cfg.Folder)); err != nil {
+		return nil, err
+	}
+	cfg.CheckpointBytes = cmp.Or(cfg.CheckpointBytes, defaultCheckpointBytes)
+	cfg.Folder.removeTemporary()
+	f := &Follower{cfg: cfg}
+	f.reached.Store(new(cfg.Folder.checkpointed()))
+	f.failure.Store(cfg.Folder.loadFailure())
+	return f, nil
+}
+
+// Status may be called from any goroutine.
+func (f *Follower) Status() Status {
+	s := Status{
+		Lines: f.lines.Load(), Bytes: f.bytes.Load(), Blocks: f.blocks.Load(),
+		Failure: f.failure.Load(), NeedsRestart: f.needsRestart.Load(),
+	}
+	var err error
+	if s.Backlog, err = f.cfg.Folder.after(*f.reached.Load()); err != nil && s.Failure == nil {
+		s.Failure = diskFailure(position{}, err)
+	}
+	return s
+}
+
+// Run reads until ctx ends. A failure shows in the status; reading resumes at the checkpoint once its cause is gone.
+func (f *Follower) Run(ctx context.Context) {
+	changes := watchFolder(f.cfg.Folder, f.cfg.Log)
+	defer changes.close()
+	for pause := firstRetry; ctx.Err() == nil; pause = min(2*pause, lastRetry) {
+		s := &session{Follower: f, changes: changes}
+		err := s.run(ctx)
+		if err == nil {
+			return
+		}
+		failure, ok := errors.AsType[*Failure](err)
+		if !ok {
+			failure = diskFailure(s.at, err)
+		}
+		culprit, statErr := os.Stat(failure.file)
+		if before := f.failure.Swap(failure); before == nil || before.Text != failure.Text {
+			pause = firstRetry
+			f.cfg.Log.Error("reading has stopped", logkey.Err, failure.Text, "hint", failure.Hint)
+			f.cfg.Folder.saveFailure(failure)
+		}
+		_ = clock.Sleep(ctx, pause)
+		for statErr == nil && stillThere(failure.file, culprit) && ctx.Err() == nil {
+			_ = clock.Sleep(ctx, firstRetry)
+		}
+	}
+}
+
+// stillThere reports whether a file has been neither removed nor replaced.
+func stillThere(path string, before os.FileInfo) bool {
+	now, err := os.Stat(path)
+	return err == nil && os.SameFile(before, now)
+}
+
+// recovered clears the failure.
+func (f *Follower) recovered() {
+	f.cfg.Folder.saveFailure(nil)
+	f.failure.Store(nil)
+	f.cfg.Log.Info("reading has resumed")
+}

@@ -1,0 +1,100 @@
+package follow
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"slices"
+
+	"roundtable/node/reader/internal/deepmind"
+)
+
+var errShort = errors.New("the piece ends before the position")
+
+// locate returns the first piece with at least a number, 0 if there is none. It is complete if nodeos has written to a
+// later one.
+func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
+	numbers, err := f.pieces()
+	i, _ := slices.BinarySearch(numbers, from)
+	if err != nil || i == len(numbers) {
+		return 0, false, err
+	}
+	for _, later := range numbers[i+1:] {
+		if size, err := f.size(later); err != nil || size > 0 {
+			return numbers[i], err == nil, err
+		}
+	}
+	return numbers[i], false, nil
+}
+
+// pieceReader reads a piece up to its first zero byte. nodeos prints none, but after a power loss a file can have zeros
+// in place of the data that had not reached the disk.
+type pieceReader struct {
+	file   *os.File
+	offset int64
+	zeros  bool
+	err    error // of the disk
+}
+
+func (f Folder) open(at position) (*pieceReader, error) {
+	file, err := os.Open(f.piece(at.Piece))
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err == nil && info.Size() < at.Offset {
+		err = errShort
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return &pieceReader{file: file, offset: at.Offset}, nil
+}
+
+func (r *pieceReader) Read(p []byte) (int, error) {
+	n, err := r.file.ReadAt(p, r.offset)
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.err = err
+		return 0, err
+	}
+	if i := bytes.IndexByte(p[:n], 0); i >= 0 {
+		n, r.zeros = i, true
+	}
+	if r.offset += int64(n); n == 0 {
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// opening is how a piece begins.
+type opening int
+
+const (
+	undecided opening = iota
+	withStart
+	withoutStart
+)
+
+// opening finds out whether nodeos started with a piece. Some operations come before the version line, but no block.
+func (f Folder) opening(number uint64) (opening, error) {
+	piece, err := f.open(position{Piece: number})
+	if err != nil {
+		return undecided, err
+	}
+	defer piece.file.Close()
+	for lines := deepmind.NewScanner(piece); ; {
+		line, err := lines.Next()
+		switch {
+		case piece.err != nil:
+			return undecided, piece.err
+		case errors.Is(err, io.EOF) && !piece.zeros:
+			return undecided, nil
+		case err != nil, bytes.HasPrefix(line, []byte("DMLOG START_BLOCK ")):
+			return withoutStart, nil
+		case bytes.HasPrefix(line, []byte("DMLOG DEEP_MIND_VERSION ")):
+			return withStart, nil
+		}
+	}
+}

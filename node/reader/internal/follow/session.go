@@ -1,0 +1,217 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/deepmind"
+)
+
+// session is one attempt to read, from the checkpoint to a failure or the end.
+type session struct {
+	*Follower
+	changes *watcher
+
+	at       position
+	decoder  *deepmind.Decoder // nil until a piece begins with a start of nodeos
+	torn     bool              // the last piece ended inside a line, so nodeos must have been restarted
+	midBlock bool              // the last line did not accept a block, so the decoder cannot be saved
+	saved    position          // of the checkpoint
+	unsaved  int64             // bytes read since the checkpoint
+	idleAt   position
+	idleFrom time.Time
+}
+
+// run returns nil when ctx ends.
+func (s *session) run(ctx context.Context) (err error) {
+	if s.at, s.decoder, err = s.cfg.Folder.load(); err != nil {
+		return err
+	}
+	s.saved = s.at
+	for err == nil {
+		if err = s.findPiece(ctx); err == nil {
+			err = s.readPiece(ctx)
+		}
+	}
+	if errors.Is(err, ctx.Err()) {
+		if err = s.checkpoint(); err != nil {
+			return err
+		}
+		return s.cfg.Sink.Sync() // for the blocks after the checkpoint, if there can be no new one
+	}
+	// The operator may remove the lines of the blocks before the failure.
+	return errors.Join(err, s.cfg.Sink.Sync())
+}
+
+// findPiece moves to the next piece that can be decoded, and waits if there is none.
+func (s *session) findPiece(ctx context.Context) error {
+	for {
+		number, complete, err := s.cfg.Folder.locate(s.at.Piece)
+		switch {
+		case err != nil:
+			return err
+		case s.decoder != nil && number != s.at.Piece:
+			err = s.skipPiece("it is missing")
+		case s.decoder != nil && !s.torn:
+			return nil
+		case number == 0:
+			s.needsRestart.Store(s.at.Piece > 0)
+			err = s.idle(ctx)
+		default:
+			s.at = position{Piece: number}
+			err = s.examinePiece(ctx, complete)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// examinePiece accepts the piece if it begins with a start of nodeos, and skips it if it does not.
+func (s *session) examinePiece(ctx context.Context, complete bool) error {
+	s.needsRestart.Store(false)
+	opening, err := s.cfg.Folder.opening(s.at.Piece)
+	switch {
+	case err != nil:
+		return err
+	case opening == withStart:
+		if s.torn = false; s.decoder == nil {
+			s.decoder, s.midBlock = deepmind.NewDecoder(), true
+		}
+	case opening == withoutStart:
+		return s.skipPiece("lines before it are lost, and it does not begin with a start of nodeos")
+	case complete: // nodeos wrote no block to it
+		s.at.Piece++
+	default:
+		return s.idle(ctx)
+	}
+	return nil
+}
+
+// skipPiece gives up the rest of the piece. Later lines are useless too, because the lost ones may have changed an ABI.
+func (s *session) skipPiece(reason string) error {
+	s.cfg.Log.Warn("skipping deep mind until nodeos starts again",
+		"file", s.cfg.Folder.piece(s.at.Piece), "line", s.at.Line+1, logkey.Reason, reason)
+	s.at, s.decoder, s.torn, s.midBlock = position{Piece: s.at.Piece + 1}, nil, false, false
+	return s.checkpoint()
+}
+
+// readPiece reads to the end of the piece, which is known only when nodeos has written to a later one.
+func (s *session) readPiece(ctx context.Context) error {
+	piece, err := s.cfg.Folder.open(s.at)
+	if errors.Is(err, errShort) {
+		return s.skipPiece("it is shorter than at the last checkpoint, as after a power loss")
+	}
+	if err != nil {
+		return err
+	}
+	defer piece.file.Close()
+	start, lines := s.at, deepmind.NewScanner(piece)
+	for complete := false; ; {
+		line, err := lines.Next()
+		switch {
+		case err == nil:
+			err = s.decode(ctx, line, position{start.Piece, start.Offset + lines.Offset(), start.Line + lines.Line()})
+		case piece.err != nil:
+			err = piece.err
+		case !errors.Is(err, io.EOF):
+			err = badLine(piece.file.Name(), s.at, err)
+		case piece.zeros:
+			return s.skipPiece("it contains zeros, as after a power loss")
+		case complete:
+			s.at, s.torn = position{Piece: s.at.Piece + 1}, len(lines.Rest()) > 0
+			s.midBlock = s.midBlock || s.torn
+			return nil
+		default: // a piece that turns out complete is read once more, for the lines that came in between
+			if _, complete, err = s.cfg.Folder.locate(s.at.Piece); err == nil && !complete {
+				err = s.idle(ctx)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// decode handles the line between s.at and end.
+func (s *session) decode(ctx context.Context, line []byte, end position) error {
+	b, err := s.decoder.Decode(line)
+	if err != nil {
+		return badLine(s.cfg.Folder.piece(s.at.Piece), s.at, err)
+	}
+	if b != nil {
+		if err := s.cfg.Sink.Append(b); err != nil {
+			return refused(s.cfg.Folder.piece(s.at.Piece), s.at, b.Number(), err)
+		}
+	}
+	size := end.Offset - s.at.Offset
+	s.lines.Add(1)
+	s.bytes.Add(uint64(size))
+	s.at, s.unsaved, s.midBlock = end, s.unsaved+size, b == nil
+	if b == nil {
+		return nil
+	}
+	s.blocks.Add(1)
+	s.reached.Store(new(end))
+	if failure := s.failure.Load(); failure != nil && end.after(failure.At) {
+		err = s.confirmRecovery()
+	} else if s.unsaved >= s.cfg.CheckpointBytes {
+		err = s.checkpoint()
+	}
+	if err != nil {
+		return err
+	}
+	return ctx.Err() // only between blocks, where a checkpoint is possible
+}
+
+// idle waits for a change in the folder, after everything in it has been read.
+func (s *session) idle(ctx context.Context) (err error) {
+	if s.idleAt != s.at || s.idleFrom.IsZero() {
+		s.idleAt, s.idleFrom = s.at, time.Now()
+		s.reached.Store(new(s.at))
+	}
+	if s.failure.Load() != nil {
+		err = s.confirmRecovery()
+	} else if time.Since(s.idleFrom) >= idleCheckpoint {
+		err = s.checkpoint()
+	}
+	if err != nil {
+		return err
+	}
+	return s.changes.wait(ctx)
+}
+
+// confirmRecovery clears the failure, unless it was a checkpoint that still cannot be written.
+func (s *session) confirmRecovery() error {
+	if err := s.checkpoint(); err != nil {
+		return err
+	}
+	s.recovered()
+	return nil
+}
+
+// checkpoint makes the blocks and the position durable, and only then frees the lines. Inside a block it does nothing.
+func (s *session) checkpoint() error {
+	if s.midBlock || s.at == s.saved {
+		return nil
+	}
+	if err := s.cfg.Sink.Sync(); err != nil {
+		return err
+	}
+	if err := s.cfg.Folder.save(s.at, s.decoder); err != nil {
+		return err
+	}
+	s.saved, s.unsaved = s.at, 0
+	err := s.cfg.Folder.deleteBefore(s.at.Piece)
+	// nodeos handles no SIGHUP during a replay, so one piece can grow without limit.
+	if s.at.Offset >= s.cfg.CheckpointBytes {
+		err = errors.Join(err, s.cfg.Folder.punchHole(s.at))
+	}
+	if err != nil {
+		s.cfg.Log.Warn("cannot free the space of deep mind that has been read", logkey.Err, err)
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package follow
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/fsnotify/fsnotify"
+
+	"roundtable/logkey"
+)
+
+const (
+	slowPoll = time.Second           // in case inotify misses a change, as on a network file system
+	fastPoll = 10 * time.Millisecond // without inotify
+)
+
+// watcher waits for writes in a folder. Package watch is too slow for this: it waits until a file has settled.
+type watcher struct {
+	inotify *fsnotify.Watcher // nil if the system has none left
+}
+
+func watchFolder(folder Folder, log *slog.Logger) *watcher {
+	inotify, err := fsnotify.NewWatcher()
+	if err == nil {
+		if err = inotify.Add(string(folder)); err == nil {
+			return &watcher{inotify}
+		}
+		_ = inotify.Close()
+	}
+	log.Warn("inotify is not available: polling for deep mind instead", logkey.Err, err,
+		"hint", "raise the sysctl fs.inotify.max_user_instances")
+	return &watcher{}
+}
+
+// wait returns when the folder may have changed, or with ctx's error.
+func (w *watcher) wait(ctx context.Context) error {
+	var events <-chan fsnotify.Event
+	var overflows <-chan error
+	poll := fastPoll
+	if w.inotify != nil {
+		events, overflows, poll = w.inotify.Events, w.inotify.Errors, slowPoll
+	}
+	select {
+	case <-events:
+	case <-overflows:
+	case <-time.After(poll):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+func (w *watcher) close() {
+	if w.inotify != nil {
+		_ = w.inotify.Close()
+	}
+}
