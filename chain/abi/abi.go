@@ -72,13 +72,23 @@ func (t Type) Encode(text []byte) ([]byte, error) {
 // AppendJSON appends the JSON form of data to dst. On an error it returns dst at its old length. Like a contract, it
 // ignores data after the end of the value. If dst has room, only keys, signatures and errors allocate.
 func (t Type) AppendJSON(dst, data []byte) ([]byte, error) {
+	out, _, err := t.AppendJSONWithin(dst, data, maxOutput)
+	return out, err
+}
+
+// AppendJSONWithin is AppendJSON for a caller that limits the work of many conversions together. It fails if it needs
+// more than budget, and returns what it spent, even after an error. The unit is a byte of JSON or a step without
+// output. The last value may overdraw the budget.
+func (t Type) AppendJSONWithin(dst, data []byte, budget int) (out []byte, spent int, err error) {
 	if t.root == nil {
-		return dst, errNoType
+		return dst, 0, errNoType
 	}
-	d := decoder{reader: reader{data: data}, out: dst, limit: len(dst) + limitFor(len(data))}
+	limit := len(dst) + min(budget, limitFor(len(data)))
+	d := decoder{reader: reader{data: data}, out: dst, limit: limit}
 	d.value(t.root, 0)
+	spent = len(d.out) - len(dst) + limit - d.limit
 	if !d.fits(0) {
-		return d.out[:len(dst)], d.err
+		return d.out[:len(dst)], spent, d.err
 	}
-	return d.out, nil
+	return d.out, spent, nil
 }

@@ -8,11 +8,17 @@ import (
 
 const base58Digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 
+// maxShortBase58 is the size above which math/big, whose time is less than quadratic, is worth its allocations.
+const maxShortBase58 = 256
+
 // appendBase58 appends b in base58. It works on four bytes and five digits at a time.
 func appendBase58(dst, b []byte) []byte {
 	const limbDigits, limbBase = 5, 58 * 58 * 58 * 58 * 58
 	for len(b) > 0 && b[0] == 0 {
 		dst, b = append(dst, base58Digits[0]), b[1:]
+	}
+	if len(b) > maxShortBase58 {
+		return appendLongBase58(dst, b)
 	}
 	limbs := make([]uint32, 0, 24) // the lowest first; enough for a K1 signature
 	for len(b) > 0 {
@@ -37,6 +43,17 @@ func appendBase58(dst, b []byte) []byte {
 		}
 	}
 	slices.Reverse(dst[start:])
+	return dst
+}
+
+// appendLongBase58 appends a number without leading zeros.
+func appendLongBase58(dst, b []byte) []byte {
+	const bigDigits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUV"
+	start := len(dst)
+	dst = new(big.Int).SetBytes(b).Append(dst, len(bigDigits))
+	for i := start; i < len(dst); i++ {
+		dst[i] = base58Digits[strings.IndexByte(bigDigits, dst[i])]
+	}
 	return dst
 }
 

@@ -100,7 +100,7 @@ func (d *decoder) fields(n *node, depth, start int) {
 }
 
 func (d *decoder) elements(elem *node, count uint64, depth int) {
-	if count > uint64(d.limit) {
+	if count > uint64(max(d.limit, 0)) {
 		d.fail(errTooLarge)
 	}
 	d.out = append(d.out, '[')
@@ -174,9 +174,9 @@ func (d *decoder) text(n *node) {
 	case kindTimePoint, kindTimePointSec, kindBlockTimestamp:
 		d.out = appendTime(d.out, n.kind, int64(d.uint(n.size)))
 	case kindPublicKey:
-		d.out = publicKeys.appendText(d.out, &d.reader)
+		d.out = publicKeys.appendText(d.out, &d.reader, maxKeySize)
 	case kindSignature:
-		d.out = signatures.appendText(d.out, &d.reader)
+		d.out = signatures.appendText(d.out, &d.reader, maxKeySize)
 	case kindBitset:
 		bits := d.varuint()
 		if b := d.take((bits + 7) / 8); d.fits(8 * len(b)) {

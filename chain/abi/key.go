@@ -47,8 +47,23 @@ var (
 	}
 )
 
+// AppendPublicKey appends the text of the public key at the start of data, and returns the data after it. Unlike
+// AppendJSON, it accepts a WebAuthn key of any size, as a block does.
+func AppendPublicKey(dst, data []byte) (text, rest []byte, err error) {
+	r := reader{data: data}
+	text = publicKeys.appendText(dst, &r, len(data))
+	return text, r.data, r.err
+}
+
+// AppendSignature is AppendPublicKey for a signature.
+func AppendSignature(dst, data []byte) (text, rest []byte, err error) {
+	r := reader{data: data}
+	text = signatures.appendText(dst, &r, len(data))
+	return text, r.data, r.err
+}
+
 // content reads what follows the scheme's number.
-func (f *keyFormat) content(r *reader, scheme uint64) []byte {
+func (f *keyFormat) content(r *reader, scheme uint64, maxSize int) []byte {
 	all := r.data
 	r.take(f.size)
 	if scheme == schemeWA {
@@ -58,18 +73,18 @@ func (f *keyFormat) content(r *reader, scheme uint64) []byte {
 		}
 	}
 	size := len(all) - len(r.data)
-	if size > maxKeySize {
+	if size > maxSize {
 		r.fail(errKeySize)
 	}
 	return all[:size]
 }
 
-func (f *keyFormat) appendText(dst []byte, r *reader) []byte {
+func (f *keyFormat) appendText(dst []byte, r *reader, maxSize int) []byte {
 	scheme := r.varuint()
 	if scheme >= uint64(len(schemes)) {
 		r.fail(errScheme)
 	}
-	content := f.content(r, scheme)
+	content := f.content(r, scheme, maxSize)
 	if r.err != nil {
 		return dst
 	}
@@ -98,7 +113,7 @@ func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
 		return nil, errors.New("has a wrong checksum (hint: a character may be mistyped or missing)")
 	}
 	r := reader{data: content}
-	if f.content(&r, uint64(scheme)); r.err != nil || len(r.data) > 0 {
+	if f.content(&r, uint64(scheme), maxKeySize); r.err != nil || len(r.data) > 0 {
 		return nil, fmt.Errorf("has the wrong length for %s", f.expected)
 	}
 	return append(append(dst, byte(scheme)), content...), nil

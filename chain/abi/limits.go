@@ -8,7 +8,7 @@ import (
 const (
 	// maxDepth limits the nesting of values, bases, aliases and a type's suffixes. nodeos stops at 32.
 	maxDepth = 64
-	// maxKeySize limits WebAuthn keys and signatures, because base58 takes quadratic time.
+	// maxKeySize limits WebAuthn keys and signatures, because base58 takes more than linear time.
 	maxKeySize = 4 << 10
 
 	baseOutput    = 16 << 10

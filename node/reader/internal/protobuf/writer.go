@@ -67,8 +67,15 @@ func (w *Writer) String(f Field, v string) {
 // Text writes a string from an untrusted source. Each byte of invalid UTF-8 becomes U+FFFD, because parsers refuse a
 // message that contains one.
 func (w *Writer) Text(f Field, v []byte) {
+	if len(v) > 0 {
+		w.TextElement(f, v)
+	}
+}
+
+// TextElement is Text for an element of a repeated field.
+func (w *Writer) TextElement(f Field, v []byte) {
 	if utf8.Valid(v) {
-		w.Bytes(f, v)
+		w.Element(f, v)
 		return
 	}
 	start := w.Begin(f)

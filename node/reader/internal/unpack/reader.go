@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
+	"iter"
 	"time"
 
 	"roundtable/chain"
@@ -13,9 +13,8 @@ import (
 const digestSize = 32
 
 var (
-	errShort  = errors.New("the data ends too early")
-	errVarint = errors.New("a variable-length integer has more than 32 bits")
-	errBool   = errors.New("a flag is neither 0 nor 1")
+	errShort = errors.New("the data ends too early")
+	errBool  = errors.New("a flag is neither 0 nor 1")
 )
 
 // Reader consumes data in nodeos' binary format. After its first error it has no data left and returns zeros, so one
@@ -116,18 +115,18 @@ func (r *Reader) Bool() bool {
 	return v == 1
 }
 
-// Varuint reads an integer of variable length.
+// Varuint reads an integer of variable length. Like nodeos, it stops after five bytes and drops the bits above 32:
+// anybody can put such a number into a valid transaction.
 func (r *Reader) Varuint() uint32 {
-	v, n := binary.Uvarint(r.data)
-	switch {
-	case n == 0:
-		r.Fail(errShort)
-	case n < 0 || n > binary.MaxVarintLen32 || v > math.MaxUint32:
-		r.Fail(errVarint)
-	default:
-		r.data = r.data[n:]
-		return uint32(v)
+	var v uint32
+	for i, b := range r.data {
+		v |= uint32(b&0x7f) << (7 * i)
+		if b < 0x80 || i == binary.MaxVarintLen32-1 {
+			r.data = r.data[i+1:]
+			return v
+		}
 	}
+	r.Fail(errShort)
 	return 0
 }
 
@@ -140,6 +139,17 @@ func (r *Reader) Count(minSize int) int {
 		return 0
 	}
 	return int(n)
+}
+
+// each reads the length of a list and yields the indexes of its elements, until there is an error.
+func (r *Reader) each(minSize int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := range r.Count(minSize) {
+			if r.err != nil || !yield(i) {
+				return
+			}
+		}
+	}
 }
 
 // Bytes reads bytes or a string, which are preceded by their length.

@@ -1,0 +1,34 @@
+package unpack
+
+import (
+	"roundtable/chain/abi"
+	"roundtable/node/reader/internal/protobuf"
+)
+
+// The sizes of K1 and R1, with the byte that names the scheme. WebAuthn has more.
+const (
+	minKeySize       = 34
+	minSignatureSize = 66
+)
+
+func publicKey(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+	keyText(w, f, r, abi.AppendPublicKey)
+}
+func signature(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+	keyText(w, f, r, abi.AppendSignature)
+}
+
+func signatures(w *protobuf.Writer, f protobuf.Field, r *Reader) {
+	for range r.each(minSignatureSize) {
+		signature(w, f, r)
+	}
+}
+
+func keyText(w *protobuf.Writer, f protobuf.Field, r *Reader, convert func(dst, data []byte) ([]byte, []byte, error)) {
+	start := w.Begin(f)
+	var err error
+	if w.Buf, r.data, err = convert(w.Buf, r.data); err != nil {
+		r.Fail(err)
+	}
+	w.End(start)
+}
