@@ -1,0 +1,106 @@
+// Package firehose serves a block.Source over gRPC, with the services of the Firehose ecosystem, and reads blocks from
+// other readers.
+//
+// Each stream pulls from the Source at its own position, so there is no queue to overflow and no seam between files and
+// live blocks. Payloads are passed on without being decoded. A cursor holds the whole position, and is valid on every
+// reader of the chain.
+//
+// Read cursor.go first, then follower.go and undo.go, which decide what a stream sends next.
+package firehose
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"time"
+
+	"roundtable/node/reader/internal/block"
+)
+
+// Config describes a Server. Only Source is required.
+type Config struct {
+	Source    block.Source
+	ChainName string
+	// TLS is nil for plaintext HTTP/2. If it asks for client certificates, it must verify them.
+	TLS *tls.Config
+	// Authorize admits a client by returning nil; the client sees the text of an error. It is called for every request
+	// except health checks, and again during a stream, so it must be fast. Nil admits everybody.
+	Authorize func(Credentials) error
+	// AskPeers looks at other readers for a lost block that Source does not have. It returns block.ErrNotFound only if
+	// all of them answered so. It may be nil.
+	AskPeers func(context.Context, block.ID) (*block.Block, error)
+	Limits   Limits
+	Log      *slog.Logger
+}
+
+// Credentials are what a client presented. Both fields can be empty.
+type Credentials struct {
+	Token       string            // from "authorization: Bearer" or "x-api-key"
+	Certificate *x509.Certificate // as verified by Config.TLS
+}
+
+// ErrNotReady can be wrapped by Authorize while it cannot check credentials. The client is told to retry.
+var ErrNotReady = errors.New("this reader cannot check credentials now")
+
+// Limits bound what clients can use. A zero field has its default.
+type Limits struct {
+	Streams      int           // streams of blocks, those of relayers included; DefaultStreams
+	Connections  int           // twice Streams, and at least 256
+	HistoryReads int           // concurrent reads of old blocks; 4
+	SendTimeout  time.Duration // a client that takes no data for this long is dropped; 1 minute
+	GapTimeout   time.Duration // how long a stream waits for a missing block; 10 seconds
+}
+
+// DefaultStreams is the default of Limits.Streams.
+const DefaultStreams = 100
+
+const (
+	minCalls        = 128      // concurrent calls of each other service, or Limits.Streams if that is more
+	maxRequest      = 16 << 10 // one message, after decompression
+	maxRequestBody  = 1 << 20  // all messages of a call; only reflection has several
+	maxHeader       = 16 << 10
+	requestTimeout  = 10 * time.Second // for the handshake, and to receive a request
+	idleTimeout     = 2 * time.Minute  // for a connection without calls
+	pingInterval    = time.Minute      // finds dead peers while no blocks flow
+	recheckInterval = 5 * time.Second  // finds credentials that expire during a stream
+	shutdownTimeout = time.Second      // for a last status to reach the clients
+)
+
+func (l Limits) withDefaults() Limits {
+	l.Streams = cmp.Or(l.Streams, DefaultStreams)
+	l.Connections = cmp.Or(l.Connections, max(2*l.Streams, 256))
+	l.HistoryReads = cmp.Or(l.HistoryReads, 4)
+	l.SendTimeout = cmp.Or(l.SendTimeout, time.Minute)
+	l.GapTimeout = cmp.Or(l.GapTimeout, 10*time.Second)
+	return l
+}
+
+// Why a client is refused or dropped: the keys of Status.Refused.
+const (
+	ReasonCredentials = "credentials" // missing or not accepted
+	ReasonRevoked     = "revoked"     // no longer accepted during a call
+	ReasonStreams     = "streams"
+	ReasonCalls       = "calls"
+	ReasonConnections = "connections"
+	ReasonSlow        = "slow" // took no data for Limits.SendTimeout
+)
+
+var reasons = []string{ReasonCredentials, ReasonRevoked, ReasonStreams, ReasonCalls, ReasonConnections, ReasonSlow}
+
+// Status is what a Server is doing, and its counters since it started.
+type Status struct {
+	Connections    int
+	Streams        int // those of relayers included
+	MaxStreams     int
+	HistoryReads   int
+	HistoryWaiting int
+	Draining       bool
+
+	Blocks  uint64            // sent by streams and by Fetch, undone ones included
+	Undos   uint64            // responses with STEP_UNDO
+	Bytes   uint64            // sent, after compression
+	Refused map[string]uint64 // by reason; every reason is present
+}

@@ -1,0 +1,56 @@
+package firehose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"connectrpc.com/connect"
+
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/block"
+)
+
+func errorf(code connect.Code, format string, args ...any) error {
+	return connect.NewError(code, fmt.Errorf(format, args...))
+}
+
+func errOtherChain(number uint32) error {
+	return errorf(connect.CodeInvalidArgument, "the cursor is from another chain: its final block %d does not fit "+
+		"this one; check the address, or leave the cursor out and set start_block_num", number)
+}
+
+func errBeforeFirst(number uint32, span block.Span) error {
+	return errorf(connect.CodeOutOfRange, "the stream needs block %d, but this reader begins at %d: "+
+		"resume on a reader with older blocks", number, span.First)
+}
+
+func errDrained(span block.Span) error {
+	return errorf(connect.CodeUnavailable, "this reader is stopping, with head block %d and final block %d: "+
+		"resume from your last cursor on another reader, or here later", span.Head.Number(), span.Final.Number())
+}
+
+func errStopping() error {
+	return errorf(connect.CodeUnavailable, "this reader is stopping: use another reader, or retry later")
+}
+
+func errTransforms() error {
+	return errorf(connect.CodeUnimplemented, "this reader has no transforms: leave them out and filter in the client")
+}
+
+// forClient turns the result of a call into its gRPC status. A Source's error can name paths and buckets, so it goes
+// only to the log.
+func (s *Server) forClient(ctx context.Context, err error) error {
+	var coded *connect.Error
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.As(err, &coded):
+		return coded
+	}
+	s.readErrors.Do(func() { s.log.Warn("cannot read blocks for a client", logkey.Err, err) })
+	return errorf(connect.CodeUnavailable,
+		"this reader cannot read its blocks now, and its log says why: retry, or use another reader")
+}

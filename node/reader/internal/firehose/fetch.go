@@ -1,0 +1,96 @@
+package firehose
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+
+	"connectrpc.com/connect"
+
+	"roundtable/node/reader/internal/block"
+	pbfirehose "roundtable/node/reader/internal/pb/firehose"
+)
+
+// fetch implements sf.firehose.v2.Fetch/Block.
+func (s *Server) fetch(
+	ctx context.Context, req *pbfirehose.SingleBlockRequest,
+) (*pbfirehose.SingleBlockResponse, error) {
+	if len(req.Transforms) > 0 {
+		return nil, errTransforms()
+	}
+	b, err := s.lookUp(ctx, req)
+	switch {
+	case errors.Is(err, block.ErrNotFound):
+		return nil, s.errNoSuchBlock()
+	case errors.Is(err, block.ErrGap):
+		return nil, errorf(connect.CodeUnavailable,
+			"the block is in a gap of this reader: ask another reader, or retry once the gap is filled")
+	case err != nil:
+		return nil, err
+	}
+	s.count(New)
+	return &pbfirehose.SingleBlockResponse{Block: payload(b), Metadata: metadata(b.Header)}, nil
+}
+
+func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest) (*block.Block, error) {
+	switch ref := req.Reference.(type) {
+	case *pbfirehose.SingleBlockRequest_BlockNumber_:
+		if ref.BlockNumber.GetNum() > math.MaxUint32 {
+			return nil, block.ErrNotFound
+		}
+		return s.history.byNumber(ctx, uint32(ref.BlockNumber.GetNum()))
+	case *pbfirehose.SingleBlockRequest_BlockHashAndNumber_:
+		id, err := block.ParseID(strings.TrimPrefix(ref.BlockHashAndNumber.GetHash(), "0x"))
+		if err != nil {
+			return nil, errorf(connect.CodeInvalidArgument, "hash is not a block id: %w", err)
+		}
+		if number := ref.BlockHashAndNumber.GetNum(); number != uint64(id.Number()) {
+			return nil, errorf(connect.CodeNotFound, "that hash belongs to a block %d, not %d: correct num",
+				id.Number(), number)
+		}
+		// Readers ask each other this way, so passing the question on would make a loop.
+		return s.history.byID(ctx, id)
+	case *pbfirehose.SingleBlockRequest_Cursor_:
+		c, err := parseCursor(ref.Cursor.GetCursor())
+		if err != nil {
+			return nil, err
+		}
+		return s.findAnywhere(ctx, c.block)
+	}
+	return nil, errorf(connect.CodeInvalidArgument, "set block_number, block_hash_and_number or cursor")
+}
+
+func (s *Server) errNoSuchBlock() error {
+	span, _ := s.cfg.Source.Span()
+	if span.First == 0 {
+		return errorf(connect.CodeNotFound, "this reader has no blocks yet: retry later")
+	}
+	return errorf(connect.CodeNotFound, "no such block: this reader has blocks %d to %d, and the forks that it saw",
+		span.First, span.Head.Number())
+}
+
+// info implements sf.firehose.v2.EndpointInfo/Info.
+func (s *Server) info(ctx context.Context, _ *pbfirehose.InfoRequest) (*pbfirehose.InfoResponse, error) {
+	span, _ := s.cfg.Source.Span()
+	if span.First == 0 {
+		return nil, errorf(connect.CodeUnavailable, "this reader has no blocks yet: retry later")
+	}
+	first := s.firstID.Load()
+	if first == nil || first.Number() != span.First {
+		b, err := s.history.byNumber(ctx, span.First)
+		if err != nil {
+			return nil, err
+		}
+		id := b.ID // a copy, so that the payload can be freed
+		if first = &id; span.First <= span.Final.Number() {
+			s.firstID.Store(first)
+		}
+	}
+	return &pbfirehose.InfoResponse{
+		ChainName:               s.cfg.ChainName,
+		FirstStreamableBlockNum: uint64(span.First),
+		FirstStreamableBlockId:  first.String(),
+		BlockIdEncoding:         pbfirehose.InfoResponse_BLOCK_ID_ENCODING_HEX,
+	}, nil
+}

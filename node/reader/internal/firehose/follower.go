@@ -1,0 +1,177 @@
+package firehose
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"roundtable/node/reader/internal/block"
+)
+
+// Step says what a response does to the client's chain. The values are those of sf.firehose.v2.ForkStep.
+type Step int32
+
+// The steps.
+const (
+	New Step = iota + 1
+	Undo
+	Final
+)
+
+const noStop = math.MaxUint32
+
+var (
+	errIdle    = errors.New("nothing to send until the chain changes")
+	errStopped = errors.New("the stop block has been sent")
+)
+
+// missingError ends a stream unless the block that it lacks arrives within Limits.GapTimeout.
+type missingError struct{ error }
+
+// follower moves one client's position towards the head of the Source, or towards its final block.
+type follower struct {
+	*Server
+	at        position
+	stop      uint32
+	finalOnly bool
+	send      func(Step, *block.Block) error // called after at has moved
+
+	unverified bool     // at.final is from a cursor, and is not yet known to be final here
+	notSeen    block.ID // a tip above the head that the Source did not have
+}
+
+// run sends blocks until the stop block, an error or the end of a drain.
+func (f *follower) run(ctx context.Context) error {
+	var giveUp <-chan time.Time
+	for ctx.Err() == nil {
+		draining := f.draining.Err() != nil // read first, so that span has every block from before the drain
+		span, changed := f.cfg.Source.Span()
+		before := f.at.tip
+		err := f.step(ctx, span)
+		if errors.Is(err, block.ErrGap) {
+			err = missingError{errorf(connect.CodeUnavailable, "this reader has a gap at or near block %d: "+
+				"resume from your last cursor on another reader, or here once the gap is filled", f.at.next())}
+		}
+		var missing missingError
+		isMissing := errors.As(err, &missing)
+		if !isMissing || f.at.tip != before {
+			giveUp = nil
+		}
+		switch {
+		case err == nil:
+			continue
+		case errors.Is(err, errStopped):
+			return nil
+		case isMissing && draining:
+			return missing.error
+		case isMissing:
+			if giveUp == nil {
+				giveUp = time.After(f.limits.GapTimeout)
+			}
+		case !errors.Is(err, errIdle):
+			return err
+		case draining:
+			return errDrained(span)
+		}
+		select {
+		case <-changed:
+		case <-f.draining.Done():
+		case <-ctx.Done():
+		case <-giveUp:
+			return missing.error
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// step sends at least one response, or returns why it cannot.
+func (f *follower) step(ctx context.Context, span block.Span) error {
+	if span.First == 0 {
+		return errIdle
+	}
+	if err := f.verifyChain(ctx, span); err != nil {
+		return err
+	}
+	next, last := f.at.next(), span.Head.Number()
+	if f.finalOnly {
+		last = span.Final.Number()
+	}
+	switch {
+	case next < span.First:
+		return errBeforeFirst(next, span)
+	case next <= min(last, f.stop):
+		return f.forward(ctx, span)
+	case f.at.empty(), f.finalOnly && f.at.tip.Number() > last:
+		return errIdle
+	}
+	switch onBranch, err := f.onBranch(ctx, span, f.at.tip); {
+	case err != nil:
+		return err
+	case !onBranch:
+		return f.undo(ctx, span)
+	case f.at.tip.Number() == f.stop:
+		return errStopped
+	}
+	return errIdle
+}
+
+// forward sends the next block, or a run of them if they are old.
+func (f *follower) forward(ctx context.Context, span block.Span) error {
+	next := f.at.next()
+	if !isOld(next, span) {
+		b, err := f.byNumber(ctx, span, next)
+		if err != nil {
+			return err
+		}
+		return f.extend(ctx, span, b)
+	}
+	var forked bool
+	for b, err := range f.history.read(ctx, next, min(f.stop, span.Final.Number())) {
+		if err != nil {
+			return err
+		}
+		if forked = !f.links(b); forked {
+			break // undo needs a turn of its own
+		}
+		if err := f.extend(ctx, span, b); err != nil {
+			return err
+		}
+	}
+	if forked {
+		return f.undo(ctx, span)
+	}
+	return nil
+}
+
+func (f *follower) links(b *block.Block) bool { return f.at.empty() || b.Parent == f.at.tip }
+
+// extend sends b if it follows the client's tip, and otherwise undoes the tip.
+func (f *follower) extend(ctx context.Context, span block.Span, b *block.Block) error {
+	if !f.links(b) {
+		return f.undo(ctx, span)
+	}
+	f.at.advance(b.Header, span.Final)
+	step := New
+	if f.finalOnly {
+		step = Final
+	}
+	if err := f.send(step, b); err != nil {
+		return err
+	}
+	if b.Number() == f.stop {
+		return errStopped
+	}
+	return nil
+}
+
+// byNumber returns a block between span's first and its head.
+func (f *follower) byNumber(ctx context.Context, span block.Span, number uint32) (*block.Block, error) {
+	b, err := f.history.byNumber(ctx, number)
+	if errors.Is(err, block.ErrNotFound) && number > span.Final.Number() {
+		return nil, errIdle // a fork switch has lowered the head since span was read
+	}
+	return b, err
+}

@@ -1,0 +1,114 @@
+package firehose
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"connectrpc.com/connect"
+	"connectrpc.com/grpchealth"
+	"connectrpc.com/grpcreflect"
+
+	_ "roundtable/node/reader/internal/pb/antelope" // reflection must describe the payload
+)
+
+const (
+	streamService = "sf.firehose.v2.Stream"
+	fetchService  = "sf.firehose.v2.Fetch"
+	infoService   = "sf.firehose.v2.EndpointInfo"
+	relayService  = "sf.bstream.v1.BlockStream"
+
+	streamPath      = "/" + streamService + "/Blocks"
+	fetchPath       = "/" + fetchService + "/Block"
+	infoPath        = "/" + infoService + "/Info"
+	relayPath       = "/" + relayService + "/Blocks"
+	healthCheckPath = "/" + grpchealth.HealthV1ServiceName + "/Check"
+	healthWatchPath = "/" + grpchealth.HealthV1ServiceName + "/Watch"
+	reflectMethod   = "ServerReflectionInfo"
+)
+
+var services = []string{
+	streamService, fetchService, infoService, relayService,
+	grpchealth.HealthV1ServiceName, grpcreflect.ReflectV1ServiceName, grpcreflect.ReflectV1AlphaServiceName,
+}
+
+// route is one gRPC method.
+type route struct {
+	handler http.Handler
+	quota   *quota
+	public  bool // needs no credentials
+	dialog  bool // the client may send requests at any time
+}
+
+func (s *Server) newRoutes() map[string]route {
+	options := connect.WithHandlerOptions(
+		connect.WithReadMaxBytes(maxRequest),
+		connect.WithCompression("gzip", gzipReaders(maxRequest), newGzipWriter),
+		connect.WithCompression("zstd", zstdReaders(maxRequest), newZstdWriter),
+		connect.WithCompressMinBytes(1<<10),
+	)
+	// Separate quotas, so that long calls and those without credentials cannot crowd out the others.
+	calls := func() *quota { return &quota{limit: max(minCalls, s.limits.Streams)} }
+	_, health := grpchealth.NewHandler(healthChecker{s}, options)
+	reflector, reflections := grpcreflect.NewStaticReflector(services...), calls()
+	v1Path, v1 := grpcreflect.NewHandlerV1(reflector, options)
+	alphaPath, alpha := grpcreflect.NewHandlerV1Alpha(reflector, options)
+	return map[string]route{
+		streamPath:                {handler: streamHandler(s, streamPath, s.stream, options), quota: &s.streams},
+		relayPath:                 {handler: streamHandler(s, relayPath, s.relay, options), quota: &s.streams},
+		fetchPath:                 {handler: unaryHandler(s, fetchPath, s.fetch, options), quota: calls()},
+		infoPath:                  {handler: unaryHandler(s, infoPath, s.info, options), quota: calls()},
+		healthCheckPath:           {handler: health, quota: calls(), public: true},
+		healthWatchPath:           {handler: health, quota: calls(), public: true},
+		v1Path + reflectMethod:    {handler: v1, quota: reflections, dialog: true},
+		alphaPath + reflectMethod: {handler: alpha, quota: reflections, dialog: true},
+	}
+}
+
+func streamHandler[Req, Res any](
+	s *Server, path string, serve func(context.Context, *Req, *connect.ServerStream[Res]) error,
+	options connect.HandlerOption,
+) http.Handler {
+	return connect.NewServerStreamHandlerSimple(path,
+		func(ctx context.Context, req *Req, out *connect.ServerStream[Res]) error {
+			return s.forClient(ctx, serve(ctx, req, out))
+		}, options)
+}
+
+func unaryHandler[Req, Res any](
+	s *Server, path string, serve func(context.Context, *Req) (*Res, error), options connect.HandlerOption,
+) http.Handler {
+	return connect.NewUnaryHandlerSimple(path, func(ctx context.Context, req *Req) (*Res, error) {
+		res, err := serve(ctx, req)
+		return res, s.forClient(ctx, err)
+	}, options)
+}
+
+// healthChecker reports SERVING from the first block until a drain.
+type healthChecker struct{ *Server }
+
+func (h healthChecker) Check(_ context.Context, req *grpchealth.CheckRequest) (*grpchealth.CheckResponse, error) {
+	if req.Service != "" && !slices.Contains(services, req.Service) {
+		return nil, errorf(connect.CodeNotFound, "no service %.100q: leave the name empty", req.Service)
+	}
+	if span, _ := h.cfg.Source.Span(); span.First == 0 || h.draining.Err() != nil {
+		return &grpchealth.CheckResponse{Status: grpchealth.StatusNotServing}, nil
+	}
+	return &grpchealth.CheckResponse{Status: grpchealth.StatusServing}, nil
+}
+
+func (h healthChecker) Watch(ctx context.Context, _ *grpchealth.CheckRequest, changed func()) (func(), error) {
+	ctx, stop := context.WithCancel(ctx)
+	go func() {
+		if _, err := h.awaitBlocks(ctx); err != nil {
+			return
+		}
+		changed()
+		select {
+		case <-h.draining.Done():
+			changed()
+		case <-ctx.Done():
+		}
+	}()
+	return stop, nil
+}

@@ -1,0 +1,167 @@
+package firehose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/block"
+)
+
+// blockInterval is the least time between two blocks of an Antelope chain.
+const blockInterval = 500 * time.Millisecond
+
+// verifyChain refuses a cursor of another chain, and holds the stream while this reader is behind the cursor's final
+// block or on a fork without it.
+func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
+	if !f.unverified {
+		return nil
+	}
+	theirs, ours := f.at.final.Number(), span.Final.Number()
+	if theirs < span.First { // nothing to compare with; the parent of the next block decides
+		f.unverified = false
+		return nil
+	}
+	// Otherwise a cursor of a longer chain would wait for years.
+	if theirs > ours && ours > 0 && f.at.finalTime.Sub(span.Final.Time) < time.Duration(theirs-ours)*blockInterval {
+		return errOtherChain(theirs)
+	}
+	switch onBranch, err := f.onBranch(ctx, span, f.at.final); {
+	case errors.Is(err, block.ErrGap): // the client may need nothing from the gap
+	case err != nil:
+		return err
+	case onBranch:
+		f.unverified = theirs > ours
+	case theirs <= ours:
+		return errOtherChain(theirs)
+	default:
+		return errIdle
+	}
+	return nil
+}
+
+// onBranch reports whether a block is the head or one of its ancestors.
+func (f *follower) onBranch(ctx context.Context, span block.Span, id block.ID) (bool, error) {
+	switch number := id.Number(); {
+	case number >= span.Head.Number():
+		return id == span.Head.ID, nil
+	case number == span.Final.Number():
+		return id == span.Final.ID, nil
+	case number+1 < span.First:
+		return false, errBeforeFirst(number+1, span)
+	}
+	child, err := f.byNumber(ctx, span, id.Number()+1)
+	return err == nil && child.Parent == id, err
+}
+
+// undo takes back the client's blocks that are not on the head's branch.
+func (f *follower) undo(ctx context.Context, span block.Span) error {
+	if f.finalOnly {
+		return errorf(connect.CodeInvalidArgument, "the cursor's block %d was lost in a fork, and a final-only stream "+
+			"cannot undo it: resume without final_blocks_only, or %s", f.at.tip.Number(), f.restartHint())
+	}
+	lost, err := f.lostBlocks(ctx, span)
+	if err != nil {
+		return err
+	}
+	for _, id := range lost {
+		b, err := f.findLost(ctx, span, id)
+		if err != nil {
+			return err
+		}
+		f.at.retreat(b.Header)
+		if err := f.send(Undo, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lostBlocks lists the blocks to undo, newest first. It keeps only their ids, since a fork can be deep.
+func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID, error) {
+	if tip := f.at.tip; tip.Number() > span.Head.Number() {
+		// Either the head went back, and then the Source has the tip, or this reader is behind. Waiting is safe in
+		// both cases, also after an error.
+		if tip == f.notSeen {
+			return nil, errIdle
+		}
+		if _, err := f.history.byID(ctx, tip); err != nil {
+			f.notSeen = tip
+			return nil, errIdle
+		}
+	}
+	var lost []block.ID
+	at := f.at
+	for !at.empty() {
+		onBranch, err := f.onBranch(ctx, span, at.tip)
+		if err != nil {
+			return nil, err
+		}
+		if onBranch {
+			break
+		}
+		if at.tip.Number() <= at.final.Number() {
+			if at.final.Number() > span.Final.Number() {
+				return nil, errIdle // our branch is the one that will lose
+			}
+			return nil, errOtherChain(at.final.Number())
+		}
+		b, err := f.findLost(ctx, span, at.tip)
+		if err != nil {
+			return nil, err
+		}
+		lost = append(lost, b.ID)
+		at.retreat(b.Header)
+	}
+	if len(lost) == 0 || at.tip == span.Head.ID { // the branch has changed again, or the client is merely ahead
+		return nil, errIdle
+	}
+	return lost, nil
+}
+
+// findLost returns a block that must be undone, or an error that tells the client how to go on without it.
+func (f *follower) findLost(ctx context.Context, span block.Span, id block.ID) (*block.Block, error) {
+	b, err := f.findAnywhere(ctx, id)
+	switch {
+	case err == nil:
+		return b, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	}
+	code, where := connect.CodeNotFound, "no reader here has it"
+	if !errors.Is(err, block.ErrNotFound) {
+		f.log.Debug("cannot look for a lost block", logkey.Err, err)
+		code, where = connect.CodeUnavailable, "the store or another reader, which may have it, does not answer"
+	}
+	err = errorf(code, "block %d (%s) must be undone, but %s: resume on the reader that sent it, or %s",
+		id.Number(), id, where, f.restartHint())
+	if id.Number() > span.Final.Number() {
+		return nil, missingError{err} // its fork may still reach this reader
+	}
+	return nil, err
+}
+
+// findAnywhere looks for a block in the Source, and then at other readers.
+func (s *Server) findAnywhere(ctx context.Context, id block.ID) (*block.Block, error) {
+	b, err := s.history.byID(ctx, id)
+	if err == nil || s.cfg.AskPeers == nil {
+		return b, err
+	}
+	b, peersErr := s.cfg.AskPeers(ctx, id)
+	if errors.Is(peersErr, block.ErrNotFound) {
+		return nil, err
+	}
+	return b, peersErr
+}
+
+func (f *follower) restartHint() string {
+	if final := f.at.final.Number(); final >= f.at.start {
+		return fmt.Sprintf("discard your blocks after the last final one, %d, and start without a cursor at %d",
+			final, final+1)
+	}
+	return fmt.Sprintf("discard your blocks, none of which was final, and start without a cursor at %d", f.at.start)
+}
