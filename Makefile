@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs drill sim sim-day mutants clean
+.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs drill sim sim-day mutants clean
 
 all: build
 
@@ -110,6 +110,16 @@ $(TOOLS)/fake-gcs-server-$(FAKE_GCS_SERVER_VER):
 	@mkdir -p $(TOOLS)/new
 	CGO_ENABLED=0 GOBIN=$(TOOLS)/new go install -ldflags '-s -w' github.com/fsouza/fake-gcs-server@$(FAKE_GCS_SERVER_VER)
 	@mv $(TOOLS)/new/fake-gcs-server $@
+
+# The gRPC client that knows the reader only by reflection. Tests that use it are skipped until it is installed.
+GRPCURL_VER := v1.9.4
+grpcurl: $(TOOLS)/grpcurl-$(GRPCURL_VER)
+	@echo $<
+
+$(TOOLS)/grpcurl-$(GRPCURL_VER):
+	@mkdir -p $(TOOLS)/new
+	CGO_ENABLED=0 GOBIN=$(TOOLS)/new go install -ldflags '-s -w' github.com/fullstorydev/grpcurl/cmd/grpcurl@$(GRPCURL_VER)
+	@mv $(TOOLS)/new/grpcurl $@
 
 # Figures, not tests: an idle manager, a signature through the gate beside one without it, the raft folder.
 bench: build bench-gate bench-raft bench-lease bench-api bench-log

@@ -69,7 +69,7 @@ func NewServer(cfg Config) *Server {
 	var protocols http.Protocols
 	protocols.SetHTTP1(true) // only to tell curl and browsers what this port is
 	protocols.SetHTTP2(true)
-	protocols.SetUnencryptedHTTP2(cfg.TLS == nil)
+	protocols.SetUnencryptedHTTP2(true)
 	s.http = &http.Server{
 		Handler: http.HandlerFunc(s.serveHTTP), Protocols: &protocols, ConnState: s.trackConnection,
 		MaxHeaderBytes: maxHeader, ReadTimeout: requestTimeout, IdleTimeout: idleTimeout,
@@ -85,7 +85,8 @@ func NewServer(cfg Config) *Server {
 	return s
 }
 
-// Serve accepts connections and closes l when it returns. It returns nil after Drain or Close.
+// Serve accepts connections and closes l when it returns. It returns nil after Drain or Close. Without Config.TLS, l
+// may yield both plain connections and *tls.Conn.
 func (s *Server) Serve(l net.Listener) error {
 	if s.cfg.TLS != nil {
 		l = tls.NewListener(l, withHTTP2(s.cfg.TLS))
