@@ -115,6 +115,7 @@ func (s *Server) admit(c *call, path string) error {
 		s.running.Add(1)
 		if q == &s.streams {
 			s.streaming.Add(1)
+			s.opened.Add(1)
 		}
 		return nil
 	case q == &s.streams:

@@ -99,6 +99,7 @@ type Status struct {
 	HistoryWaiting int
 	Draining       bool
 
+	Opened  uint64            // streams
 	Blocks  uint64            // sent by streams and by Fetch, undone ones included
 	Undos   uint64            // responses with STEP_UNDO
 	Bytes   uint64            // sent, after compression

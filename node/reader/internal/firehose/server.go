@@ -45,9 +45,9 @@ type Server struct {
 	streaming sync.WaitGroup // the calls that count as streams
 	running   sync.WaitGroup // all calls
 
-	connections          atomic.Int64
-	blocks, undos, bytes atomic.Uint64
-	refused              meter.Tally
+	connections                  atomic.Int64
+	opened, blocks, undos, bytes atomic.Uint64
+	refused                      meter.Tally
 }
 
 // NewServer returns a server that does nothing until Serve is called.
@@ -223,7 +223,7 @@ func (s *Server) Status() Status {
 	return Status{
 		Connections: int(s.connections.Load()), Streams: s.streams.used, MaxStreams: s.streams.limit,
 		HistoryReads: len(s.history.slots), HistoryWaiting: int(s.history.waiting.Load()),
-		Draining: s.draining.Err() != nil,
-		Blocks:   s.blocks.Load(), Undos: s.undos.Load(), Bytes: s.bytes.Load(), Refused: s.refused.Read(),
+		Draining: s.draining.Err() != nil, Opened: s.opened.Load(),
+		Blocks: s.blocks.Load(), Undos: s.undos.Load(), Bytes: s.bytes.Load(), Refused: s.refused.Read(),
 	}
 }
