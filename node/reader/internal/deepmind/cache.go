@@ -1,0 +1,111 @@
+package deepmind
+
+import (
+	"container/list"
+	"unique"
+
+	"roundtable/chain/abi"
+)
+
+const (
+	// maxABI is the size of the largest ABI that is parsed. nodeos refuses a transaction of half that by default.
+	maxABI = 2 << 20
+
+	// The other limits apply to an ABI's weight: its size plus the memory that it takes when parsed.
+	cacheWeight = 64 << 20
+	// blockWeight and transactionWeight limit how much a block can have parsed, whatever the cache holds. Each
+	// transaction brings an allowance of its own, so that a hostile one cannot take the JSON from those after it.
+	blockWeight       = 32 << 20
+	transactionWeight = 512 << 10
+)
+
+// contract is one version of an account's ABI. It is parsed when it is first needed.
+type contract struct {
+	raw    unique.Handle[string] // many accounts have the same ABI
+	weight int                   // 0 until it has been parsed
+	broken bool
+
+	parsed *abi.ABI      // nil unless it is in the cache
+	entry  *list.Element // likewise
+	round  uint64        // the last in which it was paid for
+}
+
+// newContract returns nil for an empty ABI.
+func newContract(raw []byte) *contract {
+	if len(raw) == 0 || len(raw) > maxABI {
+		return nil
+	}
+	return &contract{raw: unique.Make(string(raw))}
+}
+
+// cache keeps the parsed ABIs that were used last.
+//
+// Without a limit, a few bytes of actions could make it parse large ABIs over and over. But what the limit refuses must
+// not depend on what the cache holds, which differs between readers. So each block pays for every ABI that it uses,
+// parsed already or not, and once paid for, an ABI stays until the end of the round. A round ends with the block, or
+// when its ABIs would not fit into the cache.
+type cache struct {
+	recent list.List // of *contract, newest first
+	weight int
+	credit int64
+	round  uint64
+	paid   int // the weight of this round's ABIs
+}
+
+func (c *cache) startBlock() {
+	c.credit = blockWeight
+	c.startRound()
+}
+
+func (c *cache) startRound() { c.round, c.paid = c.round+1, 0 }
+
+// get returns the parsed ABI, or nil if it is missing, broken, or more than the block can afford.
+func (c *cache) get(k *contract) *abi.ABI {
+	if k == nil {
+		return nil
+	}
+	if k.round == c.round {
+		return k.parsed
+	}
+	parsed := k.parsed
+	if k.weight == 0 {
+		parsed = k.parse() // once for each ABI in the input, which is paid for by its size
+	}
+	if k.broken || int64(k.weight) > min(c.credit, blockWeight) {
+		return nil
+	}
+	if parsed == nil {
+		parsed = k.parse()
+	}
+	if c.paid+k.weight > cacheWeight {
+		c.startRound()
+	}
+	c.credit -= int64(k.weight)
+	c.paid += k.weight
+	k.round = c.round
+	c.keep(k, parsed)
+	return parsed
+}
+
+func (c *cache) keep(k *contract, parsed *abi.ABI) {
+	if k.entry != nil {
+		c.recent.MoveToFront(k.entry)
+		return
+	}
+	k.parsed, k.entry = parsed, c.recent.PushFront(k)
+	for c.weight += k.weight; c.weight > cacheWeight; {
+		oldest := c.recent.Remove(c.recent.Back()).(*contract)
+		oldest.parsed, oldest.entry = nil, nil
+		c.weight -= oldest.weight
+	}
+}
+
+func (k *contract) parse() *abi.ABI {
+	raw := k.raw.Value()
+	parsed, err := abi.ParseFirehose([]byte(raw))
+	k.weight, k.broken = len(raw), err != nil
+	if !k.broken {
+		k.weight += parsed.Size()
+	}
+	return parsed
+}

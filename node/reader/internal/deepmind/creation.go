@@ -1,0 +1,124 @@
+package deepmind
+
+import (
+	"errors"
+	"slices"
+
+	"roundtable/node/reader/internal/pb/field"
+	"roundtable/node/reader/internal/protobuf"
+)
+
+type creationKind uint8
+
+const (
+	createRoot creationKind = iota
+	createNotification
+	createContextFree
+	createInline
+)
+
+var errCreations = errors.New("the CREATION_OP lines do not match the actions: lines were lost or repeated. " +
+	"nodeos repeats them when it interrupts a transaction for a compiled contract; set eos-vm-oc-enable = none")
+
+// creation is an action of the transaction itself, or one that another action has created.
+type creation struct {
+	kind    creationKind
+	creator uint32 // its creator's place in the order of execution; for a root, its own
+
+	// Set by creationTree.
+	executed uint32
+	children span // of the list of creations
+}
+
+// readCreation reads: kind action.
+func readCreation(w *words) (c creation) {
+	switch kind := w.next("kind of creation"); string(kind) {
+	case "ROOT":
+		c.kind = createRoot
+	case "NOTIFY":
+		c.kind = createNotification
+	case "CFA_INLINE":
+		c.kind = createContextFree
+	case "INLINE":
+		c.kind = createInline
+	default:
+		w.unknown("kind of creation", kind)
+	}
+	c.creator = w.uint32("action index")
+	return c
+}
+
+// creationTree works out which action created which, by going through the order in which nodeos executes them. It
+// uses stacks instead of recursion, because the input decides the depth.
+type creationTree struct {
+	nodes    []creation
+	next     int    // the first node whose creator has not been executed
+	executed uint32 // the number of actions so far
+
+	waiting, notified []int
+	walk              []walkStep
+}
+
+type walkStep struct{ node, parent int }
+
+// write writes the tree as fields of a trace: depth first, with children in the order of their creation.
+func (t *creationTree) write(out *protobuf.Writer, creations []creation) error {
+	t.nodes, t.next, t.executed = creations, 0, 0
+	for t.next < len(t.nodes) {
+		root := t.next
+		if t.nodes[root].kind != createRoot || t.nodes[root].creator != t.executed {
+			return errCreations
+		}
+		t.next++
+		for t.waiting = append(t.waiting[:0], root); len(t.waiting) > 0; {
+			t.executeNext()
+		}
+		t.writeRoot(out, root)
+	}
+	return nil
+}
+
+// executeNext executes the action on top of the stack and all its notifications. What these create is executed next:
+// first the context-free actions, then the others.
+func (t *creationTree) executeNext() {
+	top, first := len(t.waiting)-1, t.next
+	t.notified, t.waiting = append(t.notified[:0], t.waiting[top]), t.waiting[:top]
+	for i := 0; i < len(t.notified); i++ {
+		node := &t.nodes[t.notified[i]]
+		node.executed, node.children.from = t.executed, t.next
+		for ; t.next < len(t.nodes) && t.nodes[t.next].creator == t.executed; t.next++ {
+			if t.nodes[t.next].kind == createRoot {
+				break
+			}
+			if t.nodes[t.next].kind == createNotification {
+				t.notified = append(t.notified, t.next)
+			}
+		}
+		node.children.to = t.next
+		t.executed++
+	}
+	for _, kind := range [...]creationKind{createInline, createContextFree} {
+		for i, child := range slices.Backward(t.nodes[first:t.next]) {
+			if child.kind == kind {
+				t.waiting = append(t.waiting, first+i)
+			}
+		}
+	}
+}
+
+func (t *creationTree) writeRoot(out *protobuf.Writer, root int) {
+	// Earlier roots have written one entry for each node before this one.
+	position := root
+	for t.walk = append(t.walk[:0], walkStep{root, -1}); len(t.walk) > 0; position++ {
+		step := t.walk[len(t.walk)-1]
+		t.walk = t.walk[:len(t.walk)-1]
+		node := &t.nodes[step.node]
+		start := out.Begin(field.TransactionTrace_CreationTree)
+		out.Int(field.CreationFlatNode_CreatorActionIndex, int64(step.parent))
+		out.Uint(field.CreationFlatNode_ExecutionActionIndex, uint64(node.executed))
+		out.End(start)
+		for child := node.children.to - 1; child >= node.children.from; child-- {
+			t.walk = append(t.walk, walkStep{child, position})
+		}
+	}
+}

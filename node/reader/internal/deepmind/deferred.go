@@ -1,0 +1,118 @@
+package deepmind
+
+import (
+	"math"
+
+	"roundtable/node/reader/internal/pb/antelope"
+	"roundtable/node/reader/internal/pb/field"
+	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
+)
+
+// afterActions is an action index beyond those of any transaction.
+const afterActions = math.MaxUint32
+
+// transactionOps are operations that contain a transaction, deferred or implicit. The transaction stays in nodeos'
+// format until the ABIs for its actions are known.
+type transactionOps struct {
+	protobuf.Writer // for each operation, its other fields and then the transaction
+	list            []transactionOp
+	written         int
+}
+
+type transactionOp struct {
+	kind                *transactionKind
+	action              uint32 // the ABIs are those in force at this action
+	fields, transaction span
+}
+
+type transactionKind struct {
+	message, transaction protobuf.Field
+	write                func(*protobuf.Writer, protobuf.Field, []byte, unpack.ActionJSON) error
+}
+
+var (
+	implicitKind = &transactionKind{
+		field.Block_UnfilteredImplicitTransactionOps, field.TrxOp_Transaction, unpack.SignedTransaction,
+	}
+	// A user's delayed transaction has signatures; one that a contract has sent does not.
+	delayedKind  = &transactionKind{field.TransactionTrace_DtrxOps, field.DTrxOp_Transaction, unpack.SignedTransaction}
+	deferredKind = &transactionKind{field.TransactionTrace_DtrxOps, field.DTrxOp_Transaction, unpack.Transaction}
+)
+
+func (o *transactionOps) reset() {
+	o.Reset()
+	o.list, o.written = o.list[:0], 0
+}
+
+// add completes the operation whose fields begin at from, with the transaction at the end of the line.
+func (o *transactionOps) add(w *words, kind *transactionKind, action uint32, from int, scratch *protobuf.Writer) {
+	op := transactionOp{kind: kind, action: action, fields: span{from, len(o.Buf)}}
+	o.Buf = w.unhex(o.Buf, "transaction", w.last("transaction"))
+	op.transaction = span{op.fields.to, len(o.Buf)}
+	o.list = append(o.list, op)
+	// A trial run, so that an error names this line and not a later one.
+	scratch.Reset()
+	w.check("transaction", kind.write(scratch, kind.transaction, op.transaction.of(o.Buf), nil))
+}
+
+// write writes the operations up to those of an action, except the ones that it has written before.
+func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.ActionJSON) {
+	for ; o.written < len(o.list) && o.list[o.written].action <= action; o.written++ {
+		op := &o.list[o.written]
+		start := out.Begin(op.kind.message)
+		out.Buf = append(out.Buf, op.fields.of(o.Buf)...)
+		_ = op.kind.write(out, op.kind.transaction, op.transaction.of(o.Buf), json) // add has checked it
+		out.End(start)
+	}
+}
+
+// readImplicit reads: CREATE onblock|onerror id transaction.
+func (b *openBlock) readImplicit(w *words) {
+	if op := w.next("operation"); string(op) != "CREATE" {
+		w.unknown("operation", op)
+	}
+	o := &b.implicit
+	from := len(o.Buf)
+	o.Int(field.TrxOp_Operation, int64(antelope.TrxOp_OPERATION_CREATE))
+	o.Bytes(field.TrxOp_Name, w.name("name"))
+	id, _ := w.digest("transaction id")
+	o.Bytes(field.TrxOp_TransactionId, id)
+	o.add(w, implicitKind, afterActions, from, &b.scratch)
+}
+
+var deferredOperations = enum{
+	"CREATE":        int32(antelope.DTrxOp_OPERATION_CREATE),
+	"PUSH_CREATE":   int32(antelope.DTrxOp_OPERATION_PUSH_CREATE),
+	"FAILED":        int32(antelope.DTrxOp_OPERATION_FAILED),
+	"CANCEL":        int32(antelope.DTrxOp_OPERATION_CANCEL),
+	"MODIFY_CANCEL": int32(antelope.DTrxOp_OPERATION_MODIFY_CANCEL),
+	"MODIFY_CREATE": int32(antelope.DTrxOp_OPERATION_MODIFY_CREATE),
+}
+
+// readDeferred reads: FAILED action, or operation action sender sender-id payer published delay expiry id transaction.
+func (b *openBlock) readDeferred(w *words) {
+	op := antelope.DTrxOp_Operation(w.enum("operation", deferredOperations))
+	action := w.uint32("action index")
+	if op == antelope.DTrxOp_OPERATION_FAILED {
+		b.pending.revert() // the line itself appears in no trace
+		return
+	}
+	o := &b.pending.deferred
+	from := len(o.Buf)
+	o.Int(field.DTrxOp_Operation, int64(op))
+	o.Uint(field.DTrxOp_ActionIndex, uint64(action))
+	o.Bytes(field.DTrxOp_Sender, w.name("sender"))
+	o.Bytes(field.DTrxOp_SenderId, w.text("sender id"))
+	o.Bytes(field.DTrxOp_Payer, w.name("payer"))
+	o.Bytes(field.DTrxOp_PublishedAt, w.text("time of publication"))
+	o.Bytes(field.DTrxOp_DelayUntil, w.text("end of the delay"))
+	o.Bytes(field.DTrxOp_ExpirationAt, w.text("expiration"))
+	id, _ := w.digest("transaction id")
+	o.Bytes(field.DTrxOp_TransactionId, id)
+	if op == antelope.DTrxOp_OPERATION_PUSH_CREATE {
+		o.add(w, delayedKind, afterActions, from, &b.scratch)
+	} else {
+		o.add(w, deferredKind, action, from, &b.scratch)
+	}
+}

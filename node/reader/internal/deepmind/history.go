@@ -1,0 +1,85 @@
+package deepmind
+
+import (
+	"slices"
+
+	"roundtable/node/reader/internal/unpack"
+)
+
+// contracts has the accounts that have an ABI.
+type contracts map[unpack.Name]*contract
+
+func (all contracts) set(account unpack.Name, c *contract) {
+	if c == nil {
+		delete(all, account)
+	} else {
+		all[account] = c
+	}
+}
+
+// history has the ABIs in force, and can take back the changes of reversible blocks.
+type history struct {
+	current contracts
+	changes []change // oldest first
+	settled uint32   // the last block with a change that can no longer be taken back
+}
+
+type change struct {
+	block    uint32
+	account  unpack.Name
+	previous *contract // nil if there was none
+}
+
+// apply applies the data of a setabi action.
+//
+// An empty or broken ABI replaces a good one like any other. Keeping the good one would make the output depend on when
+// nodeos was last started, because its list of ABIs has only the newest.
+func (h *history) apply(block uint32, data []byte) {
+	r := unpack.NewReader(data)
+	account, raw := r.Name(), r.Bytes()
+	if r.Err() != nil {
+		return // nodeos cannot have stored it either
+	}
+	h.changes = append(h.changes, change{block, account, h.current[account]})
+	h.current.set(account, newContract(raw))
+}
+
+// undoTo takes back all changes but the first count.
+func (h *history) undoTo(count int) {
+	for _, c := range slices.Backward(h.changes[count:]) {
+		h.current.set(c.account, c.previous)
+	}
+	h.changes = slices.Delete(h.changes, count, len(h.changes))
+}
+
+// undoFrom takes back the changes of a block and of all later ones.
+func (h *history) undoFrom(block uint32) { h.undoTo(h.countUpTo(block - 1)) }
+
+// settle forgets the ABIs that were replaced in irreversible blocks.
+func (h *history) settle(lib uint32) {
+	if count := h.countUpTo(lib); count > 0 {
+		h.settled = h.changes[count-1].block
+		clear(h.changes[:count])
+		h.changes = h.changes[count:]
+	}
+}
+
+func (h *history) countUpTo(block uint32) int {
+	count, _ := slices.BinarySearchFunc(h.changes, block, func(c change, block uint32) int {
+		if c.block <= block {
+			return -1
+		}
+		return 1
+	})
+	return count
+}
+
+// restart takes the ABIs from a start of nodeos. That node may have reversible blocks, so the changes that lead up to
+// its head are kept, unless there is a gap between that head and the last block seen.
+func (h *history) restart(d *dump, last uint32) {
+	if d.head > last || d.head < h.settled {
+		*h = history{}
+	}
+	h.undoTo(h.countUpTo(d.head))
+	h.current = d.contracts
+}

@@ -1,0 +1,116 @@
+package deepmind
+
+import (
+	"roundtable/chain/abi"
+	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
+)
+
+// Limits on the JSON of a block, in bytes. A failed conversion counts with the work that it took. Each value brings an
+// allowance that is enough for ordinary data, so that a hostile transaction cannot take the JSON from those after it.
+// The allowance comes from the data and not from the lines, whose length differs between nodes.
+const (
+	blockJSON    = 4 << 20
+	valueJSON    = 512
+	jsonPerByte  = 16
+	maxBlockJSON = 256 << 20
+)
+
+const (
+	eosio      unpack.Name = 0x5530ea0000000000
+	eosioToken unpack.Name = 0x5530ea033482a600
+	setabi     unpack.Name = 0xc2b263b800000000
+	transfer   unpack.Name = 0xcdcd3c2d57000000
+
+	maxNameLength   = 13
+	minTransferSize = 33
+)
+
+// tokenTransfer is the type of eosio.token::transfer, which Firehose decodes whatever the account's ABI says.
+var tokenTransfer = func() abi.Type {
+	token, err := abi.ParseJSON([]byte(`{
+		"version": "eosio::abi/1.0",
+		"actions": [{"name": "transfer", "type": "transfer"}],
+		"structs": [{"name": "transfer", "fields": [
+			{"name": "from", "type": "name"}, {"name": "to", "type": "name"},
+			{"name": "quantity", "type": "asset"}, {"name": "memo", "type": "string"}
+		]}]
+	}`))
+	if err != nil {
+		panic(err)
+	}
+	t, _ := token.Action("transfer")
+	return t
+}()
+
+// abis converts the data of contracts to JSON by the ABIs in force. Anyone can publish an ABI, so nothing here is an
+// error: data that cannot be converted within the limits has no JSON.
+type abis struct {
+	history
+	cache         cache
+	credit, spent int64
+	actionJSON    unpack.ActionJSON // appendAction, bound once because binding allocates
+}
+
+func (a *abis) startBlock() {
+	a.cache.startBlock()
+	a.credit, a.spent = blockJSON, 0
+}
+
+// startTransaction returns the argument of undoTo that takes back the transaction's changes.
+func (a *abis) startTransaction() (mark int) {
+	a.cache.credit += transactionWeight
+	return len(a.changes)
+}
+
+func (a *abis) of(account unpack.Name) *abi.ABI { return a.cache.get(a.current[account]) }
+
+func (a *abis) table(code unpack.Name, table []byte) (abi.Type, bool) {
+	if contract := a.of(code); contract != nil {
+		return contract.Table(string(table))
+	}
+	return abi.Type{}, false
+}
+
+func (a *abis) result(account, action unpack.Name) (abi.Type, bool) {
+	if contract := a.of(account); contract != nil {
+		return contract.Result(string(action.Append(make([]byte, 0, maxNameLength))))
+	}
+	return abi.Type{}, false
+}
+
+func (a *abis) appendAction(dst []byte, account, action unpack.Name, data []byte) []byte {
+	if account == eosioToken && action == transfer && len(data) >= minTransferSize {
+		return a.appendJSON(dst, tokenTransfer, data)
+	}
+	if contract := a.of(account); contract != nil {
+		if t, ok := contract.Action(string(action.Append(make([]byte, 0, maxNameLength)))); ok {
+			return a.appendJSON(dst, t, data)
+		}
+	}
+	return dst
+}
+
+// writeJSON writes the JSON of data as a field. It reports false if there is data that it could not convert.
+func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, t abi.Type, data []byte) bool {
+	if len(data) == 0 {
+		return true
+	}
+	start := out.Begin(f)
+	out.Buf = a.appendJSON(out.Buf, t, data)
+	converted := len(out.Buf) > start
+	out.EndString(start)
+	return converted
+}
+
+func (a *abis) appendJSON(dst []byte, t abi.Type, data []byte) []byte {
+	a.credit += valueJSON + jsonPerByte*int64(len(data))
+	limit := min(a.credit, maxBlockJSON-a.spent)
+	if limit <= 0 {
+		return dst
+	}
+	dst, spent, _ := t.AppendWithin(dst, data, int(limit)) // on an error it appends nothing
+	a.credit = max(a.credit-int64(spent), 0)
+	a.spent += int64(spent)
+	return dst
+}

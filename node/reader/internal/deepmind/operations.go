@@ -1,0 +1,170 @@
+package deepmind
+
+import (
+	"bytes"
+
+	"roundtable/node/reader/internal/pb/field"
+	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
+)
+
+// The values that the Operation enums of rows, permissions and resource limits have in common.
+const (
+	opInsert = 1
+	opUpdate = 2
+	opRemove = 3
+)
+
+// span is a part of a buffer that may move as it grows.
+type span struct{ from, to int }
+
+func (s span) of(buf []byte) []byte { return buf[s.from:s.to] }
+
+// operations are the changes of state that nodeos prints before the trace that they belong to. Most are encoded at
+// once, as fields of a TransactionTrace. Those with JSON wait for the trace, which may change the ABIs.
+type operations struct {
+	limits    protobuf.Writer
+	plain     protobuf.Writer // features, permissions, RAM corrections and tables
+	ram       ramOps
+	rows      rowOps
+	deferred  transactionOps
+	creations []creation
+}
+
+func (o *operations) reset() {
+	o.revert()
+	o.limits.Reset()
+	o.ram.reset()
+}
+
+// revert drops what nodeos undoes when a deferred transaction fails. It still bills the resources, and still removes
+// the transaction from its queue.
+func (o *operations) revert() {
+	o.plain.Reset()
+	o.ram.revert()
+	o.rows.reset()
+	o.deferred.reset()
+	o.creations = o.creations[:0]
+}
+
+// readOperation reports whether kind is that of an operation.
+func (b *openBlock) readOperation(kind []byte, w *words) bool {
+	switch o := &b.pending; string(kind) {
+	case "CREATION_OP":
+		o.creations = append(o.creations, readCreation(w))
+	case "DB_OP":
+		o.rows.read(w)
+	case "RLIMIT_OP":
+		b.readLimit(w)
+	case "RAM_OP":
+		o.ram.read(w)
+	case "TRX_OP":
+		b.readImplicit(w)
+	case "DTRX_OP":
+		b.readDeferred(w)
+	case "TBL_OP":
+		readTable(&o.plain, w)
+	case "PERM_OP":
+		readPermission(&o.plain, w)
+	case "FEATURE_OP":
+		readFeature(&o.plain, w)
+	case "RAM_CORRECTION_OP":
+		readRAMCorrection(&o.plain, w)
+	default:
+		return false
+	}
+	return true
+}
+
+// change reads INS, UPD or REM.
+func (w *words) change() uint64 {
+	word := w.next("operation")
+	switch string(word) {
+	case "INS":
+		return opInsert
+	case "UPD":
+		return opUpdate
+	case "REM":
+		return opRemove
+	}
+	w.unknown("operation", word)
+	return 0
+}
+
+func (w *words) actionIndex() uint64 { return uint64(w.uint32("action index")) }
+
+// readLimit reads: kind INS|UPD json.
+func (b *openBlock) readLimit(w *words) {
+	kind := w.next("kind of limit")
+	out, f := &b.pending.limits, protobuf.Field(field.TransactionTrace_RlimitOps)
+	if string(kind) == "CONFIG" || string(kind) == "STATE" {
+		out, f = &b.limits, field.Block_RlimitOps
+	}
+	op := w.change()
+	if op == opRemove {
+		w.unknown("operation", []byte("REM"))
+	}
+	start := out.Begin(f)
+	out.Uint(field.RlimitOp_Operation, op)
+	w.check("limit", unpack.ResourceLimit(out, kind, w.last("limit")))
+	out.End(start)
+}
+
+// readTable reads: INS|REM action code scope table payer.
+func readTable(out *protobuf.Writer, w *words) {
+	const tableRemove = 2 // a table has no update
+	op := w.change()
+	switch op {
+	case opUpdate:
+		w.unknown("operation", []byte("UPD"))
+	case opRemove:
+		op = tableRemove
+	}
+	start := out.Begin(field.TransactionTrace_TableOps)
+	out.Uint(field.TableOp_Operation, op)
+	out.Uint(field.TableOp_ActionIndex, w.actionIndex())
+	out.Bytes(field.TableOp_Code, w.name("code"))
+	out.Bytes(field.TableOp_Scope, w.name("scope"))
+	out.Bytes(field.TableOp_TableName, w.name("table"))
+	out.Bytes(field.TableOp_Payer, w.name("payer"))
+	out.End(start)
+}
+
+// readPermission reads: INS|UPD|REM action [id] json.
+func readPermission(out *protobuf.Writer, w *words) {
+	op := w.change()
+	start := out.Begin(field.TransactionTrace_PermOps)
+	out.Uint(field.PermOp_Operation, op)
+	out.Uint(field.PermOp_ActionIndex, w.actionIndex())
+	var id uint64
+	if !bytes.HasPrefix(w.rest, []byte("{")) {
+		id = w.uint64("permission id")
+	}
+	switch json := w.last("permission"); op {
+	case opInsert:
+		w.check("permission", unpack.Permission(out, field.PermOp_NewPerm, id, json))
+	case opUpdate:
+		w.check("permission", unpack.PermissionChange(out, id, json))
+	case opRemove:
+		w.check("permission", unpack.Permission(out, field.PermOp_OldPerm, id, json))
+	}
+	out.End(start)
+}
+
+// readFeature reads: ACTIVATE digest json, or PRE_ACTIVATE action digest json.
+func readFeature(out *protobuf.Writer, w *words) {
+	kind := w.next("operation")
+	start := out.Begin(field.TransactionTrace_FeatureOps)
+	out.Bytes(field.FeatureOp_Kind, kind)
+	switch string(kind) {
+	case "ACTIVATE":
+	case "PRE_ACTIVATE":
+		out.Uint(field.FeatureOp_ActionIndex, w.actionIndex())
+	default:
+		w.unknown("operation", kind)
+	}
+	digest, _ := w.digest("feature digest")
+	out.Bytes(field.FeatureOp_FeatureDigest, digest)
+	w.check("feature", unpack.Feature(out, field.FeatureOp_Feature, w.last("feature")))
+	out.End(start)
+}

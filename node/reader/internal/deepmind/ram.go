@@ -1,0 +1,100 @@
+package deepmind
+
+import (
+	"strings"
+
+	"roundtable/node/reader/internal/pb/antelope"
+	"roundtable/node/reader/internal/pb/field"
+	"roundtable/node/reader/internal/protobuf"
+)
+
+// enum maps the words of a line to the values of a protobuf enum.
+type enum map[string]int32
+
+var (
+	ramNamespaces = newEnum(antelope.RAMOp_Namespace_value, "NAMESPACE_", enum{})
+	ramActions    = newEnum(antelope.RAMOp_Action_value, "ACTION_", enum{
+		"create": int32(antelope.RAMOp_ACTION_ADD), "erase": int32(antelope.RAMOp_ACTION_REMOVE),
+	})
+	ramOperations = newEnum(antelope.RAMOp_Operation_value, "OPERATION_", enum{
+		".": int32(antelope.RAMOp_OPERATION_DEPRECATED),
+	})
+)
+
+// newEnum adds the enum's own names, in lower case and without their prefix, to some synonyms.
+func newEnum(values map[string]int32, prefix string, synonyms enum) enum {
+	for name, value := range values {
+		synonyms[strings.ToLower(strings.TrimPrefix(name, prefix))] = value
+	}
+	return synonyms
+}
+
+func (w *words) enum(what string, values enum) int64 {
+	word := w.next(what)
+	value, ok := values[string(word)]
+	if !ok {
+		w.unknown(what, word)
+	}
+	return int64(value)
+}
+
+// ramOps are the RAM operations of one transaction.
+type ramOps struct {
+	protobuf.Writer
+	removals []span // the operations that take a deferred transaction off the queue
+}
+
+// read reads: action key namespace change tag payer usage delta.
+func (o *ramOps) read(w *words) {
+	from := len(o.Buf)
+	start := o.Begin(field.TransactionTrace_RamOps)
+	o.Uint(field.RAMOp_ActionIndex, w.actionIndex())
+	o.Bytes(field.RAMOp_UniqueKey, w.text("key"))
+	namespace, action := w.enum("namespace", ramNamespaces), w.enum("action", ramActions)
+	o.Int(field.RAMOp_Namespace, namespace)
+	o.Int(field.RAMOp_Action, action)
+	o.Int(field.RAMOp_Operation, w.enum("tag", ramOperations))
+	o.Bytes(field.RAMOp_Payer, w.name("payer"))
+	o.Uint(field.RAMOp_Usage, w.uint64("usage"))
+	o.Int(field.RAMOp_Delta, w.int64("delta"))
+	o.End(start)
+	if namespace == int64(antelope.RAMOp_NAMESPACE_DEFERRED_TRX) && action == int64(antelope.RAMOp_ACTION_REMOVE) {
+		o.removals = append(o.removals, span{from, len(o.Buf)})
+	}
+}
+
+func (o *ramOps) reset() {
+	o.Reset()
+	o.removals = o.removals[:0]
+}
+
+// revert keeps only the removal of the transaction that is running.
+func (o *ramOps) revert() {
+	if len(o.removals) == 0 {
+		o.Reset()
+		return
+	}
+	o.Buf = append(o.Buf[:0], o.removals[0].of(o.Buf)...)
+	o.removals = append(o.removals[:0], span{0, len(o.Buf)})
+}
+
+// moveRemovals moves the removals of deferred transactions to another trace.
+func (o *ramOps) moveRemovals(out *protobuf.Writer) {
+	kept, from := o.Buf[:0], 0
+	for _, removal := range o.removals {
+		out.Buf = append(out.Buf, removal.of(o.Buf)...)
+		kept, from = append(kept, o.Buf[from:removal.from]...), removal.to
+	}
+	o.Buf, o.removals = append(kept, o.Buf[from:]...), o.removals[:0]
+}
+
+// readRAMCorrection reads: action id key payer delta.
+func readRAMCorrection(out *protobuf.Writer, w *words) {
+	w.actionIndex() // the message has no field for it
+	start := out.Begin(field.TransactionTrace_RamCorrectionOps)
+	out.Bytes(field.RAMCorrectionOp_CorrectionId, w.text("correction id"))
+	out.Bytes(field.RAMCorrectionOp_UniqueKey, w.text("key"))
+	out.Bytes(field.RAMCorrectionOp_Payer, w.name("payer"))
+	out.Int(field.RAMCorrectionOp_Delta, w.int64("delta"))
+	out.End(start)
+}

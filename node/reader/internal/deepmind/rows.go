@@ -1,0 +1,90 @@
+package deepmind
+
+import (
+	"encoding/binary"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"roundtable/node/reader/internal/pb/field"
+	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
+)
+
+// rowOps are the changes of table rows in one transaction.
+type rowOps struct {
+	protobuf.Writer // the fields of each DBOp, without its JSON
+	list            []rowOp
+}
+
+type rowOp struct {
+	code                  unpack.Name
+	fields                span
+	table, oldRow, newRow span // within fields
+}
+
+func (o *rowOps) reset() {
+	o.Reset()
+	o.list = o.list[:0]
+}
+
+// read reads: INS|UPD|REM action payer code scope table key data. An update has old:new as its payer and its data.
+func (o *rowOps) read(w *words) {
+	row := rowOp{fields: span{from: len(o.Buf)}}
+	op := w.change()
+	o.Uint(field.DBOp_Operation, op)
+	o.Uint(field.DBOp_ActionIndex, w.actionIndex())
+	switch op {
+	case opRemove:
+		o.Bytes(field.DBOp_OldPayer, w.name("payer"))
+	case opUpdate:
+		o.Bytes(field.DBOp_OldPayer, w.nameUntil(':', "old payer"))
+		fallthrough
+	default:
+		o.Bytes(field.DBOp_NewPayer, w.name("payer"))
+	}
+	code := w.next("code")
+	row.code = w.parseName("code", code)
+	o.Bytes(field.DBOp_Code, code)
+	o.Bytes(field.DBOp_Scope, w.name("scope"))
+	table := w.name("table")
+	o.Bytes(field.DBOp_TableName, table)
+	row.table = span{len(o.Buf) - len(table), len(o.Buf)}
+	o.Bytes(field.DBOp_PrimaryKey, w.name("primary key"))
+	switch op {
+	case opRemove:
+		row.oldRow = o.writeData(w, field.DBOp_OldData, w.last("row"))
+	case opUpdate:
+		row.oldRow = o.writeData(w, field.DBOp_OldData, w.until(':', "old row"))
+		fallthrough
+	default:
+		row.newRow = o.writeData(w, field.DBOp_NewData, w.last("new row"))
+	}
+	row.fields.to = len(o.Buf)
+	o.list = append(o.list, row)
+}
+
+func (o *rowOps) writeData(w *words, f protobuf.Field, text []byte) span {
+	if len(text) == 0 {
+		return span{}
+	}
+	o.Buf = binary.AppendUvarint(protowire.AppendTag(o.Buf, f, protowire.BytesType), uint64(len(text)/2))
+	from := len(o.Buf)
+	o.Buf = w.unhex(o.Buf, "row", text)
+	return span{from, len(o.Buf)}
+}
+
+// write writes the operations as fields of a trace, with the JSON that the present ABIs give.
+func (o *rowOps) write(out *protobuf.Writer, abis *abis) {
+	for i := range o.list {
+		row := &o.list[i]
+		start := out.Begin(field.TransactionTrace_DbOps)
+		out.Buf = append(out.Buf, row.fields.of(o.Buf)...)
+		if t, ok := abis.table(row.code, row.table.of(o.Buf)); ok {
+			// As in Firehose, the new row has no JSON if the old one does not fit the ABI.
+			if abis.writeJSON(out, field.DBOp_OldDataJson, t, row.oldRow.of(o.Buf)) {
+				abis.writeJSON(out, field.DBOp_NewDataJson, t, row.newRow.of(o.Buf))
+			}
+		}
+		out.End(start)
+	}
+}

@@ -1,0 +1,100 @@
+package deepmind
+
+import (
+	"bytes"
+	"encoding/base64"
+	"strings"
+
+	"roundtable/node/reader/internal/block"
+)
+
+const (
+	// genesisLine is the first line of a node that starts from the genesis state.
+	genesisLine = "RLIMIT_OP CONFIG INS "
+	// maxGenesis is far more than the 5 KB that nodeos prints.
+	maxGenesis = 1 << 20
+)
+
+// versions are the version lines without their minor number. Early builds of Leap 3 had another name, or none.
+var versions = []string{"spring 1 ", "leap 13 ", "mandel 13 ", "13 "}
+
+// genesis has the operations that create the system accounts. They go to the first trace of block 2. They are kept as
+// lines until that block is irreversible, because it can be started more than once.
+type genesis struct {
+	recording bool
+	lines     []byte
+}
+
+func (g *genesis) record(w *words, line []byte) {
+	if len(g.lines)+len(line) > maxGenesis {
+		w.failf("too many operations before the first block: the input must begin with a start of nodeos")
+		return
+	}
+	g.lines = append(append(g.lines, line...), '\n')
+}
+
+// replay adds the operations to a block that has just been started.
+func (g *genesis) replay(b *openBlock) error {
+	for line := range bytes.Lines(g.lines) {
+		w := words{rest: bytes.TrimSuffix(line, []byte("\n"))}
+		if kind := w.next("kind"); !b.readOperation(kind, &w) {
+			w.unknown("operation", kind)
+		}
+		if !w.end() {
+			return w.err
+		}
+	}
+	b.limits.Reset() // Firehose keeps only those that belong to a trace
+	return nil
+}
+
+// dump is the list of all ABIs that nodeos prints when it starts.
+type dump struct {
+	head      uint32
+	contracts contracts
+}
+
+func (d *Decoder) readVersion(w *words) {
+	version := w.last("version")
+	if !supported(string(version)) {
+		w.failf("version %.40q is not supported: use Leap 3 to 5 (leap 13 0) or Spring 1.x (spring 1 0), "+
+			"or a newer Roundtable", version)
+		return
+	}
+	d.discardBlock()
+	d.versioned, d.dump = true, nil
+}
+
+func supported(version string) bool {
+	for _, known := range versions {
+		if minor, ok := strings.CutPrefix(version, known); ok && minor != "" && strings.Trim(minor, "0123456789") == "" {
+			return true
+		}
+	}
+	return false
+}
+
+func (d *Decoder) readDump(w *words) {
+	step := w.next("step")
+	switch {
+	case !d.versioned:
+		w.failf("%w", errNoVersion)
+	case string(step) == "START":
+		d.discardBlock()
+		d.dump = &dump{head: w.uint32("block number"), contracts: contracts{}}
+		w.uint64("global sequence")
+	case d.dump == nil:
+		w.failf("no ABIDUMP START line came before: lines were lost")
+	case string(step) == "ABI":
+		account := w.parseName("account", w.next("account"))
+		// Some versions of nodeos add a surplus padding character.
+		raw, err := base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(w.last("ABI"), "="))
+		w.check("ABI", err)
+		d.dump.contracts.set(account, newContract(raw))
+	case string(step) == "END":
+		d.abis.restart(d.dump, d.head)
+		d.head, d.headID, d.dump = d.dump.head, block.ID{}, nil
+	default:
+		w.unknown("step", step)
+	}
+}

@@ -1,0 +1,146 @@
+package deepmind
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"maps"
+	"slices"
+	"unique"
+
+	"roundtable/node/reader/internal/unpack"
+)
+
+// A saved state is stateMagic, the fields in nodeos' binary format, and a CRC-32 of both. An ABI is written as a
+// number: 0 for none, n for the nth distinct one. Its bytes follow the first use of that number.
+const stateMagic = "deep-mind state 1\n"
+
+var errStateDamaged = errors.New("the decoder's saved state is damaged")
+
+// Save writes the state that Load needs to go on with the next line. It fails in the middle of a block or of a list of
+// ABIs; right after Decode has returned a block, it is in neither.
+func (d *Decoder) Save(w io.Writer) error {
+	switch {
+	case d.err != nil:
+		return d.err
+	case d.open.number != 0 || d.dump != nil:
+		return errors.New("the decoder's state can be saved only between blocks")
+	}
+	sum := crc32.NewIEEE()
+	s := stateWriter{out: bufio.NewWriter(io.MultiWriter(w, sum)), numbers: map[unique.Handle[string]]int{}}
+	s.raw(stateMagic)
+	s.flag(d.versioned)
+	s.number(uint64(d.head))
+	s.raw(string(d.headID[:]))
+	s.flag(d.genesis.recording)
+	s.blob(string(d.genesis.lines))
+	s.number(uint64(d.abis.settled))
+	s.number(uint64(len(d.abis.current)))
+	for _, account := range slices.Sorted(maps.Keys(d.abis.current)) {
+		s.contract(account, d.abis.current[account])
+	}
+	s.number(uint64(len(d.abis.changes)))
+	for _, c := range d.abis.changes {
+		s.number(uint64(c.block))
+		s.contract(c.account, c.previous)
+	}
+	if err := s.out.Flush(); err != nil {
+		return err
+	}
+	_, err := w.Write(sum.Sum(nil))
+	return err
+}
+
+// stateWriter leaves errors to the Flush of its bufio.Writer.
+type stateWriter struct {
+	out     *bufio.Writer
+	numbers map[unique.Handle[string]]int
+}
+
+func (s stateWriter) raw(text string) { _, _ = s.out.WriteString(text) }
+
+func (s stateWriter) number(v uint64) {
+	_, _ = s.out.Write(binary.AppendUvarint(s.out.AvailableBuffer(), v))
+}
+
+func (s stateWriter) flag(v bool) {
+	if v {
+		s.number(1)
+	} else {
+		s.number(0)
+	}
+}
+
+func (s stateWriter) blob(text string) {
+	s.number(uint64(len(text)))
+	s.raw(text)
+}
+
+func (s stateWriter) contract(account unpack.Name, c *contract) {
+	_, _ = s.out.Write(binary.LittleEndian.AppendUint64(s.out.AvailableBuffer(), uint64(account)))
+	switch {
+	case c == nil:
+		s.number(0)
+	case s.numbers[c.raw] != 0:
+		s.number(uint64(s.numbers[c.raw]))
+	default:
+		s.numbers[c.raw] = len(s.numbers) + 1
+		s.number(uint64(len(s.numbers)))
+		s.blob(c.raw.Value())
+	}
+}
+
+// Load returns the Decoder that Save wrote. It reads r to its end.
+func Load(r io.Reader) (*Decoder, error) {
+	data, err := io.ReadAll(r)
+	if err != nil {
+		return nil, err
+	}
+	end := len(data) - crc32.Size
+	if end < 0 || crc32.ChecksumIEEE(data[:end]) != binary.BigEndian.Uint32(data[end:]) {
+		return nil, fmt.Errorf("%w: its checksum is wrong", errStateDamaged)
+	}
+	fields, ok := bytes.CutPrefix(data[:end], []byte(stateMagic))
+	if !ok {
+		return nil, errors.New("the decoder's saved state has an unknown format: a newer Roundtable may have written it")
+	}
+	const minEntrySize = 9
+	s, d := stateReader{Reader: unpack.NewReader(fields)}, NewDecoder()
+	d.versioned, d.head = s.Bool(), s.Varuint()
+	copy(d.headID[:], s.Digest())
+	d.genesis = genesis{recording: s.Bool(), lines: bytes.Clone(s.Bytes())}
+	d.abis.settled = s.Varuint()
+	for range s.Count(minEntrySize) {
+		d.abis.current.set(s.Name(), s.contract())
+	}
+	for range s.Count(minEntrySize) {
+		d.abis.changes = append(d.abis.changes, change{s.Varuint(), s.Name(), s.contract()})
+	}
+	if err := s.Finish(); err != nil {
+		return nil, fmt.Errorf("%w: %w", errStateDamaged, err)
+	}
+	return d, nil
+}
+
+type stateReader struct {
+	unpack.Reader
+	abis []unique.Handle[string]
+}
+
+func (s *stateReader) contract() *contract {
+	number, known := uint64(s.Varuint()), uint64(len(s.abis))
+	switch {
+	case number == 0:
+		return nil
+	case number == known+1:
+		s.abis = append(s.abis, unique.Make(string(s.Bytes())))
+	case number > known:
+		s.Fail(fmt.Errorf("ABI %d is used before it is defined", number))
+		return nil
+	}
+	return &contract{raw: s.abis[number-1]}
+}

@@ -1,0 +1,151 @@
+package deepmind
+
+import (
+	"bytes"
+
+	"roundtable/node/reader/internal/pb/antelope"
+	"roundtable/node/reader/internal/pb/field"
+	"roundtable/node/reader/internal/protobuf"
+	"roundtable/node/reader/internal/unpack"
+)
+
+// applyTransaction reads a trace and adds it to the block, with the operations that came before it.
+func (d *Decoder) applyTransaction(w *words) {
+	b, t := &d.open, &d.open.trace
+	d.expectOpen(w)
+	r := unpack.NewReader(b.unhexLast(w, "trace"))
+	t.read(&r, &b.failed)
+	if w.check("trace", r.Finish()); !w.end() {
+		return
+	}
+	if t.onerror {
+		d.addFailedDeferred()
+		if !t.hasReceipt || t.receipt.Status == antelope.TransactionStatus_TRANSACTIONSTATUS_HARDFAIL {
+			b.pending.revert()
+		}
+	}
+	ops, out := &b.pending, &b.traces
+	if t.committed() && len(ops.creations) > 0 && len(ops.creations) != len(t.actions) {
+		w.failf("%w", errCreations)
+	}
+
+	mark := d.abis.startTransaction()
+	d.writeTrace(t, &ops.deferred)
+	ops.rows.write(out, &d.abis)
+	out.Buf = append(out.Buf, ops.plain.Buf...)
+	out.Buf = append(out.Buf, ops.ram.Buf...)
+	out.Buf = append(out.Buf, ops.limits.Buf...)
+	w.check("creation tree", b.tree.write(out, ops.creations))
+	b.traceEnds = append(b.traceEnds, traceEnd{offset: len(out.Buf), onerror: t.onerror})
+	if !t.committed() {
+		d.abis.undoTo(mark)
+	}
+	ops.reset()
+}
+
+// addFailedDeferred adds the deferred transaction whose failure led to an onerror handler, as a trace of its own. Its
+// only operation is its removal from the queue.
+func (d *Decoder) addFailedDeferred() {
+	b, t := &d.open, &d.open.failed
+	if !t.hasReceipt {
+		t.hasReceipt, t.receipt.Status = true, antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL
+	}
+	mark := d.abis.startTransaction()
+	d.writeTrace(t, &transactionOps{})
+	d.abis.undoTo(mark)
+	b.pending.ram.moveRemovals(&b.traces)
+	b.traceEnds = append(b.traceEnds, traceEnd{offset: len(b.traces.Buf)})
+}
+
+// writeTrace writes the fields of a trace. It applies each change of an ABI when it reaches the action that made it, so
+// that actions and deferred transactions get the ABIs that were in force then.
+func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
+	b, out := &d.open, &d.open.traces
+	out.Hex(field.TransactionTrace_Id, t.id)
+	if t.hasReceipt {
+		t.receipt.Write(out, field.TransactionTrace_Receipt)
+	}
+	out.Uint(field.TransactionTrace_NetUsage, t.netUsage)
+	out.Bool(field.TransactionTrace_Scheduled, t.scheduled)
+
+	b.scratch.Reset()
+	var origin []byte
+	for i, a := range t.executed {
+		if a.hasReceipt && a.receiver == eosio && a.action.Account == eosio && a.action.Name == setabi {
+			d.abis.apply(b.number, a.action.Data)
+		}
+		if !bytes.Equal(a.origin, origin) { // it is the same for all actions, so encode it once
+			origin = a.origin
+			b.shared.Reset()
+			writeOrigin(&b.shared, origin)
+		}
+		a.write(out, uint32(i), b.shared.Buf, &d.abis)
+		deferred.write(&b.scratch, uint32(i), d.abis.actionJSON)
+		if b.actions++; a.creator == 0 {
+			b.inputActions++
+		}
+	}
+	deferred.write(&b.scratch, afterActions, d.abis.actionJSON)
+
+	t.exception.Write(out, field.TransactionTrace_Exception)
+	out.Uint(field.TransactionTrace_ErrorCode, t.errorCode)
+	out.Buf = append(out.Buf, b.scratch.Buf...)
+}
+
+func writeOrigin(out *protobuf.Writer, origin []byte) {
+	r := unpack.NewReader(origin)
+	out.Hex(field.ActionTrace_TransactionId, r.Digest())
+	out.Uint(field.ActionTrace_BlockNum, uint64(r.Uint32()))
+	out.Time(field.ActionTrace_BlockTime, r.BlockTime())
+	if r.Bool() {
+		out.Hex(field.ActionTrace_ProducerBlockId, r.Digest())
+	}
+}
+
+func (a *actionTrace) write(out *protobuf.Writer, index uint32, origin []byte, abis *abis) {
+	start := out.Begin(field.TransactionTrace_ActionTraces)
+	if a.hasReceipt {
+		a.receipt.write(out)
+	}
+	a.action.Write(out, field.ActionTrace_Action, abis.actionJSON)
+	out.Bool(field.ActionTrace_ContextFree, a.contextFree)
+	out.Text(field.ActionTrace_Console, a.console)
+	out.Buf = append(out.Buf, origin...)
+	for r := unpack.NewReader(a.ramDeltas); r.Len() > 0; {
+		delta := out.Begin(field.ActionTrace_AccountRamDeltas)
+		r.Name().Write(out, field.AccountRAMDelta_Account)
+		out.Int(field.AccountRAMDelta_Delta, r.Int64())
+		out.End(delta)
+	}
+	a.receiver.Write(out, field.ActionTrace_Receiver)
+	a.exception.Write(out, field.ActionTrace_Exception)
+	out.Uint(field.ActionTrace_ActionOrdinal, uint64(a.ordinal))
+	out.Uint(field.ActionTrace_CreatorActionOrdinal, uint64(a.creator))
+	out.Uint(field.ActionTrace_ClosestUnnotifiedAncestorActionOrdinal, uint64(a.closestUnnotified))
+	out.Uint(field.ActionTrace_ExecutionIndex, uint64(index))
+	out.Uint(field.ActionTrace_ErrorCode, a.errorCode)
+	if len(a.returnValue) > 0 {
+		out.Bytes(field.ActionTrace_RawReturnValue, a.returnValue)
+		if t, ok := abis.result(a.action.Account, a.action.Name); ok {
+			abis.writeJSON(out, field.ActionTrace_JsonReturnValue, t, a.returnValue)
+		}
+	}
+	out.End(start)
+}
+
+func (a *actionReceipt) write(out *protobuf.Writer) {
+	start := out.Begin(field.ActionTrace_Receipt)
+	a.receiver.Write(out, field.ActionReceipt_Receiver)
+	out.Hex(field.ActionReceipt_Digest, a.digest)
+	out.Uint(field.ActionReceipt_GlobalSequence, a.globalSequence)
+	for r := unpack.NewReader(a.authSequences); r.Len() > 0; {
+		auth := out.Begin(field.ActionReceipt_AuthSequence)
+		r.Name().Write(out, field.AuthSequence_AccountName)
+		out.Uint(field.AuthSequence_Sequence, r.Uint64())
+		out.End(auth)
+	}
+	out.Uint(field.ActionReceipt_RecvSequence, a.receiverSequence)
+	out.Uint(field.ActionReceipt_CodeSequence, uint64(a.codeSequence))
+	out.Uint(field.ActionReceipt_AbiSequence, uint64(a.abiSequence))
+	out.End(start)
+}
