@@ -109,7 +109,7 @@ func (a *abis) appendJSON(dst []byte, t abi.Type, data []byte) []byte {
 	if limit <= 0 {
 		return dst
 	}
-	dst, spent, _ := t.AppendWithin(dst, data, int(limit)) // on an error it appends nothing
+	dst, spent, _ := t.AppendJSONWithin(dst, data, int(limit)) // on an error it appends nothing
 	a.credit = max(a.credit-int64(spent), 0)
 	a.spent += int64(spent)
 	return dst

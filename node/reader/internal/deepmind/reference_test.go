@@ -1,0 +1,72 @@
+package deepmind_test
+
+import (
+	"bytes"
+	"testing"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/deepmind"
+	"roundtable/node/reader/internal/readertest"
+)
+
+var publicRecordings = []struct {
+	name, reference string
+	blocks          int
+}{
+	{"leap5", "leap5.golden.json.gz", 176},
+	{"savanna-transfers", "savanna-transfers.jsonl.gz", 61},
+	{"savanna-forks", "savanna-forks.jsonl.gz", 253},
+}
+
+func TestPublicRecordingsEqualTheirReferences(t *testing.T) {
+	for _, r := range publicRecordings {
+		t.Run(r.name, func(t *testing.T) {
+			recording := readertest.Read(t, readertest.PublicPath(t, r.name+".dmlog.gz"))
+			want := readertest.Reference(t, readertest.Read(t, readertest.PublicPath(t, r.reference)))
+			got := readertest.Decode(t, recording)
+			if len(got) != r.blocks || len(want) != r.blocks {
+				t.Fatalf("got %d blocks and %d references, want %d", len(got), len(want), r.blocks)
+			}
+			for i, b := range got {
+				if diff := readertest.Diff(want[i], readertest.Message(t, b.Payload)); diff != "" {
+					t.Fatalf("block %d differs %s", b.Number(), diff)
+				}
+			}
+			checkResumption(t, recording, got)
+		})
+	}
+}
+
+// checkResumption decodes a recording with a Decoder that is saved and loaded after every block.
+func checkResumption(t *testing.T, recording []byte, want []*block.Block) {
+	t.Helper()
+	d := deepmind.NewDecoder()
+	for line := range bytes.Lines(recording) {
+		b, err := d.Decode(bytes.TrimSuffix(line, []byte("\n")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if b == nil {
+			continue
+		}
+		if len(want) == 0 || b.Header != want[0].Header || !bytes.Equal(b.Payload, want[0].Payload) {
+			t.Fatalf("block %d differs after Save and Load", b.Number())
+		}
+		want = want[1:]
+		if d, err = deepmind.Load(bytes.NewReader(save(t, d))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(want) > 0 {
+		t.Fatalf("%d blocks are missing after Save and Load", len(want))
+	}
+}
+
+func save(t *testing.T, d *deepmind.Decoder) []byte {
+	t.Helper()
+	var state bytes.Buffer
+	if err := d.Save(&state); err != nil {
+		t.Fatal(err)
+	}
+	return state.Bytes()
+}
