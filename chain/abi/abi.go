@@ -9,10 +9,15 @@ import (
 // ABI is the compiled interface of a contract. It is immutable and safe for concurrent use.
 type ABI struct {
 	actions, results, tables map[string]*node
+	size                     int
+	firehose                 bool
 }
 
 // Type is the type of an action's data, of its result, or of a table's rows. The zero Type converts nothing.
-type Type struct{ root *node }
+type Type struct {
+	root     *node
+	firehose bool
+}
 
 var errNoType = errors.New("the ABI has no such type")
 
@@ -21,7 +26,7 @@ var errNoType = errors.New("the ABI has no such type")
 // A type that is undefined, or defined only by itself, is no error here: it fails the conversions that reach it. Of two
 // definitions with the same name, the first counts.
 func Parse(binary []byte) (*ABI, error) {
-	def, err := readDefinition(binary)
+	def, err := readDefinition(&reader{data: binary})
 	if err != nil {
 		return nil, fmt.Errorf("not an ABI: %w", err)
 	}
@@ -37,18 +42,21 @@ func ParseJSON(text []byte) (*ABI, error) {
 	return compile(def)
 }
 
+// Size returns an upper estimate of the bytes of memory that the ABI occupies. It depends only on the ABI's content.
+func (a *ABI) Size() int { return a.size }
+
 // Action returns the type of an action's data, and whether the ABI has that action.
-func (a *ABI) Action(name string) (Type, bool) { return lookup(a.actions, name) }
+func (a *ABI) Action(name string) (Type, bool) { return a.lookup(a.actions, name) }
 
 // Result returns the type of an action's return value, and whether the ABI declares one.
-func (a *ABI) Result(action string) (Type, bool) { return lookup(a.results, action) }
+func (a *ABI) Result(action string) (Type, bool) { return a.lookup(a.results, action) }
 
 // Table returns the type of a table's rows, and whether the ABI has that table.
-func (a *ABI) Table(name string) (Type, bool) { return lookup(a.tables, name) }
+func (a *ABI) Table(name string) (Type, bool) { return a.lookup(a.tables, name) }
 
-func lookup(types map[string]*node, name string) (Type, bool) {
+func (a *ABI) lookup(types map[string]*node, name string) (Type, bool) {
 	n, ok := types[name]
-	return Type{n}, ok
+	return Type{n, a.firehose}, ok
 }
 
 // Encode returns the binary form of one JSON value. It refuses unknown, repeated and missing fields, numbers out of
@@ -57,6 +65,9 @@ func lookup(types map[string]*node, name string) (Type, bool) {
 func (t Type) Encode(text []byte) ([]byte, error) {
 	if t.root == nil {
 		return nil, errNoType
+	}
+	if t.firehose {
+		return nil, errFirehoseEncode
 	}
 	v, err := parseValue(text)
 	if err != nil {
@@ -84,7 +95,7 @@ func (t Type) AppendJSONWithin(dst, data []byte, budget int) (out []byte, spent 
 		return dst, 0, errNoType
 	}
 	limit := len(dst) + min(budget, limitFor(len(data)))
-	d := decoder{reader: reader{data: data}, out: dst, limit: limit}
+	d := decoder{reader: reader{data: data, wide: t.firehose}, out: dst, limit: limit, firehose: t.firehose}
 	d.value(t.root, 0)
 	spent = len(d.out) - len(dst) + limit - d.limit
 	if !d.fits(0) {

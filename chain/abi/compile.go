@@ -29,11 +29,12 @@ func compile(def definition) (*ABI, error) {
 	for i, d := range def.Aliases {
 		aliases[i] = *target(&aliases[i], d.Name)
 	}
-	results := make([]typedName, len(def.Results))
-	for i, d := range def.Results {
-		results[i] = typedName(d)
-	}
-	return &ABI{actions: c.index(def.Actions), results: c.index(results), tables: c.index(def.Tables)}, nil
+	return &ABI{
+		actions: index(def.Actions, c.resolve),
+		results: index(def.results(), c.resolve),
+		tables:  index(def.Tables, c.resolve),
+		size:    def.size(),
+	}, nil
 }
 
 // declare returns an empty node for each definition, so that types can refer to each other in any order.
@@ -65,17 +66,16 @@ func (c compiler) structure(d structDef) node {
 func (c compiler) variant(d variantDef) node {
 	n := node{kind: kindVariant, fields: make([]field, len(d.Types))}
 	for i, name := range d.Types {
-		label := string(appendString([]byte("["), []byte(name))) + ","
-		n.fields[i] = field{name: name, label: label, typ: c.resolve(name)}
+		n.fields[i] = newAlternative(name, c.resolve(name))
 	}
 	return n
 }
 
-func (c compiler) index(names []typedName) map[string]*node {
+func index(names []typedName, resolve func(string) *node) map[string]*node {
 	types := make(map[string]*node, len(names))
 	for _, d := range names {
 		if types[d.Name] == nil {
-			types[d.Name] = c.resolve(d.Type)
+			types[d.Name] = resolve(d.Type)
 		}
 	}
 	return types

@@ -17,6 +17,8 @@ type decoder struct {
 	reader
 	out   []byte
 	limit int // of len(out)
+
+	firehose bool
 }
 
 // fits reports whether there is no error so far and n more bytes may be written.
@@ -47,15 +49,18 @@ func (d *decoder) value(n *node, depth int) {
 		d.out = append(d.out, '{')
 		d.fields(n, depth, len(d.out))
 		d.out = append(d.out, '}')
-	case kindVariant:
-		i := d.varuint()
-		if i >= uint64(len(n.fields)) {
-			d.fail(errAlternative)
-			return
+	case kindVariant, kindObjectVariant:
+		chosen := d.alternative(n)
+		d.write(chosen.label)
+		d.value(chosen.typ, depth+1)
+		if chosen.label != "" {
+			d.out = append(d.out, ']')
 		}
-		d.write(n.fields[i].label)
-		d.value(n.fields[i].typ, depth+1)
-		d.out = append(d.out, ']')
+	case kindExtension:
+		d.limit-- // it writes nothing
+		d.value(n.elem, depth+1)
+	case kindNull:
+		d.write("null")
 	case kindArray:
 		d.elements(n.elem, d.varuint(), depth)
 	case kindFixedArray:
@@ -71,10 +76,22 @@ func (d *decoder) value(n *node, depth int) {
 	}
 }
 
+var noAlternative = field{typ: &node{err: errAlternative}}
+
+func (d *decoder) alternative(variant *node) *field {
+	if i := uint32(d.varuint()); uint64(i) < uint64(len(variant.fields)) {
+		return &variant.fields[i]
+	}
+	return &noAlternative
+}
+
 // fields writes the fields of a struct and of its bases into the object whose content begins at out[start].
 func (d *decoder) fields(n *node, depth, start int) {
 	if base := n.elem; base != nil {
 		d.limit-- // a base may write nothing
+		if base.kind == kindObjectVariant {
+			base = d.alternative(base).typ
+		}
 		switch {
 		case base.kind == kindBroken:
 			d.fail(base.err)
@@ -90,6 +107,11 @@ func (d *decoder) fields(n *node, depth, start int) {
 		f := &n.fields[i]
 		if d.err != nil || f.canEnd && len(d.data) == 0 {
 			return
+		}
+		if f.typ.kind == kindExtension && len(d.data) == 0 {
+			d.limit--
+			d.fits(0)
+			continue
 		}
 		if len(d.out) > start {
 			d.out = append(d.out, ',')
@@ -121,17 +143,19 @@ func (d *decoder) scalar(n *node) {
 	case kindInt, kindUint:
 		d.integer(n)
 	case kindVaruint:
-		d.out = strconv.AppendUint(d.out, d.varuint(), 10)
+		d.out = strconv.AppendUint(d.out, uint64(uint32(d.varuint())), 10)
 	case kindVarint:
-		zigzag := int64(d.varuint())
-		d.out = strconv.AppendInt(d.out, zigzag>>1^-(zigzag&1), 10)
+		zigzag := d.varuint()
+		d.out = strconv.AppendInt(d.out, int64(int32(zigzag>>1^-(zigzag&1))), 10)
 	case kindString:
 		if b := d.blob(); d.fits(len(b)) {
 			d.out = appendString(d.out, b)
 		}
 	default:
 		d.out = append(d.out, '"')
-		d.text(n)
+		if !d.firehose || !d.firehoseText(n) {
+			d.text(n)
+		}
 		d.out = append(d.out, '"')
 	}
 }

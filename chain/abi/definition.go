@@ -1,5 +1,7 @@
 package abi
 
+import "strings"
+
 // definition is the part of an ABI that conversions need.
 type definition struct {
 	Version  string       `json:"version"`
@@ -37,9 +39,51 @@ type variantDef struct {
 	Types []string `json:"types"`
 }
 
+func (d definition) results() []typedName {
+	results := make([]typedName, len(d.Results))
+	for i, result := range d.Results {
+		results[i] = typedName(result)
+	}
+	return results
+}
+
+// size estimates the memory of the compiled definition, from above.
+func (d definition) size() int {
+	const (
+		perEntry    = 384 // a field or a map entry, and a node with an error
+		perNameByte = 8   // the name, and its label with every byte escaped
+		perSuffix   = 96  // a node
+	)
+	size := 4 * perEntry
+	add := func(name, typ string) {
+		suffixes := strings.Count(typ, "]") + strings.Count(typ, "?") + strings.Count(typ, "$")
+		size += perEntry + perNameByte*len(name) + perSuffix*min(suffixes, 2*maxDepth)
+	}
+	for _, alias := range d.Aliases {
+		add("", alias.Type)
+	}
+	for _, s := range d.Structs {
+		add("", s.Base)
+		for _, f := range s.Fields {
+			add(f.Name, f.Type)
+		}
+	}
+	for _, v := range d.Variants {
+		add("", "")
+		for _, typ := range v.Types {
+			add(typ, typ)
+		}
+	}
+	for _, names := range [][]typedName{d.Actions, d.Tables, d.results()} {
+		for _, n := range names {
+			add(n.Name, n.Type)
+		}
+	}
+	return size
+}
+
 // readDefinition reads nodeos' abi_def. It ignores the sections that later versions append.
-func readDefinition(binary []byte) (definition, error) {
-	r := &reader{data: binary}
+func readDefinition(r *reader) (definition, error) {
 	text := func() string { return string(r.blob()) }
 	name := func() string { return string(AppendName(nil, r.uint(8))) }
 

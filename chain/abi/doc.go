@@ -7,7 +7,7 @@
 //
 // # JSON
 //
-// AppendJSON writes the first form, which is that of Firehose. Encode accepts both.
+// AppendJSON writes the first form, which Firehose also uses. Encode accepts both.
 //
 //	bool                   0 or 1                              true, false
 //	integers to 32 bits    a number                            a decimal string
@@ -33,6 +33,18 @@
 //	T[], T[3]              an array
 //	T?                     null if absent                      a field may be left out
 //	T$                     left out if absent
+//
+// # Firehose's dialect
+//
+// An ABI from ParseFirehose gives what Firehose's Antelope reader gives, where that differs from the above:
+//
+//   - A variant that holds a struct is that struct, without its type. One that holds a built-in type names that type,
+//     not its alias. Other alternatives are an error.
+//   - An action, a row or a base is a struct, or a variant of structs. A base or an alternative may be one alias away.
+//   - T[3] and bitset are errors. So are T[]? and T?$ if they are present, unless the inner type is an alias.
+//   - A T$ may be absent even before other fields, the ABI's types hide built-in ones, and any version is accepted.
+//   - A bool is its byte, a float32 may be "+Inf", "-Inf" or "NaN", a time_point wraps around in the year 2262, and a
+//     variable-length integer may have 64 bits.
 //
 // # Limits
 //

@@ -11,6 +11,11 @@ const (
 	kindFixedArray
 	kindOptional
 
+	// Only ParseFirehose makes these.
+	kindExtension     // its element, or nothing at the end of the data
+	kindObjectVariant // a variant of structs, which can be a base
+	kindNull
+
 	kindBool
 	kindInt
 	kindUint
@@ -44,7 +49,7 @@ type node struct {
 
 type field struct {
 	name      string
-	label     string // the JSON before the value: "name": in a struct, ["name", in a variant
+	label     string // the JSON before the value: "name": in a struct, ["name", or nothing in a variant
 	typ       *node
 	extension bool // it may be absent at the end of the data
 	canEnd    bool // it and all later fields are extensions
@@ -52,6 +57,10 @@ type field struct {
 
 func newField(name string, typ *node) field {
 	return field{name: name, label: string(appendString(nil, []byte(name))) + ":", typ: typ}
+}
+
+func newAlternative(name string, typ *node) field {
+	return field{name: name, label: string(appendString([]byte("["), []byte(name))) + ",", typ: typ}
 }
 
 var builtIn = map[string]*node{

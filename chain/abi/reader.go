@@ -15,6 +15,7 @@ var (
 type reader struct {
 	data []byte
 	err  error
+	wide bool // variable-length integers may have 64 bits
 }
 
 func (r *reader) fail(err error) {
@@ -53,7 +54,7 @@ func (r *reader) varuint() uint64 {
 	switch {
 	case n == 0:
 		r.fail(errShort)
-	case n < 0 || n > binary.MaxVarintLen32 || v > math.MaxUint32:
+	case n < 0 || !r.wide && (n > binary.MaxVarintLen32 || v > math.MaxUint32):
 		r.fail(errVarint)
 	default:
 		r.data = r.data[n:]
