@@ -1,6 +1,9 @@
 package reader
 
 import (
+	"context"
+	"io"
+
 	"roundtable/node/reader/internal/child"
 	"roundtable/node/reader/internal/follow"
 )
@@ -10,6 +13,12 @@ const Subcommand = "reader-worker"
 
 // Job configures the child process. It is a protocol between two processes of one program, and changes with it.
 type Job = child.Job
+
+// RunChild is the child process. It reads a Job from each line of stdin, and writes a wire.Reader on each line of
+// stdout and its log on stderr, all as JSON. It stops in order when stdin or ctx ends.
+func RunChild(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
+	return child.Run(ctx, stdin, stdout, stderr)
+}
 
 // Link returns the path that nodeos' dmlog appender must open. dir is Job.Dir.
 func Link(dir string) string { return follow.In(dir).Link() }

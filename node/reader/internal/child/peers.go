@@ -1,0 +1,108 @@
+package child
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/archive"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/firehose"
+)
+
+// The pause between two attempts to fill gaps grows while they fail.
+const (
+	firstFillPause = 500 * time.Millisecond
+	lastFillPause  = 10 * time.Second
+)
+
+// fillGaps fetches missing blocks from other readers until ctx ends.
+func (c *child) fillGaps(ctx context.Context) {
+	for pause := firstFillPause; clock.Sleep(ctx, pause) == nil; {
+		problem := strings.Join(c.fillFromAll(ctx), "; ")
+		if ctx.Err() != nil {
+			return
+		}
+		if pause = min(2*pause, lastFillPause); problem == "" {
+			pause = firstFillPause
+		}
+		if c.update(func(s *wire.Reader) { s.FillError = problem }) && problem != "" {
+			c.log.Warn("cannot fill a gap from other readers", logkey.Err, problem)
+		}
+	}
+}
+
+// fillFromAll asks each reader for what is still missing. If a gap remains, it returns the last problem with each.
+func (c *child) fillFromAll(ctx context.Context) (problems []string) {
+	peers := c.job.Load().Peers
+	for _, peer := range slices.Sorted(maps.Keys(peers)) {
+		var last error
+		for _, gap := range c.archive.Status().Gaps {
+			if err := c.fill(ctx, peer, peers[peer], gap); err != nil {
+				last = fmt.Errorf("%s, blocks %d to %d: %w", peer, gap.First, gap.Last, err)
+			}
+		}
+		if last != nil {
+			problems = append(problems, last.Error())
+		}
+	}
+	if len(c.archive.Status().Gaps) == 0 {
+		return nil
+	}
+	return problems
+}
+
+func (c *child) fill(ctx context.Context, peer, address string, gap archive.Range) error {
+	client, err := c.dial(peer, address)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for b, err := range client.Final(ctx, gap.First, gap.Last) {
+		if err != nil {
+			return err
+		}
+		if err := c.archive.Fill(b); err != nil {
+			return err
+		}
+		// Stopping the node, which bounds the spool otherwise, would not stop these blocks.
+		if err := c.archive.Throttle(ctx); err != nil {
+			return err
+		}
+	}
+	c.log.Info("fetched missing blocks", logkey.Peer, peer, "first", gap.First, "last", gap.Last)
+	return nil
+}
+
+// askPeers looks for a block of a lost fork that this reader never saw.
+func (c *child) askPeers(ctx context.Context, id block.ID) (*block.Block, error) {
+	var clients []*firehose.Client
+	defer func() {
+		for _, client := range clients {
+			client.Close()
+		}
+	}()
+	for peer, address := range c.job.Load().Peers {
+		client, err := c.dial(peer, address)
+		if err != nil {
+			return nil, err
+		}
+		clients = append(clients, client)
+	}
+	return firehose.AskAll(ctx, clients, id)
+}
+
+// dial returns a new client each time, because requests are rare and certificates and addresses change.
+func (c *child) dial(peer, address string) (*firehose.Client, error) {
+	config, err := c.certificates.client(peer)
+	if err != nil {
+		return nil, err
+	}
+	return firehose.NewClient(firehose.ClientConfig{Address: address, TLS: config, Compress: true}), nil
+}

@@ -1,0 +1,237 @@
+package child
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/backup/store"
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/archive"
+	"roundtable/node/reader/internal/dirlock"
+	"roundtable/node/reader/internal/firehose"
+	"roundtable/node/reader/internal/follow"
+)
+
+const (
+	retryEvery  = 2 * time.Second        // of what only an operator or another process can repair
+	reportEvery = 250 * time.Millisecond // the status
+
+	// Clients get this long to take their last blocks. After an ordinary stop they can resume later.
+	drainAtStop      = 2 * time.Second
+	drainAtStopBlock = time.Minute
+)
+
+// child is the process. Its parts are set before opened, and not changed afterwards.
+type child struct {
+	job             atomic.Pointer[Job]
+	log             *slog.Logger
+	checkpointBytes int64 // 0 except in tests
+
+	opened       atomic.Bool
+	archive      *archive.Archive
+	follower     *follow.Follower
+	server       *firehose.Server
+	certificates *certificates
+
+	mu  sync.Mutex
+	own wire.Reader // the part of the status that no part keeps: state, errors and address
+}
+
+// Run reads a Job from each line of stdin, and writes a wire.Reader on each line of stdout and its log on stderr. It
+// stops in order when stdin or ctx ends.
+func Run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
+	return new(child).run(ctx, stdin, stdout, stderr)
+}
+
+func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
+	jobs, job := json.NewDecoder(stdin), new(Job)
+	if err := jobs.Decode(job); err != nil {
+		return fmt.Errorf("cannot read the job: %w", err)
+	}
+	if job.Dir == "" {
+		return errors.New("the job names no folder")
+	}
+	c.job.Store(job)
+	c.log = slog.New(slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: job.LogLevel}))
+	lock, err := dirlock.Lock(job.Dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() { // not awaited, because a read from stdin cannot be interrupted
+		defer stop()
+		c.receiveJobs(jobs)
+	}()
+	c.own.State = wire.ReaderStarting
+	stopReporting := spawn(context.WithoutCancel(ctx), func(ctx context.Context) { c.report(ctx, stdout) })
+	if !c.openPatiently(ctx) {
+		stopReporting()
+		return nil
+	}
+	c.work(ctx)
+	stopReporting()
+	return c.archive.Close()
+}
+
+// spawn runs the functions concurrently. The returned one stops them and waits for them, and may be called again.
+func spawn(ctx context.Context, functions ...func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, f := range functions {
+		running.Go(func() { f(ctx) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// receiveJobs takes over the manager's updates until stdin ends.
+func (c *child) receiveJobs(jobs *json.Decoder) {
+	for {
+		var update Job
+		if err := jobs.Decode(&update); err != nil {
+			if !errors.Is(err, io.EOF) {
+				c.log.Error("cannot read the manager's job", logkey.Err, err)
+			}
+			return
+		}
+		job := *c.job.Load()
+		job.Tokens, job.TokensKnown = update.Tokens, update.TokensKnown
+		job.Admitted, job.Removed, job.Peers = update.Admitted, update.Removed, update.Peers
+		c.job.Store(&job)
+		if c.opened.Load() {
+			c.server.Reauthorize()
+		}
+	}
+}
+
+// openPatiently retries instead of exiting, so that the cause stays in the status. It returns false if ctx ends first.
+func (c *child) openPatiently(ctx context.Context) bool {
+	for {
+		err := c.open()
+		if err == nil {
+			c.opened.Store(true)
+			c.setState(wire.ReaderRunning)
+			return true
+		}
+		c.fail(err, "check the disk and the permissions. If "+c.blocksDir()+" is damaged, move it away: the reader "+
+			"then begins anew, and another reader or a replay must supply the blocks that were not uploaded")
+		if clock.Sleep(ctx, retryEvery) != nil {
+			return false
+		}
+	}
+}
+
+func (c *child) blocksDir() string { return filepath.Join(c.job.Load().Dir, "blocks") }
+
+func (c *child) open() (err error) {
+	job := c.job.Load()
+	var env []string
+	if job.EnvFile != "" {
+		if env, err = store.ReadEnv(job.EnvFile); err != nil {
+			return err
+		}
+	}
+	c.archive, err = archive.Open(archive.Config{
+		Dir: c.blocksDir(), Store: job.Store, Env: env, Suffix: job.Member,
+		Start: job.StartBlock, Stop: job.StopBlock, OneBlocks: job.OneBlocks, Log: c.log,
+	})
+	if err != nil {
+		return err
+	}
+	c.follower, err = follow.New(follow.Config{
+		Folder: follow.In(job.Dir), Sink: c.archive, CheckpointBytes: c.checkpointBytes, Log: c.log,
+	})
+	if err != nil {
+		return errors.Join(err, c.archive.Close())
+	}
+	c.certificates = &certificates{job: c.job.Load, log: c.log}
+	server := firehose.Config{
+		Source: c.archive, ChainName: job.ChainName, AskPeers: c.askPeers,
+		Limits: firehose.Limits{Streams: job.MaxStreams}, Log: c.log,
+	}
+	if !job.Open {
+		server.Authorize = func(client firehose.Credentials) error { return authorize(c.job.Load(), client, time.Now()) }
+	}
+	c.server = firehose.NewServer(server)
+	return nil
+}
+
+// work runs the parts until ctx ends, and stops them in order: sources of blocks, streams, uploads.
+func (c *child) work(ctx context.Context) {
+	defer spawn(context.WithoutCancel(ctx), c.upload)()
+	stopListening := spawn(ctx, c.listen)
+	stopReading := spawn(ctx, c.follower.Run, c.fillGaps)
+	complete := c.awaitStopBlock(ctx)
+	c.setState(wire.ReaderStopping)
+	stopReading()
+
+	drainCtx, patience := context.WithoutCancel(ctx), drainAtStop
+	if complete {
+		drainCtx, patience = ctx, drainAtStopBlock
+	}
+	drainCtx, cancel := context.WithTimeout(drainCtx, patience)
+	defer cancel()
+	if err := c.server.Drain(drainCtx); err != nil {
+		c.log.Warn("some clients did not get their last blocks", logkey.Err, err)
+	}
+	stopListening()
+
+	if complete {
+		c.finish(ctx)
+		<-ctx.Done() // the manager would restart a child that exits
+	}
+}
+
+func (c *child) upload(ctx context.Context) {
+	if err := c.archive.Run(ctx); err != nil && ctx.Err() == nil {
+		c.fail(err, "restart the manager")
+	}
+}
+
+// awaitStopBlock returns true when all blocks up to the stop block are here and final, and false when ctx ends.
+func (c *child) awaitStopBlock(ctx context.Context) bool {
+	if c.job.Load().StopBlock == 0 {
+		<-ctx.Done()
+		return false
+	}
+	for {
+		if s := c.archive.Status(); s.StopFinal && len(s.Gaps) == 0 {
+			return true
+		}
+		if clock.Sleep(ctx, reportEvery) != nil {
+			return false
+		}
+	}
+}
+
+// finish uploads everything, and only then lets the manager stop the node.
+func (c *child) finish(ctx context.Context) {
+	for {
+		err := c.archive.Finish(ctx)
+		if err == nil {
+			c.log.Info("the stop block is final and uploaded", "block", c.job.Load().StopBlock)
+			c.setState(wire.ReaderFinished)
+			return
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		c.fail(fmt.Errorf("cannot upload the last files: %w", err), "examine the store with: roundtable reader check")
+		_ = clock.Sleep(ctx, retryEvery)
+	}
+}

@@ -1,0 +1,96 @@
+package child
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+
+	"roundtable/api/wire"
+	"roundtable/backup/store"
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/firehose"
+)
+
+// report writes the status until ctx ends, and once more then.
+func (c *child) report(ctx context.Context, stdout io.Writer) {
+	out := json.NewEncoder(stdout)
+	for last := false; ; last = clock.Sleep(ctx, reportEvery) != nil {
+		// A failed write means that the manager is gone, and then stdin ends too.
+		if out.Encode(c.status()) != nil || last {
+			return
+		}
+	}
+}
+
+func (c *child) status() wire.Reader {
+	c.mu.Lock()
+	s := c.own
+	c.mu.Unlock()
+	job := c.job.Load()
+	s.Store, s.StopBlock, s.TLS = store.Mask(job.Store), job.StopBlock, job.TLS
+	if !c.opened.Load() {
+		return s
+	}
+	c.addArchive(&s)
+
+	reading := c.follower.Status()
+	s.BacklogBytes = reading.Backlog
+	s.Counters.Lines, s.Counters.Bytes, s.Counters.Blocks = reading.Lines, reading.Bytes, reading.Blocks
+	if s.State == wire.ReaderRunning { // later, the lines no longer matter
+		if s.NeedsNodeRestart = reading.NeedsRestart; reading.Failure != nil {
+			s.State, s.Error, s.Hint = wire.ReaderFailed, reading.Failure.Text, reading.Failure.Hint
+		}
+	}
+
+	serving := c.server.Status()
+	s.Streams = serving.Streams
+	s.Counters.Streams, s.Counters.StreamsRefused = serving.Opened, serving.Refused[firehose.ReasonStreams]
+	s.Counters.SentBlocks, s.Counters.SentBytes = serving.Blocks, serving.Bytes
+	return s
+}
+
+func (c *child) addArchive(s *wire.Reader) {
+	if span, _ := c.archive.Span(); span.Head.Number() != 0 {
+		s.Head, s.HeadID, s.HeadTime = span.Head.Number(), span.Head.ID.String(), wire.FormatTime(span.Head.Time)
+		s.First, s.Final = span.First, span.Final.Number()
+	}
+	a := c.archive.Status()
+	s.LastBundled, s.LastUploaded, s.Conflicts = a.Bundled, a.Uploaded, a.Conflicts
+	s.Spool = wire.ReaderSpool{Files: a.SpooledFiles, Bytes: a.SpooledBytes, AgeSeconds: a.Lag.Seconds()}
+	if err := cmp.Or(a.DiskError, a.StoreError); err != nil {
+		s.StoreError = withHint(err)
+	}
+	for _, gap := range a.Gaps {
+		s.Gaps = append(s.Gaps, wire.BlockRange{From: gap.First, To: gap.Last})
+	}
+}
+
+func withHint(err error) string {
+	if hint := store.Hint(err); hint != "" {
+		return err.Error() + " (hint: " + hint + ")"
+	}
+	return err.Error()
+}
+
+// update changes the child's own part of the status, and reports whether an error in it has changed.
+func (c *child) update(change func(*wire.Reader)) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.own
+	change(&c.own)
+	return c.own.Error != before.Error || c.own.ListenError != before.ListenError || c.own.FillError != before.FillError
+}
+
+func (c *child) setState(state string) {
+	c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = state, "", "" })
+}
+
+// fail records a failure. The hint applies unless the error has its own.
+func (c *child) fail(err error, hint string) {
+	hint = cmp.Or(store.Hint(err), hint)
+	if c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = wire.ReaderFailed, err.Error(), hint }) {
+		c.log.Error("the reader has failed", logkey.Err, err, "hint", hint)
+	}
+}

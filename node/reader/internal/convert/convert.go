@@ -1,0 +1,264 @@
+// Package convert turns a recording or a pipe of deep mind into files and text, without a cluster.
+package convert
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"roundtable/node/reader/internal/block"
+)
+
+const (
+	progressEvery = 200 * time.Millisecond
+	// readAhead is how many blocks the decoder may be ahead of the outputs, which work in parallel with it.
+	readAhead = 8
+	// throttleEvery is the number of blocks after which reading waits for a store that is behind.
+	throttleEvery = 100
+)
+
+// Options select the blocks and the outputs. With no output, the input is only checked.
+type Options struct {
+	Name        string // of the input, for messages
+	Start, Stop uint32 // 0: no limit
+
+	JSON io.Writer // gets each accepted block as a line of JSON
+	Fire io.Writer // gets the lines that firehose-core reads
+
+	Store     string   // a URL of package store, for the files; empty: none
+	Env       []string // its credentials
+	WorkDir   string   // keeps the blocks that are not yet in a bundle; a later run continues from there
+	Suffix    string
+	OneBlocks bool
+
+	// Grace is how long reading goes on after the context has ended. Ctrl-C also reaches the nodeos at the other end
+	// of a pipe, which never repeats the blocks that it prints while it stops.
+	Grace time.Duration
+	// Progress, if set, is called several times a second, on the caller's goroutine.
+	Progress func(Summary)
+}
+
+// Summary describes a conversion so far. A block number of 0 means none.
+type Summary struct {
+	Lines, Bytes int64  // of the input, unpacked
+	Blocks       int64  // between Start and Stop, including repeated ones and those of lost forks
+	First, Last  uint32 // the lowest and the highest of them
+	Final        uint32 // the last irreversible one
+
+	Uploaded   uint32 // the last block of the highest bundle in the store
+	Waiting    int    // files that have not reached the store
+	StoreError error  // of the last attempt
+
+	Warnings    []string // only ever appended to
+	Interrupted bool     // the context ended before the input did
+}
+
+// Error is a failure with a remedy.
+type Error struct {
+	Err  error
+	Hint string
+}
+
+// Error returns the cause's text.
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Err }
+
+func errorf(hint, format string, args ...any) error { return &Error{fmt.Errorf(format, args...), hint} }
+
+type conversion struct {
+	Options
+	summary Summary
+	text    textOutput
+	files   *fileOutput // nil without a store
+	seen    coverage
+}
+
+// Run converts to the end of the input, or until the stop block is irreversible or ctx ends. The blocks before an
+// error are written too. A Read that is blocked then stays behind until the caller closes r or exits.
+func Run(ctx context.Context, r io.Reader, o Options) (Summary, error) {
+	c := &conversion{Options: o, text: textOutput{json: o.JSON, fire: o.Fire}}
+	if o.Store != "" {
+		var err error
+		if c.files, err = openFiles(ctx, o); err != nil {
+			return Summary{}, err
+		}
+		defer c.files.close()
+	}
+	err := c.read(ctx, r)
+	if c.files != nil {
+		if finishErr := c.await(func() error { return c.files.finish(ctx) }); finishErr != nil {
+			if err != nil {
+				c.warn("%v", err)
+			}
+			err = finishErr
+		}
+	}
+	if err == nil {
+		err = c.checkResult()
+	}
+	if err == nil && c.files != nil && c.stopped() {
+		err = c.files.discard()
+	}
+	return c.summarize(), err
+}
+
+func (c *conversion) read(ctx context.Context, r io.Reader) error {
+	in := startInput(r, c.Name)
+	defer in.stop()
+	ticker := time.NewTicker(progressEvery)
+	defer ticker.Stop()
+	interrupt, graceOver := ctx.Done(), (<-chan time.Time)(nil)
+	for !c.stopped() {
+		select {
+		case <-ticker.C:
+			c.report()
+		case <-interrupt:
+			c.summary.Interrupted, interrupt, graceOver = true, nil, time.After(c.Grace)
+		case <-graceOver:
+			return nil
+		case next := <-in.items:
+			c.summary.Lines, c.summary.Bytes = next.lines, next.bytes
+			if next.block == nil {
+				return c.endOfInput(ctx, next)
+			}
+			if err := c.write(ctx, next.block); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *conversion) endOfInput(ctx context.Context, last item) error {
+	c.summary.Interrupted = ctx.Err() != nil
+	if last.warning != "" {
+		c.warn("%s", last.warning)
+	}
+	if c.summary.Interrupted && last.err != nil { // the writer was probably interrupted too
+		c.warn("%v", last.err)
+		return nil
+	}
+	return last.err
+}
+
+func (c *conversion) write(ctx context.Context, b *block.Block) error {
+	number := b.Number()
+	if gap, ok := c.seen.add(number); ok && gap.within(c.Start, c.Stop) {
+		c.warn("the input skips %s", gap)
+	}
+	s, wanted := &c.summary, span{number, number}.within(c.Start, c.Stop)
+	if c.files != nil { // it also needs the blocks after the stop block, for their finality
+		if err := c.writeFiles(ctx, b, wanted && s.Blocks == 0); err != nil {
+			return err
+		}
+	}
+	s.Final = max(s.Final, min(b.LIB, number))
+	if !wanted {
+		return nil
+	}
+	if s.Blocks++; s.First == 0 || number < s.First {
+		s.First = number
+	}
+	s.Last = max(s.Last, number)
+	return c.text.write(b)
+}
+
+func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool) error {
+	switch earlier := c.files.earlier; {
+	case first && b.Number() < earlier.first:
+		return errorf("choose another --work-dir for this range, or delete that folder",
+			"%s has block %d, but %s continues a run that began at block %d",
+			c.Name, b.Number(), c.WorkDir, earlier.first)
+	case first && b.Number() <= earlier.last:
+		c.warn("an earlier run with %s has written %s: they are not written again", c.WorkDir, earlier)
+	}
+	if b.Number()%throttleEvery == 0 {
+		if err := c.await(func() error { return c.files.throttle(ctx) }); err != nil {
+			return err
+		}
+	}
+	return c.files.append(b)
+}
+
+// stopped reports whether the stop block is irreversible.
+func (c *conversion) stopped() bool { return c.Stop != 0 && c.summary.Final >= c.Stop }
+
+// gaps returns the missing blocks. With files, an earlier run or another reader may have left or filled some.
+func (c *conversion) gaps() []span {
+	gaps := c.seen.gaps
+	if c.files != nil {
+		gaps = c.files.gaps()
+	}
+	var wanted []span
+	for _, gap := range gaps {
+		if gap.within(c.Start, c.Stop) {
+			wanted = append(wanted, gap)
+		}
+	}
+	return wanted
+}
+
+// checkResult reports blocks that were asked for and are not in the output.
+func (c *conversion) checkResult() error {
+	if gaps := c.gaps(); len(gaps) > 0 {
+		return errorf("nodeos executed blocks whose lines did not arrive, as when a pipe's reader dies. "+
+			"Replay from a snapshot before the gap, and convert that too", "there is a gap: %s", listSpans(gaps))
+	}
+	switch s, seen := c.summary, c.seen.all; {
+	case s.Interrupted:
+	case seen.last == 0:
+		c.warn("%s has no accepted block", c.Name)
+	case s.Blocks == 0:
+		return errorf("check --start-block and --stop-block", "no block is in the range: %s has %s", c.Name, seen)
+	case c.Start != 0 && seen.first > max(c.Start, block.First) && c.files == nil:
+		return errorf("start nodeos from an earlier snapshot, or raise --start-block",
+			"%s begins at block %d, after the start block %d", c.Name, seen.first, c.Start)
+	case seen.last < c.Stop:
+		return errorf("let nodeos run longer, or lower --stop-block",
+			"%s ends at block %d, before the stop block %d", c.Name, seen.last, c.Stop)
+	case s.Final < c.Stop:
+		c.warn("%s ends before the stop block %d is irreversible", c.Name, c.Stop)
+	}
+	return nil
+}
+
+// await reports progress while f runs.
+func (c *conversion) await(f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	ticker := time.NewTicker(progressEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-ticker.C:
+			c.report()
+		}
+	}
+}
+
+func (c *conversion) warn(format string, args ...any) {
+	c.summary.Warnings = append(c.summary.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (c *conversion) report() {
+	if c.Progress != nil {
+		c.Progress(c.summarize())
+	}
+}
+
+func (c *conversion) summarize() Summary {
+	s := c.summary
+	if s.Final = min(s.Final, s.Last); s.Final < s.First {
+		s.Final = 0
+	}
+	if c.files != nil {
+		status := c.files.archive.Status()
+		s.Uploaded, s.Waiting, s.StoreError = status.Uploaded, status.SpooledFiles, status.StoreError
+	}
+	return s
+}

@@ -1,0 +1,138 @@
+package convert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"roundtable/backup/store"
+	"roundtable/node/reader/internal/archive"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dirlock"
+)
+
+const (
+	storePatience = 2 * time.Minute  // with a store that keeps failing
+	lastUploads   = 30 * time.Second // after an interrupt
+	probePatience = 5 * time.Second
+
+	// stateFolder is the archive's, inside a work folder that may have other files.
+	stateFolder = "reader-state"
+)
+
+// fileOutput writes blocks to a store.
+type fileOutput struct {
+	archive *archive.Archive
+	dir     string
+	earlier span // the final blocks of earlier runs with dir
+	close   func()
+}
+
+func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
+	if err := probe(ctx, o); err != nil {
+		return nil, &Error{err, store.Hint(err)}
+	}
+	lock, err := dirlock.Lock(o.WorkDir)
+	if err != nil {
+		return nil, &Error{err, "choose another --work-dir"}
+	}
+	a, err := archive.Open(archive.Config{
+		Dir: filepath.Join(o.WorkDir, stateFolder), Store: o.Store, Env: o.Env, Suffix: o.Suffix,
+		Start: o.Start, Stop: o.Stop, OneBlocks: o.OneBlocks, Patience: storePatience,
+	})
+	if err != nil {
+		lock.Close()
+		return nil, &Error{err, "choose another --work-dir"}
+	}
+	status := a.Status()
+	return &fileOutput{archive: a, dir: o.WorkDir, earlier: span{status.First, status.Final}, close: start(a, lock)}, nil
+}
+
+// start uploads in the background, and returns the function that stops and closes everything.
+func start(a *archive.Archive, lock io.Closer) func() {
+	ctx, cancel := context.WithCancel(context.Background())
+	var uploads sync.WaitGroup
+	uploads.Go(func() { _ = a.Run(ctx) }) // its errors show in Status, and come from Finish
+	return sync.OnceFunc(func() {
+		cancel()
+		uploads.Wait()
+		_ = a.Close() // finish has reported whether the blocks are safe
+		lock.Close()
+	})
+}
+
+// probe finds a mistyped store before any input is consumed. The archive would wait for it.
+func probe(ctx context.Context, o Options) error {
+	bucket, err := store.Open(ctx, o.Store, store.Options{Env: o.Env, Patience: probePatience})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = bucket.Close() }()
+	for _, err := range bucket.List(ctx, "merged-blocks/0000000000") {
+		return err
+	}
+	return nil
+}
+
+func (f *fileOutput) append(b *block.Block) error {
+	err := f.archive.Append(b)
+	if errors.Is(err, archive.ErrContradiction) {
+		return &Error{err, "the input mixes two chains, or " + f.dir + " is from another one: give each its own --out"}
+	}
+	return err
+}
+
+// throttle waits while too much has not been uploaded.
+func (f *fileOutput) throttle(ctx context.Context) error {
+	if err := f.archive.Throttle(ctx); err != nil && ctx.Err() == nil {
+		return f.uploadError(err)
+	}
+	return nil
+}
+
+// finish uploads everything. After ctx has ended it goes on for a limited time.
+func (f *fileOutput) finish(ctx context.Context) error {
+	limited, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastUploads, cancel) })()
+	if err := errors.Join(f.archive.Sync(), f.archive.Finish(limited)); err != nil {
+		return f.uploadError(err)
+	}
+	if conflicts := f.archive.Status().Conflicts; len(conflicts) > 0 {
+		return errorf("nothing was overwritten. Examine the store with: roundtable reader check",
+			"the store has bundles that differ from ours: %s", strings.Join(conflicts, "; "))
+	}
+	return nil
+}
+
+func (f *fileOutput) uploadError(err error) error {
+	hint := fmt.Sprintf("the blocks are kept in %s, and the next run with this --work-dir uploads them", f.dir)
+	if errors.Is(err, archive.ErrOtherChain) {
+		hint = "give each chain its own --out, and delete " + f.dir
+	} else if remedy := store.Hint(err); remedy != "" {
+		hint = remedy + "; " + hint
+	}
+	return &Error{fmt.Errorf("not all files were written: %w", err), hint}
+}
+
+func (f *fileOutput) gaps() []span {
+	var gaps []span
+	for _, gap := range f.archive.Status().Gaps {
+		gaps = append(gaps, span{gap.First, gap.Last})
+	}
+	return gaps
+}
+
+// discard deletes the state of a run that is complete, so that the next one can have any range.
+func (f *fileOutput) discard() error {
+	f.close()
+	err := os.RemoveAll(filepath.Join(f.dir, stateFolder))
+	_ = os.Remove(f.dir) // unless it has other files
+	return err
+}

@@ -1,0 +1,107 @@
+package convert
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"roundtable/inflate"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/deepmind"
+)
+
+const (
+	noDeepMindHint = "run nodeos with --deep-mind --api-accept-transactions=false --p2p-accept-transactions=false " +
+		"and read its stdout. If it has a logging.json, that needs the logger deep-mind with a dmlog appender"
+	badLineHint = "the blocks before this line are written. The input must be nodeos' complete output from its " +
+		"start on; if it is, nodeos may be newer than this program"
+)
+
+// item is a block, or without one the end of the input.
+type item struct {
+	block        *block.Block
+	lines, bytes int64 // read so far
+	warning      string
+	err          error
+}
+
+// input decodes on a goroutine of its own, because a read from a pipe cannot be interrupted.
+type input struct {
+	name    string
+	items   chan item
+	stopped chan struct{}
+}
+
+func startInput(r io.Reader, name string) *input {
+	in := &input{name: name, items: make(chan item, readAhead), stopped: make(chan struct{})}
+	go func() { in.send(in.decode(r)) }()
+	return in
+}
+
+func (in *input) stop() { close(in.stopped) }
+
+func (in *input) send(next item) bool {
+	select {
+	case in.items <- next:
+		return true
+	case <-in.stopped:
+		return false
+	}
+}
+
+// decode sends the blocks and returns the last item.
+func (in *input) decode(r io.Reader) item {
+	unpacked, err := inflate.Open(r, inflate.Memory)
+	if err != nil {
+		return item{err: fmt.Errorf("cannot read %s: %w", in.name, err)}
+	}
+	defer unpacked.Close()
+	lines, decoder, found := deepmind.NewScanner(unpacked), deepmind.NewDecoder(), false
+	for {
+		line, err := lines.Next()
+		next := item{lines: lines.Line(), bytes: lines.Offset()}
+		if errors.Is(err, io.EOF) {
+			return in.end(decoder, lines.Rest(), found, next)
+		}
+		if err != nil {
+			next.err = errorf("the blocks before it are written. Check that the input is complete and undamaged",
+				"cannot read line %d of %s: %w", next.lines+1, in.name, err)
+			return next
+		}
+		found = found || isDeepMind(line)
+		if next.block, err = decoder.Decode(trimCR(line)); err != nil {
+			next.err = errorf(badLineHint, "%s, line %d: %w", in.name, next.lines, err)
+			return next
+		}
+		if next.block != nil && !in.send(next) {
+			return item{}
+		}
+	}
+}
+
+// end returns the last item. rest is what follows the last newline.
+func (in *input) end(decoder *deepmind.Decoder, rest []byte, found bool, last item) item {
+	number, open := decoder.Open()
+	if open && bytes.HasPrefix(rest, []byte("DMLOG ACCEPTED_BLOCK")) { // perhaps only the newline is missing
+		if b, err := decoder.Decode(trimCR(rest)); err == nil && b != nil {
+			last.lines, last.bytes = last.lines+1, last.bytes+int64(len(rest))
+			in.send(item{block: b, lines: last.lines, bytes: last.bytes})
+			return last
+		}
+	}
+	switch {
+	case !found && !isDeepMind(rest):
+		last.err = errorf(noDeepMindHint, "%s has no deep-mind line: none begins with DMLOG", in.name)
+	case open:
+		last.warning = fmt.Sprintf("%s ends inside block %d, which is left out", in.name, number)
+	case isDeepMind(rest):
+		last.warning = fmt.Sprintf("%s ends inside line %d, which is left out", in.name, last.lines+1)
+	}
+	return last
+}
+
+func isDeepMind(line []byte) bool { return bytes.HasPrefix(line, []byte("DMLOG ")) }
+
+// trimCR accepts the line endings that a terminal adds, as in docker run -t.
+func trimCR(line []byte) []byte { return bytes.TrimSuffix(line, []byte("\r")) }
