@@ -78,7 +78,7 @@ func rootCommand() *cobra.Command {
 		},
 		"run": {
 			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),
-			notifyCommand(), recoverCommand(),
+			notifyCommand(), recoverCommand(), readerCommand(),
 		},
 		"try":  {sandboxCommand(), drillCommand()},
 		"self": {contextCommand(), versionCommand()},
@@ -88,7 +88,7 @@ func rootCommand() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	root.AddCommand(workerCommand(), manPagesCommand())
+	root.AddCommand(workerCommand(), readerWorkerCommand(), manPagesCommand())
 	root.SetHelpCommandGroupID("self")
 	root.SetCompletionCommandGroupID("self")
 	return root

@@ -1,0 +1,235 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/backup/store"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/node"
+	"roundtable/node/reader"
+	"roundtable/security"
+)
+
+// pipeGrace is how long an interrupted reader waits for the last blocks of a nodeos that is stopping too.
+const pipeGrace = 3 * time.Second
+
+// readerFlags are the flags of `roundtable reader FILE`.
+type readerFlags struct {
+	out, workDir, envFile, suffix string
+	json, fire, oneBlocks         bool
+	start, stop                   uint32
+}
+
+func readerCommand() *cobra.Command {
+	var f readerFlags
+	cmd := interactive(&cobra.Command{
+		Use: "reader FILE|-", Short: "Turn nodeos' deep mind into Firehose blocks, and inspect their files",
+		Args: cobra.MaximumNArgs(1),
+		Long: `Decodes the deep mind in a file, or with - on stdin, without a cluster. The input may be compressed
+with gzip or zstd, and may contain other log lines. It must begin with a start of nodeos. Without
+--out, --json or --fire it is only checked. The summary goes to stderr. A gap is a failure.
+
+--out writes bundles of 100 irreversible blocks to merged-blocks/, the blocks of lost forks to
+forked-blocks/, and those that fill no bundle to one-blocks/. It overwrites nothing, and a later
+run continues where this one ended.
+
+A pipe loses blocks if this command dies while nodeos runs. A member with reader = true does not.`,
+		Example: "roundtable reader deep-mind.log.gz --out blocks\n" +
+			"roundtable reader deep-mind.log --json --start-block 100 --stop-block 199\n" +
+			"roundtable reader - --fire --out s3://firehose/eos --env-file s3.env",
+	}, func(cmd *cobra.Command, args []string, con *console) error {
+		if len(args) == 0 {
+			if cmd.Flags().NFlag() == 0 {
+				return cmd.Help()
+			}
+			return exit.Usagef("name a file, or - for stdin", "there is no input")
+		}
+		if err := f.validate(cmd); err != nil {
+			return err
+		}
+		return f.run(cmd, args[0], con)
+	})
+	flags := cmd.Flags()
+	flags.StringVar(&f.out, "out", "", "write the block files to a `DIR`, or to a store's URL: s3://, gs:// or azblob://")
+	flags.BoolVar(&f.json, "json", false, "print each accepted block, also of lost forks, as a line of protobuf JSON")
+	flags.BoolVar(&f.fire, "fire", false, "print the FIRE INIT and FIRE BLOCK lines that firehose-core reads")
+	flags.Uint32Var(&f.start, "start-block", 0, "leave out the blocks before this `NUMBER`")
+	flags.Uint32Var(&f.stop, "stop-block", 0, "leave out the blocks after this `NUMBER`, and end once it is irreversible")
+	flags.BoolVar(&f.oneBlocks, "one-blocks", false, "with --out: also write every block to one-blocks/, for a merger")
+	flags.StringVar(&f.suffix, "suffix", "default", "with --out: the `WORD` that ends the names of one-block files")
+	flags.StringVar(&f.envFile, "env-file", "", "with --out: the store's credentials, a `FILE` of NAME=value lines")
+	flags.StringVar(&f.workDir, "work-dir", "",
+		"with --out: `DIR` for the state between runs (default: .reader in the folder, or in ~/.cache for a URL)")
+	return cmd
+}
+
+var suffixPattern = regexp.MustCompile(`^\w{1,64}$`)
+
+func (f *readerFlags) validate(cmd *cobra.Command) error {
+	for _, name := range []string{"one-blocks", "suffix", "env-file", "work-dir"} {
+		if f.out == "" && cmd.Flags().Changed(name) {
+			return exit.Usagef("add --out DIR", "--%s requires --out", name)
+		}
+	}
+	switch {
+	case f.out == "" && cmd.Flags().Changed("out"):
+		return exit.Usagef("name a folder or a store's URL", "--out is empty")
+	case f.json && f.fire:
+		return exit.Usagef("use only one", "--json and --fire both print to stdout")
+	case f.stop != 0 && f.stop < f.start:
+		return exit.Usagef("", "--stop-block %d is before --start-block %d", f.stop, f.start)
+	case !suffixPattern.MatchString(f.suffix):
+		return exit.Usagef("use up to 64 letters, digits and underscores: Firehose's merger cannot read a dash",
+			"--suffix %.80q is not valid", f.suffix)
+	}
+	return nil
+}
+
+func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error {
+	o := reader.ConvertOptions{Name: input, Start: f.start, Stop: f.stop, Suffix: f.suffix, OneBlocks: f.oneBlocks}
+	in, size, err := openDeepMind(input, con)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	if input == "-" {
+		o.Name = "stdin"
+	}
+	if size == 0 {
+		o.Grace = pipeGrace
+	}
+	if f.json {
+		o.JSON = con.stdout
+	}
+	if f.fire {
+		o.Fire = con.stdout
+	}
+	if f.out != "" {
+		if err := f.prepareStore(&o, con); err != nil {
+			return err
+		}
+	}
+	progress := newReaderProgress(con, in, size, f.json || f.fire)
+	o.Progress = progress.show
+
+	ctx, stop := interruptible(cmd)
+	defer stop()
+	context.AfterFunc(ctx, stop) // so that a second signal ends the process
+	summary, err := reader.Convert(ctx, progress, o)
+	progress.finish(summary, f.out)
+	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {
+		return exit.New(exit.Failed, err.Error(), failure.Hint)
+	}
+	if err == nil && summary.Interrupted && size > 0 { // for a pipe, that is the usual end
+		return exit.New(exit.Failed, "interrupted before the end of "+o.Name, "run it again to convert the rest")
+	}
+	return err
+}
+
+// openDeepMind opens a file, or stdin for "-". size is 0 unless it is a regular file.
+func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err error) {
+	file, _ := con.stdin.(*os.File)
+	if name == "-" {
+		if term.Columns(con.stdin) > 0 {
+			return nil, 0, exit.Usagef("pipe nodeos' stdout into this command, or name a file", "stdin is a terminal")
+		}
+		in = io.NopCloser(con.stdin)
+	} else {
+		if file, err = os.Open(name); err != nil {
+			return nil, 0, exit.New(exit.Failed, err.Error(),
+				"name a file of deep mind, or - for stdin. For the subcommands see: roundtable reader --help")
+		}
+		in = file
+	}
+	switch info, err := file.Stat(); {
+	case err == nil && info.IsDir():
+		in.Close()
+		return nil, 0, exit.New(exit.Failed, name+" is a folder",
+			"name a file of deep mind. To look for gaps in a store: roundtable reader check "+name)
+	case err == nil && info.Mode().IsRegular():
+		size = info.Size()
+	}
+	return in, size, nil
+}
+
+// prepareStore sets the options for --out, and creates its folder.
+func (f *readerFlags) prepareStore(o *reader.ConvertOptions, con *console) (err error) {
+	if o.Store, o.Env, err = storeAccess(f.out, f.envFile); err != nil {
+		return err
+	}
+	if !isURL(f.out) {
+		if err := os.MkdirAll(f.out, 0o755); err != nil {
+			return exit.New(exit.Failed, err.Error(), "--out must name a folder that this user can write to")
+		}
+	}
+	switch cache, home := con.environ("XDG_CACHE_HOME"), con.environ("HOME"); {
+	case f.workDir != "":
+		o.WorkDir = f.workDir
+	case !isURL(f.out):
+		o.WorkDir = filepath.Join(f.out, ".reader")
+	case cache == "" && home == "":
+		return exit.Usagef("add --work-dir DIR", "there is no folder for the reader's state: HOME is not set")
+	default:
+		if cache == "" {
+			cache = filepath.Join(home, ".cache")
+		}
+		o.WorkDir = filepath.Join(cache, "roundtable", fmt.Sprintf("reader-%.8x", sha256.Sum256([]byte(o.Store))))
+	}
+	return nil
+}
+
+func isURL(place string) bool { return strings.Contains(place, "://") }
+
+// storeAccess returns the URL and the credentials of a store, which may be given as a folder.
+func storeAccess(place, envFile string) (storeURL string, env []string, err error) {
+	if storeURL = place; !isURL(place) {
+		path, err := filepath.Abs(place)
+		if err != nil {
+			return "", nil, err
+		}
+		storeURL = (&url.URL{Scheme: "file", Path: path}).String()
+	}
+	if err := store.CheckURL(storeURL); err != nil {
+		return "", nil, exit.Usagef(store.Hint(err), "%v", err)
+	}
+	if envFile != "" {
+		if env, err = store.ReadEnv(envFile); err != nil {
+			return "", nil, exit.New(exit.Failed, err.Error(), store.Hint(err))
+		}
+	}
+	return storeURL, env, nil
+}
+
+// readerWorkerCommand is the child process of a member with the role reader.
+func readerWorkerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: reader.Subcommand, Short: "Run the reader of a manager", Hidden: true, Args: cobra.NoArgs,
+		Long: "Reads its configuration as JSON lines from stdin, and reports its status in JSON lines on stdout. " +
+			"It is started by a manager, and ends with stdin.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_ = node.Expendable(os.Getpid()) // it loses nothing when it is killed
+			if err := security.NoCoreDumps(); err != nil {
+				return err
+			}
+			signal.Ignore(syscall.SIGPIPE) // to stop in order when the manager dies
+			ctx, stop := interruptible(cmd)
+			defer stop()
+			return reader.RunChild(ctx, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+	}
+}
