@@ -1,30 +1,205 @@
-// Package archive keeps blocks on disk and in a store.
+// Package archive keeps the reader's blocks: on the local disk until they are final and bundled, then in a store.
+//
+// A block passes through three places. The journal (journal.go) takes it at once, without compression or fsync, and
+// chain.go decides whether it is final, lost or after a gap. Each complete hundred becomes a bundle in the spool
+// (spool.go), which is uploaded when the store can be reached (upload.go). One-block files and forked blocks go from
+// the journal straight to the store. search.go closes gaps with what the store already has, and source.go serves
+// clients from all three places.
 package archive
 
 import (
-	"context"
+	"cmp"
 	"errors"
-	"iter"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
 
+	"golang.org/x/sys/unix"
+
+	"roundtable/backup/store"
+	"roundtable/durable"
 	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+	"roundtable/notify"
 )
 
-// Archive is a chain of blocks.
-type Archive struct{}
+// Archive is a chain of blocks. It is safe for concurrent use.
+type Archive struct {
+	config Config
+	log    *slog.Logger
+	lock   *os.File
+	remote *remote
+	span   notify.Value[block.Span]
 
-func Open(Config) (*Archive, error)             { return nil, errors.ErrUnsupported }
-func (*Archive) Append(*block.Block) error      { return errors.ErrUnsupported }
-func (*Archive) Fill(*block.Block) error        { return errors.ErrUnsupported }
-func (*Archive) Sync() error                    { return errors.ErrUnsupported }
-func (*Archive) Close() error                   { return errors.ErrUnsupported }
-func (*Archive) Run(context.Context) error      { return errors.ErrUnsupported }
-func (*Archive) Finish(context.Context) error   { return errors.ErrUnsupported }
-func (*Archive) Throttle(context.Context) error { return errors.ErrUnsupported }
-func (*Archive) Status() Status                 { return Status{} }
+	packer, uploader task
+	progress         notify.Value[struct{}] // stored whenever one of them has got something done, or has failed
+	survey           survey                 // the uploader's
 
-func (*Archive) Span() (block.Span, <-chan struct{}) { return block.Span{}, nil }
-func (*Archive) ByNumber(context.Context, uint32) (*block.Block, error) {
-	return nil, block.ErrNotFound
+	syncing sync.Mutex // taken before mu
+	synced  uint64     // the segments before this one are durable
+
+	mu        sync.Mutex
+	chain     chain
+	journal   journal
+	spool     spool
+	cache     cache
+	conflicts map[uint32]conflict // by a bundle's base
+	finishing bool
+	appended  int   // blocks since Throttle last looked
+	warned    bool  // about blocks before the first
+	failed    error // ErrClosed, or why the journal cannot be trusted
 }
-func (*Archive) ByID(context.Context, block.ID) (*block.Block, error)         { return nil, block.ErrNotFound }
-func (*Archive) Final(context.Context, uint32) iter.Seq2[*block.Block, error] { return nil }
+
+// Open opens or creates an archive. It does not contact the store.
+func Open(config Config) (_ *Archive, err error) {
+	if config.Stop != 0 && config.Stop < max(config.Start, block.First) {
+		return nil, fmt.Errorf("the stop block %d is before the start block %d",
+			config.Stop, max(config.Start, block.First))
+	}
+	if config.openStore == nil {
+		if err := store.CheckURL(config.Store); err != nil {
+			return nil, err
+		}
+	}
+	a := &Archive{
+		config:   config,
+		log:      cmp.Or(config.Log, slog.New(slog.DiscardHandler)),
+		remote:   newRemote(config),
+		packer:   newTask(),
+		uploader: newTask(),
+		chain: chain{
+			start: config.Start, stop: config.Stop,
+			entries: map[uint32][]*entry{}, edges: map[uint32]block.ID{},
+		},
+		journal: journal{
+			dir:         filepath.Join(config.Dir, "journal"),
+			segmentSize: cmp.Or(config.segmentSize, defaultSegmentSize),
+		},
+		spool:     spool{dir: filepath.Join(config.Dir, "spool")},
+		conflicts: map[uint32]conflict{},
+	}
+	for _, dir := range []string{a.journal.dir, a.spool.dir} {
+		if err := durable.MkdirAll(dir); err != nil {
+			return nil, err
+		}
+	}
+	if a.lock, err = lockFolder(config.Dir); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(a.remote.clearCache(), a.spool.load(), a.recover()); err != nil {
+		a.lock.Close()
+		return nil, err
+	}
+	a.publish(true)
+	return a, nil
+}
+
+func lockFolder(dir string) (*os.File, error) {
+	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		file.Close()
+		if errors.Is(err, unix.EWOULDBLOCK) {
+			return nil, fmt.Errorf("another reader is using %s: stop it, or give this one a folder of its own", dir)
+		}
+		return nil, fmt.Errorf("lock %s: %w", dir, err)
+	}
+	return file, nil
+}
+
+// Close syncs the archive and releases its folder. Run and Finish must have returned.
+func (a *Archive) Close() error {
+	err := a.Sync()
+	if errors.Is(err, ErrClosed) {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failed = ErrClosed
+	a.journal.close()
+	return errors.Join(err, a.remote.close(), a.lock.Close())
+}
+
+// Append adds a block that our own node has accepted. Clients see it at once; it is durable after Sync. A repeated
+// block changes nothing. After a write error, such as a full disk, the same block can be appended again.
+func (a *Archive) Append(b *block.Block) error { return a.put(b, 0) }
+
+// Fill adds a final block from another reader to a gap. It counts once it links to a final block of ours, at either
+// end of the gap. Outside a gap it is only compared. An ErrContradiction leaves the archive usable.
+func (a *Archive) Fill(b *block.Block) error { return a.put(b, filled|confirmed) }
+
+func (a *Archive) put(b *block.Block, m marks) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if wanted, err := a.admit(b.Header, m); !wanted {
+		return err
+	}
+	return a.write(b, m)
+}
+
+func (a *Archive) admit(h block.Header, m marks) (bool, error) {
+	c, number := &a.chain, h.Number()
+	if number < block.First || number > dbin.MaxNumber || h.Parent.Number() != number-1 {
+		return false, fmt.Errorf("block %d cannot follow block %d", number, h.Parent.Number())
+	}
+	if m&filled == 0 {
+		if !a.warned && c.start == 0 && len(c.have) > 0 && number < c.have[0].First {
+			a.warned = true
+			a.log.Warn("blocks before the reader's first are not kept; set a start block to keep them",
+				"block", number, "first", c.have[0].First)
+		}
+		return c.admit(h)
+	}
+	if err := c.agrees(h.ID, h.Parent); err != nil {
+		return false, fmt.Errorf("block %d: %w: %w", number, ErrContradiction, err)
+	}
+	return c.inGap(number), nil
+}
+
+// write adds an admitted block to the journal and the chain.
+func (a *Archive) write(b *block.Block, m marks) error {
+	if a.failed != nil {
+		return a.failed
+	}
+	c := &a.chain
+	defer a.publish(b.Number() < c.root())
+	if known := c.find(b.ID); known != nil { // our node's block from before the gap, now confirmed
+		known.marks |= confirmed
+		return c.settle(known)
+	}
+	payload := b.Payload
+	if c.afterStop(b.Number()) {
+		payload, m = nil, m|headerOnly
+	}
+	if len(payload) > dbin.MaxPayload {
+		return fmt.Errorf("block %d has %d bytes, and the limit is %d", b.Number(), len(payload), dbin.MaxPayload)
+	}
+	e, err := a.journal.append(b.Header, payload, m)
+	if err != nil {
+		return fmt.Errorf("keep block %d: %w", b.Number(), err)
+	}
+	if !e.is(headerOnly) {
+		a.cache.add(e, b)
+	}
+	a.appended++
+	if a.config.OneBlocks {
+		a.uploader.wake()
+	}
+	return c.add(e)
+}
+
+// publish tells clients and the background tasks about a change of the chain.
+func (a *Archive) publish(evenIfSameSpan bool) {
+	if span := a.chain.span(); evenIfSameSpan || span != a.span.Load() {
+		a.span.Store(span)
+	}
+	if a.chain.due {
+		a.chain.due = false
+		a.packer.wake()
+		a.uploader.wake()
+	}
+}

@@ -1,0 +1,168 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// adopt takes in missing blocks that are in bundles of the store.
+func (a *Archive) adopt(ctx context.Context, found ranges) error {
+	if len(found) == 0 {
+		return nil
+	}
+	// Where we have undecided blocks, only reading a bundle tells which of them are lost.
+	var undecided ranges
+	a.mu.Lock()
+	for number := range a.chain.entries {
+		if found.contains(number) {
+			undecided.add(bundleOf(number))
+		}
+	}
+	a.mu.Unlock()
+	for _, r := range slices.Backward(found.without(undecided)) {
+		if err := a.adoptRange(ctx, r); err != nil {
+			return err
+		}
+	}
+	for _, r := range found.within(undecided) {
+		for number := r.First; number <= r.Last; number = bundleOf(number).Last + 1 {
+			data, _, err := a.download(ctx, number)
+			if err == nil {
+				err = a.adoptBlocks(data, number, r)
+			}
+			if err != nil && !dbin.IsBad(err) {
+				return err
+			}
+		}
+	}
+	return a.Sync()
+}
+
+// adoptRange reads only the bundles at both ends of a range.
+func (a *Archive) adoptRange(ctx context.Context, r Range) error {
+	var top, bottom block.ID // the last block of the whole bundles, and the parent of their first
+	for r.First <= r.Last && bottom == (block.ID{}) {
+		// From the top, where the blocks link to ours, then from the bottom, until a bundle is whole and intact.
+		number := r.Last
+		if top != (block.ID{}) {
+			number = r.First
+		}
+		bundle := bundleOf(number)
+		data, e, err := a.download(ctx, number)
+		if err != nil && !dbin.IsBad(err) {
+			return err
+		}
+		whole := err == nil && r.contains(bundle.First) && r.contains(bundle.Last) && e.first.Number() == bundle.First
+		switch {
+		case whole && top != block.ID{}:
+			bottom = e.first.Parent
+			continue
+		case whole && bundle.Last < a.span.Load().Final.Number(): // the tip must be in the journal
+			if top = e.last.ID; bundle.First == r.First {
+				bottom = e.first.Parent
+			}
+			continue
+		case err == nil:
+			if err := a.adoptBlocks(data, number, r); err != nil {
+				return err
+			}
+		}
+		if top == (block.ID{}) {
+			r.Last = bundle.First - 1
+		} else {
+			r.First = bundle.Last + 1
+		}
+	}
+	if bottom != (block.ID{}) {
+		if err := a.adoptBundles(bottom, top); err != nil {
+			return a.refuse(top.Number(), err)
+		}
+	}
+	return nil
+}
+
+func (a *Archive) adoptBundles(parent, last block.ID) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c := &a.chain
+	if err := c.agrees(parent, last); err != nil {
+		return err
+	}
+	r := Range{parent.Number() + 1, last.Number()}
+	for e := range c.all() {
+		if r.contains(e.Number()) && !e.is(final) {
+			e.marks |= inForked // it has just come from a replay, and must not be taken for a lost one
+		}
+	}
+	c.addBundles(parent, last)
+	c.due = true
+	defer a.publish(true)
+	return c.finalize(c.find(parent))
+}
+
+// adoptBlocks copies the wanted blocks of a bundle to the journal, where they complete a hundred of ours.
+func (a *Archive) adoptBlocks(bundle []byte, number uint32, wanted Range) error {
+	var last block.ID
+	for b, err := range dbin.Bundle(bytes.NewReader(bundle), number) {
+		if err != nil {
+			return err
+		}
+		if wanted.contains(b.Number()) {
+			if err := a.adoptBlock(b); err != nil {
+				return err
+			}
+			last = b.ID
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	defer a.publish(true)
+	return a.chain.finalize(a.chain.find(last)) // a bundle is final even if it touches none of our blocks
+}
+
+func (a *Archive) adoptBlock(b *block.Block) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.chain.have.contains(b.Number()) {
+		return nil
+	}
+	return a.write(b, filled|confirmed)
+}
+
+// adoptOneBlocks follows the parents of the final block after a gap through the store's one-block files, such as
+// those that a reader leaves when it finishes in the middle of a hundred.
+func (a *Archive) adoptOneBlocks(ctx context.Context, gap Range) error {
+	var names []string
+	for number := gap.Last; gap.contains(number); number-- {
+		a.mu.Lock()
+		id, known := a.chain.finalID(number)
+		missing := !a.chain.have.contains(number)
+		a.mu.Unlock()
+		if !known || !missing {
+			return nil
+		}
+		if names == nil || number == bundleOf(number).Last {
+			var err error
+			if names, err = a.remote.names(ctx, fmt.Sprintf("%s%08d", dbin.OneBlocks, number/dbin.BundleSize)); err != nil {
+				return err
+			}
+		}
+		b, err := a.remote.oneBlock(ctx, names, id)
+		if errors.Is(err, block.ErrNotFound) || dbin.IsBad(err) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := a.adoptBlock(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+package archive
+
+import "roundtable/node/reader/internal/block"
+
+const (
+	cacheBytes  = 16 << 20
+	cacheBlocks = 512
+)
+
+// cache keeps the newest blocks in memory, so that clients at the head share one copy and never touch the disk.
+type cache struct {
+	entries []*entry // oldest first
+	bytes   int
+}
+
+func (c *cache) add(e *entry, b *block.Block) {
+	e.cached = b
+	c.entries = append(c.entries, e)
+	c.bytes += cap(b.Payload)
+	for len(c.entries) > cacheBlocks || len(c.entries) > 1 && c.bytes > cacheBytes {
+		oldest := c.entries[0]
+		c.bytes -= cap(oldest.cached.Payload)
+		oldest.cached = nil
+		c.entries[0], c.entries = nil, c.entries[1:]
+	}
+}

@@ -1,0 +1,353 @@
+package archive
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// marks say what is known about a block in the journal. They are stored in checkpoints.
+type marks uint8
+
+const (
+	filled     marks = 1 << iota // it came from another reader or the store, not from our node
+	confirmed                    // another reader or the store says that it is final
+	headerOnly                   // it is after the stop block, and kept only for its link and its LIB
+	final                        // it is irreversible
+	onBranch                     // it is on the head's branch and still reversible
+	inOneBlock                   // it has been uploaded as a one-block file
+	inForked                     // it has been uploaded as a forked block
+)
+
+// entry is a block in the journal.
+type entry struct {
+	block.Header
+	at     position
+	size   uint32 // of the payload
+	marks  marks
+	added  time.Time
+	cached *block.Block
+}
+
+func (e *entry) is(m marks) bool { return e.marks&m != 0 }
+
+// chain decides which blocks are new, final, lost or missing. It does no I/O.
+//
+// A block becomes final as an ancestor of a block whose LIB covers it, as the parent of a final block, or as a
+// confirmed block whose parent is final. These rules are the same at the head and in a gap.
+type chain struct {
+	start, stop uint32 // as in Config
+
+	entries map[uint32][]*entry // by number
+	branch  []*entry            // the head's reversible ancestors and the head; may begin after a gap
+	tip     block.Header        // the highest final block
+	have    ranges              // the final blocks: in the journal, or bundled
+	bundled ranges              // the final blocks in the spool or in the store
+	edges   map[uint32]block.ID // ids of final blocks at and next to the ends of bundled ranges
+
+	stray block.ID // the last ignored block that is known to be off the final chain
+	split uint32   // where its branch has left that chain, at the latest
+	due   bool     // something may have become ready to be bundled or uploaded
+}
+
+func (c *chain) find(id block.ID) *entry {
+	for _, e := range c.entries[id.Number()] {
+		if e.ID == id {
+			return e
+		}
+	}
+	return nil
+}
+
+func (c *chain) finalEntry(number uint32) *entry {
+	for _, e := range c.entries[number] {
+		if e.is(final) {
+			return e
+		}
+	}
+	return nil
+}
+
+// finalID returns the id of the final block with a number, if it is known without reading a bundle.
+func (c *chain) finalID(number uint32) (block.ID, bool) {
+	if e := c.finalEntry(number); e != nil {
+		return e.ID, true
+	}
+	if e := c.finalEntry(number + 1); e != nil {
+		return e.Parent, true
+	}
+	if number != 0 && number == c.tip.Number() {
+		return c.tip.ID, true
+	}
+	id, ok := c.edges[number]
+	return id, ok
+}
+
+func (c *chain) isFinal(id block.ID) bool {
+	ours, ok := c.finalID(id.Number())
+	return ok && ours == id
+}
+
+// agrees returns an error if the final chain has another block in the place of one of these.
+func (c *chain) agrees(ids ...block.ID) error {
+	for _, id := range ids {
+		if ours, ok := c.finalID(id.Number()); ok && ours != id {
+			return fmt.Errorf("block %d is %s here, not %s", id.Number(), ours, id)
+		}
+	}
+	return nil
+}
+
+func contradiction(number uint32, cause error) error {
+	return fmt.Errorf("block %d: %w: %w; if the node is on another chain now, use a new folder and a new store",
+		number, ErrContradiction, cause)
+}
+
+func (c *chain) afterStop(number uint32) bool { return c.stop != 0 && number > c.stop }
+
+// head returns the last block of the branch, which may be after the stop block.
+func (c *chain) head() block.Header {
+	if len(c.branch) == 0 {
+		return c.tip
+	}
+	return c.branch[len(c.branch)-1].Header
+}
+
+// root returns the number of the branch's first block, present or future.
+func (c *chain) root() uint32 {
+	if len(c.branch) == 0 {
+		return c.tip.Number() + 1
+	}
+	return c.branch[0].Number()
+}
+
+// horizon returns the highest number that our own node has called irreversible, whether we have that block or not.
+func (c *chain) horizon() uint32 { return max(c.tip.Number(), min(c.head().LIB, c.head().Number())) }
+
+func (c *chain) stopIsFinal() bool { return c.stop != 0 && c.horizon() >= c.stop }
+
+// span is the chain as clients see it.
+func (c *chain) span() block.Span {
+	s := block.Span{Final: c.tip, Head: c.tip}
+	for _, e := range slices.Backward(c.branch) {
+		if !e.is(headerOnly) {
+			s.First, s.Head = c.root(), e.Header
+			break
+		}
+	}
+	if i := c.have.search(c.start); i < len(c.have) {
+		s.First = max(c.have[i].First, c.start)
+	}
+	return s
+}
+
+// past returns the numbers below the branch that the archive should have.
+func (c *chain) past() Range {
+	r := Range{First: c.root(), Last: c.root() - 1}
+	if len(c.have) > 0 {
+		r.First = c.have[0].First
+	}
+	if c.start != 0 {
+		r.First = max(c.start, block.First)
+	}
+	if c.afterStop(r.Last) {
+		r.Last = c.stop
+	}
+	return r
+}
+
+func (c *chain) gaps() ranges { return c.have.missing(c.past()) }
+
+func (c *chain) inGap(number uint32) bool {
+	return c.past().contains(number) && !c.have.contains(number)
+}
+
+// admit reports whether a block from our own node is new.
+func (c *chain) admit(h block.Header) (bool, error) {
+	number := h.Number()
+	switch {
+	case number < c.start, c.find(h.ID) != nil:
+		return false, nil
+	case c.afterStop(number):
+		return !c.have.contains(c.stop) && (!c.stopIsFinal() || number < c.root()), nil
+	case number <= c.tip.Number():
+		if c.inGap(number) {
+			return true, nil
+		}
+		return false, c.ignore(h)
+	}
+	_, bottom := c.pathTo(h)
+	if err := c.agrees(bottom); err != nil {
+		return false, contradiction(number, err)
+	}
+	return true, nil
+}
+
+// ignore looks at a repeated block. One of a lost fork is harmless, unless it claims that this fork is final.
+func (c *chain) ignore(h block.Header) error {
+	switch {
+	case h.Parent == c.stray:
+	case c.agrees(h.Parent) != nil:
+		c.split = h.Parent.Number()
+	case c.agrees(h.ID) != nil:
+		c.split = h.Number()
+	default:
+		return nil
+	}
+	if h.LIB >= c.split {
+		return contradiction(h.Number(), fmt.Errorf("it makes another block %d irreversible", c.split))
+	}
+	c.stray = h.ID
+	return nil
+}
+
+// pathTo returns a block's ancestors that are above the tip and not on the branch, youngest first, and the parent of
+// the oldest.
+func (c *chain) pathTo(h block.Header) (path []*entry, bottom block.ID) {
+	for bottom = h.Parent; bottom.Number() > c.tip.Number(); {
+		e := c.find(bottom)
+		if e == nil || e.is(onBranch) {
+			break
+		}
+		path, bottom = append(path, e), e.Parent
+	}
+	return path, bottom
+}
+
+// add takes in a block that has been admitted and written.
+func (c *chain) add(e *entry) error {
+	number := e.Number()
+	c.entries[number] = append(c.entries[number], e)
+	switch {
+	case !e.is(filled) && number >= c.root():
+		c.setHead(e)
+	case len(c.branch) > 0 && e.ID == c.branch[0].Parent:
+		c.reattach()
+	}
+	return c.settle(e)
+}
+
+func (c *chain) setHead(e *entry) {
+	path, bottom := c.pathTo(e.Header)
+	keep := 0
+	if fork := c.find(bottom); fork != nil && fork.is(onBranch) {
+		keep = int(fork.Number()-c.root()) + 1
+	}
+	c.cutBranch(keep)
+	slices.Reverse(path)
+	c.branch = append(append(c.branch, path...), e)
+	for _, e := range c.branch[keep:] {
+		e.marks |= onBranch
+	}
+}
+
+func (c *chain) cutBranch(keep int) {
+	for _, e := range c.branch[keep:] {
+		e.marks &^= onBranch
+	}
+	c.branch = slices.Delete(c.branch, keep, len(c.branch))
+}
+
+// reattach extends the branch downwards, over blocks that have arrived in the gap below it.
+func (c *chain) reattach() {
+	head := c.branch[len(c.branch)-1]
+	c.cutBranch(0)
+	c.setHead(head)
+}
+
+// settle applies the rules of finality after a block was added.
+func (c *chain) settle(e *entry) error {
+	if !e.is(onBranch) {
+		if err := c.finalize(c.provenBy(e)); err != nil {
+			return err
+		}
+	}
+	if len(c.branch) > 0 {
+		if upTo := c.covered(c.head()); upTo >= c.root() {
+			if err := c.finalize(c.branch[upTo-c.root()]); err != nil {
+				return err
+			}
+		}
+	}
+	// Confirmed blocks count only as far as our own node agrees that the chain is final.
+	for _, from := range []uint32{e.Number(), c.tip.Number() + 1} {
+		for number := from; number <= c.horizon() && !c.have.contains(number); number++ {
+			i := slices.IndexFunc(c.entries[number], func(e *entry) bool { return e.is(confirmed) && c.isFinal(e.Parent) })
+			if i < 0 {
+				break
+			}
+			if err := c.finalize(c.entries[number][i]); err != nil {
+				return err
+			}
+		}
+	}
+	c.trimBranch()
+	return nil
+}
+
+// trimBranch takes off the blocks that have become final. It gives up a branch that began after a gap and turned out
+// to be a lost fork, and one that has made the stop block final.
+func (c *chain) trimBranch() {
+	for len(c.branch) > 0 && c.branch[0].is(final) {
+		c.branch[0], c.branch = nil, c.branch[1:]
+	}
+	if len(c.branch) == 0 {
+		return
+	}
+	if root := c.branch[0]; c.agrees(root.Parent, root.ID) != nil || root.is(headerOnly) && c.have.contains(c.stop) {
+		c.cutBranch(0)
+	}
+}
+
+// covered returns the highest number that a block's LIB makes final.
+func (c *chain) covered(h block.Header) uint32 {
+	return min(h.LIB, h.Number(), cmp.Or(c.stop, dbin.MaxNumber))
+}
+
+// provenBy returns the highest block that a block in a gap proves to be final, or nil.
+func (c *chain) provenBy(e *entry) *entry {
+	if c.isFinal(e.ID) {
+		return e
+	}
+	upTo := c.covered(e.Header)
+	if e.is(filled) || c.have.contains(upTo) {
+		return nil
+	}
+	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.covered(parent.Header) == upTo {
+		return nil // that walk has been made, and it is long while finality stands still
+	}
+	for e != nil && e.Number() > upTo {
+		e = c.find(e.Parent)
+	}
+	return e
+}
+
+// finalize makes a block and its ancestors final, or changes nothing if one of them contradicts a final block.
+func (c *chain) finalize(top *entry) error {
+	var path []*entry
+	for e := top; e != nil && !c.have.contains(e.Number()); e = c.find(e.Parent) {
+		if err := c.agrees(e.ID, e.Parent); err != nil {
+			return contradiction(e.Number(), err)
+		}
+		path = append(path, e)
+	}
+	if len(path) == 0 {
+		return nil
+	}
+	first := path[len(path)-1].Number()
+	c.due = c.due || !c.have.contains(first-1) || first < c.tip.Number() // next to a gap, which the store may fill
+	for _, e := range path {
+		e.marks = e.marks&^onBranch | final
+		c.due = c.due || e.Number() == bundleOf(e.Number()).Last || len(c.entries[e.Number()]) > 1
+	}
+	c.have.add(Range{first, top.Number()})
+	if top.Number() > c.tip.Number() {
+		c.tip = top.Header
+	}
+	c.trimBranch()
+	return nil
+}

@@ -1,0 +1,123 @@
+package archive
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// recent is how many blocks below the tip stay in the journal although they are bundled, so that clients near the head
+// never depend on the store.
+const recent = 2 * dbin.BundleSize
+
+// all yields the entries in no particular order.
+func (c *chain) all() iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		for _, siblings := range c.entries {
+			for _, e := range siblings {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func inJournalOrder(a, b *entry) int {
+	return cmp.Or(cmp.Compare(a.at.Segment, b.at.Segment), cmp.Compare(a.at.Offset, b.at.Offset))
+}
+
+// complete returns the blocks of the bundles that can be made.
+func (c *chain) complete() (ready ranges) {
+	for _, r := range c.have.without(c.bundled) {
+		if r = r.wholeBundles(); r.First <= r.Last {
+			ready = append(ready, r)
+		}
+	}
+	return ready
+}
+
+// lost reports whether another block is final in an entry's place.
+func (c *chain) lost(e *entry) bool { return !e.is(final) && c.have.contains(e.Number()) }
+
+// owed returns the files that a block still needs in the store, as the marks inOneBlock and inForked.
+func (c *chain) owed(e *entry, oneBlocks, finishing bool) (files marks) {
+	if e.is(headerOnly) || e.is(filled) && !e.is(final|onBranch) {
+		return 0
+	}
+	if c.lost(e) {
+		files |= inForked
+	}
+	if oneBlocks || finishing && !c.lost(e) && !c.bundled.contains(e.Number()) {
+		files |= inOneBlock
+	}
+	return files &^ e.marks
+}
+
+// release forgets the entries that are no longer needed. The journal keeps them until the next checkpoint.
+func (c *chain) release(oneBlocks bool) {
+	for number, siblings := range c.entries {
+		if c.afterStop(number) && c.have.contains(c.stop) || c.have.contains(number) && number+recent <= c.tip.Number() {
+			for _, e := range slices.Clone(siblings) {
+				if c.owed(e, oneBlocks, false) == 0 && (e.is(headerOnly) || c.lost(e) || c.bundled.contains(number)) {
+					c.remove(e)
+				}
+			}
+		}
+	}
+	maps.DeleteFunc(c.edges, func(number uint32, _ block.ID) bool {
+		return c.bundled.contains(number) == c.bundled.contains(number+1)
+	})
+}
+
+func (c *chain) remove(e *entry) {
+	number := e.Number()
+	c.entries[number] = slices.DeleteFunc(c.entries[number], func(other *entry) bool { return other == e })
+	if len(c.entries[number]) == 0 {
+		delete(c.entries, number)
+	}
+}
+
+// addBundles records that final blocks are in the spool or in the store. parent precedes the first of them.
+func (c *chain) addBundles(parent, last block.ID) {
+	r := Range{parent.Number() + 1, last.Number()}
+	c.have.add(r)
+	c.bundled.add(r)
+	c.edges[parent.Number()], c.edges[last.Number()] = parent, last
+}
+
+// dropBundles records that bundles no longer exist. What the journal lacks of them is missing from now on.
+func (c *chain) dropBundles(gone ranges) {
+	c.bundled = c.bundled.without(gone)
+	c.recount()
+}
+
+// discard forgets a block whose record is damaged, which leaves a gap if it was on the chain.
+func (c *chain) discard(e *entry) {
+	if c.find(e.ID) != e {
+		return
+	}
+	c.remove(e)
+	switch {
+	case e.Header == c.head() && e.is(onBranch):
+		c.cutBranch(len(c.branch) - 1)
+	case e.is(onBranch):
+		c.reattach()
+	}
+	c.recount()
+}
+
+// recount derives have.
+func (c *chain) recount() {
+	c.have = slices.Clone(c.bundled)
+	for _, number := range slices.Sorted(maps.Keys(c.entries)) {
+		if c.finalEntry(number) != nil {
+			c.have.add(Range{number, number})
+		}
+	}
+	c.due = true
+}

@@ -1,0 +1,203 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"roundtable/backup/store"
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/notify"
+)
+
+const (
+	firstRetry = time.Second
+	lastRetry  = 30 * time.Second
+
+	// Throttle lets this many blocks and this many bundles wait.
+	maxWaitingBlocks  = 1000
+	maxWaitingBundles = 16
+)
+
+// task is work that Run repeats in the background, and that Finish does one more time.
+type task struct {
+	turn    semaphore
+	woken   chan struct{}
+	failure *notify.Value[failure]
+}
+
+// failure is the error of a task's last attempt, and when the attempts began to fail.
+type failure struct {
+	err   error
+	since time.Time
+}
+
+func newTask() task {
+	return task{turn: make(semaphore, 1), woken: make(chan struct{}, 1), failure: new(notify.Value[failure])}
+}
+
+func (t task) wake() {
+	select {
+	case t.woken <- struct{}{}:
+	default:
+	}
+}
+
+func (t task) lastError() error { return t.failure.Load().err }
+
+// Run bundles, uploads and searches the store for missing blocks until ctx ends, and then returns nil. It retries
+// forever: see Status for errors.
+func (a *Archive) Run(ctx context.Context) error {
+	var group sync.WaitGroup
+	group.Go(func() { a.repeat(ctx, a.packer, a.pack) })
+	group.Go(func() { a.repeat(ctx, a.uploader, a.exchange) })
+	group.Wait()
+	return nil
+}
+
+func (a *Archive) repeat(ctx context.Context, t task, work func(context.Context) error) {
+	for pause := firstRetry; ctx.Err() == nil; {
+		if err := a.attempt(ctx, t, work); err != nil {
+			_ = clock.Sleep(ctx, pause)
+			pause = min(2*pause, lastRetry)
+			continue
+		}
+		pause = firstRetry
+		select {
+		case <-t.woken:
+		case <-time.After(searchInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// attempt does a task's work once and records the result.
+func (a *Archive) attempt(ctx context.Context, t task, work func(context.Context) error) error {
+	if err := t.turn.acquire(ctx); err != nil {
+		return err
+	}
+	defer t.turn.release()
+	err := work(ctx)
+	if ctx.Err() != nil {
+		return err
+	}
+	a.record(t, err)
+	return err
+}
+
+func (a *Archive) record(t task, err error) {
+	switch before := t.failure.Load(); {
+	case err != nil && before.err == nil:
+		a.log.Warn("the reader cannot save its files and keeps trying", logkey.Err, err, "hint", store.Hint(err))
+		t.failure.Store(failure{err, time.Now()})
+	case err != nil:
+		t.failure.Store(failure{err, before.since})
+	case before.err != nil:
+		a.log.Info("the reader saves its files again", "after", time.Since(before.since).Round(time.Second))
+		t.failure.Store(failure{})
+	}
+	a.progress.Store(struct{}{})
+}
+
+// hopeless returns a task's error if it is not worth waiting for.
+func (a *Archive) hopeless(t task) error {
+	f := t.failure.Load()
+	expired := a.config.Patience > 0 && time.Since(f.since) >= a.config.Patience
+	if expired || errors.Is(f.err, ErrOtherChain) || errors.Is(f.err, ErrClosed) {
+		return f.err
+	}
+	return nil
+}
+
+// Finish bundles what can be bundled, uploads the other blocks as one-block files, and returns when everything is in
+// the store. It works whether Run is running or not. After an error nothing is lost: the next Open continues.
+func (a *Archive) Finish(ctx context.Context) error {
+	if err := a.Sync(); err != nil {
+		return err
+	}
+	for _, finishing := range []bool{false, true} { // the first round may close gaps, and so complete more bundles
+		if err := a.insist(ctx, a.packer, a.pack); err != nil {
+			return err
+		}
+		a.setFinishing(finishing)
+		err := a.insist(ctx, a.uploader, func(ctx context.Context) error {
+			a.survey.next = time.Time{}
+			return a.exchange(ctx)
+		})
+		a.setFinishing(false)
+		if err != nil {
+			return err
+		}
+	}
+	if err := a.Sync(); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, b := range a.spool.bundles {
+		if err := a.conflicts[b.base].err; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *Archive) setFinishing(finishing bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.finishing = finishing
+}
+
+// insist repeats a task's work until it succeeds.
+func (a *Archive) insist(ctx context.Context, t task, work func(context.Context) error) error {
+	for pause := firstRetry; a.attempt(ctx, t, work) != nil; pause = min(2*pause, lastRetry) {
+		if err := a.hopeless(t); err != nil {
+			return err
+		}
+		if clock.Sleep(ctx, pause) != nil {
+			return errors.Join(context.Cause(ctx), t.lastError())
+		}
+	}
+	return nil
+}
+
+// Throttle waits while Run is far behind. A caller whose input can wait calls it after each Append, so that memory and
+// disk use do not grow with the input.
+func (a *Archive) Throttle(ctx context.Context) error {
+	for {
+		_, progressed := a.progress.Watch()
+		if !a.farBehind() {
+			return nil
+		}
+		if err := errors.Join(a.hopeless(a.packer), a.hopeless(a.uploader)); err != nil {
+			return err
+		}
+		select {
+		case <-progressed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (a *Archive) farBehind() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.appended < maxWaitingBlocks/10 { // counting takes time
+		return false
+	}
+	blocks := 0
+	for _, r := range a.chain.complete() {
+		blocks += int(r.Last-r.First) + 1
+	}
+	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // until then uploads may wait for a comparison with the store
+		blocks = max(blocks, len(a.owing()))
+	}
+	if blocks > maxWaitingBlocks || len(a.spool.bundles)-len(a.conflicts) > maxWaitingBundles {
+		return true
+	}
+	a.appended = 0
+	return false
+}

@@ -1,0 +1,170 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+
+	"roundtable/backup"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+var _ block.Source = (*Archive)(nil)
+
+// Span implements block.Source.
+func (a *Archive) Span() (block.Span, <-chan struct{}) { return a.span.Watch() }
+
+// ByNumber implements block.Source.
+func (a *Archive) ByNumber(ctx context.Context, number uint32) (*block.Block, error) {
+	for b, err := range a.blocks(ctx, Range{number, number}) {
+		return b, err
+	}
+	return nil, block.ErrNotFound
+}
+
+// Final implements block.Source.
+func (a *Archive) Final(ctx context.Context, from uint32) iter.Seq2[*block.Block, error] {
+	last := a.span.Load().Final.Number()
+	if last == 0 {
+		return func(func(*block.Block, error) bool) {}
+	}
+	return a.blocks(ctx, Range{from, last})
+}
+
+// ByID implements block.Source.
+func (a *Archive) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
+	number := id.Number()
+	a.mu.Lock()
+	c := &a.chain
+	e := c.find(id)
+	local := e != nil && !e.is(headerOnly) && (!e.is(filled) || e.is(final|onBranch))
+	bundled, inGap := c.bundled.contains(number) && c.agrees(id) == nil, c.inGap(number)
+	a.mu.Unlock()
+
+	if local {
+		if b, err := a.load(e); !errors.Is(err, errBadRecord) {
+			return b, err
+		}
+		return a.ByID(ctx, id)
+	}
+	if bundled {
+		if b, err := a.ByNumber(ctx, number); err == nil && b.ID == id {
+			return b, nil
+		} else if err != nil && !errors.Is(err, block.ErrNotFound) {
+			return nil, err
+		}
+	}
+	names, err := a.remote.names(ctx, dbin.ForkedBlocks+dbin.OneBlockPrefix(id))
+	if err != nil {
+		return nil, err
+	}
+	b, err := a.remote.oneBlock(ctx, names, id)
+	if inGap && errors.Is(err, block.ErrNotFound) {
+		return nil, block.ErrGap
+	}
+	return b, err
+}
+
+// locate returns the entry of a block of the head's branch, or nil if it is only in a bundle.
+func (a *Archive) locate(number uint32) (*entry, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c := &a.chain
+	switch {
+	case number < c.start:
+	case c.have.contains(number):
+		return c.finalEntry(number), nil
+	case c.inGap(number):
+		return nil, block.ErrGap
+	case number >= c.root() && number <= c.head().Number():
+		if e := c.branch[number-c.root()]; !e.is(headerOnly) {
+			return e, nil
+		}
+	}
+	return nil, block.ErrNotFound
+}
+
+// blocks yields a range of the head's branch, and ends after an error.
+func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, error] {
+	return func(yield func(*block.Block, error) bool) {
+		next, stopped := r.First, false
+		send := func(b *block.Block) bool {
+			stopped = !yield(b, nil) || next == r.Last
+			next++
+			return !stopped
+		}
+		for !stopped && next <= r.Last {
+			e, err := a.locate(next)
+			switch {
+			case ctx.Err() != nil:
+				err = context.Cause(ctx)
+			case err != nil:
+			case e == nil:
+				err = a.readBundle(ctx, next, send)
+			default:
+				var b *block.Block
+				if b, err = a.load(e); err == nil {
+					send(b)
+				}
+			}
+			if err != nil && !errors.Is(err, errBadRecord) {
+				yield(nil, err)
+				return
+			}
+		}
+	}
+}
+
+// readBundle sends the blocks from a number to the end of its bundle, until send returns false.
+func (a *Archive) readBundle(ctx context.Context, from uint32, send func(*block.Block) bool) error {
+	file, err := a.openBundle(ctx, from)
+	if errors.Is(err, backup.ErrNotFound) {
+		a.survey.doubt.Store(true)
+		a.uploader.wake()
+		return fmt.Errorf("%w: the store no longer has %s", block.ErrGap, dbin.BundleName(from))
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	next := from
+	for b, err := range dbin.Bundle(file, from) {
+		switch {
+		case err != nil:
+			return fmt.Errorf("%s: %w", dbin.BundleName(from), err)
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case b.Number() > next:
+			return fmt.Errorf("%s: %w: it begins at block %d", dbin.BundleName(from), dbin.ErrShort, b.Number())
+		case b.Number() == next:
+			if next++; !send(b) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+func (a *Archive) openBundle(ctx context.Context, number uint32) (io.ReadCloser, error) {
+	file, err := os.Open(a.spool.path(number))
+	if errors.Is(err, fs.ErrNotExist) {
+		return a.remote.bundle(ctx, number)
+	}
+	return file, err
+}
+
+// readHeaders reads and checks the whole bundle of a block. Without an error there is at least one header.
+func readHeaders(r io.Reader, number uint32) (headers []block.Header, err error) {
+	for b, err := range dbin.Bundle(r, number) {
+		if err != nil {
+			return nil, err
+		}
+		headers = append(headers, b.Header)
+	}
+	return headers, nil
+}

@@ -1,0 +1,49 @@
+package archive
+
+import (
+	"maps"
+	"math/bits"
+	"slices"
+	"time"
+
+	"roundtable/node/reader/internal/dbin"
+)
+
+// Status returns the present state.
+func (a *Archive) Status() Status {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c := &a.chain
+	span := c.span()
+	s := Status{
+		First: span.First, Final: span.Final.Number(), Head: span.Head.Number(), HeadTime: span.Head.Time,
+		Bundled:    c.bundled.last(),
+		Uploaded:   c.bundled.without(a.spool.blocks()).last(),
+		StoreError: a.uploader.lastError(),
+		DiskError:  a.packer.lastError(),
+		Gaps:       c.gaps(),
+		StopFinal:  c.stopIsFinal(),
+	}
+	now := time.Now()
+	count := func(files int, bytes int64, since time.Time) {
+		s.SpooledFiles += files
+		s.SpooledBytes += bytes
+		s.Lag = max(s.Lag, now.Sub(since))
+	}
+	for _, b := range a.spool.bundles {
+		count(1, b.size, b.made)
+	}
+	for _, r := range c.complete() {
+		s.SpooledFiles += int(r.Last-r.First)/dbin.BundleSize + 1
+		for number := r.First; number <= r.Last; number++ {
+			s.SpooledBytes += int64(c.finalEntry(number).size)
+		}
+	}
+	for _, u := range a.owing() {
+		count(bits.OnesCount8(uint8(u.files)), int64(u.size), u.added)
+	}
+	for _, base := range slices.Sorted(maps.Keys(a.conflicts)) {
+		s.Conflicts = append(s.Conflicts, a.conflicts[base].err.Error())
+	}
+	return s
+}

@@ -1,0 +1,215 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	weighted "golang.org/x/sync/semaphore"
+
+	"roundtable/backup"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/dbin"
+)
+
+const (
+	// One-block files are small, so that latency limits their rate. A folder store also shares its fsyncs among them.
+	parallelUploads = 32
+	uploadBytes     = 32 << 20 // of all these together, before compression
+	uploadBatch     = 500      // between two looks at the spool
+)
+
+// exchange brings the store and the archive up to date with each other.
+func (a *Archive) exchange(ctx context.Context) error {
+	for {
+		if ready, err := a.search(ctx); err != nil || !ready {
+			return err
+		}
+		bundles, err := a.uploadBundles(ctx)
+		if err != nil {
+			return err
+		}
+		blocks, err := a.uploadBlocks(ctx)
+		if err != nil || bundles+blocks == 0 {
+			return err
+		}
+		a.record(a.uploader, nil)
+	}
+}
+
+// uploadBundles empties the spool in ascending order, so that consumers of the store see no passing holes.
+func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
+	a.mu.Lock()
+	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
+		return a.conflicts[b.base].stands() // the others need not wait
+	})
+	a.mu.Unlock()
+	for _, b := range waiting {
+		if err := a.uploadBundle(ctx, b.base); err != nil {
+			return 0, err
+		}
+		a.record(a.uploader, nil)
+	}
+	return len(waiting), nil
+}
+
+func (a *Archive) uploadBundle(ctx context.Context, base uint32) error {
+	data, err := os.ReadFile(a.spool.path(base))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	ours, err := readHeaders(bytes.NewReader(data), base)
+	if err != nil {
+		return a.setAside(base, err)
+	}
+	s, err := a.remote.store(ctx)
+	if err != nil {
+		return err
+	}
+	if err = s.Put(ctx, dbin.Bundles+dbin.BundleName(base), data); errors.Is(err, backup.ErrExists) {
+		theirs, err := a.inspect(ctx, base)
+		switch {
+		case dbin.IsBad(err):
+			return nil // it is a conflict now, and ours stays in the spool
+		case err != nil:
+			return err
+		case theirs.last.ID != ours[len(ours)-1].ID: // which depends on all blocks before it
+			return a.refuse(base, fmt.Errorf("block %d is %s here, not %s",
+				theirs.last.Number(), ours[len(ours)-1].ID, theirs.last.ID))
+		case theirs.first.ID != ours[0].ID:
+			_ = a.refuse(base, fmt.Errorf("%w: it begins at block %d", dbin.ErrShort, theirs.first.Number()))
+			return nil
+		}
+	} else if err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err := os.Remove(a.spool.path(base)); err != nil {
+		return err
+	}
+	a.spool.remove(base)
+	delete(a.conflicts, base)
+	return nil
+}
+
+// setAside takes a damaged bundle out of the spool. It is made again from the journal, or becomes a gap.
+func (a *Archive) setAside(base uint32, cause error) error {
+	path := a.spool.path(base)
+	a.log.Error("a bundle on the reader's disk is damaged and must be made again", "file", path, logkey.Err, cause)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err := os.Rename(path, path+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	a.spool.remove(base)
+	a.chain.dropBundles(ranges{bundleOf(base)})
+	a.publish(true)
+	return nil
+}
+
+// conflict is why a bundle in the store was not accepted.
+type conflict struct {
+	err  error
+	seen time.Time
+}
+
+// stands reports whether a bundle was found damaged so recently that it is not worth another download.
+func (c conflict) stands() bool { return dbin.IsBad(c.err) && time.Since(c.seen) < 5*time.Minute }
+
+// refuse records that a bundle in the store is damaged, or else of another chain, and returns that as an error.
+func (a *Archive) refuse(number uint32, cause error) error {
+	name := dbin.Bundles + dbin.BundleName(number)
+	err := fmt.Errorf("%s: %w; remove it from the store, so that it can be written again", name, cause)
+	if !dbin.IsBad(cause) {
+		err = fmt.Errorf("%s: %w: %w; give each chain a store of its own", name, ErrOtherChain, cause)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.conflicts[dbin.Base(number)].err == nil {
+		a.log.Error("the store has a bundle that the reader cannot accept", logkey.Err, err)
+	}
+	a.conflicts[dbin.Base(number)] = conflict{err, time.Now()}
+	return err
+}
+
+// upload is a block and the files that it needs in the store.
+type upload struct {
+	*entry
+	files marks
+}
+
+// owing returns the blocks that are due as one-block files or forked blocks, in no particular order.
+func (a *Archive) owing() (due []upload) {
+	for e := range a.chain.all() {
+		if files := a.chain.owed(e, a.config.OneBlocks, a.finishing); files != 0 {
+			due = append(due, upload{e, files})
+		}
+	}
+	return due
+}
+
+// uploadBlocks uploads a batch of one-block files and forked blocks.
+func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
+	a.mu.Lock()
+	due := a.owing()
+	a.mu.Unlock()
+	if len(due) == 0 {
+		return 0, nil
+	}
+	slices.SortFunc(due, func(a, b upload) int { return inJournalOrder(a.entry, b.entry) })
+	s, err := a.remote.store(ctx)
+	if err != nil {
+		return 0, err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	room := weighted.NewWeighted(uploadBytes)
+	for _, u := range due[:min(len(due), uploadBatch)] {
+		weight := min(max(int64(u.size), uploadBytes/parallelUploads), uploadBytes)
+		if err = room.Acquire(ctx, weight); err != nil {
+			break
+		}
+		var file bytes.Buffer
+		if err = a.encode(&file, u.entry); err != nil { // one at a time: each encoder takes megabytes
+			break
+		}
+		group.Go(func() error {
+			defer room.Release(weight)
+			return a.uploadBlock(ctx, s, u, file.Bytes())
+		})
+	}
+	if errors.Is(err, errBadRecord) {
+		err = nil // that block is a gap now
+	}
+	if err := cmp.Or(group.Wait(), err); err != nil {
+		return 0, err
+	}
+	if len(due) >= uploadBatch { // after an outage, and not only at the next bundle
+		err = a.Sync()
+	}
+	return len(due), err
+}
+
+func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, data []byte) error {
+	for mark, folder := range map[marks]string{inOneBlock: dbin.OneBlocks, inForked: dbin.ForkedBlocks} {
+		if u.files&mark == 0 {
+			continue
+		}
+		// The name has the block's id, so a file that exists is this block.
+		err := s.Put(ctx, folder+dbin.OneBlockName(u.Header, a.config.Suffix), data)
+		if err != nil && !errors.Is(err, backup.ErrExists) {
+			return err
+		}
+		a.mu.Lock()
+		u.marks |= mark
+		a.mu.Unlock()
+	}
+	return nil
+}

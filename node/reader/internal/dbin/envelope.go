@@ -1,0 +1,129 @@
+package dbin
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"roundtable/node/reader/internal/block"
+)
+
+// Fields of sf.bstream.v1.Block, and of the Timestamp and the Any in it.
+const (
+	fieldNumber       = 1
+	fieldID           = 2
+	fieldParent       = 3
+	fieldTime         = 4
+	fieldLIB          = 5
+	fieldParentNumber = 10
+	fieldPayload      = 11
+
+	fieldSeconds, fieldNanos = 1, 2
+	fieldTypeURL, fieldValue = 1, 2
+)
+
+// appendEnvelope appends a block's sf.bstream.v1.Block without its last bytes, which are the payload.
+func appendEnvelope(dst []byte, b *block.Block) []byte {
+	dst = appendVarint(dst, fieldNumber, uint64(b.Number()))
+	dst = hex.AppendEncode(appendLength(dst, fieldID, 2*len(b.ID)), b.ID[:])
+	dst = hex.AppendEncode(appendLength(dst, fieldParent, 2*len(b.Parent)), b.Parent[:])
+
+	var buffer [24]byte
+	stamp := appendVarint(buffer[:0], fieldSeconds, uint64(b.Time.Unix()))
+	stamp = appendVarint(stamp, fieldNanos, uint64(b.Time.Nanosecond()))
+	dst = append(appendLength(dst, fieldTime, len(stamp)), stamp...)
+
+	dst = appendVarint(dst, fieldLIB, uint64(b.LIB))
+	dst = appendVarint(dst, fieldParentNumber, uint64(b.Parent.Number()))
+
+	const twoTags = 2
+	size := twoTags + protowire.SizeBytes(len(block.TypeURL)) + protowire.SizeBytes(len(b.Payload))
+	dst = appendLength(dst, fieldPayload, size)
+	dst = append(appendLength(dst, fieldTypeURL, len(block.TypeURL)), block.TypeURL...)
+	return appendLength(dst, fieldValue, len(b.Payload))
+}
+
+func appendVarint(dst []byte, n protowire.Number, value uint64) []byte {
+	if value == 0 {
+		return dst
+	}
+	return protowire.AppendVarint(protowire.AppendTag(dst, n, protowire.VarintType), value)
+}
+
+func appendLength(dst []byte, n protowire.Number, length int) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(dst, n, protowire.BytesType), uint64(length))
+}
+
+// message has the last value of each field that an envelope uses.
+type message [fieldPayload + 1]struct {
+	varint uint64
+	bytes  []byte
+}
+
+func (m *message) parse(data []byte) error {
+	for len(data) > 0 {
+		number, kind, n := protowire.ConsumeTag(data)
+		if n < 0 {
+			return protowire.ParseError(n)
+		}
+		data = data[n:]
+		switch known := int(number) < len(m); {
+		case known && kind == protowire.VarintType:
+			m[number].varint, n = protowire.ConsumeVarint(data)
+		case known && kind == protowire.BytesType:
+			m[number].bytes, n = protowire.ConsumeBytes(data)
+		default:
+			n = protowire.ConsumeFieldValue(number, kind, data)
+		}
+		if n < 0 {
+			return protowire.ParseError(n)
+		}
+		data = data[n:]
+	}
+	return nil
+}
+
+// parseEnvelope decodes an sf.bstream.v1.Block. The payload is a part of data.
+func parseEnvelope(data []byte) (*block.Block, error) {
+	var m, stamp, payload message
+	if err := m.parse(data); err != nil {
+		return nil, err
+	}
+	if err := stamp.parse(m[fieldTime].bytes); err != nil {
+		return nil, fmt.Errorf("time: %w", err)
+	}
+	if err := payload.parse(m[fieldPayload].bytes); err != nil {
+		return nil, fmt.Errorf("payload: %w", err)
+	}
+
+	b := &block.Block{Payload: payload[fieldValue].bytes}
+	var err error
+	if b.ID, err = block.ParseID(string(m[fieldID].bytes)); err != nil {
+		return nil, err
+	}
+	if b.Parent, err = block.ParseID(string(m[fieldParent].bytes)); err != nil {
+		return nil, fmt.Errorf("parent: %w", err)
+	}
+	number, lib := m[fieldNumber].varint, m[fieldLIB].varint
+	switch {
+	case number != uint64(b.Number()) || number != uint64(b.Parent.Number())+1:
+		return nil, fmt.Errorf("block %d has the id of block %d and the parent %d", number, b.Number(), b.Parent.Number())
+	case lib > MaxNumber:
+		return nil, fmt.Errorf("block %d names %d as the last irreversible block", number, lib)
+	}
+	b.LIB = uint32(lib)
+	b.Time = time.Unix(int64(stamp[fieldSeconds].varint), int64(stamp[fieldNanos].varint)).UTC()
+
+	switch url := payload[fieldTypeURL].bytes; {
+	case m[fieldPayload].bytes == nil:
+		return nil, errors.New("the block has no payload")
+	case !isAntelope(string(url)):
+		return nil, fmt.Errorf("the payload is a %.80q, not an Antelope block", url)
+	}
+	return b, nil
+}
+
+func isAntelope(name string) bool { return name == block.TypeURL || name == block.Type }
