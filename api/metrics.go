@@ -142,8 +142,10 @@ func (c *collector) members(v *status.Snapshot, out metricWriter) {
 		out.flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
 		out.flag(metricUp, m.Alive, m.ID)
 		out.flag(metricMaintained, m.Maintenance, m.ID)
-		if v.State.Members[m.ID].HasNode() {
+		if v.State.Members[m.ID].MaySign() {
 			out.flag(metricFit, m.Fit, m.ID)
+		}
+		if v.State.Members[m.ID].HasNode() {
 			out.flag(metricConfigWaits, m.Home != nil && m.Home.Offers != "", m.ID)
 		}
 		if m.NodeVersion != "" {

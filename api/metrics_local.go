@@ -9,7 +9,7 @@ import (
 // Local is the current state of this manager's node and gate.
 type Local struct {
 	Node *LocalNode // nil: a witness
-	Gate *LocalGate // nil: a witness, or a node that is fenced by pausing it
+	Gate *LocalGate // nil: a witness, a reader, or a node that is fenced by pausing it
 }
 
 // LocalNode is the state of the node. Counts are since this manager started.

@@ -254,7 +254,7 @@ Every manager serves these at ` + "`GET /metrics` (role `read`), plus the usual 
 deploy/prometheus/alerts.yml and deploy/grafana use them. Counters reset when the manager starts, except those marked cluster-wide.
 
 Each member reports its view of the lease, slots and members. Take the maximum, because an isolated member lags. For local metrics
-(gate, node, raft, API), ` + "`roundtable_member_info` maps Prometheus's `instance`" + ` label to a member. Witnesses have no gate or node.
+(gate, node, raft, API), ` + "`roundtable_member_info` maps Prometheus's `instance`" + ` label to a member. Witnesses have no gate or node, readers no gate.
 
 | name | type | labels | meaning |
 |---|---|---|---|

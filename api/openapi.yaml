@@ -36,6 +36,7 @@ tags:
   - {name: backups, description: The backup catalog and plans.}
   - {name: jobs, description: "Actions, commands and work that happen once, on any member."}
   - {name: workers, description: Remote workers and their work.}
+  - {name: readers, description: Members that serve blocks as files and over gRPC.}
   - {name: node, description: "Commands for the responding member's node, compatible with the dfuse and StreamingFast node-manager."}
   - {name: members, description: Cluster membership.}
   - {name: access, description: Tokens and certificates.}
@@ -945,6 +946,28 @@ paths:
         "200": {description: The block, content: {application/json: {schema: {$ref: "#/components/schemas/BlockLookup"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/readers:
+    get:
+      tags: [readers]
+      operationId: getReaders
+      x-role: read
+      summary: List the readers with their state
+      description: |
+        The responding member asks each reader, and waits up to 3 seconds. One that does not answer has the state `unknown`, and the cause in `error`.
+      responses:
+        "200": {description: "The readers, sorted by member", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Reader"}}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/reader:
+    get:
+      tags: [readers]
+      operationId: getReader
+      x-role: read
+      summary: Get the state of the responding member's reader
+      description: A member that is no reader responds with 404 `reader.none`.
+      responses:
+        "200": {description: The reader, content: {application/json: {schema: {$ref: "#/components/schemas/Reader"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/workers:
     get:
       tags: [workers]
@@ -1500,11 +1523,11 @@ components:
          maintenance, suffrage, fence, version, node_version, entry_version, api, raft, p2p, joined, started]
       properties:
         id: {type: string}
-        role: {type: string, enum: [holder, standby, witness]}
+        role: {type: string, enum: [holder, standby, witness, reader]}
         leader: {type: boolean}
         alive: {type: boolean, description: Reachable by gossip and reported recently}
         seen_seconds: {type: number, description: "Time since its last report; -1: never"}
-        fit: {type: boolean, description: Could be given the lease}
+        fit: {type: boolean, description: Could be given the lease; never a witness or a reader}
         reason: {type: string, description: Why it is not fit}
         node: {type: string, enum: [running, starting, stopping, stopped, backoff, failed, none, unknown], description: "State of nodeos; backoff: exited and awaiting restart; none: a witness"}
         head: {$ref: "#/components/schemas/Block"}
@@ -1523,7 +1546,7 @@ components:
         maintenance_until: {type: string, description: When it ends automatically}
         suffrage: {type: string, enum: [voter, nonvoter, none, unknown], description: "Raft voting status; none: not in the group"}
         nonvoter: {type: boolean, description: An operator revoked its vote}
-        fence: {type: string, description: "gate; empty for a witness"}
+        fence: {type: string, description: "gate; empty for a witness or a reader"}
         version: {type: string, description: Roundtable version}
         node_version: {type: string, description: nodeos version}
         entry_version: {type: integer, description: The newest kind of log entry that it understands}
@@ -1533,6 +1556,8 @@ components:
         joined: {type: string}
         started: {type: string}
         home: {$ref: "#/components/schemas/Home"}
+        reader: {$ref: "#/components/schemas/ReaderSummary"}
+        firehose: {type: string, description: "host:port of a reader's gRPC service"}
     Home:
       type: object
       description: A node's desired and reported version and configuration hash. Absent until the member reports.
@@ -1616,6 +1641,13 @@ components:
         | `job_events_dropped` | warning | events found a job's queue full |
         | `job_item_stuck` | warning | an expired item cannot be removed |
         | `job_items_full` | warning | the list of items is nearly full |
+        | `reader_down` | warning | a reader has failed, is not running, or does not report its state |
+        | `reader_not_listening` | warning | a reader cannot open its gRPC port |
+        | `reader_behind` | warning | a reader is more than 20 blocks behind its node |
+        | `reader_gap` | warning | a reader lacks blocks; info while its node replays them |
+        | `reader_uploads_late` | warning | a file has waited more than 5 minutes for the store |
+        | `reader_conflict` | warning | a file in the store has other blocks than the reader's |
+        | `reader_node_held` | warning | a reader's node is stopped until its backlog or spool shrinks |
         | `produced_outside` | info | production was yielded; warning if the external node misses a window |
         | `node_without_blocks` | warning | a node receives no blocks while others do |
         | `chain_stands` | warning | no node received a block for 30 minutes |
@@ -2103,6 +2135,89 @@ components:
         failing: {type: array, items: {type: string}, description: "Enabled jobs that have not succeeded since a failed firing"}
         disabled: {type: array, items: {type: string}, description: "By name"}
         refused_files: {type: integer, description: "Of all members together"}
+    Reader:
+      type: object
+      description: A block number of 0 means that there is no such block yet. In the states `starting` and `unknown`, the numbers mean nothing.
+      required:
+        [member, state, replaying, restarts, head, head_id, head_time, final, first, last_bundled, last_uploaded, store, spool, backlog_bytes, listen,
+         tls, streams, counters]
+      properties:
+        member: {type: string}
+        state: {type: string, enum: [starting, running, stopping, finished, stopped, failed, unknown], description: "finished: the stop block is uploaded; stopped: it will be started again; failed: it needs an operator"}
+        error: {type: string, description: "Why it has failed or stopped, or is unknown"}
+        hint: {type: string}
+        held: {type: string, enum: [backlog, spool, failure, stop_block], description: "Why the manager keeps the node stopped"}
+        replaying: {type: boolean, description: "The node replays blocks to fill a gap"}
+        restarts: {type: integer, format: int64, description: "Of the reader's process, since the manager started"}
+        needs_node_restart: {type: boolean, description: "Lines were lost; reading resumes when the manager has restarted the node"}
+        head: {type: integer, format: int64, description: "The newest block that clients can get"}
+        head_id: {type: string}
+        head_time: {type: string}
+        final: {type: integer, format: int64}
+        first: {type: integer, format: int64, description: "The oldest block that clients can get"}
+        start_block: {type: integer, format: int64, description: "As configured"}
+        stop_block: {type: integer, format: int64, description: "As configured"}
+        last_bundled: {type: integer, format: int64, description: "The last block of the newest bundle"}
+        last_uploaded: {type: integer, format: int64, description: "The last block of the newest bundle in the store"}
+        store: {type: string, description: "URL, with secrets masked"}
+        store_error: {type: string, description: "Of the last attempt, until one succeeds"}
+        spool: {$ref: "#/components/schemas/ReaderSpool"}
+        conflicts: {type: array, items: {type: string}, description: "Files in the store that have other blocks than this reader's"}
+        backlog_bytes: {type: integer, format: int64, description: "Deep mind that nodeos has written and the reader has not read"}
+        gaps: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Oldest first"}
+        fill_error: {type: string, description: "Of the last attempt to fill a gap from other readers"}
+        listen: {type: string, description: "The gRPC address; empty while it does not listen"}
+        listen_error: {type: string, description: "Why not; it keeps reading, and tries again"}
+        tls: {type: boolean}
+        streams: {type: integer, description: "Open gRPC streams"}
+        counters: {$ref: "#/components/schemas/ReaderCounters"}
+    ReaderSpool:
+      type: object
+      description: The files that wait for their upload.
+      required: [files, bytes, age_seconds]
+      properties:
+        files: {type: integer}
+        bytes: {type: integer, format: int64}
+        age_seconds: {type: number, description: "Of the oldest"}
+    BlockRange:
+      type: object
+      required: [from, to]
+      properties:
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64, description: "Included"}
+    ReaderCounters:
+      type: object
+      description: Since the reader's process started.
+      required: [lines, bytes, blocks, uploads, upload_failures, streams, streams_refused, sent_blocks, sent_bytes]
+      properties:
+        lines: {type: integer, format: int64, description: "Of deep mind"}
+        bytes: {type: integer, format: int64, description: "Of those lines"}
+        blocks: {type: integer, format: int64, description: "Decoded, including repeated ones and those of lost forks"}
+        uploads: {type: integer, format: int64}
+        upload_failures: {type: integer, format: int64}
+        streams: {type: integer, format: int64, description: "Opened"}
+        streams_refused: {type: integer, format: int64, description: "For a limit"}
+        sent_blocks: {type: integer, format: int64}
+        sent_bytes: {type: integer, format: int64}
+    ReaderSummary:
+      type: object
+      description: A reader as gossip shows it; see Reader. A member that is not alive has the state `unknown`.
+      required: [state, head, final, last_uploaded, spool_seconds, conflicts, missing_blocks, streams]
+      properties:
+        state: {type: string, enum: [starting, running, stopping, finished, stopped, failed, unknown]}
+        error: {type: string, description: "May be shortened"}
+        held: {type: string, enum: [backlog, spool, failure, stop_block]}
+        replaying: {type: boolean}
+        head: {type: integer, format: int64}
+        final: {type: integer, format: int64}
+        last_uploaded: {type: integer, format: int64}
+        spool_seconds: {type: number, description: "Age of the oldest file that waits for its upload"}
+        conflicts: {type: integer}
+        missing_blocks: {type: integer, format: int64, description: "In all gaps together"}
+        streams: {type: integer}
+        listen_failed: {type: boolean}
+        start_block: {type: integer, format: int64}
+        stop_block: {type: integer, format: int64}
     RemoteWorker:
       type: object
       required: [name, can, actor, via, seen, working]

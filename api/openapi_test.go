@@ -76,6 +76,9 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"JobSummary": wire.JobSummary{}, "RemoteWorker": wire.RemoteWorker{}, "ClaimRequest": wire.ClaimRequest{},
 		"ReportRequest": wire.ReportRequest{}, "Reported": wire.Reported{}, "Work": wire.Work{},
 		"WorkEvent": wire.WorkEvent{}, "WorkItem": wire.WorkItem{},
+
+		"Reader": wire.Reader{}, "ReaderSpool": wire.ReaderSpool{}, "BlockRange": wire.BlockRange{},
+		"ReaderCounters": wire.ReaderCounters{}, "ReaderSummary": wire.ReaderSummary{},
 	}
 	for name, ref := range doc.Components.Schemas {
 		shape, ok := shapes[name]

@@ -26,7 +26,7 @@ func untyped(method, path string) bool {
 		return method != http.MethodGet
 	}
 	// The routes that imitate another node manager duplicate those under /cluster.
-	return path == "/healthz" || strings.HasPrefix(path, "/v1/") && path != "/v1/finalizer/reset"
+	return path == "/healthz" || strings.HasPrefix(path, "/v1/") && path != "/v1/finalizer/reset" && path != "/v1/reader"
 }
 
 // TestEveryRouteHasAMethod calls every method and compares its request and its types with openapi.yaml, which the

@@ -38,6 +38,12 @@ func (s *Snapshot) Member(id string) wire.Member {
 	if m.HasNode() {
 		view.Lag = s.Lag(r.Head)
 	}
+	if m.Reader {
+		view.Reader, view.Firehose = &wire.ReaderSummary{State: wire.ReaderUnknown}, m.Firehose
+		if p.Alive && r.Reader != nil {
+			*view.Reader = wire.ReaderSummary(*r.Reader)
+		}
+	}
 	for _, c := range s.Candidates {
 		if c.ID == id {
 			view.Fit, view.Reason = c.Fit, c.Reason
@@ -54,6 +60,8 @@ func (s *Snapshot) Member(id string) wire.Member {
 
 func (s *Snapshot) role(m fsm.Member) string {
 	switch l := s.State.Lease; {
+	case m.Reader:
+		return wire.RoleReader
 	case !m.MaySign():
 		return wire.RoleWitness
 	case l.Open() && l.Holder == m.ID && l.Incarnation == m.Incarnation:

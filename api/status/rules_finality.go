@@ -80,7 +80,7 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 func (s *Snapshot) finality() (merged health.Finality) {
 	first := true
 	for _, id := range s.State.MemberIDs() {
-		if !s.nodeRunning(id) {
+		if !s.nodeRunning(id) || s.State.Members[id].Reader { // a reader's node does not process votes
 			continue
 		}
 		f := s.Peers[id].Report.Finality

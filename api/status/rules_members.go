@@ -1,6 +1,7 @@
 package status
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 const (
 	startupGrace = 5 * time.Second  // for a new manager to receive the other members' reports
 	rebootGrace  = 10 * time.Minute // for a member to return after a graceful stop
+
+	maxReaderNodeLag = 20 // slots
 )
 
 // checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
@@ -24,6 +27,8 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 	for _, m := range members {
 		planned := s.plannedOutage(m.ID)
 		switch {
+		case m.Alive && m.Role == wire.RoleReader:
+			s.checkReaderNode(alerts, m, planned)
 		case m.Alive:
 			s.checkFit(alerts, m, planned)
 		case m.Role == wire.RoleHolder && s.holderSilent(): // checkHolder reports it
@@ -68,6 +73,23 @@ func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	case !report.Fit: // nofailover must not hide a broken node
 		add("standby", report.Reason)
 	}
+}
+
+// checkReaderNode judges a reader by its own report, since it is never fit for the lease.
+func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) {
+	var reason string
+	switch report := s.Peers[m.ID].Report; {
+	case m.Reader.Held != "" || m.Reader.Replaying: // the alerts of readers explain these
+		return
+	case !report.Fit:
+		reason = report.Reason
+	case m.Lag > maxReaderNodeLag:
+		reason = fmt.Sprintf("its head is %d slots behind", m.Lag)
+	default:
+		return
+	}
+	alerts.Add(wire.AlertMemberUnfit, "the node of reader %s does not follow the chain", m.ID).
+		optionalDetail(": ", reason).Member(m.ID).Planned(planned)
 }
 
 func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {

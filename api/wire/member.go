@@ -13,7 +13,7 @@ const (
 // Member is a manager and its node, from its record in the state and its latest gossip report.
 type Member struct {
 	ID            string  `json:"id"`
-	Role          string  `json:"role"` // holder, standby, witness
+	Role          string  `json:"role"` // holder, standby, witness, reader
 	Leader        bool    `json:"leader"`
 	Alive         bool    `json:"alive"`
 	SeenSeconds   float64 `json:"seen_seconds"` // age of its latest report; -1: none received
@@ -46,6 +46,9 @@ type Member struct {
 	Joined        string  `json:"joined"`
 	Started       string  `json:"started"`
 	Home          *Home   `json:"home,omitempty"` // omitted until the member reports one
+
+	Reader   *ReaderSummary `json:"reader,omitempty"`   // of a reader only
+	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
 }
 
 // Block identifies a block.

@@ -33,12 +33,13 @@ type Reader struct {
 	// NeedsNodeRestart means that lines were lost. Reading resumes when the manager has restarted the node.
 	NeedsNodeRestart bool `json:"needs_node_restart,omitempty"`
 
-	Head      uint32 `json:"head"` // the newest block that clients can get
-	HeadID    string `json:"head_id"`
-	HeadTime  string `json:"head_time"`
-	Final     uint32 `json:"final"`
-	First     uint32 `json:"first"`                // the oldest block that clients can get
-	StopBlock uint32 `json:"stop_block,omitempty"` // as configured
+	Head       uint32 `json:"head"` // the newest block that clients can get
+	HeadID     string `json:"head_id"`
+	HeadTime   string `json:"head_time"`
+	Final      uint32 `json:"final"`
+	First      uint32 `json:"first"`                 // the oldest block that clients can get
+	StartBlock uint32 `json:"start_block,omitempty"` // as configured
+	StopBlock  uint32 `json:"stop_block,omitempty"`  // as configured
 
 	// LastBundled and LastUploaded are the last blocks of the newest bundle that is written, and that is in the store.
 	LastBundled  uint32 `json:"last_bundled"`
@@ -85,8 +86,7 @@ type ReaderCounters struct {
 	SentBytes      uint64 `json:"sent_bytes"`
 }
 
-// ReaderSummary is the part of a Member about its reader, from gossip. The numbers are meaningless while State is
-// ReaderStarting or ReaderUnknown.
+// ReaderSummary is the part of a Member about its reader, from gossip.
 type ReaderSummary struct {
 	State        string  `json:"state"`
 	Error        string  `json:"error,omitempty"` // may be shortened
@@ -99,6 +99,28 @@ type ReaderSummary struct {
 	Conflicts    int     `json:"conflicts"`      // files in the store that have other blocks than ours
 	Missing      uint32  `json:"missing_blocks"` // in all gaps together
 	Streams      int     `json:"streams"`
+	ListenFailed bool    `json:"listen_failed,omitempty"`
+	StartBlock   uint32  `json:"start_block,omitempty"`
+	StopBlock    uint32  `json:"stop_block,omitempty"`
+}
+
+// Known reports whether the numbers come from the reader's process.
+func (s ReaderSummary) Known() bool {
+	switch s.State {
+	case ReaderRunning, ReaderStopping, ReaderFinished:
+		return true
+	case ReaderStopped, ReaderFailed: // they are its last ones, if it got that far
+		return s.Head > 0
+	}
+	return false
+}
+
+// Behind returns how many blocks up to a node's head the reader should have and does not.
+func (s ReaderSummary) Behind(head uint32) uint32 {
+	if s.StopBlock > 0 {
+		head = min(head, s.StopBlock)
+	}
+	return head - min(head, max(s.Head, max(s.StartBlock, 2)-1))
 }
 
 // Summary returns what the other members learn about r.
@@ -106,6 +128,7 @@ func (r Reader) Summary() ReaderSummary {
 	s := ReaderSummary{
 		State: r.State, Error: r.Error, Held: r.Held, Replaying: r.Replaying, Head: r.Head, Final: r.Final,
 		LastUploaded: r.LastUploaded, SpoolSeconds: r.Spool.AgeSeconds, Conflicts: len(r.Conflicts), Streams: r.Streams,
+		ListenFailed: r.ListenError != "", StartBlock: r.StartBlock, StopBlock: r.StopBlock,
 	}
 	for _, gap := range r.Gaps {
 		s.Missing += gap.To - gap.From + 1
@@ -113,12 +136,16 @@ func (r Reader) Summary() ReaderSummary {
 	return s
 }
 
+// CodeNoReader is the Error.Code of GET /v1/reader on a member that is no reader.
+const CodeNoReader = "reader.none"
+
 // Values of Alert.Code for readers. Their Alert.Member is the reader.
 const (
-	AlertReaderDown     = "reader_down"
-	AlertReaderBehind   = "reader_behind"
-	AlertReaderGap      = "reader_gap"
-	AlertReaderUploads  = "reader_uploads_late"
-	AlertReaderConflict = "reader_conflict"
-	AlertReaderHeld     = "reader_node_held"
+	AlertReaderDown         = "reader_down"
+	AlertReaderNotListening = "reader_not_listening"
+	AlertReaderBehind       = "reader_behind"
+	AlertReaderGap          = "reader_gap"
+	AlertReaderUploads      = "reader_uploads_late"
+	AlertReaderConflict     = "reader_conflict"
+	AlertReaderHeld         = "reader_node_held"
 )

@@ -14,4 +14,7 @@ type Reader struct {
 	Conflicts    int     `json:"x,omitempty"`
 	Missing      uint32  `json:"m,omitempty"`
 	Streams      int     `json:"c,omitempty"`
+	ListenFailed bool    `json:"l,omitempty"`
+	StartBlock   uint32  `json:"b,omitempty"`
+	StopBlock    uint32  `json:"z,omitempty"`
 }

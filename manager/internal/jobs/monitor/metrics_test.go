@@ -1,21 +1,18 @@
 package monitor
 
 import (
-	"cmp"
-	"flag"
-	"fmt"
-	"os"
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
-	gocmp "github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus"
+	"github.com/google/go-cmp/cmp"
 
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/manager/internal/metrics/metricstest"
 	"roundtable/meter"
 )
 
@@ -31,31 +28,15 @@ func (c fakeCluster) Peers() map[string]health.Peer { return c.s.Peers }
 // scrape returns the samples by their names, without the prefix, and their labels' values.
 func scrape(t *testing.T, s *status.Snapshot) map[string]float64 {
 	t.Helper()
-	delays, registry := meter.NewHistogram(Delays), prometheus.NewPedanticRegistry()
+	delays := meter.NewHistogram(Delays)
 	delays.Observe(20 * time.Millisecond)
 	delays.Observe(200 * time.Millisecond)
 	delays.Observe(time.Hour)
 	cfg := api.Config{Cluster: fakeCluster{s: s}, Now: func() time.Time { return now }}
-	registry.MustRegister(NewMetrics(cfg, delays.Read))
-	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	samples := map[string]float64{}
-	for _, f := range families {
-		for _, m := range f.GetMetric() {
-			key := strings.TrimPrefix(f.GetName(), "roundtable_job_")
-			for _, l := range m.GetLabel() {
-				key += " " + l.GetValue()
-			}
-			samples[key] = m.GetGauge().GetValue() + m.GetCounter().GetValue() + float64(m.GetHistogram().GetSampleCount())
-			for _, b := range m.GetHistogram().GetBucket() {
-				if b.GetUpperBound() == 0.25 {
-					samples[key+" within 250 ms"] = float64(b.GetCumulativeCount())
-				}
-			}
-		}
-	}
+	samples := metricstest.Scrape(t, NewMetrics(cfg, delays.Read), "roundtable_job_")
+	maps.DeleteFunc(samples, func(key string, _ float64) bool { // one bucket is enough
+		return strings.Contains(key, " le ") && !strings.HasSuffix(key, " le 0.25")
+	})
 	return samples
 }
 
@@ -75,9 +56,9 @@ func TestMetrics(t *testing.T) {
 		"events_dropped_total feed": 2, "last_success_timestamp_seconds feed": float64(now.Unix() - 29),
 		"enabled worker feed": 1, "running feed": 1, "failing feed": 1, "cursor feed": testLIB - 40, "lag_blocks feed": 40,
 		"items feed": 3, "item_bytes feed": 30, "workers index": 0, "workers mail": 1, "files_refused m2": 2,
-		"start_delay_seconds": 3, "start_delay_seconds within 250 ms": 2,
+		"start_delay_seconds": 3, "start_delay_seconds le 0.25": 2,
 	}
-	if diff := gocmp.Diff(want, scrape(t, s)); diff != "" {
+	if diff := cmp.Diff(want, scrape(t, s)); diff != "" {
 		t.Error(diff)
 	}
 	stopNodes(s)
@@ -86,32 +67,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "write the section on jobs in the reference of the metrics anew")
-
-// TestMetricsReference compares the last section of the reference with the declarations.
 func TestMetricsReference(t *testing.T) {
-	const (
-		reference = "../../../../docs/reference/metrics.md"
-		heading   = "\n## Jobs\n"
-		command   = "go test ./manager/internal/jobs/monitor -run TestMetricsReference -rewrite"
-	)
-	have, err := os.ReadFile(reference)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, _, _ := strings.Cut(string(have), heading)
-	var want strings.Builder
-	want.WriteString(before + heading + "\n<!-- Written by: " + command + ". -->\n\n" +
-		"The label `name` is the job's name, because Prometheus sets `job` itself.\n\n" +
-		"| name | type | labels | meaning |\n|---|---|---|---|\n")
-	for _, m := range declared {
-		fmt.Fprintf(&want, "| `%s` | %s | %s | %s |\n", m.name, m.kind, cmp.Or(strings.Join(m.labels, ", "), "-"), m.help)
-	}
-	if *rewrite {
-		if err := os.WriteFile(reference, []byte(want.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if diff := gocmp.Diff(string(have), want.String()); diff != "" {
-		t.Errorf("docs/reference/metrics.md is out of date; run: %s\n%s", command, diff)
-	}
+	metricstest.CheckReference(t, "manager/internal/jobs/monitor", "Jobs",
+		"The label `name` is the job's name, because Prometheus sets `job` itself.", declared)
 }

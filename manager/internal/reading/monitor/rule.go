@@ -1,0 +1,137 @@
+package monitor
+
+import (
+	"strconv"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/meter"
+)
+
+const (
+	// maxLag is how many blocks a reader may be behind its node: ten seconds of the chain.
+	maxLag = 20
+	// uploadPatience is how long a file may wait for the store. It outlasts a few retries.
+	uploadPatience = 5 * time.Minute
+)
+
+// rule returns the alert rule for readers. No alert is critical, because no reader affects production.
+func rule() status.Rule {
+	warning := func(code string, grace time.Duration) status.AlertType {
+		return status.AlertType{
+			Code: code, Severity: wire.Warning, Grace: grace,
+			Link: "troubleshooting.md#readers", Hint: "roundtable reader status",
+		}
+	}
+	return status.Rule{Check: check, Types: []status.AlertType{
+		warning(wire.AlertReaderDown, time.Minute),
+		warning(wire.AlertReaderNotListening, 0),
+		warning(wire.AlertReaderBehind, time.Minute),
+		warning(wire.AlertReaderGap, 0),
+		warning(wire.AlertReaderUploads, 0),
+		warning(wire.AlertReaderConflict, 0),
+		warning(wire.AlertReaderHeld, 0),
+	}}
+}
+
+func check(s *status.Snapshot, alerts *status.Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if !s.State.Members[id].Reader || !s.Peers[id].Alive { // member_down covers a silent one
+			continue
+		}
+		m := s.Member(id)
+		r := reader{ReaderSummary: *m.Reader, member: m, alerts: alerts}
+		r.checkProcess()
+		r.checkHold()
+		if r.Known() {
+			r.checkLag()
+			r.checkFiles()
+		}
+	}
+}
+
+// reader checks one member's reader.
+type reader struct {
+	wire.ReaderSummary
+	member wire.Member
+	alerts *status.Alerts
+}
+
+// add raises an alert. The first verb of format gets the member's id.
+func (r reader) add(code, format string, args ...any) *status.Draft {
+	return r.alerts.Add(code, format, append([]any{r.member.ID}, args...)...).Member(r.member.ID)
+}
+
+func (r reader) checkProcess() {
+	var d *status.Draft
+	switch r.State {
+	case wire.ReaderRunning:
+		if r.ListenFailed {
+			r.add(wire.AlertReaderNotListening, "reader %s cannot listen for gRPC clients").Detail("; it keeps reading")
+		}
+		return
+	case wire.ReaderFinished:
+		return
+	case wire.ReaderFailed:
+		d = r.add(wire.AlertReaderDown, "reader %s has failed").Severity(wire.Warning)
+	case wire.ReaderStarting, wire.ReaderStopping, wire.ReaderStopped:
+		d = r.add(wire.AlertReaderDown, "reader %s is not running").Detail(": it is %s", r.State)
+	default: // also a state of a newer version
+		d = r.add(wire.AlertReaderDown, "reader %s does not report its state")
+	}
+	// A process that crashes again and again is never down for a whole grace period.
+	if r.Error != "" {
+		d.Detail(": %s", r.Error).Severity(wire.Warning)
+	}
+	if r.Held == wire.HeldForFailure {
+		d.Detail("; its node stays stopped meanwhile")
+	}
+}
+
+func (r reader) checkHold() {
+	const text = "the node of reader %s is held"
+	switch r.Held {
+	case wire.HeldForBacklog:
+		r.add(wire.AlertReaderHeld, text).Detail(" until the reader has caught up with its deep mind")
+	case wire.HeldForSpool:
+		r.add(wire.AlertReaderHeld, text).Detail(" until the store takes the files that wait")
+	}
+}
+
+func (r reader) checkLag() {
+	lag := r.Behind(r.member.Head.Num)
+	if r.State != wire.ReaderRunning || lag <= maxLag {
+		return
+	}
+	d := r.add(wire.AlertReaderBehind, "reader %s is behind its node")
+	if r.Head == 0 {
+		d.Detail(": it has no block yet, and the node is at %d", r.member.Head.Num)
+	} else {
+		d.Detail(" by %d blocks", lag)
+	}
+}
+
+func (r reader) checkFiles() {
+	if r.Missing > 0 {
+		d := r.add(wire.AlertReaderGap, "reader %s has a gap").Detail(": it lacks %s", count(int(r.Missing), "block"))
+		if r.Replaying {
+			d.Detail(", which its node is replaying").Planned(true)
+		}
+	}
+	if age := time.Duration(r.SpoolSeconds) * time.Second; age > uploadPatience {
+		r.add(wire.AlertReaderUploads, "the uploads of reader %s are late").
+			Detail(": a file has been waiting for %s", meter.FormatDuration(age))
+	}
+	if r.Conflicts > 0 {
+		r.add(wire.AlertReaderConflict, "the store of reader %s has other blocks").
+			Detail(" in %s; nothing is overwritten", count(r.Conflicts, "file"))
+	}
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return strconv.Itoa(n) + " " + noun + "s"
+}
