@@ -102,10 +102,10 @@ func (c *cache) keep(k *contract, parsed *abi.ABI) {
 
 func (k *contract) parse() *abi.ABI {
 	raw := k.raw.Value()
-	parsed, err := abi.Parse([]byte(raw))
+	parsed, err := abi.ParseFirehose([]byte(raw))
 	k.weight, k.broken = len(raw), err != nil
 	if !k.broken {
-		k.weight += 8 * len(raw)
+		k.weight += parsed.Size()
 	}
 	return parsed
 }

@@ -325,7 +325,8 @@ func TestOrderOfManyUnfinishedActionsIsThatOfFirehose(t *testing.T) {
 	s.start(10)
 	s.apply(trace{status: hardFail, failed: true, actions: actions})
 	s.accept()
-	equal(t, "ordinals", ordinals(s.traces(t)[0]), []uint32{})
+	equal(t, "ordinals", ordinals(s.traces(t)[0]),
+		[]uint32{19, 16, 13, 10, 7, 4, 1, 6, 9, 8, 11, 12, 5, 14, 15, 3, 17, 18, 2, 20})
 }
 
 func TestInvalidUTF8IsRepaired(t *testing.T) {
