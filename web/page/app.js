@@ -10,6 +10,7 @@ import * as windows from './windows.js'
 import * as members from './members.js'
 import * as incidents from './incidents.js'
 import * as jobs from './jobs.js'
+import * as readers from './readers.js'
 
 let overview = null // the newest response
 let receivedAt = performance.now()
@@ -121,6 +122,7 @@ function show() {
   setText($('maintenance'), o.maintenance || o.members.some(m => m.maintenance) ? 'End maintenance' : 'Maintenance')
   windows.show(o)
   members.show(o)
+  readers.show(o)
 }
 
 // offerOtherMembers links to the pages of the other members: the one that serves this page may be down.

@@ -11,8 +11,16 @@ function state(m, signer) {
   if (m.sealed) return ['bad', `its gate is closed: ${m.sealed}`]
   if (m.role === 'witness') return ['ready', 'witness']
   if (m.maintenance) return ['rest', 'in maintenance']
+  if (m.reader) return readerState(m)
   if (m.fit) return ['ready', 'ready']
   return ['bad', m.reason || 'not ready']
+}
+
+// readerState describes a reader's node. The reader itself has a card of its own.
+function readerState(m) {
+  if (m.reader.held) return ['rest', 'reader, node held']
+  if (m.reader.replaying) return ['rest', 'reader, replaying']
+  return m.node === 'running' ? ['ready', 'reader'] : ['bad', 'reader, node not running']
 }
 
 // currentWork returns what an operation is doing on a member, or null.

@@ -18,6 +18,10 @@ const sentence = text => text ? text[0].toUpperCase() + text.slice(1) + (/[.!?]$
 
 export const producers = o => o.producers.join(', ') || o.cluster || 'Roundtable'
 
+// sideTopic returns 'jobs' or 'readers' for their alerts. Those are listed, but are never the headline: they say nothing
+// about production.
+const sideTopic = a => ({job: 'jobs', reader: 'readers'})[a.code.split('_')[0]]
+
 // verdictOf summarizes an overview that is age ms old. rest holds the alerts that the headline does not cover.
 function verdictOf(o, age, error) {
   const who = producers(o)
@@ -29,8 +33,7 @@ function verdictOf(o, age, error) {
   }
   const signer = signerOf(o)
   const alerts = o.alerts ?? []
-  // A job's alert is listed, but is never the headline: it says nothing about production.
-  const grave = alerts.filter(a => !a.code.startsWith('job_'))
+  const grave = alerts.filter(a => !sideTopic(a))
   const worst = grave.find(a => a.severity === 'critical') ?? grave.find(a => a.severity === 'warning')
   const round = o.round
   const absent = round.schedule.length > 0 && round.producers.length > 0 && !round.producers.some(p => round.schedule.includes(p.producer))
@@ -48,9 +51,10 @@ function verdictOf(o, age, error) {
     }
   }
   const headline = absent ? `${who} is not in the schedule.` : alerts.length ? 'We sign.' : 'We sign.\nNothing is wrong.'
-  if (alerts.some(a => a.severity === 'warning')) {
-    const title = `▲ jobs need attention · ${who}`
-    return {tone: 'warning', headline: `${headline}\nCheck the jobs.`, detail: turn.text, title, rest: alerts}
+  const topics = [...new Set(alerts.filter(a => a.severity === 'warning').map(sideTopic))].sort().join(' and ')
+  if (topics) {
+    const title = `▲ ${topics} need attention · ${who}`
+    return {tone: 'warning', headline: `${headline}\nCheck the ${topics}.`, detail: turn.text, title, rest: alerts}
   }
   return {tone: 'calm', headline, detail: turn.text, title: ['●', turn.short, who].filter(Boolean).join(' '), rest: alerts}
 }

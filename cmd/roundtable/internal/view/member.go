@@ -19,7 +19,7 @@ func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
 	var notes []string
 	for _, m := range list {
 		fits := yesOrRedNo(m.Fit)
-		if m.Role == wire.RoleWitness {
+		if neverSigns(m) {
 			fits = "-"
 		} else if !m.Fit && m.Alive && m.Reason != "" && !hasUnfitAlert(alerts, m.ID) {
 			notes = append(notes, m.ID+" is not fit: "+m.Reason)
@@ -32,6 +32,8 @@ func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
 		w.Para(term.Red, "", n)
 	}
 }
+
+func neverSigns(m wire.Member) bool { return m.Role == wire.RoleWitness || m.Role == wire.RoleReader }
 
 // figures returns a member's numeric cells: "?" if unknown, and "-" if it has no node.
 func figures(m wire.Member) (head, lag, peers, clock any) {
@@ -97,6 +99,9 @@ func Member(w *term.Printer, m wire.Member) {
 		field("node", nodeState(m))
 		field("head", headLine(m))
 	}
+	if m.Reader != nil {
+		field("reader", readerLine(m))
+	}
 	if m.Alive {
 		field("clock", fmt.Sprintf("%+d ms", m.ClockOffsetMs))
 	}
@@ -143,6 +148,8 @@ func nodeState(m wire.Member) any {
 	switch {
 	case !m.Alive:
 		return term.Red.Paint("not alive")
+	case m.Reader != nil && m.Reader.Held != "" && m.Node != "running":
+		return term.Yellow.Paint("held")
 	case m.Node == "backoff":
 		return term.Red.Paint("waiting")
 	case m.Node == "failed":
@@ -156,7 +163,7 @@ func nodeState(m wire.Member) any {
 // fitness describes whether a member could hold the lease, or why not.
 func fitness(m wire.Member) any {
 	switch {
-	case m.Role == wire.RoleWitness:
+	case neverSigns(m):
 		return "-"
 	case m.Fit:
 		return "yes"

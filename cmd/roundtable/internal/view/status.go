@@ -26,6 +26,11 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	if o.Jobs != nil {
 		w.Para("", "jobs      ", jobsLine(*o.Jobs))
 	}
+	for _, m := range o.Members {
+		if m.Reader != nil {
+			w.Para("", "reader    ", m.ID+": "+readerLine(m))
+		}
+	}
 	for _, op := range o.Operations {
 		w.Para(term.Yellow, "running   ", operationLine(op))
 	}

@@ -1,0 +1,171 @@
+package view
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/meter"
+)
+
+// maxListed limits the gaps and conflicts in a line. The JSON output has all of them.
+const maxListed = 5
+
+// holdReasons complete "the node is held".
+var holdReasons = map[string]string{
+	wire.HeldForBacklog:   "until the reader has caught up",
+	wire.HeldForSpool:     "until the store takes the files that wait",
+	wire.HeldForFailure:   "because the reader has failed",
+	wire.HeldForStopBlock: "after the stop block",
+}
+
+// readerLine describes a member's reader in status. The alerts explain its problems.
+func readerLine(m wire.Member) string {
+	r := *m.Reader
+	if !r.Known() {
+		return r.State
+	}
+	line := fmt.Sprintf("%s; head %s, final %s, uploaded %s",
+		r.State, blockOrNone(r.Head), blockOrNone(r.Final), blockOrNone(r.LastUploaded))
+	if r.Missing > 0 {
+		line += "; lacks " + Plural(int(r.Missing), "block")
+	}
+	if r.State == wire.ReaderRunning && !r.ListenFailed {
+		line += "; " + Plural(r.Streams, "stream") + " at " + OrDash(m.Firehose)
+	}
+	return line
+}
+
+// Readers prints the details of each reader.
+func Readers(w *term.Printer, list []wire.Reader) {
+	if len(list) == 0 {
+		w.Line("no member is a reader; to add one, set reader = true under [manager] in its config.toml")
+	}
+	for i, r := range list {
+		if i > 0 {
+			w.Line("")
+		}
+		printReader(w, r)
+	}
+}
+
+func printReader(w *term.Printer, r wire.Reader) {
+	field := func(name string, value any) { w.Field(10, name, value) }
+	problem := func(name, text string) { field(name, term.Red.Paint(text)) }
+	w.Line("%s", r.Member)
+	field("state", readerState(r))
+	problem("error", r.Error)
+	field("try", r.Hint)
+	field("node", readerNode(r))
+	if !r.Summary().Known() {
+		return
+	}
+	head := blockOrNone(r.Head)
+	if r.HeadTime != "" {
+		head += " (" + Relative(r.HeadTime, w.Now()) + ")"
+	}
+	field("head", head)
+	field("final", blockOrNone(r.Final))
+	field("first", blockOrNone(r.First))
+	field("range", readerRange(r))
+	field("unread", meter.FormatSize(r.BacklogBytes))
+	problem("gaps", gapList(r.Gaps))
+	problem("filling", r.FillError)
+	field("store", r.Store)
+	field("bundles", "written "+upTo(r.LastBundled)+", uploaded "+upTo(r.LastUploaded))
+	if s := r.Spool; s.Files > 0 {
+		field("waiting", fmt.Sprintf("%s, %s, the oldest for %s",
+			Plural(s.Files, "file"), meter.FormatSize(s.Bytes), Age(time.Duration(s.AgeSeconds)*time.Second)))
+	}
+	problem("uploads", r.StoreError)
+	problem("conflicts", someOf(r.Conflicts))
+	field("grpc", readerService(r))
+}
+
+func readerState(r wire.Reader) any {
+	text := r.State
+	if r.Restarts > 0 {
+		text += ", after " + Plural(int(r.Restarts), "restart") //nolint:gosec // a small number
+	}
+	switch r.State {
+	case wire.ReaderRunning, wire.ReaderFinished:
+		return text
+	case wire.ReaderStarting, wire.ReaderStopping:
+		return term.Yellow.Paint(text)
+	}
+	return term.Red.Paint(text)
+}
+
+// readerNode describes what the manager does with the node for the reader's sake, if anything.
+func readerNode(r wire.Reader) any {
+	switch {
+	case r.Held != "":
+		return term.Yellow.Paint(strings.TrimSpace("held " + holdReasons[r.Held]))
+	case r.Replaying:
+		return term.Yellow.Paint("replays blocks to fill a gap")
+	case r.NeedsNodeRestart:
+		return term.Yellow.Paint("will be restarted, because lines were lost")
+	}
+	return ""
+}
+
+func readerRange(r wire.Reader) string {
+	var parts []string
+	if r.StartBlock > 0 {
+		parts = append(parts, fmt.Sprint("from ", r.StartBlock))
+	}
+	if r.StopBlock > 0 {
+		parts = append(parts, fmt.Sprint("to ", r.StopBlock))
+	}
+	return strings.Join(parts, " ")
+}
+
+func readerService(r wire.Reader) any {
+	switch {
+	case r.ListenError != "":
+		return term.Red.Paint("cannot listen: " + r.ListenError)
+	case r.Listen == "" || r.State == wire.ReaderFailed || r.State == wire.ReaderStopped:
+		return "closed"
+	}
+	security := "without TLS"
+	if r.TLS {
+		security = "with TLS"
+	}
+	return fmt.Sprintf("%s, %s; %s", r.Listen, security, Plural(r.Streams, "stream"))
+}
+
+func gapList(gaps []wire.BlockRange) string {
+	var list []string
+	for _, gap := range gaps {
+		text := fmt.Sprintf("%d to %d", gap.From, gap.To)
+		if gap.From == gap.To {
+			text = blockOrNone(gap.From)
+		}
+		list = append(list, text)
+	}
+	return someOf(list)
+}
+
+func someOf(list []string) string {
+	if more := len(list) - maxListed; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(list[:maxListed], ", "), more)
+	}
+	return strings.Join(list, ", ")
+}
+
+func blockOrNone(num uint32) string {
+	if num == 0 {
+		return "none yet"
+	}
+	return strconv.FormatUint(uint64(num), 10)
+}
+
+func upTo(num uint32) string {
+	if num == 0 {
+		return blockOrNone(num)
+	}
+	return "up to " + blockOrNone(num)
+}
