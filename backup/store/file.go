@@ -26,10 +26,26 @@ import (
 // its file: an unlocked one was left by a dead process, and the next Open removes it.
 const unfinished = ".unfinished"
 
-// folder is a store in a local or mounted file system. Only the owner has access to its files and folders.
+// folder is a store in a local or mounted file system. Only the owner has access to its files and folders, unless the URL has readable_by.
 type folder struct {
 	root   string
 	limits *Limits
+	shared fs.FileMode // read permissions for others, whatever the umask
+}
+
+// readers are the values of readable_by.
+var readers = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
+
+// share lets the readers into a new folder. It keeps the setgid bit, by which files get the readers' group.
+func (f *folder) share(dir string) error {
+	if f.shared == 0 {
+		return nil
+	}
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()|f.shared|f.shared>>2)
 }
 
 func openFile(u *url.URL, o Options) (driver, error) {
@@ -38,9 +54,14 @@ func openFile(u *url.URL, o Options) (driver, error) {
 		return nil, problem(BadURL, err, "")
 	}
 	create, _ := strconv.ParseBool(u.Query().Get("create_dir"))
-	f := &folder{root: root, limits: o.Limits}
+	f := &folder{root: root, limits: o.Limits, shared: readers[u.Query().Get("readable_by")]}
 	if create {
-		if err := durable.MkdirAll(f.root); err != nil {
+		missing := f.present() != nil
+		err := durable.MkdirAll(f.root)
+		if err == nil && missing {
+			err = f.share(f.root)
+		}
+		if err != nil {
 			v := f.diagnose(err)
 			return nil, &Problem{Code: v.code, Hint: cmp.Or(v.hint, meanings[v.code].hint), Err: err}
 		}
@@ -105,6 +126,11 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 		}
 		rest = rest[n:]
 	}
+	if f.shared != 0 {
+		if err := file.Chmod(0o600 | f.shared); err != nil {
+			return err
+		}
+	}
 	if err := file.Sync(); err != nil {
 		return err
 	}
@@ -150,7 +176,11 @@ func (f *folder) mkdir(dir string) error {
 			return err
 		}
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+	err := os.Mkdir(dir, 0o700)
+	if err == nil {
+		err = f.share(dir)
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return durable.Sync(parent)

@@ -302,3 +302,34 @@ func TestALinkedRoot(t *testing.T) {
 		t.Errorf("a repository is made over what is there: %v", err)
 	}
 }
+
+func TestFolderIsReadableByOthersOnRequest(t *testing.T) {
+	for query, want := range map[string][2]fs.FileMode{
+		"":                   {0o700, 0o600},
+		"&readable_by=owner": {0o700, 0o600},
+		"&readable_by=group": {0o750, 0o640},
+		"&readable_by=all":   {0o755, 0o644},
+	} {
+		parent := t.TempDir()
+		if err := os.Chmod(parent, 0o700|fs.ModeSetgid); err != nil {
+			t.Fatal(err)
+		}
+		root := filepath.Join(parent, "store")
+		if err := open(t, "file://"+root+"?create_dir=true"+query, Options{}).Put(t.Context(), "a/b", nil); err != nil {
+			t.Fatal(err)
+		}
+		folder := fs.ModeDir | fs.ModeSetgid | want[0]
+		for name, want := range map[string]fs.FileMode{".": folder, "a": folder, "a/b": want[1]} {
+			info, err := os.Stat(filepath.Join(root, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if info.Mode() != want {
+				t.Errorf("%q: %s has the mode %v, want %v", query, name, info.Mode(), want)
+			}
+		}
+	}
+	if err := CheckURL("file:///x?readable_by=everybody"); !errors.Is(err, BadURL) {
+		t.Errorf("an unknown value: %v", err)
+	}
+}

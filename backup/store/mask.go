@@ -15,6 +15,7 @@ const hidden = "***"
 var plainParameters = []string{
 	"region", "endpoint", "s3ForcePathStyle", "use_path_style", "disable_https", "profile", "role", "anonymous", "ssetype", "dualstack",
 	"fips", "request_checksum_calculation", "response_checksum_validation", "conditional_writes", "storage_account", "domain", "protocol", "localemu", "create_dir",
+	"readable_by",
 }
 
 // Mask returns a store's URL for display: without user name, password, or parameters not known to be harmless.

@@ -10,7 +10,7 @@ import (
 
 // parameters are the query parameters allowed for each scheme.
 var parameters = map[string][]string{
-	"file": {"create_dir"},
+	"file": {"create_dir", "readable_by"},
 	"s3": {
 		"region", "endpoint", "s3ForcePathStyle", "use_path_style", "profile", "role", "anonymous", "ssetype", "kmskeyid", "dualstack", "fips",
 		"hostname_immutable", "rate_limiter_capacity", "request_checksum_calculation", "response_checksum_validation", "awssdk",
@@ -74,6 +74,9 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 		if _, err := strconv.ParseBool(values[0]); err != nil && slices.Contains(switches, name) {
 			return wrong("%s is true or false", name)
 		}
+	}
+	if _, ok := readers[q.Get("readable_by")]; !ok {
+		return wrong("readable_by is owner, group or all")
 	}
 	if err := checkEndpoint(q.Get("endpoint")); err != nil {
 		return wrong("%w", err)
