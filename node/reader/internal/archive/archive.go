@@ -11,17 +11,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
-
-	"golang.org/x/sys/unix"
 
 	"roundtable/backup/store"
 	"roundtable/durable"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
+	"roundtable/node/reader/internal/dirlock"
 	"roundtable/notify"
 )
 
@@ -29,7 +28,7 @@ import (
 type Archive struct {
 	config Config
 	log    *slog.Logger
-	lock   *os.File
+	lock   io.Closer
 	remote *remote
 	span   notify.Value[block.Span]
 
@@ -85,7 +84,7 @@ func Open(config Config) (_ *Archive, err error) {
 			return nil, err
 		}
 	}
-	if a.lock, err = lockFolder(config.Dir); err != nil {
+	if a.lock, err = dirlock.Lock(a.journal.dir); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(a.remote.clearCache(), a.spool.load(), a.recover()); err != nil {
@@ -94,21 +93,6 @@ func Open(config Config) (_ *Archive, err error) {
 	}
 	a.publish(true)
 	return a, nil
-}
-
-func lockFolder(dir string) (*os.File, error) {
-	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		file.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("another reader is using %s: stop it, or give this one a folder of its own", dir)
-		}
-		return nil, fmt.Errorf("lock %s: %w", dir, err)
-	}
-	return file, nil
 }
 
 // Close syncs the archive and releases its folder. Run and Finish must have returned.

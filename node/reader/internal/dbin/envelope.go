@@ -9,39 +9,32 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/pb/field"
 )
 
-// Fields of sf.bstream.v1.Block, and of the Timestamp and the Any in it.
+// Fields of a Timestamp and of an Any.
 const (
-	fieldNumber       = 1
-	fieldID           = 2
-	fieldParent       = 3
-	fieldTime         = 4
-	fieldLIB          = 5
-	fieldParentNumber = 10
-	fieldPayload      = 11
-
 	fieldSeconds, fieldNanos = 1, 2
 	fieldTypeURL, fieldValue = 1, 2
 )
 
 // appendEnvelope appends a block's sf.bstream.v1.Block without its last bytes, which are the payload.
 func appendEnvelope(dst []byte, b *block.Block) []byte {
-	dst = appendVarint(dst, fieldNumber, uint64(b.Number()))
-	dst = hex.AppendEncode(appendLength(dst, fieldID, 2*len(b.ID)), b.ID[:])
-	dst = hex.AppendEncode(appendLength(dst, fieldParent, 2*len(b.Parent)), b.Parent[:])
+	dst = appendVarint(dst, field.Envelope_Number, uint64(b.Number()))
+	dst = hex.AppendEncode(appendLength(dst, field.Envelope_Id, 2*len(b.ID)), b.ID[:])
+	dst = hex.AppendEncode(appendLength(dst, field.Envelope_ParentId, 2*len(b.Parent)), b.Parent[:])
 
 	var buffer [24]byte
 	stamp := appendVarint(buffer[:0], fieldSeconds, uint64(b.Time.Unix()))
 	stamp = appendVarint(stamp, fieldNanos, uint64(b.Time.Nanosecond()))
-	dst = append(appendLength(dst, fieldTime, len(stamp)), stamp...)
+	dst = append(appendLength(dst, field.Envelope_Timestamp, len(stamp)), stamp...)
 
-	dst = appendVarint(dst, fieldLIB, uint64(b.LIB))
-	dst = appendVarint(dst, fieldParentNumber, uint64(b.Parent.Number()))
+	dst = appendVarint(dst, field.Envelope_LibNum, uint64(b.LIB))
+	dst = appendVarint(dst, field.Envelope_ParentNum, uint64(b.Parent.Number()))
 
 	const twoTags = 2
 	size := twoTags + protowire.SizeBytes(len(block.TypeURL)) + protowire.SizeBytes(len(b.Payload))
-	dst = appendLength(dst, fieldPayload, size)
+	dst = appendLength(dst, field.Envelope_Payload, size)
 	dst = append(appendLength(dst, fieldTypeURL, len(block.TypeURL)), block.TypeURL...)
 	return appendLength(dst, fieldValue, len(b.Payload))
 }
@@ -58,7 +51,7 @@ func appendLength(dst []byte, n protowire.Number, length int) []byte {
 }
 
 // message has the last value of each field that an envelope uses.
-type message [fieldPayload + 1]struct {
+type message [field.Envelope_Payload + 1]struct {
 	varint uint64
 	bytes  []byte
 }
@@ -92,22 +85,22 @@ func parseEnvelope(data []byte) (*block.Block, error) {
 	if err := m.parse(data); err != nil {
 		return nil, err
 	}
-	if err := stamp.parse(m[fieldTime].bytes); err != nil {
+	if err := stamp.parse(m[field.Envelope_Timestamp].bytes); err != nil {
 		return nil, fmt.Errorf("time: %w", err)
 	}
-	if err := payload.parse(m[fieldPayload].bytes); err != nil {
+	if err := payload.parse(m[field.Envelope_Payload].bytes); err != nil {
 		return nil, fmt.Errorf("payload: %w", err)
 	}
 
 	b := &block.Block{Payload: payload[fieldValue].bytes}
 	var err error
-	if b.ID, err = block.ParseID(string(m[fieldID].bytes)); err != nil {
+	if b.ID, err = block.ParseID(string(m[field.Envelope_Id].bytes)); err != nil {
 		return nil, err
 	}
-	if b.Parent, err = block.ParseID(string(m[fieldParent].bytes)); err != nil {
+	if b.Parent, err = block.ParseID(string(m[field.Envelope_ParentId].bytes)); err != nil {
 		return nil, fmt.Errorf("parent: %w", err)
 	}
-	number, lib := m[fieldNumber].varint, m[fieldLIB].varint
+	number, lib := m[field.Envelope_Number].varint, m[field.Envelope_LibNum].varint
 	switch {
 	case number != uint64(b.Number()) || number != uint64(b.Parent.Number())+1:
 		return nil, fmt.Errorf("block %d has the id of block %d and the parent %d", number, b.Number(), b.Parent.Number())
@@ -118,7 +111,7 @@ func parseEnvelope(data []byte) (*block.Block, error) {
 	b.Time = time.Unix(int64(stamp[fieldSeconds].varint), int64(stamp[fieldNanos].varint)).UTC()
 
 	switch url := payload[fieldTypeURL].bytes; {
-	case m[fieldPayload].bytes == nil:
+	case m[field.Envelope_Payload].bytes == nil:
 		return nil, errors.New("the block has no payload")
 	case !isAntelope(string(url)):
 		return nil, fmt.Errorf("the payload is a %.80q, not an Antelope block", url)

@@ -1,0 +1,20 @@
+package reader
+
+import (
+	"context"
+
+	"roundtable/node/reader/internal/archive/inspect"
+)
+
+type (
+	// CheckOptions select the store and the blocks for Check.
+	CheckOptions = inspect.Options
+	// CheckReport is the result of Check.
+	CheckReport = inspect.Report
+	// CheckProblem is something wrong with a range of blocks.
+	CheckProblem = inspect.Problem
+)
+
+// Check looks for missing bundles in a store, then reads the others and verifies that they form one chain. It changes
+// nothing. After an error the report covers what was read until then.
+func Check(ctx context.Context, o CheckOptions) (CheckReport, error) { return inspect.Check(ctx, o) }
