@@ -93,10 +93,22 @@ func (c *cache) keep(k *contract, parsed *abi.ABI) {
 		return
 	}
 	k.parsed, k.entry = parsed, c.recent.PushFront(k)
-	for c.weight += k.weight; c.weight > cacheWeight; {
-		oldest := c.recent.Remove(c.recent.Back()).(*contract)
-		oldest.parsed, oldest.entry = nil, nil
-		c.weight -= oldest.weight
+	c.weight += k.weight
+	c.shrinkTo(cacheWeight)
+}
+
+func (c *cache) shrinkTo(weight int) {
+	for c.weight > weight {
+		c.drop(c.recent.Back().Value.(*contract))
+	}
+}
+
+// drop forgets the parsed form of an ABI, which may be nil.
+func (c *cache) drop(k *contract) {
+	if k != nil && k.entry != nil {
+		c.recent.Remove(k.entry)
+		c.weight -= k.weight
+		k.parsed, k.entry, k.round = nil, nil, 0
 	}
 }
 

@@ -114,9 +114,11 @@ type script struct {
 	sequence uint64
 }
 
+func newScript() *script { return &script{ids: map[uint32]block.ID{}} }
+
 // started returns the lines of a node that has started at block 9, where the account app has an ABI.
 func started(abi []byte) *script {
-	s := &script{ids: map[uint32]block.ID{}}
+	s := newScript()
 	s.restart(9, abi)
 	return s
 }
@@ -133,7 +135,7 @@ func (s *script) restart(head uint32, abi []byte) {
 }
 
 func (s *script) start(number uint32) {
-	s.number = number
+	s.number, s.sequence = number, 1000*uint64(number)
 	s.line("START_BLOCK %d", number)
 }
 

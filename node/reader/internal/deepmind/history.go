@@ -22,6 +22,7 @@ type history struct {
 	current contracts
 	changes []change // oldest first
 	settled uint32   // the last block with a change that can no longer be taken back
+	cache   cache
 }
 
 type change struct {
@@ -47,6 +48,7 @@ func (h *history) apply(block uint32, data []byte) {
 // undoTo takes back all changes but the first count.
 func (h *history) undoTo(count int) {
 	for _, c := range slices.Backward(h.changes[count:]) {
+		h.cache.drop(h.current[c.account])
 		h.current.set(c.account, c.previous)
 	}
 	h.changes = slices.Delete(h.changes, count, len(h.changes))
@@ -59,6 +61,9 @@ func (h *history) undoFrom(block uint32) { h.undoTo(h.countUpTo(block - 1)) }
 func (h *history) settle(lib uint32) {
 	if count := h.countUpTo(lib); count > 0 {
 		h.settled = h.changes[count-1].block
+		for _, c := range h.changes[:count] {
+			h.cache.drop(c.previous)
+		}
 		clear(h.changes[:count])
 		h.changes = h.changes[count:]
 	}
@@ -78,8 +83,9 @@ func (h *history) countUpTo(block uint32) int {
 // its head are kept, unless there is a gap between that head and the last block seen.
 func (h *history) restart(d *dump, last uint32) {
 	if d.head > last || d.head < h.settled {
-		*h = history{}
+		h.changes, h.settled = nil, 0
 	}
 	h.undoTo(h.countUpTo(d.head))
+	h.cache.shrinkTo(0)
 	h.current = d.contracts
 }

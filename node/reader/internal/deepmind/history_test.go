@@ -138,9 +138,8 @@ func TestAChangeInTheMiddleOfATransaction(t *testing.T) {
 	// The change is created last, but executed second.
 	returning, change := action{account: "app", name: "act", result: []byte{8}}, setabi("app", v(2))
 	before, after := returning, returning
-	before.sequence, change.sequence, after.sequence = 101, 102, 103
+	before.sequence, change.sequence, after.sequence = 1, 2, 3
 	s.apply(trace{actions: []action{before, after, change}})
-	s.sequence = 103
 	s.apply(trace{actions: []action{setabi("app", v(3))}})
 	s.accept()
 
@@ -226,8 +225,7 @@ func TestBlockTwoHasTheGenesisOperationsHoweverItIsReached(t *testing.T) {
 			s.genesis()
 		},
 	} {
-		s := started(nil)
-		s.Reset()
+		s := newScript()
 		s.genesis()
 		before(s)
 		s.block(2, act, act)
@@ -245,7 +243,6 @@ func TestARestartChangesNoByte(t *testing.T) {
 		s := started(v(1))
 		s.block(10, act)
 		between(s)
-		s.sequence = 100
 		s.start(11)
 		s.activate()
 		s.apply(trace{actions: []action{act}})

@@ -47,7 +47,6 @@ var tokenTransfer = func() abi.Type {
 // error: data that cannot be converted within the limits has no JSON.
 type abis struct {
 	history
-	cache         cache
 	credit, spent int64
 	actionJSON    unpack.ActionJSON // appendAction, bound once because binding allocates
 }

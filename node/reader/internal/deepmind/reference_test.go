@@ -62,7 +62,7 @@ func checkResumption(t *testing.T, recording []byte, want []*block.Block) {
 	}
 }
 
-func save(t *testing.T, d *deepmind.Decoder) []byte {
+func save(t testing.TB, d *deepmind.Decoder) []byte {
 	t.Helper()
 	var state bytes.Buffer
 	if err := d.Save(&state); err != nil {

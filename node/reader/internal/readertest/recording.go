@@ -43,6 +43,16 @@ func Path(name string) string {
 	return filepath.Join(root, "node/reader/internal/readertest/testdata", name)
 }
 
+// Recordings returns the paths of all the project's own recordings.
+func Recordings(t testing.TB) []string {
+	t.Helper()
+	paths, err := filepath.Glob(Path("*.dmlog*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
+}
+
 // Read returns the content of a file, unpacked if its name ends in .gz or .zst.
 func Read(t testing.TB, path string) []byte {
 	t.Helper()
