@@ -36,11 +36,11 @@ type Reader struct {
 	// stop the node while unread deep-mind lines, or files that wait for the store, take more than this
 	MaxBacklog Size `toml:"max_backlog" change:"live"`
 	MaxStreams int  `toml:"max_streams" change:"live"` // maximum concurrent gRPC streams
-	// replay the node to fill a gap that neither the store nor another reader can fill
-	Replay bool `toml:"replay" change:"live"`
+	// most blocks that the node replays for a gap that nothing else has filled; no new block is served meanwhile; 0: none
+	MaxReplay int `toml:"max_replay" change:"live"`
 }
 
-var defaultReader = Reader{TLS: true, Auth: true, MaxBacklog: 8 << 30, MaxStreams: 100, Replay: true}
+var defaultReader = Reader{TLS: true, Auth: true, MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000}
 
 const (
 	readerPort = "10015" // the usual one of Firehose
@@ -112,6 +112,7 @@ func (c *Config) checkReader(found *problems) {
 	if r.MaxBacklog < minBacklog {
 		found.add(c, "reader.max_backlog", "8GiB suits most", "must be %s or more", Size(minBacklog))
 	}
+	c.between(found, "reader.max_replay", r.MaxReplay, 0, math.MaxInt32, "1000000 blocks are almost six days of a chain")
 	c.between(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "100 suits most")
 }
 
@@ -121,6 +122,12 @@ func (c *Config) checkReaderRole(found *problems) {
 		if c.set[section] {
 			found.add(c, section, "take the ["+section+"] section out, or set manager.reader = false", "a reader never signs")
 		}
+	}
+	if c.PublicAPI.Listen != "" {
+		found.add(c, "public_api.listen", "serve the public API on the other members", "a reader's node takes no transactions")
+	}
+	if c.Backup.AutoRestore == RestoreFirst {
+		found.add(c, "backup.auto_restore", "leave it out: a reader replays first", "a restore may skip blocks")
 	}
 	for _, arg := range c.Node.Args {
 		if strings.Contains(arg, "signature-provider") || strings.Contains(arg, "=KEY:") {

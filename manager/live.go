@@ -58,6 +58,8 @@ func role(s *fsm.State, id, incarnation string) string {
 		return fmt.Sprintf("holder of epoch %d", l.Epoch)
 	case !own.HasNode():
 		return "witness; " + leaseText(l)
+	case own.Reader:
+		return "reader; " + leaseText(l)
 	}
 	return "standby; " + leaseText(l)
 }

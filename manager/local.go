@@ -11,6 +11,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/logkey"
+	"roundtable/manager/internal/reading"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
@@ -25,8 +26,9 @@ type local struct {
 }
 
 // openLocal opens the node and its components without starting anything. raise adds an alarm to the history without blocking.
+// reader is nil unless this member is one.
 func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm),
-	log *slog.Logger) (l *local, err error) {
+	reader *reading.Reading, log *slog.Logger) (l *local, err error) {
 	l = new(local)
 	if l.Node, err = localnode.Open(ctx, c, shifted, now, log); err != nil {
 		return nil, err
@@ -48,24 +50,33 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 	if l.backup, err = nodebackup.OpenRunner(l.Node, l.update, raise, now, log.With(logkey.Part, "backup")); err != nil {
 		return l, err
 	}
-	return l, l.Supervise(localnode.Start{
+	start := localnode.Start{
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(), Down: l.backup.WantsBootstrap(),
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
-	})
+	}
+	if reader != nil {
+		start.Admit = reader.Admit
+		l.backup.KeepSnapshotsFor(reader.Needs)
+	}
+	return l, l.Supervise(start)
 }
 
 // status returns the local node's and gate's state for the metrics without taking a lock.
 func (l *local) status() api.Local {
-	g, lines, process := l.Gate.Metrics(), l.Pipeline.Stats(), l.Supervisor.Status()
+	lines, process := l.Pipeline.Stats(), l.Supervisor.Status()
 	v, _ := l.Monitor.View()
-	return api.Local{
+	status := api.Local{
 		Node: &api.LocalNode{
 			State: string(process.State), Head: v.Head, LIB: v.LIB, Peers: v.Peers, Paused: v.Paused || !v.PausedKnown,
 			Starts: uint64(process.Starts), Restarts: uint64(process.Restarts), Lines: lines.ByLevel, Unknown: lines.Unknown, Dropped: lines.Dropped,
 			DB: api.LocalDB{Size: v.DB.Size, Used: v.DB.Used, Free: v.DB.Free, Reclaimable: v.DB.Reclaimable},
 		},
-		Gate: &api.LocalGate{
-			Open: g.Open, Sealed: g.Sealed, Signatures: g.Signatures, Refused: g.Refused, Mismatches: g.Mismatches, SignSeconds: g.SignSeconds,
-		},
 	}
+	if l.Gate != nil {
+		g := l.Gate.Metrics()
+		status.Gate = &api.LocalGate{
+			Open: g.Open, Sealed: g.Sealed, Signatures: g.Signatures, Refused: g.Refused, Mismatches: g.Mismatches, SignSeconds: g.SignSeconds,
+		}
+	}
+	return status
 }

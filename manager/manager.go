@@ -23,6 +23,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/manager/announce"
+	"roundtable/manager/internal/reading"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodeupdate"
 	"roundtable/manager/watchdog"
@@ -116,6 +117,7 @@ type manager struct {
 	founds      bool         // the home is permitted to found the cluster
 	fatal       chan error
 	local       *local                // nil for a witness
+	reading     *reading.Reading      // nil except for a reader
 	keeper      *security.CertManager // nil on a plain loopback cluster
 	gossipKeys  [][]byte              // the first one encrypts; nil on a plain loopback cluster
 	alarms      chan fsm.RaiseAlarm   // waiting to be added to the history
@@ -201,8 +203,12 @@ func (m *manager) open(ctx context.Context) error {
 	conf.Told, conf.ConfigOK, conf.Problems = m.announcer.Told, m.reload.ok.Load, m.problems
 	conf.First = fsm.Cluster{Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots)}
 	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
+	if c.Manager.Reader {
+		m.reading = m.newReading()
+		record.Reader, record.Firehose, conf.Reader = true, c.ReaderAddr(), m.readerSummary
+	}
 	if c.HasNode() {
-		if m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, m.raiseAlarm, m.log); err != nil {
+		if m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, m.raiseAlarm, m.reading, m.log); err != nil {
 			return err
 		}
 		record.P2P = c.P2PAddr()
@@ -210,9 +216,11 @@ func (m *manager) open(ctx context.Context) error {
 		if conf.Finalizer, err = localnode.OpenFinalizer(c.Finalizer, m.local.Client); err != nil {
 			return err
 		}
-		check = m.local.Gate.CheckClocks // also seals the gate
 		m.watchdog = m.newWatchdog()
 		conf.Watch = m.seen
+	}
+	if c.MaySign() {
+		check = m.local.Gate.CheckClocks // also seals the gate
 	} else {
 		record.Fence = ""
 	}

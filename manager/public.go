@@ -141,7 +141,7 @@ func publicMembers(self, listen string, configured map[string]string, state *fsm
 	_, port, _ := net.SplitHostPort(listen)
 	var ids []string
 	for id, p := range peers {
-		if id != self && p.Alive && p.Report.Fit && !p.Report.Leaving && state.Members[id].HasNode() {
+		if id != self && p.Alive && p.Report.Fit && !p.Report.Leaving && state.Members[id].TakesTransactions() {
 			ids = append(ids, id)
 		}
 	}

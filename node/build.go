@@ -42,6 +42,8 @@ type Settings struct {
 
 	SendsTransactions bool // the manager sends transactions through this node: [finalizer]
 
+	DeepMind *DeepMind // for a reader, which ignores Producers and Keys; nil: no reader
+
 	Extra []Setting // further settings, which replace the template's values for the same keys
 }
 
@@ -95,6 +97,13 @@ func Build(s Settings) (Built, error) {
 	}
 	if s.SignerMillis == 0 {
 		s.SignerMillis = 400
+	}
+	if s.DeepMind != nil {
+		if err := checkDeepMind(template, s.Args); err != nil {
+			return Built{}, err
+		}
+		template = slices.DeleteFunc(template, isDeepMindOption)
+		s.Producers, s.Keys, s.Extra = nil, nil, slices.Concat(s.Extra, s.DeepMind.settings())
 	}
 	if err := s.check(template); err != nil {
 		return Built{}, err

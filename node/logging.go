@@ -45,6 +45,15 @@ var spring = []string{
 // Its console appenders are redirected to stderr: the gate trusts stdout [S5], and the manager's log has both streams. A *ConfigError
 // describes a problem in addition and its position.
 func BuildLogging(addition []byte) ([]byte, error) {
+	c, err := newLogging(addition, "debug")
+	if err != nil {
+		return nil, err
+	}
+	return c.encode()
+}
+
+// newLogging merges an operator's logging.json with the manager's. level is that of producer_plugin.
+func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
 		Includes: []string{},
 		Appenders: []appender{
@@ -55,14 +64,18 @@ func BuildLogging(addition []byte) ([]byte, error) {
 	for _, name := range spring {
 		out.Loggers = append(out.Loggers, logger{Name: name, Level: "info", Enabled: new(true), Appenders: []string{"stderr"}})
 	}
-	gate := logger{Name: gateLogger, Level: "debug", Enabled: new(true), Appenders: []string{"stdout"}}
+	gate := logger{Name: gateLogger, Level: level, Enabled: new(true), Appenders: []string{"stdout"}}
 	if len(bytes.TrimSpace(addition)) > 0 {
 		if err := out.add(addition, &gate); err != nil {
 			return nil, err
 		}
 	}
 	out.Loggers = append(out.Loggers, gate)
-	b, err := json.MarshalIndent(out, "", " ")
+	return &out, nil
+}
+
+func (c *loggingConfig) encode() ([]byte, error) {
+	b, err := json.MarshalIndent(c, "", " ")
 	if err != nil {
 		return nil, fmt.Errorf("node: logging.json: %w", err)
 	}

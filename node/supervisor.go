@@ -241,7 +241,7 @@ func (s *Supervisor) Kill() {
 	}
 }
 
-// Reload sends SIGHUP: nodeos rereads logging.json (fact 7).
+// Reload sends SIGHUP: nodeos rereads logging.json (fact 7). See ReloadIfSafe.
 func (s *Supervisor) Reload() {
 	s.mu.Lock()
 	c := s.child

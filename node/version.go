@@ -51,19 +51,28 @@ func ParseVersion(s string) (Version, error) {
 // ReadVersion runs `path --full-version` for up to ten seconds in its own process group: leftover processes in the group are killed, and
 // those that left it are not waited for.
 func ReadVersion(ctx context.Context, path string) (Version, error) {
+	out, err := ask(ctx, path, "--full-version", nil)
+	if err != nil {
+		return Version{}, err
+	}
+	return ParseVersion(string(out))
+}
+
+// ask returns what nodeos prints for a flag that makes it exit at once. env is as in Program.
+func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
-		return Version{}, fmt.Errorf("node: %s --full-version: %w", path, err)
+		return nil, fmt.Errorf("node: %s %s: %w", path, flag, err)
 	}
-	cmd := exec.Command(path, "--full-version") //nolint:noctx // its whole group is killed below
-	cmd.Env = environment(nil)
+	cmd := exec.Command(path, flag) //nolint:noctx // its whole group is killed below
+	cmd.Env = environment(env)
 	cmd.WaitDelay = time.Second
 	var out bytes.Buffer // "nodeos started" goes to stderr
 	cmd.Stdout = &out
 	c, err := startChild(cmd)
 	if err != nil {
-		return Version{}, fmt.Errorf("node: %s --full-version: %w", path, err)
+		return nil, fmt.Errorf("node: %s %s: %w", path, flag, err)
 	}
 	select {
 	case <-c.done:
@@ -73,11 +82,11 @@ func ReadVersion(ctx context.Context, path string) (Version, error) {
 	}
 	switch {
 	case c.code == 0:
-		return ParseVersion(out.String())
+		return out.Bytes(), nil
 	case ctx.Err() != nil:
-		return Version{}, fmt.Errorf("node: %s --full-version: killed: %w", path, ctx.Err())
+		return nil, fmt.Errorf("node: %s %s: killed: %w", path, flag, ctx.Err())
 	}
-	return Version{}, fmt.Errorf("node: %s --full-version: %s", path, exitOf(c))
+	return nil, fmt.Errorf("node: %s %s: %s", path, flag, exitOf(c))
 }
 
 // String is the tag: v1.2.2, or v1.3.0-rc1.

@@ -23,11 +23,14 @@ type WorkerConfig struct {
 	Path  string
 	Args  []string
 	Env   []string  // added to this process's environment without ROUNDTABLE_*
-	Stdin io.Reader // read to its end by a separate goroutine: it must not block forever, for example a bytes.Reader; nil = empty
+	Stdin io.Reader // read to its end by a separate goroutine: it must not block forever, unless it is an *os.File; nil = empty
 
 	// Line receives each line of stdout without its newline, from one goroutine and never after RunWorker has returned; it must not keep the
 	// bytes. A slow Line blocks the worker's writes. nil = discard.
 	Line func([]byte)
+
+	// Said receives each line of stderr in the same way, cut if it is long. nil = only the last ones are kept, for the error.
+	Said func([]byte)
 
 	Nice     bool          // nice 19 and the idle I/O class: it only gets spare resources
 	Patience time.Duration // time between SIGTERM and SIGKILL when ctx ends; 0 = 10 s
@@ -81,7 +84,11 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 				cfg.Line(trimEnd(b))
 			}
 		}},
-		{limit: lineKept, line: func(b []byte, _ bool) { said = lastLines(said, b) }},
+		{limit: lineKept, line: func(b []byte, _ bool) {
+			if said = lastLines(said, b); cfg.Said != nil {
+				cfg.Said(trimEnd(b))
+			}
+		}},
 	})
 	if err != nil {
 		return fail(err)

@@ -109,6 +109,26 @@ func OthersHead(s *fsm.State, peers map[string]health.Peer, self string) chain.S
 
 // Unfit returns why a member cannot get the lease, or "".
 func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
+	if why := inOperation(s, id); why != "" {
+		return why
+	}
+	return unwell(s, id, p, best, now, planned)
+}
+
+// NodeUnfit returns why a member's node is not synced and well, or "". For a member that may sign, it is Unfit for a
+// planned handoff.
+func NodeUnfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time) string {
+	if !s.Members[id].Reader {
+		return Unfit(s, id, p, best, now, true)
+	}
+	if why := inOperation(s, id); why != "" {
+		return why
+	}
+	return unready(s, id, p, best, now, true)
+}
+
+// inOperation returns how an operation occupies a member's node, or "".
+func inOperation(s *fsm.State, id string) string {
 	if o, ok := s.Working(id); ok {
 		what := "restarted"
 		if o.Task != nil {
@@ -119,15 +139,23 @@ func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Tim
 	if o, ok := s.Halted(id); ok {
 		return fmt.Sprintf("its node writes a chain snapshot: %s %d", o.Kind, o.ID)
 	}
-	return unwell(s, id, p, best, now, planned)
+	return ""
 }
 
 // unwell is Unfit without the checks for running operations. If no member passes Unfit, one whose node is about to
 // restart, writes a snapshot or is not yet checked after its start is better than none.
 func unwell(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
+	if s.Members[id].Reader {
+		return "is a reader: it never signs"
+	}
+	return unready(s, id, p, best, now, planned)
+}
+
+// unready is unwell for any member with a node, whether or not it may sign.
+func unready(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	m, r := s.Members[id], p.Report
 	switch {
-	case !m.MaySign():
+	case !m.HasNode():
 		return "is a witness: it has no node"
 	case s.Unconfirmed(id):
 		return "was invited with a token, and has no vote yet"

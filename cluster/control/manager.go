@@ -20,7 +20,7 @@ type Config struct {
 	First   fsm.Cluster // initial configuration for a cluster that has none; empty Name: never written
 	Cluster Cluster
 	Node    Node // nil for a witness
-	Gate    Gate // nil for a witness
+	Gate    Gate // nil for a witness and for a reader
 	// Repositories returns the names of this member's backup repositories for its reports; nil: it has none. It must not
 	// block.
 	Repositories func() []string
@@ -32,6 +32,8 @@ type Config struct {
 	Told func() (tells bool, told []byte)
 	// Watch returns what this member's watchdog sees, for its reports; nil: there is none. It must not block.
 	Watch func() health.Watch
+	// Reader returns the summary of this member's reader, for its reports; nil: it has none. It must not block.
+	Reader func() health.Reader
 	// Finalizer activates another finalizer key; nil if the operator configured no permission for that.
 	Finalizer Finalizer
 	OnFatal   func(error) // called when this manager and its node must stop; nil: the error is only logged
@@ -64,6 +66,7 @@ type Manager struct {
 	problems        func() health.Problems
 	told            func() (tells bool, told []byte)
 	watched         func() health.Watch
+	reader          func() health.Reader
 	now             func() time.Time
 	log             *slog.Logger
 	hold            func(step string) bool
@@ -117,13 +120,16 @@ func NewManager(c Config) *Manager {
 	if c.Watch == nil {
 		c.Watch = func() health.Watch { return health.Watch{} }
 	}
+	if c.Gate == nil {
+		c.Gate = noGate{}
+	}
 	if c.Hold == nil {
 		c.Hold = func(string) bool { return false }
 	}
 	m := &Manager{
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
 		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
-		last: c.Last, keepSettings: c.Keep, problems: c.Problems,
+		last: c.Last, keepSettings: c.Keep, problems: c.Problems, reader: c.Reader,
 		extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()
@@ -211,11 +217,13 @@ func (m *Manager) Run(ctx context.Context) {
 		return
 	}
 	start(&chainController{m})
-	start(&permitController{m})
-	start(&productionController{Manager: m}, m.node.Changed, m.gate.Changed)
-	start(&extendController{m}, m.gate.Changed)
-	start(&releaseController{Manager: m}, m.node.Changed)
-	start(&handoffMember{m}, m.node.Changed)
+	if m.record.MaySign() {
+		start(&permitController{m})
+		start(&productionController{Manager: m}, m.node.Changed, m.gate.Changed)
+		start(&extendController{m}, m.gate.Changed)
+		start(&releaseController{Manager: m}, m.node.Changed)
+		start(&handoffMember{m}, m.node.Changed)
+	}
 	start(&roundController{Manager: m})
 	start(&countController{Manager: m})
 	if m.finalizer != nil {

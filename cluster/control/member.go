@@ -85,9 +85,14 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	want.Until, want.Paused = 0, false // the state keeps its own
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
 	// A paused node still votes, so one with another member's finalizer key must stop. A program that is too old for the
-	// log stops at once, too.
-	if refused := (*fsm.Refusal)(nil); errors.As(err, &refused) && c.onFatal != nil && (errors.Is(err, fsm.ErrFinalizer) || errors.Is(err, fsm.ErrTooOld)) {
+	// log stops at once, too. So does a reader among older members, which would take it for a producer.
+	var refused *fsm.Refusal
+	switch {
+	case !errors.As(err, &refused) || c.onFatal == nil:
+	case errors.Is(err, fsm.ErrFinalizer) || errors.Is(err, fsm.ErrTooOld):
 		c.onFatal(fmt.Errorf("this member's record is refused: %w (hint: %s)", err, refused.Hint))
+	case want.Reader && errors.Is(err, fsm.ErrNotYet):
+		c.onFatal(fmt.Errorf("this cluster cannot have a reader yet: %w (hint: %s)", err, refused.Hint))
 	}
 	return 0, err
 }

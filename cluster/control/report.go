@@ -58,6 +58,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		return r
 	}
 	r.Repositories = m.reportedRepositories()
+	if m.reader != nil {
+		r.Reader = new(m.reader())
+	}
 	n, g := m.node.View(), m.gate.View()
 	r.Chain = n.ChainID[:min(len(n.ChainID), chainDigits)]
 	r.Node, r.Fit, r.Reason = n.State, n.Healthy, n.Reason

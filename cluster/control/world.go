@@ -103,6 +103,15 @@ type Gate interface {
 	Changed() <-chan struct{}
 }
 
+// noGate stands in for the gate of a member that never signs: it permits nothing and has signed nothing.
+type noGate struct{}
+
+func (noGate) Permit(uint64, chain.Slot, chain.Slot) {}
+func (noGate) Close(epoch uint64) Record             { return Record{Epoch: epoch} }
+func (noGate) Seal(string)                           {}
+func (noGate) View() GateView                        { return GateView{} }
+func (noGate) Changed() <-chan struct{}              { return nil }
+
 // Record is the highest slot of an epoch that a gate recorded. It counts as signed even if no signature was given [S4].
 type Record struct {
 	Epoch uint64

@@ -47,9 +47,11 @@ func (n *Node) View() control.NodeView {
 	if problem := n.SignerProblem(); problem != "" { // also the reason for a chain that stands still
 		out.Healthy, out.Reason = false, problem
 	}
-	out.Signing = n.signingReport()
-	if why := n.cannotSign(v.Schedule); why != "" && v.Running { // also the reason for a head that stands still
-		out.Healthy, out.Reason = false, cmp.Or(n.SignerProblem(), why)
+	if n.Gate != nil {
+		out.Signing = n.signingReport()
+		if why := n.cannotSign(v.Schedule); why != "" && v.Running { // also the reason for a head that stands still
+			out.Healthy, out.Reason = false, cmp.Or(n.SignerProblem(), why)
+		}
 	}
 	if st.State != node.StateRunning {
 		out.Reason = "the node is " + StateText(st.State)
@@ -164,8 +166,13 @@ func (n *Node) signed(v *node.View, first, last chain.Slot) (int, bool) {
 	return count, true
 }
 
-// ControlGate adapts the gate for the controllers.
-func (n *Node) ControlGate() control.Gate { return controlGate{n.Gate} }
+// ControlGate adapts the gate for the controllers; nil on a reader.
+func (n *Node) ControlGate() control.Gate {
+	if n.Gate == nil {
+		return nil
+	}
+	return controlGate{n.Gate}
+}
 
 // controlGate adapts the gate for the controllers.
 type controlGate struct{ *gate.Gate }

@@ -94,6 +94,11 @@ func (n *Node) prepare(ctx context.Context, p node.Program) error {
 			return err
 		}
 	}
+	if n.start.Admit != nil {
+		if err := n.start.Admit(ctx); err != nil {
+			return err
+		}
+	}
 	n.program.Store(&p)
 	return nil
 }

@@ -15,11 +15,12 @@ import (
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/node/reader"
 )
 
 // Node is this member's nodeos with its gate. Supervisor and Monitor are nil until Supervise.
 type Node struct {
-	Gate       *gate.Gate
+	Gate       *gate.Gate // nil on a reader
 	Client     *node.Client
 	Pipeline   *node.Pipeline
 	Supervisor *node.Supervisor
@@ -62,6 +63,7 @@ type Start struct {
 	Peers      func() []string                             // the node's p2p-peer-address entries
 	Finalizers func() []string                             // the node's public BLS keys
 	Ended      func()                                      // see node.Config
+	Admit      func(context.Context) error                 // the last check before a start, after Prepare; nil = none
 	Unrecorded func()                                      // nodeos has no record of its votes; nil = nothing
 }
 
@@ -80,40 +82,49 @@ func Open(ctx context.Context, c *config.Config, moved *clock.Clock, now func() 
 			n.Close()
 		}
 	}()
-	signer, err := n.openSigner(ctx)
-	if err != nil {
-		return n, err
-	}
-	n.keys = signer.Keys()
-	kept, err := openLedger(signer, c.Manager.ID)
-	if err != nil {
-		return n, err
-	}
-	if kept != nil {
-		signer = kept
-	}
 	if n.Client, err = node.NewClient(node.ClientConfig{Addr: c.Node.HTTP}); err != nil {
 		return n, err
 	}
 	n.Pipeline = node.NewPipeline(node.PipelineConfig{Log: log.With(logkey.Part, "nodeos"), Sidecar: log, OnEvent: n.event, Brief: true})
+	if !c.MaySign() {
+		return n, nil
+	}
+	return n, n.openGate(ctx, moved)
+}
+
+func (n *Node) openGate(ctx context.Context, moved *clock.Clock) error {
+	c := n.cfg
+	signer, err := n.openSigner(ctx)
+	if err != nil {
+		return err
+	}
+	n.keys = signer.Keys()
+	kept, err := openLedger(signer, c.Manager.ID)
+	if err != nil {
+		return err
+	}
+	if kept != nil {
+		signer = kept
+	}
 	n.Gate, err = gate.New(gate.Config{
-		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(), Now: now, WallShift: moved.Shift, Log: log.With(logkey.Part, "gate"),
+		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(), Now: n.now, WallShift: moved.Shift, Log: n.log.With(logkey.Part, "gate"),
 		Savanna:   func() bool { v, _ := n.Monitor.View(); return v.Savanna },
 		OnLine:    func(line []byte) { n.Pipeline.Line("stdout", line) },
 		OnRefused: func(r gate.Refusal) { n.refused(ctx, r) },
 	})
-	if err != nil {
-		return n, err
-	}
-	if kept != nil {
+	if err == nil && kept != nil {
 		kept.last = func() gate.Signed { return n.Gate.Brief().Last }
 	}
-	return n, nil
+	return err
 }
 
 // Settings are the parts of the node's config.ini that roundtable controls.
 func (n *Node) Settings() node.Settings {
 	c := n.cfg
+	if c.Manager.Reader {
+		deepMind := &node.DeepMind{File: reader.Link(c.ReaderDir())}
+		return node.Settings{HTTP: c.Node.HTTP, P2P: c.Node.P2P, AgentName: c.Manager.ID, DeepMind: deepMind}
+	}
 	return node.Settings{
 		HTTP: c.Node.HTTP, P2P: c.Node.P2P, AgentName: c.Manager.ID, Producers: c.Node.Producers,
 		Fence: node.FenceGate, Keys: n.providedKeys(), Socket: c.Socket(), SignerMillis: signerMillis,
@@ -129,9 +140,13 @@ func (n *Node) Supervise(s Start) (err error) {
 	if c.Sandbox {
 		disk = os.Getenv(EnvDisk)
 	}
+	var stdout func() (*os.File, error)
+	if n.Gate != nil {
+		stdout = n.Gate.Open
+	}
 	n.Supervisor, err = node.New(node.Config{
 		ConfigDir: c.Node.ConfigDir, DataDir: c.Node.DataDir, Program: s.Program, Pipeline: n.Pipeline, Client: n.Client, Prepare: n.prepare,
-		Ended: s.Ended, Stdout: n.Gate.Open, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down, Log: log, Now: n.now, Statfs: statfs(disk),
+		Ended: s.Ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down, Log: log, Now: n.now, Statfs: statfs(disk),
 		StopDelay: func() time.Duration {
 			if n.StopDelay == nil {
 				return 0
@@ -145,19 +160,34 @@ func (n *Node) Supervise(s Start) (err error) {
 	n.Tune(c)
 	n.Monitor = node.NewMonitor(node.MonitorConfig{
 		Client: n.Client, Watch: n.Supervisor.Watch, Producers: c.Node.Producers, Log: log, Now: n.now, Back: lookBack, MaxGap: lookBack,
-		Finalizer: c.Finalizer.Account,
-		OnBlock: func(info node.BlockInfo) {
-			b := info.Block()
-			n.saw(b)
-			n.Gate.Applied(b.Slot)
-			if err := n.Gate.Confirm(b, info.Signature); err != nil {
-				n.Mismatch(b, info.Producer, err.Error())
-			} else {
-				n.Saw(b, info.Producer)
-			}
-		},
+		Finalizer: c.Finalizer.Account, OnBlock: n.applied,
 	})
+	if n.Gate == nil {
+		return nil
+	}
 	return n.Gate.Listen()
+}
+
+// applied handles a block of the node's chain.
+func (n *Node) applied(info node.BlockInfo) {
+	b := info.Block()
+	n.saw(b)
+	if n.Gate != nil {
+		n.Gate.Applied(b.Slot)
+		if err := n.Gate.Confirm(b, info.Signature); err != nil {
+			n.Mismatch(b, info.Producer, err.Error())
+			return
+		}
+	}
+	n.Saw(b, info.Producer)
+}
+
+// GateProblem returns why the gate cannot read the node's log; "" if it can, or if there is no gate.
+func (n *Node) GateProblem() string {
+	if n.Gate == nil {
+		return ""
+	}
+	return n.Gate.LogProblem()
 }
 
 // Tune applies the supervisor settings that may change while it runs.
@@ -181,7 +211,7 @@ func (n *Node) event(e node.Event) {
 		}
 	}
 	n.unrecorded(e)
-	if e.Kind == node.EventProduced {
+	if e.Kind == node.EventProduced && n.Gate != nil {
 		// A mismatch proves nothing here, because a peer can forge a line on stderr. The comparison with the chain decides (control).
 		_ = n.Gate.Produced(e.Block.Num, e.Block.ID, e.Block.Slot)
 	}
@@ -233,9 +263,15 @@ func (n *Node) Run(ctx context.Context, beside ...func(context.Context)) error {
 	serving := make(chan error, 1)
 	serve, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
-	go func() { serving <- n.Gate.Serve(serve) }()
+	loops := append(beside, n.Monitor.Run, n.identify)
+	if n.Gate == nil {
+		serving <- nil
+	} else {
+		go func() { serving <- n.Gate.Serve(serve) }()
+		loops = append(loops, n.followSigner)
+	}
 	var following sync.WaitGroup
-	for _, f := range append(beside, n.Monitor.Run, n.identify, n.followSigner) {
+	for _, f := range loops {
 		following.Go(func() { f(ctx) })
 	}
 	err := n.Supervisor.Run(ctx)

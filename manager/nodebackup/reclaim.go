@@ -10,16 +10,14 @@ import (
 	"roundtable/node"
 )
 
-// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest. It returns what it removed, "" for nothing.
+// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may need.
+// It returns what it removed, "" for nothing.
 func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	if !node.SameDisk(dir, r.localFolder()) {
 		return "", nil
 	}
-	list, size := r.localSnapshots(), int64(0)
-	if len(list) < 2 {
-		return "", nil
-	}
-	for _, f := range list[1:] {
+	size := int64(0)
+	for _, f := range r.expendable(1) {
 		if failed := os.Remove(f.Path); failed != nil {
 			err = errors.Join(err, failed)
 			continue

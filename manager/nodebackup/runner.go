@@ -63,6 +63,8 @@ type Runner struct {
 	given       string   // the chain snapshot in the program's own arguments, under mu
 	replayOrder string   // the replay that those arguments order, under mu
 
+	replayable func() ([]uint32, bool) // see KeepSnapshotsFor; nil: no reader
+
 	kept atomic.Pointer[Kept]
 
 	orphans map[string]bool // images already reported as unreleasable; only for Forget and operations, under mu

@@ -239,12 +239,9 @@ func (r *Runner) snapshotRoom() error {
 	}
 }
 
-// expireSnapshots keeps only the newest ones.
+// expireSnapshots keeps only the newest ones, and those that a reader may need.
 func (r *Runner) expireSnapshots(keep int) {
-	for i, f := range r.localSnapshots() {
-		if i < max(keep, 1) {
-			continue
-		}
+	for _, f := range r.expendable(keep) {
 		if err := os.Remove(f.Path); err != nil {
 			r.log.Warn("an old chain snapshot is still there", "file", f.Path, logkey.Err, err)
 		}

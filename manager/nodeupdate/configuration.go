@@ -111,6 +111,11 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 	if key := keyIn(v.Overlay); key != "" {
 		return built{}, &node.ConfigError{Key: key, Text: "stands in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong into each member's own node.config_template; take this one for lost"}
 	}
+	buildLogging := node.BuildLogging
+	if d := settings.DeepMind; d != nil {
+		buildLogging = d.Logging
+		c.Overlay, v.Overlay = node.WithoutDeepMind(c.Overlay), node.WithoutDeepMind(v.Overlay) // the producers need them
+	}
 	text, err := node.Lay(node.Layer{Name: cmp.Or(c.from, "node.config_template"), Text: c.Template}, node.Layer{Name: "the cluster's overlay", Text: c.Overlay},
 		node.Layer{Name: "config of run.toml, version " + v.Tag, Text: v.Overlay})
 	if err != nil {
@@ -122,7 +127,7 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 	if err != nil {
 		return built{}, err
 	}
-	logging, err := node.BuildLogging([]byte(c.Logging))
+	logging, err := buildLogging([]byte(c.Logging))
 	return built{b, logging}, err
 }
 

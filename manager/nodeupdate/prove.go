@@ -51,7 +51,7 @@ func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func(
 			return fmt.Errorf("the node has not recovered: it has no p2p peers: %w", ctx.Err())
 		}
 	}
-	if problem := u.Node.Gate.LogProblem(); problem != "" {
+	if problem := u.Node.GateProblem(); problem != "" {
 		return fmt.Errorf("the node runs, but %w: %s", node.ErrGateUnsupported, problem)
 	}
 	say(100, "it is back")

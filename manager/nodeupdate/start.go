@@ -57,14 +57,18 @@ func (u *Updater) Chosen() (node.Program, error) {
 }
 
 // Prepare writes the files nodeos reads at startup. It is called after Program, by the same goroutine.
-func (u *Updater) Prepare(context.Context, node.Program) error {
+func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
+	settings, err := u.settingsFor(ctx, p)
+	if err != nil {
+		return err
+	}
 	u.refresh()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if err := u.awaitKeys(); err != nil {
 		return err
 	}
-	b, err := u.adopted.build(u.Settings, u.starting)
+	b, err := u.adopted.build(settings, u.starting)
 	if err != nil {
 		return err
 	}
@@ -90,6 +94,15 @@ func (u *Updater) Prepare(context.Context, node.Program) error {
 	}
 	u.show(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
 	return nil
+}
+
+// settingsFor completes roundtable's settings with those that depend on how the program was built.
+func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Settings, err error) {
+	if s = u.Settings; s.DeepMind != nil {
+		s.DeepMind = new(*s.DeepMind)
+		s.DeepMind.TiersUp, err = node.TiersUp(ctx, p)
+	}
+	return s, err
 }
 
 // version reads a version of nodeos; "" is that of `current`.

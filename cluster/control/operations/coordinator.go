@@ -36,7 +36,7 @@ type Config struct {
 	Cluster         control.Cluster
 	Lease           Lease
 	Node            control.Node // nil for a witness
-	Gate            control.Gate // nil for a witness
+	Gate            control.Gate // nil for a witness and for a reader
 	Updater         NodeUpdater  // nil for a witness, and if nodes cannot be restarted or upgraded
 	Backups         BackupRunner // nil for a witness, and if there are no backups
 	// BeforeStop is called before an operation stops the node, when this member can no longer get the lease; nil: nothing.

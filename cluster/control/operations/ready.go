@@ -6,6 +6,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -19,7 +20,7 @@ func (p *look) outage() bool {
 	l := p.state.Lease
 	heard := false
 	for _, id := range p.state.MemberIDs() {
-		if !p.state.Members[id].HasNode() || !p.alive(id) {
+		if !p.state.Members[id].MaySign() || !p.alive(id) {
 			continue
 		}
 		if heard = true; p.fit(id) == "" {
@@ -40,7 +41,7 @@ func (p *look) firstUp(ids []string) string {
 		return ""
 	}
 	for _, id := range slices.Backward(p.weakestFirst(ids)) {
-		if id != p.holder && p.alive(id) && p.down(id) {
+		if id != p.holder && p.state.Members[id].MaySign() && p.alive(id) && p.down(id) {
 			return id
 		}
 	}
@@ -73,10 +74,10 @@ func (p *rollPlan) ready(target string, done []string) (reason, culprit string) 
 		return reason, p.holder
 	}
 	for _, id := range done {
-		if _, ok := p.state.Members[id]; !ok || id == target {
+		if _, ok := p.state.Members[id]; !ok || id == target || held(p.peers[id]) {
 			continue
 		}
-		if reason := p.fit(id); reason != "" && !p.state.Unconfirmed(id) { // which gets no lease, however well it is
+		if reason := p.well(id); reason != "" && !p.state.Unconfirmed(id) { // which gets no lease, however well it is
 			how := "done"
 			if slices.Contains(p.roll.Undone, id) {
 				how = "rolled back"
@@ -127,6 +128,15 @@ func (p *look) unproductive() string {
 func (p *look) fit(id string) string {
 	return control.Unfit(p.state, id, p.peers[id], p.best, p.at, true)
 }
+
+// well returns why a member's node is not synced and well, or "". It differs from fit only for a reader.
+func (p *look) well(id string) string {
+	return control.NodeUnfit(p.state, id, p.peers[id], p.best, p.at)
+}
+
+// held reports whether a member is a reader that keeps its node stopped. Such a node could pass no health check,
+// and after the stop block that lasts.
+func held(p health.Peer) bool { return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != "" }
 
 // alive reports whether a member's manager is alive, whatever its node's state.
 func (p *look) alive(id string) bool { return p.away(id) == "" }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/logkey"
 )
@@ -43,6 +44,8 @@ func (m *Coordinator) Restart(ctx context.Context, r RestartRequest, key string)
 	roll := &fsm.Roll{Limit: m.limit(r.Limit).Milliseconds()}
 	if r.Member != "" {
 		roll.Members = []string{r.Member}
+	} else {
+		roll.Members = allButHeld(s, m.cluster.Peers())
 	}
 	if reason := m.mayRoll(s, roll.Members); reason != "" {
 		return 0, control.Refuse(ErrRestart, reason, rollHint)
@@ -53,11 +56,15 @@ func (m *Coordinator) Restart(ctx context.Context, r RestartRequest, key string)
 // Upgrade starts an upgrade and returns the operation's id.
 func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string) (uint64, error) {
 	s, _ := m.cluster.View()
+	named := len(r.Members) > 0
+	if !named {
+		r.Members = allButHeld(s, m.cluster.Peers())
+	}
 	if r.HardFork {
 		if head := m.headNum(s); r.AtBlock <= head+lateBlocks {
 			return 0, control.Refuse(ErrUpgrade, fmt.Sprintf("the hard fork is at block %d, the head is block %d", r.AtBlock, head), "all nodes must be ready before the block")
 		}
-		if len(r.Members) > 0 {
+		if named {
 			return 0, control.Refuse(ErrUpgrade, "a hard fork is for all members", "name none")
 		}
 	} else if reason := m.mayRoll(s, r.Members); reason != "" {
@@ -70,6 +77,16 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindUpgrade, Roll: &fsm.Roll{
 		Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &u,
 	}}, r.Queue, key)
+}
+
+// allButHeld returns the members for an operation on all nodes: nil, which lets the state choose them, unless a reader
+// keeps its node stopped.
+func allButHeld(s *fsm.State, peers map[string]health.Peer) []string {
+	ids := s.MemberIDs()
+	if !slices.ContainsFunc(ids, func(id string) bool { return held(peers[id]) }) {
+		return nil
+	}
+	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || held(peers[id]) })
 }
 
 // resolveTime bounds the request for a checksum from the source; it must fit within the time limit of an API request.
@@ -97,8 +114,9 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	s := m.overlayRead(ctx)
 	configs := map[string]string{}
 	var members []string
+	peers := m.cluster.Peers()
 	for _, id := range s.MemberIDs() {
-		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config {
+		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config && !held(peers[id]) {
 			configs[id], members = r.Offers, append(members, id)
 		}
 	}
@@ -179,6 +197,9 @@ func (p *look) cannotRoll(members []string) string {
 	}
 	if len(dead) > 0 {
 		return "not alive: " + strings.Join(dead, ", ")
+	}
+	if i := slices.IndexFunc(members, func(id string) bool { return held(p.peers[id]) }); i >= 0 {
+		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	fit := 0
 	candidates := control.Rank(p.state, p.peers, p.at, false)

@@ -95,10 +95,11 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 // endOnLast ends a finished operation. If requested, the member restarted last takes over production first.
 func (p *rollPlan) endOnLast() decision {
 	done := p.finish(fsm.Done, "")
-	if !p.roll.TakeOver || len(p.roll.Done) == 0 || p.roll.Cancel || p.holder == "" {
+	signers := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.state.Members[id].Reader })
+	if !p.roll.TakeOver || len(signers) == 0 || p.roll.Cancel || p.holder == "" {
 		return done
 	}
-	last := p.roll.Done[len(p.roll.Done)-1]
+	last := signers[len(signers)-1]
 	failed, child := p.tries()
 	switch {
 	case last == p.holder:

@@ -95,6 +95,8 @@ func (p *look) memberRollout(id string) RolloutStatus {
 		return RolloutStatus{State: RolloutApplied}
 	case !p.alive(id):
 		return blocked("%s is not alive", id)
+	case held(p.peers[id]):
+		return blocked("the reader of %s keeps its node stopped", id)
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
 	case tried && last.Outcome != fsm.Done && last.ID > s.Cluster.Overlaid &&

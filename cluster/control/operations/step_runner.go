@@ -223,7 +223,10 @@ func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
 	}
 	s, _ := c.cluster.View()
 	o, part, _ := c.mine(s)
-	g := c.gate.View()
+	var g control.GateView
+	if c.gate != nil {
+		g = c.gate.View()
+	}
 	switch {
 	case !j.at(o) || part.Member != c.id:
 		return "its step is over"

@@ -176,8 +176,8 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return fmt.Sprintf("is worked on: %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:
 		return "is in maintenance"
-	case kind == fsm.KindBackup && p.fit(id) != "":
-		return p.fit(id)
+	case kind == fsm.KindBackup && p.well(id) != "":
+		return p.well(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {
 		return fmt.Sprintf("takes part in handoff %d", handoff.ID)
@@ -244,11 +244,11 @@ func (p *look) stoppable(id string) string {
 }
 
 // withoutStandby returns a reason if stopping a member's node would leave the holder without a fit standby. With fewer
-// than three nodes it returns "".
+// than three nodes that may sign it returns "".
 func (p *look) withoutStandby(id string) string {
 	nodes := 0
 	for _, m := range p.state.Members {
-		if m.HasNode() {
+		if m.MaySign() {
 			nodes++
 		}
 	}

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -28,13 +29,18 @@ func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
 	secrets := slices.Concat(hostSecrets, credentials(os.Environ()), []string{
 		c.Manager.Home, c.File(), c.Signer.KeyFile, c.Finalizer.KeyFile, c.Node.ConfigDir, c.Node.ConfigTemplate,
 		c.TLS.CAKey, c.TLS.Key, c.TLS.GossipKey, c.Upgrade.TokenFile, c.Notify.WebhookFile, c.LastResort.KeyFile,
+		c.Reader.Key,
 	})
 	if home, err := os.UserHomeDir(); err == nil {
 		for _, name := range []string{".aws", ".azure", ".config/gcloud", ".config/roundtable", "eosio-wallet"} {
 			secrets = append(secrets, filepath.Join(home, name))
 		}
 	}
-	for _, r := range c.Backup.Repositories {
+	stores := slices.Collect(maps.Values(c.Backup.Repositories))
+	if c.Manager.Reader {
+		stores = append(stores, config.Repository{URL: c.Reader.Store, EnvFile: c.Reader.EnvFile})
+	}
+	for _, r := range stores {
 		secrets = append(secrets, r.EnvFile, r.EncryptionKeyFile)
 		if env, err := store.ReadEnv(r.EnvFile); err == nil {
 			secrets = append(secrets, credentials(env)...)

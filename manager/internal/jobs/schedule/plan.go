@@ -30,7 +30,7 @@ func newLook(s *fsm.State, peers map[string]health.Peer, at time.Time) *look {
 	l := &look{state: s, peers: peers, at: at, unfit: map[string]string{}, attempts: s.RunningAttempts()}
 	best := control.BestHead(s, peers)
 	for id := range s.Members {
-		if l.unfit[id] = control.Unfit(s, id, peers[id], best, at, true); l.unfit[id] == "" {
+		if l.unfit[id] = control.NodeUnfit(s, id, peers[id], best, at); l.unfit[id] == "" {
 			l.head, l.lib = max(l.head, peers[id].Report.Head.Num), max(l.lib, peers[id].Report.LIB)
 		}
 	}

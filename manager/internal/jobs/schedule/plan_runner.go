@@ -21,7 +21,7 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 	}
 	var able, unable []string
 	for _, id := range l.state.MemberIDs() {
-		if j.Spec.Member != id && (j.Spec.Member != "" || !l.state.Members[id].HasNode()) {
+		if j.Spec.Member != id && (j.Spec.Member != "" || !l.state.Members[id].TakesTransactions()) {
 			continue
 		}
 		if why := l.unable(j, id, needs); why != "" {
@@ -34,7 +34,7 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 	case len(able)+len(unable) == 0 && j.Spec.Member != "":
 		return nil, fmt.Sprintf("there is no member %q", j.Spec.Member)
 	case len(able) == 0:
-		return nil, "no member can run it: " + cmp.Or(strings.Join(unable, "; "), "none has a node")
+		return nil, "no member can run it: " + cmp.Or(strings.Join(unable, "; "), "none has a node that takes transactions")
 	case l.noRoom(j) != "":
 		return nil, l.noRoom(j)
 	}
@@ -59,6 +59,8 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 func (l *look) unable(j fsm.Job, id string, needs uint32) string {
 	report := l.peers[id].Report
 	switch {
+	case j.Spec.Kind == fsm.JobAction && l.state.Members[id].Reader:
+		return "is a reader: its node takes no transactions"
 	case l.unfit[id] != "":
 		return l.unfit[id]
 	case report.Leaving:

@@ -1,0 +1,136 @@
+package reading
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"reflect"
+	"sync"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/node"
+	"roundtable/node/reader"
+)
+
+// ownProgram is the program that this process runs, also after its file was replaced by another version.
+const ownProgram = "/proc/self/exe"
+
+const (
+	firstPause   = 250 * time.Millisecond // before a restart; it doubles while the child keeps ending
+	longestPause = 30 * time.Second
+	steadyRun    = time.Minute     // a run that resets the pause
+	staleAfter   = 5 * time.Second // the child reports several times a second
+	hungAfter    = 2 * time.Minute
+)
+
+var (
+	errReconfigured = errors.New("its configuration has changed")
+	errHung         = fmt.Errorf("it has not reported for %s", hungAfter)
+)
+
+// childState is what is known of the child process.
+type childState struct {
+	last     wire.Reader // the newest status, possibly of an earlier process
+	heard    time.Time   // when this process last reported; zero: not yet
+	ended    string      // why the last process ended unexpectedly, until the next one reports
+	restarts uint64
+}
+
+// current reports whether last describes the present.
+func (c childState) current(now time.Time) bool {
+	return !c.heard.IsZero() && now.Sub(c.heard) < staleAfter
+}
+
+// supervise keeps a child running until ctx ends. There is no crash budget: the limit of the backlog bounds what a
+// child that keeps ending can cost.
+func (r *Reading) supervise(ctx context.Context) {
+	for pause := firstPause; ; {
+		began := time.Now()
+		err := r.runChild(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		c := r.child.Load()
+		c.heard = time.Time{}
+		if errors.Is(err, errReconfigured) {
+			r.child.Store(c)
+			r.cfg.Log.Info("restarting the reader", logkey.Reason, err)
+			continue
+		}
+		c.ended, c.restarts = err.Error(), c.restarts+1
+		r.child.Store(c)
+		if time.Since(began) >= steadyRun {
+			pause = firstPause
+		}
+		r.cfg.Log.Warn("the reader has ended and will be started again", "in", pause, logkey.Err, err)
+		if clock.Sleep(ctx, pause) != nil {
+			return
+		}
+		pause = min(2*pause, longestPause)
+	}
+}
+
+// runChild runs one process and returns why it ended.
+func (r *Reading) runChild(ctx context.Context) error {
+	stdin, jobs, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	ctx, end := context.WithCancelCause(ctx)
+	job := r.configuredJob()
+	var wg sync.WaitGroup
+	wg.Go(func() { r.sendJobs(ctx, jobs, job) })
+	wg.Go(func() { r.watchChild(ctx, end, job) })
+	log := relay{log: r.cfg.Log}
+	err = r.runWorker(ctx, node.WorkerConfig{
+		Path: ownProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.hear, Said: log.line,
+	})
+	end(log.explain(err))
+	_, _ = stdin.Close(), jobs.Close() // also ends a write that the child never read
+	wg.Wait()
+	return context.Cause(ctx)
+}
+
+// sendJobs writes the job, and again whenever the cluster's part of it changes.
+func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
+	for {
+		a, changed := r.access.Watch()
+		if json.NewEncoder(w).Encode(a.with(job)) != nil {
+			return // the child has ended
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// watchChild ends a child that hangs or has an outdated configuration. One that has not reported yet is left alone:
+// opening a large archive may take long.
+func (r *Reading) watchChild(ctx context.Context, end func(error), job reader.Job) {
+	every(ctx, time.Second, func() {
+		switch heard := r.child.Load().heard; {
+		case !reflect.DeepEqual(job, r.configuredJob()):
+			end(errReconfigured)
+		case !heard.IsZero() && time.Since(heard) >= hungAfter:
+			end(errHung)
+		}
+	})
+}
+
+// hear takes a status of the child.
+func (r *Reading) hear(line []byte) {
+	var s wire.Reader
+	if err := json.Unmarshal(line, &s); err != nil {
+		r.cfg.Log.Warn("cannot read the reader's status", logkey.Err, err)
+		return
+	}
+	r.child.Store(childState{last: s, heard: time.Now(), restarts: r.child.Load().restarts})
+}

@@ -1,0 +1,74 @@
+package reading
+
+import (
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/node"
+)
+
+// hold is why the node is kept stopped. The zero value lets it run.
+type hold struct {
+	cause string // a value of wire.Reader.Held
+	text  string
+}
+
+var (
+	holdFailure   = hold{wire.HeldForFailure, "the reader has failed"}
+	holdStopBlock = hold{wire.HeldForStopBlock, "the reader has reached reader.stop_block"}
+	holdBacklog   = hold{wire.HeldForBacklog, "its unread deep mind has exceeded reader.max_backlog"}
+	holdSpool     = hold{wire.HeldForSpool, "the files that wait for the reader's store have exceeded reader.max_backlog"}
+)
+
+// holdInput is the input of planHold.
+type holdInput struct {
+	now     hold
+	last    wire.Reader // the child's newest status, however old: its end says nothing about its failure or its spool
+	backlog int64
+	limit   int64
+}
+
+// planHold decides whether the node may run. A hold for a size ends at half the limit, because each stop and start
+// of a large node takes minutes.
+func planHold(in holdInput) hold {
+	exceeds := func(size int64, h hold) bool { return size > in.limit || in.now == h && size > in.limit/2 }
+	switch {
+	case in.last.State == wire.ReaderFailed:
+		return holdFailure
+	case in.last.State == wire.ReaderFinished:
+		return holdStopBlock
+	case in.last.State == wire.ReaderStopping && (in.now == holdFailure || in.now == holdStopBlock):
+		return in.now // the next process decides
+	case exceeds(in.backlog, holdBacklog):
+		return holdBacklog
+	case exceeds(in.last.Spool.Bytes, holdSpool):
+		return holdSpool
+	}
+	return hold{}
+}
+
+const (
+	// resyncAfter lets the child reach the lines of a start that has happened anyway, as after a power loss.
+	resyncAfter = 5 * time.Second
+	resyncAgain = 10 * time.Minute
+	// caughtUp is the backlog of a child that has read all that matters for a decision.
+	caughtUp = 1 << 20
+)
+
+// resync decides when to restart a node whose lines the child cannot use until its next start.
+type resync struct {
+	next time.Time // the earliest restart; zero: none is needed
+}
+
+func (r *resync) due(child childState, state node.State, now time.Time) bool {
+	switch {
+	case !child.last.NeedsNodeRestart:
+		r.next = time.Time{}
+	case r.next.IsZero():
+		r.next = now.Add(resyncAfter)
+	case !now.Before(r.next) && state == node.StateRunning && child.current(now) && child.last.BacklogBytes < caughtUp:
+		r.next = now.Add(resyncAgain)
+		return true
+	}
+	return false
+}

@@ -1,0 +1,68 @@
+package reading
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+
+	"roundtable/fsm"
+	"roundtable/node/reader"
+)
+
+// access is the part of a job that comes from the cluster's state. It changes without a restart of the child.
+type access struct {
+	tokens   map[string]fsm.Token
+	complete bool
+	admitted map[string]int64
+	removed  []string
+	peers    map[string]string
+}
+
+func accessOf(s *fsm.State, self string, current bool) access {
+	a := access{
+		tokens: s.Tokens, complete: current, removed: slices.Sorted(maps.Keys(s.Banned)),
+		admitted: map[string]int64{}, peers: map[string]string{},
+	}
+	for id, m := range s.Members {
+		if at := s.Admitted(id); at != 0 {
+			a.admitted[id] = at
+		}
+		if m.Reader && m.Firehose != "" && id != self {
+			a.peers[id] = m.Firehose
+		}
+	}
+	return a
+}
+
+// Follow passes the tokens and the other readers in the applied state on to the child until ctx ends. Without a quorum
+// the child still serves the clients whose tokens this member knows.
+func (r *Reading) Follow(ctx context.Context, view func() (*fsm.State, <-chan struct{})) {
+	every(ctx, tendEvery, func() {
+		_, current := r.cfg.State() // first: a state that is read later is at least as new
+		s, _ := view()
+		if a := accessOf(s, r.cfg.Settings().Manager.ID, current); !reflect.DeepEqual(a, r.access.Load()) {
+			r.access.Store(a)
+		}
+	})
+}
+
+// configuredJob returns the part of a job that comes from config.toml. The child is restarted when that changes.
+func (r *Reading) configuredJob() reader.Job {
+	c := r.cfg.Settings()
+	s := c.Reader
+	return reader.Job{
+		Dir: r.dir, Member: c.Manager.ID, LogLevel: slog.LevelDebug, // the manager's level applies when lines are relayed
+		Store: s.Store, EnvFile: s.EnvFile, OneBlocks: s.OneBlocks,
+		StartBlock: blockNumber(s.StartBlock), StopBlock: blockNumber(s.StopBlock),
+		Listen: s.Listen, ChainName: s.ChainName, MaxStreams: s.MaxStreams, Open: !s.Auth || c.Sandbox,
+		Identity: r.cfg.Identity, TLS: c.ReaderTLS(), Cert: s.Cert, Key: s.Key,
+	}
+}
+
+// with completes a job.
+func (a access) with(job reader.Job) reader.Job {
+	job.Tokens, job.TokensKnown, job.Admitted, job.Removed, job.Peers = a.tokens, a.complete, a.admitted, a.removed, a.peers
+	return job
+}

@@ -1,0 +1,133 @@
+package reading
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"roundtable/logkey"
+	"roundtable/node"
+	"roundtable/node/reader"
+)
+
+// causeHeld is the cause of a start that the reader holds back.
+const causeHeld node.Cause = "held by the reader"
+
+const (
+	// pieceSize is where the deep-mind file is rotated, unless the backlog's limit is small.
+	pieceSize = 64 << 20
+	// firstStatusWait is how long the node's first start waits to learn whether the reader has failed or finished.
+	firstStatusWait = 5 * time.Second
+)
+
+// Admit is called before each start of the node. It returns a *node.HeldError if the node must stay stopped, which
+// costs none of its crash budget. Otherwise it gives the node a new piece, so that a torn line can only end one.
+func (r *Reading) Admit(ctx context.Context) error {
+	r.awaitFirstStatus(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.measure()
+	if h := r.decideHold(); h.cause != "" {
+		return &node.HeldError{
+			Cause: causeHeld, Text: h.text, Why: func() string { return r.hold.Load().text }, Gone: r.awaitHoldChange,
+		}
+	}
+	if err := reader.Rotate(r.dir); err != nil {
+		return fmt.Errorf("the deep-mind file: %w", err)
+	}
+	r.unheard = false
+	return nil
+}
+
+func (r *Reading) awaitFirstStatus(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, firstStatusWait)
+	defer cancel()
+	for {
+		c, changed := r.child.Watch()
+		if c.last.State != "" || c.ended != "" {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *Reading) awaitHoldChange(ctx context.Context) {
+	if h, changed := r.hold.Watch(); h.cause != "" {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// tend stops a node that must be held, and rotates the file of one that runs.
+func (r *Reading) tend(n Node) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	piece := r.measure()
+	if r.decideHold().cause != "" {
+		n.Cycle() // Admit refuses the start that follows the stop
+		return
+	}
+	state := n.Status().State
+	if state == node.StateRunning || state == node.StateFailed {
+		r.replaying.Store(false)
+	}
+	if state != node.StateRunning {
+		return // a replay cannot be rotated; the child frees the space behind itself
+	}
+	if piece >= min(pieceSize, int64(r.cfg.Settings().Reader.MaxBacklog)/4) {
+		err := reader.Rotate(r.dir)
+		r.complain(err)
+		r.unheard = r.unheard || err == nil
+	}
+	if r.unheard && n.ReloadIfSafe() {
+		r.unheard = false
+	}
+}
+
+// measure updates the backlog and returns the size of the newest piece. After an error the last backlog stays. The
+// caller holds r.mu.
+func (r *Reading) measure() (piece int64) {
+	piece, backlog, err := reader.Measure(r.dir)
+	if r.complain(err); err == nil {
+		r.backlog.Store(backlog)
+	}
+	return piece
+}
+
+// complain logs a problem with the folder once. The caller holds r.mu.
+func (r *Reading) complain(err error) {
+	if err != nil && err.Error() != r.trouble {
+		r.trouble = err.Error()
+		r.cfg.Log.Error("cannot use the deep-mind folder", logkey.Err, err)
+	}
+}
+
+// decideHold publishes and returns planHold's decision. The caller holds r.mu.
+func (r *Reading) decideHold() hold {
+	child := r.child.Load()
+	in := holdInput{
+		now: r.hold.Load(), last: child.last, backlog: r.backlog.Load(), limit: int64(r.cfg.Settings().Reader.MaxBacklog),
+	}
+	if child.current(time.Now()) { // the backlog on disk includes what it has read since its last checkpoint
+		in.backlog = child.last.BacklogBytes
+	}
+	next := planHold(in)
+	switch {
+	case next == in.now:
+		return next
+	case next.cause == "":
+		r.cfg.Log.Info("the node may run again")
+	case next == holdStopBlock:
+		r.cfg.Log.Info("stopping the node", logkey.Reason, next.text)
+	default:
+		r.cfg.Log.Warn("stopping the node", logkey.Reason, next.text)
+	}
+	r.hold.Store(next)
+	return next
+}

@@ -1,0 +1,135 @@
+// Package reading is the manager's side of a reader (docs/design/reader.md). It supervises the child process that does
+// the work, rotates the file that nodeos writes for it, keeps the node stopped while the child cannot follow, and has
+// the node replay the blocks of a gap.
+//
+// Nothing here blocks the manager: the child has its own goroutines, and the others read its last status.
+package reading
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/node"
+	"roundtable/notify"
+	"roundtable/security"
+)
+
+// Node is the part of node.Supervisor that a reader needs.
+type Node interface {
+	Status() node.Status
+	ReloadIfSafe() bool
+	Cycle()
+}
+
+// Config is what a reader needs from its manager.
+type Config struct {
+	Settings func() *config.Config // the current ones
+	Identity security.Files        // zero in a cluster without TLS
+	// State returns the cluster's state once it is known to be current.
+	State func() (*fsm.State, bool)
+	// Rewind is nodebackup.Runner.Rewind.
+	Rewind func(ctx context.Context, first, most uint32) (from uint32, err error)
+	Log    *slog.Logger
+}
+
+// Reading is one member's reader. Its methods are safe for concurrent use.
+type Reading struct {
+	cfg Config
+	dir string
+
+	runWorker func(context.Context, node.WorkerConfig) error
+	access    notify.Value[access]
+	child     notify.Value[childState] // written by one goroutine at a time
+	hold      notify.Value[hold]
+	backlog   atomic.Int64 // as measured on disk
+	replaying atomic.Bool
+	noReplay  atomic.Pointer[string] // why the node cannot replay a gap
+
+	mu      sync.Mutex // serializes rotations and decisions about the hold
+	unheard bool       // nodeos has not been told of the last rotation
+	trouble string     // the last problem with the folder that was logged
+}
+
+// New returns a reader, without starting anything or touching a file.
+func New(cfg Config) *Reading {
+	return &Reading{cfg: cfg, dir: cfg.Settings().ReaderDir(), runWorker: node.RunWorker}
+}
+
+// Run runs the child and looks after the node until ctx ends.
+func (r *Reading) Run(ctx context.Context, n Node) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { r.supervise(ctx) })
+	wg.Go(func() { r.replayGaps(ctx, n) })
+	var resync resync
+	every(ctx, tendEvery, func() {
+		r.tend(n)
+		if resync.due(r.child.Load(), n.Status().State, time.Now()) {
+			r.cfg.Log.Warn("deep-mind lines were lost: restarting the node, which then prints its ABIs again")
+			n.Cycle()
+		}
+	})
+}
+
+const tendEvery = 250 * time.Millisecond
+
+func every(ctx context.Context, d time.Duration, do func()) {
+	tick := time.NewTicker(d)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			do()
+		}
+	}
+}
+
+// Status returns the child's last status with what only the manager knows. It never blocks.
+func (r *Reading) Status() wire.Reader {
+	c, child := r.cfg.Settings(), r.child.Load()
+	s := child.last
+	switch {
+	case child.ended != "":
+		s.State, s.Error, s.Hint = wire.ReaderStopped, child.ended, "it is started again; see the manager's log"
+		s.Listen, s.Streams = "", 0
+	case child.heard.IsZero():
+		s.State, s.Error, s.Hint = wire.ReaderStarting, "", ""
+	case !child.current(time.Now()):
+		s.State = wire.ReaderUnknown
+	}
+	if !child.current(time.Now()) {
+		s.BacklogBytes = r.backlog.Load()
+	}
+	if why := r.noReplay.Load(); why != nil && len(s.Gaps) > 0 {
+		if s.FillError != "" {
+			s.FillError += "; "
+		}
+		s.FillError += *why
+	}
+	s.Member, s.Restarts, s.Held, s.Replaying = c.Manager.ID, child.restarts, r.hold.Load().cause, r.replaying.Load()
+	s.StartBlock, s.StopBlock = blockNumber(c.Reader.StartBlock), blockNumber(c.Reader.StopBlock)
+	return s
+}
+
+// Needs returns the blocks that the node may have to replay for the reader: the start of each gap, and the first block
+// that is not safe in the store. known is false until the child has reported.
+func (r *Reading) Needs() (blocks []uint32, known bool) {
+	s := r.child.Load().last
+	if s.Head == 0 {
+		return nil, false
+	}
+	for _, gap := range s.Gaps {
+		blocks = append(blocks, gap.From)
+	}
+	return append(blocks, max(s.LastUploaded+1, s.First)), true
+}
+
+func blockNumber(n int) uint32 { return uint32(n) } //nolint:gosec // package config has checked the range

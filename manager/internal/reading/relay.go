@@ -1,0 +1,72 @@
+package reading
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// relay copies the log of one child process to the manager's. It is not safe for concurrent use.
+type relay struct {
+	log *slog.Logger
+	// complaint is the first line that is no log record: a panic, or the error with which the program exits.
+	complaint string
+}
+
+// line logs a line of the child's stderr, which is normally a record of slog's JSON handler.
+func (r *relay) line(text []byte) {
+	var fields map[string]json.RawMessage
+	var level slog.Level
+	if json.Unmarshal(text, &fields) != nil || level.UnmarshalJSON(fields[slog.LevelKey]) != nil {
+		if said := node.Mask(string(bytes.TrimSpace(text))); said != "" {
+			r.complaint = cmp.Or(r.complaint, said)
+			r.log.Warn("the reader printed", "line", said)
+		}
+		return
+	}
+	var attrs []slog.Attr
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if !slices.Contains([]string{slog.TimeKey, slog.LevelKey, slog.MessageKey, logkey.Part}, key) {
+			attrs = append(attrs, slog.Attr{Key: key, Value: valueOf(fields[key])})
+		}
+	}
+	r.log.LogAttrs(context.Background(), level, valueOf(fields[slog.MessageKey]).String(), attrs...)
+}
+
+func valueOf(raw json.RawMessage) slog.Value {
+	var text string
+	var number int64
+	switch {
+	case json.Unmarshal(raw, &text) == nil:
+		return slog.StringValue(text)
+	case json.Unmarshal(raw, &number) == nil:
+		return slog.Int64Value(number)
+	}
+	return slog.StringValue(string(raw))
+}
+
+// maxComplaint bounds the child's own words in a status, in bytes.
+const maxComplaint = 400
+
+// explain turns the result of node.RunWorker into one line. The rest of the output is in the log already.
+func (r *relay) explain(err error) error {
+	text := "it exited without being told to"
+	if failed, ok := errors.AsType[*node.WorkerError](err); ok {
+		text = failed.Text
+	} else if err != nil {
+		text = err.Error()
+	}
+	if r.complaint != "" {
+		text += ": " + strings.ToValidUTF8(r.complaint[:min(len(r.complaint), maxComplaint)], "")
+	}
+	return errors.New(text)
+}

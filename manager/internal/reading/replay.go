@@ -1,0 +1,140 @@
+package reading
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/durable"
+	"roundtable/fsm"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// A replay interrupts the live stream, so it is the last way to fill a gap, and each gap gets only one.
+const (
+	// storeWait and peerWait are how long the gaps must stay unchanged first: the store or another reader may fill them.
+	storeWait = 10 * time.Second
+	peerWait  = time.Minute
+	// replayAgain is the pause after a replay could not begin. An operator may add a snapshot or raise the limit.
+	replayAgain = time.Minute
+)
+
+// replayedFile, in the reader's folder, lists the open gaps that have had their replay.
+const replayedFile = "replayed.json"
+
+// replayInput is the input of replayPlanner.plan.
+type replayInput struct {
+	child childState
+	node  node.State
+	held  bool
+	state *fsm.State // nil: not known to be current
+	self  string
+	now   time.Time
+}
+
+// replayPlanner decides when to replay.
+type replayPlanner struct {
+	gaps      []wire.BlockRange // at the last look
+	since     time.Time         // when they last changed
+	notBefore time.Time
+	replayed  []wire.BlockRange
+}
+
+// plan returns the gaps to replay now, oldest first.
+func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
+	if gaps := in.child.last.Gaps; !slices.Equal(gaps, p.gaps) || !in.child.current(in.now) {
+		p.gaps, p.since = gaps, in.now
+	}
+	if len(p.gaps) == 0 || in.state == nil || in.held || in.node != node.StateRunning || in.now.Before(p.notBefore) {
+		return nil
+	}
+	wait := storeWait
+	if len(accessOf(in.state, in.self, true).peers) > 0 {
+		wait = peerWait
+	}
+	if in.now.Sub(p.since) < wait || in.child.last.BacklogBytes >= caughtUp || occupied(in.state, in.self) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.gaps), p.hadReplay)
+}
+
+// hadReplay reports whether a gap is what is left of one that was replayed.
+func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
+	return slices.ContainsFunc(p.replayed, func(r wire.BlockRange) bool { return r.From <= gap.From && gap.To <= r.To })
+}
+
+// occupied reports whether an operator or an operation may need the node as it is.
+func occupied(s *fsm.State, self string) bool {
+	_, shooting := s.Halted(self)
+	return s.Cluster.Maintenance || s.Members[self].Maintenance || shooting ||
+		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive)
+}
+
+// replayGaps has the node replay the gaps that nothing else fills, until ctx ends.
+func (r *Reading) replayGaps(ctx context.Context, n Node) {
+	p := replayPlanner{replayed: r.readReplayed()}
+	every(ctx, time.Second, func() {
+		in := replayInput{
+			child: r.child.Load(), node: n.Status().State, held: r.hold.Load().cause != "",
+			self: r.cfg.Settings().Manager.ID, now: time.Now(),
+		}
+		in.state, _ = r.cfg.State()
+		if gaps := p.plan(in); len(gaps) > 0 {
+			p.notBefore = in.now.Add(replayAgain)
+			r.replay(ctx, &p, gaps)
+		}
+	})
+}
+
+// replay starts a replay for the oldest gap that allows one. It covers the later gaps, too.
+func (r *Reading) replay(ctx context.Context, p *replayPlanner, gaps []wire.BlockRange) {
+	var obstacle *string
+	for _, gap := range gaps {
+		from, err := r.cfg.Rewind(ctx, gap.From, blockNumber(r.cfg.Settings().Reader.MaxReplay))
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			r.replaying.Store(true)
+			r.cfg.Log.Warn("the node replays its blocks to fill a gap", "first", gap.From, "last", gap.To, "from", from)
+			p.replayed = slices.DeleteFunc(slices.Clone(p.gaps), func(g wire.BlockRange) bool {
+				return g.From < from && !p.hadReplay(g)
+			})
+			r.writeReplayed(p.replayed)
+			break
+		}
+		if obstacle == nil {
+			obstacle = new(fmt.Sprintf("the node cannot replay blocks %d to %d: %v", gap.From, gap.To, err))
+		}
+	}
+	if before := r.noReplay.Swap(obstacle); obstacle != nil && (before == nil || *before != *obstacle) {
+		r.cfg.Log.Error("a gap stays open", logkey.Reason, *obstacle)
+	}
+}
+
+// readReplayed returns nothing for a damaged file, which costs one more replay at most.
+func (r *Reading) readReplayed() (gaps []wire.BlockRange) {
+	text, err := os.ReadFile(filepath.Join(r.dir, replayedFile))
+	if err == nil {
+		err = json.Unmarshal(text, &gaps)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.cfg.Log.Warn("cannot read which gaps were replayed", logkey.Err, err)
+	}
+	return gaps
+}
+
+func (r *Reading) writeReplayed(gaps []wire.BlockRange) {
+	text, _ := json.Marshal(gaps) // cannot fail
+	if err := durable.Write(filepath.Join(r.dir, replayedFile), append(text, '\n')); err != nil {
+		r.cfg.Log.Warn("cannot record which gaps were replayed", logkey.Err, err)
+	}
+}

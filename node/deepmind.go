@@ -1,0 +1,127 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/node/options"
+)
+
+// DeepMind are the settings of a reader's node: it prints what it executes, never signs and takes no transactions.
+type DeepMind struct {
+	File string // where it prints; reopened at each SIGHUP
+	// TiersUp is the result of [TiersUp] for the program. A build without that option refuses to start with it.
+	TiersUp bool
+}
+
+const tierUpOption = "eos-vm-oc-enable"
+
+// deepMindOptions are the options that a reader's node must have, each with the reason.
+var deepMindOptions = []struct {
+	Setting
+	why string
+}{
+	{Setting{Key: "deep-mind", Value: "true"}, "its blocks come from deep mind"},
+	{Setting{Key: "api-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
+	{Setting{Key: "p2p-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
+	{Setting{Key: "contracts-console", Value: "true"}, "what contracts print is part of a block"},
+	{Setting{Key: "read-mode", Value: "head"}, "its streams have reversible blocks, and no speculative ones"},
+	{Setting{Key: tierUpOption, Value: "none"}, "a transaction that tier-up interrupts would be printed twice"},
+}
+
+// settings returns the lines of config.ini for deep mind.
+func (d DeepMind) settings() (all []Setting) {
+	for _, o := range deepMindOptions {
+		if o.Key != tierUpOption || d.TiersUp {
+			all = append(all, o.Setting)
+		}
+	}
+	return all
+}
+
+// checkDeepMind refuses what would let a reader's node sign, or print other blocks than another reader's.
+func checkDeepMind(template []Setting, args []string) error {
+	const remove = "remove the line, or set manager.reader = false"
+	for _, t := range template {
+		if t.Key == "producer-name" || t.Key == "signature-provider" {
+			return &ConfigError{Key: t.Key, Text: "a reader never signs blocks or votes", Hint: remove}
+		}
+	}
+	for _, o := range deepMindOptions {
+		for _, t := range template {
+			if t.Key == o.Key && !sameValue(t.Value, o.Value) {
+				return &ConfigError{Key: t.Key, Text: "must be " + o.Value + " on a reader: " + o.why, Hint: remove}
+			}
+		}
+		for _, a := range options.Args(args) {
+			if strings.HasPrefix(o.Key, a.Key) && !sameValue(a.Value, o.Value) { // nodeos accepts abbreviations
+				return &ConfigError{Key: "node.args", Text: "--" + o.Key + " must be " + o.Value + " on a reader: " + o.why,
+					Hint: "remove the argument"}
+			}
+		}
+	}
+	return nil
+}
+
+// sameValue compares an option's value with a wanted one. To nodeos, eos-vm-oc-enable = false means none.
+func sameValue(have, want string) bool {
+	if want == "none" && !strings.EqualFold(have, want) {
+		want = "false"
+	}
+	if on, isSwitch := options.Bool(want); isSwitch {
+		is, ok := options.Bool(have)
+		return ok && is == on
+	}
+	return strings.EqualFold(have, want)
+}
+
+// WithoutDeepMind removes the options that deep mind determines from lines of a config.ini. It is for lines that are
+// meant for all members, whatever their role. Invalid lines are returned unchanged.
+func WithoutDeepMind(lines string) string {
+	all, err := ParseINI(lines)
+	if err != nil {
+		return lines
+	}
+	text, err := options.Format(slices.DeleteFunc(all, isDeepMindOption))
+	if err != nil {
+		return lines
+	}
+	return string(text)
+}
+
+func isDeepMindOption(s Setting) bool {
+	for _, o := range deepMindOptions {
+		if o.Key == s.Key {
+			return true
+		}
+	}
+	return false
+}
+
+// TiersUp reports whether a program compiles contracts with EOS VM OC unless it is told not to. Builds for other
+// processors have no OC, and before Leap 5 the option is a switch that is off by default.
+func TiersUp(ctx context.Context, p Program) (bool, error) {
+	help, err := ask(ctx, p.Path, "--help", p.Env)
+	return bytes.Contains(help, []byte("--"+tierUpOption+" arg")), err
+}
+
+// Logging is [BuildLogging] for a reader's node: deep mind goes to d.File, and no gate needs debug lines.
+func (d DeepMind) Logging(addition []byte) ([]byte, error) {
+	c, err := newLogging(addition, "info")
+	if err != nil {
+		return nil, err
+	}
+	const name = "deep-mind"
+	if slices.ContainsFunc(c.Loggers, func(l logger) bool { return l.Name == name }) ||
+		slices.ContainsFunc(c.Appenders, func(a appender) bool { return a.Name == name }) {
+		return nil, &ConfigError{Key: "logging.json", Text: fmt.Sprintf("%q is the reader's own", name),
+			Hint: "remove the logger and the appender of that name"}
+	}
+	c.Appenders = append(c.Appenders,
+		appender{Name: name, Type: "dmlog", Enabled: new(true), Args: map[string]any{"file": d.File}})
+	c.Loggers = append(c.Loggers, logger{Name: name, Level: "debug", Enabled: new(true), Appenders: []string{name}})
+	return c.encode()
+}
