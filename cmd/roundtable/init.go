@@ -36,6 +36,8 @@ type initOptions struct {
 	members     []string // ID=HOST each
 	witnesses   []string
 	witness     bool
+	readers     []string
+	reader      bool
 	advertise   string
 	hosts       []string
 	nodeos      string
@@ -102,9 +104,11 @@ func initCommand() *cobra.Command {
 	f.StringVar(&l.advertise, "advertise", "", "`HOST` advertised to other members (default: the hostname)")
 	f.StringSliceVar(&l.hosts, "host", nil, "extra certificate `HOST`s, such as a load balancer")
 	f.BoolVar(&l.witness, "witness", false, "vote only, without a node")
+	f.BoolVar(&l.reader, "reader", false, "never sign; turn the node's blocks into Firehose files and streams")
 	f.StringVar(&l.dir, "dir", "", "`DIR` for all members' homes")
 	f.StringSliceVar(&l.members, "members", nil, "`ID=HOST` of each member, founder first; HOST defaults to ID")
 	f.StringSliceVar(&l.witnesses, "witnesses", nil, "witness `ID`s among --members")
+	f.StringSliceVar(&l.readers, "readers", nil, "reader `ID`s among --members")
 	f.StringVar(&l.mounted, "at", "", "with --dir: each manager's home `DIR` once deployed (default: where created)")
 	f.StringVar(&l.nodeos, "nodeos", "nodeos", "`PATH` of nodeos")
 	f.StringArrayVar(&l.nodeArgs, "node-arg", nil, "`ARGUMENT` for nodeos, repeatable")
@@ -147,6 +151,12 @@ func (l *initOptions) check() error {
 	case l.dir != "" && (l.home != "" || l.advertise != "" || l.witness):
 		return exit.Usagef("put hosts in --members and witnesses in --witnesses",
 			"--home, --advertise and --witness are for one member, not for --dir")
+	case l.dir != "" && l.reader, l.dir == "" && len(l.readers) > 0:
+		return exit.Usagef(seeHelp, "--reader is for one member, and --readers goes with --dir")
+	case l.reader && l.witness:
+		return exit.Usagef("a reader has a node, a witness has none", "--reader and --witness exclude each other")
+	case l.reader && l.keyFile != "":
+		return exit.Usagef("leave --key-file out", "a reader never signs, so it must not have the producer's key")
 	case l.join == "" && (l.cluster == "" || len(l.producers) == 0):
 		return exit.Usagef(seeHelp, "--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
 	case l.join != "" && (l.cluster != "" || len(l.producers) > 0 || l.tokenDir != ""):
@@ -288,7 +298,7 @@ func firstTokens(host machine, home, dir string, more ...fsm.Token) (printTokens
 // printNextSteps prints what is left to do before a manager can run.
 func printNextSteps(host machine, m homeSpec) {
 	host.printf("Next:")
-	if !m.witness && m.keyFile == "" {
+	if m.signs() && m.keyFile == "" {
 		host.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").",
 			filepath.Join(m.home, "keys"))
 	} else if m.keyFile != "" {
@@ -353,13 +363,23 @@ func (l initOptions) memberList() ([][2]string, error) {
 			return nil, exit.Usagef("", "--witnesses: %q is not in --members", w)
 		}
 	}
+	for _, r := range l.readers {
+		switch i := slices.IndexFunc(list, func(o [2]string) bool { return o[0] == r }); {
+		case i < 0:
+			return nil, exit.Usagef("", "--readers: %q is not in --members", r)
+		case slices.Contains(l.witnesses, r):
+			return nil, exit.Usagef("a reader has a node, a witness has none", "%q is in --readers and in --witnesses", r)
+		case i == 0 && l.demoChain:
+			return nil, exit.Usagef("list another member first", "--readers: the founder %q keeps the demo chain's key", r)
+		}
+	}
 	return list, nil
 }
 
 // checkNodeos rejects a nodeos whose blocks the gate could not sign. One that is not installed yet, or whose trial run
 // is inconclusive, passes with a note; if the gate cannot follow it, its member is unfit later.
 func checkNodeos(ctx context.Context, host machine, l initOptions) error {
-	if l.witness || l.dir != "" && len(l.witnesses) >= len(l.members) {
+	if l.witness || l.reader || l.dir != "" && len(l.witnesses)+len(l.readers) >= len(l.members) {
 		return nil
 	}
 	path, err := exec.LookPath(l.nodeos)

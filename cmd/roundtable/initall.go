@@ -82,8 +82,11 @@ func initAll(host machine, l initOptions) error {
 	}
 	host.printf("The cluster's CA is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
 	printTokens()
-	if l.keyFile == "" && !l.demoChain {
+	if l.keyFile == "" && !l.demoChain && slices.ContainsFunc(missing, homeSpec.signs) {
 		host.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")
+		if len(l.readers) > 0 {
+			host.printf("Readers get no key.")
+		}
 	}
 	if !l.demoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
 		host.printf("Next: give each node its chain: name a chain snapshot or the genesis in [bootstrap] of its config.toml.")
@@ -171,8 +174,10 @@ func (l initOptions) writeKeys(founder, m homeSpec, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if _, err := readOrCreate(filepath.Join(m.home, "keys"), func() ([]byte, error) { return key, nil }); err != nil {
-		return err
+	if m.signs() {
+		if _, err := readOrCreate(filepath.Join(m.home, "keys"), func() ([]byte, error) { return key, nil }); err != nil {
+			return err
+		}
 	}
 	if !l.demoChain {
 		return nil

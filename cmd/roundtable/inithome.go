@@ -23,6 +23,7 @@ type homeSpec struct {
 	id        string
 	advertise string
 	witness   bool
+	reader    bool
 	joins     []string // gossip addresses
 	peers     []string // p2p addresses
 	nodeArgs  []string
@@ -30,9 +31,16 @@ type homeSpec struct {
 }
 
 func (l initOptions) spec(home, id, advertise string) homeSpec {
-	return homeSpec{initOptions: l, home: home, id: id, advertise: advertise,
+	m := homeSpec{initOptions: l, home: home, id: id, advertise: advertise,
 		witness: l.witness || slices.Contains(l.witnesses, id), nodeArgs: l.nodeArgs, keyFile: l.keyFile}
+	if l.reader || slices.Contains(l.readers, id) {
+		m.reader, m.keyFile = true, ""
+	}
+	return m
 }
+
+// signs reports whether the member needs the producer's key.
+func (m homeSpec) signs() bool { return !m.witness && !m.reader }
 
 // sans returns the hosts that the certificate must be valid for.
 func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.hosts...) }
@@ -101,8 +109,13 @@ func (m homeSpec) render() []byte {
 		p("# It votes and has no node: two machines with nodes and a witness survive the loss of one.")
 		p("witness = true")
 	}
-	p("# priority = 10        # the higher one is preferred when production has to move")
-	p("# nofailover = true    # production moves here by a handoff only")
+	if m.reader {
+		p("# Its node never signs. Its blocks become Firehose files and a gRPC stream: docs/reader.md.")
+		p("reader = true")
+	} else {
+		p("# priority = 10        # the higher one is preferred when production has to move")
+		p("# nofailover = true    # production moves here by a handoff only")
+	}
 	p("")
 	p("[cluster]")
 	p("name = %q", m.cluster)
@@ -127,8 +140,13 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("")
 	p("[node]")
 	p("path = %q", m.nodeos)
-	p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. The manager adds")
-	p("# the addresses, the producer, the signer and their plugins.")
+	if m.reader {
+		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds the addresses, deep mind")
+		p("# and the plugins.")
+	} else {
+		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. The manager adds")
+		p("# the addresses, the producer, the signer and their plugins.")
+	}
 	if m.attached == nil {
 		p("# config_template = \"nodeos.ini\"")
 	} else {
@@ -150,15 +168,10 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		}
 	}
 	p("")
-	p("[signer]")
-	p("# The producer's private key goes only here, never in nodeos' configuration. One key per line, mode 0600.")
-	if m.attached != nil && m.attached.Settings.Keosd != "" {
-		p("kind = \"keosd\"")
-		p("url = %q", m.attached.Settings.Keosd)
-	} else if p("kind = \"file\""); m.keyFile == "" {
-		p("key_file = \"keys\"")
+	if m.reader {
+		renderReader(p)
 	} else {
-		p("key_file = %q", m.keyFile)
+		m.renderSigner(p)
 	}
 	p("")
 	if m.attached != nil && m.attached.Public != "" {
@@ -180,6 +193,27 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("# asset = \"antelope-spring_{version}_{arch}.deb\"")
 	p("# hook = \"before-upgrade\"     # runs before this node stops for an upgrade; if it fails, nothing is stopped")
 	p("# rollout = \"manual\"         # a changed config_template waits for: roundtable rollout; \"auto\" does it automatically")
+}
+
+func (m homeSpec) renderSigner(p func(format string, args ...any)) {
+	p("[signer]")
+	p("# The producer's private key goes only here, never in nodeos' configuration. One key per line, mode 0600.")
+	if m.attached != nil && m.attached.Settings.Keosd != "" {
+		p("kind = \"keosd\"")
+		p("url = %q", m.attached.Settings.Keosd)
+	} else if p("kind = \"file\""); m.keyFile == "" {
+		p("key_file = \"keys\"")
+	} else {
+		p("key_file = %q", m.keyFile)
+	}
+}
+
+func renderReader(p func(format string, args ...any)) {
+	p("# Without this section the files go to reader/store, and gRPC listens on port 10015 with TLS and tokens.")
+	p("# [reader]")
+	p("# store = \"s3://bucket/prefix?region=eu-central-1\"")
+	p("# env_file = \"store.env\"     # the store's credentials, mode 0600")
+	p("# chain_name = \"eos\"")
 }
 
 // renderPublic writes the settings that an attached node's public port had.

@@ -155,6 +155,8 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 		}
 		if m, ok := s.Members[id]; ok && !m.HasNode() {
 			text += ", witness"
+		} else if m.Reader {
+			text += ", reader"
 		}
 		members = append(members, text)
 	}
@@ -282,6 +284,9 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("  1. Start the manager of %s.", self)
 	if m, ok := s.Members[self]; ok && !m.HasNode() {
 		con.out.Line("     %s", term.Yellow.Paint("It is a witness and has no node: "+
+			"nothing is produced until another member has joined."))
+	} else if m.Reader {
+		con.out.Line("     %s", term.Yellow.Paint("It is a reader and never signs: "+
 			"nothing is produced until another member has joined."))
 	}
 	if s.Cluster.Maintenance {
