@@ -17,7 +17,7 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 		return "", nil
 	}
 	size := int64(0)
-	for _, f := range r.expendable(1) {
+	for _, f := range r.surplusSnapshots(1) {
 		if failed := os.Remove(f.Path); failed != nil {
 			err = errors.Join(err, failed)
 			continue

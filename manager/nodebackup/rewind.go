@@ -16,8 +16,8 @@ import (
 // snapshot while they are not known. Call it before Run.
 func (r *Runner) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) { r.replayable = blocks }
 
-// expendable returns the local chain snapshots that may go if the newest keep stay.
-func (r *Runner) expendable(keep int) []node.SnapshotFile {
+// surplusSnapshots returns the local chain snapshots that may go if the newest keep stay.
+func (r *Runner) surplusSnapshots(keep int) []node.SnapshotFile {
 	list := r.localSnapshots()
 	old := slices.Clone(list[min(len(list), max(keep, 1)):])
 	if r.replayable == nil {

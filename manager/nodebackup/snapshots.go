@@ -241,7 +241,7 @@ func (r *Runner) snapshotRoom() error {
 
 // expireSnapshots keeps only the newest ones, and those that a reader may need.
 func (r *Runner) expireSnapshots(keep int) {
-	for _, f := range r.expendable(keep) {
+	for _, f := range r.surplusSnapshots(keep) {
 		if err := os.Remove(f.Path); err != nil {
 			r.log.Warn("an old chain snapshot is still there", "file", f.Path, logkey.Err, err)
 		}
