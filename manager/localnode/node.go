@@ -15,7 +15,6 @@ import (
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/gate"
-	"roundtable/node/reader"
 )
 
 // Node is this member's nodeos with its gate. Supervisor and Monitor are nil until Supervise.
@@ -121,10 +120,6 @@ func (n *Node) openGate(ctx context.Context, moved *clock.Clock) error {
 // Settings are the parts of the node's config.ini that roundtable controls.
 func (n *Node) Settings() node.Settings {
 	c := n.cfg
-	if c.Manager.Reader {
-		deepMind := &node.DeepMind{File: reader.Link(c.ReaderDir())}
-		return node.Settings{HTTP: c.Node.HTTP, P2P: c.Node.P2P, AgentName: c.Manager.ID, DeepMind: deepMind}
-	}
 	return node.Settings{
 		HTTP: c.Node.HTTP, P2P: c.Node.P2P, AgentName: c.Manager.ID, Producers: c.Node.Producers,
 		Fence: node.FenceGate, Keys: n.providedKeys(), Socket: c.Socket(), SignerMillis: signerMillis,
