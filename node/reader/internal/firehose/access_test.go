@@ -107,7 +107,7 @@ func TestRevokedOrExpiredTokenEndsItsStreams(t *testing.T) {
 }
 
 // member returns the certificates of the only member of a new cluster.
-func member(t *testing.T) (*security.CertManager, security.Files) {
+func member(t testing.TB) (*security.CertManager, security.Files) {
 	t.Helper()
 	ca, err := security.NewCA("test", time.Now())
 	if err != nil {

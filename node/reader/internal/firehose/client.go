@@ -80,7 +80,7 @@ func (c caller) Do(r *http.Request) (*http.Response, error) {
 	return c.transport.RoundTrip(r)
 }
 
-// Close closes the connection once no call uses it.
+// Close closes the connection. One that a call still uses is closed a minute after that call.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // Request selects the blocks of a stream, as sf.firehose.v2.Request does.

@@ -90,7 +90,9 @@ func TestClientsEndOnTheWinningBranch(t *testing.T) {
 			}
 			for range most {
 				span, _ := sources[reader].Span()
-				if err := f.step(t.Context(), span); err != nil && !errors.Is(err, errIdle) {
+				// The first reader lacks the client's tip while it is still on an earlier fork.
+				err := f.step(t.Context(), span)
+				if err != nil && !errors.Is(err, errIdle) && (reader == 1 || !errors.As(err, &missingError{})) {
 					t.Fatalf("reader %d: %v", reader, err)
 				}
 			}

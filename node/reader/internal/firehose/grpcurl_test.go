@@ -52,8 +52,8 @@ func TestReflectionDescribesServicesAndPayload(t *testing.T) {
 // grpcurl is built on grpc-go, and so checks the protocol with another implementation.
 func TestGrpcurl(t *testing.T) {
 	installed, _ := filepath.Glob("../../../../.tools/bin/grpcurl-*")
-	if len(installed) == 0 {
-		t.Skip("needs: make grpcurl")
+	if len(installed) == 0 || testing.Short() {
+		t.Skip("needs `make grpcurl`, and no -short")
 	}
 	certs, files := member(t)
 	c := newChain("main", 40, 2000)

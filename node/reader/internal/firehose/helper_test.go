@@ -97,7 +97,9 @@ func (l *pipeListener) Close() error {
 func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
 // unary makes a unary call of any method.
-func unary[Res, Req any](ctx context.Context, c *Client, path string, req *Req, o ...connect.ClientOption) (*Res, error) {
+func unary[Res, Req any](
+	ctx context.Context, c *Client, path string, req *Req, o ...connect.ClientOption,
+) (*Res, error) {
 	res, err := connect.NewClient[Req, Res](caller{c}, c.url+path, append(o, connect.WithGRPC())...).
 		CallUnary(ctx, connect.NewRequest(req))
 	if err != nil {

@@ -91,10 +91,11 @@ func (h healthChecker) Check(_ context.Context, req *grpchealth.CheckRequest) (*
 	if req.Service != "" && !slices.Contains(services, req.Service) {
 		return nil, errorf(connect.CodeNotFound, "no service %.100q: leave the name empty", req.Service)
 	}
+	status := grpchealth.StatusServing
 	if span, _ := h.cfg.Source.Span(); span.First == 0 || h.draining.Err() != nil {
-		return &grpchealth.CheckResponse{Status: grpchealth.StatusNotServing}, nil
+		status = grpchealth.StatusNotServing
 	}
-	return &grpchealth.CheckResponse{Status: grpchealth.StatusServing}, nil
+	return &grpchealth.CheckResponse{Status: status}, nil
 }
 
 func (h healthChecker) Watch(ctx context.Context, _ *grpchealth.CheckRequest, changed func()) (func(), error) {
