@@ -72,9 +72,9 @@ func Start(head uint32) []byte {
 		p.String("add")
 		p.Raw(make([]byte, 5)) // no Ricardian contract, tables, clauses, errors or extensions
 	})
-	return fmt.Appendf(nil, "DMLOG FEATURE_OP ACTIVATE %064x {}\nDMLOG DEEP_MIND_VERSION spring 1 0\n"+
+	return fmt.Appendf(nil, "DMLOG DEEP_MIND_VERSION spring 1 0\n"+
 		"DMLOG ABIDUMP START %d %d\nDMLOG ABIDUMP ABI %s %s\nDMLOG ABIDUMP END\n",
-		1, head, uint64(head+1)*sequencesPerBlock, contract, base64.StdEncoding.EncodeToString(abi))
+		head, uint64(head+1)*sequencesPerBlock, contract, base64.StdEncoding.EncodeToString(abi))
 }
 
 // Blocks returns the lines of the blocks from first to last.

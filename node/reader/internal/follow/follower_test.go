@@ -19,9 +19,6 @@ func TestReadsAcrossRotationsAfterAnyLine(t *testing.T) {
 	f := newFixture(t)
 	f.start(1)
 	for line := range bytes.Lines(f.chain.Run(2, 6)) {
-		if bytes.Contains(line, []byte("FEATURE_OP")) {
-			continue
-		}
 		f.piece(line[:9])
 		f.write(line[9:])
 	}
@@ -226,7 +223,7 @@ func TestFullDisk(t *testing.T) {
 			f := newFixture(t)
 			f.piece(f.chain.Run(2, 2))
 			f.piece(f.chain.Blocks(3, 6))
-			f.sink.fail(errs[0], errs[1])
+			f.sink.reset(errs[0], errs[1])
 			f.start(1)
 			if failure := f.awaitFailure(); !strings.Contains(failure.Text, "no space") || failure.Hint == "" {
 				t.Errorf("got %+v", failure)
@@ -234,9 +231,7 @@ func TestFullDisk(t *testing.T) {
 			if at := f.folder.checkpointed(); at != (position{}) {
 				t.Errorf("a checkpoint at %+v, although no block is safe", at)
 			}
-			f.sink.mu.Lock()
-			f.sink.blocks, f.sink.appendErr, f.sink.syncErr = nil, nil, nil
-			f.sink.mu.Unlock()
+			f.sink.reset(nil, nil)
 			f.expect([2]uint32{2, 6})
 		})
 	}
@@ -267,7 +262,7 @@ func TestLongestLine(t *testing.T) {
 
 	f.write(padding)
 	f.write([]byte("x\n"))
-	if failure := f.awaitFailure(); !strings.Contains(failure.Text, "line 25 ") {
+	if failure := f.awaitFailure(); !strings.Contains(failure.Text, "line 24 ") {
 		t.Errorf("got %v", failure)
 	}
 }

@@ -40,10 +40,11 @@ func (s *sink) Sync() error {
 	return s.syncErr
 }
 
-func (s *sink) fail(appendErr, syncErr error) {
+// reset forgets the blocks, and sets the errors of later calls.
+func (s *sink) reset(appendErr, syncErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.appendErr, s.syncErr = appendErr, syncErr
+	s.blocks, s.appendErr, s.syncErr = nil, appendErr, syncErr
 }
 
 func (s *sink) all() []*block.Block {
@@ -110,7 +111,7 @@ func (f *fixture) piece(lines ...[]byte) {
 
 func (f *fixture) await(what string, done func() bool) {
 	f.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			f.t.Fatalf("still waiting for %s: %+v", what, f.Status())
 		}
