@@ -24,8 +24,8 @@ ADD bin/image/programs.tar /
 USER 65532:65532
 ENV HOME=/var/lib/roundtable
 WORKDIR /var/lib/roundtable
-# API, raft, gossip (TCP and UDP), the chain's p2p
-EXPOSE 9080 9070 9060 9060/udp 9876
+# API, raft, gossip (TCP and UDP), the chain's p2p, a reader's gRPC
+EXPOSE 9080 9070 9060 9060/udp 9876 10015
 HEALTHCHECK --interval=5s --timeout=5s --start-period=30s --retries=3 CMD ["/usr/bin/roundtable", "healthcheck", "--home", "/var/lib/roundtable"]
 ENTRYPOINT ["/usr/bin/roundtable"]
 CMD ["run", "--home", "/var/lib/roundtable"]

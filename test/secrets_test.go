@@ -36,6 +36,7 @@ const (
 	plantedPassword = "planted-password-7f3a"
 	plantedEnv      = "planted-environment-91bc"
 	plantedArg      = "planted-argument-c04d"
+	plantedStoreKey = "planted-store-key-5e2b"
 
 	aPlan = "weekly"
 	aJob  = "index"
@@ -45,9 +46,10 @@ const (
 // response to every GET request, the command's output, and the errors for invalid input.
 func TestNoSecretIsTold(t *testing.T) {
 	t.Parallel()
-	b := layOut(t, drill.Options{Secure: true, Keosd: true, LogLevel: "debug"})
+	b := layOut(t, drill.Options{Secure: true, Keosd: true, LogLevel: "debug", Readers: 1})
 	b.plant()
 	b.Up()
+	box.Must(t, b.SettleReaders(t.Context()))
 	secrets := b.secrets()
 	for _, s := range secrets {
 		if len(s.in) > 0 && len(b.holding(s)) == 0 { // otherwise the test could never find it
@@ -74,7 +76,7 @@ func TestNoSecretIsTold(t *testing.T) {
 			}
 		}
 	}
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		for where, text := range b.everything(m) {
 			told(where+" of "+m.ID, text)
 		}
@@ -122,6 +124,8 @@ func private(t *testing.T, file string) bool {
 // plant adds secrets to the configuration.
 func (b *sandbox) plant() {
 	m1, m2 := b.Members[0], b.Members[1]
+	box.Write(b.T, filepath.Join(b.Readers[0].Home, "store.env"), "AWS_SECRET_ACCESS_KEY="+plantedStoreKey+"\n")
+	box.Edit(b.T, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nenv_file = \"store.env\""})
 	box.Edit(b.T, m1, map[string]string{`(?m)^url = "http://`: `url = "http://signer:` + plantedPassword + `@`})
 	box.Edit(b.T, m2, map[string]string{`(?ms)^kind = "keosd".*`: fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", b.KeyFile())})
 	for _, m := range b.Members {
@@ -142,10 +146,11 @@ func (b *sandbox) secrets() []secret {
 		{"the gossip key", append(written(gossip), read(founder.GossipKey)), []string{"/tls/gossip.key"}},
 		{"the CA's key", b.private(founder.CAKey), []string{"/tls/ca.key"}},
 		{"the signer's password", []string{plantedPassword}, []string{"/m1/config.toml"}},
+		{"the key of the reader's store", []string{plantedStoreKey}, []string{"/r1/store.env"}},
 		{"the node's environment", []string{plantedEnv}, []string{"/config.toml", keptConfigs}},
 		{"the node's arguments", []string{plantedArg}, []string{"/config.toml", keptConfigs}},
 	}
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		list = append(list, secret{"the key of " + m.ID, b.private(m.Files().Key), []string{m.ID + "/tls/key.pem"}})
 	}
 	for _, role := range []string{fsm.RoleRead, fsm.RoleOperate, fsm.RoleAdmin} {
@@ -276,6 +281,10 @@ func (b *sandbox) paths(m *drill.Member) (list []string) {
 				list = append(list, strings.Replace(path, "{id}", aJob, 1))
 			case "/cluster/blocks":
 				list = append(list, path+"?num=2")
+			case "/v1/reader":
+				if slices.Contains(b.Readers, m) {
+					list = append(list, path)
+				}
 			case "/health/{role}":
 				list = append(list, "/health/live", "/health/ready", "/health/holder")
 			case "/page/{name}":
@@ -306,7 +315,7 @@ func (b *sandbox) commands() map[string][]byte {
 	home := b.Members[0].Home
 	for _, line := range []string{
 		"status", "members", "raft --all", "lease", "round", "operations", "history", "config get", "token list", "version", "certificate show",
-		"events --since 1h", "job list", "job show " + aJob,
+		"events --since 1h", "job list", "job show " + aJob, "reader status",
 	} {
 		for _, output := range []string{"table", "json", "yaml"} {
 			args := append(strings.Fields(line), "--home", home, "--output", output)

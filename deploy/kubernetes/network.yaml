@@ -1,4 +1,5 @@
-# Members reach each other. The API is for pods with the label roundtable-client: "true", in any namespace with the same label.
+# Members reach each other. The API and the readers are for pods with the label roundtable-client: "true", in any
+# namespace with the same label.
 # What leaves is not limited: the chain's peers are anywhere. Peers that are to dial in need a rule for p2p of their own.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -20,6 +21,7 @@ spec:
         - {port: gossip-udp, protocol: UDP}
         - {port: p2p}
         - {port: api}
+        - {port: 10015} # gRPC of readers, if you add any
     - from:
         - podSelector:
             matchLabels:
@@ -32,3 +34,4 @@ spec:
               roundtable-client: "true"
       ports:
         - {port: api}
+        - {port: 10015} # gRPC of readers, if you add any

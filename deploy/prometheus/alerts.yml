@@ -173,7 +173,8 @@ groups:
   - name: roundtable-node
     rules:
       - alert: NodeDown
-        expr: roundtable_node_up == 0
+        # The alerts of readers cover a node that is held on purpose, or that replays a gap.
+        expr: roundtable_node_up == 0 unless on (cluster, instance) (roundtable_reader_node_held == 1 or roundtable_reader_replaying == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -188,7 +189,7 @@ groups:
           description: 'It restarted several times in 15 minutes, or crashed so often that it stays down. Search the manager''s log for "node ended".'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nodecrashloop
       - alert: NodeBehind
-        expr: roundtable_node_lag > 10 and roundtable_node_up == 1
+        expr: roundtable_node_lag > 10 and roundtable_node_up == 1 unless on (cluster, instance) roundtable_reader_replaying == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -352,6 +353,41 @@ groups:
           summary: 'The last resort of {{ $labels.instance }} is not ready'
           description: 'It has no usable outside API or key. roundtable status on that member gives the reason.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-lastresortunready
+
+  - name: roundtable-readers
+    rules:
+      - alert: ReaderDown
+        expr: sum by (cluster, instance) (roundtable_reader_state{state=~"running|finished"}) == 0 or on (cluster, instance) increase(roundtable_reader_restarts_total[15m]) > 2.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The reader on {{ $labels.instance }} is down, or keeps restarting'
+          description: 'Production is not affected, but its clients get no blocks. roundtable reader status has the error.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-readerdown
+      - alert: ReaderGap
+        expr: roundtable_reader_missing_blocks > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The reader on {{ $labels.instance }} lacks {{ $value }} blocks'
+          description: 'No stream passes a gap. roundtable reader status shows it, and whether a replay is filling it.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-readergap
+      - alert: ReaderUploadsLate
+        expr: roundtable_reader_spool_age_seconds > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The reader on {{ $labels.instance }} cannot upload its files'
+          description: 'The oldest has waited for {{ $value | humanizeDuration }}. Above reader.max_backlog, the node is stopped. roundtable reader status has the error of the store.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-readeruploadslate
+      - alert: ReaderNeedsAttention
+        expr: max by (cluster, code) (roundtable_alerts{code=~"reader_.+", code!~"reader_(down|gap|uploads_late)", severity="warning"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A reader of {{ $labels.cluster }} has the alert {{ $labels.code }}'
+          description: 'Production is not affected. roundtable status names the reader and the reason.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-readerneedsattention
 
   - name: roundtable-access
     rules:

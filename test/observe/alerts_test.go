@@ -37,6 +37,10 @@ var undrilled = map[string]string{
 	"JobNeedsAttention":    "the members here have no jobs",
 	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/lastresort",
 	"LastResortUnready":    "it takes five minutes",
+	"ReaderDown":           "it takes a reader that stays down; its manager starts it again at once",
+	"ReaderGap":            "it takes five minutes",
+	"ReaderUploadsLate":    "it takes five minutes",
+	"ReaderNeedsAttention": "it follows roundtable_alerts, as JobNeedsAttention does",
 }
 
 // The alerts that each drill causes; any other alert is a failure, unless the drill itself allows it.
@@ -76,8 +80,9 @@ func TestHealthyAndNuisances(t *testing.T) {
 	short(t)
 	t.Parallel()
 	tool(t, "prometheus")
-	b := start(t, drill.Options{Keosd: true, Secure: true}) // like a production setup
-	b.handoff()                                             // so that there is an operation to show
+	b := start(t, drill.Options{Keosd: true, Secure: true, Readers: 1}) // like a production setup
+	box.Must(t, b.SettleReaders(t.Context()))
+	b.handoff() // so that there is an operation to show
 	backup := b.backedUp()
 	p := b.watch(t, nuisances...)
 	box.Eventually(t, 30*time.Second, "a while of scrapes", func(ctx context.Context) error {

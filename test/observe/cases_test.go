@@ -291,6 +291,37 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
+		name: "a reader that has failed", step: "1m", quiet: "3m", end: "8m", fires: []string{"ReaderDown/warning"},
+		turn: func(s series) {
+			s.one("m3", "roundtable_reader_state", `state="running"`, "1x3 0"+forever)
+			s.one("m3", "roundtable_reader_state", `state="failed"`, "0x3 1"+forever)
+			s.one("m3", "roundtable_reader_node_held", `reason="failure"`, "0x3 1"+forever)
+			s.one("m3", "roundtable_node_up", "", "1x3 0"+forever) // no NodeDown
+		},
+	},
+	{
+		name: "a reader that keeps restarting", step: "1m", quiet: "4m", end: "10m", fires: []string{"ReaderDown/warning"},
+		turn: func(s series) {
+			s.one("m3", "roundtable_reader_state", `state="running"`, "1"+forever)
+			s.one("m3", "roundtable_reader_restarts_total", "", "0x3 1+1"+forever)
+		},
+	},
+	{
+		name: "a gap that stays", step: "1m", quiet: "8m", end: "12m", fires: []string{"ReaderGap/warning"},
+		turn: func(s series) { s.one("m3", "roundtable_reader_missing_blocks", "", "0 9 9 0 0 70"+forever) },
+	},
+	{
+		name: "a store that is away", step: "1m", quiet: "5m", end: "8m", fires: []string{"ReaderUploadsLate/warning"},
+		turn: func(s series) { s.one("m3", "roundtable_reader_spool_age_seconds", "", "0+60"+forever) },
+	},
+	{
+		name: "a reader that is behind", step: "1m", quiet: "4m", end: "8m", fires: []string{"ReaderNeedsAttention/warning"},
+		turn: func(s series) {
+			s.each("roundtable_alerts", `code="reader_behind",severity="info"`, "1x4 stale")
+			s.each("roundtable_alerts", `code="reader_behind",severity="warning"`, "_x5 1"+forever)
+		},
+	},
+	{
 		name: "unregprod is sent", quiet: "55s", end: "1m20s", fires: []string{"LastResortSent/critical"},
 		turn: func(s series) {
 			s.one("m2", "roundtable_alerts", `code="last_resort_sent",severity="critical"`, "_x12 1"+forever)

@@ -92,7 +92,7 @@ type prometheus struct {
 func (b *sandbox) watch(t *testing.T, expected ...string) *prometheus {
 	t.Helper()
 	var targets []string
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		u, err := url.Parse(m.API)
 		box.Must(t, err)
 		targets = append(targets, u.Host)
@@ -108,7 +108,7 @@ func (b *sandbox) watch(t *testing.T, expected ...string) *prometheus {
 	})
 	box.Eventually(t, 20*time.Second, "all members scraped", func(ctx context.Context) error {
 		got, err := p.query(ctx, `count(count_over_time(up{job="roundtable"}[1m]) > 3) and sum(up) == count(up)`)
-		if err == nil && (len(got) != 1 || got[0].value != float64(len(b.Members))) {
+		if err == nil && (len(got) != 1 || got[0].value != float64(len(targets))) {
 			err = fmt.Errorf("%v", got)
 		}
 		return err
