@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs drill sim sim-day mutants clean
+.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
 
 all: build
 
@@ -159,6 +159,17 @@ bench-proxy:
 bench-jobs: build
 	go build -o bin/bench-jobs ./test/bench/jobs
 	bin/bench-jobs $(BENCH_JOBS)
+
+# The reader's decoder on a recording and on ten times that, then the delay from nodeos to a client.
+# RECORDING=FILE replaces the project's own recording; it may be compressed with gzip or zstd.
+bench-reader:
+	ROUNDTABLE_BENCH_RECORDING='$(abspath $(RECORDING))' go test -run '^$$' -bench Decode -benchtime 3s ./node/reader/internal/deepmind
+	go test -run '^$$' -bench Latency -benchtime 200x ./node/reader/internal/child
+
+# Mutated recordings and ABIs through the decoder. A failure prints the ROUNDTABLE_SEED that repeats it.
+FUZZ ?= 10m
+fuzz-reader:
+	ROUNDTABLE_FUZZ=$(FUZZ) go test -run Mutations -count 1 -timeout 0 -v ./node/reader/internal/deepmind
 
 # The long set of drills (docs/measurements.md), two to three hours; reports in bin/drills. RUNS, SEED and LOAD change it.
 RUNS   ?= 50
