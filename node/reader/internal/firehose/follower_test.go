@@ -30,6 +30,10 @@ func drawHistory(t *rapid.T) (accepted []*block.Block, winner chain) {
 		}
 		add()
 	}
+	// A reader cannot judge a block above its head, and a real chain grows past every fork.
+	for slices.ContainsFunc(accepted, func(b *block.Block) bool { return int(b.Number()) > len(winner) }) {
+		add()
+	}
 	lib = uint32(len(winner) - 1)
 	add()
 	return accepted, winner
