@@ -81,7 +81,7 @@ func (t Type) Encode(text []byte) ([]byte, error) {
 }
 
 // AppendJSON appends the JSON form of data to dst. On an error it returns dst at its old length. Like a contract, it
-// ignores data after the end of the value. If dst has room, only keys, signatures and errors allocate.
+// ignores data after the end of the value. If dst has room, only WebAuthn values and errors allocate.
 func (t Type) AppendJSON(dst, data []byte) ([]byte, error) {
 	out, _, err := t.AppendJSONWithin(dst, data, maxOutput)
 	return out, err

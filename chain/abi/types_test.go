@@ -189,7 +189,7 @@ func TestDecodingAllocatesNothing(t *testing.T) {
 	for _, e := range examples() {
 		typ, data := typeOf(e.typ), must(hex.DecodeString(e.hex))
 		allocs := testing.AllocsPerRun(10, func() { must(typ.AppendJSON(out, data)) })
-		if allocs > 0 && e.typ != "public_key" && e.typ != "signature" {
+		if allocs > 0 && !strings.Contains(e.json, "_WA_") {
 			t.Errorf("%s: %v allocations", e.typ, allocs)
 		}
 	}

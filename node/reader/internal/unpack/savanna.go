@@ -37,7 +37,7 @@ func SavannaBlock(w *protobuf.Writer, s Savanna) (block.Header, error) {
 	finalizerPolicy(w, field.Block_FinalizerPolicy, &finalizers)
 
 	if err := cmp.Or(
-		describe("block", signed.Finish()),
+		describe("signed block", signed.Finish()),
 		describe("finality data", finality.Finish()),
 		describe("proposer policy", proposers.Finish()),
 		describe("finalizer policy", finalizers.Finish()),
