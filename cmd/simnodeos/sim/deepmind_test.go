@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,9 +12,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	client "roundtable/node"
+	"roundtable/node/k1"
+	"roundtable/node/reader"
 	"roundtable/node/tx"
 )
 
@@ -91,6 +96,70 @@ func TestDeepMindIsTheSameInRotatedFilesOnStdoutAndInAReplay(t *testing.T) {
 	}
 	if diff := cmp.Diff(live, blocksIn(text)[:len(live)]); diff != "" {
 		t.Errorf("the replay differs:\n%s", diff)
+	}
+}
+
+// decode returns what a reader makes of deep mind: a line of JSON for each block.
+func decode(t *testing.T, lines string) string {
+	t.Helper()
+	var out strings.Builder
+	_, err := reader.Convert(t.Context(), strings.NewReader(lines), reader.ConvertOptions{JSON: &out})
+	noError(t, err)
+	return out.String()
+}
+
+func TestAReaderDecodesTheSimulatedChain(t *testing.T) {
+	g, err := parseGenesis([]byte(defaultGenesis))
+	noError(t, err)
+	sched, err := newSchedule("eosio", nil, g)
+	noError(t, err)
+	key, err := k1.ParsePrivate(devPriv)
+	noError(t, err)
+	pay := encoded(t, tokenAccount, "transfer", `{"from":"bp","to":"alice","quantity":"1.0000 SYS","memo":"hi"}`)
+	vote := encoded(t, "eosio", "voteproducer", `{"voter":"bp","proxy":"","producers":["bp"]}`)
+	parent := g.block()
+	info := client.Info{ChainID: Hash{}.String(), LIBID: parent.ID().String()}
+	info.HeadTime.Time = g.timestamp
+	sent, err := tx.Sign(info, time.Hour, key, pay, vote)
+	noError(t, err)
+	b := &Block{
+		Header: Header{Slot: parent.Slot + 1, Producer: "eosio", Previous: parent.ID()},
+		Trxs:   []Hash{{1}, {2}}, Sent: []signedTransaction{{sent.Signatures, sent.Packed}},
+	}
+	b.Sigs = []string{key.Sign(b.Digest(true)).String()}
+
+	tracer := chainTracer{&controller{sched: sched}}
+	start, err := tracer.start(1)
+	noError(t, err)
+	lines, err := tracer.block(&node{block: b, id: b.ID(), num: 2, lib: 1}, parent)
+	noError(t, err)
+	var got struct {
+		ID                          string
+		ProducerSignature           string
+		UnfilteredTransactions      []struct{ ID string }
+		UnfilteredTransactionTraces []struct {
+			ActionTraces []struct {
+				Receiver string
+				Action   struct{ Name, JSONData string }
+			}
+		}
+	}
+	noError(t, json.Unmarshal([]byte(decode(t, string(start)+string(lines))), &got))
+	facts := []string{got.ID, got.ProducerSignature}
+	for _, receipt := range got.UnfilteredTransactions {
+		facts = append(facts, receipt.ID)
+	}
+	for _, trace := range got.UnfilteredTransactionTraces {
+		for _, a := range trace.ActionTraces {
+			facts = append(facts, fmt.Sprint(a.Receiver, " ", a.Action.Name, " ", a.Action.JSONData != ""))
+		}
+	}
+	want := []string{
+		b.ID().String(), b.Sigs[0], b.Trxs[0].String(), sent.ID, "eosio onblock false", "eosmechanics cpu false",
+		"eosio.token transfer true", "bp transfer true", "alice transfer true", "eosio voteproducer true",
+	}
+	if diff := cmp.Diff(want, facts); diff != "" {
+		t.Error(diff)
 	}
 }
 

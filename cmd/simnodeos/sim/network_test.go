@@ -111,6 +111,7 @@ func TestForkSwitch(t *testing.T) {
 	a := ra.start("-e", "--genesis-json", g)
 	b := rb.start(args([]string{"-e", "-x", "--genesis-json", g}, peers(ra))...)
 	b.stderr.wait(t, 2, `Received block .* signed by prod(aaaa|bbbb|cccc) `)
+	c := newRig(t, "c", g, "sim-schedule = 3", deepMindConfig).start(args([]string{"--genesis-json", g}, peers(rb))...)
 	if code, _ := b.post("/sim/cut", "a"); code != 200 {
 		t.Fatal("no control")
 	}
@@ -120,6 +121,7 @@ func TestForkSwitch(t *testing.T) {
 	b.produced(1)
 	b.post("/v1/producer/pause", "")
 	b.stderr.wait(t, 2, "explicitly paused")
+	c.stdout.wait(t, 1, fmt.Sprint("^DMLOG ACCEPTED_BLOCK_V2 ", b.info().HeadID))
 	a.post("/v1/producer/resume", "")
 	until(t, "a is longer", func() bool { return a.info().Head > b.info().Head+1 })
 	if s := b.stderr.String(); strings.Contains(s, "switching forks") {
@@ -132,6 +134,9 @@ func TestForkSwitch(t *testing.T) {
 	if lib := a.info().Lib; lib != 1 {
 		t.Errorf("three producers, one round not over, irreversible %d", lib)
 	}
+	c.stdout.wait(t, 1, `^DMLOG SWITCH_FORK [0-9a-f]{64} [0-9a-f]{64}$`)
+	c.term()
+	decode(t, c.stdout.String())
 }
 
 // TestForgedNewline: what a peer says in its handshake is printed as it is.
