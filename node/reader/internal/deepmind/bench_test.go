@@ -71,8 +71,8 @@ func peakHeap(t testing.TB, recording io.Reader, every int) (peak int64) {
 	return peak
 }
 
-// BenchmarkDecode measures the way from bytes to encoded blocks, ABIs included. ROUNDTABLE_BENCH_RECORDING names another
-// recording, which may be compressed.
+// BenchmarkDecode measures the way from bytes to encoded blocks, ABIs included. ROUNDTABLE_BENCH_RECORDING names
+// another recording, which may be compressed.
 func BenchmarkDecode(b *testing.B) {
 	path := os.Getenv("ROUNDTABLE_BENCH_RECORDING")
 	if path == "" {

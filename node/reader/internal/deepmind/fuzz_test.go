@@ -157,8 +157,8 @@ func FuzzDecode(f *testing.F) {
 type mutator struct{ *rand.Rand }
 
 var edgeCases = []string{
-	"\x00", "\x01", "\x7f", "\x80", "\xff", "\xff\xff\xff\xff\x0f", "\xff\xff\xff\x7f", "[]", "?", "$", " ", ":", "-", "\"",
-	"0", "1", "4294967295", "18446744073709551616",
+	"\x00", "\x01", "\x7f", "\x80", "\xff", "\xff\xff\xff\xff\x0f", "\xff\xff\xff\x7f", "[]", "?", "$", " ", ":", "-",
+	"\"", "0", "1", "4294967295", "18446744073709551616",
 }
 
 func (m mutator) part(size int) (from, to int) {

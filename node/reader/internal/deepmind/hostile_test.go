@@ -3,6 +3,7 @@ package deepmind_test
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -120,6 +121,10 @@ func TestMemoryDoesNotGrowWithTheInput(t *testing.T) {
 
 // Each shape has n of something that a naive decoder would search, copy or recurse into n times.
 func TestCostIsLinear(t *testing.T) {
+	size := 2000
+	if os.Getenv("ROUNDTABLE_FULL") != "" {
+		size *= 10 // now even a loop that does almost nothing stands out from the noise
+	}
 	for name, write := range map[string]func(s *script, n int){
 		"a chain of inline actions": func(s *script, n int) {
 			s.start(10)
@@ -159,12 +164,12 @@ func TestCostIsLinear(t *testing.T) {
 			s.accept()
 		},
 		"uses of an ABI that no block can afford": func(s *script, n int) {
-			s.block(10, append([]action{setabi("app", heavy(2*n, 0))}, slices.Repeat([]action{act}, n/4)...)...)
+			s.block(10, append([]action{setabi("app", heavy(min(2*n, 40000), 0))}, slices.Repeat([]action{act}, n/4)...)...)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var costs [2]cost
-			for i, n := range []int{2000, 2000 * growth} {
+			for i, n := range []int{size, size * growth} {
 				s := started(v(1))
 				write(s, n)
 				costs[i] = measure(t, func() { readertest.Decode(t, s.Bytes()) })

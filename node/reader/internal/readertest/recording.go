@@ -22,7 +22,7 @@ import (
 // PublicVariable names the folder with the ecosystem's recordings and reference blocks, which are not in the project.
 const PublicVariable = "ROUNDTABLE_TEST_FIREHOSE"
 
-// PublicPath returns the path of a file in the folder that PublicVariable names. Without that variable it skips the test.
+// PublicPath returns the path of a file in the folder that PublicVariable names. Without it, the test is skipped.
 func PublicPath(t testing.TB, name string) string {
 	t.Helper()
 	dir := os.Getenv(PublicVariable)
