@@ -75,6 +75,7 @@ A pipe loses blocks if this command dies while nodeos runs. A member with reader
 	flags.StringVar(&f.envFile, "env-file", "", "with --out: the store's credentials, a `FILE` of NAME=value lines")
 	flags.StringVar(&f.workDir, "work-dir", "",
 		"with --out: `DIR` for the state between runs (default: .reader in the folder, or in ~/.cache for a URL)")
+	cmd.AddCommand(readerStatusCommand(), readerPrintCommand(), readerCheckCommand())
 	return cmd
 }
 
@@ -91,11 +92,19 @@ func (f *readerFlags) validate(cmd *cobra.Command) error {
 		return exit.Usagef("name a folder or a store's URL", "--out is empty")
 	case f.json && f.fire:
 		return exit.Usagef("use only one", "--json and --fire both print to stdout")
-	case f.stop != 0 && f.stop < f.start:
-		return exit.Usagef("", "--stop-block %d is before --start-block %d", f.stop, f.start)
 	case !suffixPattern.MatchString(f.suffix):
 		return exit.Usagef("use up to 64 letters, digits and underscores: Firehose's merger cannot read a dash",
 			"--suffix %.80q is not valid", f.suffix)
+	}
+	return checkBlockRange(f.start, f.stop)
+}
+
+func checkBlockRange(start, stop uint32) error {
+	switch {
+	case stop == 1:
+		return exit.Usagef("the first block that nodeos executes is 2", "--stop-block 1 selects no block")
+	case stop != 0 && stop < start:
+		return exit.Usagef("", "--stop-block %d is before --start-block %d", stop, start)
 	}
 	return nil
 }

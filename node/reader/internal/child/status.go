@@ -29,7 +29,7 @@ func (c *child) status() wire.Reader {
 	s := c.own
 	c.mu.Unlock()
 	job := c.job.Load()
-	s.Store, s.StopBlock, s.TLS = store.Mask(job.Store), job.StopBlock, job.TLS
+	s.Store, s.StartBlock, s.StopBlock, s.TLS = store.Mask(job.Store), job.StartBlock, job.StopBlock, job.TLS
 	if !c.opened.Load() {
 		return s
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"roundtable/backup/store"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/block"
-	"roundtable/node/reader/internal/dirlock"
 )
 
 const (
@@ -38,24 +36,19 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 	if err := probe(ctx, o); err != nil {
 		return nil, &Error{err, store.Hint(err)}
 	}
-	lock, err := dirlock.Lock(o.WorkDir)
-	if err != nil {
-		return nil, &Error{err, "choose another --work-dir"}
-	}
 	a, err := archive.Open(archive.Config{
 		Dir: filepath.Join(o.WorkDir, stateFolder), Store: o.Store, Env: o.Env, Suffix: o.Suffix,
 		Start: o.Start, Stop: o.Stop, OneBlocks: o.OneBlocks, Patience: storePatience,
 	})
 	if err != nil {
-		lock.Close()
 		return nil, &Error{err, "choose another --work-dir"}
 	}
 	status := a.Status()
-	return &fileOutput{archive: a, dir: o.WorkDir, earlier: span{status.First, status.Final}, close: start(a, lock)}, nil
+	return &fileOutput{archive: a, dir: o.WorkDir, earlier: span{status.First, status.Final}, close: start(a)}, nil
 }
 
 // start uploads in the background, and returns the function that stops and closes everything.
-func start(a *archive.Archive, lock io.Closer) func() {
+func start(a *archive.Archive) func() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var uploads sync.WaitGroup
 	uploads.Go(func() { _ = a.Run(ctx) }) // its errors show in Status, and come from Finish
@@ -63,7 +56,6 @@ func start(a *archive.Archive, lock io.Closer) func() {
 		cancel()
 		uploads.Wait()
 		_ = a.Close() // finish has reported whether the blocks are safe
-		lock.Close()
 	})
 }
 

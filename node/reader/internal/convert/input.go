@@ -70,7 +70,7 @@ func (in *input) decode(r io.Reader) item {
 			return next
 		}
 		found = found || isDeepMind(line)
-		if next.block, err = decoder.Decode(trimCR(line)); err != nil {
+		if next.block, err = decoder.Decode(line); err != nil {
 			next.err = errorf(badLineHint, "%s, line %d: %w", in.name, next.lines, err)
 			return next
 		}
@@ -84,7 +84,7 @@ func (in *input) decode(r io.Reader) item {
 func (in *input) end(decoder *deepmind.Decoder, rest []byte, found bool, last item) item {
 	number, open := decoder.Open()
 	if open && bytes.HasPrefix(rest, []byte("DMLOG ACCEPTED_BLOCK")) { // perhaps only the newline is missing
-		if b, err := decoder.Decode(trimCR(rest)); err == nil && b != nil {
+		if b, err := decoder.Decode(rest); err == nil && b != nil {
 			last.lines, last.bytes = last.lines+1, last.bytes+int64(len(rest))
 			in.send(item{block: b, lines: last.lines, bytes: last.bytes})
 			return last
@@ -102,6 +102,3 @@ func (in *input) end(decoder *deepmind.Decoder, rest []byte, found bool, last it
 }
 
 func isDeepMind(line []byte) bool { return bytes.HasPrefix(line, []byte("DMLOG ")) }
-
-// trimCR accepts the line endings that a terminal adds, as in docker run -t.
-func trimCR(line []byte) []byte { return bytes.TrimSuffix(line, []byte("\r")) }
