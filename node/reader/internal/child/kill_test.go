@@ -181,8 +181,10 @@ func disturb(m *member, r recording, random *rand.Rand) {
 
 // catchUp waits until the child has read the recording up to an offset, or has reached the stop block.
 func (p *process) catchUp(r recording, offset int) {
-	written, _ := slices.BinarySearch(r.ends, offset)
-	s := p.await("its start", func(s wire.Reader) bool { return s.State != "" && s.State != wire.ReaderStarting })
+	written, _ := slices.BinarySearch(r.ends, offset+1)
+	s := p.await("its start", func(s wire.Reader) bool {
+		return s.Listen != "" || s.State == wire.ReaderStopping || s.State == wire.ReaderFinished
+	})
 	if written == 0 || s.Listen == "" {
 		return
 	}

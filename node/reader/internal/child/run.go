@@ -20,6 +20,7 @@ import (
 	"roundtable/node/reader/internal/dirlock"
 	"roundtable/node/reader/internal/firehose"
 	"roundtable/node/reader/internal/follow"
+	"roundtable/notify"
 )
 
 const (
@@ -43,8 +44,8 @@ type child struct {
 	server       *firehose.Server
 	certificates *certificates
 
-	mu  sync.Mutex
-	own wire.Reader // the part of the status that no part keeps: state, errors and address
+	mu  sync.Mutex                // for changing own
+	own notify.Value[wire.Reader] // the part of the status with state, errors and address
 }
 
 // Run reads a Job from each line of stdin, and writes a wire.Reader on each line of stdout and its log on stderr. It
@@ -75,7 +76,7 @@ func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writ
 		defer stop()
 		c.receiveJobs(jobs)
 	}()
-	c.own.State = wire.ReaderStarting
+	c.setState(wire.ReaderStarting)
 	stopReporting := spawn(context.WithoutCancel(ctx), func(ctx context.Context) { c.report(ctx, stdout) })
 	if !c.openPatiently(ctx) {
 		stopReporting()

@@ -5,29 +5,34 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"time"
 
 	"roundtable/api/wire"
 	"roundtable/backup/store"
-	"roundtable/clock"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/firehose"
 )
 
-// report writes the status until ctx ends, and once more then.
+// report writes the status until ctx ends, and once more then. A change of state is reported at once.
 func (c *child) report(ctx context.Context, stdout io.Writer) {
 	out := json.NewEncoder(stdout)
-	for last := false; ; last = clock.Sleep(ctx, reportEvery) != nil {
+	for {
+		last := ctx.Err() != nil
+		own, changed := c.own.Watch()
 		// A failed write means that the manager is gone, and then stdin ends too.
-		if out.Encode(c.status()) != nil || last {
+		if out.Encode(c.status(own)) != nil || last {
 			return
+		}
+		select {
+		case <-changed:
+		case <-time.After(reportEvery):
+		case <-ctx.Done():
 		}
 	}
 }
 
-func (c *child) status() wire.Reader {
-	c.mu.Lock()
-	s := c.own
-	c.mu.Unlock()
+// status completes the child's own part of the status.
+func (c *child) status(s wire.Reader) wire.Reader {
 	job := c.job.Load()
 	s.Store, s.StartBlock, s.StopBlock, s.TLS = store.Mask(job.Store), job.StartBlock, job.StopBlock, job.TLS
 	if !c.opened.Load() {
@@ -78,9 +83,15 @@ func withHint(err error) string {
 func (c *child) update(change func(*wire.Reader)) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.own
-	change(&c.own)
-	return c.own.Error != before.Error || c.own.ListenError != before.ListenError || c.own.FillError != before.FillError
+	before := c.own.Load()
+	after := before
+	change(&after)
+	changedError := after.Error != before.Error || after.ListenError != before.ListenError ||
+		after.FillError != before.FillError
+	if changedError || after.State != before.State || after.Listen != before.Listen {
+		c.own.Store(after)
+	}
+	return changedError
 }
 
 func (c *child) setState(state string) {
