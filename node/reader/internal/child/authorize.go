@@ -22,7 +22,7 @@ func authorize(job *Job, client firehose.Credentials, now time.Time) error {
 	case client.Certificate != nil:
 		return checkMember(job, client.Certificate, now)
 	}
-	return errors.New(`this needs a token of the cluster, in the header "authorization: Bearer TOKEN"`)
+	return errors.New("this needs a token of the cluster")
 }
 
 func checkToken(job *Job, secret string, now time.Time) error {

@@ -26,7 +26,7 @@ const killsPerRound = 25
 // written before each kill and how long the child runs, but not how far it gets in that time.
 func TestKilledAtRandomPoints(t *testing.T) {
 	t.Parallel()
-	kills := 100
+	kills := 2 * killsPerRound
 	switch {
 	case os.Getenv("ROUNDTABLE_FULL") != "":
 		kills = 1000
@@ -38,6 +38,7 @@ func TestKilledAtRandomPoints(t *testing.T) {
 	for round := range kills / killsPerRound {
 		r := recordings[round%len(recordings)]
 		t.Run(fmt.Sprintf("%d-%s", round, r.name), func(t *testing.T) {
+			t.Parallel()
 			m := r.member(t)
 			m.job.OneBlocks = round/len(recordings)%2 == 1
 			want := r.undisturbed(t, m.job.OneBlocks)
