@@ -168,6 +168,9 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, ends, er
 
 // searchGap closes as much of a gap as the store can.
 func (a *Archive) searchGap(ctx context.Context, gap Range, relist bool) error {
+	if err := a.learnEdges(ctx, gap); err != nil {
+		return err
+	}
 	if relist {
 		for _, prefix := range prefixes(gap) {
 			found, err := a.remote.listBundles(ctx, prefix)
@@ -187,6 +190,40 @@ func (a *Archive) searchGap(ctx context.Context, gap Range, relist bool) error {
 	a.mu.Unlock()
 	for _, r := range rest {
 		if err := a.adoptOneBlocks(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// learnEdges reads the ids that the blocks of a gap must link to. They are unknown where a bundle has been lost.
+func (a *Archive) learnEdges(ctx context.Context, gap Range) error {
+	c := &a.chain
+	for _, side := range []struct{ neighbor, edge uint32 }{{gap.First - 1, gap.First - 1}, {gap.Last + 1, gap.Last}} {
+		a.mu.Lock()
+		_, known := c.finalID(side.edge)
+		bundled := c.bundled.contains(side.neighbor)
+		a.mu.Unlock()
+		if known || !bundled {
+			continue
+		}
+		b, err := a.ByNumber(ctx, side.neighbor)
+		if dbin.IsBad(err) || errors.Is(err, block.ErrGap) || errors.Is(err, block.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		id := b.Parent
+		if side.edge == side.neighbor {
+			id = b.ID
+		}
+		a.mu.Lock()
+		c.edges[side.edge] = id
+		err = c.finalize(c.find(id)) // the gap's blocks may be here already
+		a.publish(true)
+		a.mu.Unlock()
+		if err != nil {
 			return err
 		}
 	}

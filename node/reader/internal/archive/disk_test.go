@@ -1,0 +1,165 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+	"roundtable/node/reader/internal/dirlock"
+)
+
+func flipByte(t tester, path string, offset int64) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	must(t, err)
+	data[offset] ^= 0x55
+	must(t, os.WriteFile(path, data, 0o600))
+}
+
+func TestAFullDiskLosesNothing(t *testing.T) {
+	s := newStore()
+	a := open(t, s.config(t.TempDir()))
+	full := a.journal.path(3)
+	must(t, os.Symlink("/dev/full", full))
+	blocks := mainChain(2, 310)
+	kept := 0
+	var err error
+	for err == nil {
+		if err = a.Append(blocks[kept]); err == nil {
+			kept++
+		}
+	}
+	wantError(t, "Append", err, syscall.ENOSPC)
+	wantError(t, "the next attempt", a.Append(blocks[kept]), syscall.ENOSPC)
+	equal(t, "head", a.Status().Head, blocks[kept-1].Number())
+	must(t, os.Remove(full))
+	a.journal.close()
+	feed(t, a, blocks[kept:])
+
+	must(t, os.Symlink("/dev/full", filepath.Join(a.spool.dir, "unfinished")))
+	wantError(t, "bundling", a.attempt(t.Context(), a.packer, a.pack), syscall.ENOSPC)
+	wantError(t, "DiskError", a.Status().DiskError, syscall.ENOSPC)
+	equal(t, "spooled files", a.Status().SpooledFiles, 3)
+
+	a = reopen(t, a)
+	must(t, a.Finish(t.Context()))
+	s.wantBundles(t, mainChain(2, 299))
+	wantFinal(t, a, mainChain(2, 308), nil)
+}
+
+func TestAKilledReaderKeepsItsUnsyncedBlocks(t *testing.T) {
+	a := open(t, newStore().config(t.TempDir()))
+	feed(t, a, mainChain(2, 100))
+	must(t, a.Sync())
+	feed(t, a, mainChain(101, 300))
+	last := a.chain.find(idOf("main", 300)).at
+	kill(a)
+	must(t, os.Truncate(a.journal.path(last.Segment), last.Offset+int64(headerSize)+1))
+	a = open(t, a.config)
+	wantSpan(t, a, 2, 297, 299)
+	feed(t, a, mainChain(300, 301))
+	kill(a)
+	wantFinal(t, open(t, a.config), mainChain(2, 299), nil)
+}
+
+func TestDamageOnTheLocalDiskBecomesAGap(t *testing.T) {
+	for name, c := range map[string]struct {
+		damage func(*testing.T, *Archive)
+		gap    Range
+	}{
+		"a payload": {func(t *testing.T, a *Archive) {
+			at := a.chain.finalEntry(620).at
+			flipByte(t, a.journal.path(at.Segment), at.Offset+int64(headerSize))
+		}, Range{620, 620}},
+		"a header": {func(t *testing.T, a *Archive) {
+			at := a.chain.finalEntry(620).at
+			flipByte(t, a.journal.path(at.Segment), at.Offset+40)
+		}, Range{620, 620}},
+		"a spooled bundle": {func(t *testing.T, a *Archive) { flipByte(t, a.spool.path(100), 200) }, Range{100, 199}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore()
+			a := open(t, s.config(t.TempDir()))
+			feed(t, a, mainChain(2, 650))
+			must(t, a.pack(t.Context()))
+			must(t, a.Close())
+			c.damage(t, a)
+
+			a = open(t, a.config)
+			feed(t, a, mainChain(651, 710))
+			catchUp(t, a)
+			wantGaps(t, a, c.gap)
+			for _, b := range mainChain(c.gap.First, c.gap.Last) {
+				must(t, a.Fill(b))
+			}
+			catchUp(t, a)
+			s.wantBundles(t, mainChain(2, 699))
+		})
+	}
+}
+
+func TestADamagedCheckpointCanBeRemoved(t *testing.T) {
+	s := newStore()
+	a := open(t, s.config(t.TempDir()))
+	feed(t, a, mainChain(50, 950))
+	catchUp(t, a)
+	must(t, a.Close())
+	path := filepath.Join(a.config.Dir, checkpointName)
+	must(t, os.Truncate(path, 10))
+	if _, err := Open(a.config); err == nil || !strings.Contains(err.Error(), "remove it") {
+		t.Fatalf("Open: %v", err)
+	}
+	must(t, os.Remove(path))
+	a = open(t, a.config)
+	catchUp(t, a)
+	wantFinal(t, a, mainChain(50, 948), nil)
+}
+
+func TestAFolderHasOneArchive(t *testing.T) {
+	a := open(t, newStore().config(t.TempDir()))
+	_, err := Open(a.config)
+	wantError(t, "a second Open", err, dirlock.ErrLocked)
+	must(t, a.Close())
+	wantError(t, "Append after Close", a.Append(mainChain(2, 2)[0]), ErrClosed)
+}
+
+// BenchmarkReplay takes blocks through the journal and the spool into a folder store.
+func BenchmarkReplay(b *testing.B) {
+	for _, oneBlocks := range []bool{false, true} {
+		b.Run(fmt.Sprintf("one_blocks=%v", oneBlocks), func(b *testing.B) {
+			a, err := Open(Config{Dir: b.TempDir(), Store: "file://" + b.TempDir(), OneBlocks: oneBlocks})
+			must(b, err)
+			ctx, cancel := context.WithCancel(b.Context())
+			done := make(chan error)
+			go func() { done <- a.Run(ctx) }()
+
+			random := rand.NewChaCha8([32]byte{})
+			parent := idOf("main", block.First-1)
+			b.SetBytes(10_000)
+			b.ResetTimer()
+			for range b.N {
+				next := child(parent, "main", parent.Number())
+				next.Payload = make([]byte, 2_000) // it compresses to a fifth, as real blocks do
+				_, _ = random.Read(next.Payload)
+				next.Payload = bytes.Repeat(next.Payload, 5)
+				must(b, a.Append(next))
+				must(b, a.Throttle(ctx))
+				parent = next.ID
+			}
+			must(b, a.Finish(ctx))
+			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "blocks/s")
+			equal(b, "uploaded", a.Status().Uploaded, max(dbin.Base(parent.Number()), 1)-1)
+			cancel()
+			must(b, <-done)
+			must(b, a.Close())
+		})
+	}
+}
