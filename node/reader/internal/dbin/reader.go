@@ -36,6 +36,8 @@ func Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 		case err == nil:
 		case source.err != nil:
 			yield(nil, source.err)
+		case errors.Is(err, ErrDamaged):
+			yield(nil, err)
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			yield(nil, fmt.Errorf("%w: it ends too early", ErrDamaged))
 		default:
@@ -133,7 +135,7 @@ func readFile(source io.Reader, yield func(*block.Block) bool) error {
 		}
 		b, err := parseEnvelope(data)
 		if err != nil {
-			return fmt.Errorf("entry %d: %w", count, err)
+			return fmt.Errorf("%w: entry %d: %w", ErrDamaged, count, err)
 		}
 		if !yield(b) {
 			return nil
