@@ -26,10 +26,10 @@ import (
 // growth is the ratio of the sizes of two inputs whose costs are compared.
 const growth = 8
 
-// checkGrowth allows three times the linear cost, plus what does not depend on the size: a block's allowance of JSON,
+// checkGrowth allows twice the linear cost, plus what does not depend on the size: a block's allowance of JSON,
 // and the noise of a busy machine. A quadratic cost would be eight times the linear one.
 func checkGrowth(small, large cost) error {
-	if large.bytes > 3*growth*small.bytes+32<<20 || large.cpu > 3*growth*small.cpu+250*time.Millisecond {
+	if large.bytes > 2*growth*small.bytes+32<<20 || large.cpu > 2*growth*small.cpu+250*time.Millisecond {
 		return fmt.Errorf("%d times the input takes %v instead of %v, and allocates %d bytes instead of %d",
 			growth, large.cpu, small.cpu, large.bytes, small.bytes)
 	}
@@ -140,6 +140,7 @@ func samples(t testing.TB, recording []byte) (all []sample) {
 	return append(all, next)
 }
 
+// Run FuzzDecode with -fuzzminimizetime 10x: minimizing inputs of this size would take up all the time.
 func FuzzDecode(f *testing.F) {
 	for _, lines := range scripts() {
 		f.Add(lines)
