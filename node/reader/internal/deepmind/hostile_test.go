@@ -75,7 +75,7 @@ func TestTheJSONOfABlockIsBoundedAndOthersKeepTheirs(t *testing.T) {
 }
 
 func TestManyHeavyABIsTakeBoundedMemory(t *testing.T) {
-	const accounts = 20 // of about 6 MiB each, when parsed
+	const accounts = 20 // of about 9 MiB each, when parsed
 	s := started(v(1))
 	var changes, calls []action
 	for i := range accounts {
@@ -100,6 +100,20 @@ func TestManyHeavyABIsTakeBoundedMemory(t *testing.T) {
 			t.Errorf("block %d has %q; want JSON for the first heavy ABI and the light one, but not for all", b.Number, json)
 		}
 	}
+}
+
+func TestOrdinaryABIsAreDecodedEvenIfTheyOverflowTheCache(t *testing.T) {
+	const accounts = 200 // of about 400 KiB each, like the system contract's
+	var changes, calls []action
+	for i := range accounts {
+		changes = append(changes, setabi(account(i), heavy(170, i)))
+		calls = append(calls, action{account: account(i), name: "act"})
+	}
+	s := started(nil)
+	s.block(10, changes...)
+	s.block(11, slices.Repeat(calls, 2)...)
+	b := readertest.Message(t, readertest.Decode(t, s.Bytes())[1].Payload)
+	equal(t, "JSON", actionJSON(b), slices.Repeat([]string{`{"heavy":7}`}, 2*accounts))
 }
 
 func TestMemoryDoesNotGrowWithTheInput(t *testing.T) {

@@ -2,6 +2,7 @@ package deepmind_test
 
 import (
 	"bytes"
+	"path/filepath"
 	"testing"
 
 	"roundtable/node/reader/internal/block"
@@ -33,6 +34,22 @@ func TestPublicRecordingsEqualTheirReferences(t *testing.T) {
 				}
 			}
 			checkResumption(t, recording, got)
+		})
+	}
+}
+
+func TestOwnRecordingsResumeAtEveryBlock(t *testing.T) {
+	for _, path := range readertest.Recordings(t) {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			recording := readertest.Read(t, path)
+			blocks := readertest.Decode(t, recording)
+			equal(t, "blocks", len(blocks), bytes.Count(recording, []byte("DMLOG ACCEPTED_BLOCK")))
+			for _, b := range blocks {
+				if err := checkPayload(b); err != nil {
+					t.Fatalf("block %d: %v", b.Number(), err)
+				}
+			}
+			checkResumption(t, recording, blocks)
 		})
 	}
 }
