@@ -204,8 +204,12 @@ func (c *conversion) gaps() []span {
 // checkResult reports blocks that were asked for and are not in the output.
 func (c *conversion) checkResult() error {
 	if gaps := c.gaps(); len(gaps) > 0 {
-		return errorf("nodeos executed blocks whose lines did not arrive, as when a pipe's reader dies. "+
-			"Replay from a snapshot before the gap, and convert that too", "there is a gap: %s", listSpans(gaps))
+		hint := "nodeos executed blocks whose lines did not arrive, as when a pipe's reader dies. " +
+			"Replay from a snapshot before the gap, and convert that too"
+		if c.files != nil {
+			hint += ". To go on without those blocks, delete " + c.WorkDir
+		}
+		return errorf(hint, "there is a gap: %s", listSpans(gaps))
 	}
 	switch s, seen := c.summary, c.seen.all; {
 	case s.Interrupted:
