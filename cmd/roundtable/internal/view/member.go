@@ -154,7 +154,7 @@ func nodeState(m wire.Member) any {
 		return term.Red.Paint("waiting")
 	case m.Node == "failed":
 		return term.Red.Paint(m.Node)
-	case m.Paused && hasHead(m):
+	case m.Paused && hasHead(m) && m.Reader == nil: // a reader has no production to pause
 		return "paused"
 	}
 	return m.Node
