@@ -49,7 +49,7 @@ type Reader struct {
 	StoreError   string       `json:"store_error,omitempty"` // of the last attempt, until one succeeds
 	Spool        ReaderSpool  `json:"spool"`
 	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that have other blocks than ours
-	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind that nodeos has written and the reader has not read
+	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind that is written and not read yet
 	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
 	FillError    string       `json:"fill_error,omitempty"` // of the last attempt to fill a gap from other readers
 

@@ -64,7 +64,8 @@ func (s server) all(r *api.Request) (api.Response, error) {
 			var err error
 			if list[i], err = s.ask(r, state.Members[id]); err != nil {
 				list[i] = wire.Reader{
-					Member: id, State: wire.ReaderUnknown, Error: "cannot ask " + id + ": " + err.Error(), Hint: "roundtable status",
+					Member: id, State: wire.ReaderUnknown, Error: "cannot ask " + id + ": " + err.Error(),
+					Hint: "roundtable status",
 				}
 			}
 		})

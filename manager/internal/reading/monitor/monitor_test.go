@@ -45,7 +45,7 @@ func (n network) RoundTrip(r *http.Request) (*http.Response, error) {
 	return recorder.Result(), nil
 }
 
-// TestRoutes has a signer m1, readers r1 and r2, a reader r3 that is down, and r4, which has been restarted as a signer.
+// TestRoutes has a signer m1, readers r1 and r2, a reader r3 that is down, and r4, which was restarted as a signer.
 func TestRoutes(t *testing.T) {
 	secret, id, hash := security.NewToken()
 	commands := []fsm.Command{

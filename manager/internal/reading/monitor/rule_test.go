@@ -59,7 +59,8 @@ func TestRule(t *testing.T) {
 		},
 		"no report": {nil, time.Minute, "warning reader_down: reader r1 does not report its state"},
 		"a newer state": {
-			&health.Reader{State: "dancing", Missing: 1}, time.Minute, "warning reader_down: reader r1 does not report its state",
+			&health.Reader{State: "dancing", Missing: 1}, time.Minute,
+			"warning reader_down: reader r1 does not report its state",
 		},
 		"crashed": {
 			&health.Reader{State: wire.ReaderStopped, Error: "no space left", Head: 5}, 0,
