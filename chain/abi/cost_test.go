@@ -72,15 +72,16 @@ func hostileABIs(n int) map[string][]byte {
 	}
 	words := func(word string) string { return strings.Repeat(" "+word, n) }
 	return map[string][]byte{
-		"uses of a long alias": packABI("s", "alias a "+long, "struct "+long, "variant v"+words("a"), "struct s"+words("f:a")),
-		"a chain of aliases":   packABI("t0", many("alias t%d t%d")...),
-		"a chain of bases":     packABI("t0", many("struct t%d:t%d")...),
-		"doubling":             packABI("t0", append(many("struct t%d a:t%d b:t%[2]d")[:50], "struct t50")...),
-		"undefined types":      packABI("s", "struct s"+words(":")),
-		"escaped names":        packABI("s[]", "struct s "+strings.Repeat("\x01", n)+":bool"),
-		"absent extensions":    packABI("s[]", "struct s"+words("f:bool$")),
-		"many suffixes":        packABI("s", "struct s"+strings.Repeat(" f:bool"+strings.Repeat("[]", 60), n/60)),
-		"empty elements":       packABI("s[][]", "struct s:b", "struct b"),
+		"uses of a long alias": packABI("s", "alias a "+long, "struct "+long,
+			"variant v"+words("a"), "struct s"+words("f:a")),
+		"a chain of aliases": packABI("t0", many("alias t%d t%d")...),
+		"a chain of bases":   packABI("t0", many("struct t%d:t%d")...),
+		"doubling":           packABI("t0", append(many("struct t%d a:t%d b:t%[2]d")[:50], "struct t50")...),
+		"undefined types":    packABI("s", "struct s"+words(":")),
+		"escaped names":      packABI("s[]", "struct s "+strings.Repeat("\x01", n)+":bool"),
+		"absent extensions":  packABI("s[]", "struct s"+words("f:bool$")),
+		"many suffixes":      packABI("s", "struct s"+strings.Repeat(" f:bool"+strings.Repeat("[]", 60), n/60)),
+		"empty elements":     packABI("s[][]", "struct s:b", "struct b"),
 	}
 }
 

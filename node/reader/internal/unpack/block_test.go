@@ -46,7 +46,8 @@ func headerText(more string) string {
 func fullBlock() (data []byte, text string) {
 	deferred := func(status byte) []byte { return join(u8(status), u32(0), varuint(0), u8(0), digest(status)) }
 	data = join(fullHeader,
-		list(packedReceipt(0, transaction, sigK1, sigWA), deferred(1), deferred(2), deferred(3), deferred(4), deferred(5)),
+		list(packedReceipt(0, transaction, sigK1, sigWA),
+			deferred(1), deferred(2), deferred(3), deferred(4), deferred(5)),
 		list(join(u16(3), str("qc")), join(u16(0), str(""))),
 	)
 	text = headerText(fmt.Sprintf(`

@@ -90,9 +90,10 @@ func (s *scanner) string() []byte {
 	quoted := s.text
 	s.expect('"')
 	for i := 0; i < len(s.text); i++ {
-		if s.text[i] == '\\' {
+		switch s.text[i] {
+		case '\\':
 			i++
-		} else if s.text[i] == '"' {
+		case '"':
 			content := s.text[:i]
 			s.text = s.text[i+1:]
 			if bytes.IndexByte(content, '\\') >= 0 {

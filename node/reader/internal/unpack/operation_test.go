@@ -22,7 +22,9 @@ func permission(w *protobuf.Writer, json []byte) error {
 func permissionChange(w *protobuf.Writer, json []byte) error {
 	return unpack.PermissionChange(w, 7, json)
 }
+
 func feature(w *protobuf.Writer, json []byte) error {
+
 	return unpack.Feature(w, field.FeatureOp_Feature, json)
 }
 
@@ -42,7 +44,8 @@ const (
 
 	permissionJSON = `{"usage_id":5,"parent":6,"owner":"a","name":"active","last_updated":"2000-01-01T00:00:00.500",` +
 		`"auth":{"threshold":2,"keys":[{"key":"EOS1","weight":1},{"key":"PUB_WA_2","weight":65535}],` +
-		`"accounts":[{"permission":{"actor":"b","permission":"owner"},"weight":3}],"waits":[{"wait_sec":4,"weight":5}]}}`
+		`"accounts":[{"permission":{"actor":"b","permission":"owner"},"weight":3}],` +
+		`"waits":[{"wait_sec":4,"weight":5}]}}`
 	permissionText = `{
 		id: 7 parent_id: 6 owner: "a" name: "active" last_updated { seconds: 946684800 nanos: 500000000 }
 		authority {
