@@ -45,6 +45,7 @@ type Archive struct {
 	spool     spool
 	cache     cache
 	conflicts map[uint32]conflict // by a bundle's base
+	uploads   uint64
 	finishing bool
 	appended  int   // blocks since Throttle last looked
 	warned    bool  // about blocks before the first

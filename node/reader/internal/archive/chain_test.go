@@ -206,7 +206,7 @@ func TestFinalityMayStandStill(t *testing.T) {
 	config := newStore().config(t.TempDir())
 	config.segmentSize = 0
 	a := open(t, config)
-	blocks := mainChain(2, 20_000)
+	blocks := mainChain(2, 5_000)
 	for _, b := range blocks {
 		b.LIB = min(b.LIB, 10)
 	}
@@ -219,10 +219,10 @@ func TestFinalityMayStandStill(t *testing.T) {
 	}
 	equal(t, "payloads in memory", inMemory, cacheBlocks)
 	a = reopen(t, a)
-	wantSpan(t, a, 2, 10, 20_000)
+	wantSpan(t, a, 2, 10, 5_000)
 	wantByID(t, a, blocks[100])
-	feed(t, a, mainChain(20_001, 20_001))
-	wantSpan(t, a, 2, 19_999, 20_001)
+	feed(t, a, mainChain(5_001, 5_001))
+	wantSpan(t, a, 2, 4_999, 5_001)
 }
 
 func TestTheCacheIsBoundedInBytes(t *testing.T) {

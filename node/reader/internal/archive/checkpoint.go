@@ -64,7 +64,7 @@ func (a *Archive) Sync() error {
 
 	if err := a.journal.sync(a.synced); err != nil {
 		// The kernel may have dropped the data, and a second fsync would succeed all the same.
-		err = fmt.Errorf("sync the reader's blocks: %w", err)
+		err = fmt.Errorf("%w: %w", ErrReopen, err)
 		a.mu.Lock()
 		a.failed = err
 		a.mu.Unlock()

@@ -14,6 +14,8 @@ var (
 	ErrContradiction = errors.New("the block contradicts a final block")
 	// ErrOtherChain means that the store has final blocks that differ from ours. Nothing more is uploaded to it.
 	ErrOtherChain = errors.New("the store holds another chain")
+	// ErrReopen means that an fsync has failed. Only a new Open finds out which blocks have reached the disk.
+	ErrReopen = errors.New("the reader must start again to check its blocks")
 	// ErrClosed is returned after Close.
 	ErrClosed = errors.New("the archive is closed")
 )
@@ -52,6 +54,9 @@ type Status struct {
 	SpooledFiles int
 	SpooledBytes int64
 	Lag          time.Duration // how long the oldest of them has waited
+
+	Uploads        uint64 // files that have reached the store since Open, or were found there
+	UploadFailures uint64 // failed attempts to upload to the store or to search it
 
 	StoreError error    // of the last attempt; nil after a success. See store.Hint.
 	DiskError  error    // of the last attempt to write a bundle; nil after a success

@@ -55,6 +55,21 @@ func TestAFullDiskLosesNothing(t *testing.T) {
 	wantFinal(t, a, mainChain(2, 308), nil)
 }
 
+func TestAFailedSyncIsNotRetried(t *testing.T) {
+	config := newStore().config(t.TempDir())
+	a, err := Open(config)
+	must(t, err)
+	feed(t, a, mainChain(2, 10))
+	broken := a.journal.path(1)
+	must(t, os.Symlink("/dev/full", broken)) // a device cannot be synced
+	wantError(t, "Sync", a.Sync(), ErrReopen)
+	must(t, os.Remove(broken))
+	wantError(t, "the next Sync", a.Sync(), ErrReopen)
+	wantError(t, "Append", a.Append(mainChain(11, 11)[0]), ErrReopen)
+	wantError(t, "Close", a.Close(), ErrReopen)
+	wantSpan(t, open(t, config), 2, 8, 10)
+}
+
 func TestAKilledReaderKeepsItsUnsyncedBlocks(t *testing.T) {
 	a := open(t, newStore().config(t.TempDir()))
 	feed(t, a, mainChain(2, 100))

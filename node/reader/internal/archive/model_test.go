@@ -124,7 +124,7 @@ func (w *world) Reopen(t *rapid.T) {
 	w.synced = len(w.lines)
 	w.open(t, w.archive.config)
 	after := w.archive.Status()
-	before.Lag, after.Lag = 0, 0
+	before.Lag, after.Lag, before.Uploads = 0, 0, 0
 	equal(t, "status", after, before)
 }
 

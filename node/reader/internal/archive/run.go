@@ -32,6 +32,7 @@ type task struct {
 type failure struct {
 	err   error
 	since time.Time
+	count uint64 // of all failed attempts
 }
 
 func newTask() task {
@@ -91,12 +92,12 @@ func (a *Archive) record(t task, err error) {
 	switch before := t.failure.Load(); {
 	case err != nil && before.err == nil:
 		a.log.Warn("the reader cannot save its files and keeps trying", logkey.Err, err, "hint", store.Hint(err))
-		t.failure.Store(failure{err, time.Now()})
+		t.failure.Store(failure{err, time.Now(), before.count + 1})
 	case err != nil:
-		t.failure.Store(failure{err, before.since})
+		t.failure.Store(failure{err, before.since, before.count + 1})
 	case before.err != nil:
 		a.log.Info("the reader saves its files again", "after", time.Since(before.since).Round(time.Second))
-		t.failure.Store(failure{})
+		t.failure.Store(failure{count: before.count})
 	}
 	a.progress.Store(struct{}{})
 }
@@ -105,7 +106,7 @@ func (a *Archive) record(t task, err error) {
 func (a *Archive) hopeless(t task) error {
 	f := t.failure.Load()
 	expired := a.config.Patience > 0 && time.Since(f.since) >= a.config.Patience
-	if expired || errors.Is(f.err, ErrOtherChain) || errors.Is(f.err, ErrClosed) {
+	if expired || errors.Is(f.err, ErrOtherChain) || errors.Is(f.err, ErrReopen) || errors.Is(f.err, ErrClosed) {
 		return f.err
 	}
 	return nil

@@ -17,8 +17,9 @@ func (a *Archive) Status() Status {
 	span := c.span()
 	s := Status{
 		First: span.First, Final: span.Final.Number(), Head: span.Head.Number(), HeadTime: span.Head.Time,
-		Bundled:    c.bundled.last(),
-		Uploaded:   c.bundled.without(a.spool.blocks()).last(),
+		Bundled:  c.bundled.last(),
+		Uploaded: c.bundled.without(a.spool.blocks()).last(),
+		Uploads:  a.uploads, UploadFailures: a.uploader.failure.Load().count,
 		StoreError: a.uploader.lastError(),
 		DiskError:  a.packer.lastError(),
 		Gaps:       c.gaps(),

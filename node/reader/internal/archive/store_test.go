@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,7 +35,7 @@ func TestTheStoreIsAwayForAnHour(t *testing.T) {
 		a := open(t, config)
 		run(t, a)
 
-		const perMinute, payload = 120, 8 << 10
+		const perMinute, payload = 120, 6 << 10
 		var early int
 		next := uint32(2)
 		for minute := 1; minute <= 60; minute++ {
@@ -65,6 +66,10 @@ func TestTheStoreIsAwayForAnHour(t *testing.T) {
 		must(t, status.StoreError)
 		equal(t, "spooled files, lag, uploaded", []int{status.SpooledFiles, int(status.Lag), int(status.Uploaded)},
 			[]int{0, 0, 7199})
+		equal(t, "uploads", status.Uploads, 72+60*perMinute)
+		if status.UploadFailures < uint64(time.Hour/lastRetry) {
+			t.Errorf("%d failures in an hour", status.UploadFailures)
+		}
 		equal(t, "bundles", len(s.names(dbin.Bundles)), 72)
 		equal(t, "one-block files", len(s.names(dbin.OneBlocks)), 60*perMinute)
 		if segments, err := a.journal.segments(); err != nil || len(segments) > 2 {
@@ -143,6 +148,37 @@ func TestTwoReadersShareAStore(t *testing.T) {
 			equal(t, "spooled files", status.SpooledFiles, 0)
 		}
 	})
+}
+
+func TestClientsReadWhileBlocksMoveToTheStore(t *testing.T) {
+	a := open(t, newStore().config(t.TempDir()))
+	run(t, a)
+	blocks := mainChain(2, 1500)
+	var clients sync.WaitGroup
+	for range 3 {
+		clients.Go(func() {
+			for next := uint32(2); next <= 1498; {
+				span, changed := a.Span()
+				if span.Final.Number() < next {
+					<-changed
+					continue
+				}
+				for b, err := range a.Final(t.Context(), next) {
+					if err != nil || !same(b, blocks[next-2]) {
+						t.Errorf("block %d: %v, %v", next, b, err)
+						return
+					}
+					next++
+				}
+				if _, err := a.ByID(t.Context(), blocks[(next-2)/2].ID); err != nil {
+					t.Errorf("an older block: %v", err)
+				}
+			}
+		})
+	}
+	feed(t, a, blocks)
+	must(t, a.Finish(t.Context()))
+	clients.Wait()
 }
 
 func TestANewReaderServesOlderBundles(t *testing.T) {

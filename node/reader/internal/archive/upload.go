@@ -90,11 +90,12 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32) error {
 	} else if err != nil {
 		return err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	if err := os.Remove(a.spool.path(base)); err != nil {
 		return err
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.uploads++
 	a.spool.remove(base)
 	delete(a.conflicts, base)
 	return nil
@@ -209,6 +210,7 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 		}
 		a.mu.Lock()
 		u.marks |= mark
+		a.uploads++
 		a.mu.Unlock()
 	}
 	return nil
