@@ -141,6 +141,30 @@ func TestWaitsForItsCredentialsFile(t *testing.T) {
 	}
 }
 
+func TestDamagedArchive(t *testing.T) {
+	t.Parallel()
+	m, chain := newMember(t, "a"), newChain()
+	m.piece(chain.Run(2, 150))
+	p := m.start()
+	p.await("the upload", func(s wire.Reader) bool { return s.LastUploaded == 99 && s.Head == 150 })
+	p.stop()
+	blocks := filepath.Join(m.job.Dir, "blocks")
+	must(t, os.WriteFile(filepath.Join(blocks, "checkpoint.json"), []byte("{"), 0o600))
+	m.write(chain.Blocks(151, 210))
+
+	// The way out that the hint describes, with a replay.
+	m.job.StartBlock = 2
+	p = m.start()
+	if s := p.awaitState(wire.ReaderFailed); !strings.Contains(s.Hint, blocks) {
+		t.Errorf("got %q with the hint %q", s.Error, s.Hint)
+	}
+	must(t, os.Rename(blocks, blocks+".damaged"))
+	p.await("the gap", func(s wire.Reader) bool { return slices.Equal(s.Gaps, []wire.BlockRange{{From: 100, To: 150}}) })
+	m.piece(chain.Run(90, 210))
+	p.await("the bundle", func(s wire.Reader) bool { return s.LastUploaded == 199 && s.Gaps == nil })
+	expectServed(t, p.client(firehose.ClientConfig{}), 2, 208)
+}
+
 func TestStopBlock(t *testing.T) {
 	t.Parallel()
 	m, chain := newMember(t, "a"), newChain()

@@ -37,6 +37,7 @@ type child struct {
 	job             atomic.Pointer[Job]
 	log             *slog.Logger
 	checkpointBytes int64 // 0 except in tests
+	stop            func()
 
 	opened       atomic.Bool
 	archive      *archive.Archive
@@ -70,10 +71,10 @@ func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writ
 	}
 	defer lock.Close()
 
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
+	ctx, c.stop = context.WithCancel(ctx)
+	defer c.stop()
 	go func() { // not awaited, because a read from stdin cannot be interrupted
-		defer stop()
+		defer c.stop()
 		c.receiveJobs(jobs)
 	}()
 	c.setState(wire.ReaderStarting)
@@ -129,8 +130,8 @@ func (c *child) openPatiently(ctx context.Context) bool {
 			c.setState(wire.ReaderRunning)
 			return true
 		}
-		c.fail(err, "check the disk and the permissions. If "+c.blocksDir()+" is damaged, move it away: the reader "+
-			"then begins anew, and another reader or a replay must supply the blocks that were not uploaded")
+		c.fail(err, "check the disk and the permissions. If "+c.blocksDir()+" is damaged, set reader.start_block "+
+			"and move the folder away: the blocks that are not in the store are then a gap, which is filled")
 		if clock.Sleep(ctx, retryEvery) != nil {
 			return false
 		}
@@ -155,7 +156,7 @@ func (c *child) open() (err error) {
 		return err
 	}
 	c.follower, err = follow.New(follow.Config{
-		Folder: follow.In(job.Dir), Sink: c.archive, CheckpointBytes: c.checkpointBytes, Log: c.log,
+		Folder: follow.In(job.Dir), Sink: sink{c.archive, c.stop}, CheckpointBytes: c.checkpointBytes, Log: c.log,
 	})
 	if err != nil {
 		return errors.Join(err, c.archive.Close())
@@ -199,9 +200,7 @@ func (c *child) work(ctx context.Context) {
 }
 
 func (c *child) upload(ctx context.Context) {
-	if err := c.archive.Run(ctx); err != nil && ctx.Err() == nil {
-		c.fail(err, "restart the manager")
-	}
+	_ = c.archive.Run(ctx) // it retries forever, and shows its errors in its status
 }
 
 // awaitStopBlock returns true when all blocks up to the stop block are here and final, and false when ctx ends.
@@ -223,7 +222,7 @@ func (c *child) awaitStopBlock(ctx context.Context) bool {
 // finish uploads everything, and only then lets the manager stop the node.
 func (c *child) finish(ctx context.Context) {
 	for {
-		err := c.archive.Finish(ctx)
+		err := sink{c.archive, c.stop}.check(c.archive.Finish(ctx))
 		if err == nil {
 			c.log.Info("the stop block is final and uploaded", "block", c.job.Load().StopBlock)
 			c.setState(wire.ReaderFinished)

@@ -63,6 +63,7 @@ func (c *child) addArchive(s *wire.Reader) {
 	}
 	a := c.archive.Status()
 	s.LastBundled, s.LastUploaded, s.Conflicts = a.Bundled, a.Uploaded, a.Conflicts
+	s.Counters.Uploads, s.Counters.UploadFailures = a.Uploads, a.UploadFailures
 	s.Spool = wire.ReaderSpool{Files: a.SpooledFiles, Bytes: a.SpooledBytes, AgeSeconds: a.Lag.Seconds()}
 	if err := cmp.Or(a.DiskError, a.StoreError); err != nil {
 		s.StoreError = withHint(err)

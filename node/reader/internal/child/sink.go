@@ -1,0 +1,26 @@
+package child
+
+import (
+	"errors"
+
+	"roundtable/node/reader/internal/archive"
+	"roundtable/node/reader/internal/block"
+)
+
+// sink passes blocks to the archive, and ends the process if the archive must be opened again. The manager then starts
+// a new one, which resumes at the last checkpoint.
+type sink struct {
+	archive *archive.Archive
+	stop    func()
+}
+
+func (s sink) Append(b *block.Block) error { return s.check(s.archive.Append(b)) }
+
+func (s sink) Sync() error { return s.check(s.archive.Sync()) }
+
+func (s sink) check(err error) error {
+	if errors.Is(err, archive.ErrReopen) {
+		s.stop()
+	}
+	return err
+}
