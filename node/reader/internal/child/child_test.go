@@ -1,6 +1,7 @@
 package child
 
 import (
+	"fmt"
 	"maps"
 	"net"
 	"os"
@@ -40,21 +41,17 @@ func TestReportsWhatItHasDone(t *testing.T) {
 	lines := chain.Run(2, 205)
 	m.piece(lines)
 	expectServed(t, p.client(firehose.ClientConfig{}), 2, 203)
-	got := p.await("the uploads", func(s wire.Reader) bool {
-		return s.LastUploaded == 199 && s.Counters.Blocks == 204 && s.Counters.SentBlocks == 202 && s.Streams == 0 &&
-			s.Head == 205 && s.BacklogBytes == 0 && s.Counters.Uploads == 2
-	})
 	want := wire.Reader{
 		State: wire.ReaderRunning, Head: 205, HeadID: chain.ID(205).String(), HeadTime: "2025-05-08T06:15:02.500Z",
 		First: 2, Final: 203, LastBundled: 199, LastUploaded: 199, Store: m.job.Store, Listen: p.address(),
 		Counters: wire.ReaderCounters{
 			Lines: 4 + 4*204, Bytes: uint64(len(lines)), Blocks: 204, Uploads: 2, Streams: 1, SentBlocks: 202,
-			SentBytes: max(got.Counters.SentBytes, 1),
 		},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
+	p.await(fmt.Sprintf("%+v", want), func(s wire.Reader) bool {
+		want.Counters.SentBytes = max(s.Counters.SentBytes, 1)
+		return cmp.Equal(want, s)
+	})
 	p.stop()
 	if _, backlog, err := m.folder().Measure(); err != nil || backlog != 0 {
 		t.Errorf("a clean end left a backlog of %d: %v", backlog, err)

@@ -137,6 +137,9 @@ func TestTokensFollowTheJob(t *testing.T) {
 }
 
 func TestRenewedCertificatesAreUsed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for several reloads")
+	}
 	t.Parallel()
 	for _, public := range []bool{false, true} {
 		first, second := newCA(t), newCA(t)
