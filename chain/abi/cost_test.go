@@ -87,6 +87,9 @@ func hostileABIs(n int) map[string][]byte {
 
 // Twenty times the size may take 100 times as long, because of caches and garbage collection. Quadratic cost gives 400.
 func TestCostIsLinear(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it parses megabytes of ABIs")
+	}
 	small, large := hostileABIs(2500), hostileABIs(50_000)
 	data := []byte{0xff, 0x7f, 0xff, 0x7f}
 	for name := range small {
