@@ -1,10 +1,10 @@
 // Package archive keeps the reader's blocks: on the local disk until they are final and bundled, then in a store.
 //
 // A block passes through three places. The journal (journal.go) takes it at once, without compression or fsync, and
-// chain.go decides whether it is final, lost or after a gap. Each complete hundred becomes a bundle in the spool
-// (spool.go), which is uploaded when the store can be reached (upload.go). One-block files and forked blocks go from
-// the journal straight to the store. search.go closes gaps with what the store already has, and source.go serves
-// clients from all three places.
+// chain.go and finality.go decide whether it is final, lost or after a gap. Each complete hundred becomes a bundle in
+// the spool (spool.go), which is uploaded when the store can be reached (upload.go). One-block files and forked blocks
+// go from the journal straight to the store. search.go closes gaps with what the store already has, and source.go
+// serves clients from all three places.
 package archive
 
 import (

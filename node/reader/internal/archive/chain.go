@@ -1,13 +1,11 @@
 package archive
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"roundtable/node/reader/internal/block"
-	"roundtable/node/reader/internal/dbin"
 )
 
 // marks say what is known about a block in the journal. They are stored in checkpoints.
@@ -257,97 +255,4 @@ func (c *chain) reattach() {
 	head := c.branch[len(c.branch)-1]
 	c.cutBranch(0)
 	c.setHead(head)
-}
-
-// settle applies the rules of finality after a block was added.
-func (c *chain) settle(e *entry) error {
-	if !e.is(onBranch) {
-		if err := c.finalize(c.provenBy(e)); err != nil {
-			return err
-		}
-	}
-	if len(c.branch) > 0 {
-		if upTo := c.covered(c.head()); upTo >= c.root() {
-			if err := c.finalize(c.branch[upTo-c.root()]); err != nil {
-				return err
-			}
-		}
-	}
-	// Confirmed blocks count only as far as our own node agrees that the chain is final.
-	for _, from := range []uint32{e.Number(), c.tip.Number() + 1} {
-		for number := from; number <= c.horizon() && !c.have.contains(number); number++ {
-			i := slices.IndexFunc(c.entries[number], func(e *entry) bool { return e.is(confirmed) && c.isFinal(e.Parent) })
-			if i < 0 {
-				break
-			}
-			if err := c.finalize(c.entries[number][i]); err != nil {
-				return err
-			}
-		}
-	}
-	c.trimBranch()
-	return nil
-}
-
-// trimBranch takes off the blocks that have become final. It gives up a branch that began after a gap and turned out
-// to be a lost fork, and one that has made the stop block final.
-func (c *chain) trimBranch() {
-	for len(c.branch) > 0 && c.branch[0].is(final) {
-		c.branch[0], c.branch = nil, c.branch[1:]
-	}
-	if len(c.branch) == 0 {
-		return
-	}
-	if root := c.branch[0]; c.agrees(root.Parent, root.ID) != nil || root.is(headerOnly) && c.have.contains(c.stop) {
-		c.cutBranch(0)
-	}
-}
-
-// covered returns the highest number that a block's LIB makes final.
-func (c *chain) covered(h block.Header) uint32 {
-	return min(h.LIB, h.Number(), cmp.Or(c.stop, dbin.MaxNumber))
-}
-
-// provenBy returns the highest block that a block in a gap proves to be final, or nil.
-func (c *chain) provenBy(e *entry) *entry {
-	if c.isFinal(e.ID) {
-		return e
-	}
-	upTo := c.covered(e.Header)
-	if e.is(filled) || c.have.contains(upTo) {
-		return nil
-	}
-	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.covered(parent.Header) == upTo {
-		return nil // that walk has been made, and it is long while finality stands still
-	}
-	for e != nil && e.Number() > upTo {
-		e = c.find(e.Parent)
-	}
-	return e
-}
-
-// finalize makes a block and its ancestors final, or changes nothing if one of them contradicts a final block.
-func (c *chain) finalize(top *entry) error {
-	var path []*entry
-	for e := top; e != nil && !c.have.contains(e.Number()); e = c.find(e.Parent) {
-		if err := c.agrees(e.ID, e.Parent); err != nil {
-			return contradiction(e.Number(), err)
-		}
-		path = append(path, e)
-	}
-	if len(path) == 0 {
-		return nil
-	}
-	first := path[len(path)-1].Number()
-	c.due = c.due || !c.have.contains(first-1) || first < c.tip.Number() // next to a gap, which the store may fill
-	for _, e := range path {
-		e.marks = e.marks&^onBranch | final
-		c.due = c.due || e.Number() == bundleOf(e.Number()).Last || len(c.entries[e.Number()]) > 1
-	}
-	c.have.add(Range{first, top.Number()})
-	if top.Number() > c.tip.Number() {
-		c.tip = top.Header
-	}
-	c.trimBranch()
-	return nil
 }

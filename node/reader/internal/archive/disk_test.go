@@ -162,7 +162,7 @@ func BenchmarkReplay(b *testing.B) {
 			b.ResetTimer()
 			for range b.N {
 				next := child(parent, "main", parent.Number())
-				next.Payload = make([]byte, 2_000) // it compresses to a fifth, as real blocks do
+				next.Payload = make([]byte, 2_000) // it compresses to a fifth
 				_, _ = random.Read(next.Payload)
 				next.Payload = bytes.Repeat(next.Payload, 5)
 				must(b, a.Append(next))

@@ -209,7 +209,8 @@ func oneBlockNames(folder, suffix string, blocks ...[]*block.Block) (names []str
 }
 
 func (s *memoryStore) config(dir string) Config {
-	return Config{Dir: dir, segmentSize: 16 << 10, openStore: func(context.Context) (backup.Store, error) { return s, nil }}
+	openStore := func(context.Context) (backup.Store, error) { return s, nil }
+	return Config{Dir: dir, segmentSize: 16 << 10, openStore: openStore}
 }
 
 func open(t *testing.T, config Config) *Archive {

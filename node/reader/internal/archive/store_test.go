@@ -320,7 +320,8 @@ func TestBundlesThatDisappearAreMissed(t *testing.T) {
 func TestRealStores(t *testing.T) {
 	check := func(t *testing.T, dir string, config Config) {
 		lost := fork("lost", 50, 1)
-		for _, input := range [][]*block.Block{slices.Concat(mainChain(2, 50), lost, mainChain(51, 205)), mainChain(100, 305)} {
+		first := slices.Concat(mainChain(2, 50), lost, mainChain(51, 205))
+		for _, input := range [][]*block.Block{first, mainChain(100, 305)} {
 			config.Dir = t.TempDir()
 			a := open(t, config)
 			feed(t, a, input)
