@@ -132,5 +132,8 @@ func (r *Reading) hear(line []byte) {
 		r.cfg.Log.Warn("cannot read the reader's status", logkey.Err, err)
 		return
 	}
+	if s.State == wire.ReaderStarting {
+		return // it knows nothing yet, so what its predecessor said still decides about the node
+	}
 	r.child.Store(childState{last: s, heard: time.Now(), restarts: r.child.Load().restarts})
 }
