@@ -36,11 +36,8 @@ func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
 			secrets = append(secrets, filepath.Join(home, name))
 		}
 	}
-	stores := slices.Collect(maps.Values(c.Backup.Repositories))
-	if c.Manager.Reader {
-		stores = append(stores, config.Repository{URL: c.Reader.Store, EnvFile: c.Reader.EnvFile})
-	}
-	for _, r := range stores {
+	readerStore := config.Repository{URL: c.Reader.Store, EnvFile: c.Reader.EnvFile}
+	for _, r := range append(slices.Collect(maps.Values(c.Backup.Repositories)), readerStore) {
 		secrets = append(secrets, r.EnvFile, r.EncryptionKeyFile)
 		if env, err := store.ReadEnv(r.EnvFile); err == nil {
 			secrets = append(secrets, credentials(env)...)
