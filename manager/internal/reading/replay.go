@@ -23,7 +23,7 @@ const (
 	// storeWait and peerWait are how long the gaps must stay unchanged first: the store or another reader may fill them.
 	storeWait = 10 * time.Second
 	peerWait  = time.Minute
-	// replayAgain is the pause after a replay could not begin. An operator may add a snapshot or raise the limit.
+	// replayAgain is the pause after an attempt. If no replay could begin, an operator may add a snapshot meanwhile.
 	replayAgain = time.Minute
 )
 
@@ -37,6 +37,7 @@ type replayInput struct {
 	held  bool
 	state *fsm.State // nil: not known to be current
 	self  string
+	limit int // reader.max_replay
 	now   time.Time
 }
 
@@ -45,6 +46,7 @@ type replayPlanner struct {
 	gaps      []wire.BlockRange // at the last look
 	since     time.Time         // when they last changed
 	notBefore time.Time
+	limit     int // at the last look
 	replayed  []wire.BlockRange
 }
 
@@ -52,6 +54,9 @@ type replayPlanner struct {
 func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	if gaps := in.child.last.Gaps; !slices.Equal(gaps, p.gaps) || !in.child.current(in.now) {
 		p.gaps, p.since = gaps, in.now
+	}
+	if in.limit != p.limit {
+		p.limit, p.notBefore = in.limit, time.Time{}
 	}
 	if len(p.gaps) == 0 || in.state == nil || in.held || in.node != node.StateRunning || in.now.Before(p.notBefore) {
 		return nil
@@ -63,7 +68,11 @@ func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	if in.now.Sub(p.since) < wait || in.child.last.BacklogBytes >= caughtUp || occupied(in.state, in.self) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.gaps), p.hadReplay)
+	gaps := slices.DeleteFunc(slices.Clone(p.gaps), p.hadReplay)
+	if len(gaps) > 0 {
+		p.notBefore = in.now.Add(replayAgain)
+	}
+	return gaps
 }
 
 // hadReplay reports whether a gap is what is left of one that was replayed.
@@ -84,11 +93,10 @@ func (r *Reading) replayGaps(ctx context.Context, n Node) {
 	every(ctx, time.Second, func() {
 		in := replayInput{
 			child: r.child.Load(), node: n.Status().State, held: r.hold.Load().cause != "",
-			self: r.cfg.Settings().Manager.ID, now: time.Now(),
+			self: r.cfg.Settings().Manager.ID, limit: r.cfg.Settings().Reader.MaxReplay, now: time.Now(),
 		}
 		in.state, _ = r.cfg.State()
 		if gaps := p.plan(in); len(gaps) > 0 {
-			p.notBefore = in.now.Add(replayAgain)
 			r.replay(ctx, &p, gaps)
 		}
 	})

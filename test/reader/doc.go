@@ -1,0 +1,2 @@
+// Package reader tests members with the role reader on clusters of real processes.
+package reader

@@ -1,0 +1,89 @@
+package reader
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/drill"
+	"roundtable/test/box"
+)
+
+func TestAGapIsFilledByAReplay(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, "max_replay = 0\n")
+	r.signalChild(syscall.SIGSTOP)
+	lost, head := r.piece(), r.Head()
+	r.awaitSeen("blocks that only the node has", func(_ drill.Overview, m wire.Member) bool { return m.Head.Num > head+4 })
+	r.Complete(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
+	box.Must(t, os.Remove(lost))
+	r.signalChild(syscall.SIGKILL)
+
+	r.awaitAlert(wire.AlertReaderGap, true)
+	r.await("why the gap stays", func(s wire.Reader) bool { return strings.Contains(s.FillError, "reader.max_replay") })
+	box.Edit(t, r.reader, map[string]string{`max_replay = 0\n`: ""})
+	r.await("the gap is filled", func(s wire.Reader) bool { return len(s.Gaps) == 0 && !s.Replaying })
+	r.awaitAlert(wire.AlertReaderGap, false)
+	r.servesAll(2)
+}
+
+func TestTheNodeIsHeld(t *testing.T) {
+	t.Parallel()
+	whole := newRig(t, 2, "max_backlog = \"1MiB\"\n")
+	step := func(name string, do func(r *rig)) {
+		if !t.Run(name, func(t *testing.T) { do(whole.in(t)) }) {
+			t.FailNow()
+		}
+	}
+	// filler returns lines that the reader skips.
+	filler := func(kib int) string { return strings.Repeat(strings.Repeat("-", 1023)+"\n", kib) }
+
+	step("not for a rotation", func(r *rig) {
+		pid, piece := r.nodePID(), r.piece()
+		r.print(filler(300))
+		r.await("a new piece", func(wire.Reader) bool { return r.piece() != piece })
+		r.servesAll(2)
+		if info, err := os.Stat(r.piece()); err != nil || info.Size() == 0 || r.nodePID() != pid {
+			r.T.Errorf("the same node does not print to the new piece: %v", err)
+		}
+	})
+	step("for a backlog", func(r *rig) {
+		r.signalChild(syscall.SIGSTOP)
+		r.print(filler(1100))
+		r.awaitHeld(wire.HeldForBacklog)
+		r.awaitAlert(wire.AlertReaderHeld, true)
+		r.signalChild(syscall.SIGCONT)
+		r.servesAll(2)
+	})
+	step("after the stop block", func(r *rig) {
+		stop := r.Head() + 6
+		box.Edit(r.T, r.reader, map[string]string{`\[reader\]\n`: fmt.Sprintf("[reader]\nstop_block = %d\n", stop)})
+		r.awaitHeld(wire.HeldForStopBlock)
+		files, err := filepath.Glob(filepath.Join(r.reader.Home, "reader", "store", "one-blocks", "*.dbin.zst"))
+		box.Must(r.T, err)
+		if len(files) == 0 && stop%100 != 99 || len(files) > 0 && !strings.Contains(files[len(files)-1], fmt.Sprintf("/%010d-", stop)) {
+			r.T.Errorf("the last block in the store is not %d: %q", stop, files)
+		}
+
+		r.Complete(box.Restart(wire.RestartRequest{}), patience) // of the other nodes
+		r.Stop(r.reader)
+		box.Must(r.T, r.StartMember(r.reader))
+		r.await("it is still finished", func(s wire.Reader) bool { return s.Held == wire.HeldForStopBlock })
+		r.awaitHeld(wire.HeldForStopBlock)
+	})
+	step("no longer without a stop block", func(r *rig) {
+		box.Edit(r.T, r.reader, map[string]string{`stop_block = \d+\n`: ""})
+		head := r.Head()
+		r.await("it has caught up", func(s wire.Reader) bool { return s.Head > head && len(s.Gaps) == 0 && !s.Replaying })
+		r.servesAll(2)
+	})
+	step("for a line that cannot be understood", func(r *rig) {
+		r.print("DMLOG NO_SUCH_LINE 1\n")
+		r.awaitHeld(wire.HeldForFailure)
+		r.await("the cause", func(s wire.Reader) bool { return strings.Contains(s.Error, "NO_SUCH_LINE") })
+	})
+}

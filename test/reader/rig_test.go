@@ -1,0 +1,199 @@
+package reader
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/drill"
+	"roundtable/node/reader"
+	"roundtable/test/box"
+)
+
+const patience = 90 * time.Second
+
+// rig is a running cluster and one of its readers.
+type rig struct {
+	*box.Box
+	reader *drill.Member
+	url    string // of the reader's gRPC service
+	client *http.Client
+	token  string
+}
+
+// newRig starts a cluster with one reader. section has more keys for its [reader].
+func newRig(t *testing.T, managers int, section string) *rig {
+	t.Helper()
+	b := box.New(t, built, drill.Options{Managers: managers, Readers: 1})
+	r := &rig{Box: b, reader: b.Readers[0], url: "http://" + b.Readers[0].Firehose(), client: h2Client(t, nil)}
+	box.Edit(t, r.reader, map[string]string{`\[reader\]\n`: "[reader]\n" + section})
+	b.Up()
+	box.Must(t, b.SettleReaders(t.Context()))
+	return r
+}
+
+func (r *rig) in(t *testing.T) *rig {
+	sub := *r
+	sub.Box = r.In(t)
+	return &sub
+}
+
+func h2Client(t *testing.T, conf *tls.Config) *http.Client {
+	transport := &http.Transport{TLSClientConfig: conf, Protocols: new(http.Protocols)}
+	transport.Protocols.SetHTTP2(true)
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	t.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport}
+}
+
+// await returns the reader's status once it is as wanted.
+func (r *rig) await(what string, so func(wire.Reader) bool) (s wire.Reader) {
+	r.T.Helper()
+	r.Eventually(patience, what, func(ctx context.Context) (err error) {
+		if s, err = r.reader.APIClient().Reader(ctx); err == nil && !so(s) {
+			err = fmt.Errorf("%+v", s)
+		}
+		return err
+	})
+	return s
+}
+
+// awaitSeen waits until a member that signs shows the cluster as wanted, so what it shows of the reader has been gossiped.
+func (r *rig) awaitSeen(what string, so func(o drill.Overview, reader wire.Member) bool) {
+	r.T.Helper()
+	r.Eventually(patience, what, func(ctx context.Context) error {
+		o, err := box.OverviewOf(ctx, r.Other(r.reader.ID))
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == r.reader.ID })
+		if i < 0 || !so(o, o.Members[i]) {
+			return fmt.Errorf("members %+v, alerts %q", o.Members, o.Alarms)
+		}
+		return nil
+	})
+}
+
+func (r *rig) awaitAlert(code string, raised bool) {
+	r.T.Helper()
+	r.awaitSeen(fmt.Sprintf("alert %s: %t", code, raised), func(o drill.Overview, _ wire.Member) bool {
+		return raised == slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool { return a.Code == code && a.Member == r.reader.ID })
+	})
+}
+
+// awaitHeld waits until the reader's node has no process, for a cause.
+func (r *rig) awaitHeld(cause string) {
+	r.T.Helper()
+	r.awaitSeen("the node is held for "+cause, func(_ drill.Overview, m wire.Member) bool {
+		return m.Reader != nil && m.Reader.Held == cause && m.Node == "backoff"
+	})
+	if pid, err := r.NodePID(r.reader); !errors.Is(err, drill.ErrNoTarget) {
+		r.T.Fatalf("the held node has process %d: %v", pid, err)
+	}
+}
+
+type blockMetadata struct{ ID, ParentID string }
+
+// fetch asks sf.firehose.v2.Fetch for a block, in the JSON of the Connect protocol.
+func (r *rig) fetch(ctx context.Context, number uint32) (blockMetadata, error) {
+	body := strings.NewReader(fmt.Sprintf(`{"blockNumber": {"num": %d}}`, number))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url+"/sf.firehose.v2.Fetch/Block", body)
+	if err != nil {
+		return blockMetadata{}, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	if r.token != "" {
+		req.Header.Set("Authorization", "Bearer "+r.token)
+	}
+	res, err := r.client.Do(req)
+	if err != nil {
+		return blockMetadata{}, err
+	}
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	if err != nil || res.StatusCode != http.StatusOK {
+		return blockMetadata{}, errors.Join(err, fmt.Errorf("block %d: %s: %s", number, res.Status, text))
+	}
+	var answer struct{ Metadata blockMetadata }
+	return answer.Metadata, json.Unmarshal(text, &answer)
+}
+
+// servesAll waits until the reader has passed the chain's present head, and checks that it serves every block of the chain
+// from first on.
+func (r *rig) servesAll(first uint32) {
+	r.T.Helper()
+	head := r.Head() + 1
+	s := r.await("the reader follows the chain", func(s wire.Reader) bool {
+		return s.State == wire.ReaderRunning && s.Listen != "" && s.Final >= head
+	})
+	if len(s.Gaps) > 0 {
+		r.T.Fatalf("gaps: %+v", s.Gaps)
+	}
+	blocks, err := r.Chain(r.T.Context(), first)
+	box.Must(r.T, err)
+	if len(blocks) <= int(head-first) {
+		r.T.Fatalf("the chain has %d blocks from %d on, and its head was %d", len(blocks), first, head)
+	}
+	for _, want := range blocks[:head-first+1] {
+		got, err := r.fetch(r.T.Context(), want.Num)
+		box.Must(r.T, err)
+		if got.ID != want.ID {
+			r.T.Fatalf("block %d is %s, the chain has %s", want.Num, got.ID, want.ID)
+		}
+	}
+}
+
+// signalChild sends a signal to the reader's process, which is a child of its manager.
+func (r *rig) signalChild(sig syscall.Signal) {
+	r.T.Helper()
+	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.reader.PID()))
+	box.Must(r.T, err)
+	for _, list := range lists {
+		pids, _ := os.ReadFile(list) // a thread may have ended
+		for pid := range strings.FieldsSeq(string(pids)) {
+			if args, _ := os.ReadFile("/proc/" + pid + "/cmdline"); strings.Contains(string(args), reader.Subcommand) {
+				n, err := strconv.Atoi(pid)
+				box.Must(r.T, errors.Join(err, syscall.Kill(n, sig)))
+				return
+			}
+		}
+	}
+	r.T.Fatal("the reader has no process")
+}
+
+// piece returns the file that the node prints to.
+func (r *rig) piece() string {
+	r.T.Helper()
+	path, err := filepath.EvalSymlinks(reader.Link(filepath.Join(r.reader.Home, "reader")))
+	box.Must(r.T, err)
+	return path
+}
+
+// print adds text to what the node has printed.
+func (r *rig) print(text string) {
+	r.T.Helper()
+	f, err := os.OpenFile(r.piece(), os.O_WRONLY|os.O_APPEND, 0)
+	box.Must(r.T, err)
+	_, err = f.WriteString(text)
+	box.Must(r.T, errors.Join(err, f.Close()))
+}
+
+func (r *rig) nodePID() int {
+	r.T.Helper()
+	pid, err := r.NodePID(r.reader)
+	box.Must(r.T, err)
+	return pid
+}
