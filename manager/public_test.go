@@ -25,11 +25,13 @@ func TestPublicMembers(t *testing.T) {
 		"m1": peer(nil), "m2": peer(nil), "m3": peer(nil), "m4": peer(nil),
 		"dead": peer(func(p *health.Peer) { p.Alive = false }), "unfit": peer(func(p *health.Peer) { p.Report.Fit = false }),
 		"leaving": peer(func(p *health.Peer) { p.Report.Leaving = true }), "witness": peer(nil), "unknown": peer(nil),
+		"reader": peer(nil),
 	}
 	state := &fsm.State{Members: map[string]fsm.Member{"witness": {Witness: true, API: "https://w:9080"}}}
 	for _, id := range []string{"m1", "m2", "m3", "m4", "dead", "unfit", "leaving"} {
 		state.Members[id] = fsm.Member{ID: id, API: "https://" + id + ".example.org:9080"}
 	}
+	state.Members["reader"] = fsm.Member{Reader: true, API: "https://r:9080"}
 	state.Lease.Holder = "m3"
 	got := publicMembers("m1", "0.0.0.0:9999", map[string]string{"m4": "10.0.0.4:1"}, state, peers)
 	if len(got) != 3 || got[2] != "m3.example.org:9999" || !slices.Contains(got, "m2.example.org:9999") || !slices.Contains(got, "10.0.0.4:1") {

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +17,11 @@ import (
 func TestAGapIsFilledByAReplay(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1, "max_replay = 0\n")
+	status, body, err := box.HTTP(t.Context(), http.MethodPost, r.reader.NodeHTTP()+"/v1/producer/create_snapshot")
+	if err != nil || status != http.StatusCreated {
+		t.Fatalf("a chain snapshot: %d %s, %v", status, body, err)
+	}
+	r.servesAll(2)
 	r.signalChild(syscall.SIGSTOP)
 	lost, head := r.piece(), r.Head()
 	r.awaitSeen("blocks that only the node has", func(_ drill.Overview, m wire.Member) bool { return m.Head.Num > head+4 })
@@ -28,6 +34,9 @@ func TestAGapIsFilledByAReplay(t *testing.T) {
 	box.Edit(t, r.reader, map[string]string{`max_replay = 0\n`: ""})
 	r.await("the gap is filled", func(s wire.Reader) bool { return len(s.Gaps) == 0 && !s.Replaying })
 	r.awaitAlert(wire.AlertReaderGap, false)
+	if log := box.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
+		t.Error("the replay did not begin at the snapshot")
+	}
 	r.servesAll(2)
 }
 

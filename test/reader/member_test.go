@@ -83,12 +83,12 @@ func TestAHolderBecomesAReader(t *testing.T) {
 	r := &rig{Box: b, reader: holder, url: "https://" + listen, client: h2Client(t, &tls.Config{RootCAs: roots})}
 	r.awaitSeen("its new role", func(_ drill.Overview, m wire.Member) bool { return m.Role == wire.RoleReader })
 	first := r.await("its first block", func(s wire.Reader) bool { return s.Head != 0 && s.Listen != "" }).First
-	if _, err := r.fetch(t.Context(), first); err == nil || !strings.Contains(err.Error(), "unauthenticated") {
+	if _, err := r.fetch(t.Context(), first); !errors.Is(err, errUnauthenticated) {
 		t.Errorf("without a token: %v", err)
 	}
 
 	token := box.Call(t, b.Other(holder.ID).APIClient().CreateToken, wire.TokenRequest{Name: "indexer", Role: "read"})
-	r.token = token.Secret
+	r.token = token.Token
 	b.Eventually(patience, "a new token counts", func(ctx context.Context) error {
 		_, err := r.fetch(ctx, first)
 		return err

@@ -3,10 +3,8 @@ package reader
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -34,10 +32,10 @@ type rig struct {
 	token  string
 }
 
-// newRig starts a cluster with one reader. section has more keys for its [reader].
+// newRig starts a cluster with one reader, on a real nodeos if there is one. section has more keys for its [reader].
 func newRig(t *testing.T, managers int, section string) *rig {
 	t.Helper()
-	b := box.New(t, built, drill.Options{Managers: managers, Readers: 1})
+	b := box.New(t, built, drill.Options{Managers: managers, Readers: 1, Nodeos: os.Getenv("ROUNDTABLE_TEST_NODEOS")})
 	r := &rig{Box: b, reader: b.Readers[0], url: "http://" + b.Readers[0].Firehose(), client: h2Client(t, nil)}
 	box.Edit(t, r.reader, map[string]string{`\[reader\]\n`: "[reader]\n" + section})
 	b.Up()
@@ -105,32 +103,6 @@ func (r *rig) awaitHeld(cause string) {
 	}
 }
 
-type blockMetadata struct{ ID, ParentID string }
-
-// fetch asks sf.firehose.v2.Fetch for a block, in the JSON of the Connect protocol.
-func (r *rig) fetch(ctx context.Context, number uint32) (blockMetadata, error) {
-	body := strings.NewReader(fmt.Sprintf(`{"blockNumber": {"num": %d}}`, number))
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url+"/sf.firehose.v2.Fetch/Block", body)
-	if err != nil {
-		return blockMetadata{}, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	if r.token != "" {
-		req.Header.Set("Authorization", "Bearer "+r.token)
-	}
-	res, err := r.client.Do(req)
-	if err != nil {
-		return blockMetadata{}, err
-	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	if err != nil || res.StatusCode != http.StatusOK {
-		return blockMetadata{}, errors.Join(err, fmt.Errorf("block %d: %s: %s", number, res.Status, text))
-	}
-	var answer struct{ Metadata blockMetadata }
-	return answer.Metadata, json.Unmarshal(text, &answer)
-}
-
 // servesAll waits until the reader has passed the chain's present head, and checks that it serves every block of the chain
 // from first on.
 func (r *rig) servesAll(first uint32) {
@@ -150,8 +122,8 @@ func (r *rig) servesAll(first uint32) {
 	for _, want := range blocks[:head-first+1] {
 		got, err := r.fetch(r.T.Context(), want.Num)
 		box.Must(r.T, err)
-		if got.ID != want.ID {
-			r.T.Fatalf("block %d is %s, the chain has %s", want.Num, got.ID, want.ID)
+		if got != want.ID {
+			r.T.Fatalf("block %d is %s, the chain has %s", want.Num, got, want.ID)
 		}
 	}
 }
