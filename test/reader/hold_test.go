@@ -78,7 +78,7 @@ func TestTheNodeIsHeld(t *testing.T) {
 			r.T.Errorf("the last block in the store is not %d: %q", stop, files)
 		}
 
-		r.Complete(box.Restart(wire.RestartRequest{}), patience) // of the other nodes
+		r.Complete(box.Restart(wire.RestartRequest{Rolling: true}), patience) // of the other nodes
 		r.Stop(r.reader)
 		box.Must(r.T, r.StartMember(r.reader))
 		r.await("it is still finished", func(s wire.Reader) bool { return s.Held == wire.HeldForStopBlock })

@@ -41,7 +41,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 	})
 	step("a rolling restart", func(r *rig) {
 		before := r.nodePID()
-		r.Complete(box.Restart(wire.RestartRequest{}), patience)
+		r.Complete(box.Restart(wire.RestartRequest{Rolling: true}), patience)
 		if r.nodePID() == before {
 			r.T.Error("its node was not restarted")
 		}
