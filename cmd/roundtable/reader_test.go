@@ -52,7 +52,7 @@ func TestReaderCommands(t *testing.T) {
 	try(lines, "- --fire --stop-block 99 --out file://DIR/url?create_dir=true --one-blocks")
 	try(lines[:len(lines)-100], "-")
 	try(lines+"DMLOG \x1b[2J\n", "-")
-	try(lines+strings.Replace(lines[:strings.Index(lines, "DMLOG ACCEPTED")], "spring 1 0", "spring 9 0", 1), "-")
+	try(lines+"DMLOG DEEP_MIND_VERSION spring 9 0\n", "-")
 	try("info  nodeos started\n", "-")
 	for _, line := range []string{
 		"--json", "DIR/missing", "DIR", "- --json --fire", "- --one-blocks", "- --out=", "- --out DIR --suffix bp-1",
@@ -87,7 +87,7 @@ func TestReaderCommands(t *testing.T) {
 func TestReaderInterrupted(t *testing.T) {
 	dir := t.TempDir()
 	stdin, nodeos := io.Pipe()
-	defer stdin.Close()
+	defer func() { _ = stdin.Close() }()
 	out, errs, ended := newLines(), newLines(), make(chan int)
 	go func() {
 		ended <- run([]string{"reader", "-", "--fire", "--out", dir},

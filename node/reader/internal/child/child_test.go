@@ -112,7 +112,8 @@ func TestReadsWithoutItsPortAndItsStore(t *testing.T) {
 	s := p.await("both errors", func(s wire.Reader) bool {
 		return s.Head == 150 && s.LastBundled == 99 && s.ListenError != "" && s.StoreError != ""
 	})
-	if s.State != wire.ReaderRunning || s.Listen != "" || s.Spool.Files != 1 || !strings.Contains(s.ListenError, "in use") {
+	if s.State != wire.ReaderRunning || s.Listen != "" || s.Spool.Files != 1 ||
+		!strings.Contains(s.ListenError, "in use") {
 		t.Errorf("got %+v", s)
 	}
 

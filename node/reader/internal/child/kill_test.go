@@ -190,7 +190,12 @@ func (p *process) catchUp(r recording, offset int) {
 		return
 	}
 	number := min(r.blocks[written-1].Number(), s.StopBlock)
-	for range p.client(firehose.ClientConfig{}).Stream(p.t.Context(), firehose.Request{Start: int64(number)}) {
-		break
+	client := firehose.NewClient(firehose.ClientConfig{Address: s.Listen})
+	defer client.Close()
+	for _, err := range client.Stream(p.t.Context(), firehose.Request{Start: int64(number)}) {
+		if err != nil { // a stream may end only for the stop block
+			p.awaitState(wire.ReaderFinished)
+		}
+		return
 	}
 }

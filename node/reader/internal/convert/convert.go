@@ -137,11 +137,13 @@ func (c *conversion) endOfInput(ctx context.Context, last item) error {
 	if last.warning != "" {
 		c.warn("%s", last.warning)
 	}
-	if c.summary.Interrupted && last.err != nil { // the writer was probably interrupted too
-		c.warn("%v", last.err)
-		return nil
+	if !c.summary.Interrupted {
+		return last.err
 	}
-	return last.err
+	if last.err != nil { // the writer was probably interrupted too
+		c.warn("%v", last.err)
+	}
+	return nil
 }
 
 func (c *conversion) write(ctx context.Context, b *block.Block) error {

@@ -17,7 +17,9 @@ func (s span) String() string {
 }
 
 // within reports whether some of the span is between start and stop. A stop of 0 is no limit.
-func (s span) within(start, stop uint32) bool { return s.last >= start && (stop == 0 || s.first <= stop) }
+func (s span) within(start, stop uint32) bool {
+	return s.last >= start && (stop == 0 || s.first <= stop)
+}
 
 func listSpans(spans []span) string {
 	const limit = 5

@@ -66,10 +66,10 @@ func diskFailure(at position, cause error) *Failure {
 // loadFailure returns nil if the last process did not fail.
 func (f Folder) loadFailure() *Failure {
 	var failure Failure
-	if data, err := os.ReadFile(f.path(failureName)); err != nil || json.Unmarshal(data, &failure) != nil {
-		return nil
+	if data, err := os.ReadFile(f.path(failureName)); err == nil && json.Unmarshal(data, &failure) == nil {
+		return &failure
 	}
-	return &failure
+	return nil
 }
 
 // saveFailure ignores errors, since the failure may be a full disk. The next process then finds it by itself.

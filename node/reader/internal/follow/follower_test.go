@@ -178,7 +178,7 @@ func TestRepairedPieceIsReadWithoutAGap(t *testing.T) {
 	f.piece(f.chain.Run(2, 4))
 	f.piece([]byte("DMLOG NOVELTY 1\n"), f.chain.Blocks(5, 6))
 	f.start(1)
-	f.awaitFailure()
+	_ = f.awaitFailure()
 	repaired := f.folder.path("repaired")
 	f.must(os.WriteFile(repaired, f.chain.Blocks(5, 6), 0o600))
 	f.must(os.Rename(repaired, f.folder.piece(2)))

@@ -18,13 +18,14 @@ const (
 // watcher waits for writes in a folder. Package watch is too slow for this: it waits until a file has settled.
 type watcher struct {
 	inotify *fsnotify.Watcher // nil if the system has none left
+	log     *slog.Logger
 }
 
 func watchFolder(folder Folder, log *slog.Logger) *watcher {
 	inotify, err := fsnotify.NewWatcher()
 	if err == nil {
 		if err = inotify.Add(string(folder)); err == nil {
-			return &watcher{inotify}
+			return &watcher{inotify, log}
 		}
 		_ = inotify.Close()
 	}
@@ -43,7 +44,8 @@ func (w *watcher) wait(ctx context.Context) error {
 	}
 	select {
 	case <-events:
-	case <-overflows:
+	case err := <-overflows:
+		w.log.Debug("inotify has dropped events", logkey.Err, err)
 	case <-time.After(poll):
 	case <-ctx.Done():
 	}
