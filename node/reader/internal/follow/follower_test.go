@@ -103,6 +103,24 @@ func TestKilledNodeos(t *testing.T) {
 	f.expect([2]uint32{2, 5}, [2]uint32{4, 8})
 }
 
+func TestOpening(t *testing.T) {
+	f := newFixture(t)
+	for lines, want := range map[string]opening{
+		"":                               undecided,
+		"DMLOG FEATURE_OP ACTIVATE 00\n": undecided,
+		"DMLOG DEEP_MIND_VERSION spring": undecided,
+		"DMLOG FEATURE_OP ACTIVATE 00\nDMLOG DEEP_MIND_VERSION spring 1 0\n": withStart,
+		"DMLOG RLIMIT_OP CONFIG INS {}\n":                                    withStart,
+		"DMLOG RLIMIT_OP CONFIG UPD {}\nDMLOG START_BLOCK 5\n":               withoutStart,
+		"DMLOG FEATURE_OP\x00":                                               withoutStart,
+	} {
+		f.piece([]byte(lines))
+		if got, err := f.folder.opening(f.folder.linked()); err != nil || got != want {
+			t.Errorf("%q: got %d, %v; want %d", lines, got, err, want)
+		}
+	}
+}
+
 func TestPowerLoss(t *testing.T) {
 	zeros := make([]byte, 4096)
 	for name, damage := range map[string]func(f *fixture){

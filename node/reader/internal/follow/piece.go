@@ -78,6 +78,7 @@ const (
 )
 
 // opening finds out whether nodeos started with a piece. Some operations come before the version line, but no block.
+// Those of the genesis state belong to block 2, so their first one counts as a start even without that line.
 func (f Folder) opening(number uint64) (opening, error) {
 	piece, err := f.open(position{Piece: number})
 	if err != nil {
@@ -93,7 +94,8 @@ func (f Folder) opening(number uint64) (opening, error) {
 			return undecided, nil
 		case err != nil, bytes.HasPrefix(line, []byte("DMLOG START_BLOCK ")):
 			return withoutStart, nil
-		case bytes.HasPrefix(line, []byte("DMLOG DEEP_MIND_VERSION ")):
+		case bytes.HasPrefix(line, []byte("DMLOG DEEP_MIND_VERSION ")),
+			bytes.HasPrefix(line, []byte("DMLOG RLIMIT_OP CONFIG INS ")):
 			return withStart, nil
 		}
 	}
