@@ -36,7 +36,7 @@ type Reader struct {
 	// stop the node while unread deep-mind lines, or files that wait for the store, take more than this
 	MaxBacklog Size `toml:"max_backlog" change:"live"`
 	MaxStreams int  `toml:"max_streams" change:"live"` // maximum concurrent gRPC streams
-	// most blocks that the node replays for a gap that nothing else has filled; no new block is served meanwhile; 0: none
+	// most blocks to replay for a gap that nothing else has filled; no new block is served meanwhile; 0: none
 	MaxReplay int `toml:"max_replay" change:"live"`
 }
 
@@ -124,14 +124,16 @@ func (c *Config) checkReaderRole(found *problems) {
 		}
 	}
 	if c.PublicAPI.Listen != "" {
-		found.add(c, "public_api.listen", "serve the public API on the other members", "a reader's node takes no transactions")
+		found.add(c, "public_api.listen", "serve the public API on the other members",
+			"a reader's node takes no transactions")
 	}
 	if c.Backup.AutoRestore == RestoreFirst {
 		found.add(c, "backup.auto_restore", "leave it out: a reader replays first", "a restore may skip blocks")
 	}
 	for _, arg := range c.Node.Args {
 		if strings.Contains(arg, "signature-provider") || strings.Contains(arg, "=KEY:") {
-			found.add(c, "node.args", "take the key out, or set manager.reader = false", "names a key, and a reader never signs")
+			found.add(c, "node.args", "take the key out, or set manager.reader = false",
+				"names a key, and a reader never signs")
 			return
 		}
 	}

@@ -150,8 +150,8 @@ func (c *Config) checkAddresses(found *problems) {
 	}
 	ports := map[string]string{}
 	for _, key := range []string{
-		"manager.api", "manager.raft", "manager.gossip", "manager.agent_check", "public_api.listen", "node.http", "node.p2p",
-		"reader.listen",
+		"manager.api", "manager.raft", "manager.gossip", "manager.agent_check", "public_api.listen", "node.http",
+		"node.p2p", "reader.listen",
 	} {
 		addr, ok := listen[key]
 		if !ok {

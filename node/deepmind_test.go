@@ -109,7 +109,8 @@ func TestTiersUp(t *testing.T) {
 }
 
 func TestATrialPrintsNoDeepMind(t *testing.T) {
-	if got := trialArgs([]string{"--deep-mind", "--deep", "--wasm-runtime=eos-vm"}); !slices.Equal(got, []string{"--wasm-runtime=eos-vm"}) {
+	got := trialArgs([]string{"--deep-mind", "--deep", "--wasm-runtime=eos-vm"})
+	if !slices.Equal(got, []string{"--wasm-runtime=eos-vm"}) {
 		t.Errorf("%q", got)
 	}
 }

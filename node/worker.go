@@ -29,7 +29,7 @@ type WorkerConfig struct {
 	// bytes. A slow Line blocks the worker's writes. nil = discard.
 	Line func([]byte)
 
-	// Said receives each line of stderr in the same way, cut if it is long. nil = only the last ones are kept, for the error.
+	// Said receives each line of stderr in the same way, cut if it is long; nil = only the error has the last ones.
 	Said func([]byte)
 
 	Nice     bool          // nice 19 and the idle I/O class: it only gets spare resources

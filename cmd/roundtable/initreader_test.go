@@ -13,7 +13,8 @@ import (
 func TestInitReaders(t *testing.T) {
 	dir := t.TempDir()
 	common := []string{"init", "--cluster", "c", "--producers", "bp", "--nodeos", "/bin/true"}
-	out := mustRun(t, slices.Concat(common, []string{"--home", filepath.Join(dir, "one", "r"), "--id", "r", "--advertise", "h", "--reader"})...)
+	one := []string{"--home", filepath.Join(dir, "one", "r"), "--id", "r", "--advertise", "h", "--reader"}
+	out := mustRun(t, slices.Concat(common, one)...)
 	if strings.Contains(out, "private key") || strings.Contains(out, "gate") {
 		t.Errorf("it speaks of signing:\n%s", out)
 	}

@@ -258,7 +258,7 @@ func (n *Node) Run(ctx context.Context, beside ...func(context.Context)) error {
 	serving := make(chan error, 1)
 	serve, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
-	loops := append(beside, n.Monitor.Run, n.identify)
+	loops := append([]func(context.Context){n.Monitor.Run, n.identify}, beside...)
 	if n.Gate == nil {
 		serving <- nil
 	} else {

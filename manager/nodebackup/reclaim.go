@@ -10,8 +10,8 @@ import (
 	"roundtable/node"
 )
 
-// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may need.
-// It returns what it removed, "" for nothing.
+// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may
+// need. It returns what it removed, "" for nothing.
 func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	if !node.SameDisk(dir, r.localFolder()) {
 		return "", nil

@@ -51,9 +51,9 @@ func planRewind(c node.Contents, shots []node.SnapshotFile, first, most uint32) 
 	from, ok := newestBefore(shots, first)
 	switch {
 	case c.First > first:
-		return from, fmt.Errorf("its block log begins at block %d (hint: restore a backup from before block %d)", c.First, first)
+		return from, fmt.Errorf("its block log begins at block %d (hint: restore an older backup)", c.First)
 	case !ok && !c.Replayable():
-		return from, fmt.Errorf("it has no chain snapshot from before block %d (hint: put one into its snapshots folder)", first)
+		return from, fmt.Errorf("it has no chain snapshot from before block %d (hint: put one in snapshots/)", first)
 	case !ok:
 		from.Num = 1
 	}

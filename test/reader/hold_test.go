@@ -74,7 +74,8 @@ func TestTheNodeIsHeld(t *testing.T) {
 		r.awaitHeld(wire.HeldForStopBlock)
 		files, err := filepath.Glob(filepath.Join(r.reader.Home, "reader", "store", "one-blocks", "*.dbin.zst"))
 		box.Must(r.T, err)
-		if len(files) == 0 && stop%100 != 99 || len(files) > 0 && !strings.Contains(files[len(files)-1], fmt.Sprintf("/%010d-", stop)) {
+		bundled := stop%100 == 99
+		if n := len(files); !bundled && (n == 0 || !strings.Contains(files[n-1], fmt.Sprintf("/%010d-", stop))) {
 			r.T.Errorf("the last block in the store is not %d: %q", stop, files)
 		}
 

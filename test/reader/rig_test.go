@@ -69,7 +69,7 @@ func (r *rig) await(what string, so func(wire.Reader) bool) (s wire.Reader) {
 	return s
 }
 
-// awaitSeen waits until a member that signs shows the cluster as wanted, so what it shows of the reader has been gossiped.
+// awaitSeen waits until another member, which knows the reader from gossip, shows the cluster as wanted.
 func (r *rig) awaitSeen(what string, so func(o drill.Overview, reader wire.Member) bool) {
 	r.T.Helper()
 	r.Eventually(patience, what, func(ctx context.Context) error {
@@ -88,7 +88,8 @@ func (r *rig) awaitSeen(what string, so func(o drill.Overview, reader wire.Membe
 func (r *rig) awaitAlert(code string, raised bool) {
 	r.T.Helper()
 	r.awaitSeen(fmt.Sprintf("alert %s: %t", code, raised), func(o drill.Overview, _ wire.Member) bool {
-		return raised == slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool { return a.Code == code && a.Member == r.reader.ID })
+		wanted := func(a wire.Alert) bool { return a.Code == code && a.Member == r.reader.ID }
+		return raised == slices.ContainsFunc(o.Alerts, wanted)
 	})
 }
 
@@ -103,8 +104,8 @@ func (r *rig) awaitHeld(cause string) {
 	}
 }
 
-// servesAll waits until the reader has passed the chain's present head, and checks that it serves every block of the chain
-// from first on.
+// servesAll waits until the reader has passed the chain's present head, and checks that it serves every block of the
+// chain from first on.
 func (r *rig) servesAll(first uint32) {
 	r.T.Helper()
 	head := r.Head() + 1
@@ -128,8 +129,13 @@ func (r *rig) servesAll(first uint32) {
 	}
 }
 
-// signalChild sends a signal to the reader's process, which is a child of its manager.
 func (r *rig) signalChild(sig syscall.Signal) {
+	r.T.Helper()
+	box.Must(r.T, syscall.Kill(r.childPID(), sig))
+}
+
+// childPID returns the reader's process, which is a child of its manager.
+func (r *rig) childPID() int {
 	r.T.Helper()
 	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.reader.PID()))
 	box.Must(r.T, err)
@@ -138,12 +144,13 @@ func (r *rig) signalChild(sig syscall.Signal) {
 		for pid := range strings.FieldsSeq(string(pids)) {
 			if args, _ := os.ReadFile("/proc/" + pid + "/cmdline"); strings.Contains(string(args), reader.Subcommand) {
 				n, err := strconv.Atoi(pid)
-				box.Must(r.T, errors.Join(err, syscall.Kill(n, sig)))
-				return
+				box.Must(r.T, err)
+				return n
 			}
 		}
 	}
 	r.T.Fatal("the reader has no process")
+	return 0
 }
 
 // piece returns the file that the node prints to.

@@ -55,7 +55,8 @@ func TestAHeldReaderIsLeftOut(t *testing.T) {
 		t.Errorf("not held: members %q, offers %q", ids, offers)
 	}
 	w.reader("b", "stop_block")
-	if ids, offers := allButHeld(w.s, w.peers), planRollout(w.s, w.peers, w.at); !slices.Equal(ids, []string{"a", "c"}) || len(offers) > 0 {
+	ids, offers := allButHeld(w.s, w.peers), planRollout(w.s, w.peers, w.at)
+	if !slices.Equal(ids, []string{"a", "c"}) || len(offers) > 0 {
 		t.Errorf("held: members %q, offers %q", ids, offers)
 	}
 	for _, why := range []string{w.look().cannotRoll([]string{"b"}), w.look().memberRollout("b").Reason} {

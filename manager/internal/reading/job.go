@@ -63,6 +63,7 @@ func (r *Reading) configuredJob() reader.Job {
 
 // with completes a job.
 func (a access) with(job reader.Job) reader.Job {
-	job.Tokens, job.TokensKnown, job.Admitted, job.Removed, job.Peers = a.tokens, a.complete, a.admitted, a.removed, a.peers
+	job.Tokens, job.TokensKnown = a.tokens, a.complete
+	job.Admitted, job.Removed, job.Peers = a.admitted, a.removed, a.peers
 	return job
 }

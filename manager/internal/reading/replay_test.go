@@ -18,12 +18,13 @@ var errTooOld = errors.New("too old")
 
 func TestWhenToReplay(t *testing.T) {
 	const never = 0
+	other := fsm.Member{Reader: true, Firehose: "c:1"}
 	for name, test := range map[string]struct {
 		change func(*replayInput)
 		after  time.Duration
 	}{
 		"alone":               {func(*replayInput) {}, storeWait},
-		"with another reader": {func(in *replayInput) { in.state.Members["c"] = fsm.Member{Reader: true, Firehose: "c:1"} }, peerWait},
+		"with another reader": {func(in *replayInput) { in.state.Members["c"] = other }, peerWait},
 		"the gap shrinks":     {func(in *replayInput) { in.child.last.Gaps[0].From = uint32(in.now.Unix()) }, never},
 		"no gap":              {func(in *replayInput) { in.child.last.Gaps = nil }, never},
 		"a silent child":      {func(in *replayInput) { in.child.heard = in.now.Add(-staleAfter) }, never},
@@ -75,7 +76,8 @@ func TestEachGapGetsOneReplay(t *testing.T) {
 		if r.pass(long, nil); !slices.Equal(r.rewinds, []uint32{200}) {
 			t.Errorf("replays for %v", r.rewinds)
 		}
-		if r.pass(long, func() { r.oldestLog = 1 }); !slices.Equal(r.rewinds, []uint32{200, 10}) || r.Status().FillError != "" {
+		r.pass(long, func() { r.oldestLog = 1 })
+		if !slices.Equal(r.rewinds, []uint32{200, 10}) || r.Status().FillError != "" {
 			t.Errorf("once older blocks are there: replays for %v, %+v", r.rewinds, r.Status())
 		}
 	})

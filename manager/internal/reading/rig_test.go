@@ -19,8 +19,8 @@ import (
 	"roundtable/node/reader"
 )
 
-// rig is a Reading with a fake child and a fake node, in virtual time. A test may read the plain fields between calls of
-// pass, which waits until all goroutines are blocked.
+// rig is a Reading with a fake child and a fake node, in virtual time. A test may read the plain fields between calls
+// of pass, which waits until all goroutines are blocked.
 type rig struct {
 	*Reading
 	settings atomic.Pointer[config.Config]
