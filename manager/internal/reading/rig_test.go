@@ -72,11 +72,11 @@ func (r *rig) start(t *testing.T) {
 
 // pass makes a change, which may be nil, and lets time pass.
 func (r *rig) pass(d time.Duration, change func()) {
+	r.mu.Lock() // also orders the test's earlier reads before the writes to come
 	if change != nil {
-		r.mu.Lock()
 		change()
-		r.mu.Unlock()
 	}
+	r.mu.Unlock()
 	time.Sleep(d)
 	synctest.Wait()
 }
