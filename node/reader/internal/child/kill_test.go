@@ -79,7 +79,10 @@ func newRecording(t *testing.T, name string, lines []byte) recording {
 }
 
 func killRecordings(t *testing.T) []recording {
-	recordings := []recording{newRecording(t, "made-up", newChain().Run(2, 450))}
+	recordings := []recording{
+		newRecording(t, "history", readertest.Read(t, readertest.Path("history.dmlog.gz"))),
+		newRecording(t, "made-up", newChain().Run(2, 450)),
+	}
 	if os.Getenv(readertest.PublicVariable) != "" {
 		for _, name := range []string{"leap5", "savanna-forks"} {
 			lines := readertest.Read(t, readertest.PublicPath(t, name+".dmlog.gz"))
