@@ -16,6 +16,8 @@ import (
 	"roundtable/node/reader/internal/readertest"
 )
 
+const benchRecording = "transfers.dmlog.gz"
+
 // cost is what the whole process has used, the garbage collector included.
 type cost struct {
 	cpu            time.Duration
@@ -102,4 +104,13 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-const benchRecording = "transfers.dmlog.gz"
+func TestDecodingStaysWithinItsAllocationTargets(t *testing.T) {
+	recording := readertest.Read(t, readertest.Path(benchRecording))
+	used := measure(t, func() { readertest.Decode(t, recording) })
+	if lines := bytes.Count(recording, []byte("\n")); used.objects > uint64(10*lines) {
+		t.Errorf("%d allocations for %d lines, want at most 10 a line", used.objects, lines)
+	}
+	if used.bytes > uint64(3*len(recording)) {
+		t.Errorf("%d bytes allocated for %d bytes of input, want at most 3 for each", used.bytes, len(recording))
+	}
+}
