@@ -75,6 +75,9 @@ func TestTheJSONOfABlockIsBoundedAndOthersKeepTheirs(t *testing.T) {
 }
 
 func TestManyHeavyABIsTakeBoundedMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills the cache of ABIs")
+	}
 	const accounts = 20 // of about 9 MiB each, when parsed
 	s := started(v(1))
 	var changes, calls []action
@@ -103,6 +106,9 @@ func TestManyHeavyABIsTakeBoundedMemory(t *testing.T) {
 }
 
 func TestOrdinaryABIsAreDecodedEvenIfTheyOverflowTheCache(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills the cache of ABIs")
+	}
 	const accounts = 200 // of about 400 KiB each, like the system contract's
 	var changes, calls []action
 	for i := range accounts {
