@@ -276,8 +276,25 @@ func TestSupervisorCrashBudget(t *testing.T) {
 	}
 }
 
+// blockedWriter discards what it gets, once it is closed.
+type blockedWriter chan struct{}
+
+func (w blockedWriter) Write(p []byte) (int, error) {
+	<-w
+	return len(p), nil
+}
+
 func TestSupervisorStartTimeout(t *testing.T) {
-	r := newRig(t, "hang", func(c *Config) { c.StartTimeout = 100 * time.Millisecond; c.Budget.Exits = 1 })
+	// The supervisor logs an error before it sends SIGTERM. It waits there until the new process ignores that signal.
+	log := make(blockedWriter)
+	r := newRig(t, "hang", func(c *Config) {
+		c.StartTimeout, c.StopTimeout, c.Budget.Exits = 100*time.Millisecond, 100*time.Millisecond, 1
+		c.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))
+	})
+	func() {
+		defer close(log)
+		eventually(t, time.Minute, func() bool { return r.starts()[0] != "" })
+	}()
 	st := r.until("failed", isState(StateFailed))
 	if st.LastExit.Cause != CauseStartTimeout || !st.LastExit.Suspect || st.LastExit.Signal != syscall.SIGKILL {
 		t.Error(st)

@@ -253,14 +253,16 @@ func TestUnixURLWithAPathHangs(t *testing.T) {
 	r := newRig(t, "a", writeGenesis(t), keosdConfig("unix://"+sock+"/v1/wallet/sign_digest"))
 	p := r.start("-e", "--genesis-json", r.genesis)
 	p.stderr.wait(t, 1, `for API categories: all$`)
-	until(t, "busy", func() bool {
+	userTicks := func() int {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.cmd.Process.Pid))
 		if err != nil {
-			return false
+			t.Fatal(err)
 		}
-		f := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-		return atoi(f[11]) > 100 // a second of user time
-	})
+		return atoi(strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))[11])
+	}
+	// 150 ms is far more than a node needs until its first signature, and a busy machine grants it within seconds.
+	started := userTicks()
+	until(t, "busy", func() bool { return userTicks() >= started+15 })
 	if a := p.info(); a.Head != 1 {
 		t.Errorf("head %d", a.Head)
 	}
