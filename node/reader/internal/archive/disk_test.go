@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
@@ -53,6 +55,25 @@ func TestAFullDiskLosesNothing(t *testing.T) {
 	must(t, a.Finish(t.Context()))
 	s.wantBundles(t, mainChain(2, 299))
 	wantFinal(t, a, mainChain(2, 308), nil)
+}
+
+// The lag is what raises the alert for late uploads.
+func TestABundleThatCannotBeWrittenIsLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, newStore().config(t.TempDir()))
+		obstacle := filepath.Join(a.spool.dir, "unfinished")
+		must(t, os.Mkdir(obstacle, 0o700))
+		feed(t, a, mainChain(2, 120))
+		for range 2 {
+			wantError(t, "bundling", a.attempt(t.Context(), a.packer, a.pack), syscall.EISDIR)
+			time.Sleep(time.Minute)
+		}
+		equal(t, "lag", a.Status().Lag, 2*time.Minute)
+
+		must(t, os.Remove(obstacle))
+		catchUp(t, a)
+		equal(t, "lag afterwards", a.Status().Lag, 0)
+	})
 }
 
 func TestAFailedSyncIsNotRetried(t *testing.T) {

@@ -40,6 +40,10 @@ func (a *Archive) Status() Status {
 			s.SpooledBytes += int64(c.finalEntry(number).size)
 		}
 	}
+	// Those bundles wait only while they cannot be written: their blocks may have been reversible for a long time.
+	if f := a.packer.failure.Load(); f.err != nil {
+		s.Lag = max(s.Lag, now.Sub(f.since))
+	}
 	for _, u := range a.owing() {
 		count(bits.OnesCount8(uint8(u.files)), int64(u.size), u.added)
 	}
