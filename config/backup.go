@@ -197,14 +197,15 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 
 // checkStoreURL checks the URL of a folder or bucket.
 func (c *Config) checkStoreURL(found *problems, key, address string) {
+	const forms = "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix"
 	u, err := url.Parse(address)
 	switch {
 	case address == "":
-		found.add(c, key, "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is missing")
+		found.add(c, key, forms, "is missing")
 	case err != nil:
-		found.add(c, key, "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix", "is not a URL")
+		found.add(c, key, forms, "is not a URL")
 	case !slices.Contains(schemes, u.Scheme):
-		hint := "write file:///folder, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix"
+		hint := forms
 		if n := Nearest(u.Scheme, schemes); n != "" {
 			hint = "did you mean " + n + "://?"
 		}

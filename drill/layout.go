@@ -74,7 +74,8 @@ trailing_logs = 1048576 # the checker replays all of it
 url = %q
 
 %s%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), list(first), s.opts.LogLevel,
-		role, s.Producer, s.opts.Nodeos, list(m.nodeArgs(s)), template, m.httpBind(), m.p2pBind(), list(m.peerAddresses(s)), (&url.URL{Scheme: "file", Path: s.Repository()}).String(), ownSection, activation)
+		role, s.Producer, s.opts.Nodeos, list(m.nodeArgs(s)), template, m.httpBind(), m.p2pBind(),
+		list(m.peerAddresses(s)), (&url.URL{Scheme: "file", Path: s.Repository()}).String(), ownSection, activation)
 	if err := os.WriteFile(filepath.Join(m.Home, "config.toml"), []byte(config), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}

@@ -16,7 +16,10 @@ func TestAReaderNeverGetsTheLease(t *testing.T) {
 	l := s.Lease
 	for _, c := range []Command{
 		grantOf(l.Epoch+1, "b", inc("b", 1), l.Last+1, l.Last+4, ""),
-		Transfer{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last, To: "b", ToIncarnation: inc("b", 1), Last: l.Last + 4},
+		Transfer{
+			Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last,
+			To: "b", ToIncarnation: inc("b", 1), Last: l.Last + 4,
+		},
 		vacantHandoff("b"),
 		planHandoff("b"),
 	} {

@@ -36,7 +36,9 @@ func (m *manager) features() []feature {
 		Extension:   api.Backups,
 	}
 	configMap := feature{RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) }}
-	all := []feature{lease, operations, backups, configMap, m.jobsFeature(), m.blockTime(), m.lastResort(), m.readerFeature()}
+	all := []feature{
+		lease, operations, backups, configMap, m.jobsFeature(), m.blockTime(), m.lastResort(), m.readerFeature(),
+	}
 	return append(all, m.opts.features...)
 }
 

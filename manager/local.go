@@ -46,7 +46,8 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 		KeepSnapshot: func(ctx context.Context, s operations.UpgradeSnapshot) (node.SnapshotFile, error) {
 			return l.backup.KeepForUpgrade(ctx, s)
 		},
-		Node: l.Node, Settings: settings, Restorable: func() bool { return l.backup.Restorable() }, Raise: raise, Now: now, Log: log.With(logkey.Part, "node"),
+		Node: l.Node, Settings: settings, Restorable: func() bool { return l.backup.Restorable() },
+		Raise: raise, Now: now, Log: log.With(logkey.Part, "node"),
 	})
 	if err != nil {
 		return l, err

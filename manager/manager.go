@@ -208,7 +208,8 @@ func (m *manager) open(ctx context.Context) error {
 		record.Reader, record.Firehose, conf.Reader = true, c.ReaderAddr(), m.readerSummary
 	}
 	if c.HasNode() {
-		if m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, m.raiseAlarm, m.reading, m.log); err != nil {
+		m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, m.raiseAlarm, m.reading, m.log)
+		if err != nil {
 			return err
 		}
 		record.P2P = c.P2PAddr()

@@ -229,6 +229,7 @@ func TestSupervisorStartsOnceWithArguments(t *testing.T) {
 
 	r = newRig(t, "hang", func(c *Config) {
 		c.StartDown, c.StartTimeout, c.ReplayTimeout = true, time.Millisecond, 100*time.Millisecond
+		c.StopTimeout = c.TermEvery
 	})
 	if err := r.Start(t.Context(), "--snapshot", "/s.bin"); !errors.Is(err, ErrFailed) || r.Status().LastExit.Cause != CauseStartTimeout {
 		t.Error(err)

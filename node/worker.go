@@ -20,10 +20,13 @@ const (
 
 // WorkerConfig configures RunWorker.
 type WorkerConfig struct {
-	Path  string
-	Args  []string
-	Env   []string  // added to this process's environment without ROUNDTABLE_*
-	Stdin io.Reader // read to its end by a separate goroutine: it must not block forever, unless it is an *os.File; nil = empty
+	Path string
+	Args []string
+	Env  []string // added to this process's environment without ROUNDTABLE_*
+
+	// Stdin is read to its end by a separate goroutine: it must not block forever, unless it is an *os.File.
+	// nil = empty.
+	Stdin io.Reader
 
 	// Line receives each line of stdout without its newline, from one goroutine and never after RunWorker has returned; it must not keep the
 	// bytes. A slow Line blocks the worker's writes. nil = discard.

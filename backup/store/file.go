@@ -26,7 +26,8 @@ import (
 // its file: an unlocked one was left by a dead process, and the next Open removes it.
 const unfinished = ".unfinished"
 
-// folder is a store in a local or mounted file system. Only the owner has access to its files and folders, unless the URL has readable_by.
+// folder is a store in a local or mounted file system. Only the owner has access to its files and folders, unless
+// the URL has readable_by.
 type folder struct {
 	root   string
 	limits *Limits

@@ -57,7 +57,8 @@ type verdict struct {
 
 // Open opens the store in a URL:
 //
-//	file:///folder               create_dir=true makes the folder; readable_by=group or all lets other users read new files
+//	file:///folder               create_dir=true makes the folder;
+//	                             readable_by=group or all lets other users read new files
 //	s3://bucket/prefix           region, endpoint (http or https), s3ForcePathStyle (true if there is an endpoint), profile, role,
 //	                             anonymous, ssetype, kmskeyid, request_checksum_calculation, response_checksum_validation,
 //	                             conditional_writes (false for a store that ignores If-None-Match)

@@ -19,7 +19,8 @@ func TestInitReaders(t *testing.T) {
 		t.Errorf("it speaks of signing:\n%s", out)
 	}
 	all := []string{"--members", "m,r", "--readers", "r"}
-	mustRun(t, slices.Concat(common, all, []string{"--dir", filepath.Join(dir, "key"), "--key-file", keyFile(t, 0o600)})...)
+	withKey := []string{"--dir", filepath.Join(dir, "key"), "--key-file", keyFile(t, 0o600)}
+	mustRun(t, slices.Concat(common, all, withKey)...)
 	mustRun(t, slices.Concat(common, all, []string{"--dir", filepath.Join(dir, "demo"), "--demo-chain"})...)
 
 	files := tree(t, dir)
@@ -27,7 +28,8 @@ func TestInitReaders(t *testing.T) {
 		c, err := config.Load(filepath.Join(dir, form, "r", "config.toml"), nil, nil)
 		must(t, err)
 		if !c.Manager.Reader || c.Reader.Listen != "0.0.0.0:10015" || files[form+"/r/keys"] != "" {
-			t.Errorf("%s: %+v, listens on %s, has %d bytes of keys", form, c.Manager, c.Reader.Listen, len(files[form+"/r/keys"]))
+			t.Errorf("%s: %+v, listens on %s, has %d bytes of keys",
+				form, c.Manager, c.Reader.Listen, len(files[form+"/r/keys"]))
 		}
 	}
 	if files["key/m/keys"] == "" || files["demo/r/genesis.json"] == "" {

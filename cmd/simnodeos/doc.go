@@ -24,7 +24,8 @@
 //	                           holds messages back until it heals, as TCP does; 60 s of silence end the connection
 //	--sim-control              serve POST /sim/cut and /sim/heal (body "AGENT [in|out]"), /sim/hang (body a duration: block the main
 //	                           thread), /sim/mute (hear nothing more of the connected peers; body "all": of any) and /sim/exit (end as
-//	                           by SIGKILL) on the HTTP address; /sim/tear ends it in the middle of the next block's deep mind
+//	                           by SIGKILL) on the HTTP address; /sim/tear ends it in the middle of the next
+//	                           block's deep mind
 //	--sim-clock-offset D       move this node's clock
 //	--sim-clock-file FILE      move it while it runs: a file of package clock, which a drill writes
 //	--sim-slow-start D         more time before HTTP comes up: it works, and logs nothing
@@ -42,8 +43,9 @@
 //	                           file for all nodes: a transaction with actfinkey puts another key into it. A node with a signature-provider
 //	                           for such a key votes; one that misses votes pauses itself (production-pause-vote-timeout-ms).
 //	                           Lines that begin with + are the system contract's state: see sim/finkeys.go
-//	--sim-deep-mind FILE       under deep-mind: play this recording (also gzip), one accepted block with each block of the chain.
-//	                           A restart goes on at the node's head with a fresh ABI dump; a replay plays its blocks again
+//	--sim-deep-mind FILE       under deep-mind: play this recording (also gzip), one accepted block with each
+//	                           block of the chain. A restart goes on at the node's head with a fresh ABI dump;
+//	                           a replay plays its blocks again
 //	--sim-exit-at-start CODE   end at once; 254 as for a wrong option, 1 and 2 as for a full and a dirty state database
 //	--sim-exit-after D         end D after HTTP came up, as for an exception: exit code 254, the state is written
 //	--sim-never-sync           answer, but take no block from peers

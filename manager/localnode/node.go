@@ -84,7 +84,9 @@ func Open(ctx context.Context, c *config.Config, moved *clock.Clock, now func() 
 	if n.Client, err = node.NewClient(node.ClientConfig{Addr: c.Node.HTTP}); err != nil {
 		return n, err
 	}
-	n.Pipeline = node.NewPipeline(node.PipelineConfig{Log: log.With(logkey.Part, "nodeos"), Sidecar: log, OnEvent: n.event, Brief: true})
+	n.Pipeline = node.NewPipeline(node.PipelineConfig{
+		Log: log.With(logkey.Part, "nodeos"), Sidecar: log, OnEvent: n.event, Brief: true,
+	})
 	if !c.MaySign() {
 		return n, nil
 	}
@@ -106,7 +108,8 @@ func (n *Node) openGate(ctx context.Context, moved *clock.Clock) error {
 		signer = kept
 	}
 	n.Gate, err = gate.New(gate.Config{
-		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(), Now: n.now, WallShift: moved.Shift, Log: n.log.With(logkey.Part, "gate"),
+		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(),
+		Now: n.now, WallShift: moved.Shift, Log: n.log.With(logkey.Part, "gate"),
 		Savanna:   func() bool { v, _ := n.Monitor.View(); return v.Savanna },
 		OnLine:    func(line []byte) { n.Pipeline.Line("stdout", line) },
 		OnRefused: func(r gate.Refusal) { n.refused(ctx, r) },
@@ -141,7 +144,8 @@ func (n *Node) Supervise(s Start) (err error) {
 	}
 	n.Supervisor, err = node.New(node.Config{
 		ConfigDir: c.Node.ConfigDir, DataDir: c.Node.DataDir, Program: s.Program, Pipeline: n.Pipeline, Client: n.Client, Prepare: n.prepare,
-		Ended: s.Ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down, Log: log, Now: n.now, Statfs: statfs(disk),
+		Ended: s.Ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down,
+		Log: log, Now: n.now, Statfs: statfs(disk),
 		StopDelay: func() time.Duration {
 			if n.StopDelay == nil {
 				return 0

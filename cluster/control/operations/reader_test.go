@@ -32,11 +32,13 @@ func TestRollingWithAReader(t *testing.T) {
 		*rolled
 		want string
 	}{
-		"it goes first":               {start().reader("b", ""), "turn restart of b"},
-		"the next follows":            {afterB().reader("b", ""), "turn restart of c"},
-		"it must be well":             {afterB().reader("b", "").sick("b"), "wait: b, which was done, is sick"},
-		"unless it holds its node":    {afterB().reader("b", "backlog"), "turn restart of c"},
-		"it is no successor":          {rolls(fsm.KindRestart, fsm.StepHandOver).done("b", "c").reader("b", ""), "handoff to c"},
+		"it goes first":            {start().reader("b", ""), "turn restart of b"},
+		"the next follows":         {afterB().reader("b", ""), "turn restart of c"},
+		"it must be well":          {afterB().reader("b", "").sick("b"), "wait: b, which was done, is sick"},
+		"unless it holds its node": {afterB().reader("b", "backlog"), "turn restart of c"},
+		"it is no successor": {
+			rolls(fsm.KindRestart, fsm.StepHandOver).done("b", "c").reader("b", ""), "handoff to c",
+		},
 		"an outage needs a producer":  {start().reader("b", "").down("a", "c").outage(), "turn restart of c"},
 		"it does not end an outage":   {start().reader("b", "").down("a", "b").sick("c").outage(), "wait: the lease of a"},
 		"it takes no production over": {afterB().reader("b", "").with(takeOver), "done: "},

@@ -56,7 +56,8 @@ func blocksIn(text string) (blocks []string) {
 func TestDeepMindIsTheSameInRotatedFilesOnStdoutAndInAReplay(t *testing.T) {
 	t.Parallel()
 	g := writeGenesis(t)
-	producer, toFile, toStdout := newRig(t, "a", g, keyConfig), newRig(t, "b", g, deepMindConfig), newRig(t, "c", g, deepMindConfig)
+	producer := newRig(t, "a", g, keyConfig)
+	toFile, toStdout := newRig(t, "b", g, deepMindConfig), newRig(t, "c", g, deepMindConfig)
 	current, rotated := toFile.path("current"), toFile.path("rotated")
 	toFile.write("config/logging.json", fmt.Sprintf(`{"appenders":[{"name":"dm","type":"dmlog","args":{"file":%q}}],`+
 		`"loggers":[{"name":"deep-mind","level":"debug","appenders":["dm"]}]}`, current))
@@ -69,7 +70,8 @@ func TestDeepMindIsTheSameInRotatedFilesOnStdoutAndInAReplay(t *testing.T) {
 	b, c := toFile.start(follow...), toStdout.start(follow...)
 
 	until(t, "blocks in the first file", func() bool { return len(blocksIn(read(current))) >= 2 })
-	if _, answer := b.post("/v1/chain/send_transaction2", "{}"); !strings.Contains(answer, "api-accept-transactions = false") {
+	_, answer := b.post("/v1/chain/send_transaction2", "{}")
+	if !strings.Contains(answer, "api-accept-transactions = false") {
 		t.Errorf("a transaction got %s", answer)
 	}
 	noError(t, os.Rename(current, rotated))

@@ -31,7 +31,7 @@ const simHelp = `  --sim-ledger FILE          append one JSON line per block sig
   --sim-p2p-loss P           probability in 0..1 that a block broadcast is lost (default 0)
   --sim-p2p-reconnect D      cycle on which lost peers are tried again (default 30s, as nodeos)
   --sim-partition-file FILE  cut links, read every 50 ms: lines "AGENT [in|out]" ("*" is everybody)
-  --sim-control              serve /sim/... on the HTTP address: cut, heal, hang, exit, tear (see the package documentation)
+  --sim-control              serve /sim/... on the HTTP address: cut, heal, hang, exit, tear (see the package comment)
   --sim-clock-offset D       move this node's clock
   --sim-clock-file FILE      move it while it runs: package clock's file
   --sim-slow-start D         extra time before HTTP comes up, at work and without a word
@@ -44,7 +44,7 @@ const simHelp = `  --sim-ledger FILE          append one JSON line per block sig
   --sim-state-churn N        KiB of it that each block changes in place (default 32)
   --sim-finalizer            vote for each block, as far as finalizers/safety.dat shows it
   --sim-finalizers FILE      under --sim-savanna: finalizers of the chain, lines "NAME PUB_BLS_...", read all the time; the same on all nodes
-  --sim-deep-mind FILE       under deep-mind: play this recording (also gzip), one accepted block with each block of the chain
+  --sim-deep-mind FILE       under deep-mind: play this recording (also gzip), a block with each block of the chain
   --sim-exit-at-start CODE   end at once; 254 as for a wrong option, 1 and 2 as for a full and a dirty state database
   --sim-exit-after D         end D after HTTP came up, as for an exception: exit code 254, the state is written
   --sim-never-sync           answer, but take no block from peers
