@@ -207,9 +207,9 @@ func TestStopBlock(t *testing.T) {
 	}
 	p.stop()
 
-	// With a later stop block, it goes on. A replay supplies the blocks that it has dropped.
+	// With a later stop block, it goes on without a replay: it has kept the lines of blocks 103 to 110.
 	m.job.StopBlock = 199
-	m.piece(chain.Run(101, 210))
+	m.piece(chain.Run(111, 210))
 	if s := m.start().awaitState(wire.ReaderFinished); s.LastUploaded != 199 {
 		t.Errorf("got %+v", s)
 	}

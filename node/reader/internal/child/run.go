@@ -157,6 +157,7 @@ func (c *child) open() (err error) {
 	}
 	c.follower, err = follow.New(follow.Config{
 		Folder: follow.In(job.Dir), Sink: sink{c.archive, c.stop}, CheckpointBytes: c.checkpointBytes, Log: c.log,
+		Stop: job.StopBlock,
 	})
 	if err != nil {
 		return errors.Join(err, c.archive.Close())

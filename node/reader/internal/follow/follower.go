@@ -38,6 +38,9 @@ type Config struct {
 	Sink            Sink
 	CheckpointBytes int64 // of lines between two checkpoints; 0: 64 MiB
 	Log             *slog.Logger
+	// Stop is the last block that the sink keeps; 0 for no limit. The lines after it stay, up to CheckpointBytes of
+	// them, so that a Follower with a later Stop can go on without a replay.
+	Stop uint32
 }
 
 // Follower decodes the pieces of a folder as they grow. Only one may use a folder at a time.

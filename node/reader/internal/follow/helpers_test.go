@@ -77,7 +77,9 @@ func (f *fixture) must(err error) {
 
 func (f *fixture) create(checkpointBytes int64) {
 	var err error
-	f.Follower, err = New(Config{f.folder, &f.sink, checkpointBytes, slog.New(slog.DiscardHandler)})
+	f.Follower, err = New(Config{
+		Folder: f.folder, Sink: &f.sink, CheckpointBytes: checkpointBytes, Log: slog.New(slog.DiscardHandler),
+	})
 	f.must(err)
 }
 

@@ -19,6 +19,7 @@ type session struct {
 	decoder  *deepmind.Decoder // nil until a piece begins with a start of nodeos
 	torn     bool              // the last piece ended inside a line, so nodeos must have been restarted
 	midBlock bool              // the last line did not accept a block, so the decoder cannot be saved
+	pastStop bool              // the last block was after Config.Stop
 	saved    position          // of the checkpoint
 	unsaved  int64             // bytes read since the checkpoint
 	idleAt   position
@@ -37,8 +38,10 @@ func (s *session) run(ctx context.Context) (err error) {
 		}
 	}
 	if errors.Is(err, ctx.Err()) {
-		if err = s.checkpoint(); err != nil {
-			return err
+		if !s.pastStop {
+			if err = s.checkpoint(); err != nil {
+				return err
+			}
 		}
 		return s.cfg.Sink.Sync() // for the blocks after the checkpoint, if there can be no new one
 	}
@@ -156,9 +159,10 @@ func (s *session) decode(ctx context.Context, line []byte, end position) error {
 	}
 	s.blocks.Add(1)
 	s.reached.Store(new(end))
+	s.pastStop = s.cfg.Stop != 0 && b.Number() > s.cfg.Stop
 	if failure := s.failure.Load(); failure != nil && end.after(failure.At) {
 		err = s.confirmRecovery()
-	} else if s.unsaved >= s.cfg.CheckpointBytes {
+	} else if s.unsaved >= s.cfg.CheckpointBytes || b.Number() == s.cfg.Stop {
 		err = s.checkpoint()
 	}
 	if err != nil {
