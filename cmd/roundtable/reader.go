@@ -132,6 +132,10 @@ func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error 
 		if err := f.prepareStore(&o, con); err != nil {
 			return err
 		}
+		// A closed stdout must be an error, not the end of the process: the blocks so far have to reach the store.
+		broken := make(chan os.Signal, 1)
+		signal.Notify(broken, syscall.SIGPIPE)
+		defer signal.Stop(broken)
 	}
 	progress := newReaderProgress(con, in, size, f.json || f.fire)
 	o.Progress = progress.show
@@ -159,6 +163,10 @@ func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err 
 		}
 		in = io.NopCloser(con.stdin)
 	} else {
+		if strings.HasSuffix(name, ".dbin.zst") {
+			return nil, 0, exit.Usagef("to show its blocks: roundtable reader print "+name,
+				"%s is a block file, not deep mind", name)
+		}
 		if file, err = os.Open(name); err != nil {
 			return nil, 0, exit.New(exit.Failed, err.Error(),
 				"name a file of deep mind, or - for stdin. For the subcommands see: roundtable reader --help")

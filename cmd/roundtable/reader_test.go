@@ -57,7 +57,7 @@ func TestReaderCommands(t *testing.T) {
 	for _, line := range []string{
 		"--json", "DIR/missing", "DIR", "- --json --fire", "- --one-blocks", "- --out=", "- --out DIR --suffix bp-1",
 		"- --start-block 5 --stop-block 4", "- --stop-block 1", "- --out ftp://host", "- --out testdata/reader.dmlog.gz",
-		"- --out DIR --env-file DIR/missing",
+		"- --out DIR --env-file DIR/missing", "0000000100.dbin.zst", "check DIR/missing",
 	} {
 		try("", line)
 	}
@@ -73,6 +73,7 @@ func TestReaderCommands(t *testing.T) {
 		t.Fatalf("one-block files: %v, %v", one, err)
 	}
 	try(readFile(t, one[0]), "print - -o json")
+	try(readFile(t, one[0]), "print - --block 5")
 	try("", "print testdata/reader.dmlog.gz")
 	try("", "check DIR/blocks#1")
 	try("", "check DIR/blocks#1 --list-only")

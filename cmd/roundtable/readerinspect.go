@@ -123,6 +123,8 @@ or if there is none. Blocks before the first bundle and after the last count as 
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return exit.New(exit.Failed, "interrupted before the check was complete", "")
+		case store.CodeOf(err) == store.NoBucket && !isURL(args[0]):
+			return exit.New(exit.Failed, "there is no folder "+args[0], "name the folder that contains merged-blocks/")
 		case err != nil:
 			return exit.New(exit.Failed, err.Error(), store.Hint(err))
 		case report.Bundles == 0:
@@ -130,7 +132,7 @@ or if there is none. Blocks before the first bundle and after the last count as 
 				"name the folder that contains merged-blocks/. A bundle needs 100 irreversible blocks")
 		case len(report.Problems) > 0:
 			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
-				"delete the damaged bundles. Then copy what is missing from another store, or replay those blocks into: "+
+				"copy these bundles from another store, or move any bad ones away and pipe a replay of their blocks into: "+
 					"roundtable reader - --out STORE --start-block FIRST --stop-block LAST --work-dir NEW")
 		}
 		return nil
@@ -152,7 +154,7 @@ func printStoreCheck(w *term.Printer, r reader.CheckReport) {
 		case r.Read == 0 && len(r.Problems) == 0:
 			w.Line("%s: none is missing; their contents were not read", found)
 		default:
-			w.Line("%s: %d read", found, r.Read)
+			w.Line("%s; %d of them read", found, r.Read)
 		}
 	}
 	if len(r.Problems) == 0 {

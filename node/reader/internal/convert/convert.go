@@ -74,6 +74,7 @@ type conversion struct {
 	text    textOutput
 	files   *fileOutput // nil without a store
 	seen    coverage
+	chain   finality // without a store
 }
 
 // Run converts to the end of the input, or until the stop block is irreversible or ctx ends. The blocks before an
@@ -121,6 +122,9 @@ func (c *conversion) read(ctx context.Context, r io.Reader) error {
 			return nil
 		case next := <-in.items:
 			c.summary.Lines, c.summary.Bytes = next.lines, next.bytes
+			if next.warning != "" {
+				c.warn("%s", next.warning)
+			}
 			if next.block == nil {
 				return c.endOfInput(ctx, next)
 			}
@@ -134,9 +138,6 @@ func (c *conversion) read(ctx context.Context, r io.Reader) error {
 
 func (c *conversion) endOfInput(ctx context.Context, last item) error {
 	c.summary.Interrupted = ctx.Err() != nil
-	if last.warning != "" {
-		c.warn("%s", last.warning)
-	}
 	if !c.summary.Interrupted {
 		return last.err
 	}
@@ -156,6 +157,8 @@ func (c *conversion) write(ctx context.Context, b *block.Block) error {
 		if err := c.writeFiles(ctx, b, wanted && s.Blocks == 0); err != nil {
 			return err
 		}
+	} else if err := c.chain.add(b.Header); err != nil {
+		return errorf("convert each chain's deep mind separately", "%s mixes two chains: %w", c.Name, err)
 	}
 	s.Final = max(s.Final, min(b.LIB, number))
 	if !wanted {
@@ -172,10 +175,10 @@ func (c *conversion) writeFiles(ctx context.Context, b *block.Block, first bool)
 	switch earlier := c.files.earlier; {
 	case first && b.Number() < earlier.first:
 		return errorf("choose another --work-dir for this range, or delete that folder",
-			"%s has block %d, but %s continues a run that began at block %d",
+			"%s begins at block %d, but the earlier run recorded in %s began at block %d",
 			c.Name, b.Number(), c.WorkDir, earlier.first)
 	case first && b.Number() <= earlier.last:
-		c.warn("an earlier run with %s has written %s: they are not written again", c.WorkDir, earlier)
+		c.warn("skipping %s, which an earlier run has converted (its state is in %s)", earlier, c.WorkDir)
 	}
 	if b.Number()%throttleEvery == 0 {
 		if err := c.await(func() error { return c.files.throttle(ctx) }); err != nil {
@@ -206,8 +209,7 @@ func (c *conversion) gaps() []span {
 // checkResult reports blocks that were asked for and are not in the output.
 func (c *conversion) checkResult() error {
 	if gaps := c.gaps(); len(gaps) > 0 {
-		hint := "nodeos executed blocks whose lines did not arrive, as when a pipe's reader dies. " +
-			"Replay from a snapshot before the gap, and convert that too"
+		hint := "let nodeos replay these blocks from an earlier snapshot, and convert its output too"
 		if c.files != nil {
 			hint += ". To go on without those blocks, delete " + c.WorkDir
 		}

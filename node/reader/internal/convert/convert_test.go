@@ -108,19 +108,33 @@ func TestFire(t *testing.T) {
 
 func TestOutcomes(t *testing.T) {
 	good, packed := run(2, 9), gzipped(run(2, 9))
+	same, other := dmlogtest.Chain{}, dmlogtest.Chain{Seed: 1}
 	for name, c := range map[string]struct {
 		input          []byte
 		start, stop    uint32
 		blocks         int
 		error, warning string
 	}{
-		"empty":           {error: "input has no deep-mind line"},
-		"ordinary log":    {input: []byte("info  nodeos started\n"), error: "no deep-mind line"},
-		"only a start":    {input: dmlogtest.Start(1), warning: "no accepted block"},
-		"no start":        {input: good[len(dmlogtest.Start(1)):], error: "input, line 1: START_BLOCK"},
-		"bad line":        {input: slices.Concat(good, []byte("DMLOG X\n"), good), blocks: 8, error: "input, line 37: "},
-		"inside a block":  {input: good[:len(good)-11], blocks: 7, warning: "ends inside block 9"},
-		"inside a line":   {input: slices.Concat(good, []byte("DMLOG STA")), blocks: 8, warning: "inside line 37"},
+		"empty":          {error: "input has no deep-mind line"},
+		"ordinary log":   {input: []byte("info  nodeos started\n"), error: "no deep-mind line"},
+		"only a start":   {input: dmlogtest.Start(1), warning: "no accepted block"},
+		"no start":       {input: good[len(dmlogtest.Start(1)):], error: "input, line 1: START_BLOCK"},
+		"bad line":       {input: slices.Concat(good, []byte("DMLOG X\n"), good), blocks: 8, error: "input, line 37: "},
+		"inside a block": {input: good[:len(good)-11], blocks: 7, warning: "ends inside block 9"},
+		"inside a line":  {input: slices.Concat(good, []byte("DMLOG STA")), blocks: 8, warning: "inside line 37"},
+		"torn line": {
+			input: slices.Concat(good[:len(good)-11], run(7, 10)), blocks: 11, warning: "line 36: nodeos was killed",
+		},
+		"joined lines": {
+			input: bytes.Replace(good, []byte("\nDMLOG ACCEPTED"), []byte("DMLOG ACCEPTED"), 1), error: "line 7: ",
+		},
+		"lost line": {
+			input: slices.Concat(good, []byte("DMLOG X"), same.Blocks(10, 11)), blocks: 8, error: "line 37: two lines",
+		},
+		"CR":              {input: bytes.ReplaceAll(good, []byte("\n"), []byte("\r")), error: "end with CR"},
+		"twice":           {input: slices.Concat(good, good), blocks: 16},
+		"two chains":      {input: slices.Concat(good, other.Run(5, 12)), blocks: 12, error: "two different blocks 7"},
+		"two chains too":  {input: slices.Concat(good, other.Run(8, 12)), blocks: 9, error: "two different blocks 7"},
 		"truncated gzip":  {input: packed[:len(packed)-4], blocks: 8, error: "unexpected EOF"},
 		"range":           {input: slices.Concat(good, []byte("DMLOG X\n")), start: 4, stop: 6, blocks: 3},
 		"stop not final":  {input: good, stop: 8, blocks: 7, warning: "before the stop block 8 is irreversible"},
@@ -149,6 +163,11 @@ func TestOutcomes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLostForksAreNoOtherChain(t *testing.T) {
+	forks := readertest.Read(t, "../readertest/testdata/forks.dmlog.gz")
+	mustConvert(t, slices.Concat(forks, forks), Options{})
 }
 
 func TestFailingOutput(t *testing.T) {

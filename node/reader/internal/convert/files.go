@@ -75,7 +75,7 @@ func probe(ctx context.Context, o Options) error {
 func (f *fileOutput) append(b *block.Block) error {
 	err := f.archive.Append(b)
 	if errors.Is(err, archive.ErrContradiction) {
-		return &Error{err, "the input mixes two chains, or " + f.dir + " is from another one: give each its own --out"}
+		return &Error{err, "give each chain its own --out. The state of earlier runs is in " + f.dir}
 	}
 	return err
 }

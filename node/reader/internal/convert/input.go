@@ -14,8 +14,10 @@ import (
 const (
 	noDeepMindHint = "run nodeos with --deep-mind --api-accept-transactions=false --p2p-accept-transactions=false " +
 		"and read its stdout. If it has a logging.json, that needs the logger deep-mind with a dmlog appender"
-	badLineHint = "the blocks before this line are written. The input must be nodeos' complete output from its " +
-		"start on; if it is, nodeos may be newer than this program"
+	badLineHint = "the input must be nodeos' output from its start, with no line changed or left out. " +
+		"If it is, this nodeos may need a newer Roundtable"
+
+	linePrefix = "DMLOG "
 )
 
 // item is a block, or without one the end of the input.
@@ -58,6 +60,7 @@ func (in *input) decode(r io.Reader) item {
 	}
 	defer unpacked.Close()
 	lines, decoder, found := deepmind.NewScanner(unpacked), deepmind.NewDecoder(), false
+	var torn tornLine
 	for {
 		line, err := lines.Next()
 		next := item{lines: lines.Line(), bytes: lines.Offset()}
@@ -65,19 +68,48 @@ func (in *input) decode(r io.Reader) item {
 			return in.end(decoder, lines.Rest(), found, next)
 		}
 		if err != nil {
-			next.err = errorf("the blocks before it are written. Check that the input is complete and undamaged",
+			next.err = errorf("check that the input is complete and undamaged",
 				"cannot read line %d of %s: %w", next.lines+1, in.name, err)
 			return next
 		}
 		found = found || isDeepMind(line)
-		if next.block, err = decoder.Decode(line); err != nil {
+		if next.block, err = decoder.Decode(torn.mend(line, next.lines)); err != nil {
 			next.err = errorf(badLineHint, "%s, line %d: %w", in.name, next.lines, err)
 			return next
 		}
-		if next.block != nil && !in.send(next) {
+		if next.block == nil {
+			continue
+		}
+		if torn.number != 0 {
+			if !torn.restarted {
+				next.block, next.err = nil, errorf(badLineHint, "%s, line %d: two lines are joined", in.name, torn.number)
+				return next
+			}
+			next.warning = fmt.Sprintf("%s, line %d: nodeos was killed inside this line, and started again",
+				in.name, torn.number)
+			torn = tornLine{}
+		}
+		if !in.send(next) {
 			return item{}
 		}
 	}
+}
+
+// tornLine is the incomplete last line of a killed nodeos, to which the next one has appended its first.
+type tornLine struct {
+	number    int64 // 0: none since the last block
+	restarted bool  // a version line has followed; without one, the input is just damaged
+}
+
+// mend returns the line without any torn one before it. No field of deep mind can contain the prefix.
+func (t *tornLine) mend(line []byte, number int64) []byte {
+	if isDeepMind(line) {
+		if i := bytes.Index(line[1:], []byte(linePrefix)); i >= 0 {
+			line, *t = line[1+i:], tornLine{number: number}
+		}
+	}
+	t.restarted = t.restarted || bytes.HasPrefix(line, []byte(linePrefix+"DEEP_MIND_VERSION "))
+	return line
 }
 
 // end returns the last item. rest is what follows the last newline.
@@ -91,6 +123,8 @@ func (in *input) end(decoder *deepmind.Decoder, rest []byte, found bool, last it
 		}
 	}
 	switch {
+	case last.lines == 0 && bytes.Contains(rest, []byte("\r"+linePrefix)):
+		last.err = errorf(`convert them with: tr '\r' '\n'`, "the lines of %s end with CR instead of LF", in.name)
 	case !found && !isDeepMind(rest):
 		last.err = errorf(noDeepMindHint, "%s has no deep-mind line: none begins with DMLOG", in.name)
 	case open:
@@ -101,4 +135,4 @@ func (in *input) end(decoder *deepmind.Decoder, rest []byte, found bool, last it
 	return last
 }
 
-func isDeepMind(line []byte) bool { return bytes.HasPrefix(line, []byte("DMLOG ")) }
+func isDeepMind(line []byte) bool { return bytes.HasPrefix(line, []byte(linePrefix)) }

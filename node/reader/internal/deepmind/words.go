@@ -2,6 +2,8 @@ package deepmind
 
 import (
 	"bytes"
+	"encoding/hex"
+	"errors"
 	"fmt"
 	"math"
 
@@ -128,14 +130,17 @@ func (w *words) digest(what string) (text []byte, value block.ID) {
 		w.failf("the %s %.80q does not have 64 hex digits", what, text)
 		return nil, value
 	}
-	_, err := unpack.AppendUnhex(value[:0], text)
-	w.check(what, err)
+	w.unhex(value[:0], what, text)
 	return text, value
 }
 
 // unhex appends the bytes that word spells in hex.
 func (w *words) unhex(dst []byte, what string, word []byte) []byte {
 	dst, err := unpack.AppendUnhex(dst, word)
-	w.check(what, err)
+	if bad, ok := errors.AsType[hex.InvalidByteError](err); ok {
+		w.failf("the %s has %+q, which is not a hex digit", what, []byte{byte(bad)})
+	} else if err != nil {
+		w.failf("the %s has an odd number of hex digits", what)
+	}
 	return dst
 }

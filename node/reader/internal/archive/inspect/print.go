@@ -123,6 +123,8 @@ func Print(w io.Writer, r io.Reader, numbers []uint32) error {
 	switch {
 	case first == 0:
 		return errors.New("the file has no blocks")
+	case len(unseen) > 0 && first == last:
+		return fmt.Errorf("block %d is not in the file, which has only block %d", unseen[0], first)
 	case len(unseen) > 0:
 		return fmt.Errorf("block %d is not in the file, which has blocks %d to %d", unseen[0], first, last)
 	}
