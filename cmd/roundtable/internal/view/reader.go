@@ -17,7 +17,7 @@ const maxListed = 5
 // holdReasons complete "the node is held".
 var holdReasons = map[string]string{
 	wire.HeldForBacklog:   "until the reader has caught up",
-	wire.HeldForSpool:     "until the store takes the files that wait",
+	wire.HeldForSpool:     "until the waiting files are uploaded",
 	wire.HeldForFailure:   "because the reader has failed",
 	wire.HeldForStopBlock: "after the stop block",
 }
@@ -64,8 +64,9 @@ func printReader(w *term.Printer, r wire.Reader) {
 		return
 	}
 	head := blockOrNone(r.Head)
-	if r.HeadTime != "" {
-		head += " (" + Relative(r.HeadTime, w.Now()) + ")"
+	if at, err := time.Parse(time.RFC3339, r.HeadTime); err == nil {
+		// A block is made shortly before the time that it carries.
+		head += " (" + Age(max(w.Now().Sub(at), 0)) + " ago)"
 	}
 	field("head", head)
 	field("final", blockOrNone(r.Final))
@@ -75,7 +76,7 @@ func printReader(w *term.Printer, r wire.Reader) {
 	problem("gaps", gapList(r.Gaps))
 	problem("filling", r.FillError)
 	field("store", r.Store)
-	field("bundles", "written "+upTo(r.LastBundled)+", uploaded "+upTo(r.LastUploaded))
+	field("bundles", readerBundles(r))
 	if s := r.Spool; s.Files > 0 {
 		field("waiting", fmt.Sprintf("%s, %s, the oldest for %s",
 			Plural(s.Files, "file"), meter.FormatSize(s.Bytes), Age(time.Duration(s.AgeSeconds)*time.Second)))
@@ -127,7 +128,7 @@ func readerService(r wire.Reader) any {
 	switch {
 	case r.ListenError != "":
 		return term.Red.Paint("cannot listen: " + r.ListenError)
-	case r.Listen == "" || r.State == wire.ReaderFailed || r.State == wire.ReaderStopped:
+	case r.Listen == "" || r.State == wire.ReaderStopped:
 		return "closed"
 	}
 	security := "without TLS"
@@ -163,9 +164,14 @@ func blockOrNone(num uint32) string {
 	return strconv.FormatUint(uint64(num), 10)
 }
 
-func upTo(num uint32) string {
-	if num == 0 {
-		return blockOrNone(num)
+func readerBundles(r wire.Reader) string {
+	switch {
+	case r.LastUploaded != 0 && r.LastUploaded >= r.LastBundled:
+		return fmt.Sprintf("uploaded up to block %d", r.LastUploaded)
+	case r.LastUploaded != 0:
+		return fmt.Sprintf("written up to block %d, uploaded up to %d", r.LastBundled, r.LastUploaded)
+	case r.LastBundled != 0:
+		return fmt.Sprintf("written up to block %d, none uploaded yet", r.LastBundled)
 	}
-	return "up to " + blockOrNone(num)
+	return "none yet"
 }

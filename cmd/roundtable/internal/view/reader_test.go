@@ -27,10 +27,13 @@ func TestReaders(t *testing.T) {
 		Listen: "10.0.0.4:10015", TLS: true, Streams: 2,
 	}, {
 		Member: "r2", State: wire.ReaderUnknown, Error: "cannot ask r2: no answer in 3s", Hint: "roundtable status",
+	}, {
+		Member: "r3", State: wire.ReaderFailed, Error: "a bad line", Head: 250, HeadTime: "2027-01-01T00:00:00.000Z",
+		Final: 248, First: 2, LastBundled: 199, LastUploaded: 199, Listen: "10.0.0.5:10015",
 	}}
 	want := `r1
   state     running, after 1 restart
-  node      held until the store takes the files that wait
+  node      held until the waiting files are uploaded
   head      1250 (2 s ago)
   final     1248
   first     100
@@ -39,7 +42,7 @@ func TestReaders(t *testing.T) {
   gaps      300, 500 to 620
   filling   r2 lacks them too
   store     s3://blocks/eos
-  bundles   written up to 1199, uploaded none yet
+  bundles   written up to block 1199, none uploaded yet
   waiting   11 files, 3.0 MiB, the oldest for 9 min
   uploads   access [0m denied
   conflicts a, b, c, d, e and 2 more
@@ -49,6 +52,16 @@ r2
   state     unknown
   error     cannot ask r2: no answer in 3s
   try       roundtable status
+
+r3
+  state     failed
+  error     a bad line
+  head      250 (0 s ago)
+  final     248
+  first     2
+  unread    0 B
+  bundles   uploaded up to block 199
+  grpc      10.0.0.5:10015, without TLS; 0 streams
 `
 	if diff := cmp.Diff(want, printed(func(w *term.Printer) { Readers(w, list) })); diff != "" {
 		t.Error(diff)

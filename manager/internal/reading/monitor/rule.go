@@ -95,7 +95,7 @@ func (r reader) checkHold() {
 	case wire.HeldForBacklog:
 		r.add(wire.AlertReaderHeld, text).Detail(" until the reader has caught up with its deep mind")
 	case wire.HeldForSpool:
-		r.add(wire.AlertReaderHeld, text).Detail(" until the store takes the files that wait")
+		r.add(wire.AlertReaderHeld, text).Detail(" until the waiting files are uploaded")
 	}
 }
 

@@ -100,7 +100,7 @@ func TestRule(t *testing.T) {
 		},
 		"held": {
 			&health.Reader{State: running, Head: 1000, Held: wire.HeldForSpool}, 0,
-			"warning reader_node_held: the node of reader r1 is held until the store takes the files that wait",
+			"warning reader_node_held: the node of reader r1 is held until the waiting files are uploaded",
 		},
 	} {
 		var got []string

@@ -96,7 +96,7 @@ func (a *Archive) record(t task, err error) {
 	case err != nil:
 		t.failure.Store(failure{err, before.since, before.count + 1})
 	case before.err != nil:
-		a.log.Info("the reader saves its files again", "after", time.Since(before.since).Round(time.Second))
+		a.log.Info("the reader saves its files again", "after", time.Since(before.since).Round(time.Second).String())
 		t.failure.Store(failure{count: before.count})
 	}
 	a.progress.Store(struct{}{})
