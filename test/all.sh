@@ -31,7 +31,7 @@ finish() {
 # No long tests and no goroutines: `make test` has run them.
 short=(./chain ./config ./logkey ./node/k1 ./node/options ./node/tx ./textfile ./test/mutation ./test/references)
 # These repeat a scenario at every byte, step or seed. The race detector gets the sample that -short takes.
-exhaustive=(./attach ./backup ./manager/internal/jobs/schedule ./node/reader/internal/{archive,child,deepmind})
+exhaustive=(./attach ./backup ./chain/abi ./manager/internal/jobs/schedule ./node/reader/internal/{archive,child,deepmind})
 # Packages that the functions below name.
 named=(./backup/worker ./fsm/... ./test ./test/{backup,balance,deploy,docs,drills,install,jobs,lastresort,observe,operations,page,public,reader,sim})
 mapfile -t others < <(go list ./... | grep -vxF -f <(go list "${short[@]}" "${exhaustive[@]}" "${named[@]}"))
