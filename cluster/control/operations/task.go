@@ -172,6 +172,8 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return "" // its lease belongs to an earlier process and cannot be used, and its node may be the only one
 	case id == p.holder && (of || kind == fsm.KindVerify):
 		return "holds the lease"
+	case kind == fsm.KindRestore && held(p.peers[id]): // the restored node could not start
+		return "is a reader that keeps its node stopped"
 	case stopped:
 		return fmt.Sprintf("is worked on: %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:

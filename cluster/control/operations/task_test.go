@@ -239,3 +239,12 @@ func TestCalm(t *testing.T) {
 		}
 	}
 }
+
+func TestNoRestoreToAHeldReader(t *testing.T) {
+	for held, want := range map[string]string{"": "", "stop_block": "is a reader that keeps its node stopped"} {
+		w := rolls(fsm.KindRestart, fsm.StepValidate).reader("b", held)
+		if got := w.look().unable(fsm.KindRestore, fsm.Task{Member: "b"}, "b"); got != want {
+			t.Errorf("held for %q: %q, want %q", held, got, want)
+		}
+	}
+}
