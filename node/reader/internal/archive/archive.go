@@ -165,7 +165,7 @@ func (a *Archive) write(b *block.Block, m marks) error {
 	}
 	e, err := a.journal.append(b.Header, payload, m)
 	if err != nil {
-		return fmt.Errorf("keep block %d: %w", b.Number(), err)
+		return fmt.Errorf("cannot save block %d: %w", b.Number(), err)
 	}
 	if !e.is(headerOnly) {
 		a.cache.add(e, b)

@@ -22,7 +22,7 @@ func authorize(job *Job, client firehose.Credentials, now time.Time) error {
 	case client.Certificate != nil:
 		return checkMember(job, client.Certificate, now)
 	}
-	return errors.New("this needs a token of the cluster")
+	return errors.New("the request has no token")
 }
 
 func checkToken(job *Job, secret string, now time.Time) error {
@@ -34,7 +34,7 @@ func checkToken(job *Job, secret string, now time.Time) error {
 	case !known && !job.TokensKnown:
 		return firehose.ErrNotReady
 	case subtle.ConstantTimeCompare([]byte(security.HashToken(secret)), []byte(token.Hash)) != 1:
-		return errors.New("the token is not known here")
+		return errors.New("the token is unknown or revoked")
 	case token.Expires != 0 && now.UnixMilli() >= token.Expires:
 		return fmt.Errorf("the token expired at %s", wire.FormatMillis(token.Expires))
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"roundtable/backup/store"
@@ -41,7 +42,8 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 		Start: o.Start, Stop: o.Stop, OneBlocks: o.OneBlocks, Patience: storePatience,
 	})
 	if err != nil {
-		return nil, &Error{err, "choose another --work-dir"}
+		return nil, errorf("check that folder, or name another with --work-dir",
+			"cannot keep the reader's state in %s: %w", o.WorkDir, err)
 	}
 	status := a.Status()
 	return &fileOutput{archive: a, dir: o.WorkDir, earlier: span{status.First, status.Final}, close: start(a)}, nil
@@ -74,8 +76,11 @@ func probe(ctx context.Context, o Options) error {
 
 func (f *fileOutput) append(b *block.Block) error {
 	err := f.archive.Append(b)
-	if errors.Is(err, archive.ErrContradiction) {
-		return &Error{err, "give each chain its own --out. The state of earlier runs is in " + f.dir}
+	switch {
+	case errors.Is(err, archive.ErrContradiction):
+		return &Error{err, "the state of earlier runs with this --out is in " + f.dir}
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return &Error{err, "free some space and run this again: it continues where it stopped"}
 	}
 	return err
 }
@@ -94,6 +99,9 @@ func (f *fileOutput) finish(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastUploads, cancel) })()
 	if err := errors.Join(f.archive.Sync(), f.archive.Finish(limited)); err != nil {
+		if cause := f.archive.Status().StoreError; limited.Err() != nil && cause != nil {
+			err = cause // without "context canceled"
+		}
 		return f.uploadError(err)
 	}
 	if conflicts := f.archive.Status().Conflicts; len(conflicts) > 0 {
