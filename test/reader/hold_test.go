@@ -74,9 +74,12 @@ func TestTheNodeIsHeld(t *testing.T) {
 		r.awaitHeld(wire.HeldForStopBlock)
 		files, err := filepath.Glob(filepath.Join(r.reader.Home, "reader", "store", "one-blocks", "*.dbin.zst"))
 		box.Must(r.T, err)
-		bundled := stop%100 == 99
-		if n := len(files); !bundled && (n == 0 || !strings.Contains(files[n-1], fmt.Sprintf("/%010d-", stop))) {
-			r.T.Errorf("the last block in the store is not %d: %q", stop, files)
+		// The store may have later blocks too, if the chain passed the stop block before the reader knew of it.
+		bundle := fmt.Sprintf("%010d.dbin.zst", stop/100*100)
+		_, err = os.Stat(filepath.Join(r.reader.Home, "reader", "store", "merged-blocks", bundle))
+		bundled := err == nil
+		if !bundled && !strings.Contains(strings.Join(files, ""), fmt.Sprintf("/%010d-", stop)) {
+			r.T.Errorf("block %d is not in the store: %q", stop, files)
 		}
 
 		r.Complete(box.Restart(wire.RestartRequest{Rolling: true}), patience) // of the other nodes

@@ -46,6 +46,16 @@ func TestAReaderAmongProducers(t *testing.T) {
 			r.T.Error("its node was not restarted")
 		}
 	})
+	step("an upgrade", func(r *rig) {
+		versions, err := filepath.Glob(filepath.Join(r.reader.Home, "versions", "v*"))
+		box.Must(r.T, err)
+		before, tag := r.nodePID(), filepath.Base(versions[len(versions)-1])
+		r.Complete(box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{r.reader.ID}}), patience)
+		box.Must(r.T, r.Runs(r.T.Context(), r.reader, tag))
+		if r.nodePID() == before {
+			r.T.Error("its node was not restarted")
+		}
+	})
 	step("a backup", func(r *rig) {
 		before := r.nodePID()
 		r.Complete(box.Backup(wire.BackupRequest{Kind: "data", Member: r.reader.ID}), patience)

@@ -35,7 +35,9 @@ type rig struct {
 // newRig starts a cluster with one reader, on a real nodeos if there is one. section has more keys for its [reader].
 func newRig(t *testing.T, managers int, section string) *rig {
 	t.Helper()
-	b := box.New(t, built, drill.Options{Managers: managers, Readers: 1, Nodeos: os.Getenv("ROUNDTABLE_TEST_NODEOS")})
+	b := box.New(t, built, drill.Options{
+		Managers: managers, Readers: 1, Versions: true, Nodeos: os.Getenv("ROUNDTABLE_TEST_NODEOS"),
+	})
 	r := &rig{Box: b, reader: b.Readers[0], url: "http://" + b.Readers[0].Firehose(), client: h2Client(t, nil)}
 	box.Edit(t, r.reader, map[string]string{`\[reader\]\n`: "[reader]\n" + section})
 	b.Up()
