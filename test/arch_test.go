@@ -47,7 +47,7 @@ var siblings = map[string]string{
 
 	"node":          "chain textfile",
 	"node/versions": "durable textfile download inflate", // the package that runs a node connects the two
-	"node/reader":   "chain chain/abi durable security watch api/wire backup backup/store node/k1",
+	"node/reader":   "chain chain/abi durable inflate security fsm api/wire backup backup/store node/k1 node/tx",
 	"attach":        "chain durable textfile node node/gate node/k1 node/options node/running",
 	"observe":       "chain node api/wire api/status cluster/control",
 

@@ -1,5 +1,4 @@
-# Members reach each other. The API and the readers are for pods with the label roundtable-client: "true", in any
-# namespace with the same label.
+# Members reach each other. The API is for pods with the label roundtable-client: "true", in any namespace with the same label.
 # What leaves is not limited: the chain's peers are anywhere. Peers that are to dial in need a rule for p2p of their own.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -21,7 +20,6 @@ spec:
         - {port: gossip-udp, protocol: UDP}
         - {port: p2p}
         - {port: api}
-        - {port: 10015} # gRPC of readers, if you add any
     - from:
         - podSelector:
             matchLabels:
@@ -34,4 +32,3 @@ spec:
               roundtable-client: "true"
       ports:
         - {port: api}
-        - {port: 10015} # gRPC of readers, if you add any
