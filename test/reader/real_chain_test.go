@@ -171,7 +171,8 @@ func (c *realChain) prepareSavanna() {
 	for _, f := range features {
 		if f.Name() == preactivate {
 			request := map[string][]string{"protocol_features_to_activate": {f.Digest}}
-			box.Must(c.T, c.producer.Call(c.T.Context(), "/v1/producer/schedule_protocol_feature_activations", request, nil))
+			const path = "/v1/producer/schedule_protocol_feature_activations"
+			box.Must(c.T, c.producer.Call(c.T.Context(), path, request, nil))
 			continue
 		}
 		digest, err := hex.DecodeString(f.Digest)

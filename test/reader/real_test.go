@@ -170,7 +170,8 @@ func killNode(r *rig, client *grpcurl) {
 	before := r.await("its status", listens)
 	box.Must(r.T, client.through(r, 20, func() { box.Must(r.T, r.KillNode(r.T.Context(), r.reader)) }))
 	after := r.await("the client's last block", func(s wire.Reader) bool { return s.Head >= client.last() })
-	if decoded := after.Counters.Blocks - before.Counters.Blocks; decoded < uint64(after.Head-before.Head)+bundleSize/2 {
+	decoded := after.Counters.Blocks - before.Counters.Blocks
+	if decoded < uint64(after.Head-before.Head)+bundleSize/2 {
 		r.T.Errorf("no replay: %d blocks were decoded from block %d to %d", decoded, before.Head, after.Head)
 	}
 }
