@@ -43,6 +43,9 @@ func enter(t *testing.T, dir, commands string, want ...string) {
 }
 
 func TestTheManualWithoutACluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	recording := box.Read(t, "../../node/reader/internal/readertest/testdata/history.dmlog.gz")
