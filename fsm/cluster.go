@@ -12,7 +12,7 @@ type Cluster struct {
 	Name      string   `json:"name"`
 	ChainID   string   `json:"chain_id,omitempty"` // 64 hex digits; taken from the first node, required of all others
 	Producers []string `json:"producers"`          // ours
-	Slots     uint64   `json:"slots"`              // L: how far beyond the current slot the holder extends; 1..MaxLease-2
+	Slots     uint64   `json:"slots"`              // L: how far beyond the current slot the holder extends at most; 1..MaxLease-2
 	// Maintenance stops all automatic moves of the lease. Planned handoffs are allowed, and the holder keeps extending.
 	Maintenance bool `json:"maintenance,omitempty"`
 
@@ -24,12 +24,28 @@ type Cluster struct {
 	TakeOver bool    `json:"take_over,omitempty"` // after a rollout the member restarted last takes over production
 
 	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: when it ends automatically; 0: when it is switched off. Version 5
+
+	// FixedLease keeps the lease Slots ahead at all times: see State.FixedLease. The first SetCluster sets it; afterwards
+	// only PatchCluster changes it. Version 6.
+	FixedLease bool `json:"fixed_lease,omitempty"`
 }
 
 // Version1 returns the fields that SetCluster may change.
 func (c Cluster) Version1() Cluster {
-	c.Overlay, c.Overlaid, c.Proven, c.TakeOver, c.MaintenanceUntil = "", 0, nil, false, 0
+	c.Overlay, c.Overlaid, c.Proven, c.TakeOver, c.MaintenanceUntil, c.FixedLease = "", 0, nil, false, 0, false
 	return c
+}
+
+// reserveSince is the entry version of the first program that extends the lease slot by slot.
+const reserveSince = 6
+
+// FixedLease reports whether the holder keeps the lease Cluster.Slots ahead instead of extending it slot by slot [L11]:
+// the switch is on, or some member runs an older program, which as the leader would grant in a race with each extension.
+func (s *State) FixedLease() bool { return s.Cluster.FixedLease || s.EntryVersion() < reserveSince }
+
+// FixedLeaseMembers returns the sorted ids of the members whose program is too old for any lease but the fixed one.
+func (s *State) FixedLeaseMembers() []string {
+	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return s.Members[id].EntryVersion >= reserveSince })
 }
 
 // MaxOverlay bounds the overlay, in bytes.
@@ -63,10 +79,12 @@ type PatchCluster struct {
 	Until       int64     `json:"maintenance_until,omitempty"` // Unix ms: when a maintenance that is switched on ends automatically; 0: it lasts. Version 5
 	// ChainID binds the cluster to another chain, and discards what the state knows of the former one. Version 6.
 	ChainID *string `json:"chain_id,omitempty"`
+	// FixedLease takes version 6 whatever its value: leave it nil if it is false and stays so.
+	FixedLease *bool `json:"fixed_lease,omitempty"`
 }
 
 func (c SetCluster) needs() uint32 {
-	return max(sinceIf(3, c.beyond()), sinceIf(5, c.Cluster.MaintenanceUntil != 0))
+	return max(sinceIf(3, c.beyond()), sinceIf(5, c.Cluster.MaintenanceUntil != 0), sinceIf(6, c.Cluster.FixedLease))
 }
 
 func (c SetCluster) beyond() bool {
@@ -75,7 +93,8 @@ func (c SetCluster) beyond() bool {
 }
 
 func (c PatchCluster) needs() uint32 {
-	return max(sinceIf(3, c.Overlay != nil || c.TakeOver != nil), sinceIf(5, c.Until != 0), sinceIf(6, c.ChainID != nil))
+	return max(sinceIf(3, c.Overlay != nil || c.TakeOver != nil), sinceIf(5, c.Until != 0),
+		sinceIf(6, c.ChainID != nil || c.FixedLease != nil))
 }
 
 func (PatchCluster) Kind() string { return "cluster.patch" }
@@ -90,6 +109,9 @@ func (c PatchCluster) On(n Cluster) Cluster {
 	}
 	if c.Slots != nil {
 		n.Slots = *c.Slots
+	}
+	if c.FixedLease != nil {
+		n.FixedLease = *c.FixedLease
 	}
 	if c.Maintenance != nil {
 		n.Maintenance, n.MaintenanceUntil = *c.Maintenance, c.Until
@@ -148,6 +170,9 @@ func (c SetCluster) apply(s *State, e Entry) error {
 	}
 	n, old := c.Cluster, s.Cluster
 	n.Overlay, n.Overlaid, n.Proven, n.TakeOver = old.Overlay, old.Overlaid, old.Proven, old.TakeOver
+	if old.Name != "" {
+		n.FixedLease = old.FixedLease
+	}
 	if n.MaintenanceUntil = 0; n.Maintenance { // a proposer that learned the chain id does not prolong it
 		n.MaintenanceUntil = old.MaintenanceUntil
 	}
@@ -173,9 +198,16 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 	if n.Overlay != s.Cluster.Overlay {
 		overlay = fmt.Sprintf(", another overlay, of %d bytes", len(n.Overlay))
 	}
+	fixed := ""
+	switch {
+	case n.FixedLease:
+		fixed = ", fixed"
+	case s.Cluster.FixedLease:
+		fixed = ", no longer fixed"
+	}
 	s.Cluster = n
-	text := fmt.Sprintf("producers %v, lease of %d slots, maintenance %v%s%s",
-		n.Producers, n.Slots, n.Maintenance, untilText(n.MaintenanceUntil), overlay)
+	text := fmt.Sprintf("producers %v, lease of %d slots%s, maintenance %v%s%s",
+		n.Producers, n.Slots, fixed, n.Maintenance, untilText(n.MaintenanceUntil), overlay)
 	s.record(e, Event{Kind: "cluster.set", Subject: n.Name, Text: text, Data: Details{Maintenance: n.Maintenance}})
 	return nil
 }

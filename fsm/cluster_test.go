@@ -62,3 +62,53 @@ var chainRules = []rule{
 	{name: "not a chain id", on: chained, do: PatchCluster{ChainID: ptr("beef")}, want: ErrConfig},
 	{name: "no chain", on: chained, do: PatchCluster{ChainID: ptr("")}, want: ErrConfig},
 }
+
+func TestFixedLease(t *testing.T) {
+	plain := Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}
+	fixed := plain
+	fixed.FixedLease = true
+	if Needs(SetCluster{plain}) != 1 || Needs(SetCluster{fixed}) != 6 || Needs(PatchCluster{FixedLease: ptr(false)}) != 6 {
+		t.Error("wrong entry versions")
+	}
+	if s := must(t, New(), SetCluster{fixed}); !s.FixedLease() {
+		t.Error("a new cluster does not take the switch")
+	}
+	s := must(t, leased(t), SetCluster{fixed})
+	if s.FixedLease() {
+		t.Error("a late first configuration changed the switch")
+	}
+	says := func(want string) {
+		t.Helper()
+		if got := s.History[len(s.History)-1].Text; !strings.Contains(got, want) {
+			t.Errorf("the history says %q, want %q", got, want)
+		}
+	}
+
+	s = must(t, s, PatchCluster{FixedLease: ptr(true)})
+	says("4 slots, fixed,")
+	learned := s.Cluster.Version1()
+	learned.ChainID = "c0ffee"
+	s = must(t, s, SetCluster{learned}, PatchCluster{Slots: ptr(uint64(5))})
+	s, err := Unmarshal(bytesOf(t, s.Recovered(Recovery{By: "a", Lost: []string{"b"}, Beyond: 200})))
+	if err != nil || !s.FixedLease() {
+		t.Fatalf("the switch was lost: %v", err)
+	}
+
+	s = must(t, s, PatchCluster{FixedLease: ptr(false)})
+	says("5 slots, no longer fixed,")
+	if s.FixedLease() || len(s.FixedLeaseMembers()) > 0 {
+		t.Error("the lease is still fixed")
+	}
+}
+
+func TestAnOlderMemberFixesTheLease(t *testing.T) {
+	old := member("e", 0)
+	old.EntryVersion = 5
+	s := must(t, born(t), PutMember{old})
+	if ids := s.FixedLeaseMembers(); !s.FixedLease() || len(ids) != 1 || ids[0] != "e" {
+		t.Errorf("fixed %v, by %v", s.FixedLease(), ids)
+	}
+	if s.Understood(PatchCluster{FixedLease: ptr(true)}) == nil {
+		t.Error("the switch would be sent to a member that cannot read it")
+	}
+}

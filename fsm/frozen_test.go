@@ -152,6 +152,9 @@ func TestFreeze(t *testing.T) {
 	start(PutMember{reader})
 	l = w.live.Lease
 	start(grantOf(l.Epoch+1, reader.ID, reader.Incarnation, l.Last+1, l.Last+4, "to a reader"))
+	start(PatchCluster{FixedLease: ptr(true)})
+	start(PatchCluster{FixedLease: ptr(false)})
+	start(PatchCluster{FixedLease: ptr(true)})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -70,15 +70,27 @@ func walk(t *table, seed uint64, length int) (trace []string) {
 	return nil
 }
 
+// without lists the broken variants, each with a space in which it shows.
 var without = []struct {
-	name  string
-	rules Rules
+	name   string
+	rules  Rules
+	bounds Bounds
+	rare   bool // too rare for random walks to find
 }{
-	{"S1", Rules{S1: false, S2: true, S3: true, S4: true, S11: true}},
-	{"S2", Rules{S1: true, S2: false, S3: true, S4: true, S11: true}},
-	{"S3", Rules{S1: true, S2: true, S3: false, S4: true, S11: true}},
-	{"S4", Rules{S1: true, S2: true, S3: true, S4: false, S11: true}},
-	{"S11", Rules{S1: true, S2: true, S3: true, S4: true, S11: false}},
+	{"S1", broken(func(r *Rules) { r.S1 = false }), narrow[0], false},
+	{"S2", broken(func(r *Rules) { r.S2 = false }), narrow[0], false},
+	{"S3", broken(func(r *Rules) { r.S3 = false }), narrow[0], false},
+	{"S4", broken(func(r *Rules) { r.S4 = false }), narrow[0], false},
+	{"S11", broken(func(r *Rules) { r.S11 = false }), narrow[1], false},
+	{"S6", broken(func(r *Rules) { r.S6 = false }), waiting, true},
+	{"S12", broken(func(r *Rules) { r.S12 = false }), waiting, true},
+	{"an applied extension", broken(func(r *Rules) { r.Applied = false }), waiting, false},
+}
+
+func broken(change func(*Rules)) Rules {
+	r := allRules
+	change(&r)
+	return r
 }
 
 // The spaces to explore. Each is finite and is searched completely.
@@ -86,8 +98,10 @@ var (
 	narrow = []Bounds{
 		{Members: 2, Slots: 2, Log: 4, Sent: 4, Crashes: 1, Late: 1, Length: 1},
 		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Length: 1, Yield: true},
+		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Length: 1, Wait: true},
 	}
-	large = []Bounds{ // ROUNDTABLE_MODEL=large: 5.5 million worlds, some minutes
+	waiting = Bounds{Members: 2, Slots: 3, Log: 4, Sent: 2, Length: 1, Wait: true} // a part of the last of them
+	large   = []Bounds{                                                            // ROUNDTABLE_MODEL=large: 5.5 million worlds, some minutes
 		{Members: 2, Slots: 2, Log: 4, Sent: 3, Crashes: 1, Late: 1, Length: 2},
 		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Late: 1, Length: 2},
 		{Members: 2, Slots: 2, Log: 5, Sent: 5, Crashes: 1, Late: 1, Length: 1},
@@ -95,7 +109,7 @@ var (
 		{Members: 3, Slots: 2, Log: 4, Sent: 3, Crashes: 1, Late: 1, Length: 1},
 		{Members: 2, Slots: 3, Log: 5, Sent: 4, Crashes: 2, Late: 2, Length: 2},
 	}
-	wide = Bounds{Members: 3, Slots: 8, Log: maxLog - 1, Sent: maxSent, Crashes: 5, Late: 4, Length: 3, Yield: true} // for random walks
+	wide = Bounds{Members: 3, Slots: 8, Log: maxLog - 1, Sent: maxSent, Crashes: maxCrashes, Late: 4, Length: 3, Yield: true, Wait: true} // for random walks
 )
 
 var isLarge = os.Getenv("ROUNDTABLE_MODEL") == "large"
@@ -127,6 +141,11 @@ func TestNoSlotIsSignedTwice(t *testing.T) {
 			if epochs < 3 || !holders["b0"] || !holders["a1"] {
 				t.Fatalf("only %d epochs and the holders %v were met", epochs, holders)
 			}
+			for name, d := range decisions {
+				if b.Wait && !tab.decided[d] {
+					t.Errorf("no waiting request came to this: %s", name)
+				}
+			}
 			t.Logf("%d worlds, all within %d steps; %d states of the lease, %d proposals, %d epochs", met, depth, len(tab.states), len(tab.proposals)-1, epochs)
 		})
 	}
@@ -135,11 +154,7 @@ func TestNoSlotIsSignedTwice(t *testing.T) {
 func TestEveryRuleIsNeeded(t *testing.T) {
 	for _, c := range without {
 		t.Run(c.name, func(t *testing.T) {
-			bounds := narrow[0]
-			if !c.rules.S11 {
-				bounds = narrow[1]
-			}
-			met, _, trace := explore(newTable(c.rules, bounds), 1_000_000)
+			met, _, trace := explore(newTable(c.rules, c.bounds), 1_000_000)
 			if trace == nil {
 				t.Fatalf("without %s no slot is signed twice in %d worlds: the model does not see what the rule is for", c.name, met)
 			}
@@ -160,6 +175,9 @@ func TestRandomWalks(t *testing.T) {
 		}
 	}
 	for _, c := range without {
+		if c.rare {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			tab := newTable(c.rules, wide)
 			for seed := range uint64(20_000) {

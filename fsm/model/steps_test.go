@@ -40,6 +40,9 @@ func (t *table) steps(w world, out []step) []step {
 	}
 	for m := range t.bounds.Members {
 		out = t.managerSteps(w, m, out)
+		if t.bounds.Wait {
+			out = t.waiterSteps(w, m, out)
+		}
 	}
 	return out
 }
@@ -47,10 +50,9 @@ func (t *table) steps(w world, out []step) []step {
 // managerSteps lists the possible steps of manager m.
 func (t *table) managerSteps(w world, m int, out []step) []step {
 	me, s := w.members[m], t.view(w, m)
-	mine := s.Lease.Open() && s.Lease.Holder == name(m) && s.Lease.Incarnation == process(m, me.incarnation)
-	who := who(process(m, me.incarnation))
+	mine := t.holds(w, m)
 	add := func(to world, format string, args ...any) {
-		out = append(out, step{to, func() string { return who + " " + fmt.Sprintf(format, args...) }})
+		out = append(out, step{to, func() string { return who(process(m, me.incarnation)) + " " + fmt.Sprintf(format, args...) }})
 	}
 	propose := func(w world, why string, p proposal) {
 		if to, ok := t.send(w, p); ok {
@@ -64,7 +66,7 @@ func (t *table) managerSteps(w world, m int, out []step) []step {
 	}
 
 	// The gate: check and record under one lock; the signer answers at any later time.
-	if mine && me.asking == 0 && s.Lease.Epoch > uint64(me.closed) {
+	if mine && me.asking == 0 && me.waiting.slot == 0 && s.Lease.Epoch > uint64(me.closed) {
 		for slot := max(uint8(s.Lease.First), me.highest+1); slot <= uint8(min(s.Lease.Last, chain.Slot(t.bounds.Slots))); slot++ {
 			to := w
 			to.members[m].asking = slot

@@ -14,10 +14,14 @@ type Rules struct {
 	S2  bool // the incarnation is drawn anew at each start, never stored
 	S3  bool // only the granted incarnation may shrink its range; anyone else waits for the range to end
 	S4  bool // the slot is recorded before the key is asked, and a timeout counts as signed
+	S6  bool // a request that nodeos has given up is not signed
 	S11 bool // no lease has a slot that was given to a node outside of the cluster
+	S12 bool // a request that has waited is checked in full
+
+	Applied bool // the extension that ends a wait is applied, not merely proposed
 }
 
-var allRules = Rules{true, true, true, true, true}
+var allRules = Rules{true, true, true, true, true, true, true, true}
 
 // Bounds keep the world finite.
 type Bounds struct {
@@ -25,10 +29,11 @@ type Bounds struct {
 	Slots   int  // 1..Slots may be requested; at most maxSlots
 	Log     int  // accepted entries that some member has yet to apply; less than maxLog
 	Sent    int  // total proposals; at most maxSent
-	Crashes int  // in total
+	Crashes int  // in total; at most maxCrashes
 	Late    int  // pending requests at the signer whose manager gave up
 	Length  int  // of a granted range
 	Yield   bool // production may be given to a node outside of the cluster
+	Wait    bool // requests may wait for an extension
 }
 
 const (
@@ -36,6 +41,7 @@ const (
 	maxSlots   = 8
 	maxLog     = 24
 	maxSent    = 32
+	maxCrashes = 5
 )
 
 // world is one state of the model. It is comparable, so it can be a map key.
@@ -60,6 +66,7 @@ type manager struct {
 	closed      uint8 // the highest epoch for which the gate has proposed release or transfer
 	highest     uint8 // the highest slot the gate has recorded
 	asking      uint8 // the slot requested from the signer, or 0
+	waiting     waiter
 }
 
 // proposal is a proposed entry. Unlike some of fsm's commands it is comparable.
@@ -111,7 +118,17 @@ func (p proposal) String() string {
 func name(m int) string { return string(rune('a' + m)) }
 
 // process returns the incarnation of member m's nth process.
-func process(m int, n uint8) string { return fmt.Sprintf("%s%031d", name(m), n) }
+func process(m int, n uint8) string { return processes[m][n] }
+
+// processes are formatted once, because every step needs them.
+var processes = func() (all [maxMembers][maxCrashes + 1]string) {
+	for m := range all {
+		for n := range all[m] {
+			all[m][n] = fmt.Sprintf("%s%031d", name(m), n)
+		}
+	}
+	return all
+}()
 
 // who shortens an incarnation to "a0".
 func who(incarnation string) string {
@@ -127,10 +144,14 @@ type table struct {
 	proposals []proposal
 	byValue   map[proposal]uint16
 	applied   map[[2]uint16]uint16 // (state, proposal) -> the next state; the same one after a refusal
+	decided   map[decision]bool
 }
 
 func newTable(rules Rules, bounds Bounds) *table {
-	return &table{rules: rules, bounds: bounds, byContent: map[string]uint16{}, proposals: make([]proposal, 1), byValue: map[proposal]uint16{}, applied: map[[2]uint16]uint16{}}
+	return &table{
+		rules: rules, bounds: bounds, byContent: map[string]uint16{}, proposals: make([]proposal, 1), byValue: map[proposal]uint16{},
+		applied: map[[2]uint16]uint16{}, decided: map[decision]bool{},
+	}
 }
 
 // first returns the initial world: all members have their records, and the lease is granted to a, which has not applied
@@ -289,3 +310,9 @@ func (t *table) accept(s *fsm.State, p proposal) *fsm.State {
 
 // view returns the state that member m has applied.
 func (t *table) view(w world, m int) *fsm.State { return t.states[w.log[w.members[m].applied]] }
+
+// holds reports whether, in that state, the lease is open and belongs to member m's present process.
+func (t *table) holds(w world, m int) bool {
+	l := t.view(w, m).Lease
+	return l.Open() && l.Holder == name(m) && l.Incarnation == process(m, w.members[m].incarnation)
+}
