@@ -38,7 +38,7 @@ type Settings struct {
 
 	Keys         []string // public keys the gate signs for (FenceGate)
 	Socket       string   // the gate's unix socket, absolute
-	SignerMillis int      // keosd-provider-timeout; 0 = 400. nodeos' default of 5 loses blocks (fact 43); a negative value would hang it
+	SignerMillis int      // keosd-provider-timeout; 0 = 1600. nodeos' default of 5 loses blocks (fact 43); a negative value would hang it
 
 	SendsTransactions bool // the manager sends transactions through this node: [finalizer]
 
@@ -96,7 +96,7 @@ func Build(s Settings) (Built, error) {
 		s.Fence = FenceGate
 	}
 	if s.SignerMillis == 0 {
-		s.SignerMillis = 400
+		s.SignerMillis = 1600
 	}
 	if s.DeepMind != nil {
 		if err := checkDeepMind(template, s.Args); err != nil {
@@ -238,9 +238,9 @@ func (s Settings) check(template []Setting) error {
 			return err
 		}
 	}
-	if s.SignerMillis < 0 || s.SignerMillis > 500 {
+	if s.SignerMillis < 0 || s.SignerMillis > 2000 {
 		return &ConfigError{Key: "keosd-provider-timeout", Text: fmt.Sprintf("%d ms", s.SignerMillis),
-			Hint: "1 to 500; without a limit a hanging signer hangs nodeos' main thread"}
+			Hint: "1 to 2000; without a limit a hanging signer hangs nodeos' main thread"}
 	}
 	deepMind := slices.ContainsFunc(options.Args(s.Args), func(a Setting) bool { return a.Key == "deep-mind" })
 	gossips := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })

@@ -43,7 +43,7 @@ chain-state-db-size-mb = 256
 signature-provider = PUB_BLS_abc=KEY:PVT_BLS_def
 http-server-address = 127.0.0.1:18801
 pause-on-startup = true
-keosd-provider-timeout = 400
+keosd-provider-timeout = 1600
 agent-name = a
 producer-name = prodaaaa
 producer-name = prodbbbb

@@ -34,6 +34,10 @@ type MonitorConfig struct {
 	// It is called from one goroutine; a slow one delays the next poll.
 	OnBlock func(BlockInfo)
 
+	// Waits counts the finished signature requests that the gate has held back, and nodeos' main thread with them. One such
+	// wait is shorter than Slow, but several in a row are not. nil = there are none.
+	Waits func() uint64
+
 	Log *slog.Logger     // nil = discard
 	Now func() time.Time // nil = time.Now
 }
@@ -70,6 +74,9 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Waits == nil {
+		cfg.Waits = func() uint64 { return 0 }
 	}
 	m := &Monitor{cfg: cfg, poke: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
 	m.view.Store(&View{Reason: "not asked yet"})
@@ -299,13 +306,14 @@ func (m *Monitor) runSlow(ctx context.Context) {
 }
 
 // ask sends a request that needs the main thread. fine is false after an error; stuck means that it timed out, so that further requests are
-// pointless.
+// pointless. A timeout while the gate held the main thread back says nothing about the node.
 func (m *Monitor) ask(ctx context.Context, call func(context.Context) error) (fine, stuck bool) {
 	asking, cancel := context.WithTimeout(ctx, max(m.cfg.Slow, time.Second))
 	defer cancel()
+	waits := m.cfg.Waits()
 	err := call(asking)
 	stuck = errors.Is(err, context.DeadlineExceeded)
-	if ctx.Err() == nil {
+	if held := stuck && m.cfg.Waits() != waits; !held && ctx.Err() == nil {
 		m.update(func(v *View) { v.Stuck = stuck && v.Running })
 	}
 	return err == nil, stuck

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -221,6 +222,22 @@ func TestMonitorSeesAStuckMainThread(t *testing.T) {
 	}
 	b.api.set(func() { b.api.stuck = false })
 	b.until("healthy again", func(v *View) bool { return v.Healthy })
+}
+
+// TestMonitorExcusesTheGatesWaits: requests that time out while the gate holds the main thread back are no verdict.
+func TestMonitorExcusesTheGatesWaits(t *testing.T) {
+	var waits atomic.Uint64
+	m := NewMonitor(MonitorConfig{Waits: waits.Load})
+	m.update(func(v *View) { v.Running = true })
+	for _, c := range []struct {
+		waits   uint64
+		healthy bool
+	}{{2, true}, {0, false}, {1, false}} {
+		m.ask(t.Context(), func(context.Context) error { waits.Add(c.waits); return context.DeadlineExceeded })
+		if v, _ := m.View(); v.Healthy != c.healthy {
+			t.Errorf("a timeout during %d waits: healthy %v", c.waits, v.Healthy)
+		}
+	}
 }
 
 func TestMonitorSeesAStall(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"time"
 
 	"roundtable/chain"
 	"roundtable/node/k1"
@@ -17,11 +18,15 @@ type request struct {
 	key    k1.PublicKey
 	// hungUp checks without blocking whether nodeos still waits for the response: nil, errHungUp, or another error.
 	hungUp func() error
+	// awaited is the block for which the request has waited for an extension; nil if it did not wait.
+	awaited *announced
 }
 
 var errHungUp = errors.New("the client hung up")
 
 func (g *Gate) clock() chain.Slot { return chain.SlotAt(g.cfg.Now().UnixMilli()) }
+
+func (g *Gate) savanna() bool { return g.cfg.Savanna != nil && g.cfg.Savanna() }
 
 // sign decides one request and, if it is permitted, calls the signer. One caller at a time (g.turn). The error is a Refusal.
 func (g *Gate) sign(ctx context.Context, q request) (signature string, signed Signed, err error) {
@@ -30,10 +35,13 @@ func (g *Gate) sign(ctx context.Context, q request) (signature string, signed Si
 		return signature, record, err
 	}
 	// The lock is not held here, so that Close does not wait for a slow signer. That is safe because the slot is already recorded [S4].
+	overdue := time.AfterFunc(signerDue, func() { g.reportSlowSigner(record.Slot) })
 	signature, failure := g.ask(ctx, q)
+	overdue.Stop()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if failure != nil {
+		g.signerFailed = record.Slot
 		g.notify()
 		return "", record, g.refusal(ReasonSignerError, failure.Error(), q)
 	}
@@ -52,14 +60,24 @@ func (g *Gate) sign(ctx context.Context, q request) (signature string, signed Si
 	return signature, record, nil
 }
 
+// reportSlowSigner tells the controllers that the signer has not answered in time. nodeos waits much longer, so nothing
+// else would show it [L16]. The signature is still given if it comes.
+func (g *Gate) reportSlowSigner(slot chain.Slot) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.signerFailed = max(g.signerFailed, slot)
+	g.notify()
+}
+
 // admit decides a request. Everything that could change the decision happens under the same lock. It records the slot, unless the same
 // signature was issued before.
 func (g *Gate) admit(q request) (record Signed, signature string, err error) {
-	savanna := g.cfg.Savanna != nil && g.cfg.Savanna()
+	savanna := g.savanna()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.checkClocks()
-	if reason, detail := g.check(q, savanna); reason != "" {
+	g.count.lastRequest = g.cfg.Now()
+	if reason, detail := g.check(q, g.permit, savanna); reason != "" {
 		if reason == ReasonNoLine && g.run != nil {
 			g.run.log.blind++
 		}
@@ -92,12 +110,11 @@ func (g *Gate) record(s Signed, q request) {
 	g.notify()
 }
 
-// check returns why the request must be refused, or "". The caller holds g.mu. It drains the pipe first: nodeos wrote its line before it sent
-// the request, so the newest line now belongs to the request. It remains the newest while nodeos waits for the response, which the final
-// check of the connection verifies [S6, S8].
-func (g *Gate) check(q request, savanna bool) (reason, detail string) {
-	g.count.lastRequest = g.cfg.Now()
-	b, empty, p := &announced{}, true, g.permit
+// check returns why the request must be refused under a permit, or "". The caller holds g.mu. It drains the pipe first: nodeos wrote its line
+// before it sent the request, so the newest line now belongs to the request. It remains the newest while nodeos waits for the response, which
+// the final check of the connection verifies [S6, S8].
+func (g *Gate) check(q request, p Permit, savanna bool) (reason, detail string) {
+	b, empty := &announced{}, true
 	if g.run != nil {
 		empty = g.drain(g.run, drainMost)
 		b = g.run.block
@@ -113,6 +130,8 @@ func (g *Gate) check(q request, savanna bool) (reason, detail string) {
 		return ReasonClosed, fmt.Sprintf("epoch %d was given up here", p.Epoch)
 	case g.run != nil && g.run.id != q.run:
 		return ReasonStaleLine, "the request is not from this run of the node"
+	case q.awaited != nil && q.awaited != b:
+		return ReasonStaleLine, fmt.Sprintf("the node gave block %d up while its request waited", q.awaited.num)
 	case !empty:
 		return ReasonStaleLine, "the node writes its log faster than it can be read"
 	case b.phase == phaseNone && g.run != nil && g.run.other != "":

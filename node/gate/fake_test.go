@@ -183,6 +183,7 @@ func (n *fakeNode) ask(digest string, key ...string) (reason string) {
 func (n *fakeNode) askRun(run uint64, digest string, key ...string) (reason string) {
 	n.t.Helper()
 	q := request{run: run, digest: digestOf(digest), key: public(n.t, append(key, devPublic)[0]), hungUp: func() error { return nil }}
+	n.g.await(context.Background(), &q)
 	text, _, err := n.g.sign(context.Background(), q)
 	if err != nil {
 		var r Refusal

@@ -43,6 +43,7 @@ type Config struct {
 	Producers   []string         // this member's producers
 	Signer      Signer           // has or reaches the keys
 	SignTimeout time.Duration    // limit for the signer; default 1 s
+	Patience    time.Duration    // how long a request waits for an extension of the lease [L4]; 0: it is refused at once
 	Now         func() time.Time // nil: time.Now
 	// WallShift is the shift of the wall clock in a sandbox, including Now's; nil: none.
 	WallShift func() time.Duration
@@ -63,7 +64,8 @@ type Config struct {
 const (
 	defaultMaxAhead    = 12
 	defaultSignTimeout = time.Second
-	keptRecords        = 512 // number of signed slots to remember: more than two rounds of 21 producers
+	signerDue          = 400 * time.Millisecond // a signer that takes longer counts as failed, whatever SignTimeout allows
+	keptRecords        = 512                    // number of signed slots to remember: more than two rounds of 21 producers
 )
 
 // ErrConfig is wrapped by New's errors.
@@ -79,26 +81,28 @@ type Gate struct {
 	ours map[string]bool
 	turn chan struct{} // serialises requests
 
-	mu          sync.Mutex // protects the announced block, the check, the record and close together [S4]
-	permit      Permit
-	newest      uint64 // highest epoch ever permitted
-	closed      uint64 // this epoch and all earlier ones never sign again [S1]
-	sealed      string
-	records     []*Signed               // ascending by slot and by epoch; the newest keptRecords
-	answers     map[chain.Slot][]string // signatures issued for the slots in records
-	confirmed   chain.Block             // newest block accepted by Confirm
-	highest     chain.Slot
-	given       chain.Slot // highest slot with a signature
-	lastStarted chain.Slot
-	buf         []byte // one packet, for draining
-	run         *run   // the newest Open; nil before the first
-	runs        uint64
-	changed     notify.Value[struct{}]
-	listener    *net.UnixListener
-	count       counters
-	refusals    refusals
-	jumps       *clock.Jumps
-	jumped      time.Duration // the first jump detected; never reset
+	mu           sync.Mutex // protects the announced block, the check, the record and close together [S4]
+	permit       Permit
+	newest       uint64 // highest epoch ever permitted
+	closed       uint64 // this epoch and all earlier ones never sign again [S1]
+	sealed       string
+	records      []*Signed               // ascending by slot and by epoch; the newest keptRecords
+	answers      map[chain.Slot][]string // signatures issued for the slots in records
+	confirmed    chain.Block             // newest block accepted by Confirm
+	highest      chain.Slot
+	given        chain.Slot // highest slot with a signature
+	wanted       chain.Slot // newest slot whose request waits or waited for an extension
+	signerFailed chain.Slot // newest slot for which the signer failed or was overdue
+	lastStarted  chain.Slot
+	buf          []byte // one packet, for draining
+	run          *run   // the newest Open; nil before the first
+	runs         uint64
+	changed      notify.Value[struct{}]
+	listener     *net.UnixListener
+	count        counters
+	refusals     refusals
+	jumps        *clock.Jumps
+	jumped       time.Duration // the first jump detected; never reset
 }
 
 // New checks the configuration and creates a gate that permits nothing. It starts nothing.
@@ -279,8 +283,8 @@ func (g *Gate) LastStarted() chain.Slot {
 	return g.lastStarted
 }
 
-// Events returns a channel that is closed at the next change: a slot recorded, a signature issued or failed, a block id attached, a permit, a
-// close, a seal. To avoid missing a change, get the channel before reading Status.
+// Events returns a channel that is closed at the next change: a request that begins to wait, a slot recorded, a signature issued, overdue or
+// failed, a block id attached, a permit, a close, a seal. To avoid missing a change, get the channel before reading Status.
 func (g *Gate) Events() <-chan struct{} {
 	_, changed := g.changed.Watch()
 	return changed
@@ -333,6 +337,9 @@ type Status struct {
 	Oddities    uint64             `json:"oddities"`   // packets on stdout that violate the line format
 	Dropped     uint64             `json:"dropped"`    // lines dropped because OnLine was too slow
 	SignSeconds meter.Distribution `json:"sign_seconds"`
+
+	Wanted       chain.Slot `json:"wanted,omitempty"`        // newest slot whose request waits or waited for an extension
+	SignerFailed chain.Slot `json:"signer_failed,omitempty"` // newest slot for which the signer failed or took over 400 ms
 }
 
 // Announced is the latest block that nodeos started, according to its log.
@@ -357,8 +364,8 @@ func (g *Gate) Brief() Status {
 	s := Status{
 		Permit: g.permit, Closed: g.closed, Sealed: g.sealed, Open: g.open(),
 		Highest: g.highest, Given: g.given, LastStarted: g.lastStarted, Run: g.runs, LastRequest: g.count.lastRequest,
-		Signatures: g.count.signatures.Load(),
-		Confirmed:  g.confirmed, Mismatches: g.count.mismatches.Load(), Oddities: g.count.oddities.Load(), Dropped: g.count.dropped.Load(),
+		Signatures: g.count.signatures.Load(), Wanted: g.wanted, SignerFailed: g.signerFailed,
+		Confirmed: g.confirmed, Mismatches: g.count.mismatches.Load(), Oddities: g.count.oddities.Load(), Dropped: g.count.dropped.Load(),
 		Block: Announced{Phase: phaseNone.String()},
 	}
 	if n := len(g.records); n > 0 {

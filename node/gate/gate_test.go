@@ -288,7 +288,7 @@ func TestRequestReadsTheNewestLine(t *testing.T) {
 	g.mu.Lock() // the reader cannot run
 	defer g.mu.Unlock()
 	n.announce(8, base+2)
-	reason, detail := g.check(request{run: 1, digest: digestOf("x"), key: public(t, devPublic), hungUp: func() error { return nil }}, false)
+	reason, detail := g.check(request{run: 1, digest: digestOf("x"), key: public(t, devPublic), hungUp: func() error { return nil }}, g.permit, false)
 	if reason != "" || g.run.block.num != 8 {
 		t.Errorf("decided by block %d: %s %s", g.run.block.num, reason, detail)
 	}

@@ -11,7 +11,7 @@ import (
 type counters struct {
 	signatures, mismatches, oddities, dropped atomic.Uint64
 	refused                                   meter.Tally
-	latency                                   *meter.Histogram
+	latency, waits                            *meter.Histogram
 	standing                                  atomic.Pointer[standing] // set by notify
 
 	lastRequest time.Time // protected by g.mu, like the next field
@@ -26,6 +26,7 @@ type standing struct {
 
 func (c *counters) begin() {
 	c.latency = meter.NewHistogram(meter.Latencies)
+	c.waits = meter.NewHistogram(meter.Latencies)
 	c.standing.Store(&standing{})
 	for _, reason := range reasons {
 		c.refused.Add(reason, 0)
@@ -44,11 +45,12 @@ type Metrics struct {
 	Open        bool   // a block in the permit's range could be signed
 	Sealed      string // why the gate is sealed; "": it is not
 	Signatures  uint64
-	Refused     map[string]uint64 // by reason; every reason is present
-	Mismatches  uint64            // blocks that did not match the record in Produced or Confirm
-	Oddities    uint64            // packets on stdout that violate the line format
-	Dropped     uint64            // lines dropped because OnLine was too slow
-	SignSeconds meter.Distribution
+	Refused     map[string]uint64  // by reason; every reason is present
+	Mismatches  uint64             // blocks that did not match the record in Produced or Confirm
+	Oddities    uint64             // packets on stdout that violate the line format
+	Dropped     uint64             // lines dropped because OnLine was too slow
+	SignSeconds meter.Distribution // from a request to its answer, without a wait for an extension
+	WaitSeconds meter.Distribution // of the requests that waited for an extension, whatever the answer
 }
 
 // Metrics returns the counters without taking a lock, so that an exporter cannot delay a signature.
@@ -57,5 +59,6 @@ func (g *Gate) Metrics() Metrics {
 	return Metrics{
 		Open: now.open, Sealed: now.sealed, Signatures: g.count.signatures.Load(), Refused: g.count.refused.Read(),
 		Mismatches: g.count.mismatches.Load(), Oddities: g.count.oddities.Load(), Dropped: g.count.dropped.Load(), SignSeconds: g.count.latency.Read(),
+		WaitSeconds: g.count.waits.Read(),
 	}
 }

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -23,6 +24,23 @@ type model struct {
 	slot           chain.Slot
 	producer       string
 	digest         string // recorded for the announced block
+	starts         int    // announcements and restarts so far
+	wanted         chain.Slot
+}
+
+// waiter is a request that waits for an extension.
+type waiter struct {
+	request
+	text   string // its digest
+	starts int    // the model's, when it came
+	gone   bool   // nodeos has hung up
+}
+
+// lacksExtension reports whether a longer range is all that a request needs.
+func (m *model) lacksExtension(digest string, clock chain.Slot) bool {
+	extended := *m
+	extended.permit.Last = m.slot
+	return m.slot > m.permit.Last && extended.allows(digest, clock)
 }
 
 func (m *model) allows(digest string, clock chain.Slot) bool {
@@ -38,7 +56,7 @@ func (m *model) allows(digest string, clock chain.Slot) bool {
 	return m.slot > m.highest
 }
 
-// TestGateAgainstModel sends random lines, requests, permits and closes to a gate.
+// TestGateAgainstModel sends random lines, requests, permits and closes to a gate, also while a request waits.
 func TestGateAgainstModel(t *testing.T) {
 	signer := newKeys(t, devPrivate, secondWIF)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -59,9 +77,8 @@ func TestGateAgainstModel(t *testing.T) {
 				m.phase = "void"
 			}
 		}
-		ask := func(digest, key string) {
-			may := m.allows(digest, chain.SlotAt(now.UnixMilli()))
-			got := n.ask(digest, key)
+		clock := func() chain.Slot { return chain.SlotAt(now.UnixMilli()) }
+		decided := func(digest string, may bool, got string) {
 			if may != (got == "") {
 				rt.Fatalf("refused %q, the model says %v: %+v", got, may, m)
 			}
@@ -74,9 +91,71 @@ func TestGateAgainstModel(t *testing.T) {
 			m.signed[m.slot], m.digest, m.highest = digest, digest, max(m.highest, m.slot)
 			m.epochs[m.permit.Epoch] = m.slot
 		}
+		ask := func(digest, key string) { decided(digest, m.allows(digest, clock()), n.ask(digest, key)) }
+		var w *waiter
+		// wake is one round of await, and the decision if the wait ends with it.
+		wake := func(patient bool) {
+			current := !w.gone && w.starts == m.starts
+			waits := current && m.lacksExtension(w.text, clock())
+			if got := g.wants(&w.request); got != waits {
+				rt.Fatalf("waits %v, the model says %v: %+v", got, waits, m)
+			}
+			if waits {
+				m.wanted = m.slot
+			}
+			if waits && patient {
+				return
+			}
+			got := ""
+			if _, _, err := g.sign(context.Background(), w.request); err != nil {
+				got = err.Error()
+			}
+			decided(w.text, current && m.allows(w.text, clock()), got)
+			w = nil
+		}
 		rt.Repeat(map[string]func(*rapid.T){
+			"wait": func(t *rapid.T) { // the block after the range
+				if w != nil {
+					t.Skip("a request waits")
+				}
+				m.num++
+				m.starts++
+				m.slot, m.phase, m.digest, m.producer = max(m.permit.Last, base)+1, "armed", "", "eosio"
+				n.announce(m.num, m.slot)
+				w = &waiter{text: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "digest"), starts: m.starts}
+				w.request = request{run: g.Status().Run, digest: digestOf(w.text), key: public(n.t, devPublic), hungUp: func() error {
+					if w.gone {
+						return errHungUp
+					}
+					return nil
+				}}
+				wake(true)
+			},
+			"wake": func(t *rapid.T) {
+				if w == nil {
+					t.Skip("no request waits")
+				}
+				wake(rapid.Bool().Draw(t, "patient"))
+			},
+			"extend": func(t *rapid.T) {
+				if m.permit.Epoch == 0 {
+					t.Skip("no lease")
+				}
+				m.permit.Last++
+				g.Permit(m.permit)
+				if w != nil && rapid.Bool().Draw(t, "noticed") {
+					wake(true)
+				}
+			},
+			"hang up": func(t *rapid.T) {
+				if w == nil {
+					t.Skip("no request waits")
+				}
+				w.gone = true
+			},
 			"start": func(t *rapid.T) {
 				m.num++
+				m.starts++
 				m.slot, m.phase, m.digest = slots.Draw(t, "slot"), "started", ""
 				m.producer = rapid.SampledFrom([]string{"eosio", "eosio", "eosio", "other"}).Draw(t, "producer")
 				n.say(startLine(m.num, m.slot, m.producer))
@@ -92,6 +171,7 @@ func TestGateAgainstModel(t *testing.T) {
 			},
 			"block": func(t *rapid.T) { // the usual case, for depth
 				m.num++
+				m.starts++
 				m.slot, m.phase, m.digest, m.producer = slots.Draw(t, "slot"), "armed", "", "eosio"
 				n.announce(m.num, m.slot)
 				ask(rapid.SampledFrom([]string{"a", "b"}).Draw(t, "digest"), devPublic)
@@ -142,11 +222,12 @@ func TestGateAgainstModel(t *testing.T) {
 			"restart": func(*rapid.T) {
 				_ = n.out.Close()
 				n = openNode(t, g)
+				m.starts++
 				m.phase, m.num, m.slot, m.digest = "", 0, 0, ""
 			},
 			"": func(*rapid.T) {
-				if st := g.Status(); st.Highest != m.highest {
-					rt.Fatalf("highest %d, want %d", st.Highest, m.highest)
+				if st := g.Status(); st.Highest != m.highest || st.Wanted != m.wanted {
+					rt.Fatalf("highest %d and wanted %d, want %d and %d", st.Highest, st.Wanted, m.highest, m.wanted)
 				}
 			},
 		})

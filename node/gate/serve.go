@@ -124,12 +124,13 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 		}
 		return
 	}
-	began := time.Now()
 	select {
 	case g.turn <- struct{}{}:
 	case <-ctx.Done():
 		return
 	}
+	g.await(ctx, &q)
+	began := time.Now() // the latency is the signer's, not the log's
 	signature, signed, err := g.sign(ctx, q)
 	<-g.turn
 	var refused Refusal

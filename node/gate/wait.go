@@ -1,0 +1,53 @@
+package gate
+
+import (
+	"context"
+	"math"
+	"time"
+)
+
+// recheckEvery is how often a waiting request looks at what raises no event: its connection and nodeos' log.
+const recheckEvery = 50 * time.Millisecond
+
+// await holds a request back while all that it lacks is an extension of the open lease, for Patience at most: after a
+// refusal nodeos sleeps until the next slot, while a late signature costs nothing until then [L4]. await records nothing
+// and decides nothing, so the request is merely one that came later [S12].
+func (g *Gate) await(ctx context.Context, q *request) {
+	changed := g.Events()
+	if g.cfg.Patience <= 0 || !g.wants(q) {
+		return
+	}
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.Patience)
+	defer cancel()
+	recheck := time.NewTicker(recheckEvery)
+	defer recheck.Stop()
+	for waiting := true; waiting; {
+		select {
+		case <-changed:
+		case <-recheck.C:
+		case <-ctx.Done():
+		}
+		changed = g.Events()
+		waiting = ctx.Err() == nil && g.wants(q)
+	}
+	g.count.waits.Observe(time.Since(began))
+}
+
+// wants reports whether the request would be signed if the lease reached further. If so, it ties the request to the
+// announced block and tells the controllers, which then extend the lease.
+func (g *Gate) wants(q *request) bool {
+	savanna := g.savanna()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	endless := g.permit
+	endless.Last = math.MaxUint64
+	if reason, _ := g.check(*q, endless, savanna); reason != "" || g.run.block.slot <= g.permit.Last {
+		return false
+	}
+	if q.awaited == nil {
+		q.awaited, g.wanted = g.run.block, g.run.block.slot
+		g.notify()
+	}
+	return true
+}
