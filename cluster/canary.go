@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/clock"
+	"roundtable/notify"
 )
 
 const canaryEvery = 500 * time.Millisecond
@@ -24,6 +25,37 @@ type disk struct {
 	began   atomic.Int64 // Unix ns when the current canary write started
 	stalled atomic.Bool
 	failed  atomic.Uint64 // canary writes that ended with an error
+
+	limit   time.Duration // a write that takes this long hangs
+	wanted  chan struct{} // capacity 1: write the canary at once
+	written notify.Value[canaryWrites]
+}
+
+// canaryWrites is when the newest quick write of the canary ended, and the newest one that hung or failed.
+type canaryWrites struct{ quick, bad time.Time }
+
+// prove reports whether the disk works: it has just been quick, and is not merely back from a stall, which the other disks
+// may have shared. limit is the time from which a write hangs.
+func (w canaryWrites) prove(now time.Time, limit time.Duration) bool {
+	return now.Sub(w.quick) < limit && now.Sub(w.bad) >= 2*limit
+}
+
+// proven reports whether the canary proves that the disk works. Without a canary there is nothing to prove.
+func (d *disk) proven() bool { return d.canary == nil || d.written.Load().prove(time.Now(), d.limit) }
+
+// probe has the canary written unless the disk is proven, and waits for that until the write counts as hanging.
+func (d *disk) probe() {
+	_, changed := d.written.Watch()
+	if d.proven() {
+		return
+	}
+	poke(d.wanted)
+	timer := time.NewTimer(d.limit - d.busy())
+	defer timer.Stop()
+	select {
+	case <-changed:
+	case <-timer.C:
+	}
 }
 
 // busy is the age of the oldest pending write.
@@ -40,16 +72,28 @@ func (d *disk) busy() time.Duration {
 func (d *disk) writeCanary(ctx context.Context) {
 	written := d.watch.done.Load()
 	for {
+		start, writes := time.Now(), d.written.Load()
 		d.began.Store(d.now().UnixNano())
-		if err := d.canary(); err != nil {
+		err := d.canary()
+		if err != nil {
 			d.failed.Add(1)
 		}
+		if err == nil && time.Since(start) < d.limit {
+			writes.quick = time.Now()
+		} else {
+			writes.bad = time.Now()
+		}
 		d.began.Store(0)
-		for quiet := false; !quiet; {
-			if clock.Sleep(ctx, clock.NextTick(canaryEvery)) != nil {
+		d.written.Store(writes)
+		for due := false; !due; {
+			select {
+			case <-ctx.Done():
 				return
+			case <-d.wanted:
+				due = true
+			case <-time.After(clock.NextTick(canaryEvery)):
+				due, written = d.watch.done.Load() == written, d.watch.done.Load()
 			}
-			quiet, written = d.watch.done.Load() == written, d.watch.done.Load()
 		}
 	}
 }
@@ -92,7 +136,12 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	defer cancel()
 	mainLoop := make(chan error, 1) // a transfer may also run out of time because no other voter is ready
 	go func() { mainLoop <- c.wait(tctx, c.raft.VerifyLeader) }()
-	err := c.transferHere(tctx, "")
+	s, err := c.firstReady(tctx, c.otherVoters())
+	// A transfer that waits for the main loop, or for a voter whose disk is stalled too, would begin just when the disk is back.
+	hangs := errors.Is(<-mainLoop, context.DeadlineExceeded)
+	if err == nil && !hangs && c.Stalled() {
+		err = c.transferTo(tctx, s)
+	}
 	if ctx.Err() != nil || c.raft.State() != raft.Leader {
 		c.log.Warn("leadership transferred: the disk is stalled", "for", busy)
 		return
@@ -100,7 +149,7 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	if c.disk.busy() < c.cfg.StallAfter {
 		return // the disk responds again
 	}
-	if !errors.Is(<-mainLoop, context.DeadlineExceeded) {
+	if !hangs {
 		c.log.Warn("leadership not transferred, trying again", "err", err)
 		return
 	}

@@ -40,6 +40,7 @@ type Cluster struct {
 	filling      atomic.Bool   // it lost its log, or has none yet (filling.go)
 	proving      chan struct{} // capacity 1: only one leader is checked at a time
 	provenLeader string        // the leader that proved its leadership; guarded by proving
+	hung         chan motion   // from Insist to watchLeader
 
 	ctx             context.Context // ends with Close
 	cancel          context.CancelFunc
@@ -65,6 +66,7 @@ func Open(ctx context.Context, cfg Config) (*Cluster, error) {
 	}
 	c := &Cluster{cfg: cfg, log: cfg.Log.With(logkey.Part, "cluster"), stores: cfg.Stores, proving: make(chan struct{}, 1), closed: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.hung = make(chan motion)
 	c.count.begin()
 	c.leadership = newLeadership(c.log)
 	c.machine = newMachine(cfg.SnapshotThreshold, c.fatal)
@@ -78,8 +80,9 @@ func Open(ctx context.Context, cfg Config) (*Cluster, error) {
 	c.wg.Go(func() { c.guardDisk(c.ctx) })
 	c.wg.Go(c.trackAddresses)
 	c.wg.Go(c.snapshots)
+	c.wg.Go(c.watchLeader)
+	c.wg.Go(c.warmStreams)
 	if cfg.Canary != nil {
-		c.disk.canary = cfg.Canary
 		go c.disk.writeCanary(c.ctx) // Close does not wait for it, since it hangs as long as the disk does
 	}
 	return c, nil
@@ -95,7 +98,7 @@ func (c *Cluster) open() error {
 		c.stores = s
 	}
 	watch := &ioWatch{now: c.cfg.Now, hold: c.cfg.Hold}
-	c.disk = &disk{watch: watch, now: c.cfg.Now}
+	c.disk = &disk{watch: watch, now: c.cfg.Now, canary: c.cfg.Canary, limit: hungAfter(c.cfg.LeaderLease), wanted: make(chan struct{}, 1)}
 	logs, stable := watchedLog{c.stores.Log, watch}, watchedStable{c.stores.Stable, watch}
 
 	var err error
@@ -109,13 +112,13 @@ func (c *Cluster) open() error {
 	conf := c.raftConfig()
 	conf.Logger = hlog
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: raftLayer{c.streams}, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: rpcTimeout, Logger: hlog, ServerAddressProvider: addressProvider{c},
+		Stream: raftLayer{c.streams}, MaxPool: poolSize, MaxRPCsInFlight: 1, Timeout: rpcTimeout, Logger: hlog, ServerAddressProvider: addressProvider{c},
 	})
 	c.transport = &transport{
 		NetworkTransport: network, stop: c.streams.ctx.Done(), commits: map[raft.ServerID]*raft.AppendEntriesRequest{}, sending: map[raft.ServerID]bool{},
 		beats: map[raft.ServerID]time.Time{}, pace: clock.TickPeriod(tick, c.cfg.Heartbeat/3),
-		election: c.cfg.Election,
-		self:     raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.cfg.ID), Addr: []byte(c.streams.advertise)}, filling: c.filling.Load,
+		election: c.cfg.Election, rpcs: make(chan raft.RPC),
+		self: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.cfg.ID), Addr: []byte(c.streams.advertise)}, filling: c.filling.Load,
 	}
 	if founds {
 		if err := raft.BootstrapCluster(conf, logs, stable, c.stores.Snapshots, c.transport, c.soloConfiguration()); err != nil {
@@ -176,7 +179,7 @@ func (c *Cluster) meta() meta {
 }
 
 func (c *Cluster) beat() beat {
-	return beat{ID: c.cfg.ID, Group: c.streams.groupID(), Applied: c.raft.AppliedIndex(), Stalled: c.disk.stalled.Load(), Filling: c.filling.Load()}
+	return beat{ID: c.cfg.ID, Group: c.streams.groupID(), Applied: c.raft.AppliedIndex(), Stalled: c.Stalled(), Filling: c.filling.Load()}
 }
 
 // snapshots takes a raft snapshot after every SnapshotThreshold entries. Raft's own trigger is periodic, which does not

@@ -116,19 +116,15 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 // Consumer implements raft.Transport. Here a filling member refuses requests for votes.
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()
-	if !t.filling() {
-		return in
-	}
-	out := make(chan raft.RPC)
 	t.inflight.Go(func() {
 		for {
 			select {
 			case rpc := <-in:
-				if t.deny(rpc) {
+				if t.answerProbe(rpc) || t.deny(rpc) {
 					continue
 				}
 				select {
-				case out <- rpc:
+				case t.rpcs <- rpc:
 				case <-t.stop:
 					return
 				}
@@ -137,7 +133,7 @@ func (t *transport) Consumer() <-chan raft.RPC {
 			}
 		}
 	})
-	return out
+	return t.rpcs
 }
 
 // deny refuses a request that a filling member must not serve, and reports whether it did.

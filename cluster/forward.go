@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,6 +39,8 @@ const (
 	opTransfer op = "transfer" // transfer the leadership to Member, "" for the best
 	opRemove   op = "remove"   // remove Member from the group
 	opSigned   op = "signed"   // blocks that this member signed in Slot
+	opMotion   op = "motion"   // take a stance on Motion; only if the member understands it (election.go)
+	opHung     op = "hung"     // the leader's last index if its disk hangs; only if it understands it
 	opPing     op = "ping"     // no operation; a member that does not lead answers with an error, as always
 )
 
@@ -48,7 +51,8 @@ type request struct {
 	Member  string          `json:"member,omitempty"`
 	Actor   string          `json:"actor,omitempty"` // of a removal; an entry has its own
 	Slot    chain.Slot      `json:"slot,omitempty"`  // asked for
-	LimitMs int64           `json:"limit_ms"`        // how long the sender waits
+	Motion  *motion         `json:"motion,omitempty"`
+	LimitMs int64           `json:"limit_ms"` // how long the sender waits
 }
 
 type response struct {
@@ -58,6 +62,7 @@ type response struct {
 	Code    string        `json:"code,omitempty"`
 	Text    string        `json:"text,omitempty"`
 	Blocks  []chain.Block `json:"blocks,omitempty"`
+	Stance  *stance       `json:"stance,omitempty"`
 }
 
 // codes maps the errors that are sent by name, so that errors.Is works on the other side.
@@ -141,6 +146,9 @@ func (c *Cluster) answer(ctx context.Context, from string, req request) response
 	if req.Op == opSigned && !c.banned(from) { // on any member, not only the leader
 		return response{Number: req.Number, Blocks: c.forwarding.signed(req.Slot)}
 	}
+	if req.Op == opMotion && req.Motion != nil && !c.banned(from) && c.mayPropose(from, nil) == nil { // likewise
+		return response{Number: req.Number, Stance: new(c.consider(from, *req.Motion))}
+	}
 	index, err := c.serve(ctx, from, req)
 	resp := response{Number: req.Number, Index: index}
 	if err == nil {
@@ -194,6 +202,8 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 			return 0, err
 		}
 		return 0, c.transferHere(ctx, req.Member)
+	case opHung:
+		return c.hungAt(), nil
 	case opPing:
 		return 0, nil
 	case opRemove:
@@ -241,26 +251,36 @@ func (c *Cluster) askLeader(ctx context.Context, s leaderState, req request) (ui
 	case resp.Code == "":
 		return resp.Index, nil
 	}
-	text := errors.New(resp.Text)
 	if e, ok := codes[resp.Code]; ok {
-		return resp.Index, &uncertain{e, text}
+		return resp.Index, &uncertain{e, errors.New(strings.TrimPrefix(resp.Text, e.Error()+": "))}
 	}
-	return resp.Index, text
+	return resp.Index, errors.New(resp.Text)
 }
 
-// answers reports whether a member answers before ctx ends; any answer counts, including that it does not lead.
+// answers reports whether a member answers before ctx ends; any answer counts, including that it does not lead. If the open
+// stream breaks, a new one is tried: it may have led to the member's former process.
 func (c *Cluster) answers(ctx context.Context, s raft.Server) bool {
-	address, err := addressProvider{c}.ServerAddr(s.ID)
-	if err != nil {
-		return false
+	reused := c.streamTo(string(s.ID)) != nil
+	_, err := c.call(ctx, string(s.ID), request{Op: opPing})
+	if err != nil && reused && ctx.Err() == nil {
+		_, err = c.call(ctx, string(s.ID), request{Op: opPing})
 	}
-	p, err := c.forwarding.to(ctx, string(s.ID), string(address))
+	return err == nil
+}
+
+// call sends a request to a member, whether it leads or not. ctx must have a deadline.
+func (c *Cluster) call(ctx context.Context, id string, req request) (response, error) {
+	address, err := addressProvider{c}.ServerAddr(raft.ServerID(id))
 	if err != nil {
-		return false
+		return response{}, err
+	}
+	p, err := c.forwarding.to(ctx, id, string(address))
+	if err != nil {
+		return response{}, err
 	}
 	deadline, _ := ctx.Deadline()
-	_, err = p.do(ctx, request{Op: opPing, LimitMs: max(1, time.Until(deadline).Milliseconds())})
-	return err == nil
+	req.LimitMs = max(1, time.Until(deadline).Milliseconds())
+	return p.do(ctx, req)
 }
 
 // forwarding keeps one stream per member.
@@ -272,22 +292,28 @@ type forwarding struct {
 	peers map[string]*forwardPeer // by id@address
 }
 
+// open returns the open stream to a member, nil if there is none.
+func (f *forwarding) open(id, addr string) *forwardPeer {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if p := f.peers[id+"@"+addr]; p != nil && p.usable() {
+		return p
+	}
+	return nil
+}
+
 // to returns the open stream to a member, or opens one.
 func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, error) {
-	key := id + "@" + addr
-	f.mu.Lock()
-	p := f.peers[key]
-	f.mu.Unlock()
-	if p != nil {
+	if p := f.open(id, addr); p != nil {
 		return p, nil
 	}
 	conn, err := f.dial(ctx, addr, id)
 	if err != nil {
 		return nil, err
 	}
-	p = &forwardPeer{conn: conn, waiting: map[uint64]chan response{}}
+	key, p := id+"@"+addr, &forwardPeer{conn: conn, waiting: map[uint64]chan response{}}
 	f.mu.Lock()
-	if other := f.peers[key]; other != nil {
+	if other := f.peers[key]; other != nil && other.usable() {
 		f.mu.Unlock()
 		_ = conn.Close()
 		return other, nil
@@ -297,8 +323,10 @@ func (f *forwarding) to(ctx context.Context, id, addr string) (*forwardPeer, err
 	go func() {
 		p.read()
 		f.mu.Lock()
-		delete(f.peers, key)
-		f.mu.Unlock()
+		defer f.mu.Unlock()
+		if f.peers[key] == p {
+			delete(f.peers, key)
+		}
 	}()
 	return p, nil
 }
@@ -313,6 +341,12 @@ type forwardPeer struct {
 	waiting map[uint64]chan response
 	dead    error
 	heard   uint64 // frames received
+}
+
+func (p *forwardPeer) usable() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.dead == nil
 }
 
 func (p *forwardPeer) read() {
@@ -368,14 +402,18 @@ func (p *forwardPeer) do(ctx context.Context, req request) (response, error) {
 		delete(p.waiting, req.Number)
 		silent := p.heard == heard
 		p.mu.Unlock()
-		if silent {
+		if silent && !errors.Is(context.Cause(ctx), errOvertaken) {
 			p.end(errSilent) // it may be dead: the next request opens a new one
 		}
 		return response{}, unknownOutcome(ctx.Err())
 	}
 }
 
-var errSilent = errors.New("the stream is silent")
+var (
+	errSilent = errors.New("the stream is silent")
+	// errOvertaken ends a request whose answer is no longer needed. It says nothing about the stream.
+	errOvertaken = errors.New("the answer is no longer needed")
+)
 
 // end closes the stream for further requests.
 func (p *forwardPeer) end(err error) {

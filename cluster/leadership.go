@@ -36,6 +36,14 @@ type leadership struct {
 	elections   atomic.Uint64 // this member's leaderships
 	steppedDown atomic.Bool   // after a fatal error: never leads again, whatever raft reports
 	terms       terms
+	newest      atomic.Pointer[reign]     // the last leader that was known; nil: none yet
+	lost        atomic.Pointer[time.Time] // when the last leader ceased to be known; nil: never
+}
+
+// reign is a leader and its term.
+type reign struct {
+	id   string
+	term uint64
 }
 
 func newLeadership(log *slog.Logger) *leadership {
@@ -70,12 +78,15 @@ func (l *leadership) run(ctx context.Context) {
 }
 
 func (l *leadership) look() {
+	term := l.node.CurrentTerm()
 	address, id := l.node.LeaderWithID()
 	s := leaderState{leader: string(id), address: string(address)}
-	term := l.node.CurrentTerm()
 	l.terms.see(term, time.Now())
-	if l.node.State() == raft.Leader && l.node.CurrentTerm() == term {
-		s.leading, s.term = true, term
+	if state := l.node.State(); id != "" && state != raft.Candidate && l.node.CurrentTerm() == term {
+		l.newest.Store(&reign{s.leader, term})
+		if state == raft.Leader {
+			s.leading, s.term = true, term
+		}
 	}
 	l.set(s)
 }
@@ -93,8 +104,23 @@ func (l *leadership) set(s leaderState) {
 	if s.leading && s.term != old.term {
 		l.elections.Add(1)
 	}
+	if s.leader == "" && old.leader != "" {
+		l.lost.Store(new(time.Now()))
+	}
 	l.logLeader(s.leader)
 	l.now.Store(s)
+}
+
+// ledFor is how long a member still counts as led without a leader: longer than a transfer takes.
+const ledFor = time.Second
+
+// led reports whether a leader is known, or was within ledFor.
+func (l *leadership) led() bool {
+	if l.now.Load().leader != "" {
+		return true
+	}
+	lost := l.lost.Load()
+	return lost != nil && time.Since(*lost) < ledFor
 }
 
 // logLeader logs changes of the leader. With l.mu held.
@@ -220,9 +246,22 @@ func (c *Cluster) wait(ctx context.Context, ask func() raft.Future) error {
 	}
 }
 
-// barrier commits a raft entry and waits until everything before it is applied here.
+// barrier commits a raft entry and waits until everything before it is applied here. It notifies the followers: after an
+// election they would not learn that the last leader's entries are committed until the next one comes.
 func (c *Cluster) barrier(ctx context.Context) error {
-	return c.wait(ctx, func() raft.Future { return c.raft.Barrier(0) })
+	term := c.raft.CurrentTerm()
+	var f raft.Future
+	err := c.wait(ctx, func() raft.Future {
+		f = c.raft.Barrier(0)
+		return f
+	})
+	if err != nil {
+		return err
+	}
+	if entry, ok := f.(raft.IndexFuture); ok && c.raft.CurrentTerm() == term {
+		c.transport.commit(entry.Index(), term)
+	}
+	return nil
 }
 
 // Leader returns the id and raft address of the leader as known here; empty if none.
@@ -238,12 +277,15 @@ func (c *Cluster) IsLeader() bool {
 
 // TransferLeadership transfers raft's leadership to another member; to "" chooses one that is up to date. Success means
 // that the new leader has committed an entry, since raft returns nil on any loss of leadership. On a follower the request
-// is forwarded to the leader.
+// is forwarded to the leader. A transfer that meets another one waits for it.
 func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	before := ""
 	_, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {
+		if to == "" && before != "" && s.leader != before {
+			return 0, nil // it has moved meanwhile
+		}
 		switch before = s.leader; {
 		case to == before && s.leading:
 			return 0, c.barrier(ctx) // if it leads, it is done

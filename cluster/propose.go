@@ -29,6 +29,14 @@ const (
 // effect; ErrUnknownOutcome if that is unknown; ErrLagging (with the index) if it took effect and is not applied here yet.
 // Safe for concurrent use; a ctx without a deadline gets 10 s.
 func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uint64, error) {
+	return c.propose(ctx, cmd, key, key != "", c.submit)
+}
+
+// attempt is one try to have a leader append an entry.
+type attempt func(context.Context, leaderState, fsm.Entry) (uint64, error)
+
+// propose makes attempts as deliver does, and waits until the entry is applied here.
+func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harmless bool, try attempt) (uint64, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	c.count.proposals.Add(1)
@@ -38,16 +46,7 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 		return 0, err
 	}
 	entry := fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Actor: Actor(ctx), Command: cmd}
-	index, err := c.deliver(ctx, key != "", func(s leaderState) (uint64, error) {
-		if s.leading {
-			return c.appendEntry(ctx, entry)
-		}
-		body, err := fsm.Encode(entry)
-		if err != nil {
-			return 0, err
-		}
-		return c.askLeader(ctx, s, request{Op: opPropose, Entry: body})
-	})
+	index, err := c.deliver(ctx, harmless, func(s leaderState) (uint64, error) { return try(ctx, s, entry) })
 	var refusal *fsm.Refusal
 	switch {
 	case errors.As(err, &refusal):
@@ -59,6 +58,18 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 		return index, fmt.Errorf("%w: index %d: %w", ErrLagging, index, werr)
 	}
 	return index, err
+}
+
+// submit appends an entry here or forwards it to the leader.
+func (c *Cluster) submit(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
+	if s.leading {
+		return c.appendEntry(ctx, e)
+	}
+	body, err := fsm.Encode(e)
+	if err != nil {
+		return 0, err
+	}
+	return c.askLeader(ctx, s, request{Op: opPropose, Entry: body})
 }
 
 // deliver retries until an attempt has a definite result. An attempt that added nothing to the log is repeated while a
@@ -92,6 +103,9 @@ func (c *Cluster) deliver(ctx context.Context, harmless bool, try func(leaderSta
 			return 0, giveUp
 		case <-c.ctx.Done():
 			pause.Stop()
+			if unknown != nil { // ErrClosed would promise that it had no effect
+				return 0, unknown
+			}
 			return 0, ErrClosed
 		case <-patience.C:
 			if unknown == nil {

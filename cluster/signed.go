@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"time"
 
 	"roundtable/chain"
 )
@@ -19,20 +18,10 @@ func (c *Cluster) Signs(blocks func(chain.Slot) []chain.Block) { c.forwarding.si
 func (c *Cluster) Signed(ctx context.Context, member string, slot chain.Slot) ([]chain.Block, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	s, ok := c.server(member)
-	if !ok || c.banned(member) {
+	if _, ok := c.server(member); !ok || c.banned(member) {
 		return nil, ErrUnknownMember
 	}
-	address, err := addressProvider{c}.ServerAddr(s.ID)
-	if err != nil {
-		return nil, err
-	}
-	p, err := c.forwarding.to(ctx, member, string(address))
-	if err != nil {
-		return nil, err
-	}
-	deadline, _ := ctx.Deadline()
-	resp, err := p.do(ctx, request{Op: opSigned, Slot: slot, LimitMs: max(1, time.Until(deadline).Milliseconds())})
+	resp, err := c.call(ctx, member, request{Op: opSigned, Slot: slot})
 	if err == nil && resp.Code != "" {
 		err = errors.New(resp.Text)
 	}

@@ -33,6 +33,7 @@ type Metrics struct {
 	CanaryErrors uint64
 	Elections    uint64
 	Recent       int           // elections of the whole group within the last minute, won or not
+	Led          bool          // a leader is known here, or was within the last second
 	Heartbeat    time.Duration // raft's timeout
 	Voters       []string      // ids, as this member knows the configuration
 	Proposals    uint64
@@ -62,7 +63,7 @@ func (c *Cluster) Raft() RaftStatus {
 		ID: c.cfg.ID, State: strings.ToLower(c.raft.State().String()), Term: c.raft.CurrentTerm(),
 		Leader: string(leader), LeaderAddress: string(address),
 		LastIndex: c.raft.LastIndex(), CommitIndex: c.raft.CommitIndex(), AppliedIndex: c.raft.AppliedIndex(),
-		LastContactMs: -1, LogBytes: folderSize(c.cfg.Dir), Stalled: c.disk.stalled.Load(), Elections: c.leadership.elections.Load(),
+		LastContactMs: -1, LogBytes: folderSize(c.cfg.Dir), Stalled: c.Stalled(), Elections: c.leadership.elections.Load(),
 		Group: c.streams.groupID(), Peers: []RaftPeer{}, Snapshots: []Snapshot{},
 	}
 	if d, ok := c.lastContact(); ok {
@@ -109,9 +110,9 @@ func (c *Cluster) Metrics() Metrics {
 	contact, _ := c.lastContact()
 	return Metrics{
 		Leader: c.IsLeader(), Term: c.raft.CurrentTerm(), CommitIndex: c.raft.CommitIndex(), AppliedIndex: c.raft.AppliedIndex(),
-		LastContact: contact, Stalled: c.disk.stalled.Load(), CanaryErrors: c.disk.failed.Load(), Elections: c.leadership.elections.Load(),
+		LastContact: contact, Stalled: c.Stalled(), CanaryErrors: c.disk.failed.Load(), Elections: c.leadership.elections.Load(),
 		Recent: c.leadership.terms.recent(), Heartbeat: c.cfg.Heartbeat, Voters: c.voters(), Proposals: c.count.proposals.Load(), Refused: c.count.refused.Read(), ForwardedOut: c.count.forwardedOut.Load(),
-		ForwardedIn: c.count.forwardedIn.Load(), Apply: c.count.apply.Read(),
+		Led: c.leadership.led(), ForwardedIn: c.count.forwardedIn.Load(), Apply: c.count.apply.Read(),
 	}
 }
 
@@ -126,8 +127,8 @@ func (c *Cluster) voters() []string {
 	return list
 }
 
-// Stalled reports whether this member's disk does not respond.
-func (c *Cluster) Stalled() bool { return c.disk.stalled.Load() }
+// Stalled reports whether this member's disk does not respond. A stall ends with its write, not with guardDisk's next look.
+func (c *Cluster) Stalled() bool { return c.disk.stalled.Load() && c.disk.busy() > c.cfg.StallAfter }
 
 // Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation and At.
 // A report is fresh for 2.5 s, so publish one about once a second.

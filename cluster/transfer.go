@@ -34,12 +34,20 @@ func (c *Cluster) transferHere(ctx context.Context, to string) error {
 	}
 	s, err := c.firstReady(ctx, targets)
 	if err == nil {
-		err = c.wait(ctx, func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) })
+		err = c.transferTo(ctx, s)
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrNotLeader):
+		return notAppended(err) // another transfer came first: ask whoever leads after it
+	case err != nil:
 		return fmt.Errorf("%w: %w", ErrTransfer, err)
 	}
 	return nil
+}
+
+// transferTo has raft transfer the leadership to a voter that is ready.
+func (c *Cluster) transferTo(ctx context.Context, s raft.Server) error {
+	return c.wait(ctx, func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) })
 }
 
 // firstReady returns the first of some voters that is ready to lead, within answerTime.
@@ -49,6 +57,8 @@ func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Se
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
+	ctx, overtake := context.WithCancelCause(ctx)
+	defer overtake(errOvertaken) // the streams to the slower voters stay open
 	type answer struct {
 		raft.Server
 		err error
@@ -84,10 +94,13 @@ func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 	return nil
 }
 
-// position is the newest entry that a follower has acknowledged, and the leader's term then.
-type position struct{ term, index uint64 }
+// position is a place in the log.
+type position struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
 
-// noteStored records that a follower has accepted a request.
+// noteStored records that a follower has accepted a request: its newest entry, and the leader's term then.
 func (t *transport) noteStored(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,22 +114,31 @@ func (t *transport) noteStored(id raft.ServerID, req *raft.AppendEntriesRequest)
 func (t *transport) hasStored(id raft.ServerID, term, index uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.stored[id].term == term && t.stored[id].index >= index
+	return t.stored[id].Term == term && t.stored[id].Index >= index
 }
 
 // TimeoutNow implements raft.Transport. Raft gives a transfer up after an election timeout, but refuses entries until this
 // call returns.
+//
+// After a restart of the target every pooled stream is stale, so there is one attempt for each, and one on a new stream.
+// If the message arrives twice, the target at worst stands twice.
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	var answer raft.TimeoutNowResponse
-	done := make(chan error, 1)
-	go func() { done <- t.NetworkTransport.TimeoutNow(id, target, req, &answer) }()
 	timer := time.NewTimer(t.election)
 	defer timer.Stop()
-	select {
-	case err := <-done:
-		*resp = answer
-		return err
-	case <-timer.C:
-		return fmt.Errorf("no answer within %v", t.election)
+	var err error
+	for range poolSize + 1 {
+		var answer raft.TimeoutNowResponse
+		done := make(chan error, 1)
+		go func() { done <- t.NetworkTransport.TimeoutNow(id, target, req, &answer) }()
+		select {
+		case err = <-done:
+		case <-timer.C:
+			return fmt.Errorf("no answer within %v", t.election)
+		}
+		if err == nil {
+			*resp = answer
+			break
+		}
 	}
+	return err
 }

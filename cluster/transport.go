@@ -14,7 +14,7 @@ import (
 const rpcTimeout = 2 * time.Second
 
 // transport is raft's network transport with four changes for which raft has no other hook. filling.go adds a fifth
-// while this member is filling, and transfer.go a sixth.
+// while this member is filling, transfer.go a sixth, and heartbeat.go a seventh.
 //
 // 1. Raft backs off for up to 10 s after repeated failures of one follower (failureWait), so a restarted member would lag
 // for that long. Here a failed replication is retried at once, as long as the leadership lasts and the follower belongs to
@@ -37,6 +37,8 @@ type transport struct {
 	pace time.Duration             // between two heartbeats to one follower; a part of a slot
 	node atomic.Pointer[raft.Raft] // nil until raft is created
 	stop <-chan struct{}
+	// rpcs is what raft's main loop consumes: the network's requests, and this member's own call to stand (election.go).
+	rpcs chan raft.RPC
 	// election is raft's election timeout.
 	election time.Duration
 	// filling reports whether this member must not vote yet (filling.go).
@@ -94,15 +96,11 @@ func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *
 	return err
 }
 
-// paceHeartbeat waits until the next heartbeat to a follower is due: at the next beat, or at once if the last one was
-// due at least a pace ago.
+// paceHeartbeat waits until the next heartbeat to a follower is due: at the first beat after the last one.
 func (t *transport) paceHeartbeat(id raft.ServerID) {
 	t.mu.Lock()
-	now := time.Now()
-	wait := clock.UntilTick(now, t.pace)
-	if now.Sub(t.beats[id]) >= t.pace {
-		wait = 0
-	}
+	now, last := time.Now(), t.beats[id]
+	wait := max(0, last.Add(clock.UntilTick(last, t.pace)).Sub(now))
 	t.beats[id] = now.Add(wait)
 	t.mu.Unlock()
 	if wait == 0 {

@@ -3,8 +3,10 @@ package cluster
 import (
 	"bytes"
 	"io"
+	"math/rand/v2"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,31 +14,34 @@ import (
 	"roundtable/fsm"
 )
 
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func listenTCP(t *testing.T) *raft.NetworkTransport {
+	t.Helper()
+	network, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)
+	check(t, err)
+	t.Cleanup(func() { network.CloseStreams(); check(t, network.Close()) })
+	return network
+}
+
 // TestAppendRepeatedAfterSnapshot: the response to the first entries after a snapshot is lost, so the leader sends them again.
 func TestAppendRepeatedAfterSnapshot(t *testing.T) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	listen := func() *raft.NetworkTransport {
-		network, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)
-		check(err)
-		t.Cleanup(func() { network.CloseStreams(); check(network.Close()) })
-		return network
-	}
-	leader, network := &transport{NetworkTransport: listen()}, listen()
+	leader, network := &transport{NetworkTransport: listenTCP(t)}, listenTCP(t)
 	conf, store := raft.DefaultConfig(), raft.NewInmemStore()
 	conf.LocalID, conf.LogOutput = "m2", io.Discard
 	follower, err := raft.NewRaft(conf, newMachine(100, func(err error) { t.Error(err) }), store, store, raft.NewInmemSnapshotStore(), network)
-	check(err)
-	defer func() { check(follower.Shutdown().Error()) }()
+	check(t, err)
+	defer func() { check(t, follower.Shutdown().Error()) }()
 
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("m1"), Addr: []byte(leader.LocalAddr())}
 	state, err := fsm.New().Marshal()
-	check(err)
-	check(leader.InstallSnapshot("m2", network.LocalAddr(), &raft.InstallSnapshotRequest{
+	check(t, err)
+	check(t, leader.InstallSnapshot("m2", network.LocalAddr(), &raft.InstallSnapshotRequest{
 		RPCHeader: header, SnapshotVersion: raft.SnapshotVersionMax, Term: 3, LastLogIndex: 10, LastLogTerm: 1,
 		Configuration: raft.EncodeConfiguration(raft.Configuration{}), Size: int64(len(state)),
 	}, &raft.InstallSnapshotResponse{}, bytes.NewReader(state)))
@@ -57,7 +62,7 @@ func TestAppendRepeatedAfterSnapshot(t *testing.T) {
 			req.Entries = append(req.Entries, &raft.Log{Index: index, Term: step.term, Type: raft.LogNoop})
 		}
 		var resp raft.AppendEntriesResponse
-		check(leader.AppendEntries("m2", network.LocalAddr(), req, &resp))
+		check(t, leader.AppendEntries("m2", network.LocalAddr(), req, &resp))
 		if resp.Success != step.accepted || follower.LastIndex() != step.stored {
 			t.Errorf("%s: accepted %v, last index %d; want %v, %d", step.name, resp.Success, follower.LastIndex(), step.accepted, step.stored)
 		}
@@ -80,5 +85,30 @@ func TestTimeoutNowGivesUp(t *testing.T) {
 	err = leader.TimeoutNow("m2", raft.ServerAddress(hanging.Addr().String()), &raft.TimeoutNowRequest{}, &raft.TimeoutNowResponse{})
 	if err == nil || err.Error() != "no answer within 10ms" {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestHeartbeatsKeepTheirPace: a heartbeat that just misses a beat does not wait for the next one. The gap would leave the
+// leader's lease no time for a follower that is a little late.
+func TestHeartbeatsKeepTheirPace(t *testing.T) {
+	const pace = 100 * time.Millisecond
+	for _, roundTrip := range []time.Duration{0, 20 * time.Millisecond, 40 * time.Millisecond, 60 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			leader := &transport{pace: pace, beats: map[raft.ServerID]time.Time{}}
+			random := rand.New(rand.NewPCG(1, 2))
+			leader.paceHeartbeat("m2")
+			for range 1000 {
+				last := time.Now()
+				time.Sleep(roundTrip + time.Duration(30+random.IntN(40))*time.Millisecond) // raft's own pause, and a late wake-up
+				ready := time.Since(last)
+				leader.paceHeartbeat("m2")
+				if gap := time.Since(last); gap > max(pace, ready) {
+					t.Fatalf("round trip %v: a heartbeat that was ready after %v was sent after %v", roundTrip, ready, gap)
+				}
+				if roundTrip == 0 && time.Since(last) != pace {
+					t.Fatalf("a heartbeat to a near follower was sent after %v, off the beat", time.Since(last))
+				}
+			}
+		})
 	}
 }

@@ -196,6 +196,7 @@ func TestVirtualFrozenLeader(t *testing.T) {
 		if err := errors.Join(w.crash("m3"), w.crash("m2")); err != nil {
 			return err
 		}
+		w.members["m1"].ResetStreams() // messages still in flight would reveal the new term
 		w.hub.Heal()
 		if err := w.emptied("m3"); err != nil {
 			return err

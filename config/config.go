@@ -107,7 +107,7 @@ type Signer struct {
 	Kind    string   `toml:"kind" change:"manager"`     // file, or keosd for any server with keosd's get_public_keys and sign_digest
 	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: keys in the home
 	URL     string   `toml:"url" change:"manager"`      // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
-	Timeout Duration `toml:"timeout" change:"manager"`  // time limit per signature; a slower remote signer counts as down; nodeos itself waits 400 ms
+	Timeout Duration `toml:"timeout" change:"manager"`  // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
 }
 
 // Finalizer lets the cluster activate another member's finalizer key (actfinkey) when the node with the active key stops or is down.
@@ -117,9 +117,10 @@ type Finalizer struct {
 	KeyFile    string `toml:"key_file" change:"manager"`   // the permission's private key, mode 0600; empty: never switch the active key
 }
 
-// Lease is how far ahead the holder may sign.
+// Lease is how far ahead the holder may sign. It is read when the cluster is founded.
 type Lease struct {
-	Slots int `toml:"slots" change:"manager"` // lease length L in 500 ms slots; a longer lease survives longer elections but delays failover equally
+	Slots int  `toml:"slots" change:"manager"` // limit of the reserve, or length of a fixed lease, in 500 ms slots; for a running cluster use `config set slots=N`
+	Fixed bool `toml:"fixed" change:"manager"` // always lease `slots` ahead: outlasts longer stalls, but a failover costs that many slots; for a running cluster use `config set fixed_lease=true`
 }
 
 // Raft is the raft group's timing.

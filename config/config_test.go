@@ -212,7 +212,7 @@ func TestBadInput(t *testing.T) {
 		{name: "no permission", flags: map[string]string{"finalizer.key_file": "keys", "finalizer.permission": "Fin Key"}, key: "finalizer.permission", message: "not the name", hint: "1 to 12"},
 		{name: "no key file", flags: map[string]string{"signer.key_file": "elsewhere"}, key: "signer.key_file", message: "no such file", hint: "put the file there"},
 		{name: "key file a folder", flags: map[string]string{"signer.key_file": "."}, key: "signer.key_file", message: "is not a file", hint: "name a file"},
-		{name: "signer too slow", flags: map[string]string{"signer.timeout": "351ms"}, key: "signer.timeout", message: "10ms to 350ms", hint: "nodeos waits 400 ms"},
+		{name: "signer too slow", flags: map[string]string{"signer.timeout": "351ms"}, key: "signer.timeout", message: "10ms to 350ms", hint: "takes over 400 ms"},
 		{name: "witness with a node", flags: map[string]string{"manager.witness": "true"}, key: "node", message: "has no node", hint: "[node]"},
 		{name: "an argument of ours", flags: map[string]string{"node.args": "--http-server-address=0.0.0.0:1"}, key: "node.args", message: "--http-server-address is refused", hint: "node.config_template"},
 		{name: "nowhere to fetch from", flags: map[string]string{"upgrade.auto_install": "true"}, key: "upgrade.source", message: "is missing", hint: "github.com/OWNER/REPO"},

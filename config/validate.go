@@ -31,7 +31,7 @@ const (
 	// measured: with 300 ms timeouts the slowest election took 820 ms; it grows with them.
 	measuredElection = 820 * time.Millisecond
 	measuredTimeout  = 300 * time.Millisecond
-	// nodeos gives up after the keosd-provider-timeout that manager writes, 400 ms; the gate must have answered before.
+	// The keosd-provider-timeout that manager writes leaves the signer 400 ms; the gate must have answered before.
 	maxSignerTimeout = 350 * time.Millisecond
 	maxStep          = time.Hour       // fsm.MaxStep
 	afterStop        = 5 * time.Minute // for a node to come back
@@ -47,8 +47,8 @@ func (r Raft) WorstElection() time.Duration {
 	return time.Duration(float64(measuredElection) * float64(max(r.Election, r.Heartbeat)) / float64(measuredTimeout))
 }
 
-// MinSlots is the shortest lease that outlasts the worst election and two slots: an election must not move production. It may
-// be more than a lease may have.
+// MinSlots is the lowest lease.slots that lets a lease outlast the worst election and two slots: an election must not move
+// production. It may be more than a lease may have.
 func (r Raft) MinSlots() int { return int((r.WorstElection()+2*slot)/slot) + 1 }
 
 // validate reports everything that is wrong.
@@ -206,7 +206,7 @@ func (c *Config) checkTiming(found *problems) {
 		if least > maxLeaseSlots {
 			hint = "shorten raft.heartbeat and raft.election"
 		}
-		found.add(c, "lease.slots", hint, "%d slots are %s; an election (up to %s with raft.election = %s) and 2 slots take %s, so an election could move production",
+		found.add(c, "lease.slots", hint, "%d slots limit the lease to %s; an election (up to %s with raft.election = %s) and 2 slots take %s, so an election could move production",
 			n, time.Duration(n)*slot, r.WorstElection().Round(time.Millisecond), r.Election, (r.WorstElection() + 2*slot).Round(time.Millisecond))
 	}
 }
@@ -287,7 +287,7 @@ func (c *Config) checkSigner(found *problems) {
 		return
 	}
 	if s.Timeout.D() < 10*time.Millisecond || s.Timeout.D() > maxSignerTimeout {
-		found.add(c, "signer.timeout", "300ms suits most: nodeos waits 400 ms for a signature, so a later one is of no use", "must be 10ms to %s", maxSignerTimeout)
+		found.add(c, "signer.timeout", "300ms suits most: a signer that takes over 400 ms makes the holder give up the lease", "must be 10ms to %s", maxSignerTimeout)
 	}
 	switch s.Kind {
 	case "file":

@@ -80,7 +80,8 @@ func (l *local) status() api.Local {
 	if l.Gate != nil {
 		g := l.Gate.Metrics()
 		status.Gate = &api.LocalGate{
-			Open: g.Open, Sealed: g.Sealed, Signatures: g.Signatures, Refused: g.Refused, Mismatches: g.Mismatches, SignSeconds: g.SignSeconds,
+			Open: g.Open, Sealed: g.Sealed, Signatures: g.Signatures, Refused: g.Refused, Mismatches: g.Mismatches,
+			SignSeconds: g.SignSeconds, WaitSeconds: g.WaitSeconds,
 		}
 	}
 	return status

@@ -201,7 +201,9 @@ func (m *manager) open(ctx context.Context) error {
 	}
 	m.announcer = m.newAnnouncer()
 	conf.Told, conf.ConfigOK, conf.Problems = m.announcer.Told, m.reload.ok.Load, m.problems
-	conf.First = fsm.Cluster{Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots)}
+	conf.First = fsm.Cluster{
+		Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots), FixedLease: c.Lease.Fixed,
+	}
 	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
 	if c.Manager.Reader {
 		m.reading = m.newReading()

@@ -90,6 +90,8 @@ func lostHolder(in leaseInput) string {
 		return "its node is " + health.NodeStateText(r.Node) + detail(r.Reason)
 	case !r.Fit:
 		return "its node is not fit" + detail(r.Reason)
+	case p.Seen.Before(timeOf(l.Last)): // a grant comes so soon that the last report of a dead holder is still fresh
+		return notHeard(p.Seen.UnixMilli(), r.Leaving)
 	}
 	return "it is heard, but did not extend its lease beyond " + chain.Clock(l.Last.UnixMilli())
 }

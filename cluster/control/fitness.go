@@ -37,14 +37,14 @@ const (
 // soon stop for lack of room, or whose node a backup or restore is about to stop: that would have to wait as long as they
 // hold the lease.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
-	return rankBy(s, peers, now, planned, Unfit)
+	return rankBy(s, peers, now, planned, Unfit, "")
 }
 
 // judge returns why a member cannot get the lease, or "".
 type judge func(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string
 
-// rankBy is Rank with another judge.
-func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit judge) []Candidate {
+// rankBy is Rank with another judge. The leader comes last among members of one priority [L14]; "" for none.
+func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit judge, leader string) []Candidate {
 	best := BestHead(s, peers)
 	var list []Candidate
 	for _, id := range s.MemberIDs() {
@@ -59,11 +59,23 @@ func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned b
 			CompareBool(peers[a.ID].Report.Watch.Tight(), peers[b.ID].Report.Watch.Tight()),
 			CompareBool(hasBackupTask(s, a.ID), hasBackupTask(s, b.ID)),
 			-cmp.Compare(s.Members[a.ID].Priority, s.Members[b.ID].Priority),
+			CompareBool(a.ID == leader, b.ID == leader),
 			-cmp.Compare(peers[a.ID].Report.Head.Slot, peers[b.ID].Report.Head.Slot),
 			cmp.Compare(a.ID, b.ID),
 		)
 	})
 	return list
+}
+
+// successors returns the members that a failover could give the lease to.
+func successors(s *fsm.State, peers map[string]health.Peer, now time.Time) []string {
+	if s.Cluster.Maintenance {
+		return nil
+	}
+	best := OthersHead(s, peers, s.Lease.Holder) // when blocks fill, the holder's head is always ahead
+	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
+		return id == s.Lease.Holder || unwell(s, id, peers[id], best, now, false) != ""
+	})
 }
 
 // hasBackupTask reports whether a backup or restore of a member's node is running.
@@ -113,6 +125,12 @@ func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Tim
 		return why
 	}
 	return unwell(s, id, p, best, now, planned)
+}
+
+// unfitByNow is Unfit without the blocks that are ahead of the clock. When blocks fill, the holder signs several between two
+// reports, so a member that follows it closely may seem to be behind.
+func unfitByNow(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
+	return Unfit(s, id, p, min(best, slotAt(now)), now, planned)
 }
 
 // NodeUnfit returns why a member's node is not synced and well, or "". For a member that may sign, it is Unfit for a

@@ -161,15 +161,15 @@ func TestANewProcessHasNoLease(t *testing.T) {
 		}
 	}
 	m.slot = 105
-	m.reconcile(t, &extendController{m.Manager})
+	m.reconcile(t, &extendController{Manager: m.Manager})
 	if g.State.Lease.Last != 104 {
 		t.Errorf("a lease of an earlier process was extended to %d", g.State.Lease.Last)
 	}
 }
 
 // TestAnUnpausedNodeMaySign runs a member through random leases, clocks, closed gates and production flags changed from
-// outside. After each run the node is unpaused only if its gate would sign the slot being built, and the dead range of a
-// closed gate is never extended [L1].
+// outside. After each run the node is unpaused only if its gate would sign the slot being built or wait for its extension,
+// and the dead range of a closed gate is never extended [L1].
 func TestAnUnpausedNodeMaySign(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 1))
 	ran := 0
@@ -201,14 +201,15 @@ func TestAnUnpausedNodeMaySign(t *testing.T) {
 			m.reconcile(t, p)
 			if n := m.node.View(); !n.Paused {
 				ran++
-				if next := max(m.slot, l.First); next > m.slot+1 || !m.gate.may(next) {
+				next := min(max(m.slot, l.First), l.Last)
+				if next > m.slot+1 || next+patientSlots < m.slot || !m.gate.may(next) {
 					t.Fatalf("slot %d: the node runs, its gate would refuse: lease %+v, gate %+v", m.slot, l, m.gate.View())
 				}
 				if !n.Healthy {
 					t.Fatalf("a sick node runs under %+v", l)
 				}
 			}
-			m.reconcile(t, &extendController{m.Manager})
+			m.reconcile(t, &extendController{Manager: m.Manager})
 			if g.State.Lease.Last != l.Last && m.gate.View().Closed >= l.Epoch {
 				t.Fatalf("epoch %d, which the gate has given up, was extended", l.Epoch)
 			}
@@ -220,12 +221,13 @@ func TestAnUnpausedNodeMaySign(t *testing.T) {
 }
 
 // TestResumeWaitsForTheLastBlock: after a transfer the target's node stays paused until its chain contains the block that
-// the source signed last, or for one slot [L2].
+// the source signed last, or for one slot. After a release it does not risk its own first slot for that [L2].
 func TestResumeWaitsForTheLastBlock(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		release bool // the source released the lease, and the leader granted it
-	}{{"a transfer", false}, {"a release and a grant", true}} {
+		wait    time.Duration
+	}{{"a transfer", false, slotTime}, {"a release and a grant", true, slotTime - lastCall}} {
 		t.Run(c.name, func(t *testing.T) {
 			s, peers := world()
 			g := newGroup(s, peers)
@@ -259,11 +261,11 @@ func TestResumeWaitsForTheLastBlock(t *testing.T) {
 					t.Fatal("the node runs on another block at that height")
 				}
 				if waits {
-					m.offset = 499 * time.Millisecond
+					m.offset = c.wait - time.Millisecond
 					if look() {
-						t.Fatal("the patience is less than a slot")
+						t.Fatal("the patience is too short")
 					}
-					m.offset = 500 * time.Millisecond
+					m.offset = c.wait
 					if !look() {
 						t.Fatal("the block never comes, and nobody produces")
 					}
@@ -286,7 +288,7 @@ func election(t *testing.T, lasts chain.Slot, phase int) (before, after fsm.Leas
 	s.Lease.Holder, s.Lease.Incarnation = "c", incC // not the first by id
 	now := chain.Slot(100)
 	extend := func() {
-		if reach := planExtend(s.Lease, s.Cluster.Slots, now, 0); reach != 0 {
+		if reach := planFixedExtend(s.Cluster.Slots, now, 0); reach > s.Lease.Last {
 			next, r := s.Apply(fsm.Entry{Index: s.Index + 1, Command: fsm.Extend{Epoch: s.Lease.Epoch, Incarnation: s.Lease.Incarnation, Last: reach}})
 			if r.Err != nil {
 				t.Fatal(r.Err)
@@ -425,7 +427,7 @@ func TestTheReachStaysBounded(t *testing.T) {
 	g.Admit = leader.Admit
 	for _, fast := range []chain.Slot{0, 3, 20, 1000} {
 		holder := newMachine(t, g, "a", incA)
-		c := &extendController{holder.Manager}
+		c := &extendController{Manager: holder.Manager}
 		for range 40 {
 			leader.slot++
 			holder.slot = leader.slot + fast

@@ -34,6 +34,7 @@ type incidents struct {
 	leader  string
 	last    time.Time // when a leader was last known here
 	before  time.Time // the same before the present leadership; zero: not since this process started
+	began   time.Time // when the present leadership was first known here
 	pending []fsm.NoteIncident
 }
 
@@ -45,7 +46,7 @@ func (k *incidents) see(leader string, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if leader != k.leader || now.Sub(k.last) > unledTime {
-		k.before = k.last
+		k.before, k.began = k.last, now
 	}
 	k.leader, k.last = leader, now
 }
@@ -62,6 +63,9 @@ func (k *incidents) unled(l fsm.Lease, since, next chain.Slot) {
 	}
 	if l.Epoch == 0 || since < first+unledSlots || next < first+unledSlots {
 		return
+	}
+	if k.leader != "" && k.began.Before(timeOf(l.Last)) && timeOf(next).Sub(k.last) < unledTime {
+		return // there was one leader all the time, and the log stalled
 	}
 	from := first.UnixMilli()
 	if !k.before.IsZero() {

@@ -43,10 +43,11 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 			m.Incarnation, m.Started = incC, testNow.UnixMilli()
 			s.Members["a"] = m
 		}, "its manager was restarted at 00:00:51 UTC"},
-		"disk":  {func(_ *fsm.State, p *health.Peer) { p.Report.Stalled = true }, "its disk does not respond"},
-		"node":  {func(_ *fsm.State, p *health.Peer) { p.Report.Node, p.Report.Reason = "backoff", "exit status 1" }, "its node is waiting to be started again: exit status 1"},
-		"unfit": {func(_ *fsm.State, p *health.Peer) { p.Report.Fit, p.Report.Reason = false, "its head stands still" }, "its node is not fit: its head stands still"},
-		"deaf":  {func(*fsm.State, *health.Peer) {}, "it is heard, but did not extend its lease beyond 00:00:52 UTC"},
+		"disk":      {func(_ *fsm.State, p *health.Peer) { p.Report.Stalled = true }, "its disk does not respond"},
+		"node":      {func(_ *fsm.State, p *health.Peer) { p.Report.Node, p.Report.Reason = "backoff", "exit status 1" }, "its node is waiting to be started again: exit status 1"},
+		"unfit":     {func(_ *fsm.State, p *health.Peer) { p.Report.Fit, p.Report.Reason = false, "its head stands still" }, "its node is not fit: its head stands still"},
+		"just died": {func(*fsm.State, *health.Peer) {}, "not heard since 00:00:51 UTC"},
+		"deaf":      {func(_ *fsm.State, p *health.Peer) { p.Seen = timeOf(104) }, "it is heard, but did not extend its lease beyond 00:00:52 UTC"},
 		"released": {func(s *fsm.State, _ *health.Peer) {
 			s.Lease.Released = true
 			s.History = append(s.History, fsm.Event{Kind: "lease.released", Subject: "a", Text: "epoch 3, signed up to slot 104: node not healthy: no answer"})
@@ -112,12 +113,13 @@ func TestALostQuorumIsToldOnce(t *testing.T) {
 func TestAHolderThatSurvivesTellsOfTheLostQuorum(t *testing.T) {
 	g := newGroup(world())
 	m := newMachine(t, g, "a", incA)
+	extend := &extendController{Manager: m.Manager}
 	g.Before = func(fsm.Command) error { return errLost }
 	for m.slot = 103; m.slot < 109; m.slot++ {
-		m.reconcile(t, &extendController{m.Manager})
+		m.reconcile(t, extend)
 	}
 	g.Before = nil
-	m.reconcile(t, &extendController{m.Manager})
+	m.reconcile(t, extend)
 	m.reconcile(t, &incidentController{Manager: m.Manager})
 	sameLines(t, g, "quorum.lost: nobody could sign "+chain.Span(chain.Slot(105).UnixMilli(), chain.Slot(109).UnixMilli())+": there was no raft leader, which needs a majority")
 }

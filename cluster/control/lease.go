@@ -39,6 +39,8 @@ type leaseInput struct {
 	offsets map[string]time.Duration
 	// takeOver is set if an operator wants a grant although another node produced recently.
 	takeOver bool
+	awaited  bool   // the range is over, but its extension may still come: see overdue
+	leader   string // raft's; "" if it does not matter
 }
 
 // leaseDecision is a grant to propose, or the reason for none.
@@ -79,7 +81,7 @@ func planLease(in leaseInput) leaseDecision {
 	switch {
 	case s.Cluster.Name == "":
 		return leaseDecision{reason: "the cluster has no configuration yet"}
-	case l.Open() && holder.Incarnation == l.Incarnation && in.now < l.Last:
+	case l.Open() && holder.Incarnation == l.Incarnation && (in.now < l.Last || in.awaited):
 		return leaseDecision{reason: heldReason, cause: LeaseHeld}
 	case s.Yielded != nil && !in.takeOver && givenAway(s, max(l.Last+1, in.now)):
 		return leaseDecision{reason: Away(s)}
@@ -209,10 +211,14 @@ func throughFork(s *fsm.State, now time.Time) []string {
 // leaseCandidates returns all members, those that may get the lease first.
 func leaseCandidates(in leaseInput, unfit judge) []Candidate {
 	s, l := in.state, in.state.Lease
-	if l.Open() && s.Members[l.Holder].Incarnation == l.Incarnation {
-		return silentHolderLast(rankBy(s, withoutOwnBlocks(s, in.peers, l.Holder), in.at, false, unfit), l.Holder)
+	leader := in.leader
+	if l.Epoch == 0 || s.FixedLease() {
+		leader = "" // the first holder is predictable, and the fixed lease outlasts an election
 	}
-	return rankBy(s, in.peers, in.at, false, unfit)
+	if l.Open() && s.Members[l.Holder].Incarnation == l.Incarnation {
+		return silentHolderLast(rankBy(s, withoutOwnBlocks(s, in.peers, l.Holder), in.at, false, unfit, leader), l.Holder)
+	}
+	return rankBy(s, in.peers, in.at, false, unfit, leader)
 }
 
 // silentHolderLast puts a holder that let its range expire after the other fit candidates. It had a leader for longer
@@ -265,7 +271,7 @@ func newGrant(in leaseInput, id string) *fsm.Grant {
 	case in.takeOver:
 		first = max(first, in.now+1, min(head+1, in.now+chain.WindowSlots))
 	}
-	last := min(max(in.now, first-1)+chain.Slot(in.state.Cluster.Slots), first+fsm.MaxLease-1)
+	last := min(max(in.now, first-1)+chain.Slot(newLeaseSlots(in.state)), first+fsm.MaxLease-1)
 	if !in.takeOver {
 		last = in.state.Within(last)
 	}
@@ -288,8 +294,10 @@ func Reasons(list []Candidate) string {
 // leaseController grants the lease; it runs only while this member leads.
 type leaseController struct {
 	*Manager
-	since  chain.Slot
-	logged string
+	since   chain.Slot
+	logged  string
+	lease   fsm.Lease // at the previous run
+	changed time.Time // when it last changed; zero: not in this leadership
 }
 
 func (*leaseController) Name() string { return "lease" }
@@ -297,13 +305,17 @@ func (*leaseController) Name() string { return "lease" }
 // Reconcile proposes planLease's grant.
 func (c *leaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	in := c.leaseInput(s, c.since)
+	if c.lease.Epoch != 0 && c.lease != s.Lease {
+		c.changed = in.at
+	}
+	c.lease, in.awaited, in.leader = s.Lease, !overdue(in, c.changed), c.id
 	d := planLease(in)
 	c.noteReason(d)
 	if c.oldGroupResumed(in) {
 		return 0, Propose(ctx, c.cluster, fsm.Yield{Reason: "the lost members, or another node, signed after the recovery"}, "")
 	}
 	if d.grant == nil {
-		return c.untilSlot(in.now + 1), nil
+		return untilOverdue(in), nil
 	}
 	// A hanging proposal must not delay the next decision: give it a second, then look again.
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -316,7 +328,7 @@ func (c *leaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if err == nil {
 		c.incidents.unled(s.Lease, c.since, d.grant.First)
 	}
-	return c.untilSlot(in.now + 1), err
+	return untilOverdue(in), err
 }
 
 // leaseInput collects the current input of planLease.
@@ -326,6 +338,7 @@ func (m *Manager) leaseInput(s *fsm.State, since chain.Slot) leaseInput {
 	in.ahead, in.apart, _ = m.clocks.judge(in.at)
 	in.offsets = m.clocks.offsets(in.ahead)
 	in.now = chain.SlotAt(in.at.UnixMilli())
+	in.awaited = !overdue(in, time.Time{})
 	in.jumped = m.jumped() // must come after reading the clock
 	return in
 }

@@ -23,8 +23,8 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 		g, _ := inMaintenance()
 		m := newMachine(t, g, "a", incA)
 		m.permit(t)
-		m.reconcile(t, &extendController{m.Manager})
-		if g.State.Lease.Last != 107 {
+		m.reconcile(t, &extendController{Manager: m.Manager})
+		if g.State.Lease.Last != 108 {
 			t.Errorf("%+v", g.State.Lease)
 		}
 	})
@@ -117,8 +117,9 @@ func TestAMemberInMaintenance(t *testing.T) {
 	g := newGroup(s, peers)
 	m := newMachine(t, g, "a", incA)
 	m.permit(t)
-	m.reconcile(t, &extendController{m.Manager})
-	if g.State.Lease.Last != 107 {
+	m.slot = 104
+	m.reconcile(t, &extendController{Manager: m.Manager})
+	if g.State.Lease.Last != 105 {
 		t.Errorf("the holder does not extend: %+v", g.State.Lease)
 	}
 	m.reconcile(t, &releaseController{Manager: m.Manager})

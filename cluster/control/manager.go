@@ -89,6 +89,7 @@ type Manager struct {
 	unextended atomic.Uint64 // failed extensions
 	leaving    atomic.Uint64 // epoch of the newest release that was logged
 	decision   atomic.Pointer[leaseDecision]
+	reserve    atomic.Pointer[health.Reserve] // nil unless this member extends the lease slot by slot
 	finalizer  Finalizer
 	ballots    ballots
 	withheld   atomic.Pointer[string] // why nodeos does not produce although it may; nil: it produces, or may not
@@ -99,7 +100,6 @@ type Manager struct {
 	proof      atomic.Pointer[seenBlock] // the newest block of ours in a slot that this cluster signed differently; nil: none
 	started    chain.Slot
 	incidents  incidents
-	unanswered atomic.Bool // an extension was not committed in time, and none was since
 }
 
 // NewManager returns a Manager; it starts nothing. The cluster can be set later with SetCluster, since creating it
@@ -220,8 +220,8 @@ func (m *Manager) Run(ctx context.Context) {
 	if m.record.MaySign() {
 		start(&permitController{m})
 		start(&productionController{Manager: m}, m.node.Changed, m.gate.Changed)
-		start(&extendController{m}, m.gate.Changed)
-		start(&releaseController{Manager: m}, m.node.Changed)
+		start(&extendController{Manager: m}, m.gate.Changed)
+		start(&releaseController{Manager: m}, m.node.Changed, m.gate.Changed)
 		start(&handoffMember{m}, m.node.Changed)
 	}
 	start(&roundController{Manager: m})
@@ -248,6 +248,7 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 	start(&leaseController{Manager: m, since: chain.SlotAt(since.UnixMilli())})
 	start(&handoffLeader{m})
 	start(&clockController{m})
+	start(&apartLeader{Manager: m})
 	start(&finalityLeader{Manager: m})
 	start(&presenceLeader{Manager: m, since: since})
 	start(&maintenanceLeader{m})

@@ -251,41 +251,19 @@ func TestPlanProduction(t *testing.T) {
 		{"ours", func(*productionInput) {}, true},
 		{"not ours", func(in *productionInput) { in.mine = false }, false},
 		{"last slot of the range", func(in *productionInput) { in.now = 104 }, true},
-		{"range used up", func(in *productionInput) { in.now = 105 }, false},
+		{"the gate waits for the extension", func(in *productionInput) { in.now = 106 }, true},
+		{"range used up", func(in *productionInput) { in.now = 107 }, false},
 		{"range not begun", func(in *productionInput) { in.now = 98 }, false},
 		{"the first slot is next", func(in *productionInput) { in.now = 99 }, true},
 		{"sick node", func(in *productionInput) { in.node.Healthy = false }, false},
 		{"the gate is not open yet", func(in *productionInput) { in.open = false }, false},
-		{"the last block is missing", func(in *productionInput) { in.hasAfter = false }, false},
-		{"one slot's patience is not over when the slot turns", func(in *productionInput) { in.hasAfter, in.now, in.waited = false, 102, 499*time.Millisecond }, false},
-		{"one slot's patience", func(in *productionInput) { in.hasAfter, in.now, in.waited = false, 102, 500*time.Millisecond }, true},
+		{"the last block is missing", func(in *productionInput) { in.hasAfter, in.patience = false, time.Millisecond }, false},
+		{"and is not waited for any longer", func(in *productionInput) { in.hasAfter = false }, true},
 	} {
 		in := base
 		c.change(&in)
 		if got, reason := planProduction(in); got != c.want {
 			t.Errorf("%s: %v (%s)", c.name, got, reason)
-		}
-	}
-}
-
-func TestPlanExtend(t *testing.T) {
-	l := fsm.Lease{Epoch: 1, First: 90, Last: 104}
-	for _, c := range []struct {
-		name         string
-		now, started chain.Slot
-		want         chain.Slot
-	}{
-		{"nothing to add", 100, 100, 0},
-		{"from the slot now", 101, 90, 105},
-		{"from the slot being built", 100, 101, 105},
-		{"plain production at the end of a window", 105, 107, 111},
-		{"plain production at its start: no further", 106, 108, 112},
-		{"blocks fill: to the end of the window", 100, 103, 107}, // the window is 96..107
-		{"running ahead across the window's end", 100, 108, 116}, // bounded by slot(now)+MaxLease
-		{"a started slot beyond belief is bounded", 100, 1000, 116},
-	} {
-		if got := planExtend(l, 4, c.now, c.started); got != c.want {
-			t.Errorf("%s: %d, want %d", c.name, got, c.want)
 		}
 	}
 }

@@ -65,6 +65,8 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 		reason += " was under way"
 	case vacant(s, chain.SlotAt(now.UnixMilli())) && !start.Vacant:
 		reason = "no member could sign"
+	case s.Lease.Open() && now.Sub(timeOf(s.Lease.First)) < Fresh: // after an outage, the first block makes all reports outdated
+		reason = "the lease had only just moved"
 	case err != nil:
 		reason = err.Error()
 	}

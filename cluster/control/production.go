@@ -42,7 +42,33 @@ type productionInput struct {
 	open     bool          // the gate permits this epoch, or nodeos produces already
 	forked   bool          // the node's head is the block of a hard fork that it has yet to pass
 	hasAfter bool          // the node's chain contains the block to wait for, or there is none
-	waited   time.Duration // since this epoch was first seen here
+	patience time.Duration // how much longer the node may wait for that block
+}
+
+const (
+	// patientSlots is how long after its range a node stays unpaused, while its gate waits for the extension [L4].
+	patientSlots = 2
+	// lastCall is how long before its first slot a new holder stops waiting for the block before: a resume must get through.
+	lastCall = 100 * time.Millisecond
+)
+
+// planWait returns until when a member that got the lease at a moment waits for the last holder's block [L2]. After a
+// transfer that block is on its way, and worth a whole slot of waiting. After a failure it may never come.
+func planWait(s *fsm.State, granted time.Time) time.Time {
+	if transferred := leaseDetails(s, "lease.granted", s.Lease.Epoch).Epoch == 0; transferred {
+		return granted.Add(slotTime)
+	}
+	return timeOf(max(s.Lease.First, slotAt(granted)+1)).Add(-lastCall)
+}
+
+// lacksLastSlot reports whether the holder before was replaced in time, and the node has no block for its last slot. If
+// that holder was only slow, the block still comes and the failover costs nothing.
+func lacksLastSlot(s *fsm.State, head chain.Block) bool {
+	if len(s.Past) == 0 {
+		return false
+	}
+	before := s.Past[len(s.Past)-1]
+	return !before.Released && before.Last+1 == s.Lease.First && ours(s, before.Last) && head.Slot < before.Last
 }
 
 // planProduction decides whether nodeos should produce. Without an open lease the node is always paused: an unpaused node
@@ -51,7 +77,7 @@ func planProduction(in productionInput) (produce bool, reason string) {
 	switch {
 	case !in.mine:
 		return false, "the lease is not ours"
-	case in.now > in.lease.Last:
+	case in.now > in.lease.Last+patientSlots:
 		return false, "the range is used up"
 	case in.now+1 < in.lease.First: // too early, the gate refuses, and blocks are orphaned as without a lease
 		return false, "the range has not begun"
@@ -61,9 +87,7 @@ func planProduction(in productionInput) (produce bool, reason string) {
 		return false, "the block of a hard fork is there"
 	case !in.open: // the gate would refuse its first block
 		return false, "the gate is about to open"
-	// Wait at most one slot, then risk an orphan [L2]. The wait is a duration, not a slot number: a block is signed up to
-	// 450 ms before its slot's time, so slot(now) may change right after the grant.
-	case !in.hasAfter && in.waited < chain.SlotMillis*time.Millisecond:
+	case !in.hasAfter && in.patience > 0: // then it risks an orphan [L2]
 		return false, "waiting for the last holder's block"
 	}
 	return true, "the lease is ours"
@@ -73,7 +97,7 @@ func planProduction(in productionInput) (produce bool, reason string) {
 type productionController struct {
 	*Manager
 	epoch   uint64    // the last one that was ours
-	granted time.Time // when that epoch was first seen
+	until   time.Time // when that epoch stops waiting for the last holder's block
 	run     uint64    // the node's run that `resumed` refers to
 	resumed uint64    // epoch for which this run of nodeos was resumed; 0: paused, or no order yet
 	last    time.Time // time of the last resume
@@ -88,9 +112,9 @@ func (c *productionController) Reconcile(ctx context.Context, s *fsm.State) (tim
 	node, gate, now := c.node.View(), c.gate.View(), c.slotNow()
 	in := productionInput{lease: s.Lease, mine: c.maySign(s.Lease, gate), node: node, now: now}
 	if in.mine && c.epoch != s.Lease.Epoch {
-		c.epoch, c.granted = s.Lease.Epoch, c.now()
+		c.epoch, c.until = s.Lease.Epoch, planWait(s, c.now())
 	}
-	in.waited = c.now().Sub(c.granted)
+	in.patience = c.until.Sub(c.now())
 	var withheld *string
 	defer func() { c.setWithheld(withheld) }()
 	if node.State != "running" {
@@ -101,7 +125,7 @@ func (c *productionController) Reconcile(ctx context.Context, s *fsm.State) (tim
 		c.run, c.resumed = node.Run, 0
 	}
 	in.open = gate.Permitted == s.Lease.Epoch || c.resumed != 0
-	in.hasAfter = !in.mine || c.resumed == s.Lease.Epoch || c.hasBlock(ctx, s.After)
+	in.hasAfter = !in.mine || c.resumed == s.Lease.Epoch || !lacksLastSlot(s, node.Head) && c.hasBlock(ctx, s.After)
 	in.forked = atFork(s, c.id, node.Head.Num)
 	produce, reason := planProduction(in)
 	if !produce {
@@ -152,8 +176,8 @@ func atFork(s *fsm.State, id string, head uint32) bool {
 
 // whenWaiting returns a short wait if only the last holder's block is missing, else the time until the next slot.
 func (c *productionController) whenWaiting(in productionInput) time.Duration {
-	if in.mine && !in.hasAfter && in.node.Healthy {
-		return 10 * time.Millisecond
+	if in.mine && !in.hasAfter && in.patience > 0 && in.node.Healthy {
+		return min(10*time.Millisecond, in.patience)
 	}
 	return c.untilSlot(in.now + 1)
 }
@@ -174,62 +198,4 @@ func (c *productionController) hasBlock(ctx context.Context, b chain.Block) bool
 	defer cancel()
 	got, ok, err := c.node.Block(ctx, b.Num)
 	return err == nil && ok && (b.ID == "" || chain.SameID(got.ID, b.ID))
-}
-
-// extendController extends the lease ahead of the current slot while this member holds it.
-type extendController struct {
-	*Manager
-}
-
-func (*extendController) Name() string { return "extend" }
-
-// aheadSlots is how far the block being built is ahead of slot(now) in normal production: each block is finished up to 450
-// ms before its slot's time, and the next one starts at once.
-const aheadSlots = 2
-
-// planExtend returns the new last slot, or 0 for no change. started may be further ahead of the current slot: when blocks
-// fill up, nodeos runs through its window without pauses [L4]. In normal production the range must not reach the window's
-// end, or a crash early in a window would cost the whole window.
-func planExtend(l fsm.Lease, slots uint64, now, started chain.Slot) chain.Slot {
-	started = min(started, now+chain.WindowSlots)
-	reach := max(now, started) + chain.Slot(slots)
-	if started > now+aheadSlots {
-		reach = max(reach, started.WindowLast())
-	}
-	reach = min(reach, now+fsm.MaxLease)
-	if reach <= l.Last {
-		return 0
-	}
-	return reach
-}
-
-// Reconcile proposes an extension once a slot. A holder that is unfit to sign lets its range expire.
-func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	gate, now := c.gate.View(), c.slotNow()
-	if !c.maySign(s.Lease, gate) || !c.node.View().Healthy || c.cluster.Stalled() {
-		return 0, nil
-	}
-	if c.jumped() { // must come after reading the clock
-		return 0, nil
-	}
-	reach := s.Within(planExtend(s.Lease, s.Cluster.Slots, now, gate.Started))
-	if reach <= s.Lease.Last {
-		return c.untilSlot(now + 1), nil
-	}
-	// If the answer is lost, the next slot tries again with a later end.
-	ctx, cancel := context.WithTimeout(ctx, chain.SlotMillis*time.Millisecond)
-	defer cancel()
-	began := time.Now()
-	err := Propose(ctx, c.cluster, fsm.Extend{Epoch: s.Lease.Epoch, Incarnation: c.incarnation, Last: reach}, "")
-	switch {
-	case err == nil:
-		c.extensions.Observe(time.Since(began))
-		if c.unanswered.Swap(false) {
-			c.incidents.unled(s.Lease, now, now)
-		}
-	case !Refused(err): // a refusal means that the lease changed hands
-		c.unextended.Add(1)
-		c.unanswered.Store(true)
-	}
-	return c.untilSlot(now + 1), err
 }

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"roundtable/chain"
@@ -13,6 +14,15 @@ import (
 // silentSlots is how many consecutive slots of ours may pass unsigned before the holder releases the lease: a node may
 // hang although get_info answers (recordings, fact 12), and a signer may be dead although the node asks it.
 const silentSlots = 3
+
+const (
+	// lateBlock is how long after its slot's time a block may be signed, if another member can take over [L16]. Up to a
+	// slot it costs nothing.
+	lateBlock = slotTime + 100*time.Millisecond
+	// reliefAfter is how long a member that released the lease is no reason for another one to release it early. Without
+	// it, a fault that all members share would move the lease in every slot.
+	reliefAfter = 10 * time.Second
+)
 
 // releaseInput is the input of planRelease.
 type releaseInput struct {
@@ -29,6 +39,9 @@ type releaseInput struct {
 	handingOn bool   // a handoff closed the gate and its transfer is in progress
 	withheld  string // why nodeos stays paused although it may produce; "" if it does not
 	final     string // member whose node sees newer final blocks than this one; "" if there is none
+	at        time.Time
+	relief    bool       // another member can take over, and has not just given up itself
+	excused   chain.Slot // newest slot that passed without a lease, or while this process was held up
 }
 
 // planRelease returns why the holder should release the lease, or "".
@@ -43,7 +56,7 @@ func planRelease(in releaseInput) string {
 		return "the gate was closed for this epoch, which is final"
 	case givenAway(in.state, in.now):
 		return "production is given to a node outside of this cluster"
-	case in.stalled:
+	case in.stalled && (l.Last > in.now || in.state.FixedLease()): // else the leader replaces it, unless all disks stall
 		return "disk stalled"
 	case in.clock != 0:
 		return fmt.Sprintf("clock %d ms off the median", in.clock.Milliseconds())
@@ -57,8 +70,35 @@ func planRelease(in releaseInput) string {
 		}
 	case silent(in) > silentSlots:
 		return fmt.Sprintf("%d slots of ours went by unsigned", silent(in)) + refusalSince(in)
+	case in.relief && in.gate.SignerFailed >= max(l.First, in.now-aheadSlots):
+		return "the signer failed or was too slow"
+	case in.relief && hangs(in):
+		return "a slot of ours went by unsigned"
 	}
 	return ""
+}
+
+// hangs reports whether nodeos has left a slot unsigned for longer than lateBlock, although nothing kept it from signing.
+// A nodeos that is paused or gives a reason has until silentSlots: another node would probably do the same.
+func hangs(in releaseInput) bool {
+	if in.state.FixedLease() || in.resumed == 0 || in.node.PausedKnown && in.node.Paused || refusalSince(in) != "" {
+		return false
+	}
+	in.now = slotAt(in.at.Add(-lateBlock)) + 1
+	return silent(in) > 0
+}
+
+// relieved reports whether one of the successors has not released the lease lately.
+func relieved(s *fsm.State, successors []string, now time.Time) bool {
+	for _, e := range slices.Backward(s.History) {
+		if now.Sub(time.UnixMilli(e.At)) > reliefAfter {
+			break
+		}
+		if e.Kind == "lease.released" {
+			successors = slices.DeleteFunc(successors, func(id string) bool { return id == e.Subject })
+		}
+	}
+	return len(successors) > 0
 }
 
 // refusalSince returns the reason that nodeos gave for the silent slots, if any.
@@ -70,12 +110,12 @@ func refusalSince(in releaseInput) string {
 	return ": nodeos says: " + r.Reason
 }
 
-// silent counts our past slots since the last signature under this lease.
+// silent counts our past slots since the last signature under this lease, as far as nodeos could have signed them.
 func silent(in releaseInput) int {
 	if in.resumed == 0 {
 		return 0
 	}
-	from := max(in.gate.Given, in.state.Lease.First-1, in.resumed) + 1
+	from := max(in.gate.Given, in.state.Lease.First-1, in.resumed, in.excused) + 1
 	n := 0
 	for s := from; s < in.now && n <= chain.WindowSlots; s++ { // slot(now) may still be signed
 		if name, known := in.owner(s); known && in.state.Cluster.Ours(name) {
@@ -90,6 +130,8 @@ type releaseController struct {
 	*Manager
 	epoch   uint64
 	resumed chain.Slot
+	covered chain.Slot // the lease's end at the previous run, or the next slot if that is earlier
+	excused chain.Slot
 	apart   time.Time // since when the node is cut off from the chain; zero: it is not
 }
 
@@ -129,10 +171,11 @@ func (*releaseController) Name() string { return "release" }
 
 // Reconcile releases the lease if planRelease gives a reason, and repeats that until the state shows the end of the epoch.
 func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	l, node, now := s.Lease, c.node.View(), c.slotNow()
+	l, node, at := s.Lease, c.node.View(), c.now()
+	now := slotAt(at)
 	c.sights.noteSchedule(node)
 	in := releaseInput{
-		state: s, gate: c.gate.View(), node: node, now: now, stalled: c.cluster.Stalled(),
+		state: s, gate: c.gate.View(), node: node, now: now, at: at, stalled: c.cluster.Stalled(),
 		ours: c.Holds(l), owner: c.sights.owner,
 		handingOn: c.handing.Load() == l.Epoch && l.Epoch != 0,
 	}
@@ -153,10 +196,15 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	if c.resumed == 0 && node.PausedKnown && !node.Paused {
 		c.resumed = now
 	}
-	in.resumed = c.resumed
+	if now > c.covered {
+		c.excused = now
+	}
+	c.covered = min(l.Last, now+1)
+	in.resumed, in.excused = c.resumed, c.excused
+	in.relief = relieved(s, successors(s, c.cluster.Peers(), at), at)
 	reason := planRelease(in)
 	if reason == "" {
-		return c.untilSlot(now + 1), nil
+		return untilNextSlot(at.Add(-lateBlock)), nil
 	}
 	return 0, c.release(ctx, l, reason)
 }

@@ -69,6 +69,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	m.reported.add(g.Confirmed)
 	r.Started, r.Signed, r.Confirmed, r.Sealed = g.Started, g.Signed.Block, g.Confirmed, g.Sealed
 	r.Signing = n.Signing
+	if reserve := m.reserve.Load(); reserve != nil {
+		r.Reserve = *reserve
+	}
 	m.sights.noteSchedule(n)
 	r.Foreign, r.Unsure = m.foreign(s, n), m.unsure(s, n)
 	if r.Fit && MissesPeers(s, n) {

@@ -125,6 +125,9 @@ type GateView struct {
 	Started   chain.Slot // slot of our newest block that the node started
 	Signed    Record     // the newest record
 	Given     chain.Slot // newest slot for which a signature was given
+	Wanted    chain.Slot // newest slot whose request had to wait for an extension [L4]
+	// SignerFailed is the newest slot for which the signer failed or did not answer in time.
+	SignerFailed chain.Slot
 	// Confirmed is the newest block of the node's chain with a signature from this gate.
 	Confirmed chain.Block
 	Sealed    string // why it is closed for good

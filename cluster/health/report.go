@@ -57,6 +57,8 @@ type Report struct {
 
 	Signing Signing `json:"sk,omitzero"`
 
+	Reserve Reserve `json:"rs,omitzero"`
+
 	Reader *Reader `json:"rd,omitempty"` // nil: the member is no reader
 
 	// ConfigOK is set if its config.toml is valid and the files that it names are usable.

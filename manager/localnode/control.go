@@ -106,14 +106,15 @@ func (n *Node) Resume(ctx context.Context) error { return n.tell(ctx, false, n.C
 func (n *Node) tell(ctx context.Context, paused bool, call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, chain.SlotMillis*time.Millisecond)
 	defer cancel()
-	if err := call(ctx); err != nil {
-		return err
-	}
+	err := call(ctx)
 	n.mu.Lock()
 	n.told, n.toldAt = paused, n.now()
+	if err != nil { // a nodeos that waits for a signature carries the request out afterwards: only observation can tell
+		n.toldAt = time.Time{}
+	}
 	n.mu.Unlock()
 	n.Monitor.Poke()
-	return nil
+	return err
 }
 
 // Block requests a block from the node.
@@ -193,7 +194,10 @@ func (g controlGate) Changed() <-chan struct{} { return g.Events() }
 // View converts the gate's status.
 func (g controlGate) View() control.GateView {
 	s := g.Brief()
-	return control.GateView{Permitted: s.Permit.Epoch, Closed: s.Closed, Started: s.LastStarted, Signed: record(s.Last), Given: s.Given, Sealed: s.Sealed, Confirmed: s.Confirmed}
+	return control.GateView{
+		Permitted: s.Permit.Epoch, Closed: s.Closed, Started: s.LastStarted, Wanted: s.Wanted, Signed: record(s.Last), Given: s.Given,
+		SignerFailed: s.SignerFailed, Sealed: s.Sealed, Confirmed: s.Confirmed,
+	}
 }
 
 func record(s gate.Signed) control.Record {

@@ -66,8 +66,12 @@ type Start struct {
 	Unrecorded func()                                      // nodeos has no record of its votes; nil = nothing
 }
 
-// signerMillis is nodeos' keosd-provider-timeout: long enough for a slow signer without losing a slot (fact 44).
-const signerMillis = 400
+const (
+	// patience is how long a request waits in the gate for an extension of the lease [L4]: enough for an election.
+	patience = 1200 * time.Millisecond
+	// signerMillis is nodeos' keosd-provider-timeout: the gate's patience, and then 400 ms for the signer (fact 44).
+	signerMillis = int(patience/time.Millisecond) + 400
+)
 
 // lookBack is the number of blocks before the head that a starting manager reads: a round of 21 producers and a window, to detect production
 // of the account elsewhere and the result of the last windows.
@@ -108,7 +112,7 @@ func (n *Node) openGate(ctx context.Context, moved *clock.Clock) error {
 		signer = kept
 	}
 	n.Gate, err = gate.New(gate.Config{
-		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(),
+		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(), Patience: patience,
 		Now: n.now, WallShift: moved.Shift, Log: n.log.With(logkey.Part, "gate"),
 		Savanna:   func() bool { v, _ := n.Monitor.View(); return v.Savanna },
 		OnLine:    func(line []byte) { n.Pipeline.Line("stdout", line) },
@@ -139,8 +143,10 @@ func (n *Node) Supervise(s Start) (err error) {
 		disk = os.Getenv(EnvDisk)
 	}
 	var stdout func() (*os.File, error)
+	var waits func() uint64
 	if n.Gate != nil {
 		stdout = n.Gate.Open
+		waits = func() uint64 { return n.Gate.Metrics().WaitSeconds.Count }
 	}
 	n.Supervisor, err = node.New(node.Config{
 		ConfigDir: c.Node.ConfigDir, DataDir: c.Node.DataDir, Program: s.Program, Pipeline: n.Pipeline, Client: n.Client, Prepare: n.prepare,
@@ -159,7 +165,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	n.Tune(c)
 	n.Monitor = node.NewMonitor(node.MonitorConfig{
 		Client: n.Client, Watch: n.Supervisor.Watch, Producers: c.Node.Producers, Log: log, Now: n.now, Back: lookBack, MaxGap: lookBack,
-		Finalizer: c.Finalizer.Account, OnBlock: n.applied,
+		Finalizer: c.Finalizer.Account, OnBlock: n.applied, Waits: waits,
 	})
 	if n.Gate == nil {
 		return nil

@@ -3,6 +3,7 @@ package operations
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
@@ -150,8 +151,20 @@ func (p *look) away(id string) string {
 		return "is not alive"
 	case !peer.Seen.After(p.since):
 		return "has not been heard of by this leader yet"
+	case p.lostSince(id, peer.Seen):
+		return "has not been heard of since it lost the lease"
 	}
 	return ""
+}
+
+// lostSince reports whether a member has let its lease run out since a moment. A failover takes less time than the last
+// report of a dead holder stays fresh.
+func (p *look) lostSince(id string, seen time.Time) bool {
+	if len(p.state.Past) == 0 {
+		return false
+	}
+	l := p.state.Past[len(p.state.Past)-1]
+	return l.Holder == id && !l.Released && l.Incarnation == p.state.Members[id].Incarnation && seen.UnixMilli() < l.Last.UnixMilli()
 }
 
 // thereNow reports whether a member has been heard from since the last handoff attempt. There is no hurry, so production

@@ -20,11 +20,12 @@ import (
 )
 
 const (
-	maxPolls      = 4 * fsm.MaxWorkers    // at one member; a worker that has reconnected may have left some behind
-	renewEvery    = time.Minute           // a waiting worker's record
-	lookEvery     = time.Second           // at the leader and the token, even if the state does not change
-	leaderTimeout = 2 * time.Second       // without a leader, after which a worker is sent to another member
-	racePause     = 20 * time.Millisecond // after a refused proposal, so that a claim can never flood the log
+	maxPolls      = 4 * fsm.MaxWorkers     // at one member; a worker that has reconnected may have left some behind
+	renewEvery    = time.Minute            // a waiting worker's record
+	lookEvery     = time.Second            // at the leader and the token, even if the state does not change
+	leaderTimeout = 2 * time.Second        // without a leader, after which a worker is sent to another member
+	electionWait  = 500 * time.Millisecond // for a leader, beyond a claim's own wait: transfers are routine
+	racePause     = 20 * time.Millisecond  // after a refused proposal, so that a claim can never flood the log
 	// turnWait is how long a claim without ?wait= waits for work that is ready but for its turn. Workers that poll would
 	// otherwise be passed over in favor of those that are not even asking.
 	turnWait = time.Second
@@ -110,9 +111,11 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		}
 		var again time.Duration
 		switch _, _, busy := state.WorkOf(c.Name); {
-		case leader == "" && (time.Since(led) >= leaderTimeout || time.Since(began) >= wait):
+		case leader == "" && (time.Since(led) >= leaderTimeout || time.Since(began) >= wait+electionWait):
 			return nil, &cluster.NoLeaderError{} // "no work" would be a guess
 		case leader == "":
+			_ = clock.Sleep(ctx, electionWait/10) // the loop checks ctx
+			continue
 		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewEvery):
 			// At most once in a while: two processes with one name would otherwise overwrite each other without end.
 			if _, err := s.control.Change(ctx, c.PutWorker, ""); err != nil {

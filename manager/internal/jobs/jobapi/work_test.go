@@ -164,6 +164,17 @@ func TestLongPollEnds(t *testing.T) {
 	})
 }
 
+func TestAClaimOutlastsATransferOfTheLeadership(t *testing.T) {
+	inRange(t, func(t *testing.T, w *world) {
+		w.set(func() { w.members["a"].cutOff = true })
+		time.AfterFunc(200*time.Millisecond, func() { w.set(func() { w.members["a"].cutOff = false }) })
+		idle := wire.ClaimRequest{Worker: "w1", Can: []string{"other"}}
+		if _, _, err := w.client("pool", "a").Claim(t.Context(), idle, 0); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestLongPollEndsAtShutdown(t *testing.T) {
 	inRange(t, func(t *testing.T, w *world) {
 		serving, stop := context.WithTimeout(t.Context(), time.Minute) // a request's context is the server's

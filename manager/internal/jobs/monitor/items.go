@@ -24,7 +24,7 @@ func (j job) checkRemovals() {
 	for _, item := range j.Items {
 		// A long firing delays removals, and so does a slow job that has many of them to do.
 		late := item.Expires != 0 && age(j.snapshot, item.Expires) > removalPatience && j.Firing.Running() == 0
-		if item.Failures >= removalTries || late && j.snapshot.Leader != "" {
+		if item.Failures >= removalTries || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1
 		}
 		problem = cmp.Or(item.Problem, problem) // only the newest failure has one

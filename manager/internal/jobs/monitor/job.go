@@ -89,7 +89,7 @@ func (j job) checkTransaction() {
 // checkProgress raises at most one alert, for the most direct cause. Where the state does not tell when the problem
 // began, the alert is raised at once, and its grace period does the waiting.
 func (j job) checkProgress() {
-	if j.snapshot.Leader == "" || j.unresolved() { // without a leader, this member's state may be out of date
+	if j.snapshot.Leaderless() || j.unresolved() { // without a leader, this member's state may be out of date
 		return
 	}
 	s, id, o := j.snapshot, j.Spec.ID, j.outlook()

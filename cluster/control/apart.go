@@ -1,0 +1,98 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// If one member is both leader and holder, its death needs an election and then a grant, and costs 3 or 4 slots. So a
+// leader that holds the lease passes the leadership on [L14].
+
+const (
+	apartAfter = time.Second            // as both leader and holder
+	apartRoom  = 400 * time.Millisecond // until the time of the lease's last slot
+	apartUntil = 2 * slotTime           // a reserve of this length covers an election, so a transfer would only add one
+	// A transfer that fails may stop the log for a moment, so the pause before the next one doubles, this many times. The first
+	// failures are normal: members that have just joined have no vote yet.
+	apartDoublings = 4
+)
+
+// planApart decides whether a leader that holds the lease passes the leadership on. to is "" if any voter will do, which
+// chooses the nearest. It stays unless the other voters are a majority: its death would stop the cluster anyway.
+func planApart(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
+	if handoff, _ := underWay(s); handoff || s.FixedLease() {
+		return "", false
+	}
+	voters, able := 0, []string{}
+	for _, id := range s.MemberIDs() {
+		if m := s.Members[id]; !m.Nonvoter && !s.Unconfirmed(id) {
+			voters++
+			if id != self && ableToLead(m, peers[id], now) {
+				able = append(able, id)
+			}
+		}
+	}
+	switch {
+	case len(able) <= voters/2:
+		return "", false
+	case len(able) == voters-1:
+		return "", true
+	}
+	return able[0], true
+}
+
+// ableToLead reports whether a voter would keep the leadership.
+func ableToLead(m fsm.Member, p health.Peer, now time.Time) bool {
+	r := p.Report
+	return p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation && !r.Stalled && !r.Leaving &&
+		abs(r.OffsetMs) <= maxOffset.Milliseconds()
+}
+
+// apartLeader passes the leadership on while this member holds the lease; it runs only while this member leads.
+type apartLeader struct {
+	*Manager
+	notBefore time.Time // zero: it does not hold the lease
+	attempts  int
+}
+
+func (*apartLeader) Name() string { return "apart" }
+
+// Reconcile transfers the leadership while the lease has room for that, as it has right after an extension.
+func (c *apartLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	now := c.now()
+	switch {
+	case !c.Holds(s.Lease) || c.stopping.Load():
+		c.notBefore, c.attempts = time.Time{}, 0
+		return 0, nil
+	case c.notBefore.IsZero():
+		c.notBefore = now.Add(apartAfter)
+	}
+	if now.Before(c.notBefore) || timeOf(s.Lease.Last).Sub(now) < apartRoom {
+		return 0, nil
+	}
+	if r := c.reserve.Load(); r != nil && r.Ms >= apartUntil.Milliseconds() {
+		return 0, nil
+	}
+	to, ok := planApart(s, c.cluster.Peers(), c.id, now)
+	if !ok {
+		return 0, nil
+	}
+	c.notBefore = now.Add(apartAfter << c.attempts)
+	c.attempts = min(c.attempts+1, apartDoublings)
+	c.log.Info("giving the leadership away", "reason", "this member holds the lease")
+	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	defer cancel()
+	err := c.cluster.TransferLeadership(ctx, to)
+	switch {
+	case err == nil || errors.Is(ctx.Err(), context.Canceled): // the end of the leadership cancels ctx
+		return 0, nil
+	case c.attempts < apartDoublings:
+		c.log.Info("keeping the leadership for now", "err", err)
+		return 0, nil
+	}
+	return 0, err
+}

@@ -1,0 +1,174 @@
+package control
+
+import (
+	"context"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// What a holder may sign is lost with it, so it asks for each slot as late as it can afford. Nothing in this file bears on
+// safety: it only decides when an extension is proposed, and how far it reaches.
+
+const (
+	// aheadSlots is how far the block being built is ahead of slot(now) in normal production: each block is finished up to
+	// 450 ms before its slot's time, and the next one starts at once.
+	aheadSlots = 2
+	// insistTime bounds one attempt to extend.
+	insistTime = 2 * slotTime
+	// electAfter is how long after the time of its last slot the holder still trusts a leader that commits nothing [L15].
+	electAfter = 100 * time.Millisecond
+	// reattemptWait is short, since nodeos may be waiting; it is not zero, since an error may return at once.
+	reattemptWait = 10 * time.Millisecond
+)
+
+// planExtend returns the slot that the lease should reach at a moment: the next one, asked for a reserve early [L11].
+func planExtend(s *fsm.State, gate GateView, at time.Time, reserve time.Duration) chain.Slot {
+	now := slotAt(at)
+	reach := max(slotAt(at.Add(reserve))+1, gate.Wanted)
+	if gate.Given >= now+aheadSlots { // blocks fill, so nodeos runs through its window: commit while it builds the next one
+		reach = max(reach, min(gate.Given+1+chain.Slot(reserve/slotTime), gate.Given.WindowLast()))
+	}
+	if ours(s, reach+1) && !ours(s, reach+2) { // the block before another producer's must not be late
+		reach++
+	}
+	for reach < now+chain.Slot(s.Cluster.Slots) && !ours(s, reach+1) { // the slots of others cost nothing
+		reach++
+	}
+	return min(reach, now+fsm.MaxLease)
+}
+
+// planFixedExtend is planExtend for the fixed lease. started is the slot being built. When blocks fill, the range reaches
+// to the window's end. In normal production it must not, or a crash early in a window would cost the whole window.
+func planFixedExtend(slots uint64, now, started chain.Slot) chain.Slot {
+	started = min(started, now+chain.WindowSlots)
+	reach := max(now, started) + chain.Slot(slots)
+	if started > now+aheadSlots {
+		reach = max(reach, started.WindowLast())
+	}
+	return min(reach, now+fsm.MaxLease)
+}
+
+// extendController extends the lease while this member holds it. As a standby it measures its own pauses, so that a busy
+// host begins a lease with a fitting reserve.
+type extendController struct {
+	*Manager
+	delays  delays
+	due     time.Time  // when the next run, or the extension in progress, was due; zero before the first run
+	retries bool       // the last attempt had no answer
+	from    fsm.Lease  // what it was to extend
+	asked   chain.Slot // and how far
+	outage  bool       // an extension had no answer, and none was committed since
+}
+
+func (*extendController) Name() string { return "extend" }
+
+// Reconcile proposes an extension once a slot. A holder that is unfit to sign lets its range expire.
+func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	gate, at := c.gate.View(), c.now()
+	if c.due.IsZero() || c.due.After(at) {
+		c.due = at
+	}
+	if !c.retries {
+		c.delays.add(at.Sub(c.due), health.ReservePause, at, reserveLimit(s))
+	}
+	// jumped must come after reading the clock.
+	if !c.maySign(s.Lease, gate) || !c.node.View().Healthy || c.cluster.Stalled() || c.jumped() {
+		c.reserve.Store(nil)
+		return c.sleep(at, 0), nil
+	}
+	reach, reserve := c.plan(s, gate, at)
+	if reach <= s.Lease.Last {
+		return c.sleep(at, reserve), nil
+	}
+	// An extension that was not applied here is repeated as it was. It may be committed, and a holder that is heard but
+	// applies nothing would otherwise take slot after slot without signing one. After a long outage no extension reaches the
+	// present, and a grant follows the refusal.
+	if c.from == s.Lease && !s.FixedLease() && reach <= s.Lease.Last+fsm.MaxLease {
+		reach = min(reach, c.asked)
+	}
+	c.from, c.asked = s.Lease, reach
+	err := c.extend(ctx, s, gate, reach)
+	done := c.now()
+	cause := health.ReserveCommit
+	if !c.retries && at.Sub(c.due) > done.Sub(at) {
+		cause = health.ReservePause
+	}
+	c.delays.add(done.Sub(c.due), cause, done, reserveLimit(s))
+	c.count(s.Lease, err, at, done)
+	if c.retries = err != nil && !Refused(err); c.retries {
+		return reattemptWait, nil
+	}
+	c.due = done
+	// A refusal usually means that the lease changed hands, or that an earlier attempt was committed.
+	if next, _ := c.cluster.View(); err != nil && next.Lease == s.Lease {
+		return 0, err // nothing has changed, so the same proposal would be refused again
+	}
+	return time.Millisecond, nil
+}
+
+// plan returns the slot that the lease should reach and the reserve in use, which it also keeps for the reports.
+func (c *extendController) plan(s *fsm.State, gate GateView, at time.Time) (chain.Slot, time.Duration) {
+	if s.FixedLease() {
+		c.reserve.Store(nil)
+		return s.Within(planFixedExtend(s.Cluster.Slots, slotAt(at), gate.Started)), 0
+	}
+	reserve, cause := planReserve(s, c.delays, at, len(successors(s, c.cluster.Peers(), at)) > 0)
+	c.reserve.Store(&health.Reserve{Ms: reserve.Milliseconds(), Cause: cause})
+	return s.Within(planExtend(s, gate, at, reserve)), reserve
+}
+
+// sleep returns the time until the next slot, less the reserve.
+func (c *extendController) sleep(at time.Time, reserve time.Duration) time.Duration {
+	wait := untilNextSlot(at.Add(reserve))
+	c.due, c.retries = at.Add(wait), false
+	return wait
+}
+
+// insister is a Cluster that follows a change of the leader at once, and has a leader replaced that commits nothing
+// within patience.
+type insister interface {
+	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
+}
+
+// extend makes one attempt.
+func (c *extendController) extend(ctx context.Context, s *fsm.State, gate GateView, reach chain.Slot) error {
+	l := s.Lease
+	extension := fsm.Extend{Epoch: l.Epoch, Incarnation: c.incarnation, Last: reach}
+	cluster, ok := c.cluster.(insister)
+	if !ok || s.FixedLease() {
+		ctx, cancel := context.WithTimeout(ctx, slotTime)
+		defer cancel()
+		return Propose(ctx, c.cluster, extension, "")
+	}
+	patience := timeOf(l.Last).Add(electAfter).Sub(c.now())
+	if gate.Wanted > l.Last {
+		patience = 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, insistTime)
+	defer cancel()
+	return cluster.Insist(ctx, extension, patience)
+}
+
+// count records an attempt for the metrics, and the outage that it may have ended for the history.
+func (c *extendController) count(l fsm.Lease, err error, began, done time.Time) {
+	switch {
+	case err == nil:
+		c.extensions.Observe(done.Sub(began))
+		if done.Sub(began) > slotTime {
+			c.unextended.Add(1)
+		}
+		if c.outage {
+			c.incidents.unled(l, slotAt(done), slotAt(done))
+		}
+		c.outage = false
+	case !Refused(err):
+		c.unextended.Add(1)
+		if !c.outage {
+			c.log.Warn("reconcile failed", "controller", c.Name(), "err", err)
+		}
+		c.outage = true
+	}
+}

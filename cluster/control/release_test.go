@@ -1,0 +1,80 @@
+package control
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// A holder that cannot sign releases the lease at once, if that helps [L16]. Slot 101 was signed last.
+func TestAnEarlyRelease(t *testing.T) {
+	late := timeOf(102).Add(lateBlock)
+	for _, c := range []struct {
+		name   string
+		change func(*releaseInput)
+		want   string
+	}{
+		{"a block may be late", func(in *releaseInput) { in.at = late.Add(-ms) }, ""},
+		{"but not that late", func(*releaseInput) {}, "unsigned"},
+		{"nobody would do better", func(in *releaseInput) { in.relief = false }, ""},
+		{"the slot was not in the lease in time", func(in *releaseInput) { in.excused = 102 }, ""},
+		{"the node was not resumed", func(in *releaseInput) { in.resumed = 0 }, ""},
+		{"it has paused itself", func(in *releaseInput) { in.node.Paused, in.node.PausedKnown = true, true }, ""},
+		{"it gives a reason", func(in *releaseInput) { in.node.Refused = Refusal{Reason: "x", At: late} }, ""},
+		{"another producer's slot", func(in *releaseInput) { in.owner = func(chain.Slot) (string, bool) { return "x", true } }, ""},
+		{"the fixed lease is patient", func(in *releaseInput) { in.state.Cluster.FixedLease = true }, ""},
+		{"the signer failed", func(in *releaseInput) { in.at, in.gate.SignerFailed = timeOf(102), 102 }, "signer"},
+		{"with nobody to take over", func(in *releaseInput) { in.relief, in.gate.SignerFailed = false, 102 }, ""},
+		{"some slots ago", func(in *releaseInput) { in.gate = GateView{Given: 103, SignerFailed: 100} }, ""},
+		{"in an earlier epoch", func(in *releaseInput) { in.state.Lease.First, in.gate.SignerFailed = 103, 102 }, ""},
+		{"a stalled disk, and no slot to give back", func(in *releaseInput) {
+			in.stalled, in.gate.Given, in.state.Lease.Last = true, 103, 103
+		}, ""},
+	} {
+		s, _ := world()
+		in := releaseInput{
+			state: s, ours: true, node: NodeView{State: "running", Healthy: true}, at: late, resumed: 99, relief: true,
+			gate: GateView{Given: 101}, owner: func(chain.Slot) (string, bool) { return "bp", true },
+		}
+		c.change(&in)
+		in.now = slotAt(in.at)
+		if got := planRelease(in); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestASharedFaultDoesNotKeepTheLeaseMoving(t *testing.T) {
+	s, peers := world()
+	released := func(id string, ago time.Duration) bool {
+		s.History = append(s.History, fsm.Event{Kind: "lease.released", Subject: id, At: testNow.Add(-ago).UnixMilli()})
+		return relieved(s, successors(s, peers, testNow), testNow)
+	}
+	if !released("b", time.Minute) || !released("c", 2*time.Second) || released("b", time.Second) {
+		t.Errorf("after %+v", s.History)
+	}
+}
+
+// nodeos cannot sign while the log stalls, and is given time afterwards.
+func TestALateExtensionIsNotTheNodesFault(t *testing.T) {
+	s, peers := world()
+	g := newGroup(s, peers)
+	m := newMachine(t, g, "a", incA)
+	m.node.view.Paused, m.node.view.Schedule, m.node.view.Head.Slot = false, s.Round.Schedule, 101
+	m.gate.view.Given, m.offset = 104, 100*ms
+	c := &releaseController{Manager: m.Manager}
+	for m.slot = 103; g.State.Lease.Open(); m.slot++ {
+		if m.slot == 106 {
+			g.Set(func(s *fsm.State) { s.Lease.Last = 115 })
+		}
+		g.Report(func(_ string, p *health.Peer) { p.Seen = m.now() })
+		m.reconcile(t, c)
+	}
+	if at := m.slot - 1; at != 108 {
+		t.Errorf("released in slot %d; 107 is the first that nodeos could sign", at)
+	}
+}

@@ -1,0 +1,223 @@
+package cluster
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// Raft's own election begins one to three heartbeat timeouts after the leader's last message, is repeated if two members
+// stand at once, and never begins while a leader whose disk hangs sends heartbeats. The holder cannot wait that long for an
+// extension. So it asks the voters, and as soon as a majority agrees it calls one candidate, which stands as in a leadership
+// transfer [L15]. Raft is safe whenever a voter stands, and its timers remain the fallback.
+
+// askAgain is the pause before a question is repeated: the members notice a silence at slightly different times.
+const askAgain = 20 * time.Millisecond
+
+// watchLeader moves to replace the leader while this member holds the lease. It is the only caller of canvass, so a holder
+// never calls two candidates at once.
+func (c *Cluster) watchLeader() {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var handled time.Time // the last contact before the newest silence that led to a motion
+	for {
+		s, changed := c.View()
+		var due <-chan time.Time
+		var hung <-chan motion
+		if s.Lease.Open() && s.Lease.Incarnation == c.cfg.Incarnation && !s.FixedLease() {
+			contact := c.raft.LastContact()
+			wait := c.cfg.LeaderLease - time.Since(contact)
+			if wait <= 0 && !contact.Equal(handled) {
+				handled = contact
+				c.canvass(motion{Term: c.raft.CurrentTerm()})
+				continue
+			}
+			if wait <= 0 {
+				wait = clock.NextTick(c.transport.pace)
+			}
+			timer.Reset(wait)
+			due, hung = timer.C, c.hung
+		}
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-changed:
+		case <-due:
+		case m := <-hung:
+			c.canvass(m)
+		}
+	}
+}
+
+// canvass asks the voters until a candidate stands, the motion is no longer true, or answerTime has passed. It acts only
+// against a leader: a term without one has an election under way, and a second candidate would undo it.
+func (c *Cluster) canvass(m motion) {
+	leader := c.leadership.newest.Load()
+	if leader == nil || leader.term != m.Term {
+		return
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+	defer cancel()
+	type answer struct {
+		from string
+		stance
+	}
+	asked, voters := c.electorate(leader.id)
+	answers := make(chan answer, len(asked))
+	stances, pending := map[string]stance{}, map[string]bool{}
+	again := time.NewTimer(0)
+	defer again.Stop()
+	for e := c.elector(); e.supports(m); e = c.elector() {
+		stances[c.cfg.ID] = e.judge(m)
+		if id := chooseCandidate(stances, voters, c.cfg.ID); id != "" {
+			if s, answered := c.move(id, m.calling(stances[id].Log)); s.Stood || !answered {
+				c.awaitElection(m.Term, s, voters)
+				return
+			}
+			delete(stances, id)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case a := <-answers:
+			stances[a.from], pending[a.from] = a.stance, false
+		case <-again.C:
+			again.Reset(askAgain)
+			if own := c.judge(m); decisive(own, len(asked), voters) && !pending[asked[0]] {
+				if stances[asked[0]], _ = c.move(asked[0], m.calling(own.Log)); stances[asked[0]].Stood {
+					c.awaitElection(m.Term, stances[asked[0]], voters)
+					return
+				}
+				continue
+			}
+			for _, id := range asked {
+				if !pending[id] {
+					pending[id] = true
+					c.wg.Go(func() {
+						s, _ := c.move(id, m)
+						answers <- answer{id, s}
+					})
+				}
+			}
+		}
+	}
+}
+
+// awaitElection gives a candidate an election timeout to end a term. If it then cannot win, the holder stands.
+func (c *Cluster) awaitElection(term uint64, candidate stance, voters int) {
+	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Election)
+	defer cancel()
+	for c.raft.CurrentTerm() == term && clock.Sleep(ctx, askAgain) == nil {
+	}
+	if c.elector().outruns(candidate, term, voters) && c.stand(term+1) {
+		c.log.Info("standing for election", "reason", "the candidate lacks an entry", "holder", c.cfg.ID, logkey.Term, term+2)
+	}
+}
+
+// electorate returns the voters to ask about a leader, and the number of all voters.
+func (c *Cluster) electorate(leader string) (asked []string, voters int) {
+	state, _ := c.View()
+	for _, s := range c.servers() {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		if id := string(s.ID); id != c.cfg.ID && id != leader && c.understands(state, id) {
+			asked = append(asked, id)
+		}
+	}
+	return asked, voters
+}
+
+// understands reports whether a member may get the requests of [L15]; an older program closes the stream at them. A record
+// describes one process: the next one may be an older program.
+func (c *Cluster) understands(s *fsm.State, id string) bool {
+	n, heard := c.gossip.node(id)
+	m, recorded := s.Members[id]
+	return !s.FixedLease() && heard && recorded && n.Incarnation == m.Incarnation
+}
+
+// move puts a motion to a member. The request outlives its canvass, since cancelling it would close the stream.
+func (c *Cluster) move(id string, m motion) (s stance, answered bool) {
+	if id == c.cfg.ID {
+		return c.consider(id, m), true
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+	defer cancel()
+	resp, err := c.call(ctx, id, request{Op: opMotion, Motion: &m})
+	if resp.Stance != nil {
+		s = *resp.Stance
+	}
+	return s, err == nil
+}
+
+// consider answers a holder's motion, and stands if it is called.
+func (c *Cluster) consider(holder string, m motion) stance {
+	s := c.judge(m)
+	if s.Stood = s.called(m) && c.stand(m.Term); s.Stood {
+		reason := "the leader is silent"
+		if m.HungAt > 0 {
+			reason = "the leader's disk hangs"
+		}
+		c.log.Info("standing for election", "reason", reason, "holder", holder, logkey.Term, m.Term+1)
+	}
+	return s
+}
+
+// judge returns this member's stance, after a look at its own disk if the motion needs one.
+func (c *Cluster) judge(m motion) stance {
+	if m.HungAt > 0 {
+		c.disk.probe()
+	}
+	return c.elector().judge(m)
+}
+
+// elector observes this member, without waiting for raft's main loop or the disk.
+func (c *Cluster) elector() elector {
+	self, member := c.server(c.cfg.ID)
+	e := elector{
+		term: c.raft.CurrentTerm(), state: c.raft.State(), log: position{Index: c.raft.LastIndex()},
+		votes: member && self.Suffrage == raft.Voter && !c.filling.Load(),
+		hangs: c.disk.busy() >= c.disk.limit, proven: c.disk.proven(),
+	}
+	e.unheard = e.state != raft.Leader && time.Since(c.raft.LastContact()) >= c.cfg.LeaderLease
+	stats := c.raft.Stats() // raft tells the last entry's term nowhere else
+	for _, key := range []string{"last_log_term", "last_snapshot_term"} {
+		term, _ := strconv.ParseUint(stats[key], 10, 64)
+		e.log.Term = max(e.log.Term, term)
+	}
+	return e
+}
+
+// stand makes this member a candidate in the term after the given one, with the message of a leadership transfer: it skips the
+// pre-vote, and the others vote although they know a leader. Only a follower acts on that message. So a member that already
+// asks for pre-votes first gets an empty request of its own term, which makes it a follower of nobody.
+func (c *Cluster) stand(term uint64) bool {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	if c.raft.State() == raft.Candidate && !c.tellRaft(&raft.AppendEntriesRequest{RPCHeader: header, Term: term}) {
+		return false
+	}
+	return c.raft.CurrentTerm() == term && c.tellRaft(&raft.TimeoutNowRequest{RPCHeader: header})
+}
+
+// tellRaft has raft's main loop serve a request. It gives up if the loop is busy, since the decision would be stale afterwards.
+func (c *Cluster) tellRaft(command any) bool {
+	served := make(chan raft.RPCResponse, 1)
+	select {
+	case c.transport.rpcs <- raft.RPC{Command: command, RespChan: served}:
+	case <-time.After(askAgain):
+		return false
+	}
+	select {
+	case <-served:
+		return true
+	case <-time.After(c.disk.limit):
+		return false
+	}
+}

@@ -1,0 +1,28 @@
+package cluster
+
+import "github.com/hashicorp/raft"
+
+// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats beside its main loop, so that a slow disk does not
+// delay them. But one that changes the term or the role must not take that path: the main loop of a deposed leader would not
+// notice, and append its next entry under the new term. Two members would then have different entries with one index and
+// term, which raft never repairs (hashicorp/raft, issue 695). Such a heartbeat goes to the main loop.
+func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if node := t.node.Load(); ok && node != nil && changesNothing(req.Term, node) {
+			beside(rpc)
+			return
+		}
+		select {
+		case t.rpcs <- rpc:
+		case <-t.stop:
+			rpc.Respond(nil, raft.ErrTransportShutdown)
+		}
+	})
+}
+
+// changesNothing reports whether a heartbeat of a term leaves a member's term and role as they are.
+func changesNothing(term uint64, node *raft.Raft) bool {
+	own := node.CurrentTerm()
+	return term < own || term == own && node.State() == raft.Follower
+}

@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+)
+
+// Insist is Propose for the holder's extension, which is harmless to repeat [L15]. It sends the command again as soon as
+// another leader is known, so a refusal may mean that an earlier attempt took effect.
+//
+// If the command is still unanswered after patience, and the leader's disk hangs, the holder starts an election. patience may
+// be zero or negative: each leader gets at least 1.5 times Config.LeaderLease. No election is started while the lease is fixed.
+func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, patience time.Duration) error {
+	start := time.Now()
+	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		go func() {
+			if c.leadership.awaitOther(ctx, s.leader) {
+				cancel(errOvertaken)
+			}
+		}()
+		wait := max(max(patience, 0)-time.Since(start), leastPatience(c.cfg.LeaderLease))
+		go c.watchDisk(ctx, s.leader, time.Now().Add(wait))
+		return c.submit(ctx, s, e)
+	})
+	return err
+}
+
+// awaitOther waits until a leader other than the given one is known. It returns false if ctx ends first.
+func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
+	for {
+		s, changed := l.now.Watch()
+		if s.leader != "" && s.leader != leader {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+		}
+	}
+}
+
+// watchDisk moves to replace a leader whose disk hangs, from due on and until ctx ends. It takes the leader's own word: no
+// entry arrives either if the command was lost on its way to a healthy leader. It asks early, to have the answer when it is due.
+func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
+	for wait := time.Until(due) - hungAfter(c.cfg.LeaderLease); clock.Sleep(ctx, wait) == nil; wait = askAgain {
+		if !c.disk.proven() {
+			poke(c.disk.wanted) // if it hangs too, that is known by the time of the motion
+		}
+		m := motion{Term: c.raft.CurrentTerm()}
+		if m.HungAt = c.askHung(leader); m.HungAt == 0 {
+			continue
+		}
+		if clock.Sleep(ctx, time.Until(due)) != nil {
+			return
+		}
+		select {
+		case c.hung <- m:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// askHung returns the leader's hungAt, or 0 without an answer.
+func (c *Cluster) askHung(leader string) uint64 {
+	if leader == c.cfg.ID {
+		return c.hungAt()
+	}
+	if s, _ := c.View(); !c.understands(s, leader) {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
+	defer cancel()
+	resp, _ := c.call(ctx, leader, request{Op: opHung})
+	return resp.Index
+}
+
+// hungAt returns this member's last index if a write of raft's hangs, otherwise 0.
+func (c *Cluster) hungAt() uint64 {
+	index := c.raft.LastIndex()
+	if c.disk.watch.busy() < c.disk.limit {
+		return 0
+	}
+	return index
+}

@@ -1,0 +1,109 @@
+package cluster
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// The decisions of an election that the holder starts [L15]. election.go acts on them.
+
+// motion proposes to replace the leader of a term, because it is silent or its disk hangs.
+type motion struct {
+	Term uint64 `json:"term"`
+	// HungAt is the leader's last index when it said that its disk hangs; 0: it did not.
+	HungAt uint64 `json:"hung_at,omitempty"`
+	// Stand asks the receiver to stand if it agrees and its log reaches this position: then a majority would vote for it.
+	// nil: it is only asked for its stance.
+	Stand *position `json:"stand,omitempty"`
+}
+
+// calling returns the motion that calls a member whose log reaches a position.
+func (m motion) calling(log position) motion {
+	m.Stand = &log
+	return m
+}
+
+// stance is a member's answer to a motion. The zero value is a refusal.
+type stance struct {
+	Agrees bool     `json:"agrees,omitempty"` // it would vote, or stand
+	Stood  bool     `json:"stood,omitempty"`
+	Log    position `json:"log"`
+}
+
+// elector is what a member knows of itself when it judges a motion.
+type elector struct {
+	term    uint64
+	state   raft.RaftState
+	log     position
+	votes   bool // it is a voter and is not filling
+	hangs   bool // its own disk
+	proven  bool // its own disk has just written
+	unheard bool // it follows nobody that it has heard within the leader's lease
+}
+
+// supports reports whether a motion is true as far as this member can tell. An entry beyond HungAt shows that the leader's
+// disk works again.
+func (e elector) supports(m motion) bool {
+	return e.term == m.Term && (e.unheard || m.HungAt > 0 && e.log.Index <= m.HungAt)
+}
+
+// judge returns this member's stance. A vote must be stored, so a member whose disk hangs has none to give. If the
+// leader's disk hangs, all of them may, so each member must prove its own.
+func (e elector) judge(m motion) stance {
+	if !e.supports(m) || !e.votes || e.hangs || m.HungAt > 0 && !e.proven || e.state == raft.Leader {
+		return stance{}
+	}
+	return stance{Agrees: true, Log: e.log}
+}
+
+// called reports whether a motion makes the member with this stance a candidate.
+func (s stance) called(m motion) bool {
+	return s.Agrees && m.Stand != nil && s.Log.compare(*m.Stand) >= 0
+}
+
+// outruns reports whether the holder should stand after the candidate that it called in a term. A leader that comes back at
+// that moment may give one more entry to the holder alone. Of three voters, two then refuse the candidate, and the candidate
+// votes for the holder. Of more, the candidate may still win.
+func (e elector) outruns(candidate stance, term uint64, voters int) bool {
+	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
+		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
+}
+
+// compare orders logs as raft does when it votes.
+func (p position) compare(o position) int {
+	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index))
+}
+
+// chooseCandidate returns a member for which a majority of the voters would vote, "" if there is none. It prefers any other
+// to the holder, which would have to pass the leadership on [L14].
+func chooseCandidate(stances map[string]stance, voters int, holder string) string {
+	chosen := ""
+	for _, id := range slices.Sorted(maps.Keys(stances)) {
+		votes := 0
+		for _, s := range stances {
+			if s.Agrees && stances[id].Log.compare(s.Log) >= 0 {
+				votes++
+			}
+		}
+		if stances[id].Agrees && votes > voters/2 && (chosen == "" || chosen == holder) {
+			chosen = id
+		}
+	}
+	return chosen
+}
+
+// decisive reports whether the first request may already call its receiver, which saves a round trip: nobody else is asked,
+// and it forms a majority with the holder.
+func decisive(holder stance, asked, voters int) bool {
+	return holder.Agrees && asked == 1 && voters/2 < 2
+}
+
+// hungAfter is the age at which a pending write counts as hanging.
+func hungAfter(leaderLease time.Duration) time.Duration { return leaderLease / 2 }
+
+// leastPatience is the time that a leader always gets for an extension: 360 ms by default.
+func leastPatience(leaderLease time.Duration) time.Duration { return leaderLease * 3 / 2 }

@@ -1,0 +1,146 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+)
+
+// A new stream takes three round trips, for which an election or a leadership transfer has no time, and a pooled stream to a
+// member that was restarted would lose the request for its vote. So the streams that the next leader and the holder will
+// need are opened in advance [L15]. They are used only when something has changed, and once in warmEvery.
+
+const (
+	// poolSize is the number of raft's streams to one member: for heartbeats, entries and commits.
+	poolSize = 3
+	// warmEvery is below forwardIdle, and below the time after which firewalls forget a connection.
+	warmEvery = time.Minute
+)
+
+// link is what the streams to a member depend on. If any of it changes, they may be gone.
+type link struct {
+	incarnation string
+	mayStand    bool         // this member is a voter and does not lead: it needs raft's streams, and does not use them
+	stream      *forwardPeer // its reader notices a broken connection, which raft's pool does not; nil: none
+}
+
+// warmth records when the streams to a member last worked. The zero value means never.
+type warmth struct {
+	link
+	at time.Time
+}
+
+// due reports whether the streams must be opened or checked.
+func (w warmth) due(l link, now time.Time) bool {
+	return l.stream == nil || l != w.link || now.Sub(w.at) >= warmEvery
+}
+
+// needsStreams reports whether one of two members may soon lead the other in a hurry.
+func needsStreams(a, b raft.Server, holder string) bool {
+	urgent := func(s raft.Server) bool { return s.Suffrage == raft.Voter || string(s.ID) == holder }
+	return a.ID != b.ID && urgent(a) && urgent(b)
+}
+
+// warmStreams keeps the streams to the other voters and to the holder open.
+func (c *Cluster) warmStreams() {
+	known := map[raft.ServerID]*atomic.Pointer[warmth]{} // holds nil while an attempt runs, so that a dead member delays no other
+	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
+		state, _ := c.View()
+		wanted := map[raft.ServerID]*atomic.Pointer[warmth]{}
+		for s, l := range c.links(state) {
+			last := known[s.ID]
+			if last == nil {
+				last = new(atomic.Pointer[warmth])
+				last.Store(&warmth{})
+			}
+			wanted[s.ID] = last
+			if w := last.Load(); w != nil && w.due(l, time.Now()) {
+				last.Store(nil)
+				c.wg.Go(func() { last.Store(new(c.warm(s, l))) })
+			}
+		}
+		known = wanted
+	}
+}
+
+// links returns the live members to which this one keeps streams.
+func (c *Cluster) links(state *fsm.State) map[raft.Server]link {
+	self, member := c.server(c.cfg.ID)
+	if !member || c.filling.Load() {
+		return nil
+	}
+	links := map[raft.Server]link{}
+	for _, s := range c.servers() {
+		id := string(s.ID)
+		if n, _ := c.gossip.node(id); n.Alive && needsStreams(self, s, state.Lease.Holder) && c.understands(state, id) {
+			links[s] = link{n.Incarnation, self.Suffrage == raft.Voter && !c.IsLeader(), c.streamTo(id)}
+		}
+	}
+	return links
+}
+
+// warm uses every stream to a member once, which replaces the broken ones.
+func (c *Cluster) warm(s raft.Server, l link) warmth {
+	ctx, cancel := context.WithTimeout(c.ctx, helloTimeout)
+	defer cancel()
+	start := time.Now()
+	if !c.answers(ctx, s) {
+		return warmth{}
+	}
+	l.stream = c.streamTo(string(s.ID))
+	if !l.mayStand {
+		return warmth{l, start}
+	}
+	for range 2 { // the first round may only remove broken streams
+		if c.follows() && c.transport.fillPool(s) {
+			return warmth{l, start}
+		}
+	}
+	return warmth{}
+}
+
+// follows reports whether this member hears a leader. If not, an election may need the pool at any moment.
+func (c *Cluster) follows() bool {
+	return c.raft.State() == raft.Follower && time.Since(c.raft.LastContact()) < c.cfg.LeaderLease
+}
+
+// streamTo returns the open forwarding stream to a member, nil if there is none.
+func (c *Cluster) streamTo(id string) *forwardPeer {
+	address, err := addressProvider{c}.ServerAddr(raft.ServerID(id))
+	if err != nil {
+		return nil
+	}
+	return c.forwarding.open(id, string(address))
+}
+
+// fillPool sends poolSize probes at once, so that each takes a stream of its own, and reports whether all were answered.
+func (t *transport) fillPool(s raft.Server) bool {
+	var wg sync.WaitGroup
+	var failed atomic.Bool
+	for range poolSize {
+		wg.Go(func() {
+			if t.NetworkTransport.AppendEntries(s.ID, s.Address, &raft.AppendEntriesRequest{RPCHeader: t.self}, &raft.AppendEntriesResponse{}) != nil {
+				failed.Store(true)
+			}
+		})
+	}
+	wg.Wait()
+	return !failed.Load()
+}
+
+// answerProbe answers a request of term 0, which no leader has, and reports whether it did. Raft must not see it: without a
+// term of its own it would take the sender for its leader.
+func (t *transport) answerProbe(rpc raft.RPC) bool {
+	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	if !ok || req.Term != 0 {
+		return false
+	}
+	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: t.self}, nil)
+	return true
+}
