@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,7 +19,7 @@ func (s *Server) configView() wire.ClusterConfig {
 	v := wire.ClusterConfig{
 		Cluster: c.Name, ChainID: c.ChainID, Producers: append([]string{}, c.Producers...), Slots: c.Slots,
 		Maintenance: c.Maintenance, Overlay: maskKeys(c.Overlay), Pending: c.Proven != nil, Waiting: []string{},
-		TakeOver: c.TakeOver, Rollout: s.rolloutView(state),
+		TakeOver: c.TakeOver, FixedLease: c.FixedLease, Rollout: s.rolloutView(state),
 	}
 	for _, id := range state.MemberIDs() {
 		if state.Homes[id].Runs.Offers != "" {
@@ -65,11 +66,33 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 			return Response{}, err
 		}
 	}
-	index, err := r.propose(body, fsm.PatchCluster{
-		ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay,
-		TakeOver: body.TakeOver,
+	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
+		return s.changeConfig(ctx, key, fsm.PatchCluster{
+			ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay,
+			TakeOver: body.TakeOver, FixedLease: body.FixedLease,
+		})
 	})
 	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView()}}, err
+}
+
+// changeConfig proposes a patch. It leaves out a FixedLease that is off and stays off: with it, older programs could no
+// longer read the log.
+func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCluster) (uint64, error) {
+	if patch.FixedLease != nil && !*patch.FixedLease {
+		// Another member may just have switched it on. *cluster.Cluster has this method; adding it would break other Clusters.
+		if c, ok := s.cfg.Cluster.(interface{ Barrier(context.Context) error }); ok {
+			if err := c.Barrier(ctx); err != nil {
+				return 0, err
+			}
+		}
+		if !s.state().Cluster.FixedLease {
+			patch.FixedLease = nil
+		}
+	}
+	if patch == (fsm.PatchCluster{}) {
+		return s.state().Index, nil
+	}
+	return s.cfg.Control.Change(ctx, patch, key)
 }
 
 // checkOverlay refuses lines that no node would start with, and private keys, which must never enter the log.

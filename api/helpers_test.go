@@ -41,6 +41,7 @@ type world struct {
 	peers      map[string]health.Peer
 	leader     string
 	leading    bool
+	led        bool
 	removed    bool
 	candidates []control.Candidate
 	waiting    string // why operations are blocked
@@ -70,6 +71,9 @@ func newWorld(t testing.TB) *world {
 			m.Fence, m.Node = "gate", "v1.2.2"
 			r.Node, r.Fit, r.Reason, r.Paused, r.Peers, r.LIB = "running", true, "", id != "a", 2, 998
 			r.Head = chain.Block{Slot: slotNow, Num: 1000, ID: strings.Repeat("0", 64)}
+		}
+		if id == "a" {
+			r.Reserve = health.Reserve{Ms: 12, Cause: health.ReserveCommit}
 		}
 		w.apply(t, fsm.PutMember{Member: m})
 		w.peers[id] = health.Peer{Report: r, Seen: now.Add(-300 * time.Millisecond), Alive: true, RTT: time.Millisecond}
@@ -168,7 +172,7 @@ func (w *world) Metrics() cluster.Metrics {
 	apply.Observe(time.Millisecond)
 	apply.Observe(499 * time.Millisecond)
 	return cluster.Metrics{
-		Recent: w.elections, Heartbeat: 300 * time.Millisecond,
+		Recent: w.elections, Led: w.led, Heartbeat: 300 * time.Millisecond,
 		Leader: w.leading, Term: 3, CommitIndex: 70, AppliedIndex: 70 - w.unapplied, Voters: []string{"a", "b", "c"},
 		Refused: map[string]uint64{fsm.ErrRange.Rule: 2, fsm.ErrBusy.Rule: 1}, Apply: apply.Read(),
 	}

@@ -104,3 +104,21 @@ func TestQueuedHandoffWaitsForTheRunningOne(t *testing.T) {
 		t.Errorf("answered %s", got)
 	}
 }
+
+func TestTransferToTheHolderSaysThatItMovesOn(t *testing.T) {
+	w := newWorld(t)
+	srv := listen(t, w.server(t))
+	noted := func(to string) bool {
+		var v wire.LeaderMoved
+		if call(t, srv, http.MethodPost, "/cluster/leader/transfer", `{"to":"`+to+`"}`, &v); v.Leader != to {
+			t.Errorf("to %s: %+v", to, v)
+		}
+		return v.Note != ""
+	}
+	if noted("b") || !noted("a") {
+		t.Error("only the holder passes the leadership on")
+	}
+	if w.apply(t, fsm.PatchCluster{FixedLease: new(true)}); noted("a") {
+		t.Error("with a fixed lease the holder stays the leader")
+	}
+}

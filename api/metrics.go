@@ -93,6 +93,10 @@ func (c *collector) lease(v *status.Snapshot, out metricWriter) {
 	out.value(metricEpoch, float64(l.Epoch))
 	out.value(metricSlotsLeft, float64(l.SlotsLeft))
 	out.flag(metricHeld, v.Held())
+	out.flag(metricFixed, l.Reserve.Fixed)
+	if ms := l.Reserve.Ms; ms != nil {
+		out.value(metricReserve, float64(*ms)/1000)
+	}
 	e := c.server.cfg.Control.Extensions()
 	out.count(metricExtensions, e.Seconds.Count)
 	out.count(metricUnextended, e.Failed)

@@ -45,6 +45,7 @@ type LocalGate struct {
 	Refused     map[string]uint64 // by reason
 	Mismatches  uint64
 	SignSeconds meter.Distribution
+	WaitSeconds meter.Distribution // of requests that waited for an extension of the lease
 }
 
 func (n *LocalNode) collect(v *status.Snapshot, out metricWriter) {
@@ -95,4 +96,5 @@ func (g *LocalGate) collect(v *status.Snapshot, out metricWriter) {
 	out.counts(metricRefused, g.Refused)
 	out.count(metricMismatches, g.Mismatches)
 	out.histogram(metricSignSeconds, g.SignSeconds)
+	out.histogram(metricWaitSeconds, g.WaitSeconds)
 }

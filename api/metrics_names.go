@@ -16,10 +16,16 @@ var (
 	metricEpoch = coreMetrics.gauge("lease_epoch",
 		"Lease epoch; each grant or handoff adds one. A lagging member is cut off or its disk has stalled.")
 	metricHeld = coreMetrics.gauge("lease_held",
-		"1 if any member may sign the current slot. If 0 everywhere, production has stopped: run roundtable status.")
+		"1 if any member may sign the current slot, or its extension is only just late. "+
+			"If 0 everywhere, production has stopped: run roundtable status.")
 	metricHolder    = coreMetrics.gauge("lease_holder", "1 for the holder of an open lease.", "id")
 	metricSlotsLeft = coreMetrics.gauge("lease_slots_left",
-		"Leased slots after the current one. If negative, check the leader and holder.")
+		"Leased slots after the current one; 0 or 1 is normal. If negative, check the leader and holder.")
+	metricReserve = coreMetrics.gauge("lease_reserve_seconds",
+		"How early the holder extends, or the length of a fixed lease; absent if unknown. "+
+			"Each 0.5 s adds a slot to the cost of a failover: roundtable lease has the cause.")
+	metricFixed = coreMetrics.gauge("lease_fixed",
+		"1 if the lease always reaches lease.slots ahead: fixed_lease is on, or a member runs an older version.")
 	metricExtensions = coreMetrics.counter("lease_extensions_total",
 		"Lease extensions this member committed; one or two per second while holder.")
 	metricUnextended = coreMetrics.counter("lease_extension_failures_total",
@@ -27,7 +33,7 @@ var (
 			"If rising steadily, check raft_apply_seconds, the leader's disk and the network.")
 	metricExtend = coreMetrics.histogram("lease_extend_seconds",
 		"Time from proposing an extension to applying it. "+
-			"Near 0.5 s the lease is at risk: check the leader's disk and the network.")
+			"The reserve grows with it. Near 0.5 s, check the leader's disk and the network.")
 	metricLeaseRefuse = coreMetrics.counter("lease_refused_total",
 		"This member's proposals refused by a lease rule. "+
 			"A few are normal when the holder changes; report a steady rate as a bug.", "rule")
@@ -44,7 +50,10 @@ var (
 		"Signing requests refused. "+
 			"no_lease and closed are normal when the holder changes; for signer_error, check the signer; for others, see docs/reference/errors.md.", "reason")
 	metricSignSeconds = coreMetrics.histogram("gate_sign_seconds",
-		"Signing latency. nodeos times out at 0.4 s; above 0.1 s, check the signer.")
+		"Signing latency, without waits for the lease. At 0.4 s the holder gives up the lease; above 0.1 s, check the signer.")
+	metricWaitSeconds = coreMetrics.histogram("gate_wait_seconds",
+		"Time that signing requests waited for an extension of the lease. "+
+			"Short waits are normal with full blocks; above 0.5 s slots are at risk: check lease_extend_seconds.")
 	metricMismatches = coreMetrics.counter("gate_mismatches_total", "Blocks in the node's log that differ from what this gate signed.")
 
 	metricDue     = coreMetrics.counter("slots_due_total", "Your slots in finished windows.")
@@ -66,7 +75,7 @@ var (
 	metricContact = coreMetrics.gauge("raft_last_contact_seconds", "Time since leader contact; 0 on the leader.")
 	metricStall   = coreMetrics.gauge("raft_disk_stall",
 		"1 if the home directory's disk is unresponsive. The member gives up its roles automatically.")
-	metricElections  = coreMetrics.counter("raft_elections_total", "Elections this member won.")
+	metricElections  = coreMetrics.counter("raft_elections_total", "Elections this member won. One after a change of the holder is normal.")
 	metricCanary     = coreMetrics.counter("raft_canary_errors_total", "Failed test writes: the disk is full or broken.")
 	metricProposals  = coreMetrics.counter("raft_proposals_total", "Commands proposed by this member.")
 	metricForwarded  = coreMetrics.counter("raft_forwarded_total", "Commands forwarded to the leader.")

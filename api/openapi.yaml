@@ -1043,6 +1043,7 @@ paths:
       summary: Transfer raft leadership
       description: |
         Production does not move. Returns once the new leader commits an entry. Naming the current leader does nothing.
+        Unless the lease is fixed, the holder passes the leadership on after a second; `note` then says so.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TransferRequest"}}}}
       responses:
@@ -1478,11 +1479,22 @@ components:
         last_at: {type: string}
         released: {type: boolean, description: Released by the holder; final for this epoch}
         slot: {type: integer, format: int64, description: "Current slot, by the responding member's clock"}
-        slots_left: {type: integer, format: int64, description: "Slots after the current one; if negative, no member may sign"}
+        slots_left: {type: integer, format: int64, description: "Slots after the current one, normally 0 or 1. It stays 0 while an extension is up to 2 slots late; if negative, no member may sign"}
         reason: {type: string, description: "Why this member, or none, holds the lease"}
+        reserve: {$ref: "#/components/schemas/Reserve"}
         yielded: {$ref: "#/components/schemas/Yielded"}
         candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "Best first; in /cluster/lease only"}
         past: {type: array, items: {$ref: "#/components/schemas/PastLease"}, description: "Newest first; in /cluster/lease only"}
+    Reserve:
+      type: object
+      description: How much earlier than one slot ahead the holder extends the lease, or the length of a fixed lease.
+      required: [fixed, limit_ms, cause, reason]
+      properties:
+        fixed: {type: boolean, description: The lease always reaches the limit}
+        ms: {type: integer, format: int64, description: Absent if unknown}
+        limit_ms: {type: integer, format: int64, description: The setting `slots`}
+        cause: {type: string, description: "commit: the slowest recent commit; pause: a recent pause of the holder's manager; alone: no other member could take over; switch: fixed by `fixed_lease`; older_member: fixed until every member is upgraded; unknown: no holder, or no recent report of it"}
+        reason: {type: string, description: The cause in words}
     Yielded:
       type: object
       description: Present only while production is yielded to an external node.
@@ -2583,14 +2595,16 @@ components:
       properties:
         leader: {type: string}
         term: {type: integer, format: int64}
+        note: {type: string, description: Why the leadership will move on}
     ClusterConfig:
       type: object
-      required: [cluster, chain_id, producers, slots, maintenance, overlay, pending, waiting, take_over]
+      required: [cluster, chain_id, producers, slots, fixed_lease, maintenance, overlay, pending, waiting, take_over]
       properties:
         cluster: {type: string}
         chain_id: {type: string}
         producers: {type: array, items: {type: string}}
-        slots: {type: integer, format: int64, description: How far ahead the lease extends; a crash loses about this many slots}
+        slots: {type: integer, format: int64, description: "The limit of the reserve, or the length of a fixed lease"}
+        fixed_lease: {type: boolean, description: "The lease always reaches `slots` ahead; a crash loses about that many"}
         maintenance: {type: boolean}
         overlay: {type: string, description: config.ini lines that override every node's template; private keys are masked}
         pending: {type: boolean, description: An overlay rollout is due or running}
@@ -2616,6 +2630,7 @@ components:
         chain_id: {type: string, nullable: true, description: "Binds the cluster to another chain, which a member's node must be on"}
         producers: {type: array, items: {type: string}, nullable: true, description: The full list of your producers}
         slots: {type: integer, format: int64, minimum: 0, nullable: true, description: "1 to 14, and longer than the worst election"}
+        fixed_lease: {type: boolean, nullable: true, description: "true needs entry version 6 on every member; older programs cannot join afterwards"}
         overlay: {type: string, maxLength: 8192, nullable: true, description: "config.ini lines, excluding keys and settings that Roundtable manages; empty: none"}
         take_over: {type: boolean, nullable: true}
     ConfigSet:

@@ -52,7 +52,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Home": wire.Home{}, "Part": wire.Part{}, "TableRow": wire.TableRow{}, "RestartRequest": wire.RestartRequest{},
 		"UpgradeRequest": wire.UpgradeRequest{}, "RolloutRequest": wire.RolloutRequest{},
 		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
-		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{},
+		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{}, "Reserve": wire.Reserve{},
 		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{},
 		"MaintenanceSet": wire.MaintenanceSet{}, "TransferRequest": wire.TransferRequest{},
 		"LeaderMoved": wire.LeaderMoved{}, "ClusterConfig": wire.ClusterConfig{}, "ConfigRequest": wire.ConfigPatch{}, "ConfigSet": wire.ConfigSet{},

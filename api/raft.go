@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 // getRaft returns this member's raft status, or with ?all=true every member's, sorted by id.
@@ -63,9 +64,20 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 		moved, err = s.transfers.once(ctx, key, func() (wire.LeaderMoved, error) {
 			err := s.cfg.Cluster.TransferLeadership(ctx, body.To)
 			leader, _ := s.cfg.Cluster.Leader() // may lag, whereas body.To has confirmed the transfer
-			return wire.LeaderMoved{Leader: cmp.Or(body.To, leader), Term: s.cfg.Cluster.Metrics().Term}, err
+			leader = cmp.Or(body.To, leader)
+			raft := s.cfg.Cluster.Metrics()
+			return wire.LeaderMoved{Leader: leader, Term: raft.Term, Note: movesOn(s.state(), leader, len(raft.Voters))}, err
 		})
 		return s.state().Index, err
 	})
 	return Response{Body: moved}, err
+}
+
+// movesOn returns why a new leader will not stay [L14], or "". With fewer than three voters the others are no majority.
+func movesOn(state *fsm.State, leader string, voters int) string {
+	if state.FixedLease() || !state.Lease.Open() || state.Lease.Holder != leader || voters < 3 {
+		return ""
+	}
+	return leader + " holds the lease, so it passes the leadership on after a second if the other voters are well: " +
+		"a failover is faster when it needs no election"
 }

@@ -360,7 +360,8 @@ func TestHealth(t *testing.T) {
 			w.state = &s
 			w.unfit("a", "is in maintenance")
 		}, "live ready synced leader"},
-		{"used up", func(w *world) { s := *w.state; s.Lease.Last = slotNow - 1; w.state = &s }, "live ready synced standby leader"},
+		{"electing", func(w *world) { w.leader, w.leading, w.led = "", false, true }, "live ready synced holder"},
+		{"used up", func(w *world) { s := *w.state; s.Lease.Last = slotNow - 2; w.state = &s }, "live ready synced standby leader"},
 		{"sealed", func(w *world) {
 			w.peer("a", func(p *health.Peer) { p.Report.Sealed = "doubled" })
 			w.unfit("a", "gate sealed")

@@ -57,7 +57,7 @@ func (s *source) quickSnapshot() *status.Snapshot {
 	raft := c.Cluster.Metrics()
 	v := &status.Snapshot{
 		Self: c.Self, Now: now, Uptime: now.Sub(s.started), Peers: c.Cluster.Peers(),
-		Leading: c.Cluster.IsLeader(), Term: raft.Term, Elections: raft.Recent, Heartbeat: raft.Heartbeat,
+		Leading: c.Cluster.IsLeader(), Term: raft.Term, Elections: raft.Recent, Heartbeat: raft.Heartbeat, Led: raft.Led,
 		Candidates: c.Control.Candidates(), Doubled: c.Control.Doubled(), MinSlots: c.MinSlots,
 		OperationReason: c.Operations.OperationReason,
 		Owner:           c.Control.Owner, Marks: c.Control.Marks, RemoteMarks: s.remoteMarks.get,

@@ -34,7 +34,7 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	case "ready":
 		conditions = []condition{
 			joined,
-			{s.Leader != "", "no leader is known"},
+			{!s.Leaderless(), "no leader is known"},
 			{!record.HasNode() || m.Node == "running", "the node is " + health.NodeStateText(m.Node)},
 		}
 	case "synced":
@@ -45,13 +45,14 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 			{m.Lag <= maxSyncedLag, "the head is behind"},
 		}
 	case "holder":
-		conditions = []condition{joined, {holds, "this member does not hold the lease"}}
+		conditions = []condition{joined, {holds, "this member does not hold the lease"},
+			{s.State.Lease.Last >= s.slot(), "the extension of its lease is late"}} // two members must never pass together
 	case "standby":
 		conditions = []condition{joined, {!holds, "this member holds the lease"}, {m.Fit, "not fit: " + m.Reason}}
 	case "leader":
 		conditions = []condition{{s.Leading, "this member does not lead"}}
 	case "yielded":
-		yielded := s.Leader != "" && s.State.Yielded != nil && !s.Held()
+		yielded := !s.Leaderless() && s.State.Yielded != nil && !s.Held()
 		conditions = []condition{{yielded, "the cluster is not known to have yielded"}}
 	default:
 		return "", false

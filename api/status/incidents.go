@@ -116,7 +116,8 @@ func mergeMemberOutages(list []*incident) []*incident {
 		switch last := open[i.Subject]; {
 		case i.lost != "":
 			open[i.lost] = i
-		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGap:
+		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGap &&
+			i.Since < last.At+missedBefore: // a holder that was only slow is heard long after its failover
 			last.Since = i.Since
 			return true
 		case i.Kind == fsm.MemberLost:

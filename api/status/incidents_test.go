@@ -59,6 +59,11 @@ func TestIncidents(t *testing.T) {
 			f.at(358, back)
 			f.wantIncidents("failover from a to b: not heard; a was heard again")
 		},
+		"a slow holder is lost later": func(f *fixture) {
+			f.at(20, failover)
+			f.at(68, lost)
+			f.wantIncidents("a: not heard", "failover from a to b: not heard")
+		},
 		"standby lost": func(f *fixture) {
 			f.at(68, lost)
 			f.at(358, back)

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/internal/format"
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/cluster/control"
 )
 
@@ -17,10 +18,24 @@ const (
 	reasonNoLeader    = "no leader is known that could grant it"
 )
 
-// Held reports whether a member may sign the current slot.
+// Held reports whether a member may sign the current slot, or its extension is late but no slot is known to be
+// lost. It describes the cluster; no signature depends on it.
 func (s *Snapshot) Held() bool {
 	l := s.State.Lease
-	return l.Open() && l.Last >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
+	return l.Open() && l.Last+s.lateSlots() >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
+}
+
+// lateSlots returns for how many slots after its range a lease that is extended slot by slot [L11] still counts as
+// held. The gate waits for the extension [L4], and a block may be a slot late. Other members may learn of it another
+// slot later.
+func (s *Snapshot) lateSlots() chain.Slot {
+	switch y := s.State.Yielded; {
+	case s.State.FixedLease(), y != nil && s.State.Lease.Last+1 >= y.From:
+		return 0
+	case s.State.Lease.Holder == s.Self:
+		return 1
+	}
+	return 2
 }
 
 // Lease returns the current lease.
@@ -29,10 +44,13 @@ func (s *Snapshot) Lease() wire.Lease {
 	view := wire.Lease{
 		Epoch: l.Epoch, Holder: l.Holder, Released: l.Released,
 		First: l.First, FirstAt: format.Slot(l.First), Last: l.Last, LastAt: format.Slot(l.Last),
-		Slot: s.slot(), Reason: s.leaseReason(), Yielded: s.yielded(),
+		Slot: s.slot(), Reason: s.leaseReason(), Reserve: new(s.Reserve()), Yielded: s.yielded(),
 	}
 	if l.Epoch > 0 {
 		view.SlotsLeft = int64(l.Last) - int64(s.slot())
+	}
+	if s.Held() { // clients take a negative number for an outage
+		view.SlotsLeft = max(view.SlotsLeft, 0)
 	}
 	return view
 }
@@ -77,9 +95,9 @@ func (s *Snapshot) leaseReason() string {
 		return reason
 	}
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
-	case s.Leader == "" && len(s.Servers) > 0 && !s.quorumAlive():
+	case s.Leaderless() && len(s.Servers) > 0 && !s.quorumAlive():
 		return reasonNoLeader + "; if the other members still reach each other, one of them may be signing"
-	case s.Leader == "":
+	case s.Leaderless():
 		return reasonNoLeader
 	case fence != "":
 		return fence
@@ -113,13 +131,16 @@ func (s *Snapshot) silenceText() string {
 // silenceOutlook describes what will happen if the holder stays silent.
 func (s *Snapshot) silenceOutlook() string {
 	end := "its range ends with this slot"
-	if left := s.State.Lease.Last - s.slot(); left > 0 {
-		end = "its range ends in " + slotsText(int(left))
+	switch last := s.State.Lease.Last; {
+	case last > s.slot():
+		end = "its range ends in " + slotsText(int(last-s.slot()))
+	case last < s.slot():
+		end = "its extension is due"
 	}
 	switch {
 	case s.State.Cluster.Maintenance:
 		return end + ", and in maintenance there is no failover"
-	case s.Leader == "":
+	case s.Leaderless():
 		return end + ", and without a leader there is no failover"
 	}
 	return end + ", then failover"

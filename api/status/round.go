@@ -58,7 +58,7 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 func (s *Snapshot) producer(name string) wire.ProducerRound {
 	p, known := s.State.Round.Producers[name]
 	switch {
-	case !known, s.Leader == "" && !s.Held(): // without a leader the stored state is not updated
+	case !known, s.Leaderless() && !s.Held(): // without a leader the stored state is not updated
 		p.State = fsm.Unknown
 	case p.State == fsm.ProducingNow && !s.Held():
 		p.State = fsm.NotProducing

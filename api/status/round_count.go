@@ -92,7 +92,7 @@ func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {
 // uncounted returns the periods that the totals leave out, newest first.
 func (s *Snapshot) uncounted() (list []wire.Uncounted) {
 	grace := chain.Slot(countGrace)
-	if s.Leader == "" {
+	if s.Leaderless() {
 		grace = 0 // no count can be in flight
 	}
 	if first, ok := s.firstUncounted(grace); ok {

@@ -48,7 +48,7 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 		s.addNoStandby(alerts, plannedStandbyOutage)
 	}
 	switch alive, majority := len(members)-down, len(members)/2+1; {
-	case s.Leader == "" || down == 0 || alive > majority:
+	case s.Leaderless() || down == 0 || alive > majority:
 	case alive == majority:
 		alerts.Add(wire.AlertNoQuorumMargin, "%d of %d members are alive", alive, len(members)).
 			Detail(": one more loss stops the cluster").Planned(!unplannedDown)

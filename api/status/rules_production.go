@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/cluster/control"
 )
 
@@ -17,7 +18,7 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 	case !s.Held():
 		s.addNoHolder(alerts)
 	}
-	if !s.checkElections(alerts) && s.Leader == "" {
+	if !s.checkElections(alerts) && s.Leaderless() {
 		alerts.Add(wire.AlertNoLeader, "no raft leader is known here").
 			Detail(": nothing can be changed until a majority of the members reach each other")
 	}
@@ -89,7 +90,7 @@ func (s *Snapshot) checkHolder(alerts *Alerts) {
 		alerts.Add(wire.AlertProductionWithheld, "the node of the holder %s is paused, and nodeos has not said why yet",
 			holder).Detail("; its chain shows no recent votes").Member(holder)
 	case r.Node != "running": // Paused is out of date
-	case r.Paused && s.slot() >= s.State.Lease.First: // a node stays paused until its lease starts
+	case r.Paused && chain.SlotAt(r.At) > s.State.Lease.First: // a node may stay paused until its first slot [L2]
 		d := alerts.Add(wire.AlertHolderPaused, "production is paused on the node of the holder %s", holder).Member(holder)
 		if _, handingOff := s.State.HandoffOf(holder); handingOff {
 			d.Severity(wire.Info)

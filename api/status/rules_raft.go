@@ -12,16 +12,41 @@ import (
 // flappingElections is how many elections within a minute are too many. Replacing a lost leader takes one or two.
 const flappingElections = 4
 
+// passedOnElections is added to flappingElections unless the lease is fixed: a holder that wins an election passes the
+// leadership on [L14], which is one more.
+const passedOnElections = 2
+
+// flapping reports whether there were too many elections within the last minute that the history does not explain.
+func (s *Snapshot) flapping() bool {
+	const window = time.Minute + 5*time.Second // the election follows its event
+	limit, passesOn := flappingElections, 0
+	if !s.State.FixedLease() {
+		limit, passesOn = limit+passedOnElections, 1
+	}
+	for _, e := range slices.Backward(s.State.History) {
+		switch {
+		case s.Elections < limit:
+			return false
+		case s.age(e.At) > window:
+		case e.Kind == "leader.transferred":
+			limit += 1 + passesOn
+		case e.Kind == "lease.transferred", e.Kind == "lease.granted" && e.By == e.Subject:
+			limit += passesOn
+		}
+	}
+	return s.Elections >= limit
+}
+
 // checkElections reports members that reach each other but cannot keep a leader. It returns whether it added an alert.
 func (s *Snapshot) checkElections(alerts *Alerts) bool {
 	if !s.quorumAlive() {
 		return false
 	}
 	farthest, rtt := s.farthestVoter()
-	flapping := s.Elections >= flappingElections
+	flapping := s.flapping()
 	tooFar := s.MinSlots != nil && rtt > maxRoundTrip(s.Heartbeat)
 	switch {
-	case tooFar && (flapping || s.Leader == ""):
+	case tooFar && (flapping || s.Leaderless()):
 		heartbeat := heartbeatFor(rtt)
 		slots := s.MinSlots(heartbeat)
 		alerts.Add(wire.AlertMembersFarApart, "the members are too far apart to keep a raft leader").

@@ -223,7 +223,7 @@ func TestElectionAlerts(t *testing.T) {
 			f.want("warning members_far_apart")
 		},
 		"flapping": func(f *fixture) {
-			f.Elections = 3
+			f.State.Cluster.FixedLease, f.Elections = true, 3
 			f.want()
 			f.Elections++
 			f.want(flapping + ": look for one")

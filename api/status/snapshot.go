@@ -24,6 +24,7 @@ type Snapshot struct {
 
 	Leader    string // "" if unknown
 	Leading   bool
+	Led       bool // a leader was known within the last second
 	Term      uint64
 	Elections int             // within the last minute
 	Heartbeat time.Duration   // raft's heartbeat timeout
@@ -51,6 +52,10 @@ type Snapshot struct {
 }
 
 func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }
+
+// Leaderless reports whether no leader is known, other than for the moment of an election. Those are routine: a
+// leader that gets the lease passes the leadership on [L14].
+func (s *Snapshot) Leaderless() bool { return s.Leader == "" && !s.Led }
 
 // age returns the time since ms, in Unix milliseconds.
 func (s *Snapshot) age(ms int64) time.Duration { return s.Now.Sub(time.UnixMilli(ms)) }

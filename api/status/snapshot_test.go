@@ -20,7 +20,7 @@ func (f *fixture) wantReason(want string) {
 
 func TestLeaseReason(t *testing.T) {
 	f := newFixture(t)
-	f.State.Lease.Last = slotNow - 1
+	f.State.Lease.Last = slotNow - 2
 	f.wantReason("the leader is about to grant it") // its last decision is out of date
 	f.LeaseReason, f.LeaseCause = "a decision", control.LeaseOther
 	f.wantReason("a decision")
@@ -50,7 +50,7 @@ func TestLeaseReasonOfASilentHolder(t *testing.T) {
 	f.State.Cluster.Maintenance, f.State.Lease.Last = true, slotNow
 	f.wantReason(silent + "with this slot, and in maintenance there is no failover")
 	f.lead("c")
-	f.State.Cluster.Maintenance, f.State.Lease.Last = false, slotNow-1
+	f.State.Cluster.Maintenance, f.State.Lease.Last = false, slotNow-3
 	f.wantReason("the leader is about to grant it")
 }
 

@@ -61,7 +61,8 @@ type ClusterConfig struct {
 	Cluster     string   `json:"cluster"`
 	ChainID     string   `json:"chain_id"`
 	Producers   []string `json:"producers"`
-	Slots       uint64   `json:"slots"` // how far the lease extends past the current slot
+	Slots       uint64   `json:"slots"`       // the limit of the reserve, or the length of a fixed lease
+	FixedLease  bool     `json:"fixed_lease"` // the lease always reaches Slots ahead
 	Maintenance bool     `json:"maintenance"`
 	Overlay     string   `json:"overlay"`   // config.ini lines for every node, with private keys masked
 	Pending     bool     `json:"pending"`   // the overlay has not reached all nodes yet
@@ -89,6 +90,8 @@ type ConfigPatch struct {
 	Slots     *uint64   `json:"slots,omitempty"`
 	Overlay   *string   `json:"overlay,omitempty"`
 	TakeOver  *bool     `json:"take_over,omitempty"`
+
+	FixedLease *bool `json:"fixed_lease,omitempty"`
 }
 
 // ConfigSet is the response to PATCH /cluster/config.

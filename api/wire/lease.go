@@ -11,13 +11,33 @@ type Lease struct {
 	Last       chain.Slot  `json:"last"`
 	LastAt     string      `json:"last_at"`
 	Released   bool        `json:"released"`
-	Slot       chain.Slot  `json:"slot"`       // the current slot, by the responding member's clock
-	SlotsLeft  int64       `json:"slots_left"` // after that slot; negative: the range has ended
-	Reason     string      `json:"reason"`     // why this member holds the lease, or why none does
+	Slot       chain.Slot  `json:"slot"`              // the current slot, by the responding member's clock
+	SlotsLeft  int64       `json:"slots_left"`        // after that slot; negative: it has ended, and is not just late
+	Reason     string      `json:"reason"`            // why this member holds the lease, or why none does
+	Reserve    *Reserve    `json:"reserve,omitempty"` // omitted by older managers
 	Yielded    *Yielded    `json:"yielded,omitempty"`
 	Candidates []Candidate `json:"candidates,omitempty"` // best first
 	Past       []PastLease `json:"past,omitempty"`       // newest first
 }
+
+// Reserve is how much earlier than one slot ahead the holder extends the lease, or the length of a fixed lease.
+type Reserve struct {
+	Fixed   bool   `json:"fixed"`
+	Ms      *int64 `json:"ms,omitempty"` // nil: unknown
+	LimitMs int64  `json:"limit_ms"`     // lease.slots
+	Cause   string `json:"cause"`
+	Reason  string `json:"reason"` // the cause in words
+}
+
+// Values of Reserve.Cause. A newer holder may report others.
+const (
+	ReserveCommit      = "commit"       // the slowest recent commit of an extension
+	ReservePause       = "pause"        // a recent pause of the holder's manager
+	ReserveAlone       = "alone"        // no other member could take over
+	ReserveSwitch      = "switch"       // fixed, by ClusterConfig.FixedLease
+	ReserveOlderMember = "older_member" // fixed, until every member is upgraded
+	ReserveUnknown     = "unknown"      // there is no holder, or no recent report of it
+)
 
 // Candidate is a member evaluated as a possible holder.
 type Candidate struct {

@@ -53,4 +53,5 @@ type TransferRequest struct {
 type LeaderMoved struct {
 	Leader string `json:"leader"`
 	Term   uint64 `json:"term"`
+	Note   string `json:"note,omitempty"` // why the leadership will move on
 }

@@ -42,7 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.cluster }} missed slots'
-          description: '{{ $value | printf "%.0f" }} slots were missed in 10 minutes. A failover usually costs 4 or 5. roundtable history shows what happened.'
+          description: '{{ $value | printf "%.0f" }} slots were missed in 10 minutes. A failover usually costs about one. roundtable history shows what happened.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-slotsmissed
       - alert: SlotsNotCounted
         expr: min by (cluster) (roundtable_slots_uncounted_seconds) > 0
@@ -57,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The lease of {{ $labels.cluster }} is flapping'
-          description: 'The holder changed {{ $value | printf "%.0f" }} times in 10 minutes. roundtable history gives each reason. One possible cause is a signer that no member can reach.'
+          description: 'The holder changed {{ $value | printf "%.0f" }} times in 10 minutes. roundtable history gives each reason. Possible causes are a signer that no member can reach, and hosts that stall.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-leaseflapping
       - alert: NoFitStandby
         expr: cluster:roundtable_standbys_fit:max < 1
@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Signing on {{ $labels.instance }} is slow'
-          description: 'The p99 signing time is {{ $value | humanizeDuration }}. nodeos waits 0.4 s, then misses the slot. Check the signer''s load, network and hardware.'
+          description: 'The p99 signing time is {{ $value | humanizeDuration }}. At 0.4 s the slot is lost and the holder gives up the lease. Check the signer''s load, network and hardware.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-gateslow
       - alert: GateRefusals
         expr: sum by (cluster, instance) (increase(roundtable_gate_refused_total{reason!="client_gone"}[5m])) > 10.5
@@ -140,11 +140,15 @@ groups:
           description: 'The cluster has lost quorum. No changes are possible, and the holder stops signing when its lease expires. If the majority is permanently lost, see roundtable recover.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-noleader
       - alert: LeaderFlapping
-        expr: sum by (cluster) (increase(roundtable_raft_elections_total[10m])) > 3.5
+        # A leader that holds the lease passes the leadership on. So a handoff may take one election, and a lost leader two.
+        expr: >-
+          sum by (cluster) (increase(roundtable_raft_elections_total[10m]))
+          - (max by (cluster) (increase(roundtable_lease_changes_total{kind="transfer"}[10m]))
+          or 0 * max by (cluster) (roundtable_raft_elections_total)) > 6.5
         labels: {severity: warning}
         annotations:
           summary: 'The leader of {{ $labels.cluster }} changes too often'
-          description: '{{ $value | printf "%.0f" }} elections in 10 minutes. Check the members for network, disk or CPU stalls, or raise raft.heartbeat and raft.election.'
+          description: '{{ $value | printf "%.0f" }} elections in 10 minutes that no handoff explains. Check the members for network, disk or CPU stalls, or raise raft.heartbeat and raft.election.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-leaderflapping
       - alert: DiskStall
         expr: roundtable_raft_disk_stall == 1 or increase(roundtable_raft_canary_errors_total[5m]) > 0.5

@@ -110,6 +110,8 @@ function showLive() {
   setText($('clock'), `${formatTime(now())} UTC`)
 }
 
+const reserveText = r => r.fixed ? 'fixed lease' : `reserve ${r.ms === undefined ? 'unknown' : `${r.ms} ms`}`
+
 function show() {
   if (!overview) return
   const o = overview
@@ -117,7 +119,10 @@ function show() {
   if (document.hidden) return
   setText($('producer'), producers(o))
   setText($('cluster'), o.cluster && `on ${o.cluster}`)
-  setText($('seen'), `${signerOf(o) ? `${signerOf(o)} signs · ` : ''}seen by ${o.member}`)
+  const signer = signerOf(o)
+  const reserve = signer ? o.lease.reserve : null // older members send none
+  setText($('seen'), [signer && `${signer} signs`, reserve && reserveText(reserve), `seen by ${o.member}`].filter(Boolean).join(' · '))
+  setAttr($('seen'), 'title', reserve ? `${reserveText(reserve)}: ${reserve.reason}` : null)
   setVisible($('maintenance'), mayAct())
   setText($('maintenance'), o.maintenance || o.members.some(m => m.maintenance) ? 'End maintenance' : 'Maintenance')
   windows.show(o)

@@ -7,7 +7,7 @@ import {confirmCancel, confirmHandoff, mayAct} from './actions.js'
 // state returns a member's color and status text.
 function state(m, signer) {
   if (!m.alive) return ['bad', m.seen_seconds < 0 ? 'not heard yet' : `not heard for ${formatDuration(m.seen_seconds * 1000)}`]
-  if (m.id === signer) return m.fit || !m.reason ? ['signs', 'signs'] : ['bad', `signerOf, but ${m.reason}`]
+  if (m.id === signer) return m.fit || !m.reason ? ['signs', 'signs'] : ['bad', `signs, but ${m.reason}`]
   if (m.sealed) return ['bad', `its gate is closed: ${m.sealed}`]
   if (m.role === 'witness') return ['ready', 'witness']
   if (m.maintenance) return ['rest', 'in maintenance']

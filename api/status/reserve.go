@@ -1,0 +1,58 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/health"
+)
+
+// Reserve returns how early the holder extends the lease, and why. Only the holder knows an adaptive reserve, so that
+// is taken from its report.
+func (s *Snapshot) Reserve() wire.Reserve {
+	limit := int64(s.State.Cluster.Slots) * chain.SlotMillis //nolint:gosec // at most fsm.MaxSlots
+	unknown := func(format string, args ...any) wire.Reserve {
+		return wire.Reserve{Cause: wire.ReserveUnknown, LimitMs: limit, Reason: fmt.Sprintf(format, args...)}
+	}
+	fixed := func(cause, reason string) wire.Reserve {
+		return wire.Reserve{Fixed: true, Ms: &limit, LimitMs: limit, Cause: cause, Reason: reason}
+	}
+	l, older := s.State.Lease, s.State.FixedLeaseMembers()
+	p := s.Peers[l.Holder]
+	switch {
+	case s.State.Cluster.Name == "":
+		return unknown("the cluster has no configuration yet")
+	case s.State.Cluster.FixedLease:
+		return fixed(wire.ReserveSwitch, "the setting fixed_lease is on")
+	case len(older) == 1:
+		return fixed(wire.ReserveOlderMember, "member "+older[0]+" runs an older version of Roundtable")
+	case len(older) > 1:
+		return fixed(wire.ReserveOlderMember, "members "+strings.Join(older, ", ")+" run an older version of Roundtable")
+	case !s.Held():
+		return unknown("no member holds the lease")
+	case s.holderSilent():
+		return unknown("%s", s.silenceText())
+	case p.Report.Incarnation != l.Incarnation || p.Report.Reserve == health.Reserve{}:
+		return unknown("holder %s has not reported it", l.Holder)
+	}
+	r := p.Report.Reserve
+	reason := reserveReason(l.Holder, r.Cause)
+	if r.Ms >= limit {
+		reason += "; this is the limit, lease.slots"
+	}
+	return wire.Reserve{Ms: &r.Ms, LimitMs: limit, Cause: string(r.Cause), Reason: reason}
+}
+
+func reserveReason(holder string, cause health.ReserveCause) string {
+	switch cause {
+	case health.ReserveCommit:
+		return "it covers the slowest recent commit of an extension"
+	case health.ReservePause:
+		return "it covers a recent pause of the manager of " + holder
+	case health.ReserveAlone:
+		return "no other member could take over"
+	}
+	return fmt.Sprintf("%s reports the cause %q", holder, cause)
+}
