@@ -135,6 +135,7 @@ type rig struct {
 	ledger  string
 	env     []string
 	program string // "" = this test binary
+	real    bool   // the program is a real nodeos
 }
 
 func writeGenesis(t *testing.T) string {
@@ -180,8 +181,11 @@ func (r *rig) command(args ...string) *exec.Cmd {
 	r.t.Helper()
 	r.write("config/config.ini", fmt.Sprintf("http-server-address = %s\np2p-listen-endpoint = %s\nagent-name = %s\nchain-state-db-size-mb = 16\n"+
 		"http-validate-host = false\nverbose-http-errors = true\np2p-max-nodes-per-host = 25\n%s%s\n", r.http, r.p2p, r.name, allPlugins, strings.Join(r.config, "\n")))
-	all := append([]string{"--config-dir", r.path("config"), "--data-dir", r.path("data"), "--sim-ledger", r.ledger, "--sim-calibration", "10ms",
-		"--sim-p2p-reconnect", "1s"}, args...)
+	all := []string{"--config-dir", r.path("config"), "--data-dir", r.path("data")}
+	if !r.real {
+		all = append(all, "--sim-ledger", r.ledger, "--sim-calibration", "10ms", "--sim-p2p-reconnect", "1s")
+	}
+	all = append(all, args...)
 	program := r.program
 	if program == "" {
 		program = nodeos

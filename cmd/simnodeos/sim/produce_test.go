@@ -103,7 +103,8 @@ func TestLogShapes(t *testing.T) {
 	p.stderr.wait(t, 1, `explicitly paused`)
 	p.post("/v1/producer/resume", "")
 	p.produced(4)
-	resumeWhileProducing(t, p)
+	p.post("/v1/producer/resume", "")
+	p.stderr.wait(t, 1, `\] Producer resumed\.$`)
 	p.signal(syscall.SIGHUP)
 	p.stderr.wait(t, 1, `Received HUP`)
 	if code := p.term(); code != 0 {
@@ -167,16 +168,8 @@ func TestPauseLetsTheBlockInProgressThrough(t *testing.T) {
 	p.post("/v1/producer/resume", "")
 	p.stderr.wait(t, 1, `Producer resumed\. Scheduling production\.$`)
 	p.produced(after + 2)
-	resumeWhileProducing(t, p)
-}
-
-// resumeWhileProducing resumes until nodeos' short answer comes: between two windows it schedules anew even when not paused.
-func resumeWhileProducing(t *testing.T, p *proc) {
-	t.Helper()
-	until(t, "resumed while producing", func() bool {
-		p.post("/v1/producer/resume", "")
-		return strings.Contains(p.stderr.String(), "] Producer resumed.\n")
-	})
+	p.post("/v1/producer/resume", "")
+	p.stderr.wait(t, 1, `\] Producer resumed\.$`)
 }
 
 func TestFullBlocksAreProducedAhead(t *testing.T) {

@@ -133,8 +133,7 @@ func (p *producer) determineMode(now time.Time, slot uint32, owner string) start
 		}
 	}
 	if p.producing && slot%12 == 0 {
-		if start := slotStart(slot).Add(-slotDuration); now.Before(start) {
-			p.producing = false
+		if start := slotStart(slot).Add(-slotDuration); now.Before(start) { // it stays in producing mode (fact 62)
 			p.debug(2157, "determine_pending_block_mode", "Not starting block until %s", formatTime(start))
 			p.delay(start)
 			return startWaitingForProduction
