@@ -171,23 +171,42 @@ FUZZ ?= 10m
 fuzz-reader:
 	ROUNDTABLE_FUZZ=$(FUZZ) go test -run Mutations -count 1 -timeout 0 -v ./node/reader/internal/deepmind
 
-# The long set of drills (docs/measurements.md), two to three hours; reports in bin/drills. RUNS, SEED and LOAD change it.
+# The long set of drills (docs/measurements.md), about four hours; reports in bin/drills. RUNS, SEED and LOAD change it.
+# NODEOS=PATH adds the failovers on a real nodeos.
 RUNS   ?= 50
 SEED   ?= 42
 LOAD   ?= 60m
+NETNS  := $(if $(filter 0,$(shell id -u)),--netns)
 REPORT := bin/drills
 DRILL  := bin/roundtable drill --seed $(SEED)
 FAULTS := handoff kill-holder kill-manager kill-node kill-leader freeze-manager freeze-node freeze-holder partition partition-oneway split-brain \
 	disk-stall clock-step signer-slow rolling-restart restart upgrade backup restore silent-peers stalled-head missing-votes disk-full state-full
+# The failovers: a fault outlasts what it can cost, which with full blocks shows only when the next window begins.
+HOLDER   := kill-holder kill-manager freeze-holder freeze-manager partition
+FAILOVER := $(HOLDER) freeze-node signer-hangs signer-dead disk-stall kill-leader freeze-leader disk-stall-leader kill-standby handoff
+SOME     := kill-holder freeze-holder partition kill-leader handoff
+NEAR     := --latency 20ms --runs $(RUNS) --parallel 5
+REAL     := --latency 20ms --runs 20 --nodeos $(NODEOS)
 
 drill: build
 	@mkdir -p $(REPORT)
 	$(DRILL) $(FAULTS) --runs $(RUNS) --parallel 5 --json $(REPORT)/1-faults.json --html $(REPORT)/1-faults.html
 	$(DRILL) handoff --latency 80ms --runs $(RUNS) --parallel 5 --json $(REPORT)/2-latency.json
-	$(DRILL) mix --baselines --runs 200 --parallel 6 --json $(REPORT)/3-mix.json --html $(REPORT)/3-mix.html
+	$(DRILL) mix --baselines $(NETNS) --runs 200 --parallel 6 --json $(REPORT)/3-mix.json --html $(REPORT)/3-mix.html
 	$(DRILL) handoff kill-holder freeze-holder kill-leader --producers 21 --longest 30s --runs 16 --parallel 8 --json $(REPORT)/4-gap.json --html $(REPORT)/4-gap.html
 	$(DRILL) restart upgrade backup restore --producers 21 --runs 20 --parallel 5 --json $(REPORT)/6-rolling-gap.json --html $(REPORT)/6-rolling-gap.html
-	$(DRILL) load --length $(LOAD) --runs 1 --json $(REPORT)/5-load.json --html $(REPORT)/5-load.html
+	$(DRILL) $(FAILOVER) $(NEAR) --length 4s --json $(REPORT)/7-failover.json --html $(REPORT)/7-failover.html
+	$(DRILL) $(SOME) $(NEAR) --length 4s --fixed-lease --json $(REPORT)/7-failover-fixed.json
+	$(DRILL) $(HOLDER) $(NEAR) --length 8s --full-blocks --json $(REPORT)/7-failover-full.json
+	$(DRILL) $(SOME) $(NEAR) --length 4s --latency 50ms --json $(REPORT)/7-failover-far.json
+	$(DRILL) $(SOME) $(NEAR) --length 4s --managers 5 --parallel 3 --json $(REPORT)/7-failover-five.json
+	$(DRILL) $(SOME) $(NEAR) --length 4s --managers 2 --witnesses 1 --json $(REPORT)/7-failover-witness.json
+	$(DRILL) $(SOME) $(NEAR) --length 4s --producers 21 --in-window --json $(REPORT)/7-failover-window.json
+ifdef NODEOS
+	$(DRILL) $(FAILOVER) $(REAL) --length 4s --json $(REPORT)/8-nodeos.json
+	$(DRILL) $(HOLDER) $(REAL) --length 8s --full-blocks --json $(REPORT)/8-nodeos-full.json
+endif
+	bin/roundtable drill soak --for $(LOAD) --json $(REPORT)/5-soak.json
 	bin/roundtable drill report $(REPORT)/*.json
 
 # The cluster in virtual time. sim: SEEDS schedules of faults, a failing one shrunk; with a Go runtime that leaves less to

@@ -60,7 +60,7 @@ func (m *Member) advertise() string {
 func (m *Member) peerAddresses(s *Sandbox) []string {
 	var list []string
 	for _, o := range s.ends() {
-		if o != m {
+		if o != m && o.p2p != 0 { // a witness has no node
 			list = append(list, o.p2pAddress())
 		}
 	}

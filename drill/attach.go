@@ -65,7 +65,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err := d.settle(ctx); err != nil {
 		return e, fmt.Errorf("it is attached, and: %w", err)
 	}
-	if err := d.pause(ctx, 0, d.roundTime()); err != nil {
+	if err := d.pause(ctx, d.roundTime()); err != nil {
 		return e, err
 	}
 	v, err := d.look(ctx)
@@ -75,10 +75,10 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err := d.Handoff(ctx, d.anyMember(), d.other(v.Holder).ID); err != nil {
 		return e, fmt.Errorf("handoff: %w", err)
 	}
-	if err := d.window(ctx); err != nil {
+	if err := d.window(ctx, time.Now()); err != nil {
 		return e, err
 	}
-	if err := d.pause(ctx, 0, d.roundTime()); err != nil {
+	if err := d.pause(ctx, d.roundTime()); err != nil {
 		return e, err
 	}
 	if err := d.command(ctx, "detach", "", "detach", "--home", o.Home, "--yes"); err != nil {

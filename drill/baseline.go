@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,7 +17,7 @@ import (
 // The baselines, as Options.Baseline names them.
 const (
 	LeaderSigns = "leader"     // a raft leader resumes its node, the others pause theirs
-	Keepalived  = "keepalived" // VRRP adverts and a health check do so
+	Keepalived  = "keepalived" // the installed keepalived does so; needs Options.Namespaces
 )
 
 // baseline is one of the usual ways of doing the job: package test/baseline, as a program of its own.
@@ -30,6 +29,29 @@ func systemOf(kind string) system {
 		return ours{}
 	}
 	return baseline{kind} // writeConfig refuses an unknown one
+}
+
+// runBaselines does a plan's runs to each baseline and adds their cost to r. The report's note says what was left out.
+func runBaselines(ctx context.Context, p Plan, act scenario, r *Report) error {
+	run := func(p Plan, kind string) error {
+		b, err := campaign{Plan: p, scenario: act, baseline: kind}.run(ctx)
+		r.addBaseline(b)
+		if err != nil {
+			return fmt.Errorf("the baseline %s: %w", kind, err)
+		}
+		return nil
+	}
+	version, unfit := keepalivedVersion(ctx, p.Sandbox)
+	if unfit != nil {
+		r.Note = "keepalived was left out: " + unfit.Error()
+		fmt.Fprintln(p.Progress, r.Note)
+	}
+	if err := run(p, LeaderSigns); err != nil || unfit != nil {
+		return err
+	}
+	r.Note = keepalivedNote(version, p)
+	p.Sandbox.Namespaces = true
+	return run(p, Keepalived)
 }
 
 func (b baseline) name() string {
@@ -61,6 +83,9 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	if b.kind != LeaderSigns && b.kind != Keepalived {
 		return fmt.Errorf("drill: no baseline %q: there are %s and %s", b.kind, LeaderSigns, Keepalived)
 	}
+	if b.kind == Keepalived && !s.opts.Namespaces {
+		return errors.New("drill: keepalived runs only in network namespaces (Options.Namespaces)")
+	}
 	if _, err := os.Stat(b.program(s)); err != nil {
 		return fmt.Errorf("drill: %w (build it with: make build)", err)
 	}
@@ -83,7 +108,7 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	config, err := json.MarshalIndent(map[string]any{
 		"id": m.ID, "home": m.Home, "api": m.apiBind(),
 		"bind": bind, "advertise": advertise, "peers": peers,
-		"priority": 200 - 20*slices.Index(s.Members, m), // the first member is the preferred one
+		"priority": vrrpPriority(s, m), // the first member is the preferred one
 		"nodeos":   s.opts.Nodeos, "args": m.nodeArgs(s), "node_http": m.httpBind(), "node_p2p": m.p2pBind(), "node_peers": m.peerAddresses(s),
 		"producer": s.Producer, "signature_provider": key.Public().String() + "=KEY:" + key.Export(),
 	}, "", "  ")
@@ -99,12 +124,12 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	return nil
 }
 
-// addresses are where the member listens for the others, and where they find it: raft's ports or those of the gossip.
+// addresses are where the member listens for the others, and where they find it: VRRP has no ports.
 func (b baseline) addresses(m *Member) (bind, advertise string) {
 	if b.kind == LeaderSigns {
 		return m.raftBind(), m.raftAddress()
 	}
-	return m.gossipBind(), m.gossipAddress()
+	return m.host, m.front
 }
 
 // baselineStatus is the status of a baseline's member.
@@ -192,7 +217,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 			return fmt.Errorf("%s does not answer", m.ID)
 		case !v.NodeUp:
 			return fmt.Errorf("the node of %s does not answer: %s", m.ID, v.Error)
-		case v.Leader != holder:
+		case b.kind == LeaderSigns && v.Leader != holder:
 			return fmt.Errorf("%s takes %q for the leader, %s produces", m.ID, v.Leader, holder)
 		case m.ID != holder && (v.Holder || !v.Paused):
 			return fmt.Errorf("%s is not paused, and %s produces", m.ID, holder)

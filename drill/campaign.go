@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 )
@@ -37,10 +38,14 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	if c.baseline != "" {
 		r.Fence = "none"
 	}
+	r.Setup, r.Limit = c.setup(), c.limit()
 	for _, part := range reports {
 		r.add(part)
 	}
 	r.sum()
+	if c.Sandbox.FullBlocks && len(r.Events) > 0 {
+		r.requireAhead()
+	}
 	err := errors.Join(errs...)
 	planned := c.Runs
 	if c.Only > 0 {
@@ -51,6 +56,42 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	}
 	return r, err
 }
+
+// limit is how many slots one run may miss; nil for any number.
+func (c campaign) limit() *int {
+	if c.scenario.limits == nil || c.baseline != "" {
+		return nil
+	}
+	return new(c.scenario.limits.in(c.Sandbox))
+}
+
+// setup describes what is not as by default.
+func (p Plan) setup() string {
+	o := p.Sandbox
+	var parts []string
+	for _, part := range []struct {
+		set  bool
+		text string
+	}{
+		{o.Managers != 0 && o.Managers != 3, fmt.Sprintf("%d members", o.Managers)},
+		{o.Witnesses == 1, "a witness"},
+		{o.Witnesses > 1, fmt.Sprintf("%d witnesses", o.Witnesses)},
+		{o.Latency > 0, fmt.Sprintf("%d ms round trip", 2*o.Latency.Milliseconds())},
+		{o.Producers > 1, fmt.Sprintf("%d producers", o.Producers)},
+		{o.Producers > 1 && p.InWindow, "events in our window"},
+		{o.FullBlocks, "full blocks"},
+		{o.FixedLease, "the fixed lease"},
+		{!isSimulated(o.Nodeos), "a real nodeos"},
+	} {
+		if part.set {
+			parts = append(parts, part.text)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// longRound is the number of producers from which a new cluster is ready sooner than our next window comes.
+const longRound = 8
 
 // again is the command that repeats a run.
 func (p Plan) again(run int) string {
@@ -63,7 +104,8 @@ func (p Plan) again(run int) string {
 		{"length", p.Length > 0, p.Length}, {"longest", p.Longest > 0, p.Longest}, {"latency", p.Sandbox.Latency > 0, p.Sandbox.Latency},
 		{"producers", p.Sandbox.Producers > 1, p.Sandbox.Producers}, {"managers", p.Sandbox.Managers > 0, p.Sandbox.Managers},
 		{"savanna", p.Sandbox.Savanna, true}, {"nodeos", p.Sandbox.Nodeos != "", p.Sandbox.Nodeos},
-		{"netns", p.Sandbox.Namespaces, true},
+		{"netns", p.Sandbox.Namespaces, true}, {"witnesses", p.Sandbox.Witnesses > 0, p.Sandbox.Witnesses},
+		{"fixed-lease", p.Sandbox.FixedLease, true}, {"full-blocks", p.Sandbox.FullBlocks, true}, {"in-window", p.InWindow, true},
 	} {
 		if f.set {
 			text += fmt.Sprintf(" --%s=%v", f.name, f.value)
@@ -93,8 +135,9 @@ func (c campaign) lane(ctx context.Context, lane int, runs []int) (Report, error
 		if c.scenario.needs != nil {
 			c.scenario.needs(&o)
 		}
+		o.windowSoon = c.InWindow && o.Producers >= longRound
 		now := runs
-		if c.scenario.fresh {
+		if c.scenario.fresh || o.windowSoon {
 			now = runs[:1]
 		}
 		done, r, err := c.box(ctx, o, now)
@@ -118,8 +161,8 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 	if err != nil {
 		return 0, Report{}, err
 	}
-	r.Nodeos, r.Scenario = s.opts.Nodeos, c.Scenario // with it a promise that was not kept is known, and the logs stay
-	d := &drill{Sandbox: s, length: c.length}
+	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // with it a promise that was not kept is known, and the logs stay
+	d := &drill{Sandbox: s, length: c.length, inWindow: c.InWindow, faultsInWindow: c.InWindow && !c.scenario.planned}
 	closed := false
 	finish := func() error {
 		if closed {
@@ -140,11 +183,19 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 	if err := d.settle(ctx); err != nil {
 		return 0, r, err
 	}
+	if err := s.checkLease(ctx); err != nil {
+		return 0, r, err
+	}
 	first := slotAt(time.Now()) + 1
 	var broken error
+	var former Event
 	for _, run := range runs {
 		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run))) //nolint:gosec // a seed to repeat a run with
-		e, failed := d.once(ctx, c.scenario)
+		e, failed := Event{What: "the rest before it"}, d.rested(ctx, c.scenario, former)
+		if failed == nil {
+			e, failed = d.once(ctx, c.scenario)
+		}
+		former = e
 		if broken = ctx.Err(); broken != nil {
 			break // what was done is checked all the same
 		}

@@ -87,11 +87,15 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 	r.Forks = len(Forks(e.chains))
 	due, missed := Missed(e.chain, d.Schedule(), mine, e.first, e.last)
 	r.SlotsDue = due
+	r.observeAhead(ledger, e.first, e.last)
 	r.tally(missed, Lost(e.chain, ledger), ledger)
 	if e.judged {
 		r.judge(replayed, ledger, members, e.closing)
 		if d.gapped() {
-			r.Failures = append(r.Failures, d.outOfGap(slices.DeleteFunc(slices.Clone(replayed.Epochs), func(s replay.Epoch) bool { return s.At.After(e.closing) }))...)
+			planned := slices.DeleteFunc(slices.Clone(replayed.Epochs), func(s replay.Epoch) bool {
+				return s.At.After(e.closing) || d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil
+			})
+			r.Failures = append(r.Failures, d.outOfGap(planned)...)
 		}
 	}
 	for i := range r.Events {
@@ -128,12 +132,13 @@ func (r *Report) judge(replayed replay.Result, ledger []Signature, members []str
 	}
 	r.unprovoked = FalseFailovers(replayed.Epochs, r.Events[0].PreparedAt, busy)
 	r.FalseFailovers = len(r.unprovoked)
+	r.CostlyFailovers = len(costly(r.unprovoked, r.MissedSlots))
 }
 
 // Replay replays the members' raft logs. All managers must have ended.
 func (s *Sandbox) Replay() (replay.Result, error) {
-	dirs := make([]string, len(s.Members))
-	for i, m := range s.Members {
+	dirs := make([]string, len(s.voters()))
+	for i, m := range s.voters() {
 		dirs[i] = filepath.Join(m.Home, "raft")
 	}
 	return replay.Logs(dirs)

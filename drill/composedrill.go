@@ -21,13 +21,11 @@ import (
 	"roundtable/drill/stall"
 )
 
-// The slots that each thing done to the containers may cost.
+// The slots that things done to the containers may cost, other than the loss of the holder.
 const (
-	composeHandoffMisses    = 0
-	composeKillMisses       = 7
-	composeDisconnectMisses = 7 // the range of the holder that is cut off, and an election where it led
-	composeRestartMisses    = 0
-	uncounted               = -1 // everything is down meanwhile
+	composeHandoffMisses = 0
+	composeRestartMisses = 0
+	uncounted            = -1 // everything is down meanwhile
 )
 
 const (
@@ -108,8 +106,8 @@ func (d *composed) run(ctx context.Context) error {
 
 	steps := []composeStep{
 		{"handoff", "POST /cluster/handoff, over TLS with a token", composeHandoffMisses, d.handOver},
-		{"kill", "docker kill the holder", composeKillMisses, d.killContainer},
-		{"disconnect", "docker network disconnect the holder", composeDisconnectMisses, d.disconnect},
+		{"kill", "docker kill the holder", holderLost.adaptive, d.killContainer},
+		{"disconnect", "docker network disconnect the holder", holderLost.adaptive, d.disconnect},
 	}
 	for _, m := range d.Members {
 		steps = append(steps, composeStep{"restart", "compose restart " + m.ID, composeRestartMisses, func(ctx context.Context) (Event, error) { return d.restart(ctx, m) }})
@@ -124,7 +122,7 @@ func (d *composed) run(ctx context.Context) error {
 		}
 		e.Run = i + 1
 		d.printf("  %s -> %s, settled after %.1f s", e.From, e.To, e.RecoveredAt.Sub(e.At).Seconds())
-		d.report.Events, d.limits = append(d.report.Events, e), append(d.limits, s.limit)
+		d.report.Events, d.limits = append(d.report.Events, e), append(d.limits, e.allowed(s.limit))
 	}
 	return d.finish(ctx, first)
 }

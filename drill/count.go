@@ -80,6 +80,8 @@ func (r *Report) sum() {
 	r.Missed = distribute(missed)
 	r.Missed.Total = total
 	r.FirstBlockMs = Spread{ms.P50, ms.P99, ms.Max}
+	ms = distribute(r.ahead)
+	r.AheadMs = Spread{ms.P50, ms.P99, ms.Max}
 }
 
 // add takes over what another sandbox's part of the same scenario found. sum comes after the last one.
@@ -96,6 +98,8 @@ func (r *Report) add(part Report) {
 	r.Unrecovered += part.Unrecovered
 	r.Revived += part.Revived
 	r.FalseFailovers += part.FalseFailovers
+	r.CostlyFailovers += part.CostlyFailovers
+	r.ahead = append(r.ahead, part.ahead...)
 	r.Failures = append(r.Failures, part.Failures...)
 	r.Doubles = append(r.Doubles, part.Doubles...)
 	r.Outside = append(r.Outside, part.Outside...)
@@ -110,7 +114,7 @@ func (r *Report) addBaseline(b Report) {
 }
 
 // clean reports whether nothing was found that one would want to look into.
-func (r Report) clean() bool { return r.Passed() && r.Elsewhere == 0 }
+func (r Report) clean() bool { return r.Passed() && r.Elsewhere == 0 && r.FalseFailovers == 0 }
 
 // moment is when a node signed.
 type moment struct {

@@ -24,7 +24,7 @@ var (
 		return d.cutOff(m, true, true)
 	}, (*drill).healAll)}
 	splitBrain = fault{name: "split brain", least: leastCut, most: mostCut, needs: needChain, draw: plain(func(d *drill, _ context.Context, m *Member) error {
-		return d.cutLinks(m, d.Members, true, true, false)
+		return d.cutLinks(m, d.voters(), true, true, false)
 	}, (*drill).healAll)}
 	oneway = fault{name: "partition one way", least: leastCut, most: mostCut, needs: needWire, draw: func(r *rand.Rand) hurt {
 		out, text := r.IntN(2) == 0, "nothing gets in"

@@ -14,7 +14,6 @@ import (
 
 const (
 	demoHandoffMisses = 0
-	demoKillMisses    = 6
 	closeTime         = 30 * time.Second
 )
 
@@ -49,7 +48,9 @@ func (d *drill) killAndTake(ctx context.Context) (Event, error) {
 
 // taken does something to the holder that takes production from it, and waits until another one holds and its blocks come.
 func (d *drill) taken(ctx context.Context, what string, m *Member, do func() error) (Event, error) {
-	e := Event{What: what, From: m.ID, At: time.Now()}
+	e := Event{What: what, From: m.ID}
+	d.noteLease(ctx, &e)
+	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
 	if err := do(); err != nil {
 		return e, err
@@ -114,6 +115,9 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 				return err
 			}
 		}
+		if err := d.apart(ctx); err != nil {
+			return err
+		}
 		if d.gapped() {
 			printf("wait for our turn")
 			if err := d.turnOfOurs(ctx); err != nil {
@@ -163,7 +167,7 @@ func (s *Sandbox) verdict(w io.Writer, r Report, stalls []stall.Stall) error {
 	var limits []int
 	for _, e := range r.Events {
 		if e.What == "kill" {
-			limits = append(limits, demoKillMisses)
+			limits = append(limits, e.allowed(holderLost.in(s.opts)))
 		} else {
 			limits = append(limits, demoHandoffMisses)
 		}

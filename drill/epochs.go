@@ -59,3 +59,12 @@ func FalseFailovers(epochs []replay.Epoch, since time.Time, busy []Interval) []r
 	}
 	return list
 }
+
+// costly returns the failovers that cost a slot: one was missed among the last of the former holder, or among the first
+// two of the next.
+func costly(failovers []replay.Epoch, missed []uint64) []replay.Epoch {
+	const before = 12 // with full blocks, the former holder may have had a whole window
+	return slices.DeleteFunc(slices.Clone(failovers), func(e replay.Epoch) bool {
+		return !slices.ContainsFunc(missed, func(slot uint64) bool { return e.First <= slot+before && slot <= e.First+1 })
+	})
+}

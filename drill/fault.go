@@ -89,6 +89,11 @@ func needsOf(list []fault) func(*Options) {
 
 func freeze(name string, what What) fault {
 	return fault{name: name, least: leastFreeze, most: mostFreeze, draw: plain(
-		func(d *drill, _ context.Context, m *Member) error { return d.Freeze(m, what) },
+		func(d *drill, _ context.Context, m *Member) error {
+			if m.witness {
+				return d.Freeze(m, what&Manager)
+			}
+			return d.Freeze(m, what)
+		},
 		func(d *drill, _ context.Context, m *Member) error { return d.Thaw(m, what) })}
 }

@@ -76,6 +76,16 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 		}
 		pids = append(pids, workers...)
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), frozenTime)
+	defer cancel()
+	if err := m.freeze(ctx, pids...); err != nil || what&Manager == 0 {
+		return err
+	}
+	return s.freezeKeepalived(ctx, m, m.process.cmd.Process.Pid)
+}
+
+// freeze stops processes of the member, notes them for Thaw, and waits until they have stopped.
+func (m *Member) freeze(ctx context.Context, pids ...int) error {
 	for _, pid := range pids { // all at once, as far as one can
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 			return fmt.Errorf("drill: freeze %s: pid %d: %w", m.ID, pid, err)
@@ -86,8 +96,6 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 		}
 		m.mu.Unlock()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), frozenTime)
-	defer cancel()
 	for _, pid := range pids {
 		if err := Poll(ctx, time.Millisecond, func(context.Context) error { return stopped(pid) }); err != nil {
 			return fmt.Errorf("drill: freeze %s: %w", m.ID, err)
@@ -115,7 +123,7 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	var all error
 	var still []int
 	for _, pid := range m.frozen {
-		manager := m.process != nil && pid == m.process.cmd.Process.Pid
+		manager := m.process != nil && pid == m.process.cmd.Process.Pid || s.ofKeepalived(pid)
 		if manager && what&Manager == 0 || !manager && what&Node == 0 {
 			still = append(still, pid)
 			continue

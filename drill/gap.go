@@ -27,18 +27,40 @@ func (s *Sandbox) round() uint64 { return uint64(12 * len(s.Schedule())) }
 // roundTime is how long a round lasts.
 func (s *Sandbox) roundTime() time.Duration { return time.Duration(s.round()) * 500 * time.Millisecond }
 
-// moment waits for a seeded slot of the next round: any of it for what is planned, one in the gap for a fault.
-func (d *drill) moment(ctx context.Context, planned bool) error {
-	now := slotAt(time.Now())
+// moment draws when an event comes, uniformly over the next round's slots that suit it and within the slot. On a chain
+// without gaps, and for what is planned, all slots do; a fault comes in the gap. With inWindow it comes while a block of
+// ours is being built.
+func (d *drill) moment(now time.Time, planned bool) time.Time {
 	var slots []uint64
-	for s := now + 1; s <= now+d.round(); s++ {
-		if planned || !d.due(s) && !d.due(s+margin) {
+	for s := slotAt(now) + 2; s < slotAt(now)+2+d.round(); s++ {
+		suits := planned || !d.due(s) && !d.due(s+margin)
+		if d.inWindow || !d.gapped() {
+			suits = d.due(s)
+		}
+		if suits {
 			slots = append(slots, s)
 		}
 	}
-	// A moment in the slot before: any phase.
-	at := slotTime(slots[d.rand.IntN(len(slots))]).Add(-time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
-	return clock.Sleep(ctx, time.Until(at))
+	// A block is built in the slot before its time.
+	return slotTime(slots[d.rand.IntN(len(slots))] - 1).Add(time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
+}
+
+// What a sandbox takes from its layout until it is settled, with some to spare. If it takes longer, the run waits a round.
+const (
+	standInStart = 12 * time.Second
+	nodeosStart  = 45 * time.Second // with the bootstrap of its chain
+)
+
+// takePlace puts our producer at that place of the schedule whose window is the first to come after the start.
+func (s *Sandbox) takePlace() {
+	if !s.opts.windowSoon {
+		return
+	}
+	start := nodeosStart
+	if s.simulated() {
+		start = standInStart
+	}
+	s.place = int((slotAt(time.Now().Add(start))/12 + 1) % uint64(s.opts.Producers))
 }
 
 // turnOfOurs waits for the third slot of our next window: what befalls the holder then costs slots.
@@ -50,9 +72,9 @@ func (d *drill) turnOfOurs(ctx context.Context) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// window waits until the next window of ours is over.
-func (d *drill) window(ctx context.Context) error {
-	s := slotAt(time.Now()) + 1
+// window waits until the first window of ours that has a slot after a time is over.
+func (d *drill) window(ctx context.Context, from time.Time) error {
+	s := slotAt(from) + 1
 	for !d.due(s) {
 		s++
 	}

@@ -20,22 +20,31 @@ var (
 		ppm := either(r, 200+r.IntN(50000))
 		return hurt{text: fmt.Sprintf("%+d ppm", ppm), do: func(d *drill, _ context.Context, m *Member) error { return d.SkewClock(m, ppm) }, undo: (*drill).resetClock}
 	}}
-	signerSlow = fault{name: "signer", least: leastCut, most: mostCut, needs: func(o *Options) { o.Keosd = true }, draw: func(r *rand.Rand) hurt {
-		heal := func(d *drill, _ context.Context, m *Member) error { return d.HealSigner(m) }
+	signerSlow = fault{name: "signer", least: leastCut, most: mostCut, needs: needSigner, draw: func(r *rand.Rand) hurt {
 		switch delay := time.Duration(50+r.IntN(2000)) * time.Millisecond; r.IntN(4) {
 		case 0:
-			return hurt{text: "dead", do: func(d *drill, _ context.Context, m *Member) error { return d.KillSigner(m) }, undo: heal}
+			return hurt{text: "dead", do: (*drill).killSigner, undo: (*drill).healSigner}
 		case 1:
-			return hurt{text: "hangs", do: func(d *drill, _ context.Context, m *Member) error { return d.HangSigner(m) }, undo: heal}
+			return hurt{text: "hangs", do: (*drill).hangSigner, undo: (*drill).healSigner}
 		default:
-			return hurt{text: "answers after " + delay.String(), do: func(d *drill, _ context.Context, m *Member) error { return d.SlowSigner(m, delay) }, undo: heal}
+			return hurt{text: "answers after " + delay.String(), do: func(d *drill, _ context.Context, m *Member) error { return d.SlowSigner(m, delay) }, undo: (*drill).healSigner}
 		}
 	}}
+	signerHangs = fault{name: "hanging signer", least: leastCut, most: mostCut, needs: needSigner,
+		draw: plain((*drill).hangSigner, (*drill).healSigner)}
+	signerDead = fault{name: "dead signer", least: leastCut, most: mostCut, needs: needSigner,
+		draw: plain((*drill).killSigner, (*drill).healSigner)}
 	nodeHangs = fault{name: "node hangs", standIn: true, least: leastCut, most: mostCut, draw: plain(running(func(d *drill, ctx context.Context, m *Member) error {
 		return d.HangNode(ctx, m, d.lasting)
 	}), (*drill).leave)}
 	nodeExits = fault{name: "node exits", heals: true, standIn: true, least: leastDown, most: mostDown, draw: plain(running((*drill).NodeExit), (*drill).leave)}
 )
+
+func needSigner(o *Options) { o.Keosd = true }
+
+func (d *drill) hangSigner(_ context.Context, m *Member) error { return d.HangSigner(m) }
+func (d *drill) killSigner(_ context.Context, m *Member) error { return d.KillSigner(m) }
+func (d *drill) healSigner(_ context.Context, m *Member) error { return d.HealSigner(m) }
 
 // either is the value or its opposite.
 func either[T int | time.Duration](r *rand.Rand, v T) T {

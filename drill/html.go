@@ -104,6 +104,9 @@ func (p *page) heading(i int, r Report) {
 		p.add(`; %d slots missed outside of every run`, r.Elsewhere)
 	}
 	p.add("</p>\n")
+	if r.Note != "" {
+		p.add("<p class=\"soft\">%s</p>\n", r.Note)
+	}
 	for _, f := range r.Failures {
 		p.add("<p class=\"bad\">%s</p>\n", f)
 	}

@@ -55,6 +55,9 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 			if m.ID == o.Holder() {
 				role = "holder"
 			}
+			if m.witness {
+				role = "witness"
+			}
 			if m.isReader() {
 				role = "reader, without its child process"
 			}

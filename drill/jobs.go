@@ -31,7 +31,8 @@ func (s *Sandbox) layJobs() error {
 	return nil
 }
 
-// The jobs that the sandbox's greeting suggests. Only the stand-in's chain has a contract and a key for an action.
+// The jobs that the sandbox's greeting suggests and a soak runs. Only the stand-in's chain has a contract and a key for
+// an action.
 const (
 	exampleAction = `every = "5s"
 
@@ -48,14 +49,23 @@ run = ["date"]
 `
 )
 
+// exampleJobs returns the files of those that work on this chain, by name.
+func (s *Sandbox) exampleJobs() map[string]string {
+	jobs := map[string]string{"date": exampleCommand}
+	if s.simulated() {
+		jobs["cpu"] = fmt.Sprintf(exampleAction, s.Producer, jobPermission, filepath.Base(s.JobKeyFile()))
+	}
+	return jobs
+}
+
 // suggestJob writes the file of a job without adding it, and returns the commands that add and show it.
 func (s *Sandbox) suggestJob() ([]string, error) {
-	name, text := "date", exampleCommand
+	name := "date"
 	if s.simulated() {
-		name, text = "cpu", fmt.Sprintf(exampleAction, s.Producer, jobPermission, filepath.Base(s.JobKeyFile()))
+		name = "cpu"
 	}
 	file := filepath.Join(s.Dir, name+".toml")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(s.exampleJobs()[name]), 0o600); err != nil {
 		return nil, fmt.Errorf("drill: %w", err)
 	}
 	add := "roundtable job add " + shellWord(file)

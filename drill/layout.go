@@ -24,22 +24,15 @@ func (ours) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	} else if err := manager.PermitFounding(m.Home); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	signer := fmt.Sprintf("[signer]\nkind = \"file\"\nkey_file = %q\n", keyFile)
-	if url := m.signerURL(); url != "" {
-		signer = fmt.Sprintf("[signer]\nkind = \"keosd\"\nurl = %q\n", url)
-	}
-	role, ownSection := "", signer
-	if m.isReader() {
-		role, ownSection = "reader = true\n", fmt.Sprintf("[reader]\nlisten = %q\n", m.Firehose())
-	}
-	template, activation := "", ""
-	if m.finalizer.public != "" {
-		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationName, s.activationFile())
-		file := filepath.Join(m.Home, "template.ini")
-		template = fmt.Sprintf("config_template = %q\n", file)
-		if err := os.WriteFile(file, []byte(m.finalizer.provider()+"\n"), 0o600); err != nil {
-			return fmt.Errorf("drill: %w", err)
+	role, sections := "witness = true\n", raftSection
+	if !m.witness {
+		var err error
+		if role, sections, err = s.nodeSections(m, keyFile); err != nil {
+			return err
 		}
+	}
+	if s.opts.FixedLease {
+		sections += "\n[lease]\nfixed = true\n"
 	}
 	config := fmt.Sprintf(`# Laid out by roundtable sandbox. A cluster that is a sandbox is on loopback only and has no TLS.
 sandbox = %v
@@ -58,7 +51,35 @@ log_level = %q
 name = "sandbox"
 producers = [%q]
 
-[node]
+%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), list(first), s.opts.LogLevel,
+		role, s.Producer, sections)
+	if err := os.WriteFile(filepath.Join(m.Home, "config.toml"), []byte(config), 0o600); err != nil {
+		return fmt.Errorf("drill: %w", err)
+	}
+	return nil
+}
+
+const raftSection = "[raft]\ntrailing_logs = 1048576 # the checker replays all of it\n"
+
+// nodeSections returns what the config.toml of a member with a node has: its line in [manager], and its own sections.
+func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string, err error) {
+	own := fmt.Sprintf("[signer]\nkind = \"file\"\nkey_file = %q\n", keyFile)
+	if url := m.signerURL(); url != "" {
+		own = fmt.Sprintf("[signer]\nkind = \"keosd\"\nurl = %q\n", url)
+	}
+	if m.isReader() {
+		role, own = "reader = true\n", fmt.Sprintf("[reader]\nlisten = %q\n", m.Firehose())
+	}
+	template, activation := "", ""
+	if m.finalizer.public != "" {
+		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationName, s.activationFile())
+		file := filepath.Join(m.Home, "template.ini")
+		template = fmt.Sprintf("config_template = %q\n", file)
+		if err := os.WriteFile(file, []byte(m.finalizer.provider()+"\n"), 0o600); err != nil {
+			return "", "", fmt.Errorf("drill: %w", err)
+		}
+	}
+	return role, fmt.Sprintf(`[node]
 path = %q
 args = %s
 %shttp = %q
@@ -67,19 +88,12 @@ peers = %s
 stop_timeout = "20s"
 crash_budget = 1000
 
-[raft]
-trailing_logs = 1048576 # the checker replays all of it
-
+%s
 [backup.repositories.default]
 url = %q
 
-%s%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), list(first), s.opts.LogLevel,
-		role, s.Producer, s.opts.Nodeos, list(m.nodeArgs(s)), template, m.httpBind(), m.p2pBind(),
-		list(m.peerAddresses(s)), (&url.URL{Scheme: "file", Path: s.Repository()}).String(), ownSection, activation)
-	if err := os.WriteFile(filepath.Join(m.Home, "config.toml"), []byte(config), 0o600); err != nil {
-		return fmt.Errorf("drill: %w", err)
-	}
-	return nil
+%s%s`, s.opts.Nodeos, list(append(m.nodeArgs(s), s.fullArgs()...)), template, m.httpBind(), m.p2pBind(),
+		list(m.peerAddresses(s)), raftSection, (&url.URL{Scheme: "file", Path: s.Repository()}).String(), own, activation), nil
 }
 
 // ledgerFile is what a member's node signed, in its home: written by the stand-in itself, and by the gate of a real nodeos.

@@ -43,11 +43,20 @@ func WriteMarkdown(w io.Writer, reports []Report) error {
 		if r.FirstBlockMs.Max > 0 {
 			first = fmt.Sprintf("%d | %d |", r.FirstBlockMs.P50, r.FirstBlockMs.Max)
 		}
-		fmt.Fprintf(&b, "| **%s** | %d | %d | %d | %d | %d | %d | **%d** | %d | %d | %d | %d | %s %s |\n", r.Scenario, r.Runs, r.Seed, r.SlotsDue,
+		name := "**" + r.Scenario + "**"
+		if r.Setup != "" {
+			name += ", " + r.Setup
+		}
+		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d | **%d** | %d | %d | %d | %d | %s %s |\n", name, r.Runs, r.Seed, r.SlotsDue,
 			r.Missed.P50, r.Missed.P99, r.Missed.Max, r.Doubled, r.Lost, r.Unrecovered, r.FalseFailovers, r.Elsewhere, first, r.findings())
 		for _, s := range r.Baselines {
 			fmt.Fprintf(&b, "| · %s | %d | | | %d | %d | %d | **%d** | %d | %d | | | | | |\n",
 				s.Name, s.Runs, s.Missed.P50, s.Missed.P99, s.Missed.Max, s.Doubled, s.Lost, s.Unrecovered)
+		}
+	}
+	for _, r := range reports {
+		if r.Note != "" {
+			fmt.Fprintf(&b, "\n%s: %s\n", r.Scenario, r.Note)
 		}
 	}
 	if _, err := io.WriteString(w, b.String()); err != nil {

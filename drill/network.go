@@ -53,7 +53,9 @@ func (s *Sandbox) openWire() error {
 				w.udp(m, m.gossipAddress(), m.gossipBind(), s.sender),
 				w.tcp(m, false, join(m.front, m.api), m.apiBind()))
 		}
-		all = errors.Join(all, w.tcp(m, true, m.p2pAddress(), m.p2pBind()))
+		if !m.witness {
+			all = errors.Join(all, w.tcp(m, true, m.p2pAddress(), m.p2pBind()))
+		}
 	}
 	if all != nil {
 		w.close()

@@ -50,10 +50,8 @@ func (s *Sandbox) layOutside() (err error) {
 	}
 	id := "m" + strconv.Itoa(len(s.Members)+1)
 	o := &outsider{Member: &Member{ID: id, Home: filepath.Join(s.Dir, id), remote: true}, dir: filepath.Join(s.Dir, plainNode)}
-	for _, port := range []*int{&o.raft, &o.gossip, &o.http, &o.p2p, &o.api} {
-		if *port, err = freePort(); err != nil {
-			return err
-		}
+	if err := takePorts(&o.raft, &o.gossip, &o.http, &o.p2p, &o.api); err != nil {
+		return err
 	}
 	o.API = "https://" + local(o.api)
 	if s.opts.Savanna {

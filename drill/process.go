@@ -22,6 +22,7 @@ import (
 // process is a manager that the sandbox started, with its log in a file.
 type process struct {
 	cmd     *exec.Cmd
+	started time.Time
 	done    chan struct{} // closed when it has ended and was waited for
 	err     error         // how it ended; read after done
 	ordered bool          // the drill ended it, or asked it to end
@@ -34,7 +35,7 @@ func startProcess(where *namespace, name string, args []string, dir, log string,
 		return nil, fmt.Errorf("drill: log of %s: %w", filepath.Base(name), err)
 	}
 	defer out.Close()
-	p := &process{cmd: exec.Command(name, args...), done: make(chan struct{})} //nolint:noctx // it outlives any one context; Stop and Kill end it
+	p := &process{cmd: exec.Command(name, args...), started: time.Now(), done: make(chan struct{})} //nolint:noctx // it outlives any one context; Stop and Kill end it
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, out, out
 	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -175,6 +176,16 @@ func Poll(ctx context.Context, every time.Duration, f func(context.Context) erro
 var ports struct {
 	sync.Mutex
 	given []net.PacketConn // the reservations, held for as long as this process lives
+}
+
+// takePorts sets each variable to a free port.
+func takePorts(list ...*int) (err error) {
+	for _, port := range list {
+		if *port, err = freePort(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // freePort finds a TCP and UDP port of loopback that is free and was not given out before, to this process or another one that lives:

@@ -13,7 +13,7 @@ import (
 )
 
 // layReaders adds the members with the role reader, as r1, r2 and so on.
-func (s *Sandbox) layReaders() (err error) {
+func (s *Sandbox) layReaders() error {
 	switch {
 	case s.opts.Readers < 0:
 		return fmt.Errorf("drill: the number of readers cannot be %d", s.opts.Readers)
@@ -23,10 +23,8 @@ func (s *Sandbox) layReaders() (err error) {
 	for i := range s.opts.Readers {
 		m := &Member{ID: "r" + strconv.Itoa(i+1)}
 		m.Home = filepath.Join(s.Dir, m.ID)
-		for _, port := range []*int{&m.raft, &m.gossip, &m.http, &m.p2p, &m.api, &m.firehose} {
-			if *port, err = freePort(); err != nil {
-				return err
-			}
+		if err := takePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api, &m.firehose); err != nil {
+			return err
 		}
 		m.API = "http://" + local(m.api)
 		s.Readers = append(s.Readers, m)
@@ -34,8 +32,8 @@ func (s *Sandbox) layReaders() (err error) {
 	return nil
 }
 
-// Managers returns the members that may sign, and then the readers.
-func (s *Sandbox) Managers() []*Member { return slices.Concat(s.Members, s.Readers) }
+// Managers returns the members that may sign, the witnesses, and then the readers.
+func (s *Sandbox) Managers() []*Member { return slices.Concat(s.voters(), s.Readers) }
 
 func (m *Member) isReader() bool { return m.firehose != 0 }
 

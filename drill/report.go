@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"roundtable/drill/replay"
@@ -56,7 +58,14 @@ type Report struct {
 	MissedSlots    []uint64       `json:"-"`                // all of them, in one sandbox
 	Dir            string         `json:"-"`                // of the sandbox
 
+	Setup           string      `json:"setup,omitempty"`            // how the cluster differed from the default, in words
+	Limit           *int        `json:"limit,omitempty"`            // of the slots that one event may miss on a quiet machine; nil for none
+	CostlyFailovers int         `json:"costly_failovers,omitempty"` // false failovers that cost a slot
+	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how long before their time the blocks were signed
+	Soak            *SoakCounts `json:"soak,omitempty"`
+
 	unprovoked []replay.Epoch // the false failovers, in one sandbox
+	ahead      []int          // the sample of AheadMs
 }
 
 // Baseline is what the same runs cost one of the usual ways of doing the job.
@@ -79,6 +88,8 @@ type Event struct {
 	Fault        string        `json:"fault,omitempty"` // in words, with what was drawn
 	PhaseMs      int           `json:"phase_ms"`        // of At within its slot
 	From         string        `json:"from"`
+	HolderLed    bool          `json:"holder_led,omitempty"` // From was also the raft leader
+	ReserveMs    *int64        `json:"reserve_ms,omitempty"` // of its lease before the fault; nil where it is unknown
 	To           string        `json:"to"`
 	Took         time.Duration `json:"took_ns"`              // until the cluster reported the end
 	Harmless     bool          `json:"harmless,omitempty"`   // it must not move production
@@ -113,14 +124,19 @@ func (r Report) OK() bool {
 	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
 }
 
-// Broken lists the promises that were not kept although nothing was signed twice: a planned operation that cost a slot, a
-// false failover.
+// Broken lists the promises that were not kept although nothing was signed twice: a planned operation or a false
+// failover that cost a slot, a fault that cost more than its limit. A soak promises nothing of the kind.
 func (r Report) Broken() (list []string) {
 	if s, err := scenarioOf(r.Scenario); err == nil && s.free && r.Missed.Total > r.Elsewhere {
 		list = append(list, fmt.Sprintf("it must miss nothing, and missed %d slots", r.Missed.Total-r.Elsewhere))
 	}
-	if r.FalseFailovers > 0 {
-		list = append(list, fmt.Sprintf("production moved %d times when nothing was done to the cluster", r.FalseFailovers))
+	for _, e := range r.Events {
+		if r.Limit != nil && e.Missed > e.allowed(*r.Limit) {
+			list = append(list, fmt.Sprintf("run %d missed %d slots, more than %d", e.Run, e.Missed, e.allowed(*r.Limit)))
+		}
+	}
+	if r.CostlyFailovers > 0 && r.Soak == nil {
+		list = append(list, fmt.Sprintf("production moved %d times without need, and lost slots", r.CostlyFailovers))
 	}
 	return list
 }
@@ -154,6 +170,7 @@ func WriteTable(w io.Writer, reports []Report) {
 		}
 	}
 	for _, r := range reports {
+		r.writeFigures(w)
 		r.writeFindings(w)
 	}
 }
@@ -163,6 +180,49 @@ func cut(s string, n int) string {
 		return string(r[:n-1]) + "…"
 	}
 	return s
+}
+
+// histogram says how many runs missed how many slots, such as "0: 12, 1: 37, 2: 1".
+func (r Report) histogram() string {
+	runs := map[int]int{}
+	for _, e := range r.Events {
+		runs[e.Missed]++
+	}
+	var parts []string
+	for _, missed := range slices.Sorted(maps.Keys(runs)) {
+		parts = append(parts, fmt.Sprintf("%d: %d", missed, runs[missed]))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// writeFigures prints what the table has no column for.
+func (r Report) writeFigures(w io.Writer) {
+	if r.Setup != "" {
+		fmt.Fprintf(w, "%s: with %s\n", r.Scenario, r.Setup)
+	}
+	if r.Soak != nil {
+		fmt.Fprintf(w, "%s: missed %d of %d, signed twice %d, %s\n", r.Scenario, r.Missed.Total, r.SlotsDue, r.Doubled, r.Soak)
+	} else if r.Missed.Max > 0 && len(r.Events) > 0 {
+		fmt.Fprintf(w, "%s: runs by slots missed: %s\n", r.Scenario, r.histogram())
+	}
+	if r.AheadMs.Max >= int(leastAhead.Milliseconds()) {
+		fmt.Fprintf(w, "%s: blocks were signed ahead of their time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
+	}
+	var reserves []int
+	for _, e := range r.Events {
+		if e.ReserveMs != nil {
+			reserves = append(reserves, int(*e.ReserveMs))
+		}
+	}
+	if ms := distribute(reserves); ms.Max > 0 {
+		fmt.Fprintf(w, "%s: the reserve before the fault: p50 %d ms, max %d ms\n", r.Scenario, ms.P50, ms.Max)
+	}
+	if led := slices.DeleteFunc(slices.Clone(r.Events), func(e Event) bool { return !e.HolderLed }); len(led) > 0 {
+		fmt.Fprintf(w, "%s: runs in which the holder was also the raft leader: %d\n", r.Scenario, len(led))
+	}
+	if n := r.FalseFailovers - r.CostlyFailovers; n > 0 {
+		fmt.Fprintf(w, "%s: false failovers that cost no slot: %d\n", r.Scenario, n)
+	}
 }
 
 func (r Report) writeFindings(w io.Writer) {

@@ -66,10 +66,8 @@ func (s *Sandbox) layRest() error {
 		}
 		r.finalizers = append(r.finalizers, finalizer{name, vote})
 	}
-	for _, port := range []*int{&r.http, &r.p2p} {
-		if *port, err = freePort(); err != nil {
-			return err
-		}
+	if err := takePorts(&r.http, &r.p2p); err != nil {
+		return err
 	}
 	if err := os.MkdirAll(filepath.Join(r.Home, "config"), 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
@@ -91,10 +89,11 @@ func (s *Sandbox) Rest() *Member {
 
 // Schedule is the chain's: its producers in order, twelve slots each.
 func (s *Sandbox) Schedule() []string {
-	list := []string{s.Producer}
+	var list []string
 	if s.rest != nil {
-		list = append(list, s.rest.names...)
+		list = slices.Clone(s.rest.names)
 	}
+	list = slices.Insert(list, s.place, s.Producer)
 	if s.opts.Contracts != "" {
 		slices.Sort(list) // as the system contract does
 	}
@@ -122,7 +121,8 @@ func (s *Sandbox) openRest() error {
 	if err := os.WriteFile(filepath.Join(r.Home, "config", "config.ini"), []byte(r.config(s)), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	args := append(r.nodeArgs(s), "--config-dir", filepath.Join(r.Home, "config"), "--data-dir", filepath.Join(r.Home, "data"))
+	args := slices.Concat(r.nodeArgs(s), s.fullArgs(), // it must leave transactions for our window
+		[]string{"--config-dir", filepath.Join(r.Home, "config"), "--data-dir", filepath.Join(r.Home, "data")})
 	first := r.process == nil
 	if err := r.start(s.opts.Nodeos, args, "node.log", nil); err != nil || s.simulated() || !first {
 		return err

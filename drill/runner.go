@@ -25,6 +25,7 @@ type Plan struct {
 	Length    time.Duration // of every fault; 0: each draws its own
 	Longest   time.Duration // no fault lasts longer; 0: as each draws
 	Baselines bool          // do the same to the usual ways of doing the job, too
+	InWindow  bool          // with several producers, events come within our window; otherwise faults come in the gap
 	Sandbox   Options
 	Progress  io.Writer // a line per run; nil for none
 }
@@ -32,6 +33,7 @@ type Plan struct {
 const (
 	settleTime  = 60 * time.Second // for a cluster to start, or a member to come back
 	steady      = time.Second      // settled for so long is settled
+	settlePoll  = 200 * time.Millisecond
 	handoffTime = 15 * time.Second
 	after       = 4 // slots that are watched after an event has ended
 )
@@ -77,14 +79,8 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 		r.Note = "not done to the baselines: " + act.ours
 		return r, nil
 	}
-	for _, kind := range []string{LeaderSigns, Keepalived} {
-		b, err := campaign{p, act, kind}.run(ctx)
-		r.addBaseline(b)
-		if err != nil {
-			return r, fmt.Errorf("the baseline %s: %w", kind, err)
-		}
-	}
-	return r, nil
+	err = runBaselines(ctx, p, act, &r)
+	return r, err
 }
 
 // serial lets several goroutines write lines.
@@ -107,17 +103,23 @@ type drill struct {
 	revived int                                     // managers that ended themselves and were started again, in this run
 	lasting time.Duration                           // how long the fault is to last that is done now
 	length  func(drawn time.Duration) time.Duration // how long a fault lasts that drew this; nil: so long
+
+	inWindow       bool // Plan.InWindow
+	faultsInWindow bool // and the scenario is not planned: production may have to move within the window
 }
 
 // once does the scenario once and waits until the system is whole again.
 func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
-	if err := d.pause(ctx, 200*time.Millisecond, time.Second); err != nil {
+	if err := d.apart(ctx); err != nil {
 		return Event{}, err
 	}
-	if d.gapped() {
-		if err := d.moment(ctx, s.planned); err != nil {
-			return Event{}, err
+	if s.who != nil { // what it takes to have a victim must not shift the moment
+		if _, err := s.who(d, ctx); err != nil {
+			return Event{What: s.name}, err
 		}
+	}
+	if err := clock.Sleep(ctx, time.Until(d.moment(time.Now(), s.planned))); err != nil {
+		return Event{}, err
 	}
 	prepared := time.Now()
 	d.revived = 0
@@ -128,7 +130,11 @@ func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
 	}
 	e.RecoveredAt = time.Now()
 	if err == nil && d.gapped() {
-		err = d.window(ctx)
+		from := time.Now()
+		if d.inWindow {
+			from = prepared
+		}
+		err = d.window(ctx, from)
 	}
 	if err == nil {
 		err = clock.Sleep(ctx, after*500*time.Millisecond)
@@ -146,7 +152,7 @@ func (d *drill) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
 	var since time.Time
-	if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+	if err := Poll(ctx, settlePoll, func(ctx context.Context) error {
 		if err := d.revive(); err != nil {
 			return stop{err}
 		}
@@ -190,9 +196,9 @@ func (d *drill) watch(ctx context.Context, length time.Duration) error {
 	}
 }
 
-// pause waits for a seeded moment: faults must fall on every phase of a slot.
-func (d *drill) pause(ctx context.Context, least, span time.Duration) error {
-	return clock.Sleep(ctx, least+time.Duration(d.rand.Int64N(int64(span))))
+// pause waits for a seeded moment.
+func (d *drill) pause(ctx context.Context, span time.Duration) error {
+	return clock.Sleep(ctx, time.Duration(d.rand.Int64N(int64(span))))
 }
 
 // other chooses a member that is not this one.

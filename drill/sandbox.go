@@ -47,6 +47,12 @@ type Options struct {
 
 	// Readers is the number of further members with the role reader.
 	Readers int
+
+	Witnesses  int  // further members that vote and have no node
+	FixedLease bool // the cluster keeps the fixed lease
+	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
+
+	windowSoon bool // our producer gets the place in the schedule whose window comes soon after the start
 }
 
 // Sandbox is a whole cluster on this machine, loopback only: managers as processes of their own, each with its node.
@@ -67,6 +73,9 @@ type Sandbox struct {
 	traffic  *traffic       // of a real chain; nil before the start
 	key      *k1.PrivateKey // our producer's
 	kept     []ChainBlock   // of the chain, from block 2 on: Remember
+
+	witnesses []*Member
+	place     int // of our producer in the schedule
 }
 
 // Member is one manager of a sandbox.
@@ -90,6 +99,7 @@ type Member struct {
 	nodePid atomic.Int64 // of its node as the wire saw it last
 
 	firehose int // a reader's gRPC port; 0 for other members
+	witness  bool
 
 	finalizer finalizerKey // its node votes with it; of a chain with instant finality
 
@@ -155,6 +165,9 @@ func (s *Sandbox) chooseChain() error {
 	if s.opts.Contracts != "" && (s.simulated() || s.opts.Producers < 2) {
 		return errors.New("drill: the system contract needs a real nodeos and several producers")
 	}
+	if s.opts.FullBlocks && s.opts.Baseline != "" {
+		return errors.New("drill: the baselines have no full blocks")
+	}
 	if s.simulated() {
 		return nil
 	}
@@ -186,10 +199,8 @@ func (s *Sandbox) layOut() error {
 	for i := range s.opts.Managers {
 		m := &Member{ID: "m" + strconv.Itoa(i+1)}
 		m.Home = filepath.Join(s.Dir, m.ID)
-		for _, port := range []*int{&m.raft, &m.gossip, &m.http, &m.p2p, &m.api} {
-			if *port, err = freePort(); err != nil {
-				return err
-			}
+		if err := takePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api); err != nil {
+			return err
 		}
 		m.API = "http://" + local(m.api)
 		if s.opts.Savanna {
@@ -206,9 +217,10 @@ func (s *Sandbox) layOut() error {
 		}
 		s.Members = append(s.Members, m)
 	}
-	if err := errors.Join(s.layReaders(), s.layRest()); err != nil {
+	if err := errors.Join(s.layWitnesses(), s.layReaders(), s.layRest()); err != nil {
 		return err
 	}
+	s.takePlace()
 	if err := errors.Join(s.layOutside(), s.layPolicy()); err != nil {
 		return err
 	}
@@ -257,7 +269,7 @@ func (s *Sandbox) gapped() bool { return s.opts.Producers > 1 }
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 func (s *Sandbox) writeGenesis(key string) error {
-	b, err := Genesis(key, time.Now())
+	b, err := genesisBilling(s.leastCPU(), key, time.Now())
 	if err == nil {
 		b, err = s.withAccounts(b)
 	}

@@ -15,10 +15,12 @@ import (
 // scenario is something that is done to a cluster again and again. act does it and undoes it; what follows is the
 // cluster's to settle.
 type scenario struct {
-	name  string
-	help  string         // in the command's help
-	needs func(*Options) // what its sandbox must have
-	act   func(d *drill, ctx context.Context) (Event, error)
+	name   string
+	help   string         // in the command's help
+	needs  func(*Options) // what its sandbox must have
+	act    func(d *drill, ctx context.Context) (Event, error)
+	who    victim  // of its one fault; nil for other scenarios
+	limits *limits // nil where what it costs is not judged
 	// harmless is what must not move production: where it does, that is a false failover.
 	harmless bool
 	planned  bool   // it may come at any moment
@@ -30,19 +32,24 @@ type scenario struct {
 
 var scenarios = append([]scenario{
 	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true, free: true},
-	on("kill-holder", "SIGKILL the holder, manager and node", killBoth, (*drill).holder),
-	on("kill-manager", "SIGKILL the holder's manager", killManager, (*drill).holder),
+	within(holderLost, on("kill-holder", "SIGKILL the holder, manager and node", killBoth, (*drill).holder)),
+	within(holderLost, on("kill-manager", "SIGKILL the holder's manager", killManager, (*drill).holder)),
 	on("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
 	costless(harmless(on("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
-	on("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder),
-	on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder),
-	on("freeze-holder", "SIGSTOP the holder, manager and node, for 0.1 to 60 s", freezeBoth, (*drill).holder),
-	on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder),
+	costless(harmless(on("kill-standby", "SIGKILL a standby, manager and node", killBoth, (*drill).standby))),
+	within(holderLost, on("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
+	within(holderCannot, on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
+	within(holderLost, on("freeze-holder", "SIGSTOP the holder, manager and node, for 0.1 to 60 s", freezeBoth, (*drill).holder)),
+	costless(harmless(on("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
+	within(holderLost, on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
 	on("partition-oneway", "cut one direction of the holder's links", oneway, (*drill).holder),
 	on("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
-	oursAlone(on("disk-stall", "the holder's disk takes no write", diskStall, (*drill).holder), "what the drill stalls is our raft log"),
+	within(holderDiskHung, oursAlone(on("disk-stall", "the holder's disk takes no write", diskStall, (*drill).holder), ourLog)),
+	within(leaderDiskHung, oursAlone(on("disk-stall-leader", "the raft leader's disk takes no write", diskStall, (*drill).leader), ourLog)),
 	on("clock-step", "the clock of the holder, manager and node, steps by up to 20 s", clockStep, (*drill).holder),
-	oursAlone(on("signer-slow", "the holder's key answers late, or not at all", signerSlow, (*drill).holder), "nodeos itself has the key there"),
+	oursAlone(on("signer-slow", "the holder's key answers late, or not at all", signerSlow, (*drill).holder), ourSigner),
+	within(holderCannot, oursAlone(on("signer-hangs", "the holder's key does not answer", signerHangs, (*drill).holder), ourSigner)),
+	within(holderCannot, oursAlone(on("signer-dead", "the holder's key refuses at once", signerDead, (*drill).holder), ourSigner)),
 	{name: "rolling-restart", help: "restart every member, one after the other, each holder after a handoff", act: (*drill).rolling, planned: true, free: true},
 	{name: "restart", help: "restart every node by one rolling operation", act: (*drill).restart, planned: true, free: true, ours: noOperations},
 	{name: "upgrade", help: "bring every node to another version, and back in the next run, by one rolling operation", needs: versions, act: (*drill).upgrade, planned: true, free: true, ours: noOperations},
@@ -53,7 +60,12 @@ var scenarios = append([]scenario{
 	{name: "mix", help: "faults of all kinds on any member, also two at once, also during a handoff", needs: needsOf(faults), act: (*drill).mix},
 }, watchdogs...)
 
-const noOperations = "they have no such operation"
+// Why the baselines are spared a scenario.
+const (
+	noOperations = "they have no such operation"
+	ourLog       = "what the drill stalls is our raft log"
+	ourSigner    = "nodeos itself has the key there"
+)
 
 // versions are what an upgrade needs.
 func versions(o *Options) { o.Versions = true }
@@ -94,53 +106,19 @@ func costless(s scenario) scenario {
 	return s
 }
 
+func within(l *limits, s scenario) scenario {
+	s.limits = l
+	return s
+}
+
 func oursAlone(s scenario, why string) scenario {
 	s.ours = why
 	return s
 }
 
-// victim chooses the member that is hit, and makes sure that there is one.
-type victim func(d *drill, ctx context.Context) (*Member, error)
-
-// holder is who produces.
-func (d *drill) holder(ctx context.Context) (*Member, error) {
-	v, err := d.look(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return d.Member(v.Holder)
-}
-
-// leader is the raft leader, after a handoff if that is the holder. In a system without raft it is any member but the
-// holder.
-func (d *drill) leader(ctx context.Context) (*Member, error) {
-	v, err := d.look(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if v.Leader == "" {
-		return d.other(v.Holder), nil
-	}
-	for tries := 0; v.Leader == v.Holder && d.system == (ours{}); tries++ { // with "leader signs" they are one
-		if tries == 3 { // an election may make the new holder the leader, but not again and again
-			return nil, errors.New("drill: the raft leader is the holder again")
-		}
-		if err := d.Handoff(ctx, d.Members[0], d.other(v.Holder).ID); err != nil {
-			return nil, err
-		}
-		if err := d.settle(ctx); err != nil {
-			return nil, err
-		}
-		if v, err = d.look(ctx); err != nil {
-			return nil, err
-		}
-	}
-	return d.Member(v.Leader)
-}
-
 // on is the scenario of one fault on one kind of member.
 func on(name, help string, f fault, who victim) scenario {
-	return scenario{name: name, help: help, needs: f.needs, act: func(d *drill, ctx context.Context) (Event, error) {
+	return scenario{name: name, help: help, needs: f.needs, who: who, act: func(d *drill, ctx context.Context) (Event, error) {
 		m, err := who(d, ctx)
 		if err != nil {
 			return Event{What: name}, err
@@ -163,8 +141,8 @@ func (d *drill) suffer(ctx context.Context, f fault, m *Member) (e Event, err er
 	} else {
 		e.What += " for " + length.Round(time.Millisecond).String()
 	}
-	if v, err := d.look(ctx); err == nil {
-		e.From = v.Holder
+	if holder := d.noteLease(ctx, &e); holder != "" {
+		e.From = holder
 	}
 	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
@@ -239,17 +217,8 @@ func (d *drill) rolling(ctx context.Context) (Event, error) {
 				return e, fmt.Errorf("handoff: %w", err)
 			}
 		}
-		stop, cancel := context.WithTimeout(ctx, closeTime)
-		err := d.StopManager(stop, m)
-		cancel()
-		if err != nil {
-			return e, fmt.Errorf("stop %s: %w", m.ID, err)
-		}
-		if err := d.StartMember(m); err != nil {
+		if err := d.restartManager(ctx, m); err != nil {
 			return e, err
-		}
-		if err := d.settle(ctx); err != nil {
-			return e, fmt.Errorf("%s is back: %w", m.ID, err)
 		}
 	}
 	e.Took = time.Since(e.At)

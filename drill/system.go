@@ -35,10 +35,24 @@ type View struct {
 	Leader  string            // of the raft group, where there is one
 	Heads   map[string]uint64 // slot of each living member's head block
 	HeadNum uint32            // the highest block number of all
+
+	reserve apiwire.Reserve // of our lease; zero where it is unknown
 }
 
 // look asks the system.
 func (s *Sandbox) look(ctx context.Context) (View, error) { return s.system.look(ctx, s) }
+
+// checkLease returns an error unless the cluster has the kind of lease that it was given.
+func (s *Sandbox) checkLease(ctx context.Context) error {
+	if s.system != (ours{}) || s.outside != nil {
+		return nil
+	}
+	v, err := s.look(ctx)
+	if err == nil && v.reserve.Fixed != s.opts.FixedLease {
+		err = fmt.Errorf("drill: the cluster has the wrong kind of lease: %s", v.reserve.Reason)
+	}
+	return err
+}
 
 // ours is Roundtable.
 type ours struct{}
@@ -55,6 +69,9 @@ func (ours) look(ctx context.Context, s *Sandbox) (View, error) {
 		return View{}, err
 	}
 	v := View{Holder: o.Holder(), Leader: o.Leader, Heads: map[string]uint64{}}
+	if o.Lease.Reserve != nil {
+		v.reserve = *o.Lease.Reserve
+	}
 	for _, m := range o.Members {
 		if m.Alive {
 			v.Heads[m.ID] = uint64(m.Head.Slot)
@@ -88,12 +105,22 @@ func (ours) settled(ctx context.Context, s *Sandbox) error {
 				return fmt.Errorf("%w, as %s reports", err, m.ID)
 			}
 		}
+		for _, w := range s.witnesses {
+			if v, _ := own.member(w.ID); !v.Alive {
+				return fmt.Errorf("%s does not see the witness %s", m.ID, w.ID)
+			}
+		}
 		for _, r := range s.Readers { // no more is asked of them: a reader may have stopped its node on purpose
 			if v, _ := own.member(r.ID); r.Running() && !v.Alive {
 				return fmt.Errorf("%s does not see the reader %s", m.ID, r.ID)
 			}
 		}
 		o = own
+	}
+	for _, w := range s.witnesses {
+		if own, err := s.overviewOf(ctx, w); err != nil || own.Holder() != o.Holder() {
+			return errors.Join(err, fmt.Errorf("%s does not know that %s holds", w.ID, o.Holder()))
+		}
 	}
 	return s.votes(ctx, o.Member)
 }
@@ -131,8 +158,8 @@ func (s *Sandbox) votes(ctx context.Context, ask string) error {
 			voters++
 		}
 	}
-	if voters < len(s.Members) {
-		return fmt.Errorf("%d of %d members vote", voters, len(s.Members))
+	if voters < len(s.voters()) {
+		return fmt.Errorf("%d of %d members vote", voters, len(s.voters()))
 	}
 	return nil
 }

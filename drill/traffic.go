@@ -36,12 +36,16 @@ func (s *Sandbox) openTraffic() {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
+	every, life := trafficEvery, trafficLife
+	if s.opts.FullBlocks {
+		every, life = fullEvery, fullLife
+	}
 	t := &traffic{stop: cancel}
 	s.traffic = t
 	t.done.Go(func() {
-		tick := time.NewTicker(trafficEvery)
+		tick := time.NewTicker(every)
 		defer tick.Stop()
-		ends := slices.DeleteFunc(s.ends(), (*Member).isReader)
+		ends := slices.DeleteFunc(s.ends(), func(m *Member) bool { return m.isReader() || m.witness })
 		for n := uint64(0); ; n++ {
 			select {
 			case <-ctx.Done():
@@ -52,7 +56,7 @@ func (s *Sandbox) openTraffic() {
 			t.done.Go(func() { // one node that hangs must not hold up the others
 				ctx, cancel := context.WithTimeout(ctx, time.Second)
 				defer cancel()
-				if s.push(ctx, to, nothing(n)) == nil {
+				if s.pushFor(ctx, life, s.genesisKey(), to, nothing(n)) == nil {
 					t.accepted.Add(1)
 				}
 			})
@@ -82,11 +86,16 @@ func (s *Sandbox) push(ctx context.Context, to *Member, actions ...tx.Action) er
 }
 
 func (s *Sandbox) pushBy(ctx context.Context, key *k1.PrivateKey, to *Member, actions ...tx.Action) error {
+	return s.pushFor(ctx, trafficLife, key, to, actions...)
+}
+
+// pushFor pushes a transaction that is valid for so long.
+func (s *Sandbox) pushFor(ctx context.Context, life time.Duration, key *k1.PrivateKey, to *Member, actions ...tx.Action) error {
 	var info node.Info
 	if err := s.get(ctx, to.NodeHTTP()+"/v1/chain/get_info", &info); err != nil {
 		return err
 	}
-	signed, err := tx.Sign(info, trafficLife, key, actions...)
+	signed, err := tx.Sign(info, life, key, actions...)
 	if err != nil {
 		return err
 	}

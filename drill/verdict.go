@@ -10,8 +10,8 @@ import (
 )
 
 // conclude prints what was found in the ledgers and the chain, and decides: each event may miss as many slots as its
-// limit, and no other slot may be missed. Missed slots and failovers that coincide with a measured stall of the machine
-// are reported but not judged. Safety is judged regardless.
+// limit, and no other slot may be missed. Missed slots that coincide with a measured stall of the machine are reported
+// but not judged, and so are false failovers. Safety is judged regardless.
 func (r Report) conclude(w io.Writer, what string, limits []int, stalls []stall.Stall) error {
 	fmt.Fprintf(w, "\nFrom the nodes' own ledgers and the chain:\n")
 	fmt.Fprintf(w, "  slots due      %d\n", r.SlotsDue)
@@ -55,9 +55,7 @@ func (r Report) conclude(w io.Writer, what string, limits []int, stalls []stall.
 	if r.FalseFailovers > 0 {
 		fmt.Fprintf(w, "  false failovers %d%s\n", r.FalseFailovers, duringStall(explained(grants)))
 	}
-	if !exceeds(r.FalseFailovers, explained(grants), 0) {
-		r.FalseFailovers = 0 // in this copy only
-	}
+	r.CostlyFailovers = 0 // in this copy only: their slots were judged above
 	if r.Doubled > 0 {
 		all = errors.Join(all, fmt.Errorf("drill: %d slots were signed twice", r.Doubled))
 	}

@@ -26,7 +26,8 @@ func TestVerdict(t *testing.T) {
 		"without the lease":    {func(r *Report) { r.Outside = []Signature{{Slot: 7}} }, "did not pass"},
 		"two chains":           {func(r *Report) { r.Forks = 1 }, "did not pass"},
 		"a failure":            {func(r *Report) { r.Failures = []string{"block 9 is in no ledger"} }, "did not pass"},
-		"production moved":     {func(r *Report) { r.FalseFailovers = 1 }, "did not pass"},
+		"production moved":     {func(r *Report) { r.FalseFailovers = 1 }, ""},
+		"and that cost a slot": {func(r *Report) { r.FalseFailovers, r.CostlyFailovers, r.Elsewhere = 1, 1, 1 }, "1 slots were missed although"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := good
@@ -49,7 +50,7 @@ func TestVerdict(t *testing.T) {
 
 // A stall excuses only the slots that it covers, and never a violation of safety.
 func TestVerdictWithAStall(t *testing.T) {
-	stalls := []stall.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 103
+	stalls := []stall.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 105
 	for name, c := range map[string]struct {
 		missed  []uint64 // the handoff lasts from 90 to 101
 		report  Report
@@ -57,10 +58,10 @@ func TestVerdictWithAStall(t *testing.T) {
 		wantErr string
 	}{
 		"covered":                {missed: []uint64{100, 101, 103}},
-		"covered failover":       {moved: 102},
+		"covered failover":       {moved: 102, missed: []uint64{102}},
 		"before the stall":       {missed: []uint64{99, 100}, wantErr: "missed 2 slots, more than 0"},
-		"after the stall":        {missed: []uint64{100, 104}, wantErr: "although nothing was done"},
-		"failover at other time": {moved: 104, wantErr: "did not pass"},
+		"after the stall":        {missed: []uint64{100, 106}, wantErr: "although nothing was done"},
+		"failover at other time": {moved: 106, missed: []uint64{106}, wantErr: "although nothing was done"},
 		"signed twice":           {report: Report{Doubles: []Double{{Slot: 100}}}, wantErr: "signed twice"},
 		"without the lease":      {report: Report{Outside: []Signature{{Slot: 100}}}, wantErr: "did not pass"},
 	} {
@@ -69,7 +70,7 @@ func TestVerdictWithAStall(t *testing.T) {
 			r.Events = []Event{{What: "handoff", FirstSlot: 90, LastSlot: 101}}
 			r.tally(c.missed, nil, nil)
 			if c.moved != 0 {
-				r.FalseFailovers, r.unprovoked = 1, []replay.Epoch{{At: slotTime(c.moved)}}
+				r.FalseFailovers, r.CostlyFailovers, r.unprovoked = 1, 1, []replay.Epoch{{At: slotTime(c.moved)}}
 			}
 			var out bytes.Buffer
 			err := r.conclude(&out, "It", []int{0}, stalls)

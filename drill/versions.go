@@ -51,7 +51,7 @@ func (s *Sandbox) layVersions(ctx context.Context) error {
 		binary = s.opts.Nodeos
 	}
 	s.versions = []version{first, next}
-	for _, m := range s.Managers() {
+	for _, m := range slices.Concat(s.Members, s.Readers) {
 		if err := m.layVersion(first, s.opts.Nodeos, ""); err != nil {
 			return err
 		}

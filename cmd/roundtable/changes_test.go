@@ -66,6 +66,8 @@ func TestChangeCommands(t *testing.T) {
 	f.on("POST /cluster/leader/transfer", wire.LeaderMoved{Leader: "b", Term: 4})
 	s.run("leader transfer")
 	s.run("leader transfer --to b --output yaml")
+	f.on("POST /cluster/leader/transfer", wire.LeaderMoved{Leader: "a", Term: 5, Note: "a holds the lease, so it moves on"})
+	s.run("leader transfer --to a")
 
 	config := wire.ClusterConfig{Cluster: "demo", ChainID: "abcd", Producers: []string{"alice", "bob"}, Slots: 6}
 	f.on("GET /cluster/config", config)
@@ -76,6 +78,8 @@ func TestChangeCommands(t *testing.T) {
 	s.run("config get slotz")
 	s.run("config set slots=6 producers=alice,bob")
 	s.run("config set slots=many")
+	s.run("config set fixed_lease=false")
+	s.run("config set fixed_lease=perhaps")
 	s.run("config set slots")
 	s.run("config set maintenance=on")
 	s.run("config set cluster=x")

@@ -27,13 +27,22 @@ func drillCommand() *cobra.Command {
 		Long: `Starts clusters of real processes on loopback and runs SCENARIO --runs times with seeded timing. An
 independent checker counts slots due, missed and signed twice from the nodes' ledgers, the chain and
 the raft logs. "all" is every scenario that works with the chosen nodeos. --baselines also tests two
-conventional setups: "leader signs" and "keepalived".
+conventional setups: "leader signs", and the installed keepalived, which is left out without root.
 
 Scenarios:
 ` + drill.Describe() + `
-Exit code 0 if nothing was signed twice, every run recovered, planned operations missed no slot, and
-production never moved without cause; 1 otherwise, 2 for a usage error. Slots missed during faults
-are reported but do not affect it.`,
+Exit code 0 if nothing was signed twice, every run recovered, no slot was lost to a planned
+operation, a lost leader or standby, or a needless failover, and no fault missed more slots than its
+limit; 1 otherwise, 2 for a usage error. The limits, and in brackets those with --fixed-lease or
+with --latency above 20ms:
+
+  the holder is killed, frozen or cut off   2 (7)
+  its node is frozen, its key hangs or dies 3 (6)
+  its disk hangs                            3 (4)
+  any of these with --full-blocks           3 (12)
+  the leader's disk hangs                   0 (4, or 12 with --full-blocks)
+
+What other faults miss is reported but not judged.`,
 		Args:      cobra.MinimumNArgs(1),
 		Example:   "roundtable drill handoff --runs 50",
 		ValidArgs: append(drill.Scenarios(), "all"),
@@ -93,13 +102,14 @@ are reported but do not affect it.`,
 	f.DurationVar(&p.Longest, "longest", 0, "maximum fault duration (default: no cap)")
 	f.IntVar(&p.Parallel, "parallel", 1, "parallel clusters sharing the runs")
 	f.BoolVar(&p.Baselines, "baselines", false, "compare with conventional setups")
+	f.BoolVar(&p.InWindow, "in-window", false, "with several producers, strike within our window (default: faults come in the gap)")
 	f.Int64Var(&p.Seed, "seed", 0, "random seed, to repeat a drill (default: the clock)")
 	f.BoolVar(&p.Sandbox.Namespaces, "netns", false,
 		"one network namespace per member, with kernel-level partitions (needs root, iproute2 and nftables)")
 	f.StringVar(&file, "json", "", "JSON report file")
 	f.StringVar(&page, "html", "", "HTML report file, with each run's timeline")
 	sandboxFlags(c, &p.Sandbox)
-	c.AddCommand(drillReportCommand(), drillComposeCommand(), drillChainCommand())
+	c.AddCommand(drillReportCommand(), drillComposeCommand(), drillChainCommand(), drillSoakCommand())
 	return c
 }
 
@@ -117,6 +127,8 @@ func checkDrill(names []string, p drill.Plan) error {
 		return exit.Usagef("the number of a run, with the --runs and --seed of that drill", "--only %d of %d runs", p.Only, p.Runs)
 	case p.Length < 0 || p.Longest < 0:
 		return exit.Usagef("such as 5s", "a fault cannot last %s", min(p.Length, p.Longest))
+	case p.Baselines && (p.Sandbox.FullBlocks || p.Sandbox.Witnesses > 0):
+		return exit.Usagef("leave --baselines out", "the baselines have neither full blocks nor witnesses")
 	}
 	return nil
 }
@@ -135,8 +147,16 @@ func writeReport(file string, write func(io.Writer) error) error {
 
 // sandboxFlags adds the flags of the commands that start a sandbox.
 func sandboxFlags(c *cobra.Command, o *drill.Options) {
+	clusterFlags(c, o)
+	c.Flags().BoolVar(&o.FixedLease, "fixed-lease", false, "use the fixed lease instead of the adaptive one")
+}
+
+// clusterFlags adds those of sandboxFlags that do not concern the lease.
+func clusterFlags(c *cobra.Command, o *drill.Options) {
 	f := c.Flags()
 	f.IntVar(&o.Managers, "managers", 3, "number of managers")
+	f.IntVar(&o.Witnesses, "witnesses", 0, "number of further members that vote and have no node")
+	f.BoolVar(&o.FullBlocks, "full-blocks", false, "fill every block, so that the nodes sign ahead of the clock")
 	f.IntVar(&o.Producers, "producers", 1, "number of producers; the cluster runs one, an extra node the rest")
 	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on real nodeos (always on with several producers or network faults)")
 	f.StringVar(&o.Dir, "dir", "", "working directory (default: temporary, removed on exit)")

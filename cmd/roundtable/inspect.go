@@ -18,6 +18,10 @@ import (
 func leaseCommand() *cobra.Command {
 	return remote(&cobra.Command{
 		Use: "lease", Short: "Show who may sign, until which slot, why, and possible successors", Args: onlyArgs("show"),
+		Long: `Shows the lease, its reserve, the candidates for it and earlier leases.
+
+The holder extends the lease one slot at a time. The reserve is how much earlier it does so. It grows when commits are
+slow or the manager was held up, and shrinks again by itself. Each 500 ms of it add a slot to the cost of a failover.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Lease, view.Lease)

@@ -100,10 +100,16 @@ func leaderCommand() *cobra.Command {
 		Use: "transfer", Short: "Transfer raft leadership", Args: cobra.NoArgs,
 		Example: "roundtable leader transfer\nroundtable leader transfer --to m2",
 		Long: `Moves the raft leadership to a member, or to the most up to date one. This does not move
-production; see handoff. Needs the operate role.`,
+production; see handoff. Needs the operate role.
+
+The holder does not stay the leader: unless the lease is fixed, it passes the leadership on after a second.`,
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return change(cmd.Context(), con, bind(cl.TransferLeadership, wire.TransferRequest{To: to}),
-			func(w *term.Printer, v wire.LeaderMoved) { w.Line("%s leads, term %d", v.Leader, v.Term) })
+			func(w *term.Printer, v wire.LeaderMoved) {
+				if w.Line("%s leads, term %d", v.Leader, v.Term); v.Note != "" {
+					w.Para("", "", v.Note)
+				}
+			})
 	})
 	transfer.Flags().StringVar(&to, "to", "", "new leader's `ID` (default: the most up-to-date member)")
 	completeFlag(transfer, "to", completeMembers)

@@ -26,7 +26,8 @@ a handoff. Stops on Ctrl-C or after --for.
 
 --demo runs two handoffs, kills the holder's manager and node with SIGKILL, checks the nodes'
 ledgers and exits. Exit code 0 only if nothing was signed twice, each handoff missed 0 slots and the
-kill at most 6. Slots missed while this machine stalls are shown but not judged.`,
+kill at most 2 (7 with --fixed-lease). Slots missed while this machine stalls are shown but not
+judged.`,
 		Args:    cobra.NoArgs,
 		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo\nroundtable sandbox --readers 1",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -35,7 +35,7 @@ type setting struct{ key, value string }
 func settingsOf(c wire.ClusterConfig) []setting {
 	return []setting{
 		{"cluster", c.Cluster}, {"chain_id", c.ChainID}, {"producers", strings.Join(c.Producers, ",")},
-		{"slots", strconv.FormatUint(c.Slots, 10)},
+		{"slots", strconv.FormatUint(c.Slots, 10)}, {"fixed_lease", strconv.FormatBool(c.FixedLease)},
 		{"maintenance", strconv.FormatBool(c.Maintenance)}, {"overlay", c.Overlay}, {"take_over", strconv.FormatBool(c.TakeOver)},
 	}
 }
@@ -78,7 +78,9 @@ func configGetCommand() *cobra.Command {
 	})
 }
 
-var settingKeys = []string{"cluster", "chain_id", "producers", "slots", "maintenance", "overlay", "take_over"}
+var settingKeys = []string{
+	"cluster", "chain_id", "producers", "slots", "fixed_lease", "maintenance", "overlay", "take_over",
+}
 
 func unknownSetting(key string) error {
 	return exit.Usagef("there are: "+strings.Join(settingKeys, ", "), "no setting %q", key)
@@ -91,16 +93,18 @@ func configSetCommand() *cobra.Command {
 		Long: `Changes cluster settings atomically. Needs the admin role.
 
   producers   the producer accounts that the cluster signs for, separated by commas
-  slots       how far past the current slot the lease reaches; more survive longer elections, but slow failovers
+  slots       the limit of the reserve: how far past the current slot the lease reaches when commits are slow
+  fixed_lease true: the lease always reaches that far. It outlasts longer stalls, but a failover costs that many slots
   chain_id    binds the cluster to another chain, after a first start with the wrong data; a node must be on it
   --overlay   lines of config.ini for every node, which override its own template; a rollout applies them, one node after another
   --take-over after a rollout the member whose node was restarted last takes production over
 
 Only the overlay takes time. With --wait the exit code is 0 once every node runs it, and 1 if its
 rollout fails or cannot start.`,
-		Example: "roundtable config set slots=6\nroundtable config set producers=alice,bob\n" +
+		Example: "roundtable config set slots=6\nroundtable config set fixed_lease=true\n" +
+			"roundtable config set producers=alice,bob\n" +
 			"roundtable config set --overlay overlay.ini --wait\nroundtable config set --take-over=false",
-		ValidArgs: []string{"producers=", "slots="},
+		ValidArgs: []string{"producers=", "slots=", "fixed_lease="},
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		patch, keys, err := parseSettings(args)
 		if err != nil {
@@ -182,6 +186,11 @@ func parseSettings(args []string) (patch wire.ConfigPatch, keys []string, err er
 				return patch, nil, exit.Usagef("such as slots=6", "slots must be a number, not %q", value)
 			}
 			patch.Slots = &n
+		case key == "fixed_lease":
+			if value != "true" && value != "false" {
+				return patch, nil, exit.Usagef("such as fixed_lease=true", "fixed_lease must be true or false, not %q", value)
+			}
+			patch.FixedLease = new(value == "true")
 		case key == "overlay":
 			return patch, nil, exit.Usagef("roundtable config set --overlay FILE", "the overlay is read from a file")
 		case key == "take_over":

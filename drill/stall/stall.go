@@ -26,11 +26,16 @@ const (
 	// delays it less than it delays a manager.
 	maxDelay = 50 * time.Millisecond
 
-	probeTime     = 250 * time.Millisecond // one round on an idle machine
-	minStall      = probeTime + maxDelay   // a round this long was stalled
-	longStall     = time.Second            // may outlast the lease
-	failoverSlots = 7                      // the most that a failover may cost
-	maxCPUs       = 4                      // probed
+	probeTime = 250 * time.Millisecond // one round on an idle machine
+	minStall  = probeTime + maxDelay   // a round this long was stalled
+	maxCPUs   = 4                      // probed
+
+	// A holder that is about 250 ms late is replaced, which may cost shortSlots. After a long stall its reserve may be
+	// as long as the fixed lease, and a failover cost longSlots.
+	shortStall = probeTime + 200*time.Millisecond
+	shortSlots = 2
+	longStall  = time.Second
+	longSlots  = 7
 )
 
 // Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
@@ -51,8 +56,10 @@ func (s Stall) String() string {
 // slot. A stall that outlasts the lease also costs a failover.
 func (s Stall) Covers(slot uint64) bool {
 	last := uint64(chain.SlotAt(s.To.UnixMilli())) + 2
-	if s.To.Sub(s.From) >= longStall {
-		last += failoverSlots
+	if length := s.To.Sub(s.From); length >= longStall {
+		last += longSlots
+	} else if length >= shortStall {
+		last += shortSlots
 	}
 	return uint64(chain.SlotAt(s.From.UnixMilli())) <= slot && slot <= last
 }

@@ -23,9 +23,10 @@ func TestStallsCoverOnlyNearbySlots(t *testing.T) {
 		delete(m.current, probe)
 	}
 	rounds("CPU", -299*ms, 0, 500*ms, 750*ms)
+	rounds("CPU", 5000*ms, 5400*ms) // too short for a failover
 	rounds("CPU", 10000*ms, 10700*ms)
 	rounds("disk", 10500*ms, 11200*ms) // overlaps: together they are a long stall
-	for after, want := range map[time.Duration]int{-time.Hour: 2, 11000 * ms: 1, 11200 * ms: 0} {
+	for after, want := range map[time.Duration]int{-time.Hour: 3, 11000 * ms: 1, 11200 * ms: 0} {
 		if got := m.Since(start.Add(after)); len(got) != want {
 			t.Errorf("since %v: %v, want %d stalls", after, got, want)
 		}
@@ -37,7 +38,8 @@ func TestStallsCoverOnlyNearbySlots(t *testing.T) {
 			covered = append(covered, i)
 		}
 	}
-	if want := []int{0, 1, 2, 3, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31}; !slices.Equal(covered, want) {
+	want := []int{0, 1, 2, 3, 4, 5, 10, 11, 12, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31}
+	if !slices.Equal(covered, want) {
 		t.Errorf("covered slots: %v, want %v", covered, want)
 	}
 }

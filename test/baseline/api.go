@@ -38,8 +38,8 @@ func (m *manager) handler() http.Handler {
 		}
 		reply(w, m.status(r.Context()), err)
 	})
-	mux.HandleFunc("POST /takeover", func(w http.ResponseWriter, r *http.Request) {
-		err := m.system.takeover()
+	mux.HandleFunc("POST /drain", func(w http.ResponseWriter, r *http.Request) {
+		err := m.system.drain()
 		reply(w, m.status(r.Context()), err)
 	})
 	mux.HandleFunc("GET /block/{num}", func(w http.ResponseWriter, r *http.Request) {
@@ -66,7 +66,7 @@ func reply(w http.ResponseWriter, v any, err error) {
 func (m *manager) status(ctx context.Context) Status {
 	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 	defer cancel()
-	s := Status{ID: m.cfg.ID, Kind: m.kind, Leader: m.system.leader(), Holder: m.system.produces().holds(), Paused: true}
+	s := Status{ID: m.cfg.ID, Kind: m.kind, Leader: m.system.leader(), Holder: m.system.holds(), Paused: true}
 	for _, p := range m.cfg.Peers {
 		s.Peers = append(s.Peers, p.ID)
 	}
@@ -87,12 +87,11 @@ const forwarded = "X-Baseline-Forwarded"
 
 // handoff moves production to a member and waits until it produces. A member that is not the leader forwards the request to it.
 func (m *manager) handoff(ctx context.Context, to string, passed bool) error {
-	if !m.system.produces().holds() {
-		leader := m.system.leader()
-		if passed || leader == "" || leader == m.cfg.ID {
-			return errors.New("baseline: nobody to hand production over")
+	if !m.system.holds() {
+		if passed {
+			return errNoHolder
 		}
-		p, err := m.cfg.peer(leader)
+		p, err := m.holder(ctx)
 		if err != nil {
 			return err
 		}
@@ -109,6 +108,24 @@ func (m *manager) handoff(ctx context.Context, to string, passed bool) error {
 		return err
 	}
 	return taken(ctx, p)
+}
+
+var errNoHolder = errors.New("baseline: nobody to hand production over")
+
+// holder finds the other member that leads, and asks around if this one does not know it.
+func (m *manager) holder(ctx context.Context) (Peer, error) {
+	if p, err := m.cfg.peer(m.system.leader()); err == nil {
+		return p, nil
+	}
+	for _, p := range m.cfg.Peers {
+		ctx, cancel := context.WithTimeout(ctx, askTime)
+		s, err := ask(ctx, p)
+		cancel()
+		if err == nil && s.Holder {
+			return p, nil
+		}
+	}
+	return Peer{}, errNoHolder
 }
 
 func forward(ctx context.Context, p Peer, to string) error {

@@ -21,8 +21,8 @@ type Config struct {
 	Home string `json:"home"` // folder for logs, raft's files, and the node's config and data
 	API  string `json:"api"`  // host:port to listen on
 
-	// Bind is the address for listening and dialling; the other members use Advertise. They differ if there is a proxy in between. TCP for
-	// "leader" (raft), UDP for "keepalived" (adverts).
+	// Bind is the address for listening and dialling; the other members use Advertise. They differ if there is a proxy in between. It is
+	// host:port for "leader" (raft), and an IP address for "keepalived" (adverts).
 	Bind      string `json:"bind"`
 	Advertise string `json:"advertise"`
 	Priority  int    `json:"priority"` // VRRP priority, 1 to 254
@@ -37,8 +37,7 @@ type Config struct {
 	SignatureProvider string   `json:"signature_provider"` // PUBLIC=KEY:PRIVATE
 
 	HeartbeatMs int `json:"heartbeat_ms"` // raft's heartbeat and election timeout; default 300
-	PollMs      int `json:"poll_ms"`      // interval for applying the role to the node; default 500
-	AdvertMs    int `json:"advert_ms"`    // VRRP's advert interval; default 500
+	PollMs      int `json:"poll_ms"`      // interval for applying raft's role to the node; default 500
 }
 
 // Peer is another member: its API, and its Advertise address.
@@ -68,7 +67,7 @@ func (c Config) withDefaults() (Config, error) {
 	for _, d := range []struct {
 		value *int
 		def   int
-	}{{&c.HeartbeatMs, 300}, {&c.PollMs, 500}, {&c.AdvertMs, 500}, {&c.Priority, 100}} {
+	}{{&c.HeartbeatMs, 300}, {&c.PollMs, 500}, {&c.Priority, 100}} {
 		if *d.value == 0 {
 			*d.value = d.def
 		}

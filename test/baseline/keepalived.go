@@ -2,190 +2,231 @@ package baseline
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
 	"sync"
+	"syscall"
 	"time"
 )
 
-// keepalived elects a master by VRRP adverts; notify_master resumes the node, notify_backup and notify_fault pause it.
+// keepalived runs the program of that name. The program elects the master, and its scripts resume and pause the node
+// (keepalived.conf, producer.sh). This type does only what a service manager and an operator would.
 type keepalived struct {
-	cfg   Config
-	log   *slog.Logger
-	node  *nodeos
-	conn  net.PacketConn
-	peers []net.Addr
-	hand  *hand
+	cfg  Config
+	log  *slog.Logger
+	link *net.Interface
+	dir  string
 
-	mu sync.Mutex
-	v  *vrrp
+	daemon *exec.Cmd
+	ended  chan struct{} // closed when the daemon has ended
+	err    error         // how it ended; read after ended
+
+	mu      sync.Mutex
+	undrain *time.Timer
 }
 
-// checkEvery is the interval of the health check, typical for a vrrp_script.
-const checkEvery = time.Second
+// drainTime is how long a member stays out of the election: long enough for another one to win it.
+const drainTime = 3 * time.Second
 
-func newKeepalived(cfg Config, n *nodeos, log *slog.Logger) (*keepalived, error) {
-	k := &keepalived{cfg: cfg, log: log, node: n, v: newVRRP(cfg.ID, cfg.Priority, ms(cfg.AdvertMs), time.Now())}
-	for _, p := range cfg.Peers {
-		a, err := net.ResolveUDPAddr("udp", p.Address)
-		if err != nil {
-			return nil, fmt.Errorf("baseline: peer %s: %w", p.ID, err)
-		}
-		k.peers = append(k.peers, a)
-	}
-	conn, err := net.ListenPacket("udp", cfg.Bind) //nolint:noctx // closed by leave
+func newKeepalived(ctx context.Context, cfg Config, log *slog.Logger, daemonLog io.Writer) (*keepalived, error) {
+	link, err := drillLink(cfg.Bind)
 	if err != nil {
-		return nil, fmt.Errorf("baseline: adverts: %w", err)
+		return nil, err
 	}
-	k.conn = conn
-	k.hand = newHand(n, func() bool { return k.role() == master }, ms(cfg.PollMs), log)
-	return k, nil
-}
-
-func (k *keepalived) role() role {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.v.role
-}
-
-// step runs a transition of the state machine, sends the resulting advert, and signals a change to the hand.
-func (k *keepalived) step(f func(v *vrrp, now time.Time) (send bool)) {
-	k.mu.Lock()
-	before := k.v.role
-	send := f(k.v, time.Now())
-	after, priority := k.v.role, k.v.priority
-	k.mu.Unlock()
-	if send {
-		if after != master {
-			priority = 0
-		}
-		k.send(advert{k.cfg.ID, priority})
+	k := &keepalived{cfg: cfg, log: log, link: link, dir: filepath.Join(cfg.Home, "keepalived"), ended: make(chan struct{})}
+	if err := writeFiles(k.dir, cfg, link.Name); err != nil {
+		return nil, err
 	}
-	if after != before {
-		k.log.Info("role", "role", string(after), "was", string(before))
-		k.hand.poke()
-	}
-}
-
-func (k *keepalived) send(a advert) {
-	text, err := json.Marshal(a)
-	if err != nil {
-		panic(err) // a string and a number: cannot fail
-	}
-	for _, p := range k.peers {
-		if _, err := k.conn.WriteTo(text, p); err != nil {
-			k.log.Debug("advert not sent", "to", p.String(), "err", err)
+	if k.holds() { // the namespace outlives a killed host, whose reboot would have removed the address
+		remove := exec.CommandContext(ctx, "ip", "address", "delete", virtualAddress+"/32", "dev", link.Name)
+		if out, err := remove.CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("baseline: remove the virtual address: %w: %s", err, out)
 		}
 	}
+	return k, k.start(daemonLog)
 }
 
-func (k *keepalived) run(ctx context.Context, _ <-chan struct{}) {
-	var all sync.WaitGroup
-	defer all.Wait()
-	all.Go(func() { k.listen(ctx) })
-	all.Go(func() { k.watch(ctx) })
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			_ = k.conn.SetReadDeadline(time.Now()) // ends listen; sending adverts still works
-			return
-		case <-tick.C:
-			k.step(func(v *vrrp, now time.Time) bool { return v.tick(now) })
+func (k *keepalived) file(name string) string { return filepath.Join(k.dir, name) }
+
+// start starts the daemon as the first process of a PID namespace. When it is killed, or this process is, the kernel
+// kills all its children too. Otherwise the VRRP process would outlive it and send a last advert, which a dead host cannot.
+func (k *keepalived) start(log io.Writer) error {
+	k.daemon = exec.Command("keepalived", "--dont-fork", "--vrrp", "--log-console", "--no-syslog", //nolint:noctx // leave ends it
+		"--use-file", k.file(confFile), "--pid", k.file("keepalived.pid"), "--vrrp_pid", k.file("vrrp.pid"))
+	k.daemon.Dir, k.daemon.Env, k.daemon.Stdout, k.daemon.Stderr = k.dir, scriptEnv(k.cfg), log, log
+	k.daemon.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // the parent-death signal refers to the forking thread
+		defer runtime.UnlockOSThread()
+		err := k.daemon.Start()
+		started <- err
+		if err == nil {
+			k.err = k.daemon.Wait()
+			close(k.ended)
 		}
+	}()
+	if err := <-started; err != nil {
+		return fmt.Errorf("baseline: %w", err)
 	}
+	return nil
 }
 
-func (k *keepalived) listen(ctx context.Context) {
-	buf := make([]byte, 1500)
-	for ctx.Err() == nil {
-		n, _, err := k.conn.ReadFrom(buf)
-		if err != nil {
-			continue // the final deadline, or a peer's closed port
-		}
-		var a advert
-		if err := json.Unmarshal(buf[:n], &a); err != nil {
-			k.log.Warn("strange packet", "err", err)
-			continue
-		}
-		k.step(func(v *vrrp, now time.Time) bool { return v.receive(a, now) })
-	}
-}
-
-// watch is the health check: get_info answers and, on the master, the head advances.
-func (k *keepalived) watch(ctx context.Context) {
-	tick := time.NewTicker(checkEvery)
-	defer tick.Stop()
-	verdict := check{well: true}
-	var last head
-	var led bool // whether it was the master at the last check
+// run drains the member when its node exits, as an ExecStopPost of nodeos' unit would: the track script takes two seconds.
+func (k *keepalived) run(ctx context.Context, died <-chan struct{}) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-		}
-		leads := k.role() == master
-		h, _, err := k.node.info(ctx)
-		good := err == nil && (!leads || !led || h.num > last.num)
-		last, led = h, leads
-		if verdict.add(good) {
-			k.log.Warn("health", "well", verdict.well, "err", err)
-			k.step(func(v *vrrp, now time.Time) bool { return v.health(verdict.well, now) })
+		case <-k.ended:
+			return
+		case <-died:
+			if err := k.drain(); err != nil {
+				k.log.Warn("the member was not drained", "err", err)
+			}
 		}
 	}
 }
 
-func (k *keepalived) produces() *hand { return k.hand }
+func (k *keepalived) holds() bool { return hasAddress(k.link, virtualAddress) }
 
+// leader is known only to the master: keepalived does not tell whose adverts a backup hears.
 func (k *keepalived) leader() string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.v.master
+	if k.holds() {
+		return k.cfg.ID
+	}
+	return ""
 }
 
-// handoff follows the operator's runbook: pause this node, verify it, wait a moment, start the other one.
-func (k *keepalived) handoff(ctx context.Context, to Peer) error {
-	if err := k.hand.release(ctx); err != nil {
+// drain puts keepalived into its fault state for drainTime. A master tells the others, which then do not wait for it.
+func (k *keepalived) drain() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.undrain != nil {
+		k.undrain.Stop()
+	}
+	k.undrain = time.AfterFunc(drainTime, func() {
+		if err := os.WriteFile(k.file(drainFile), []byte("0\n"), 0o600); err != nil {
+			k.log.Error("the member stays drained", "err", err)
+		}
+	})
+	return os.WriteFile(k.file(drainFile), []byte("1\n"), 0o600)
+}
+
+// release pauses the node and waits for its last block. The scripts do not resume it while releasedFile exists.
+func (k *keepalived) release(ctx context.Context) error {
+	if err := os.WriteFile(k.file(releasedFile), nil, 0o600); err != nil {
+		return fmt.Errorf("baseline: %w", err)
+	}
+	if err := k.script(ctx, "pause"); err != nil {
 		return err
 	}
-	defer k.hand.keep()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.API+"/takeover", nil)
+	wait(ctx, lastBlock)
+	return ctx.Err()
+}
+
+// keep ends a release: the node is resumed if this member is still the master.
+func (k *keepalived) keep(ctx context.Context) error {
+	return errors.Join(os.Remove(k.file(releasedFile)), k.script(ctx, "apply"))
+}
+
+func (k *keepalived) script(ctx context.Context, verb string) error {
+	c := exec.CommandContext(ctx, "/bin/bash", scriptFile, verb)
+	c.Dir, c.Env = k.dir, scriptEnv(k.cfg)
+	if err := c.Run(); err != nil {
+		return fmt.Errorf("baseline: %s %s: %w", scriptFile, verb, err)
+	}
+	return nil
+}
+
+// handoff is an operator's runbook, because VRRP cannot name a successor: check the successor, drain the other backups,
+// pause the node, wait for its last block, check the successor again, and drain the master.
+func (k *keepalived) handoff(ctx context.Context, to Peer) (err error) {
+	if err := ready(ctx, to); err != nil {
+		return err
+	}
+	k.drainOthers(ctx, to)
+	defer func() { err = errors.Join(err, k.keep(ctx)) }()
+	if err := k.release(ctx); err != nil {
+		return err
+	}
+	if err := ready(ctx, to); err != nil {
+		return err
+	}
+	if err := k.drain(); err != nil {
+		return err
+	}
+	for k.holds() && ctx.Err() == nil {
+		wait(ctx, 10*time.Millisecond)
+	}
+	return ctx.Err()
+}
+
+// ready is nil if a member and its node answer.
+func ready(ctx context.Context, p Peer) error {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	s, err := ask(ctx, p)
+	if err == nil && !s.NodeUp {
+		err = fmt.Errorf("baseline: the node of %s does not answer: %s", p.ID, s.Error)
+	}
+	return err
+}
+
+// drainOthers makes a member the only candidate. A backup that does not answer is probably none, and does not stop the handoff.
+func (k *keepalived) drainOthers(ctx context.Context, to Peer) {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, p := range k.cfg.Peers {
+		if p != to {
+			all.Go(func() {
+				if err := drainPeer(ctx, p); err != nil {
+					k.log.Warn("a backup was not drained", "err", err)
+				}
+			})
+		}
+	}
+	all.Wait()
+}
+
+func drainPeer(ctx context.Context, p Peer) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.API+"/drain", nil)
 	if err != nil {
-		return fmt.Errorf("baseline: handoff: %w", err)
+		return fmt.Errorf("baseline: %w", err)
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return fmt.Errorf("baseline: handoff: %w", err)
+		return fmt.Errorf("baseline: ask %s: %w", p.ID, err)
 	}
-	if err := answer(resp, nil); err != nil {
-		return err
-	}
-	k.step(func(v *vrrp, now time.Time) bool { v.resign(now); return false })
-	return nil
+	return answer(resp, nil)
 }
 
-// takeover makes this member the master at the operator's request.
-func (k *keepalived) takeover() error {
-	if k.role() == fault {
-		return errors.New("baseline: the health check fails here")
-	}
-	k.step(func(v *vrrp, now time.Time) bool { v.become(now); return true })
-	return nil
-}
-
-// leave sends the final advert if this member is the master.
+// leave pauses the node before it stops the daemon, which sends its last advert without waiting for notify_stop.
 func (k *keepalived) leave(ctx context.Context) error {
-	if k.role() == master {
-		if err := k.hand.release(ctx); err != nil {
+	select {
+	case <-k.ended:
+		return fmt.Errorf("baseline: keepalived ended by itself: %s", k.daemon.ProcessState)
+	default:
+	}
+	if k.holds() {
+		if err := k.release(ctx); err != nil {
 			k.log.Warn("the node was not paused", "err", err)
 		}
-		k.step(func(v *vrrp, now time.Time) bool { return v.health(false, now) })
 	}
-	return k.conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = k.daemon.Process.Kill() })()
+	_ = k.daemon.Process.Signal(syscall.SIGTERM) // fails only if it has ended
+	<-k.ended
+	if k.err != nil {
+		return fmt.Errorf("baseline: keepalived: %w", k.err)
+	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -84,6 +85,9 @@ func (nothing) Restore(r io.ReadCloser) error { return r.Close() }
 
 // run passes leadership changes to the hand, and gives up leadership while the local node is unusable.
 func (l *leaderSigns) run(ctx context.Context, died <-chan struct{}) {
+	var hand sync.WaitGroup
+	defer hand.Wait()
+	hand.Go(func() { l.hand.run(ctx) })
 	check := time.NewTicker(ms(l.cfg.PollMs))
 	defer check.Stop()
 	for {
@@ -117,7 +121,7 @@ func (l *leaderSigns) giveUp(ctx context.Context) {
 	}
 }
 
-func (l *leaderSigns) produces() *hand { return l.hand }
+func (l *leaderSigns) holds() bool { return l.hand.holds() }
 
 func (l *leaderSigns) leader() string {
 	_, id := l.raft.LeaderWithID()
@@ -136,8 +140,8 @@ func (l *leaderSigns) handoff(ctx context.Context, to Peer) error {
 	return nil
 }
 
-// takeover is not needed: raft moves leadership.
-func (l *leaderSigns) takeover() error {
+// drain is not needed: raft can name the successor.
+func (l *leaderSigns) drain() error {
 	return errors.New("baseline: leadership moves by raft")
 }
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -28,12 +27,17 @@ func start(t *testing.T, kind string) *cluster {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
+	if kind == Keepalived {
+		needKeepalived(t)
+	}
 	dir, err := os.MkdirTemp("", "rt-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	program := filepath.Join(built, "baseline")
-	s, err := drill.NewSandbox(drill.Options{Dir: dir, Roundtable: program, Nodeos: filepath.Join(built, "simnodeos"), Baseline: kind})
+	s, err := drill.NewSandbox(drill.Options{
+		Dir: dir, Roundtable: program, Nodeos: filepath.Join(built, "simnodeos"), Baseline: kind, Namespaces: kind == Keepalived,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +48,6 @@ func start(t *testing.T, kind string) *cluster {
 	t.Cleanup(machine.Close)
 	c := &cluster{Sandbox: s, t: t, machine: machine}
 	t.Cleanup(func() {
-		http.DefaultClient.CloseIdleConnections()
 		if err := s.Kill(); err != nil {
 			t.Error(err)
 		}
@@ -71,6 +74,20 @@ func (c *cluster) settle() {
 	}
 }
 
+// status asks a member with the sandbox's client, which reaches into network namespaces.
+func status(ctx context.Context, m *drill.Member) (s Status, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.API+"/status", nil)
+	if err != nil {
+		return s, err
+	}
+	resp, err := m.Client().Do(req)
+	if err != nil {
+		return s, err
+	}
+	err = answer(resp, &s)
+	return s, err
+}
+
 // producing lists the members that want their nodes to produce.
 func (c *cluster) producing(ctx context.Context) []*drill.Member {
 	var list []*drill.Member
@@ -79,7 +96,7 @@ func (c *cluster) producing(ctx context.Context) []*drill.Member {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		s, err := ask(ctx, Peer{ID: m.ID, API: m.API})
+		s, err := status(ctx, m)
 		cancel()
 		if err == nil && s.Holder && !s.Paused {
 			list = append(list, m)
@@ -112,7 +129,7 @@ func (c *cluster) blocks(m *drill.Member, n uint32) {
 	defer cancel()
 	var from uint32
 	for {
-		s, err := ask(ctx, Peer{ID: m.ID, API: m.API})
+		s, err := status(ctx, m)
 		switch {
 		case err == nil && from == 0:
 			from = s.HeadNum
@@ -242,13 +259,12 @@ func TestFrozenManagerSignsTwice(t *testing.T) {
 	kinds(t, func(t *testing.T, kind string) {
 		c := start(t, kind)
 		frozen := c.holder()
-		pid := frozen.PID()
-		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		if err := c.Freeze(frozen, drill.Manager); err != nil {
 			t.Fatal(err)
 		}
 		c.holder(frozen.ID)
 		wait(t.Context(), 3*time.Second)
-		if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
+		if err := c.Thaw(frozen, drill.Manager); err != nil {
 			t.Fatal(err)
 		}
 		c.settle()

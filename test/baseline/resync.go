@@ -15,7 +15,7 @@ const resyncEvery = 2 * time.Second
 // two nodes producing at the same time: their irreversible blocks differ.
 func (m *manager) resync(ctx context.Context) {
 	for wait(ctx, resyncEvery); ctx.Err() == nil; wait(ctx, resyncEvery) {
-		if m.system.produces().holds() {
+		if m.system.holds() {
 			continue
 		}
 		for _, p := range m.cfg.Peers {

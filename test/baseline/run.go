@@ -15,16 +15,16 @@ import (
 
 // system is one of the conventional ways to select the leader.
 type system interface {
-	// run runs until ctx ends. died signals a node that exited unexpectedly.
+	// run runs until ctx ends, or until the system fails: leave reports that. died signals a node that exited unexpectedly.
 	run(ctx context.Context, died <-chan struct{})
-	// produces returns the hand that controls the node.
-	produces() *hand
+	// holds reports whether this member wants its node to produce.
+	holds() bool
 	// leader is the leader according to this member; "" for none.
 	leader() string
 	// handoff gives production to a peer; called on the leader.
 	handoff(ctx context.Context, to Peer) error
-	// takeover starts production at the request of the previous leader.
-	takeover() error
+	// drain keeps this member from being elected for a moment, at the request of a leader that hands over to another one.
+	drain() error
 	// leave gives up production permanently and in order. Called after run has ended.
 	leave(ctx context.Context) error
 }
@@ -64,7 +64,7 @@ func Run(ctx context.Context, kind string, cfg Config, logTo io.Writer) error {
 	case Leader:
 		m.system, err = newLeader(cfg, m.node, log, logTo)
 	case Keepalived:
-		m.system, err = newKeepalived(cfg, m.node, log)
+		m.system, err = newKeepalived(ctx, cfg, log, logTo)
 	default:
 		err = fmt.Errorf("baseline: no kind %q", kind)
 	}
@@ -77,16 +77,14 @@ func Run(ctx context.Context, kind string, cfg Config, logTo io.Writer) error {
 	nodeLife, stopNode := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopNode()
 	all.Go(func() { m.child.run(nodeLife) })
-	handLife, dropHand := context.WithCancel(context.WithoutCancel(ctx))
-	defer dropHand()
-	all.Go(func() { m.system.produces().run(handLife) })
 
-	all.Go(func() { m.resync(ctx) })
-	m.system.run(ctx, m.child.died)
+	running, stop := context.WithCancel(ctx)
+	all.Go(func() { m.resync(running) })
+	m.system.run(running, m.child.died)
+	stop()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
 	defer cancel()
 	err = m.system.leave(last)
-	dropHand()
 	stopNode()
 	err = errors.Join(err, server.Close())
 	all.Wait()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/meter"
 )
@@ -15,6 +16,9 @@ func Lease(w *term.Printer, l wire.Lease) {
 	w.Para("", "lease     ", leaseLine(l))
 	if l.Epoch > 0 {
 		w.Para("", "granted   ", fmt.Sprintf("from slot %d (%s); now is slot %d", l.First, DateTime(l.FirstAt), l.Slot))
+	}
+	if l.Reserve != nil {
+		w.Para("", "reserve   ", reserveLine(*l.Reserve))
 	}
 	w.Line("")
 	rows := [][]any{}
@@ -46,9 +50,22 @@ func leaseLine(l wire.Lease) string {
 	case l.SlotsLeft < 0:
 		return fmt.Sprintf("epoch %d, of %s, ended with slot %d, %s ago: %s", l.Epoch, l.Holder, l.Last,
 			Plural(int(-l.SlotsLeft), "slot"), l.Reason)
+	case l.Last < l.Slot:
+		return fmt.Sprintf("epoch %d, %s may sign up to slot %d (%s), and its next extension is due: %s", l.Epoch, l.Holder,
+			l.Last, clockMillis(l.LastAt), l.Reason)
 	}
 	return fmt.Sprintf("epoch %d, %s may sign up to slot %d (%s), %s from now: %s", l.Epoch, l.Holder, l.Last,
 		clockMillis(l.LastAt), Plural(int(l.SlotsLeft), "slot"), l.Reason)
+}
+
+func reserveLine(r wire.Reserve) string {
+	switch {
+	case r.Ms == nil:
+		return "unknown: " + r.Reason
+	case r.Fixed:
+		return fmt.Sprintf("fixed at %s: %s", Plural(int(*r.Ms/chain.SlotMillis), "slot"), r.Reason)
+	}
+	return fmt.Sprintf("%d ms of at most %d: %s", *r.Ms, r.LimitMs, r.Reason)
 }
 
 // Raft prints the raft state of members.

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/drill"
+)
+
+func drillSoakCommand() *cobra.Command {
+	var p drill.SoakPlan
+	var file string
+	c := &cobra.Command{
+		Use:   "soak",
+		Short: "Compare the adaptive and the fixed lease on a busy machine",
+		Long: `Runs two clusters side by side, one with the adaptive lease and one with the fixed lease, while
+transactions and jobs run and every core is kept busy. Reports for each the slots missed and signed
+twice, failovers and elections, and the machine's CPU use. After Ctrl-C it reports the time so far.
+
+Exit code 0 if the soak ran to its end, nothing was signed twice and jobs were done; 1 otherwise, 2
+for a usage error. Missed slots and failovers do not affect it.`,
+		Args: cobra.NoArgs, Example: "roundtable drill soak --for 1h",
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if p.Length < 10*time.Second || p.Every < time.Second {
+				return exit.Usagef("at least --for 10s and --every 1s", "--for %s --every %s", p.Length, p.Every)
+			}
+			ctx, stop := interruptible(cmd)
+			defer stop()
+			keep := p.Sandbox.Dir != ""
+			if !keep {
+				if p.Sandbox.Dir, err = os.MkdirTemp("", "roundtable-"); err != nil {
+					return err
+				}
+			}
+			p.Progress = cmd.ErrOrStderr()
+			reports, err := drill.Soak(ctx, p)
+			if len(reports) > 0 {
+				drill.WriteTable(cmd.OutOrStdout(), reports)
+				err = errors.Join(err, writeReport(file, func(w io.Writer) error { return drill.WriteJSON(w, reports) }))
+			}
+			if anyFailed(reports) {
+				err = errors.Join(err, errDrill)
+			}
+			eventful := func(r drill.Report) bool { return r.Missed.Total+r.FalseFailovers > 0 }
+			if !keep && err == nil && !slices.ContainsFunc(reports, eventful) {
+				return os.RemoveAll(p.Sandbox.Dir)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers are left in %s\n", p.Sandbox.Dir)
+			return err
+		},
+	}
+	f := c.Flags()
+	f.DurationVar(&p.Length, "for", 10*time.Minute, "run time")
+	f.DurationVar(&p.Every, "every", time.Minute, "time between progress lines")
+	f.StringVar(&file, "json", "", "JSON report file")
+	clusterFlags(c, &p.Sandbox)
+	return c
+}

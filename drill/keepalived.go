@@ -1,0 +1,113 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// keepalivedTools are the programs that the keepalived baseline runs, with their Debian packages.
+var keepalivedTools = []struct{ program, from string }{
+	{"keepalived", "keepalived"}, {"ip", "iproute2"}, {"nft", "nftables"},
+	{"bash", "bash"}, {"ping", "iputils-ping"}, {"flock", "util-linux"},
+}
+
+var keepalivedBanner = regexp.MustCompile(`(?m)^Keepalived v(\S+)`)
+
+// keepalivedVersion is the version of the installed keepalived. The error says why it cannot run in a sandbox with these options.
+func keepalivedVersion(ctx context.Context, o Options) (string, error) {
+	if os.Geteuid() != 0 { // before the programs: another user's PATH lacks some that are installed
+		return "", errors.New("it runs in network namespaces, which need root")
+	}
+	var missing []string
+	for _, tool := range keepalivedTools {
+		if _, err := exec.LookPath(tool.program); err != nil {
+			missing = append(missing, tool.from)
+		}
+	}
+	if len(missing) > 0 {
+		return "", fmt.Errorf("not installed: %s", strings.Join(missing, ", "))
+	}
+	if err := checkBridge(); errors.Is(err, errNoRoot) {
+		return "", errors.New("it runs in network namespaces, which need the capability CAP_SYS_ADMIN")
+	} else if err != nil {
+		return "", err
+	}
+	if o.Latency > 0 && checkDelay() != nil {
+		return "", errors.New("it runs in network namespaces, where --latency needs tc and netem in the kernel")
+	}
+	out, err := exec.CommandContext(ctx, "keepalived", "--version").CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("keepalived --version: %w", err)
+	}
+	found := keepalivedBanner.FindSubmatch(out)
+	if found == nil {
+		return "", errors.New("keepalived --version names no version")
+	}
+	return string(found[1]), nil
+}
+
+// keepalivedNote tells the reader of a report which keepalived ran, and where its conditions were not Roundtable's.
+func keepalivedNote(version string, p Plan) string {
+	note := "keepalived is version " + version
+	if !p.Sandbox.Namespaces {
+		note += "; it ran in network namespaces and the others did not (--netns puts all there)"
+		if p.Scenario == "mix" && checkDelay() != nil {
+			note += ", so only its packet loss came without latency"
+		}
+	}
+	note += "; a freeze of the manager stops keepalived and its scripts, and a kill of the manager ends nodeos too"
+	if p.Scenario == "mix" {
+		note += "; a stalled disk and a slow signer do nothing to either baseline, and a wrong clock reaches only their nodeos"
+	}
+	return note
+}
+
+// vrrpPriority spreads the members' priorities as far as it can: a backup waits longer the lower its priority is, and
+// backups that wait about equally long both become masters.
+func vrrpPriority(s *Sandbox, m *Member) int {
+	return 250 - 240*slices.Index(s.Members, m)/max(1, len(s.Members)-1)
+}
+
+// ofKeepalived reports whether a process is a member's keepalived or was started by it: those have a PID namespace of
+// their own. For the faults they are part of the manager.
+func (s *Sandbox) ofKeepalived(pid int) bool {
+	if s.opts.Baseline != Keepalived {
+		return false
+	}
+	own, _ := os.Readlink("/proc/self/ns/pid")
+	its, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", pid))
+	return err == nil && its != own
+}
+
+// freezeKeepalived stops what there is of keepalived below a process that has stopped. Parents come first: one that
+// has stopped starts no more children.
+func (s *Sandbox) freezeKeepalived(ctx context.Context, m *Member, parent int) error {
+	if s.opts.Baseline != Keepalived {
+		return nil
+	}
+	pids, err := children(parent)
+	if err != nil {
+		return err
+	}
+	for _, pid := range pids {
+		if !s.ofKeepalived(pid) {
+			continue
+		}
+		if err := m.freeze(ctx, pid); errors.Is(err, syscall.ESRCH) {
+			continue // a script that has ended
+		} else if err != nil {
+			return err
+		}
+		if err := s.freezeKeepalived(ctx, m, pid); err != nil {
+			return err
+		}
+	}
+	return nil
+}

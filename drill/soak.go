@@ -1,0 +1,202 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// SoakPlan is the order for a soak.
+type SoakPlan struct {
+	Length   time.Duration
+	Every    time.Duration // between progress lines; default a minute
+	Sandbox  Options       // of both clusters; Dir is needed, and FixedLease is ignored
+	Progress io.Writer     // nil for none
+}
+
+// Soak runs two clusters side by side, one with the adaptive lease and one with the fixed lease, while transactions and
+// jobs run and every core is kept busy. It returns a report for each. If ctx ends early, they cover the time until then.
+func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
+	if p.Length <= 0 || p.Every < 0 || p.Sandbox.Dir == "" {
+		return nil, errors.New("drill: a soak needs a length and a folder")
+	}
+	progress := cmp.Or[io.Writer](p.Progress, io.Discard)
+	pair := []*soaked{{lease: "adaptive"}, {lease: "fixed"}}
+	both := func(f func(*soaked) error) error {
+		errs := make([]error, len(pair))
+		var wg sync.WaitGroup
+		for i, c := range pair {
+			wg.Go(func() { errs[i] = f(c) })
+		}
+		wg.Wait()
+		return errors.Join(errs...)
+	}
+	defer func() { err = errors.Join(err, both(func(c *soaked) error { return c.close(ctx) })) }()
+	if err := both(func(c *soaked) error { return c.start(ctx, p.Sandbox) }); err != nil {
+		return nil, err
+	}
+	load := pair[0]
+	if err := load.keepBusy(); err != nil {
+		return nil, err
+	}
+	cpu, err := readCPU()
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	if err := both(func(c *soaked) error { return c.begin(ctx, began) }); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(progress, "both clusters produce; %d processes keep the cores busy for %s\n", len(load.load), p.Length)
+	var broken error
+	for end := began.Add(p.Length); time.Now().Before(end); {
+		length := min(time.Until(end), cmp.Or(p.Every, time.Minute))
+		if broken = both(func(c *soaked) error { return c.watch(ctx, length) }); broken != nil {
+			broken = cmp.Or(ctx.Err(), broken) // an interruption ends both, and is one error
+			break
+		}
+		for _, c := range pair {
+			fmt.Fprintf(progress, "%8s  %-8s  %s\n", time.Since(began).Round(time.Second), c.lease, c.progress(ctx, cpu))
+		}
+	}
+	used, err := cpu.usedSince()
+	last := slotAt(time.Now()) - 1
+	err = errors.Join(err, load.calm(), both(func(c *soaked) error { return c.finish(ctx, last, used) }))
+	for _, c := range pair {
+		if broken != nil {
+			c.report.Note = fmt.Sprintf("broken off after %s", slotTime(last).Sub(began).Round(time.Second))
+		}
+		reports = append(reports, c.report)
+	}
+	return reports, errors.Join(broken, err)
+}
+
+// SoakCounts are what a soak counts besides slots.
+type SoakCounts struct {
+	Failovers  int     `json:"failovers"`   // new epochs of the lease
+	Elections  int     `json:"elections"`   // new terms of raft, also by a transfer of the leadership
+	JobsDone   int     `json:"jobs_done"`   // firings
+	CPUPercent float64 `json:"cpu_percent"` // of all cores of the machine
+}
+
+// String puts the counts in one line.
+func (c SoakCounts) String() string {
+	return fmt.Sprintf("failovers %d, elections %d, jobs done %d, machine's CPU %.1f %%",
+		c.Failovers, c.Elections, c.JobsDone, c.CPUPercent)
+}
+
+// soaked is one cluster of a soak.
+type soaked struct {
+	drill
+	lease  string
+	began  time.Time
+	before SoakCounts // at that time
+	report Report
+	closed bool
+}
+
+func (c *soaked) start(ctx context.Context, o Options) (err error) {
+	o.Dir, o.FixedLease = filepath.Join(o.Dir, "soak-"+c.lease), c.lease == "fixed"
+	if c.Sandbox, err = NewSandbox(o); err != nil {
+		return err
+	}
+	c.report = Report{Scenario: "soak-" + c.lease, System: c.system.name(), Runs: 1, Fence: "gate", Nodeos: c.opts.Nodeos,
+		LatencyMs: o.Latency.Milliseconds(), Setup: Plan{Sandbox: o}.setup(), Dir: o.Dir}
+	for name, text := range c.exampleJobs() {
+		if err := os.WriteFile(filepath.Join(c.JobsDir(), name+".toml"), []byte(text), 0o600); err != nil {
+			return fmt.Errorf("drill: %w", err)
+		}
+	}
+	if err := c.Start(); err != nil {
+		return err
+	}
+	if err := c.settle(ctx); err != nil {
+		return err
+	}
+	return errors.Join(c.checkLease(ctx), c.apart(ctx))
+}
+
+func (c *soaked) begin(ctx context.Context, at time.Time) (err error) {
+	c.began = at
+	c.before, err = c.counts(ctx)
+	return err
+}
+
+// counts asks the cluster for its counts since the soak began.
+func (c *soaked) counts(ctx context.Context) (SoakCounts, error) {
+	o, err := c.Overview(ctx)
+	if err != nil {
+		return SoakCounts{}, err
+	}
+	m, err := c.Member(o.Member)
+	if err != nil {
+		return SoakCounts{}, err
+	}
+	list, err := m.APIClient().Jobs(ctx)
+	n := SoakCounts{
+		Failovers: int(o.Lease.Epoch) - c.before.Failovers, Elections: int(o.Term) - c.before.Elections,
+		JobsDone: -c.before.JobsDone,
+	}
+	for _, job := range list.Jobs {
+		n.JobsDone += int(job.Counts.Done)
+	}
+	return n, err
+}
+
+// progress says what has been counted so far, or why that is unknown.
+func (c *soaked) progress(ctx context.Context, cpu cpuTimes) string {
+	last := slotAt(time.Now()) - after // the newest blocks may be on their way
+	counts, err1 := c.counts(ctx)
+	ledger, err2 := c.signatures()
+	err3 := c.Remember(ctx)
+	chain, err4 := c.Chain(ctx, 2)
+	used, err5 := cpu.usedSince()
+	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
+		return "unknown: " + err.Error()
+	}
+	counts.CPUPercent = used
+	due, missed := Missed(chain, c.Schedule(), []string{c.Producer}, slotAt(c.began)+1, last)
+	return fmt.Sprintf("missed %d of %d, signed twice %d, %s", len(missed), due, len(Doubles(ledger)), counts)
+}
+
+// finish ends the cluster and lets the checker count.
+func (c *soaked) finish(ctx context.Context, last uint64, cpu float64) error {
+	ctx = context.WithoutCancel(ctx)
+	r, first := &c.report, slotAt(c.began)+1
+	counts, err := c.counts(ctx)
+	if err != nil {
+		r.Failures = append(r.Failures, "failovers, elections and jobs are unknown: "+err.Error())
+	} else {
+		counts.CPUPercent, r.Soak = cpu, &counts
+		if counts.JobsDone == 0 {
+			r.Failures = append(r.Failures, "no job was done")
+		}
+	}
+	r.Revived = c.revived
+	r.Events = []Event{{Run: 1, What: "soak", Harmless: true, At: c.began, PreparedAt: c.began, FirstSlot: first, LastSlot: last}}
+	if err := c.check(ctx, r, first, last, func() error { return c.close(ctx) }); err != nil {
+		r.Failures = append(r.Failures, err.Error())
+		return err
+	}
+	r.FirstBlockMs, r.Events[0].FirstBlockMs = Spread{}, 0 // there is no fault to count from
+	if c.opts.FullBlocks {
+		r.requireAhead()
+	}
+	return nil
+}
+
+func (c *soaked) close(ctx context.Context) error {
+	if c.Sandbox == nil || c.closed {
+		return nil
+	}
+	c.closed = true
+	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+	defer cancel()
+	return errors.Join(c.calm(), c.Close(stop))
+}
