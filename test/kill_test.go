@@ -120,13 +120,15 @@ func TestKillAtEveryStep(t *testing.T) {
 func (b *sandbox) kill(c cell) time.Duration {
 	b.T.Helper()
 	ctx := b.T.Context()
-	source, target, leader := b.arrange(c)
-	if c.moment != "" {
-		b.HoldAll(c.moment)
-	}
+	var source, target, leader string
 	var started wire.Started
 	// After the first block that follows a gap, all members seem to lag by the length of the gap, until their next reports.
-	b.Eventually(10*time.Second, c.String()+": the handoff to be taken", func(ctx context.Context) (err error) {
+	b.Eventually(20*time.Second, c.String()+": the handoff to be taken", func(ctx context.Context) (err error) {
+		if source == "" || b.View().Holder() != source { // a stall of the machine can move the lease
+			b.HoldAll("")
+			source, target, leader = b.arrange(c)
+			b.HoldAll(c.moment)
+		}
 		started, err = b.Get(leader).APIClient().Handoff(ctx, wire.HandoffRequest{To: target, When: "now"})
 		return err
 	})

@@ -15,7 +15,7 @@ import (
 	"roundtable/test/box"
 )
 
-// beforeJobs is a commit whose program cannot read the log entries of jobs.
+// beforeJobs is a commit whose program cannot read the log entries of jobs, and has only the fixed lease.
 const beforeJobs = "7c0f58b"
 
 // TestRollsWithJobFiles upgrades a producing cluster that has a job file on every member already. The job starts only

@@ -200,6 +200,10 @@ func buildAt(t *testing.T, commit string) string {
 	case err != nil:
 		t.Skipf("this checkout has no commit %s, so there is no older program to roll from: %s", commit, full)
 	}
+	program := filepath.Join(built, "at-"+full[:7], "roundtable")
+	if _, err := os.Stat(program); err == nil { // for an earlier test
+		return program
+	}
 	dir := t.TempDir()
 	tree := filepath.Join(dir, "tree")
 	archive := filepath.Join(dir, "tree.tar")
@@ -207,7 +211,6 @@ func buildAt(t *testing.T, commit string) string {
 		t.Fatalf("git archive %s: %v: %s", full, err, out)
 	}
 	box.Must(t, os.Mkdir(tree, 0o700))
-	program := filepath.Join(dir, "at-"+full[:7], "roundtable")
 	for _, c := range []*exec.Cmd{
 		exec.CommandContext(t.Context(), "tar", "-xf", archive, "-C", tree),
 		exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program, "./cmd/roundtable"),

@@ -126,7 +126,7 @@ func TestAKeyThatIsRemovedTooEarly(t *testing.T) {
 	c.shows(old+" was removed from the key file of member "+standby.ID+".*"+old+": active, registered; retained on m1, m2, m3", "")
 	c.register(c.next.Public())
 	c.activate(12)
-	c.shows(next+": active, registered; ready on all members", old)
+	c.shows(next+": active, registered; ready on all members", old[:11]) // status shortens a key that it no longer knows
 	if left := box.Grep(t, c.Dir, c.old.Export()); len(left) > 0 {
 		t.Errorf("the old key is still in %v", left)
 	}

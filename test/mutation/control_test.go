@@ -52,7 +52,7 @@ var controlMutants = []mutant{
 	},
 	{
 		name: "leader: waits for the range of a process that is gone", guard: incarnation, file: "cluster/control/lease.go",
-		edits: []string{"case l.Open() && holder.Incarnation == l.Incarnation && in.now < l.Last:", "case l.Open() && (true || holder.Incarnation == l.Incarnation) && in.now < l.Last:"},
+		edits: []string{"case l.Open() && holder.Incarnation == l.Incarnation && (in.now < l.Last || in.awaited):", "case l.Open() && (true || holder.Incarnation == l.Incarnation) && (in.now < l.Last || in.awaited):"},
 		pkg:   "cluster/control", by: []string{"TestPlanLease"},
 		world: "a holder that was restarted quickly waits for its own old range: up to L slots more are missed (nothing doubles)",
 	},
@@ -64,7 +64,7 @@ var controlMutants = []mutant{
 	},
 	{
 		name: "target: does not wait", guard: lastBlock, file: "cluster/control/production.go",
-		edits: []string{"case !in.hasAfter && in.waited < chain.SlotMillis*time.Millisecond:", "case false:"},
+		edits: []string{"case !in.hasAfter && in.patience > 0:", "case false:"},
 		pkg:   "cluster/control", by: []string{"TestResumeWaitsForTheLastBlock", "TestPlanProduction"},
 		world: "the target builds on its own head: on an 80 ms link each handoff orphans a block (14 of 14 when it was measured)",
 	},
@@ -94,7 +94,7 @@ var controlMutants = []mutant{
 	},
 	{
 		name: "node runs on when the range is used up", guard: pausedAlways, file: "cluster/control/production.go",
-		edits: []string{"case in.now > in.lease.Last:", "case false:"},
+		edits: []string{"case in.now > in.lease.Last+patientSlots:", "case false:"},
 		pkg:   "cluster/control", by: []string{"TestAnUnpausedNodeMaySign", "TestPlanProduction"},
 		world: "the same at a holder that is cut off from the others",
 	},
@@ -136,7 +136,7 @@ var controlMutants = []mutant{
 	},
 	{
 		name: "leader: grants while the lease is held", guard: leaderGrace, file: "cluster/control/lease.go",
-		edits: []string{"case l.Open() && holder.Incarnation == l.Incarnation && in.now < l.Last:", "case false && holder.Incarnation == l.Incarnation:"},
+		edits: []string{"case l.Open() && holder.Incarnation == l.Incarnation && (in.now < l.Last || in.awaited):", "case false && holder.Incarnation == l.Incarnation:"},
 		pkg:   "cluster/control", by: []string{"TestAnElectionMovesNothing", "TestPlanLease"},
 		world: "the lease gets a new epoch each slot, its range moving ahead of the clock: production comes and goes",
 	},
@@ -171,8 +171,8 @@ var controlMutants = []mutant{
 		world: "as above, for every kind of entry",
 	},
 	{
-		name: "holder: asks for any reach", guard: reachBound, file: "cluster/control/production.go",
-		edits: []string{"reach = min(reach, now+fsm.MaxLease)\n", "\n"},
+		name: "holder: asks for any reach", guard: reachBound, file: "cluster/control/extend.go",
+		edits: []string{"\t}\n\treturn min(reach, now+fsm.MaxLease)\n}\n\n// planFixedExtend", "\t}\n\treturn reach\n}\n\n// planFixedExtend"},
 		pkg:   "cluster/control", by: []string{"TestPlanExtend"},
 		world: "when blocks fill at a window's end the holder asks for more than the state takes: it is refused, and its range runs out",
 	},

@@ -46,7 +46,7 @@ var gateMutants = []mutant{
 	},
 	{
 		name: "gate: a slot whose key did not answer in time counts as unsigned", guard: recordFirst, file: "node/gate/decide.go",
-		edits: []string{"if failure != nil {\n\t\tg.notify()", "if failure != nil {\n\t\tg.highest, g.records = record.Slot-1, g.records[:len(g.records)-1]\n\t\tg.notify()"},
+		edits: []string{"if failure != nil {\n", "if failure != nil {\n\t\tg.highest, g.records = record.Slot-1, g.records[:len(g.records)-1]\n"},
 		pkg:   "node/gate", by: []string{"TestSignerFailureCountsAsSigned"},
 		world: "a keosd that is slow signs after all; the slot was released meanwhile and signed by another",
 	},
@@ -123,3 +123,78 @@ var gateMutants = []mutant{
 		world: "every node that starts asks its gate at once, is refused, postpones incoming blocks and orphans two or three of its own",
 	},
 }
+
+const (
+	waitsUndecided = "a waiting request is undecided [S12]"
+	gateWaits      = "the gate waits for the extension [L4]"
+	signerReported = "the gate reports a failing signer [L16]"
+)
+
+var _ = register(
+	mutant{
+		name: "waiting gate: the decision before the wait is kept", guard: waitsUndecided, file: "node/gate/decide.go",
+		edits: []string{`g.check(q, g.permit, savanna); reason != "" {`, `g.check(q, g.permit, savanna); reason != "" && (q.awaited == nil || reason == ReasonOutOfRange) {`},
+		pkg:   "node/gate", by: []string{"TestWaitingRequestIsCheckedAgain"},
+		world: "a request that waits through a handoff is signed after the gate has closed, in a slot that is the target's already",
+	},
+	mutant{
+		name: "waiting gate: a wanted slot counts as granted", guard: waitsUndecided, file: "node/gate/decide.go",
+		edits: []string{"g.check(q, g.permit, savanna)", "g.check(q, Permit{g.permit.Epoch, g.permit.First, max(g.permit.Last, g.wanted)}, savanna)"},
+		pkg:   "node/gate", by: []string{"TestWaitingRequestIsCheckedAgain"},
+		world: "a holder that is cut off signs the slot that it asked for in vain, which the leader has granted to another",
+	},
+	mutant{
+		name: "waiting gate: the slot is recorded before the wait", guard: waitsUndecided, file: "node/gate/wait.go",
+		edits: []string{"\tif q.awaited == nil {\n", "\tif q.awaited == nil {\n\t\tg.record(Signed{Epoch: g.permit.Epoch, Slot: g.run.block.slot}, *q)\n"},
+		pkg:   "node/gate", by: []string{"TestWaitingRequestIsCheckedAgain", "TestRequestWaitsForTheExtension"},
+		world: "a release names a slot beyond the range and is refused; if a grant to this member follows, the slot cannot be built again",
+	},
+	mutant{
+		name: "waiting gate: the request goes with whatever block is announced", guard: waitsUndecided, file: "node/gate/decide.go",
+		edits: []string{"case q.awaited != nil && q.awaited != b:", "case false:"},
+		pkg:   "node/gate", by: []string{"TestWaitingRequestIsCheckedAgain"},
+		world: "a nodeos that gives a request up without closing its connection gets the old block signed under the slot of its next",
+	},
+	mutant{
+		name: "waiting gate: an abandoned request is signed", guard: waitsUndecided, file: "node/gate/decide.go",
+		edits: []string{"switch err := q.hungUp(); {", "switch err := q.hungUp(); {\n\tcase q.awaited != nil:"},
+		pkg:   "node/gate", by: []string{"TestWaitingRequestIsCheckedAgain"},
+		world: "a signature is made for a block that nodeos has dropped, and its slot counts as signed [S6]",
+	},
+	mutant{
+		name: "waiting gate: refuses at once", guard: gateWaits, file: "node/gate/serve.go",
+		edits: []string{"\tg.await(ctx, &q)\n", ""},
+		pkg:   "node/gate", by: []string{"TestWaitOnTheSocket"},
+		world: "each extension that comes a moment late costs a slot and pauses the node; full blocks cost most of a window",
+	},
+	mutant{
+		name: "waiting gate: tells nobody", guard: gateWaits, file: "node/gate/wait.go",
+		edits: []string{"\t\tg.notify()\n", ""},
+		pkg:   "node/gate", by: []string{"TestRequestWaitsForTheExtension"},
+		world: "each full block waits until the holder extends by the clock",
+	},
+	mutant{
+		name: "waiting gate: waits whatever the request lacks", guard: gateWaits, file: "node/gate/wait.go",
+		edits: []string{`reason != "" || g.run.block.slot`, `reason == ReasonNoLine || g.run.block.slot`},
+		pkg:   "node/gate", by: []string{"TestOnlyAMissingExtensionIsWaitedFor", "TestWaitingRequestIsCheckedAgain"},
+		world: "after a handoff the source's nodeos stands for 1.2 s, and neither pauses nor applies the target's blocks",
+	},
+	mutant{
+		name: "waiting gate: a wait counts against the node", guard: gateWaits, file: "node/monitor.go",
+		edits: []string{"held := stuck && m.cfg.Waits() != waits;", "held := waits > m.cfg.Waits();"},
+		pkg:   "node", by: []string{"TestMonitorExcusesTheGatesWaits"},
+		world: "two slow commits in a row make the holder's node unhealthy, and it gives up a lease that it could use",
+	},
+	mutant{
+		name: "failing signer: a failure is not reported", guard: signerReported, file: "node/gate/decide.go",
+		edits: []string{"\t\tg.signerFailed = record.Slot\n", ""},
+		pkg:   "node/gate", by: []string{"TestSignerFailureIsReportedWhenItHappens"},
+		world: "a holder whose signer is dead keeps the lease for more slots, and signs none of them",
+	},
+	mutant{
+		name: "failing signer: a slow one is not reported", guard: signerReported, file: "node/gate/decide.go",
+		edits: []string{"func() { g.reportSlowSigner(record.Slot) }", "func() {}"},
+		pkg:   "node/gate", by: []string{"TestSignerFailureIsReportedWhenItHappens"},
+		world: "a signer that takes a second loses every other slot and never causes a failover, because nodeos waits for it",
+	},
+)

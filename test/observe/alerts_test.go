@@ -123,7 +123,7 @@ func TestHealthyAndNuisances(t *testing.T) {
 	for range 8 {
 		b.handoff()
 	}
-	for range 5 {
+	for range 8 + 8 { // each handoff explains one election
 		b.Lead(holder, "")
 	}
 	p.fires(t, 40*time.Second, nuisances...)

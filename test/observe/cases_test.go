@@ -447,8 +447,16 @@ var ruleCases = []ruleCase{
 	{
 		name: "elections", quiet: "1m10s", end: "2m", fires: []string{"LeaderFlapping/warning"},
 		turn: func(s series) {
-			s.one("m1", "roundtable_raft_elections_total", "", "1x11 2 2 3 3"+forever)
-			s.one("m2", "roundtable_raft_elections_total", "", "1x12 2 2 3"+forever)
+			s.one("m1", "roundtable_raft_elections_total", "", "1x11 2 3 4 5"+forever)
+			s.one("m2", "roundtable_raft_elections_total", "", "1x12 3 3 5"+forever)
+		},
+	},
+	{
+		name: "elections after handoffs", quiet: "1m10s", end: "2m",
+		turn: func(s series) {
+			s.each("roundtable_lease_changes_total", `kind="transfer"`, "2x11 3 4 5 6"+forever)
+			s.one("m1", "roundtable_raft_elections_total", "", "1x11 2 3 4 5"+forever)
+			s.one("m2", "roundtable_raft_elections_total", "", "1x12 3 3 5"+forever)
 		},
 	},
 	{

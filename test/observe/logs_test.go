@@ -291,6 +291,8 @@ func (b *sandbox) wellFormed(t *testing.T) {
 			switch {
 			case l.msg == "no leader": // the same member may lead again in the same term: after a transfer without a new leader
 				losses++
+			case l.msg == "starting": // the leader may have outlived this member's former process
+				losses++
 			case l.attrs[logkey.Event] != nil:
 				once = fmt.Sprint(l.msg, l.attrs[logkey.Index], l.attrs[logkey.Subject])
 			case l.msg == "new leader":

@@ -20,7 +20,7 @@ type machineClock struct {
 }
 
 // machineClocks are the members' clocks for all runs, which are sequential: a mapping lasts as long as the process.
-var machineClocks [3]machineClock
+var machineClocks [5]machineClock
 
 func openClocks(dir string) error {
 	for i := range machineClocks {

@@ -43,11 +43,13 @@ func (e event) group() string {
 	return e.kind()
 }
 
-// limit returns how many slots the event may miss, on a chain with or without other producers.
-func (e event) limit(gaps bool) int {
+// limit returns how many slots the event may miss, on a chain with or without other producers and full blocks.
+func (e event) limit(gaps, full bool) int {
 	switch {
 	case gaps && len(e.steps) == 1 && e.kind() == "peerless holder":
 		return chain.WindowSlots // what it signs while it is cut off loses against the others' fork
+	case full && len(e.steps) == 1 && e.kind() == "peerless holder":
+		return 2 // while it waits for its next window, a member that lacks only this many of its blocks is fit, and takes over
 	case len(e.steps) == 1:
 		return kinds[e.steps[0].Kind].limit(e.steps[0])
 	case len(e.steps) == 2 && e.steps[0].Kind == "operation":

@@ -64,11 +64,20 @@ func init() {
 		"cut":            {slots(unlimited), (*world).cutOne},
 		"disk-stall":     {stalled, (*world).stall},
 		"clock":          {stepped, (*world).stepClock},
-		"network":        {slots(0), (*world).shape},
+		"network":        {lossy, (*world).shape},
 		"network-bad":    {badNetwork, (*world).shape},
 		"peerless":       {slots(0), (*world).peerless},
 		"behind":         {slots(0), (*world).behind},
 	}
+}
+
+// lossy is the limit for a network that degrades a little. If losses begin at once, before the reserve has grown, both an
+// extension and the grant after it may have to be sent again.
+func lossy(st step) int {
+	if st.Loss > 0 {
+		return 1
+	}
+	return 0
 }
 
 // badNetwork is a limit: losses and delays beyond an election timeout may cost the leader or the lease holder a failover.

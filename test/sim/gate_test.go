@@ -25,7 +25,7 @@ type gate struct {
 	last    chain.Slot
 	view    control.GateView
 	dead    bool          // its process has ended
-	mute    bool          // the signer does not answer: requests are recorded but not signed
+	mute    bool          // the signer refuses at once: requests are recorded but not signed
 	slow    time.Duration // the signer's delay
 	jumps   *clock.Jumps
 	jumped  time.Duration // the first jump of the machine's clock; never reset
@@ -38,8 +38,13 @@ const (
 	bugRelease = "release before the gate is closed"
 )
 
-// signerTimeout is how long nodeos waits for a signature (keosd-provider-timeout).
-const signerTimeout = 400 * time.Millisecond
+// The times of a request.
+const (
+	gatePatience    = 1200 * time.Millisecond // for the extension
+	slowSigner      = 400 * time.Millisecond  // until the gate reports its signer
+	signerTimeout   = time.Second             // until it gives the signer up
+	providerTimeout = 1600 * time.Millisecond // until nodeos gives the gate up
+)
 
 func newGate(id string, frozen *freezer, shift func() time.Duration, h *history, bug string) *gate {
 	return &gate{id: id, frozen: frozen, history: h, bug: bug, jumps: clock.Compare(func() (wall, boot time.Duration) { return shift(), 0 }), changed: make(chan struct{})}
@@ -53,7 +58,7 @@ func (g *gate) Permit(epoch uint64, first, last chain.Slot) {
 	if epoch == 0 && g.bug == bugRange {
 		return
 	}
-	if g.view.Permitted != epoch {
+	if g.view.Permitted != epoch || g.last != last {
 		g.beat()
 	}
 	g.epoch, g.first, g.last = epoch, first, last
@@ -124,8 +129,13 @@ func (g *gate) start(slot chain.Slot) {
 // sign is nodeos' request. The slot is recorded before the signer is called [S4]. A frozen manager does not answer, and requests that nodeos
 // has abandoned are ignored after the thaw [S6].
 func (g *gate) sign(ctx context.Context, b chain.Block) bool {
-	asked := time.Now()
-	if !g.frozen.waitFor(ctx, signerTimeout) {
+	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
+	defer cancel()
+	awake := func() bool { return g.frozen.waitFor(ctx, providerTimeout) && ctx.Err() == nil }
+	if !awake() {
+		return false
+	}
+	if g.await(ctx, b.Slot); !awake() {
 		return false
 	}
 	slow, ok := g.record(b)
@@ -133,15 +143,52 @@ func (g *gate) sign(ctx context.Context, b chain.Block) bool {
 		return false
 	}
 	if slow > 0 {
-		pause(ctx, min(slow, signerTimeout))
+		pause(ctx, min(slow, slowSigner))
 	}
+	if slow > slowSigner {
+		g.answer(b.Slot, false)
+		pause(ctx, min(slow, signerTimeout)-slowSigner)
+	}
+	return g.answer(b.Slot, slow < signerTimeout) && ctx.Err() == nil
+}
+
+// await holds a request while it lacks only the extension [L4].
+func (g *gate) await(ctx context.Context, slot chain.Slot) {
+	ctx, cancel := context.WithTimeout(ctx, gatePatience)
+	defer cancel()
+	for {
+		g.mu.Lock()
+		wants := !g.dead && g.view.Sealed == "" && g.epoch > g.view.Closed && slot > g.last && g.bug != bugRange
+		if wants && g.view.Wanted != slot {
+			g.view.Wanted = slot
+			g.beat()
+		}
+		changed := g.changed
+		g.mu.Unlock()
+		if !wants {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// answer notes the signer's result, and reports whether it is a signature.
+func (g *gate) answer(slot chain.Slot, inTime bool) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.mute || g.dead || time.Since(asked) >= signerTimeout {
+	if g.dead {
 		return false
 	}
-	g.view.Given = max(g.view.Given, b.Slot)
-	g.beat()
+	defer g.beat()
+	if g.mute || !inTime {
+		g.view.SignerFailed = slot
+		return false
+	}
+	g.view.Given = max(g.view.Given, slot)
 	return true
 }
 
@@ -186,4 +233,5 @@ func (g *gate) die() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.dead = true
+	g.beat()
 }

@@ -48,7 +48,7 @@ func (w *world) start(m *member) error {
 	}
 	conf.Hold = func(step string) bool { return w.hold.holds(m.id, step) }
 	if m == w.members[0] {
-		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, Slots: fsm.DefaultSlots}
+		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, Slots: fsm.DefaultSlots, FixedLease: w.sched.Fixed}
 	}
 	m.manager = control.NewManager(conf)
 	frozen, admit := m.frozen, m.manager.Admit

@@ -67,7 +67,7 @@ func (r register) release(epoch uint64, incarnation string, signed chain.Slot) (
 }
 
 // keptPast is how many ranges the register remembers: a gate never signs for an older one.
-const keptPast = 6
+const keptPast = 512
 
 func (r register) next(l fsm.Lease) register {
 	if r.lease.Epoch > 0 {

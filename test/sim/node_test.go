@@ -108,6 +108,7 @@ type node struct {
 	id    string
 	peers *peers
 	now   func() time.Time
+	fill  time.Duration // after which a block is full and done; 0: never
 
 	mu       sync.Mutex
 	gate     *gate
@@ -266,6 +267,9 @@ func (n *node) run(ctx context.Context) {
 			}
 			timer.Stop()
 			continue
+		}
+		if n.fill > 0 && now.Add(n.fill).Before(due) {
+			due = now.Add(n.fill)
 		}
 		n.building = true
 		g := n.gate

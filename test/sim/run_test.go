@@ -134,7 +134,7 @@ func (w *world) live() (class string, err error) {
 		err := w.begin(st)
 		if err == nil && (st.Settle || i == len(w.sched.Steps)-1) {
 			if err = w.rest(); err == nil {
-				err = w.settle()
+				err = w.awaitRecovery()
 			}
 			e.until = uint64(w.peers.next()) - 1
 		}
@@ -146,6 +146,20 @@ func (w *world) live() (class string, err error) {
 		}
 	}
 	return w.judge()
+}
+
+// awaitRecovery waits until the cluster has settled and the chain has grown. With full blocks the node may have run ahead and be waiting
+// for its next slot, and what a fault has cost shows only with that block.
+func (w *world) awaitRecovery() error {
+	next := w.peers.next()
+	err := w.settle()
+	for range 2 * chain.WindowSlots {
+		if err != nil || w.peers.next() > next {
+			return err
+		}
+		err = w.pass(chain.SlotMillis * time.Millisecond)
+	}
+	return errors.Join(err, errors.New("the chain stands still"))
 }
 
 // safe checks the invariants: no slot was signed twice, no member raised an alarm about a block, and no operation stopped the lease holder's
@@ -170,9 +184,9 @@ func (w *world) safe() error {
 func (w *world) judge() (class string, errs error) {
 	w.count()
 	for _, e := range w.events {
-		if n := len(e.missed); n > e.limit(w.peers.gaps()) {
+		if n, limit := len(e.missed), e.limit(w.peers.gaps(), w.sched.Fill > 0); n > limit {
 			class = "missed: " + e.kind()
-			errs = errors.Join(errs, fmt.Errorf("%s missed %d slots, the most is %d", e.kind(), n, e.limit(w.peers.gaps())))
+			errs = errors.Join(errs, fmt.Errorf("%s missed %d slots, the most is %d", e.kind(), n, limit))
 		}
 	}
 	return class, errs

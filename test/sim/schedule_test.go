@@ -18,7 +18,10 @@ type schedule struct {
 	Skew  [3]span `json:"skew,omitempty"` // of the members' clocks
 	Bug   string  `json:"bug,omitempty"`  // a guard missing in the model gate, to test the tests
 	// Producers is the length of the chain's schedule. With 0 or 1 every slot is ours.
-	Producers int `json:"producers,omitempty"`
+	Producers int  `json:"producers,omitempty"`
+	Members   int  `json:"members,omitempty"` // 0: three
+	Fixed     bool `json:"fixed,omitempty"`   // the switch for the fixed lease
+	Fill      span `json:"fill,omitempty"`    // after which a block of ours is full; 0: never
 
 	Steps []step `json:"steps"`
 }
@@ -122,6 +125,14 @@ func draw(seed uint64, events int) schedule {
 	}
 	if seed%3 == 0 { // without gaps every fault hits a slot of ours, but nothing happens between windows
 		s.Producers = 3
+	}
+	switch seed % 10 {
+	case 1:
+		s.Fixed = true
+	case 2:
+		s.Members = 5
+	case 4:
+		s.Fill = span(150 * time.Millisecond)
 	}
 	if d.IntN(3) == 0 {
 		for i := range s.Skew {

@@ -93,6 +93,23 @@ func (g group) Propose(ctx context.Context, c fsm.Command, key string) (uint64, 
 	return index, err
 }
 
+// Insist passes on the holder's extension. It may be sent twice, so a refusal does not mean that it had no effect.
+func (g group) Insist(ctx context.Context, c fsm.Command, patience time.Duration) error {
+	g.frozen.wait()
+	if g.killed() {
+		return cluster.ErrClosed
+	}
+	done := g.history.proposes(g.id, c)
+	err := g.Cluster.Insist(ctx, c, patience)
+	if control.Refused(err) {
+		done(cluster.ErrUnknownOutcome)
+	} else {
+		done(err)
+	}
+	g.frozen.wait()
+	return err
+}
+
 func (g group) View() (*fsm.State, <-chan struct{}) { g.frozen.wait(); return g.Cluster.View() }
 
 func (g group) Barrier(ctx context.Context) error { g.frozen.wait(); return g.Cluster.Barrier(ctx) }

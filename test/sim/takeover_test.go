@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,10 +25,11 @@ func (w *world) yieldTo(n *node) error {
 // production back. No slot was signed twice, so no gate may be sealed.
 func TestStandbyCatchesUpAfterTakeover(t *testing.T) {
 	ctx := context.Background()
-	for name, then := range map[string]func(*world) error{
-		"at once": func(*world) error { return nil },
-		"after a handoff": func(w *world) error {
-			return w.begin(step{Kind: "handoff", Who: "holder", To: "standby", When: "now", Settle: true})
+	for name, then := range map[string]func(w *world, late *member) error{
+		"at once": func(*world, *member) error { return nil },
+		"after a handoff": func(w *world, late *member) error {
+			to := slices.DeleteFunc(w.others(w.holder()), func(m *member) bool { return m == late })[0]
+			return w.begin(step{Kind: "handoff", Who: "holder", To: to.id, When: "now", Settle: true})
 		},
 	} {
 		for _, producers := range []int{1, 3} {
@@ -44,7 +46,7 @@ func TestStandbyCatchesUpAfterTakeover(t *testing.T) {
 					if _, err := w.members[1].manager.TakeOver(ctx, ""); err != nil {
 						return err
 					}
-					if err := errors.Join(w.pass(3*time.Second), then(w)); err != nil {
+					if err := errors.Join(w.pass(3*time.Second), then(w, late)); err != nil {
 						return err
 					}
 					late.node.deaf(false)
@@ -114,6 +116,10 @@ func TestHandoffAtTheEndOfAWindow(t *testing.T) {
 func (w *world) handsOffInMaintenance(fault step, delay time.Duration, when string) error {
 	ctx, holder, target := context.Background(), w.holder(), w.who("other")
 	if _, err := target.manager.Change(ctx, fsm.PatchCluster{Maintenance: new(true)}, ""); err != nil {
+		return err
+	}
+	s, _ := target.cluster.View()
+	if err := holder.cluster.WaitIndex(ctx, s.Index); err != nil { // a holder that stops without knowing of it hands off
 		return err
 	}
 	fault.Who, fault.For = holder.id, span(time.Minute)

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,7 @@ type member struct {
 // up reports whether its manager is running.
 func (m *member) up() bool { return m.cluster != nil && !m.icy && !m.exited.Load() }
 
-// world is three members on one network in virtual time. Its methods return errors, because nothing in a bubble may end the goroutine.
+// world is three or five members on one network in virtual time. Its methods return errors, because nothing in a bubble may end the goroutine.
 type world struct {
 	rand    *rand.Rand
 	sched   schedule
@@ -98,7 +99,8 @@ func makeWorld(s schedule) *world {
 	w.nodes, w.endAll = context.WithCancel(context.Background())
 	time.Sleep(time.Hour + time.Duration(s.Phase)) // away from slot 0, anywhere in a window
 	genesis := &block{Block: chain.Block{Slot: chain.SlotAt(time.Now().UnixMilli()), Num: 1, ID: strings.Repeat("0", 64)}}
-	for i := range 3 {
+	skews := append(s.Skew[:], 0, 0)
+	for i := range cmp.Or(s.Members, 3) {
 		m := &member{id: fmt.Sprintf("m%d", i+1)}
 		m.config = w.hub.Config(m.id)
 		m.config.Found = i == 0
@@ -106,10 +108,11 @@ func makeWorld(s schedule) *world {
 			m.config.Join = []string{w.hub.GossipAddr("m1")}
 		}
 		m.clock = machineClocks[i]
-		if err := m.clock.set(time.Duration(s.Skew[i])); err != nil {
+		if err := m.clock.set(time.Duration(skews[i])); err != nil {
 			w.fail(err)
 		}
 		m.node = newNode(m.id, w.peers, m.clock.Now, genesis)
+		m.node.fill = time.Duration(s.Fill)
 		m.home = newHomeDisk()
 		w.members = append(w.members, m)
 	}
@@ -229,8 +232,8 @@ func (w *world) who(word string) *member {
 		holder = w.members[0]
 	}
 	rest := w.others(holder)
-	if leader == rest[1] { // a standby that leads comes first
-		rest[0], rest[1] = rest[1], rest[0]
+	if i := slices.Index(rest, leader); i > 0 { // a standby that leads comes first
+		rest[0], rest[i] = rest[i], rest[0]
 	}
 	switch word {
 	case "holder":
@@ -275,7 +278,7 @@ func (w *world) leader() *member {
 			continue
 		}
 		if id, _ := m.cluster.Leader(); id != "" {
-			if votes[id]++; votes[id] > 1 {
+			if votes[id]++; votes[id] > len(w.members)/2 {
 				return w.named(id)
 			}
 		}

@@ -1,0 +1,84 @@
+package mutation_test
+
+// The rules that make a failover cost one slot.
+const (
+	slotBySlot   = "one slot at a time [L11]"
+	ownReserve   = "the reserve adapts [L12]"
+	detector     = "the missing extension is the failure detector [L13]"
+	rolesApart   = "the leader is not the holder [L14]"
+	earlyRelease = "a holder that cannot sign releases at once [L16]"
+)
+
+// inControl is a mutant of a file in cluster/control, which one test of that package must notice.
+func inControl(guard, name, file, old, changed, test, world string) mutant {
+	return mutant{
+		name: name, guard: guard, file: "cluster/control/" + file, edits: []string{old, changed},
+		pkg: "cluster/control", by: []string{test}, world: world,
+	}
+}
+
+var _ = register(
+	inControl(slotBySlot, "holder: takes our slots ahead like those of others", "extend.go",
+		" && !ours(s, reach+1) { // the slots of others", " { // the slots of others", "TestPlanExtend",
+		"its death costs 4 or 5 slots"),
+	inControl(slotBySlot, "holder: asks for the last slot of a window on its own", "extend.go",
+		"if ours(s, reach+1) && !ours(s, reach+2) {", "if false {", "TestPlanExtend",
+		"an election delays that block until the next producer has built without it"),
+	inControl(slotBySlot, "holder: ignores the slot that nodeos waits for", "extend.go",
+		"max(slotAt(at.Add(reserve))+1, gate.Wanted)", "slotAt(at.Add(reserve)) + 1", "TestPlanExtend",
+		"when blocks fill, nodeos stands in the gate until the clock has caught up"),
+	inControl(slotBySlot, "holder: asks for more although it has applied nothing", "extend.go",
+		"reach = min(reach, c.asked)", "_ = c.asked", "TestAnUnansweredExtensionIsRepeatedAsItWas",
+		"a holder whose disk hangs takes slots that it never signs"),
+	inControl(slotBySlot, "holder: extends slot by slot beside an older member", "extend.go",
+		"if s.FixedLease() {\n\t\tc.reserve.Store(nil)", "if s.Cluster.FixedLease {\n\t\tc.reserve.Store(nil)", "TestWhichLeaseIsUsed",
+		"an older leader grants in a race with each extension"),
+	inControl(ownReserve, "holder: forgets its delays", "reserve.go",
+		"delay >= d.faded(now) {", "true {", "TestPlanReserve",
+		"a noisy cluster fails over at every pause"),
+	inControl(ownReserve, "holder: never forgets a delay", "reserve.go",
+		"age := max(now.Sub(d.at), 0)", "age := 0 * now.Sub(d.at)", "TestPlanReserve",
+		"after one stall, every death costs 5 slots"),
+	inControl(ownReserve, "standby: does not measure its pauses", "extend.go",
+		"if !c.retries {", "if false {", "TestAStandbyMeasuresItsPauses",
+		"a busy host begins each lease without a reserve, and loses it again"),
+	inControl(detector, "leader: grants at the time of the last slot", "lease.go",
+		"(in.now < l.Last || in.awaited)", "in.now < l.Last", "TestAFailover",
+		"each grant races with a healthy holder's extension"),
+	inControl(detector, "leader: grants late in a slot", "overdue.go",
+		"late%slotTime < grantUntil-grantFrom ||", "true ||", "TestOverdue",
+		"a leader that was held up replaces a holder whose extension is in its queue"),
+	inControl(detector, "leader: grants right after a late extension", "overdue.go",
+		"late < 0 || in.at.Sub(changed) < grantFrom", "late < 0", "TestOverdue",
+		"each stall of the log ends with a failover"),
+	inControl(detector, "leader: goes by its own clock", "overdue.go",
+		"in.at.Add(-min(behind, maxOffset))", "in.at.Add(0 * behind)", "TestOverdue",
+		"a holder whose clock is 300 ms behind cannot keep the lease"),
+	inControl(lastBlock, "successor: does not wait for the last slot", "production.go",
+		"!lacksLastSlot(s, node.Head) && ", "", "TestTheSuccessorWaitsForTheLastSlot",
+		"a failover from a holder that was only slow orphans its last block"),
+	inControl(rolesApart, "leader: keeps both roles", "apart.go",
+		"err := c.cluster.TransferLeadership(ctx, to)", "err, _ := ctx.Err(), to", "TestAHolderPassesTheLeadershipOn",
+		"its death needs an election before the grant: 3 or 4 slots"),
+	inControl(rolesApart, "leader: passes the leadership on whoever is left", "apart.go",
+		"case len(able) <= voters/2:", "case len(able) == 0:", "TestPlanApart",
+		"the log stops for a transfer that gains nothing"),
+	inControl(rolesApart, "leader: passes the leadership on whatever its reserve", "apart.go",
+		"r != nil && r.Ms >= apartUntil.Milliseconds()", "r != nil && false", "TestAHolderPassesTheLeadershipOn",
+		"on a busy host, one election leads to the next"),
+	inControl(rolesApart, "leader: grants to itself first", "fitness.go",
+		"CompareBool(a.ID == leader, b.ID == leader),\n", "\n", "TestAFailover",
+		"a failover is followed by an election"),
+	inControl(earlyRelease, "holder: bears a failing signer", "release.go",
+		"case in.relief && in.gate.SignerFailed", "case false && in.gate.SignerFailed", "TestAnEarlyRelease",
+		"a dead signer costs more slots, and a slow one loses some for ever"),
+	inControl(earlyRelease, "holder: bears a frozen node", "release.go",
+		"case in.relief && hangs(in):", "case false:", "TestAnEarlyRelease",
+		"a frozen nodeos costs 5 or 6 slots"),
+	inControl(earlyRelease, "holder: blames its node for a late extension", "release.go",
+		"if now > c.covered {", "if false {", "TestALateExtensionIsNotTheNodesFault",
+		"each stall of the log ends with a release"),
+	inControl(earlyRelease, "holder: releases early to a member that has just done so", "release.go",
+		`if e.Kind == "lease.released" {`, "if false {", "TestASharedFaultDoesNotKeepTheLeaseMoving",
+		"with one signer for all members, its death moves the lease in every slot"),
+)
