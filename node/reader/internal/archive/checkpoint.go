@@ -21,7 +21,7 @@ const (
 )
 
 // checkpoint is the chain's state at a position up to which the journal is durable. What follows that position is
-// replayed at the next start, as far as it has survived.
+// replayed at the next start, up to the first record that has not survived.
 type checkpoint struct {
 	Version int        `json:"version"`
 	End     position   `json:"end"`
@@ -120,9 +120,11 @@ func (a *Archive) recover() error {
 	}
 	for {
 		e, _, err := a.journal.read(at, true)
-		if errors.Is(err, errBadRecord) { // the rest of the segment was never synced, so its source still has it
+		if errors.Is(err, errBadRecord) {
+			// After a checkpoint, the rest was never synced and its source will repeat it. Blocks from beyond the hole
+			// would make the forks within it look old. Without a checkpoint, a hole may be a pruned segment.
 			next, _ := slices.BinarySearch(segments, at.Segment+1)
-			if next == len(segments) {
+			if saved.Version != 0 || next == len(segments) {
 				return a.journal.cut(at)
 			}
 			at = position{Segment: segments[next]}

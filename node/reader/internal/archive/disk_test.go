@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -104,6 +105,25 @@ func TestAKilledReaderKeepsItsUnsyncedBlocks(t *testing.T) {
 	feed(t, a, mainChain(300, 301))
 	kill(a)
 	wantFinal(t, open(t, a.config), mainChain(2, 299), nil)
+}
+
+// A power loss may spare later segments. Their blocks must not make a fork look old before it has been read again.
+func TestAForkInALostSegmentIsKept(t *testing.T) {
+	s := newStore()
+	a := open(t, s.config(t.TempDir()))
+	feed(t, a, mainChain(2, 10))
+	must(t, a.Sync())
+	lost := fork("lost", 10, 1)
+	unsynced := slices.Concat(lost, mainChain(11, 300))
+	feed(t, a, unsynced)
+	at := a.chain.find(lost[0].ID).at
+	kill(a)
+	flipByte(t, a.journal.path(at.Segment), at.Offset)
+	a = open(t, a.config)
+	wantSpan(t, a, 2, 8, 10)
+	feed(t, a, unsynced)
+	catchUp(t, a)
+	equal(t, "forked blocks", s.names(dbin.ForkedBlocks), oneBlockNames(dbin.ForkedBlocks, "", lost))
 }
 
 func TestDamageOnTheLocalDiskBecomesAGap(t *testing.T) {

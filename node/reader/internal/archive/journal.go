@@ -171,9 +171,12 @@ func (j *journal) sync(from uint64) error {
 	return durable.Sync(j.dir)
 }
 
-// cut ends the journal at a position in its last segment, or after it.
+// cut ends the journal at a position, and removes what follows.
 func (j *journal) cut(at position) error {
 	j.end = at
+	if err := j.prune(func(segment uint64) bool { return segment > at.Segment }); err != nil {
+		return err
+	}
 	if err := os.Truncate(j.path(at.Segment), at.Offset); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
