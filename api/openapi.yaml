@@ -1441,6 +1441,16 @@ components:
         jobs: {$ref: "#/components/schemas/JobSummary"}
         signing: {$ref: "#/components/schemas/Signing"}
         finalizer_keys: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Public BLS keys of the nodes, by member"}
+        finality: {$ref: "#/components/schemas/Finality"}
+    Finality:
+      type: object
+      description: Your finalizer, as the members' nodes see it on the chain.
+      required: [state]
+      properties:
+        state: {type: string, enum: [active, none, "off", unknown], description: "active: the chain's policy has a key of yours; off: no instant finality; unknown: no running node has reported the policy"}
+        member: {type: string, description: The member that has the active key; absent if none has it}
+        key: {type: string, description: "The active public BLS key; ends in `...` if no member has it"}
+        last_vote_at: {type: string, description: Time of the newest block that the key voted for; absent if the nodes have seen no vote}
     Signing:
       type: object
       description: The block signing keys that the chain wants for your producers, and the members that have them.
@@ -1570,6 +1580,8 @@ components:
         home: {$ref: "#/components/schemas/Home"}
         reader: {$ref: "#/components/schemas/ReaderSummary"}
         firehose: {type: string, description: "host:port of a reader's gRPC service"}
+        finalizer: {type: string, enum: [active, standby, none, unknown], description: "active: one of its BLS keys is in the chain's active or pending policy; standby: its keys are in neither; none: it has no key"}
+        last_vote_at: {type: string, description: Time of the newest block that its active key voted for; absent if the nodes have seen no vote}
     Home:
       type: object
       description: A node's desired and reported version and configuration hash. Absent until the member reports.

@@ -25,6 +25,8 @@ type Overview struct {
 
 	Jobs *JobSummary `json:"jobs,omitempty"` // omitted without jobs or job files
 
+	Finality *Finality `json:"finality,omitempty"` // omitted by older managers
+
 	FinalizerKeys map[string][]string `json:"finalizer_keys,omitempty"` // public BLS keys of the nodes, by member
 }
 

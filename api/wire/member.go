@@ -49,6 +49,11 @@ type Member struct {
 
 	Reader   *ReaderSummary `json:"reader,omitempty"`   // of a reader only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
+
+	// Finalizer tells whether its node votes for us: active, standby, none or unknown. Older managers omit it.
+	// "active" is about the key, not the node: a member that is down stays active until another key is activated.
+	Finalizer  string `json:"finalizer,omitempty"`
+	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
 }
 
 // Block identifies a block.

@@ -1,0 +1,26 @@
+package wire
+
+// Values of Member.Finalizer. FinalizerStandby is no value of Finality.State.
+const (
+	FinalizerActive  = "active"  // one of its BLS keys is in the chain's active or pending finalizer policy
+	FinalizerStandby = "standby" // it has a BLS key, which is in neither policy
+	FinalizerNone    = "none"    // it has no BLS key
+	FinalizerUnknown = "unknown" // no running node has reported the policy, or the member has not reported its keys
+)
+
+// FinalityOff is the Finality.State of a chain without instant finality (Savanna), which has no finalizers.
+const FinalityOff = "off"
+
+// Finality shows our finalizer as the members' nodes see it on the chain. It does not depend on [finalizer].
+type Finality struct {
+	// State is "active" if the chain's policy has a key of ours, "none" if it has none, "off" without instant finality,
+	// and "unknown" if no running node has reported the policy. The other fields are only set if it is "active".
+	State string `json:"state"`
+	// Member has the active key; "": no member has it, so a node outside of this cluster votes for us, or none does.
+	Member string `json:"member,omitempty"`
+	// Key is the active public BLS key. It ends in "..." if it is no member's key.
+	Key string `json:"key,omitempty"`
+	// LastVoteAt is the time of the newest block that the key voted for; "": the nodes have seen no vote since their start.
+	// Votes are read every 2 s, so a few seconds of age are normal. The alert finalizer_silent reports more than that.
+	LastVoteAt string `json:"last_vote_at,omitempty"`
+}
