@@ -142,7 +142,9 @@ var (
 func (c *collector) members(v *status.Snapshot, out metricWriter) {
 	out.flag(metricMaintenance, v.State.Cluster.Maintenance)
 	out.flag(metricFailoverOff, v.FailoverOff())
-	for _, m := range v.Members() {
+	members := v.Members()
+	collectFinality(v, members, out)
+	for _, m := range members {
 		out.flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
 		out.flag(metricUp, m.Alive, m.ID)
 		out.flag(metricMaintained, m.Maintenance, m.ID)

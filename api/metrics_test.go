@@ -16,6 +16,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
@@ -91,6 +92,26 @@ func TestMetrics(t *testing.T) {
 		w.leader, w.leading = "", false
 	})
 	expectMetrics(t, srv, "roundtable_gate_sealed 1", "roundtable_raft_voters_alive 2", "ready 0", "roundtable_raft_leader_known 0", "roundtable_raft_leader 0")
+}
+
+func TestFinalizerMetricsAreAbsentWhileUnknown(t *testing.T) {
+	w := newWorld(t)
+	srv := listen(t, w.server(t))
+	state, _ := w.View()
+	b := state.Members["b"]
+	b.Finalizers = []string{"PUB_BLS_b"}
+	w.apply(t, fsm.PutMember{Member: b})
+	text := scrape(t, srv)
+	if strings.Contains(text, `roundtable_member_finalizer{id="b"`) || strings.Contains(text, "finalizer_vote_age") {
+		t.Errorf("no node has reported the policy, yet:%s", text)
+	}
+	w.change(func(w *world) {
+		w.peer("a", func(p *health.Peer) {
+			p.Report.Policy = &health.Policy{Savanna: true, Members: map[string]chain.Slot{"b": slotNow - 3}}
+		})
+	})
+	expectMetrics(t, srv, `roundtable_member_finalizer{id="b",state="active"} 1`, `roundtable_member_finalizer{id="b",state="standby"} 0`,
+		`roundtable_member_finalizer{id="w",state="none"} 1`, "roundtable_finalizer_vote_age_seconds 1.5")
 }
 
 func TestEndedWindowsAndOperationsAreCountedOnce(t *testing.T) {
@@ -190,6 +211,11 @@ func TestMetricsReference(t *testing.T) {
 	if _, err := w.PutPlan(t.Context(), fsm.Plan{ID: "nightly", Name: fsm.KindSweep, Every: 3_600_000}); err != nil {
 		t.Fatal(err)
 	}
+	w.change(func(w *world) {
+		w.peer("a", func(p *health.Peer) {
+			p.Report.Policy = &health.Policy{Savanna: true, Members: map[string]chain.Slot{"b": slotNow}}
+		})
+	})
 	srv := listen(t, s)
 	s.Refuse(reasonRate)
 	call(t, srv, http.MethodGet, "/cluster", "", nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -152,7 +153,7 @@ func (m *Monitor) update(change func(*View)) {
 func equalViews(a, b *View) bool {
 	x, y := *a, *b
 	same := slices.Equal(x.PeerAddresses, y.PeerAddresses) && equalSchedules(x.Schedule, y.Schedule) && equalSchedules(x.Pending, y.Pending)
-	if !same {
+	if !same || !maps.Equal(x.Voters, y.Voters) || (x.Voters == nil) != (y.Voters == nil) {
 		return false
 	}
 	return x.Running == y.Running && x.Healthy == y.Healthy && x.Reason == y.Reason && x.Head == y.Head &&
@@ -237,6 +238,7 @@ func (m *Monitor) down() {
 		v.Running, v.Stuck, v.Stalled = false, false, false
 		v.PausedKnown, v.Paused, v.PausedSince = false, false, time.Time{}
 		v.PeersKnown, v.Peers, v.PeerAddresses, v.PeerHead = false, 0, nil, 0
+		v.Voters = nil
 	})
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,6 +26,8 @@ type fakeAPI struct {
 	peers   string
 	savanna bool
 	release chan struct{}
+
+	finalizerStatus int // of get_finalizer_info; 0 = 200
 }
 
 func (a *fakeAPI) set(change func()) {
@@ -75,6 +78,7 @@ func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/v1/chain/get_producer_schedule":
 		_, _ = fmt.Fprint(w, `{"active":{"version":0,"producers":[{"producer_name":"eosio","authority":[0,{"threshold":1,"keys":[{"key":"EOS6","weight":1}]}]}]},"pending":{"version":0,"producers":[]},"proposed":null}`)
 	case "/v1/chain/get_finalizer_info":
+		w.WriteHeader(cmp.Or(a.finalizerStatus, http.StatusOK))
 		_, _ = fmt.Fprint(w, map[bool]string{false: `{"active_finalizer_policy":null}`, true: `{"active_finalizer_policy":{"generation":1}}`}[a.savanna])
 	case "/v1/db_size/get":
 		_, _ = fmt.Fprint(w, `{"free_bytes":1,"used_bytes":2,"size":3}`)
@@ -126,6 +130,15 @@ func (b *bench) until(what string, cond func(*View) bool) *View {
 			b.t.Fatalf("not %s: %+v", what, *v)
 		}
 	}
+}
+
+func TestVotersAreUnknownUnlessTheNodeAnswers(t *testing.T) {
+	b := newBench(t, nil)
+	b.until("without finalizers", func(v *View) bool { return v.Voters != nil && !v.Savanna })
+	b.api.set(func() { b.api.finalizerStatus = http.StatusInternalServerError })
+	b.until("unknown", func(v *View) bool { return v.Running && v.Voters == nil })
+	b.api.set(func() { b.api.finalizerStatus = http.StatusNotFound })
+	b.until("without finalizers, as on Leap", func(v *View) bool { return v.Voters != nil && !v.Savanna })
 }
 
 func TestMonitorView(t *testing.T) {

@@ -41,6 +41,10 @@ type View struct {
 	Votes         Votes    // zero without Savanna
 	DB            DBSize   // zero without db_size_api_plugin
 
+	// Voters has the public BLS keys in the active and the pending finalizer policy, each with the newest block that it
+	// voted for, or 0. It is empty without Savanna, and nil unless the running node has answered the last request for it.
+	Voters map[string]chain.Slot
+
 	LastProduced       chain.Block // from the log: 16-digit id, not authenticated
 	LastProducedAt     time.Time
 	LastReceived       chain.Block
@@ -56,7 +60,7 @@ func (v *View) still() *View {
 	s.Head, s.HeadProducer, s.HeadAt, s.LIB, s.LIBID = chain.Block{}, "", time.Time{}, 0, ""
 	s.LastProduced, s.LastProducedAt, s.LastReceived, s.LastReceivedAt = chain.Block{}, time.Time{}, chain.Block{}, time.Time{}
 	s.LIBAt, s.LastNotProducingAt = time.Time{}, time.Time{}
-	s.Votes.Own, s.Votes.Others = 0, 0
+	s.Votes.Own, s.Votes.Others, s.Voters = 0, 0, nil
 	s.DB, s.PeerHead = DBSize{}, 0
 	return &s
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -44,6 +45,24 @@ func votesOf(f Finalizers, ours []string, account string) Votes {
 		}
 	}
 	return v
+}
+
+// votersOf returns View.Voters.
+func votersOf(f Finalizers) map[string]chain.Slot {
+	voters := map[string]chain.Slot{}
+	for _, p := range []*FinalizerPolicy{f.Active, f.Pending} {
+		if p != nil {
+			for _, x := range p.Finalizers {
+				voters[x.PublicKey] = 0
+			}
+		}
+	}
+	for _, vote := range f.Votes {
+		if last, ok := voters[vote.PublicKey]; ok {
+			voters[vote.PublicKey] = max(last, chain.SlotAt(vote.BlockTime.UnixMilli()))
+		}
+	}
+	return voters
 }
 
 // keyOf returns a finalizer's key; "" if the policy is nil or does not have it.
@@ -100,10 +119,17 @@ func (v *View) VotePause() VotePause { return pauseOf(v.LastNotProducing) }
 // pollVotes requests the finalizers' votes.
 func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 	var f Finalizers
-	fine, stuck := m.ask(ctx, func(ctx context.Context) (err error) { f, err = m.cfg.Client.FinalizerInfo(ctx); return err })
-	if fine {
-		m.update(func(v *View) { v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers, m.cfg.Finalizer) })
-	}
+	var err error
+	fine, stuck := m.ask(ctx, func(ctx context.Context) error { f, err = m.cfg.Client.FinalizerInfo(ctx); return err })
+	m.update(func(v *View) {
+		if fine {
+			v.Savanna, v.Votes = f.Active != nil, votesOf(f, m.cfg.Producers, m.cfg.Finalizer)
+		}
+		v.Voters = nil
+		if v.Running && (fine || errors.Is(err, ErrUnknownEndpoint) && !v.Savanna) { // Leap has no such endpoint
+			v.Voters = votersOf(f)
+		}
+	})
 	return stuck
 }
 

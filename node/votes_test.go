@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"maps"
 	"testing"
 
 	"roundtable/chain"
@@ -69,6 +70,21 @@ func TestVotesOf(t *testing.T) {
 		if got := read(c.text); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
+	}
+}
+
+func TestVotersOf(t *testing.T) {
+	const at = "2026-12-20T15:53:44.500"
+	var f Finalizers
+	if err := json.Unmarshal([]byte(`{"active_finalizer_policy":{"finalizers":[{"public_key":"voted"},{"public_key":"silent"}]},
+		"pending_finalizer_policy":{"finalizers":[{"public_key":"voted"},{"public_key":"next"}]},"last_tracked_votes":[
+		{"public_key":"voted","voted_for_block_timestamp":"`+at+`"},
+		{"public_key":"former","voted_for_block_timestamp":"`+at+`"}]}`), &f); err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]chain.Slot{"voted": slotOf(t, at), "silent": 0, "next": 0}
+	if got := votersOf(f); !maps.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/node/k1"
 	"roundtable/test/box"
@@ -66,6 +67,29 @@ func (b *sandbox) alarmed(m *drill.Member, within time.Duration, texts ...string
 	})
 }
 
+// votesFrom waits until every member shows that one has the only active finalizer key, and that it has voted since the call.
+func (b *sandbox) votesFrom(voter *drill.Member) {
+	b.T.Helper()
+	since := wire.FormatTime(time.Now())
+	for _, ask := range b.Members {
+		b.Eventually(time.Minute, ask.ID+" shows a vote of "+voter.ID, func(ctx context.Context) error {
+			o, err := ask.APIClient().Overview(ctx)
+			if err != nil {
+				return err
+			}
+			if f := o.Finality; f.Member != voter.ID || f.Key != o.FinalizerKeys[voter.ID][0] || f.LastVoteAt < since {
+				return fmt.Errorf("%+v", *f)
+			}
+			for _, m := range o.Members {
+				if m.ID == voter.ID && m.Finalizer != wire.FinalizerActive || m.ID != voter.ID && m.Finalizer != wire.FinalizerStandby {
+					return fmt.Errorf("the finalizer of %s is %s", m.ID, m.Finalizer)
+				}
+			}
+			return nil
+		})
+	}
+}
+
 // TestNoSlotIsLostWithoutOurVote stops the member with the active finalizer key in order, for longer than three rounds of the chain: nodeos
 // would pause itself after 6 s. Then it cuts all members off from the rest of the chain: now the pause is correct, the lease stays with its
 // holder, and an alarm is raised.
@@ -73,6 +97,7 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 	t.Parallel()
 	b, active := savanna(t, drill.Options{Wire: true}, "")
 	b.holds(b.Get("m2"))
+	b.votesFrom(b.Get("m1"))
 	b.First = drill.SlotNow() + 1
 	b.Stop(b.Get("m1"))
 	m2 := b.Get("m2")
@@ -85,6 +110,7 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 	active("m2")
 	b.startMember(b.Get("m1"))
 	b.Whole()
+	b.votesFrom(m2)
 	holder, epoch, began := b.View().Holder(), b.View().Lease.Epoch, time.Now()
 	for _, m := range b.Members {
 		box.Must(t, errors.Join(b.CutP2P(m, b.Rest()), b.CutP2P(b.Rest(), m)))

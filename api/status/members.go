@@ -32,6 +32,7 @@ func (s *Snapshot) Member(id string) wire.Member {
 		API: m.API, Raft: m.Raft, P2P: m.P2P,
 		Joined: wire.FormatMillis(m.Joined), Started: wire.FormatMillis(m.Started),
 	}
+	view.Finalizer, view.LastVoteAt = s.finalizerOf(id)
 	if !p.Seen.IsZero() {
 		view.SeenSeconds = max(0, float64(s.Now.Sub(p.Seen).Milliseconds())/1000)
 	}

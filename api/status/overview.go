@@ -14,7 +14,7 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 		Member: s.Self, At: wire.FormatMillis(now), Index: s.State.Index, Leader: s.Leader, Term: s.Term,
 		Alerts: e.evaluate(s), Lease: s.Lease(), Round: s.Round(), Members: s.Members(), Signing: s.signing(),
 		Alarms: []string{}, Operations: []wire.Operation{}, Backups: []wire.BackupStanding{},
-		FinalizerKeys: map[string][]string{}, Jobs: s.jobSummary(),
+		FinalizerKeys: map[string][]string{}, Finality: new(s.Finality()), Jobs: s.jobSummary(),
 	}
 	for _, a := range o.Alerts {
 		o.Alarms = append(o.Alarms, a.Text+format.Prefixed("; hint: ", a.Hint))

@@ -18,7 +18,8 @@ type Finality struct {
 	State string `json:"state"`
 	// Member has the active key; "": no member has it, so a node outside of this cluster votes for us, or none does.
 	Member string `json:"member,omitempty"`
-	// Key is the active public BLS key. It ends in "..." if it is no member's key.
+	// Key is the active public BLS key. It ends in "..." if it is no member's key, and is "" if it is not known which
+	// of the member's keys it is.
 	Key string `json:"key,omitempty"`
 	// LastVoteAt is the time of the newest block that the key voted for; "": the nodes have seen no vote since their start.
 	// Votes are read every 2 s, so a few seconds of age are normal. The alert finalizer_silent reports more than that.

@@ -64,6 +64,22 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	return f
 }
 
+// policyOf returns which members have a key in the chain's finalizer policies; nil if the node cannot tell.
+func policyOf(s *fsm.State, n NodeView) *health.Policy {
+	if n.Voters == nil {
+		return nil
+	}
+	p := &health.Policy{Savanna: n.Savanna, Members: map[string]chain.Slot{}, Voted: n.Voters[n.Votes.Key]}
+	for id, m := range s.Members {
+		for _, key := range m.Finalizers {
+			if voted, ok := n.Voters[key]; ok {
+				p.Members[id] = max(p.Members[id], voted)
+			}
+		}
+	}
+	return p
+}
+
 // troubled records why another key could not be activated; "" clears it.
 func (b *ballots) troubled(why string) {
 	b.mu.Lock()

@@ -81,6 +81,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Fit, r.Reason = false, "its node is being restarted"
 	}
 	r.Withheld, r.Finality, r.Watch = cut(m.Withheld(), 120), m.finality(n), m.watched()
+	r.Policy = policyOf(s, n)
 	if m.stopping.Load() {
 		r.Leaving, r.Fit, r.Reason = true, false, "its manager stops"
 	}

@@ -73,6 +73,9 @@ type NodeView struct {
 	Behind    uint32   // blocks that its p2p peers have and it does not
 
 	Signing health.Signing // its keys and its gate's last refusal, for reports
+
+	// Voters has the keys in the chain's finalizer policies, each with the newest block that it voted for; nil: unknown.
+	Voters map[string]chain.Slot
 }
 
 // Votes shows how our finalizer and the others vote, according to the node's chain.

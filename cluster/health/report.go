@@ -36,9 +36,10 @@ type Report struct {
 	Chain       string      `json:"b,omitempty"` // first 16 digits of its node's chain id
 	Finalizers  []string    `json:"k,omitempty"` // not sent any more: see fsm.Member.Finalizers
 
-	Leaving  bool     `json:"y,omitempty"` // its manager and node are about to stop
-	Withheld string   `json:"w,omitempty"` // nodeos' reason for not producing although it may
-	Finality Finality `json:"x,omitzero"`  // as its node sees it
+	Leaving  bool     `json:"y,omitempty"`  // its manager and node are about to stop
+	Withheld string   `json:"w,omitempty"`  // nodeos' reason for not producing although it may
+	Finality Finality `json:"x,omitzero"`   // as its node sees it
+	Policy   *Policy  `json:"fp,omitempty"` // nil: its node has not reported one, or its program is older
 
 	// Foreign is the newest block of our producers on its node's chain that no node of this cluster can have signed,
 	// according to the log it has applied. nil: there is none, or its program is older.

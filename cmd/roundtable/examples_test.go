@@ -16,7 +16,7 @@ func exampleMembers() []wire.Member {
 			Head: wire.Block{Num: 1000200, Slot: 1710000000}, LIB: 1000198, Peers: 2, Paused: true,
 			ClockOffsetMs: int64(i), Fence: "gate", Version: "v0.1.0", NodeVersion: "v1.2.2", EntryVersion: 1,
 			API: "http://" + id + ":9080", Raft: id + ":9070", P2P: id + ":9876",
-			Started: "2026-11-21T11:00:00.000Z",
+			Started: "2026-11-21T11:00:00.000Z", Finalizer: wire.FinalizerStandby,
 		}
 		members = append(members, m)
 	}
@@ -25,6 +25,8 @@ func exampleMembers() []wire.Member {
 	members[1].Home = &wire.Home{RunsTag: "v1.2.3", RunsConfig: hash, Offers: "fedcba9876543210"}
 	members[2].Home = &wire.Home{RunsTag: "genesis", RunsConfig: hash, Offers: "fedcba9876543210", Refused: "fedcba9876543210"}
 	members[0].Role, members[0].Leader, members[0].Paused = wire.RoleHolder, true, false
+	members[1].Finalizer, members[1].LastVoteAt = wire.FinalizerActive, "2026-11-21T11:59:58.500Z"
+	members[3].Finalizer = wire.FinalizerNone
 	w := &members[3]
 	w.Role, w.Node, w.Fit, w.Reason, w.Head, w.LIB, w.Peers, w.NodeVersion, w.Fence, w.P2P, w.Paused = wire.RoleWitness,
 		"none", false, "is a witness: it has no node", wire.Block{}, 0, 0, "", "", "", false
@@ -72,6 +74,7 @@ func exampleOverview() wire.Overview {
 			Month: wire.Total{Due: 57600, Signed: 57596, Missed: 4},
 		},
 		Members: exampleMembers(), Operations: []wire.Operation{},
+		Finality: &wire.Finality{State: wire.FinalizerActive, Member: "b", Key: "PUB_BLS_b", LastVoteAt: "2026-11-21T11:59:58.500Z"},
 	}
 }
 

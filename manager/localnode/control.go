@@ -41,6 +41,9 @@ func (n *Node) View() control.NodeView {
 		Savanna: v.Savanna, Votes: control.Votes(v.Votes), FinalAt: v.LIBAt,
 		Refused: control.Refusal{Reason: v.LastNotProducing, At: v.LastNotProducingAt, Others: v.VotePause() > node.OwnVotes},
 	}
+	if !v.Syncing { // the policy of an old block is not the current one
+		out.Voters = v.Voters
+	}
 	if v.ScheduleKnown {
 		out.Schedule = v.Schedule.Names()
 	}

@@ -25,9 +25,9 @@ func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
 			notes = append(notes, m.ID+" is not fit: "+m.Reason)
 		}
 		head, lag, peers, clock := figures(m)
-		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits})
+		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits, finalizerState(m)})
 	}
-	w.Table([]string{"member", "role", "node", "head", "lag", "peers", "clock", "fit"}, rows)
+	w.Table([]string{"member", "role", "node", "head", "lag", "peers", "clock", "fit", "finalizer"}, rows)
 	for _, n := range notes {
 		w.Para(term.Red, "", n)
 	}
@@ -98,6 +98,9 @@ func Member(w *term.Printer, m wire.Member) {
 	if m.Role != wire.RoleWitness {
 		field("node", nodeState(m))
 		field("head", headLine(m))
+	}
+	if !neverSigns(m) {
+		field("finalizer", finalizerLine(m, w.Now()))
 	}
 	if m.Reader != nil {
 		field("reader", readerLine(m))

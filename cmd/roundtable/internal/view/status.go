@@ -20,6 +20,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	w.Para("", "round     ", RoundLine(o.Round))
 	w.Para("", "missed    ", MissedLine(o.Round))
 	printSigning(w, o)
+	printFinality(w, o)
 	for _, b := range o.Backups {
 		w.Para("", "backup    ", backupSummary(b))
 	}

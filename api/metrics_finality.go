@@ -1,0 +1,31 @@
+package api
+
+import (
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+)
+
+var (
+	metricFinalizer = coreMetrics.gauge("member_finalizer",
+		"1 for the state of a member's finalizer key: active, standby or none; absent if unknown. "+
+			"Stopping the active one's host costs your vote until another key is activated.", "id", "state")
+	metricVoteAge = coreMetrics.gauge("finalizer_vote_age_seconds",
+		"Age of the newest block that your active finalizer key voted for; absent if there is no such key or no vote was seen. "+
+			"A few seconds are normal; above 30, run roundtable status.")
+)
+
+func collectFinality(v *status.Snapshot, members []wire.Member, out metricWriter) {
+	for _, m := range members {
+		if m.Finalizer == wire.FinalizerUnknown {
+			continue
+		}
+		for _, state := range []string{wire.FinalizerActive, wire.FinalizerStandby, wire.FinalizerNone} {
+			out.flag(metricFinalizer, m.Finalizer == state, m.ID, state)
+		}
+	}
+	if voted, err := time.Parse(time.RFC3339, v.Finality().LastVoteAt); err == nil {
+		out.value(metricVoteAge, max(0, v.Now.Sub(voted).Seconds()))
+	}
+}
