@@ -25,7 +25,7 @@ const bootstrapTime = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
-// bootstrap gives the chain of the sandbox its finalizers and producers. It asks the rest's node, which produces alone until then.
+// bootstrap gives the chain of the sandbox its producers and, with instant finality, its finalizers. It asks the rest's node, which produces alone until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, bootstrapTime)
 	defer cancel()
@@ -44,26 +44,12 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 		}
 		begin = append(begin, account)
 	}
-	finality, err := s.finalityActions()
+	steps, err := s.bootSteps(begin)
 	if err != nil {
 		return err
 	}
-	producers, err := s.producersAction(s.Schedule())
-	if err != nil {
-		return err
-	}
-	// Each step needs what the one before it made active.
 	if err := Poll(ctx, 100*time.Millisecond, s.active("PREACTIVATE_FEATURE")); err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
-	}
-	steps := []struct {
-		name    string
-		actions []tx.Action
-		done    func(context.Context) error
-	}{
-		{"protocol features", begin, s.active("SAVANNA")},
-		{"finalizers", finality, s.finalized},
-		{"producers", []tx.Action{producers}, s.scheduled(s.Schedule())},
 	}
 	if s.opts.Contracts != "" {
 		steps = steps[:1]
@@ -82,6 +68,33 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 		return s.bootSystemContract(parent)
 	}
 	return nil
+}
+
+// bootStep is a transaction of the bootstrap, and the check that it has taken effect.
+type bootStep struct {
+	name    string
+	actions []tx.Action
+	done    func(context.Context) error
+}
+
+// bootSteps returns the steps of the bootstrap, which begins with these actions. Each needs what the one before it made active.
+func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
+	producers, err := s.producersAction(s.Schedule())
+	if err != nil {
+		return nil, err
+	}
+	if !s.opts.Savanna {
+		return []bootStep{
+			{"protocol features", begin, s.active("WTMSIG_BLOCK_SIGNATURES")},
+			{"producers", []tx.Action{setCode(producersCode), producers}, s.scheduled(s.Schedule())},
+		}, nil
+	}
+	finality, err := s.finalityActions()
+	return []bootStep{
+		{"protocol features", begin, s.active("SAVANNA")},
+		{"finalizers", finality, s.finalized},
+		{"producers", []tx.Action{producers}, s.scheduled(s.Schedule())},
+	}, err
 }
 
 // features asks for the protocol features: the digest of the one that allows to activate the others, and theirs, in an order that

@@ -6,9 +6,12 @@ import _ "embed" // the contracts
 //
 //go:generate wat2wasm contract/boot.wat -o contract/boot.wasm
 //go:generate wat2wasm contract/system.wat -o contract/system.wasm
+//go:generate wat2wasm contract/producers.wat -o contract/producers.wasm
 var (
 	//go:embed contract/boot.wasm
 	bootCode []byte
 	//go:embed contract/system.wasm
 	systemCode []byte
+	//go:embed contract/producers.wasm
+	producersCode []byte
 )

@@ -16,7 +16,7 @@ const (
 func needWire(o *Options) { o.Wire = true }
 
 // needChain adds a node outside the cluster to the wire.
-func needChain(o *Options) { o.Wire, o.Savanna = true, true }
+func needChain(o *Options) { o.Wire, o.needsRest = true, true }
 
 // The faults of the network.
 var (

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	apiwire "roundtable/api/wire"
+	"roundtable/node"
 	"roundtable/node/k1"
 )
 
@@ -38,7 +39,7 @@ type Options struct {
 	Baseline   string        // one of the usual ways of doing the job instead of Roundtable: LeaderSigns or Keepalived
 	Secure     bool          // TLS, tokens and encrypted gossip, as an operator has it: faults from within (clock, disk) are not to be had then
 	Producers  int           // on the chain: 1 (default), or more of which one is ours and a node of the sandbox has the others
-	Savanna    bool          // the chain has instant finality, by votes; always so with several producers, or a wire, on a real nodeos
+	Savanna    bool          // the chain has instant finality, by votes; always so with several producers, or a wire, on a real Spring
 	Outside    bool          // a node that is no member produces for the account, run by its operator's scripts; needs Secure and Producers
 
 	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a folder of its name.
@@ -52,6 +53,7 @@ type Options struct {
 	FixedLease bool // the cluster keeps the fixed lease
 	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
 
+	needsRest  bool // a node outside of the cluster must follow the chain, even if ours is the only producer
 	windowSoon bool // our producer gets the place in the schedule whose window comes soon after the start
 }
 
@@ -168,6 +170,8 @@ func (s *Sandbox) chooseChain() error {
 	if s.opts.FullBlocks && s.opts.Baseline != "" {
 		return errors.New("drill: the baselines have no full blocks")
 	}
+	leap := !s.simulated() && node.IsLeap5(context.Background(), node.Program{Path: s.opts.Nodeos})
+	s.opts.Savanna = s.opts.Savanna || s.opts.needsRest && !leap
 	if s.simulated() {
 		return nil
 	}
@@ -176,8 +180,15 @@ func (s *Sandbox) chooseChain() error {
 	}
 	// Without votes the only producer of a chain makes final what it signs while it is cut off, and its node never finds back. With
 	// several, finality would be some 40 blocks behind, and a restart would go back as far.
-	s.opts.Savanna = s.opts.Savanna || s.opts.Producers > 1 || s.opts.Wire
-	if !s.opts.Savanna {
+	switch {
+	case !leap:
+		s.opts.Savanna = s.opts.Savanna || s.gapped() || s.opts.Wire
+	case s.opts.Savanna || s.opts.Contracts != "":
+		return errors.New("drill: Leap has no instant finality (hint: leave --savanna out, or use Spring)")
+	case s.opts.Wire && !s.gapped():
+		return errors.New("drill: on Leap, network faults need several producers (hint: add --producers 3)")
+	}
+	if !s.opts.Savanna && !s.gapped() {
 		s.Producer = systemAccount // a chain from a genesis has no other
 	}
 	return nil

@@ -42,6 +42,8 @@ type Settings struct {
 
 	SendsTransactions bool // the manager sends transactions through this node: [finalizer]
 
+	Leap5 bool // the node is Leap 5 and signs through the gate, which needs BuildLeapLogging
+
 	DeepMind *DeepMind // for a reader, which ignores Producers and Keys; nil: no reader
 
 	Extra []Setting // further settings, which replace the template's values for the same keys

@@ -49,8 +49,8 @@ func CheckGateOf(ctx context.Context, p Program) error {
 	case err != nil:
 		return fmt.Errorf("%w: trial run of %s: %w", ErrGateUnchecked, p.Path, err)
 	case problem != "":
-		return fmt.Errorf("%w (%s): %s; no block could be signed. Use a nodeos that logs the slot of each block, as Spring 1.x "+
-			"does and Leap does not. A wrapper script must not redirect or filter its stdout", ErrGateUnsupported, p.Path, problem)
+		return fmt.Errorf("%w (%s): %s; no block could be signed. Use Spring 1.x or Leap 5.0. A wrapper script must "+
+			"pass on its arguments, and must not redirect or filter stdout", ErrGateUnsupported, p.Path, problem)
 	}
 	return nil
 }
@@ -65,7 +65,8 @@ func tryGate(ctx context.Context, p Program) (problem string, err error) {
 		return "", err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
-	g, err := prepareGateCheck(dir)
+	genesis := time.Now().UTC().Truncate(time.Second)
+	g, err := prepareGateCheck(dir, genesis, IsLeap5(ctx, p))
 	if err != nil {
 		return "", err
 	}
@@ -77,7 +78,7 @@ func tryGate(ctx context.Context, p Program) (problem string, err error) {
 	defer func() { cancel(); <-served }()
 
 	stderr := filepath.Join(dir, "stderr")
-	c, err := startGateCheck(p, dir, g, stderr)
+	c, err := startGateCheck(p, dir, g, genesis, stderr)
 	if err != nil {
 		return "", err
 	}
@@ -118,7 +119,7 @@ func gateCheckDir() (string, error) {
 }
 
 // prepareGateCheck writes the files of a new chain with one producer, and returns a gate that may sign any slot of it.
-func prepareGateCheck(dir string) (*gate.Gate, error) {
+func prepareGateCheck(dir string, begin time.Time, leap5 bool) (*gate.Gate, error) {
 	key, err := k1.Generate(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -134,12 +135,15 @@ func prepareGateCheck(dir string) (*gate.Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	logging, err := BuildLogging(nil)
+	buildLogging := BuildLogging
+	if leap5 {
+		buildLogging = BuildLeapLogging
+	}
+	logging, err := buildLogging(nil)
 	if err != nil {
 		return nil, err
 	}
-	genesis := fmt.Appendf(nil, `{"initial_timestamp": "%s.000", "initial_key": %q}`,
-		time.Now().UTC().Format("2006-01-02T15:04:05"), public)
+	genesis := fmt.Appendf(nil, `{"initial_timestamp": %q, "initial_key": %q}`, begin.Format(timeLayout), public)
 	files := map[string][]byte{"config.ini": config, "logging.json": logging, "genesis.json": genesis, "keys": []byte(key.Export())}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
@@ -159,7 +163,7 @@ func prepareGateCheck(dir string) (*gate.Gate, error) {
 }
 
 // startGateCheck starts nodeos with its stdout on the gate, as a manager does.
-func startGateCheck(p Program, dir string, g *gate.Gate, stderrPath string) (*child, error) {
+func startGateCheck(p Program, dir string, g *gate.Gate, genesis time.Time, stderrPath string) (*child, error) {
 	stderr, err := os.Create(stderrPath)
 	if err != nil {
 		return nil, err
@@ -170,7 +174,8 @@ func startGateCheck(p Program, dir string, g *gate.Gate, stderrPath string) (*ch
 		return nil, err
 	}
 	defer func() { _ = stdout.Close() }()
-	cmd := exec.Command(p.Path, //nolint:noctx // the caller kills its whole group
+	g.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(genesis.UnixMilli())}) // this nodeos has no API to ask
+	cmd := exec.Command(p.Path,                                                  //nolint:noctx // the caller kills its whole group
 		"--config-dir", dir, "--data-dir", filepath.Join(dir, "data"), "--genesis-json", filepath.Join(dir, "genesis.json"))
 	cmd.Env, cmd.Stdout, cmd.Stderr = environment(p.Env), stdout, stderr
 	c, err := startChild(cmd)

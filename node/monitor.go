@@ -35,6 +35,10 @@ type MonitorConfig struct {
 	// It is called from one goroutine; a slow one delays the next poll.
 	OnBlock func(BlockInfo)
 
+	// ExpectHead is called before each get_info, and the function that it returns with the head in the answer. nil = nobody
+	// needs that.
+	ExpectHead func() func(chain.Block)
+
 	// Waits counts the finished signature requests that the gate has held back, and nodeos' main thread with them. One such
 	// wait is shorter than Slow, but several in a row are not. nil = there are none.
 	Waits func() uint64
@@ -75,6 +79,9 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.ExpectHead == nil {
+		cfg.ExpectHead = func() func(chain.Block) { return func(chain.Block) {} }
 	}
 	if cfg.Waits == nil {
 		cfg.Waits = func() uint64 { return 0 }
@@ -243,6 +250,7 @@ func (m *Monitor) down() {
 }
 
 func (m *Monitor) pollHead(ctx context.Context, f *follower) {
+	answered := m.cfg.ExpectHead()
 	info, err := m.cfg.Client.Info(ctx)
 	if ctx.Err() != nil {
 		return
@@ -251,6 +259,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		m.down()
 		return
 	}
+	answered(info.Head())
 	now := m.cfg.Now()
 	before, _ := m.View()
 	fresh := !before.Running

@@ -158,7 +158,7 @@ func clusterFlags(c *cobra.Command, o *drill.Options) {
 	f.IntVar(&o.Witnesses, "witnesses", 0, "number of further members that vote and have no node")
 	f.BoolVar(&o.FullBlocks, "full-blocks", false, "fill every block, so that the nodes sign ahead of the clock")
 	f.IntVar(&o.Producers, "producers", 1, "number of producers; the cluster runs one, an extra node the rest")
-	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on real nodeos (always on with several producers or network faults)")
+	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on real Spring (always on with several producers or network faults)")
 	f.StringVar(&o.Dir, "dir", "", "working directory (default: temporary, removed on exit)")
 	f.StringVar(&o.Nodeos, "nodeos", "", "nodeos binary (default: the built-in simulator)")
 	f.StringVar(&o.NodeosNext, "nodeos-next", "",

@@ -10,6 +10,9 @@
 //	--sim-schedule N|A,B,...   1 to 21 producers: 1 is "eosio", N > 1 is prodaaaa, prodbbbb, ...; or names. The same on all nodes
 //	--sim-schedule-file FILE   changes of the schedule, read every 50 ms: lines "SLOT A,B,...", in force from that slot on, which must not have
 //	                           come yet. B=PUB[+PUB] changes a producer's keys. A change is pending for a round. The same file on all nodes
+//	--sim-leap                 behave as Leap v5.0.3 in what the gate depends on: version, log lines about blocks and their loggers,
+//	                           a retry at once after a refusal, get_info on the main thread, no finalizers. It writes no
+//	                           chain_head.dat, and a state that the Spring mode refuses. Only on the command line
 //	--sim-start-line FORM      the log line that announces a block: leap5 (without the slot) or none
 //	--sim-keys NAME=PUB[+PUB]  block signing keys of one producer, any one suffices (default: the genesis key); repeatable; the same on all nodes
 //	--sim-lib-lag N            with one producer: irreversible is head - N, not head - 1. One producer alone makes its own blocks

@@ -45,6 +45,7 @@ type Node struct {
 	signing signingKeys
 	halt    halt
 	program atomic.Pointer[node.Program] // of the last start
+	copied  atomic.Bool                  // its stdout repeats what is on stderr
 
 	mu     sync.Mutex
 	blocks []chain.Block // the newest blocks of the node's chain, ascending without gaps
@@ -115,13 +116,23 @@ func (n *Node) openGate(ctx context.Context, moved *clock.Clock) error {
 		Socket: c.Socket(), Producers: c.Node.Producers, Signer: signer, SignTimeout: c.Signer.Timeout.D(), Patience: patience,
 		Now: n.now, WallShift: moved.Shift, Log: n.log.With(logkey.Part, "gate"),
 		Savanna:   func() bool { v, _ := n.Monitor.View(); return v.Savanna },
-		OnLine:    func(line []byte) { n.Pipeline.Line("stdout", line) },
+		OnLine:    n.stdoutLine,
 		OnRefused: func(r gate.Refusal) { n.refused(ctx, r) },
 	})
 	if err == nil && kept != nil {
 		kept.last = func() gate.Signed { return n.Gate.Brief().Last }
 	}
 	return err
+}
+
+// IgnoreStdout tells whether the nodeos that is about to start writes each line of its stdout to stderr as well. The gate
+// reads stdout in any case.
+func (n *Node) IgnoreStdout(ignore bool) { n.copied.Store(ignore) }
+
+func (n *Node) stdoutLine(line []byte) {
+	if !n.copied.Load() {
+		n.Pipeline.Line("stdout", line)
+	}
 }
 
 // Settings are the parts of the node's config.ini that roundtable controls.
@@ -144,8 +155,9 @@ func (n *Node) Supervise(s Start) (err error) {
 	}
 	var stdout func() (*os.File, error)
 	var waits func() uint64
+	var expectHead func() func(chain.Block)
 	if n.Gate != nil {
-		stdout = n.Gate.Open
+		stdout, expectHead = n.Gate.Open, n.Gate.ExpectHead
 		waits = func() uint64 { return n.Gate.Metrics().WaitSeconds.Count }
 	}
 	n.Supervisor, err = node.New(node.Config{
@@ -165,7 +177,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	n.Tune(c)
 	n.Monitor = node.NewMonitor(node.MonitorConfig{
 		Client: n.Client, Watch: n.Supervisor.Watch, Producers: c.Node.Producers, Log: log, Now: n.now, Back: lookBack, MaxGap: lookBack,
-		Finalizer: c.Finalizer.Account, OnBlock: n.applied, Waits: waits,
+		Finalizer: c.Finalizer.Account, OnBlock: n.applied, Waits: waits, ExpectHead: expectHead,
 	})
 	if n.Gate == nil {
 		return nil

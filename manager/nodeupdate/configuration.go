@@ -112,6 +112,9 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 		return built{}, &node.ConfigError{Key: key, Text: "stands in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong into each member's own node.config_template; take this one for lost"}
 	}
 	buildLogging := node.BuildLogging
+	if settings.Leap5 {
+		buildLogging = node.BuildLeapLogging
+	}
 	if d := settings.DeepMind; d != nil {
 		buildLogging = d.Logging
 		c.Overlay, v.Overlay = node.WithoutDeepMind(c.Overlay), node.WithoutDeepMind(v.Overlay) // the producers need them

@@ -89,6 +89,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	); err != nil {
 		return err
 	}
+	u.Node.IgnoreStdout(settings.Leap5)
 	if err := u.checkVotes(b.BLSKeys); err != nil {
 		return err
 	}
@@ -101,6 +102,8 @@ func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Setti
 	if s = u.Settings; s.DeepMind != nil {
 		s.DeepMind = new(*s.DeepMind)
 		s.DeepMind.TiersUp, err = node.TiersUp(ctx, p)
+	} else if len(s.Producers) > 0 {
+		s.Leap5 = node.IsLeap5(ctx, p)
 	}
 	return s, err
 }

@@ -146,6 +146,8 @@ func (g *Gate) check(q request, p Permit, savanna bool) (reason, detail string) 
 		return ReasonStaleLine, fmt.Sprintf("block %d is no longer being built", b.num)
 	case !g.ours[b.producer]:
 		return ReasonNotOurs, "the block is " + b.producer + "'s"
+	case b.doubt != "":
+		return ReasonUncertainSlot, fmt.Sprintf("the slot of block %d is not certain: %s", b.num, b.doubt)
 	case b.slot > g.clock()+g.cfg.MaxAhead:
 		return ReasonTooFarAhead, fmt.Sprintf("slot %d is past the clock's slot %d by more than %d", b.slot, g.clock(), g.cfg.MaxAhead)
 	case savanna && binary.BigEndian.Uint32(q.digest[:]) != b.num:

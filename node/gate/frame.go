@@ -17,6 +17,10 @@ type framer struct {
 	trusted bool // the open text is a single packet without violations
 	full    bool // the last packet was full: the next one may continue it
 	text    []byte
+
+	// exceptions is set where the default logger shares the stream, as under Leap 5. The text of an exception ends with a
+	// newline, and strangers can cause one. Such a text is still not trusted, but it voids nothing.
+	exceptions bool
 }
 
 // feed processes one packet. done: a text is complete (valid until the next feed), and trusted is whether it is a trusted line. odd: the
@@ -40,7 +44,7 @@ func (f *framer) feed(p []byte) (text []byte, trusted, done, odd bool) {
 		f.trusted, odd = false, true // a text directly after another one
 	}
 	if p[len(p)-1] == '\n' && !full {
-		f.trusted, odd = false, true
+		f.trusted, odd = false, odd || !f.exceptions
 	}
 	f.full = full
 	if room := maxText - len(f.text); room > 0 {

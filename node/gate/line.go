@@ -45,6 +45,8 @@ type logLine struct {
 	producer string
 	thread   string // set if a lineVoid is void only because of its thread
 	unknown  string // the message of an announcement in an unknown form
+	derived  bool   // an announcement of Leap 5: the slot is not in the line
+	doubt    string // why a derived slot is not certain; "" if it is
 }
 
 // cutPrefix removes the prefix that nodeos adds if JOURNAL_STREAM is set (fact 4).
@@ -92,15 +94,18 @@ func parseLine(s string, main []string) logLine {
 	return logLine{}
 }
 
-// trustedHead checks a line's head except its thread and function.
-func trustedHead(s string) bool {
-	if s[:headTime] != "debug " || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
+// trustedHead checks the head of a debug line of producer_plugin, except its thread and function.
+func trustedHead(s string) bool { return headOf(s, "debug", producerFile) }
+
+// headOf checks a line's head except its thread and function. level is padded, and file ends with its colon.
+func headOf(s, level, file string) bool {
+	if s[:headTime-1] != level || s[headTime-1] != ' ' || s[headThread-1] != ' ' || s[headFile-1] != ' ' || s[headMethod-1] != ' ' {
 		return false
 	}
 	if _, err := time.Parse(timeLayout, s[headTime:headThread-1]); err != nil {
 		return false
 	}
-	number, ok := strings.CutPrefix(s[headFile:headMethod-1], producerFile)
+	number, ok := strings.CutPrefix(s[headFile:headMethod-1], file)
 	if !ok {
 		return false
 	}
@@ -184,6 +189,8 @@ type announced struct {
 	num      uint32
 	slot     chain.Slot
 	producer string
+	derived  bool // as in logLine, like doubt
+	doubt    string
 
 	recorded bool
 	digest   [32]byte
@@ -194,7 +201,7 @@ type announced struct {
 func (a *announced) next(l logLine) *announced {
 	switch l.kind {
 	case lineStart:
-		return &announced{phase: phaseStarted, num: l.num, slot: l.slot, producer: l.producer}
+		return &announced{phase: phaseStarted, num: l.num, slot: l.slot, producer: l.producer, derived: l.derived, doubt: l.doubt}
 	case lineTimer:
 		if a.phase == phaseStarted && a.num == l.num {
 			a.phase = phaseArmed
@@ -203,7 +210,8 @@ func (a *announced) next(l logLine) *announced {
 		}
 	case lineReturned:
 		// nodeos starts the next block before it logs that this one returned (maybe_produce_block's scoped exit reschedules).
-		if a.num == l.num {
+		// After a refusal Leap starts the same number again, so the line is then about the attempt before this one.
+		if retry := a.derived && a.phase == phaseStarted; a.num == l.num && !retry {
 			a.void()
 		}
 	case lineVoid:

@@ -35,6 +35,8 @@ type run struct {
 	other string   // thread of the last announcement that did not come from the main thread, "" if there was none
 	block *announced
 	log   legibility
+	leap  leapLog
+	watch clockWatch // valid until ended
 	lines chan []byte
 }
 
@@ -54,7 +56,8 @@ func (g *Gate) Open() (child *os.File, err error) {
 			break
 		}
 	}
-	r := &run{fd: fds[0], block: &announced{}, lines: make(chan []byte, lineQueue)}
+	r := &run{fd: fds[0], block: &announced{}, lines: make(chan []byte, lineQueue), watch: watchClock()}
+	r.leap.clockSet = r.watch.wasSet
 	if size, err := unix.FcntlInt(uintptr(fds[0]), unix.F_GETPIPE_SZ, 0); err == nil {
 		r.room = size / os.Getpagesize()
 	}
@@ -100,6 +103,7 @@ func (g *Gate) read(r *run) {
 		before = taken
 	}
 	_ = unix.Close(r.fd) // unused once the run has ended
+	r.watch.close()
 }
 
 // look reads the available packets in parts, so that the lock is free in between.
@@ -132,6 +136,7 @@ func (g *Gate) drain(r *run, most int) (empty bool) {
 		switch {
 		case err == unix.EINTR:
 		case err == unix.EAGAIN:
+			r.leap.drained()
 			return true
 		case err != nil || n == 0: // all writers are gone
 			r.ended = true
@@ -150,6 +155,7 @@ func (g *Gate) packet(r *run, p []byte) {
 	text, trusted, done, odd := r.frame.feed(p)
 	if odd {
 		r.block.void()
+		r.leap.forget() // the garbled line may have been about a fork switch
 		if g.count.oddities.Add(1) == 1 {
 			g.cfg.Log.Warn("nodeos' stdout contains more than log lines; the announced block is not trusted", "run", r.id)
 		}
@@ -174,13 +180,17 @@ func (g *Gate) line(r *run, text string) {
 	if r.main == nil && hasHead(cutPrefix(text)) {
 		r.main = mainThreads(r.fd)
 	}
-	l := parseLine(text, r.main)
+	l, ok := r.leap.read(text, r.main)
+	if !ok {
+		l = parseLine(text, r.main)
+	}
+	r.frame.exceptions = r.leap.active
 	if l.thread != "" {
 		r.other = strings.TrimRight(l.thread, " ")
 	}
 	r.log.read(l)
 	r.block = r.block.next(l)
-	if l.kind == lineStart && r == g.run && g.ours[l.producer] && l.slot <= g.clock()+g.cfg.MaxAhead {
+	if l.kind == lineStart && l.doubt == "" && r == g.run && g.ours[l.producer] && l.slot <= g.clock()+g.cfg.MaxAhead {
 		g.lastStarted = l.slot
 	}
 }

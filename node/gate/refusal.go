@@ -19,6 +19,7 @@ const (
 	ReasonNoLine         = "no_line"         // nodeos has not (completely) announced a block in this run
 	ReasonStaleLine      = "stale_line"      // the announced block was aborted, finished, or its announcement is in doubt [S7]
 	ReasonNotOurs        = "not_ours"        // the announced block belongs to another producer
+	ReasonUncertainSlot  = "uncertain_slot"  // Leap 5: the log does not prove the slot of the announced block [S13]
 	ReasonTooFarAhead    = "too_far_ahead"   // the announced slot is more than MaxAhead ahead of the clock
 	ReasonDigestMismatch = "digest_mismatch" // Savanna: the digest contains another block number [S5]
 	ReasonSecondDigest   = "second_digest"   // this announced block already has another digest [L8]
@@ -31,6 +32,7 @@ const (
 var reasons = []string{
 	ReasonNoLease, ReasonClosed, ReasonSealed, ReasonOutOfRange, ReasonBelowHighest, ReasonNoLine, ReasonStaleLine, ReasonNotOurs,
 	ReasonTooFarAhead, ReasonDigestMismatch, ReasonSecondDigest, ReasonWrongKey, ReasonBadRequest, ReasonSignerError, ReasonClientGone,
+	ReasonUncertainSlot,
 }
 
 // Refusal is a request that was not signed.
@@ -48,7 +50,7 @@ type Refusal struct {
 func (r Refusal) Error() string { return fmt.Sprintf("signing refused: %s: %s", r.Reason, r.Detail) }
 
 const (
-	// nodeos logs each refusal. Spring then waits for the next slot, but other builds ask again at once, hundreds of times a
+	// nodeos logs each refusal. Spring then waits for the next slot, but Leap asks again at once, hundreds of times a
 	// second. From the floodStart-th refusal in a slot on, each answer waits for floodPause.
 	floodStart = 4
 	floodPause = 200 * time.Millisecond

@@ -67,6 +67,10 @@ func (n *Node) endpoints() map[string]handler {
 		return ok200(`{"active":` + n.chain.sched.json(n.chain.head.block.Slot) + `,"pending":` + n.chain.sched.pendingJSON(n.chain.head.block.Slot) + `,"proposed":null}`)
 	}))
 	set("/v1/chain/get_finalizer_info", noParams, onMain(n.finalizerInfo))
+	if n.chain.leap {
+		set("/v1/chain/get_info", anyParams, onMain(all["/v1/chain/get_info"].fn))
+		delete(all, "/v1/chain/get_finalizer_info")
+	}
 	set("/v1/chain/get_producers", requiredParams, onMain(n.getProducers))
 	set("/v1/chain/get_account", requiredParams, onMain(n.getAccount))
 	set("/v1/chain/get_activated_protocol_features", optionalParams, onMain(n.activatedFeatures))

@@ -20,11 +20,14 @@ type controller struct {
 	genesis *genesis
 	chainID Hash
 	savanna bool
+	leap    bool // --sim-leap
 	dirs    folders
 
 	forks *forkDB
 	head  *node  // applied; differs from forks' best head while blocks wait
 	limit uint32 // no block above this height is applied (pause_at_block); 0: none
+
+	arrived arrivals // only with leap
 
 	diskMu sync.Mutex // guards disk for network threads
 	disk   *blockLog
@@ -64,7 +67,10 @@ func (c *controller) receive(b *Block) (bool, error) {
 	if err := c.sched.verify(b, c.savanna); err != nil {
 		return false, err
 	}
-	_, err := c.forks.add(b, false)
+	n, err := c.forks.add(b, false)
+	if err == nil && c.leap {
+		c.arrived.add(n)
+	}
 	if errors.Is(err, errDuplicate) {
 		return false, nil
 	}
@@ -114,6 +120,11 @@ func (c *controller) blockAt(num uint32) *Block {
 // many blocks were applied.
 func (c *controller) applyBlocks() int {
 	best, _ := c.forks.heads()
+	return c.applyUpTo(best)
+}
+
+// applyUpTo moves the head to a block of the fork database.
+func (c *controller) applyUpTo(best *node) int {
 	if c.limit != 0 && best.num > c.limit {
 		if c.head.num >= c.limit {
 			return 0
@@ -146,7 +157,12 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 		return fmt.Sprintf("%s (block number %d %s) [ irreversible_blocknum: %d, block_num: %d, timestamp: %s, id: %s ]", n.id, n.num,
 			n.block.Producer, n.lib, n.num, slotTime(n.block.Slot), n.id)
 	}
-	c.log.log(logDefault, levelInfo, site{"controller.cpp", 4478, "operator()"}, "switching forks from %s to %s", describe(old), describe(best))
+	at := site{"controller.cpp", 4478, "operator()"}
+	if c.leap {
+		at = site{"controller.cpp", 2355, "maybe_switch_forks"}
+		describe = func(n *node) string { return fmt.Sprintf("%s (block number %d)", n.id, n.num) }
+	}
+	c.log.log(logDefault, levelInfo, at, "switching forks from %s to %s", describe(old), describe(best))
 	if old.num == best.num && old.block.Producer == best.block.Producer {
 		c.log.log(logDefault, levelWarn, site{"controller.cpp", 4483, "operator()"}, "%s double produced block %d", best.block.Producer, best.num)
 	}
@@ -187,7 +203,7 @@ func (c *controller) apply(n *node) {
 	b := n.block
 	now := c.clock.now()
 	age := now.Sub(slotStart(b.Slot))
-	if !n.own && (age < 5*time.Minute || n.num%1000 == 0) {
+	if !n.own && !c.leap && (age < 5*time.Minute || n.num%1000 == 0) {
 		c.log.log(logDefault, levelInfo, logApplied,
 			"Received block %s... #%d @ %s signed by %s [trxs: %d, lib: %d, net: %d, cpu: %d us, elapsed: %d us, applying time: %d us, latency: %d ms]",
 			n.id.Short(), n.num, slotTime(b.Slot), b.Producer, len(b.Trxs), loggedLib(n), 120*len(b.Trxs), 100+100*len(b.Trxs),
@@ -251,12 +267,17 @@ func (c *controller) headDescendsFromPendingLib() bool {
 // close writes what a clean shutdown leaves: chain_head.dat and fork_db.dat.
 func (c *controller) close() error {
 	best, root := c.forks.heads()
-	c.log.log(logDefault, levelInfo, site{"block_handle.cpp", 21, "write"}, "Writing chain_head block %d %s", c.head.num, c.head.id)
-	if err := writeJSON(c.dirs.head(), savedHead{c.head.id, c.head.num, save(c.head)}); err != nil {
-		return err
+	head := savedHead{c.head.id, c.head.num, save(c.head)}
+	saved := savedForks{Root: save(root)}
+	if c.leap {
+		saved.Head = &head
+	} else {
+		c.log.log(logDefault, levelInfo, site{"block_handle.cpp", 21, "write"}, "Writing chain_head block %d %s", c.head.num, c.head.id)
+		if err := writeJSON(c.dirs.head(), head); err != nil {
+			return err
+		}
 	}
 	c.log.log(logDefault, levelInfo, site{"fork_database.cpp", 677, "close"}, "Persisting to fork_database file: %s", c.dirs.forkDB())
-	saved := savedForks{Root: save(root)}
 	c.forks.mu.Lock()
 	var nodes []*node
 	for _, n := range c.forks.nodes {

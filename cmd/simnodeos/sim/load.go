@@ -44,7 +44,7 @@ func (n *Node) loadChain() error {
 	if snap != "" {
 		return n.loadSnapshot(o.path(o.dataDir, snap))
 	}
-	if err := f.checkHeader(); err != nil {
+	if err := f.checkHeader(o.stateSize().magic); err != nil {
 		return err
 	}
 	n.preload()
@@ -360,7 +360,13 @@ func (n *Node) resumeChain(rule finality) error {
 		return newError(3020000, "fork_database_exception", "Fork database exception", message, "", site{"controller.cpp", 1835, "replay"}).
 			with("", "", site{"chain_plugin.cpp", 1181, "plugin_startup"})
 	}
-	if err := readJSON(f.head(), &head); err != nil {
+	forksErr := readJSON(f.forkDB(), &forks)
+	if c.leap {
+		if forksErr != nil || forks.Head == nil {
+			return failed("No existing fork database despite existing chain state. Replay required.")
+		}
+		head = *forks.Head
+	} else if err := readJSON(f.head(), &head); err != nil {
 		return newError(3060000, "database_exception", "Database exception", "No existing chain_head.dat file", "", site{"controller.cpp", 2028, "startup"}).
 			with("", "", site{"chain_plugin.cpp", 1181, "plugin_startup"})
 	}
@@ -371,7 +377,7 @@ func (n *Node) resumeChain(rule finality) error {
 	case c.disk.last() <= head.Num:
 		n.logInfo(site{"controller.cpp", 1722, "should_replay_block_"}, "no irreversible blocks need to be replayed from block log")
 	}
-	if err := readJSON(f.forkDB(), &forks); err != nil || forks.Root.Block == nil {
+	if forksErr != nil || forks.Root.Block == nil {
 		return failed("No existing fork database despite existing chain state. Replay required.")
 	}
 	// From here on nothing is recorded: a head that is not the state's, and a log that does not fit (Spring's source, controller.cpp).
@@ -415,7 +421,7 @@ func (n *Node) resumeChain(rule finality) error {
 	if c.head == nil {
 		return failed("chain head is not in the fork database")
 	}
-	if err := errors.Join(os.Remove(f.forkDB()), os.Remove(f.head())); err != nil {
+	if err := errors.Join(os.Remove(f.forkDB()), removeIfThere(f.head())); err != nil {
 		return err
 	}
 	best, _ := c.forks.heads()

@@ -52,6 +52,9 @@ func Main(args []string) int {
 		return runHelper(name)
 	}
 	opts, argErr := parseArgs(builtIn(args))
+	if opts.flag("sim-leap") {
+		Version = leapVersion
+	}
 	Version = cmp.Or(opts.get("sim-version"), Version)
 	c, err := clockOf(opts)
 	if argErr == nil {
@@ -108,7 +111,8 @@ func (n *Node) run(argErr error) int {
 	if argErr == nil {
 		n.dirs = newFolders(o)
 		n.producers = cleanNames(o.all("producer-name"))
-		n.chain = &controller{clock: n.clock, log: n.log, savanna: o.flag("sim-savanna"), dirs: n.dirs, accepted: func(*node) {}, voted: func([]vote) {}}
+		n.chain = &controller{clock: n.clock, log: n.log, savanna: o.flag("sim-savanna"), leap: o.flag("sim-leap"), dirs: n.dirs,
+			accepted: func(*node) {}, voted: func([]vote) {}}
 		n.chain.finalizers = n.newFinalizers()
 		n.signals()
 		argErr = n.initialize()

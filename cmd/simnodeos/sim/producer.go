@@ -3,6 +3,7 @@ package sim
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	mrand "math/rand/v2"
 	"slices"
 	"strings"
@@ -93,8 +94,13 @@ func (p *producer) determineMode(now time.Time, slot uint32, owner string) start
 	p.producing = true
 	refused := false
 	no := func(lv level, line int, format string, args ...any) {
-		p.log.log(logProducer, lv, prodSite(line, "determine_pending_block_mode"), "Not producing block because "+format, args...)
 		p.producing, refused = false, true
+		if p.chain.leap { // it names no block
+			reason, _, _ := strings.Cut(fmt.Sprintf(format, args...), ", block ")
+			p.log.log(logDefault, levelError, prodSite(1804, "start_block"), "Not producing block because %s", reason)
+			return
+		}
+		p.log.log(logProducer, lv, prodSite(line, "determine_pending_block_mode"), "Not producing block because "+format, args...)
 	}
 	at := slotTime(slot)
 	auth := p.chain.sched.authAt(slot, owner)
@@ -117,7 +123,7 @@ func (p *producer) determineMode(now time.Time, slot uint32, owner string) start
 			no(levelError, 2107, "%s", why)
 		}
 	}
-	if !p.producing && !refused && now.Sub(slotStart(head.block.Slot)) > 5*time.Minute {
+	if age := now.Sub(slotStart(head.block.Slot)); !p.producing && (!refused && age > 5*time.Minute || p.chain.leap && age > leapSyncing) {
 		return startWaitingForBlock
 	}
 	if w, ok := p.watermarks[owner]; ok && p.producing {
@@ -167,7 +173,7 @@ func (p *producer) startBlock() startResult {
 		if len(p.names) > 0 {
 			p.delay(p.deadline)
 		}
-		if p.chain.applyBlocks() == 0 {
+		if p.takeBlocks() == 0 {
 			break
 		}
 		now = p.clock.now()
@@ -285,6 +291,10 @@ func (p *producer) maybeProduce() bool {
 	if !errors.As(err, &e) {
 		e = newError(0, "exception", "unspecified", err.Error(), "", prodSite(2981, "maybe_produce_block"))
 	}
+	if p.chain.leap {
+		p.retryAtOnce(e)
+		return false
+	}
 	p.log.log(logProducer, levelWarn, prodSite(2981, "maybe_produce_block"), "%s", e.detail())
 	p.debug(2984, "maybe_produce_block", "Aborting block due to produce_block error")
 	p.pending = nil
@@ -334,6 +344,11 @@ func (p *producer) produce() error {
 	}
 	p.broadcast(n)
 	p.note(n)
+	if p.chain.leap {
+		p.chain.commit(n)
+		p.logLeapProduced(n, now.Sub(pb.started))
+		return nil
+	}
 	confirmed := ", confirmed: 0"
 	if p.chain.savanna {
 		confirmed = ""
@@ -381,15 +396,19 @@ func (p *producer) note(n *node) {
 // onIncoming is on_incoming_block: there are new blocks in the fork database.
 func (p *producer) onIncoming() {
 	best, _ := p.chain.forks.heads()
+	if p.producing && p.chain.leap { // Leap fetches the block again later; here it stays in the fork database
+		p.log.log(logProducer, levelWarn, prodSite(672, "on_incoming_block"), "dropped incoming block #%d id: %s", best.num, best.id)
+		return
+	}
 	if p.producing {
 		p.log.log(logProducer, levelInfo, prodSite(925, "on_incoming_block"), "producing, fork database head at: #%d id: %s", best.num, best.id)
 		return
 	}
-	if best.id == p.chain.head.id || p.reached() {
+	if best.id == p.chain.head.id && !p.chain.leap || p.reached() {
 		return
 	}
 	p.pending = nil
-	p.chain.applyBlocks()
+	p.takeBlocks()
 	if slotStart(p.chain.head.block.Slot + 1).After(p.clock.now()) {
 		p.enabled = true
 	}

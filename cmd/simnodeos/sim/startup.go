@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -161,6 +162,9 @@ func (n *Node) initProducer() error {
 		trxRate: o.float("sim-trx-rate"), full: o.flag("sim-full-blocks"), fill: int(max(min(o.num("sim-block-bytes"), maxFill), 0)), terminate: uint32(o.num("terminate-at-block")),
 		watermarks: map[string]watermark{}, enabled: o.flag("enable-stale-production"), paused: o.flag("pause-on-startup"),
 		quit: n.quit, startLine: o.get("sim-start-line"),
+	}
+	if n.chain.leap {
+		p.startLine = cmp.Or(p.startLine, "leap5")
 	}
 	n.prod = p
 	n.chain.accepted = p.note

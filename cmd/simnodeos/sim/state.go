@@ -42,6 +42,7 @@ type stateHead struct {
 
 const (
 	stateMagic  = "SIMSTATE"
+	leapMagic   = "EOSIODB3"
 	dirtyOffset = 8
 	headOffset  = 64
 	pageSize    = 4 << 10
@@ -57,16 +58,20 @@ var chainInitSite = site{"chain_plugin.cpp", 1130, "plugin_initialize"}
 // stateSize are the options for the state.
 type stateSize struct {
 	mib, data, churn int64
-	build            string
+	build, magic     string
 }
 
 func (o *options) stateSize() stateSize {
-	return stateSize{o.num("chain-state-db-size-mb"), o.num("sim-state-mb"), o.num("sim-state-churn"), o.get("sim-build")}
+	magic := stateMagic
+	if o.flag("sim-leap") {
+		magic = leapMagic
+	}
+	return stateSize{o.num("chain-state-db-size-mb"), o.num("sim-state-mb"), o.num("sim-state-churn"), o.get("sim-build"), magic}
 }
 
 // checkHeader looks at the flag of a state that is there. nodeos does before it opens the block log: a dirty one is all that is logged, also
 // where the death that left it has damaged the log as well (there is no "Log has" then).
-func (f folders) checkHeader() error {
+func (f folders) checkHeader(want string) error {
 	file, err := os.Open(f.memory())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -79,7 +84,7 @@ func (f folders) checkHeader() error {
 	if _, err := file.ReadAt(magic[:], 0); err != nil {
 		return badState("Failed to read DB header")
 	}
-	if !bytes.Equal(magic[:8], []byte(stateMagic)) {
+	if !bytes.Equal(magic[:8], []byte(want)) {
 		return badState(`"state" database format not compatible with this version of chainbase.: Database format not compatible with this version of chainbase`)
 	}
 	if magic[dirtyOffset] != 0 {
@@ -98,7 +103,7 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (s *stateFile
 	if fresh {
 		s.head = stateHead{Size: size.mib << 20, Genesis: genesis, Unborn: true, Build: size.build}
 		s.head.Runs = max(min(size.data<<20, s.head.Size-runsBegin)/runSize, 0)
-		return s, true, errors.Join(file.Truncate(s.head.Size), s.write([]byte(stateMagic+"\x00"), 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
+		return s, true, errors.Join(file.Truncate(s.head.Size), s.write([]byte(size.magic+"\x00"), 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
 	}
 	if err := s.check(); err != nil {
 		return nil, false, err

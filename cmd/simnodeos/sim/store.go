@@ -59,6 +59,8 @@ func (s savedNode) node() *node {
 type savedForks struct {
 	Root   savedNode `json:"root"`
 	Blocks []*Block  `json:"blocks"` // parents before children
+
+	Head *savedHead `json:"head,omitempty"` // only Leap keeps it here
 }
 
 type savedHead struct {

@@ -1,0 +1,35 @@
+package gate
+
+import (
+	"math"
+
+	"golang.org/x/sys/unix"
+)
+
+// clockWatch notices each time that the wall clock is set, by however little. It is a timer that never expires and that the
+// kernel cancels at such a step; slewing does not cancel it.
+type clockWatch struct {
+	fd int // -1 if the kernel has no such timer
+}
+
+func watchClock() clockWatch {
+	fd, err := unix.TimerfdCreate(unix.CLOCK_REALTIME, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	if err != nil {
+		return clockWatch{-1}
+	}
+	never := unix.ItimerSpec{Value: unix.NsecToTimespec(math.MaxInt64)}
+	if unix.TimerfdSettime(fd, unix.TFD_TIMER_ABSTIME|unix.TFD_TIMER_CANCEL_ON_SET, &never, nil) != nil {
+		_ = unix.Close(fd)
+		return clockWatch{-1}
+	}
+	return clockWatch{fd}
+}
+
+// wasSet reports whether the clock was set since the last call. It is also true if that cannot be told.
+func (w clockWatch) wasSet() bool {
+	var expirations [8]byte
+	_, err := unix.Read(w.fd, expirations[:])
+	return err != unix.EAGAIN
+}
+
+func (w clockWatch) close() { _ = unix.Close(w.fd) }

@@ -1,0 +1,167 @@
+package gate
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/chain"
+)
+
+// leapLog derives the slot of a block from the log of Leap 5, which announces a block without it [S13]. Leap takes the slot
+// after the later of its clock and its head block's time. The announcement bounds the clock, and the default logger reports
+// the head. docs/design/nodeos.md has the argument. The gate's lock protects a leapLog.
+type leapLog struct {
+	active bool        // the default logger has written the version of Leap 5 to stdout
+	head   chain.Block // a block of nodeos' present branch; zero if none is known
+	breaks uint64      // how often the head was forgotten
+
+	clockSet func() bool // whether the wall clock was set since the last call
+	step     clockStep
+}
+
+// clockStep says which announcements may have been made while the clock was set.
+type clockStep int
+
+const (
+	stepPast    clockStep = iota // none
+	stepUnread                   // all that are in the pipe, and the one after them
+	stepWriting                  // the next one: nodeos may have read its clock for it already
+)
+
+var (
+	leapVersion = regexp.MustCompile(`^\S+ version v5\.0\.\d`)
+	leapStart   = regexp.MustCompile(`^Starting block #(\d+) at (\S+) producer (\S+)$`)
+	leapHead    = regexp.MustCompile(`^[A-Za-z ]+ [0-9a-f]{16}\.\.\. #(\d+) @ (\S+) signed by `)
+)
+
+// headReports are the lines that name the head, with the function that writes each. A received block that did not become the
+// head is followed by the line that names the real one.
+var headReports = [...]struct{ prefix, method string }{
+	{"Produced block ", "produce_block"},
+	{"Received block ", "on_incoming_block"},
+	{"Block not applied to head ", "on_incoming_block"},
+}
+
+// read handles a trusted line. It returns false for one that means the same as in Spring's log. Like parseLine, it is strict
+// about lines that could permit a signature and lenient about those that revoke one.
+func (l *leapLog) read(s string, main []string) (logLine, bool) {
+	if s = cutPrefix(s); !hasHead(s) {
+		return logLine{}, false
+	}
+	message := s[headLen:]
+	writtenBy := func(level, file, method string) bool {
+		return headOf(s, level, file) && slices.Contains(main, s[headThread:headFile-1]) &&
+			strings.TrimRight(s[headMethod:headEnd], " ") == method
+	}
+	switch {
+	case !l.active:
+		l.active = writtenBy("info ", "main.cpp:", "main") && leapVersion.MatchString(message)
+	case strings.HasPrefix(message, "switching forks from "):
+		l.forget()
+		return logLine{kind: lineVoid}, true
+	case strings.HasPrefix(message, startPrefix) && writtenBy("debug", producerFile, "start_block"):
+		return l.start(message, s[headTime:headThread-1])
+	default:
+		for _, report := range headReports {
+			if !strings.HasPrefix(message, report.prefix) {
+				continue
+			}
+			if head, ok := parseHead(message); ok && writtenBy("info ", producerFile, report.method) {
+				l.head = head
+			} else {
+				l.forget()
+			}
+		}
+	}
+	return logLine{}, false
+}
+
+// start handles `Starting block #N at <time> producer P`. nodeos read its clock for the slot after the time in the message,
+// and before the time in the line's head.
+func (l *leapLog) start(message, written string) (logLine, bool) {
+	m := leapStart.FindStringSubmatch(message)
+	if m == nil {
+		return logLine{}, false
+	}
+	num, numOK := parseNum(m[1])
+	from, fromOK := parseMillis(m[2])
+	to, toOK := parseMillis(written)
+	if !numOK || !fromOK || !toOK || !isName(m[3]) {
+		return logLine{}, false
+	}
+	line := logLine{kind: lineStart, num: num, producer: m[3], derived: true}
+	line.slot = max(chain.SlotAt(from), l.head.Slot) + 1
+	switch stepped := l.stepped(); {
+	case l.head.Num == 0 || l.head.Num+1 != num:
+		line.doubt = "the time of the block before it is not known"
+	case stepped || to < from:
+		line.doubt = "the clock may have been set while nodeos started it"
+	case chain.SlotAt(to) >= line.slot:
+		line.doubt = fmt.Sprintf("nodeos started it just as slot %d came", line.slot)
+	}
+	return line, true
+}
+
+// stepped reports whether the clock may have been set while nodeos made the announcement at hand.
+func (l *leapLog) stepped() bool {
+	if l.clockSet() {
+		l.step = stepUnread
+	}
+	stepped := l.step != stepPast
+	if l.step == stepWriting {
+		l.step = stepPast
+	}
+	return stepped
+}
+
+// drained notes that the pipe was found empty.
+func (l *leapLog) drained() {
+	if l.step == stepUnread {
+		l.step = stepWriting
+	}
+}
+
+// forget is called when nodeos may have left the branch of the known head.
+func (l *leapLog) forget() {
+	l.head = chain.Block{}
+	l.breaks++
+}
+
+// parseHead parses `<words> <16 hex digits>... #N @ <slot time> signed by ...`.
+func parseHead(message string) (chain.Block, bool) {
+	m := leapHead.FindStringSubmatch(message)
+	if m == nil {
+		return chain.Block{}, false
+	}
+	num, numOK := parseNum(m[1])
+	at, atOK := parseMillis(m[2])
+	return chain.Block{Num: num, Slot: chain.SlotAt(at)}, numOK && atOK && at%chain.SlotMillis == 0
+}
+
+// parseMillis parses a time of nodeos' log into Unix milliseconds.
+func parseMillis(s string) (int64, bool) {
+	t, err := time.Parse(timeLayout, s)
+	return t.UnixMilli(), err == nil && len(s) == len(timeLayout) && t.UnixMilli() >= chain.EpochMillis
+}
+
+// ExpectHead must be called before nodeos is asked for its head block, and the function that it returns with the answer.
+// Leap 5 does not log the head that it starts with, so the gate cannot sign the first block of a run without this. An answer
+// is ignored if nodeos has restarted or switched forks since the question.
+func (g *Gate) ExpectHead() func(head chain.Block) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.run == nil {
+		return func(chain.Block) {}
+	}
+	l, breaks := &g.run.leap, g.run.leap.breaks
+	return func(head chain.Block) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if l.breaks == breaks && head.Num > l.head.Num {
+			l.head = head
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"context"
+	"slices"
+)
+
+// IsLeap5 reports whether a program says that it is Leap 5.0, which needs [BuildLeapLogging] under the gate. It is false for
+// a program that does not tell its version. A wrong answer cannot cause a wrong signature: the gate takes the version from
+// the log itself.
+func IsLeap5(ctx context.Context, p Program) bool {
+	out, err := ask(ctx, p.Path, "--full-version", p.Env)
+	if err != nil {
+		return false
+	}
+	v, err := ParseVersion(string(out))
+	return err == nil && v.Major == 5 && v.Minor == 0
+}
+
+// BuildLeapLogging is [BuildLogging] for Leap 5, which reports its head block through the default logger. The gate needs those
+// lines in order with the announcements [S13], so both loggers write to stdout. Both also write to stderr, which is thus the
+// whole log: the manager's own log must ignore stdout.
+func BuildLeapLogging(addition []byte) ([]byte, error) {
+	c, err := newLogging(addition, "debug")
+	if err != nil {
+		return nil, err
+	}
+	for i := range c.Loggers {
+		l := &c.Loggers[i]
+		if l.Name != gateLogger && l.Name != "default" {
+			continue
+		}
+		l.Appenders, l.Enabled = union([]string{"stdout", "stderr"}, l.Appenders), new(true)
+		if !slices.Contains([]string{"all", "debug"}, l.Level) {
+			l.Level = "info"
+		}
+	}
+	return c.encode()
+}
