@@ -55,7 +55,7 @@ func TestLookRunsNodeos(t *testing.T) {
 		"good":           {config: liveINI},
 		"unknown option": {config: producerINI + "chain-state-db-size = 1\n", refusal: "Unknown option 'chain-state-db-size'"},
 		"bad value":      {config: producerINI + "chain-state-db-size-mb = 64G\n", refusal: "chain-state-db-size-mb"},
-		"Leap": {
+		"a log without slots": {
 			config: producerINI, wrapper: "exec " + sim + ` "$@" --sim-start-line leap5`, refusal: node.ErrGateUnsupported.Error(),
 		},
 	} {

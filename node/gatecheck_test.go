@@ -29,6 +29,8 @@ func TestCheckGateJudgesByTheLog(t *testing.T) {
 		{"wrapper that execs", `exec SIM "$@"`, nil, ""},
 		{"wrapper that waits", `SIM "$@"; exit $?`, nil, ""},
 		{"version number of Leap", `exec SIM --sim-version v5.0.3wax02 "$@"`, nil, ""},
+		{"Leap 5", `exec SIM --sim-leap "$@"`, nil, ""},
+		{"Leap 4", `exec SIM --sim-leap --sim-version v4.0.6 "$@"`, ErrGateUnsupported, "unknown line"},
 		{"line of Leap", `exec SIM --sim-start-line leap5 "$@"`, ErrGateUnsupported, `unknown line "Starting block #2 at `},
 		{"no line", `exec SIM --sim-start-line none "$@"`, ErrGateUnsupported, "without announcing"},
 		{"stdout redirected", `exec SIM "$@" >/dev/null`, ErrGateUnsupported, "without announcing"},

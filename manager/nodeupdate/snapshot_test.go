@@ -42,11 +42,11 @@ func TestStageChecksTheGate(t *testing.T) {
 	}
 	t.Parallel()
 	r := newRig(t)
-	r.VersionFolder("v5.0.3", `exec "`+r.Bin+`" --sim-version v5.0.3 --sim-start-line leap5 "$@"`, "")
+	r.VersionFolder("v4.0.6", `exec "`+r.Bin+`" --sim-version v4.0.6 --sim-start-line leap5 "$@"`, "")
 	r.VersionFolder("v1.9.0", `exec "`+r.Bin+`" --sim-version v1.9.0 --sim-exit-at-start 254 "$@"`, "")
 	h := noderig.Must[*Updater](t)(r.openHome())
-	if _, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v5.0.3"}, quiet); !errors.Is(err, node.ErrGateUnsupported) {
-		t.Errorf("Leap's log: %v", err)
+	if _, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v4.0.6"}, quiet); !errors.Is(err, node.ErrGateUnsupported) {
+		t.Errorf("Leap 4's log: %v", err)
 	}
 	if what, err := h.Stage(t.Context(), fsm.Upgrade{Tag: "v1.9.0"}, quiet); err != nil || !strings.HasPrefix(what, "not checked") {
 		t.Errorf("no trial: %q, %v", what, err)

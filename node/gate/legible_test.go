@@ -28,7 +28,7 @@ func TestLogProblem(t *testing.T) {
 	}{
 		{"nothing seen yet", func(*Gate, *fakeNode) {}, ""},
 		{"Spring", func(_ *Gate, n *fakeNode) { n.announce(27, slot) }, ""},
-		{"Leap 5", func(_ *Gate, n *fakeNode) { n.say(leap) }, `unknown line "Starting block #27 at 2026`},
+		{"Leap without its version", func(_ *Gate, n *fakeNode) { n.say(leap) }, `unknown line "Starting block #27 at 2026`},
 		{"a readable line follows", func(_ *Gate, n *fakeNode) { n.say(leap, startLine(27, slot, "eosio")) }, ""},
 		{"another timer line", func(_ *Gate, n *fakeNode) {
 			n.say(line("operator()", "Produce block timer for #27"), startLine(27, slot, "eosio"))
