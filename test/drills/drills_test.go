@@ -4,6 +4,7 @@ package drills
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -30,7 +31,8 @@ func do(t *testing.T, p drill.Plan) drill.Report {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	p.Sandbox = drill.Options{Dir: dir, Roundtable: filepath.Join(built, "roundtable"), Nodeos: filepath.Join(built, "simnodeos")}
+	p.Sandbox.Dir, p.Sandbox.Roundtable = dir, filepath.Join(built, "roundtable")
+	p.Sandbox.Nodeos = cmp.Or(p.Sandbox.Nodeos, filepath.Join(built, "simnodeos"))
 	p.Progress = &log
 	r, err := drill.Run(context.Background(), p)
 	r.Write(&log)

@@ -1,0 +1,32 @@
+package drills
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"roundtable/drill"
+)
+
+// TestLeap runs drills on the stand-in's Leap 5 mode. The stand-in's ledger has the true slot of each signature.
+func TestLeap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
+	spring, leap := filepath.Join(built, drill.StandIn), filepath.Join(t.TempDir(), drill.StandIn)
+	if err := os.WriteFile(leap, []byte("#!/bin/sh\nexec '"+spring+"' --sim-leap \"$@\"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, o := range map[string]drill.Options{
+		"handoff": {Nodeos: leap, FullBlocks: true},
+		"backup":  {Nodeos: leap},
+		"upgrade": {Nodeos: leap, NodeosNext: spring},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if r := do(t, drill.Plan{Scenario: name, Runs: 1, Seed: 1, Sandbox: o}); !r.OK() {
+				t.Errorf("%s did not pass", name)
+			}
+		})
+	}
+}
