@@ -112,7 +112,7 @@ func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	}
 	b := make([]byte, 16)
 	_, _ = rand.Read(b) // never fails
-	m := fsm.Member{ID: use.Member, Incarnation: hex.EncodeToString(b), Witness: true, EntryVersion: fsm.EntryVersion}
+	m := fsm.Member{ID: use.Member, Incarnation: hex.EncodeToString(b), Witness: true, EntryVersion: s.state().VersionInUse()}
 	return []fsm.Command{use, fsm.PutMember{Member: m}, fsm.SetMember{ID: use.Member, Nonvoter: new(true)}}
 }
 

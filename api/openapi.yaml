@@ -154,6 +154,29 @@ paths:
       responses:
         "200": {description: The round, content: {application/json: {schema: {$ref: "#/components/schemas/Round"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/version:
+    get:
+      tags: [status]
+      operationId: getClusterVersion
+      x-role: read
+      summary: Show the state of an upgrade of Roundtable
+      responses:
+        "200": {description: The versions, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterVersion"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/version/finalize:
+    post:
+      tags: [status]
+      operationId: finalizeUpgrade
+      x-role: admin
+      summary: Finalize an upgrade of Roundtable
+      description: |
+        Afterwards the former version cannot read the log. Returns 409 `cluster.entry_version` unless every member is alive and runs the new
+        version. Idempotent.
+      parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
+      responses:
+        "200": {description: The upgrade is finalized, content: {application/json: {schema: {$ref: "#/components/schemas/Finalized"}}}}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/takeover:
     post:
       tags: [production]
@@ -1442,6 +1465,31 @@ components:
         signing: {$ref: "#/components/schemas/Signing"}
         finalizer_keys: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Public BLS keys of the nodes, by member"}
         finality: {$ref: "#/components/schemas/Finality"}
+    ClusterVersion:
+      type: object
+      description: The state of an upgrade of Roundtable itself.
+      required: [in_use, newest, finalized, ready, unavailable, members]
+      properties:
+        in_use: {type: integer, description: "The entry version of the log; any program that understands it can be a member"}
+        newest: {type: integer, description: The highest entry version that the responding member understands}
+        finalized: {type: boolean, description: False while members can go back to their former program}
+        ready: {type: boolean, description: "Not finalized, and every member is alive and understands `newest`"}
+        unavailable: {type: array, items: {type: string}, description: What cannot be used until the upgrade is finalized}
+        members: {type: array, items: {$ref: "#/components/schemas/MemberProgram"}}
+    MemberProgram:
+      type: object
+      required: [id, version]
+      properties:
+        id: {type: string}
+        version: {type: string, description: "Roundtable version, as last recorded"}
+        entry_version: {type: integer, description: "The highest that it understands; absent if unknown"}
+        obstacle: {type: string, description: Why it keeps the upgrade from being finalized}
+    Finalized:
+      type: object
+      required: [changed, version]
+      properties:
+        changed: {type: boolean, description: False if there was nothing to finalize}
+        version: {$ref: "#/components/schemas/ClusterVersion"}
     Finality:
       type: object
       description: Your finalizer, as the members' nodes see it on the chain.
@@ -1678,6 +1726,7 @@ components:
         | `disk_full` | critical | nodeos will soon run out of disk; warning if days remain or another member can produce |
         | `state_full` | critical | likewise for the state database |
         | `data_set_aside` | warning | a restore or a recovery set data aside that no backup holds; it stays until you remove it |
+        | `upgrade_unfinalized` | info | an upgrade of Roundtable is not finalized: members can go back, and some features wait |
         | `member_unconfirmed` | info | a member was invited with a token |
         | `vote_taken` | info | an operator revoked a member's vote |
         | `alarm.doubled` | critical | a slot was signed twice |

@@ -52,6 +52,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Home": wire.Home{}, "Part": wire.Part{}, "TableRow": wire.TableRow{}, "RestartRequest": wire.RestartRequest{},
 		"UpgradeRequest": wire.UpgradeRequest{}, "RolloutRequest": wire.RolloutRequest{},
 		"Finality": wire.Finality{},
+		"ClusterVersion": wire.ClusterVersion{}, "MemberProgram": wire.MemberProgram{}, "Finalized": wire.Finalized{},
 		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
 		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{}, "Reserve": wire.Reserve{},
 		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{},
@@ -242,6 +243,8 @@ func TestContract(t *testing.T) {
 	call(wire.Operate, http.MethodPost, "/cluster/yield", `{"reason":"back to the old host"}`, http.StatusOK)
 	call(wire.Read, http.MethodGet, "/cluster", "", http.StatusOK)
 	call(wire.Operate, http.MethodPost, "/cluster/takeover", `{}`, http.StatusOK)
+	call(wire.Read, http.MethodGet, "/cluster/version", "", http.StatusOK)
+	call(wire.Admin, http.MethodPost, "/cluster/version/finalize", "", http.StatusOK)
 	call(wire.Operate, http.MethodDelete, "/cluster/operations/"+running, "", http.StatusOK)
 	call(wire.Operate, http.MethodPost, "/cluster/handoff", `{"to":"b","when":"now"}`, http.StatusAccepted)
 	for _, c := range []struct{ path, body string }{
@@ -356,6 +359,8 @@ func TestContract(t *testing.T) {
 		{wire.Admin, "DELETE", "/cluster/members/a", "", 409},
 		{wire.Admin, "PATCH", "/cluster/config", `{"slots":99}`, 409},
 		{wire.Operate, "GET", "/cluster/tokens", "", 403},
+		{wire.Read, "GET", "/cluster/version?all=true", "", 400},
+		{wire.Operate, "POST", "/cluster/version/finalize", "", 403},
 		{wire.Admin, "POST", "/cluster/tokens", `{"name":"x","role":"king"}`, 400},
 		{wire.Admin, "DELETE", "/cluster/tokens/zz", "", 404},
 		{wire.None, "POST", "/cluster/join", `{"id":"d","invite":"x","csr":"x"}`, 409},

@@ -21,6 +21,8 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster/config", wire.Read, s.getConfig),
 		patch("/cluster/config", wire.Admin, s.patchConfig),
 		post("/cluster/maintenance", wire.Operate, s.postMaintenance),
+		get("/cluster/version", wire.Read, s.getClusterVersion),
+		trigger("/cluster/version/finalize", wire.Admin, s.postFinalize),
 
 		get("/cluster/lease", wire.Read, s.cached(func(v *status.Snapshot) any { return v.LeaseDetails() })),
 		post("/cluster/handoff", wire.Operate, s.postHandoff, "wait"),

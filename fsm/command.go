@@ -95,6 +95,7 @@ var kinds = map[string]struct {
 	NoteGap{}.Kind():          {decoder[NoteGap], 6},
 	FillGap{}.Kind():          {decoder[FillGap], 6},
 	GrantHandoff{}.Kind():     {decoder[GrantHandoff], 6},
+	FinalizeUpgrade{}.Kind():  {decoder[FinalizeUpgrade], finalizeSince},
 
 	PutJob{}.Kind():            {decoder[PutJob], 6},
 	WithdrawJobFile{}.Kind():   {decoder[WithdrawJobFile], 6},

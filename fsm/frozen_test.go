@@ -155,6 +155,7 @@ func TestFreeze(t *testing.T) {
 	start(PatchCluster{FixedLease: ptr(true)})
 	start(PatchCluster{FixedLease: ptr(false)})
 	start(PatchCluster{FixedLease: ptr(true)})
+	start(FinalizeUpgrade{Version: 6, Members: map[string]string{reader.ID: reader.Incarnation}})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

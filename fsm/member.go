@@ -16,7 +16,7 @@ type Member struct {
 	Maintenance  bool     `json:"maintenance,omitempty"`       // no candidate while set
 	Until        int64    `json:"maintenance_until,omitempty"` // Unix ms: when that ends automatically; 0: when it is switched off. Version 5
 	Paused       bool     `json:"paused,omitempty"`            // an operator moved production away: no candidate until it is resumed. Version 5
-	EntryVersion uint32   `json:"entry_version"`               // the highest entry version it understands
+	EntryVersion uint32   `json:"entry_version"`               // the highest it understands, capped at State.VersionInUse
 	Version      string   `json:"version,omitempty"`           // of the roundtable binary
 	Node         string   `json:"node,omitempty"`              // version of its nodeos
 	Fence        string   `json:"fence,omitempty"`             // "gate" or "pause": how its node is fenced

@@ -19,7 +19,7 @@ import (
 const beforeJobs = "7c0f58b"
 
 // TestRollsWithJobFiles upgrades a producing cluster that has a job file on every member already. The job starts only
-// once the last member is upgraded, even under an upgraded leader, and no slot is missed.
+// once the upgrade is finalized, even under an upgraded leader, and no slot is missed.
 func TestRollsWithJobFiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -60,6 +60,7 @@ func TestRollsWithJobFiles(t *testing.T) {
 	last.Program = current
 	box.Must(t, b.StartMember(last))
 	b.Whole()
+	b.finalize()
 	b.Eventually(time.Minute, "three firings, and the file on all members", func(ctx context.Context) error {
 		j, err := last.APIClient().Job(ctx, "tick")
 		if err == nil && (j.Counts.Done < 3 || len(j.Members) != len(b.Members)) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -14,8 +16,8 @@ import (
 )
 
 // TestRollsToTheAdaptiveLease upgrades a producing cluster from a program that knows only the fixed lease. The lease
-// stays fixed until the last member is upgraded, even at an upgraded holder. Until then a member can be taken back;
-// afterwards the log has entries that the older program cannot read. No slot is missed.
+// stays fixed until the upgrade is finalized, even at an upgraded holder. Until then a member can be taken back, also after
+// all have run the new program and written raft snapshots with it. No slot is missed.
 func TestRollsToTheAdaptiveLease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -26,6 +28,7 @@ func TestRollsToTheAdaptiveLease(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	for _, m := range b.Members {
 		m.Program = old
+		box.Edit(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
 	}
 	b.Up()
 
@@ -35,14 +38,39 @@ func TestRollsToTheAdaptiveLease(t *testing.T) {
 	b.HandOver(upgraded[0], upgraded[0].ID)
 	b.leaseIsFixed(upgraded[0])
 
-	b.roll(old, upgraded[1:])
+	b.roll(current, []*drill.Member{last})
 	b.leaseIsFixed(upgraded[0])
+	b.alarmed(last, time.Minute, "the upgrade of Roundtable is not finalized", "cluster-version finalize")
+	b.LeadElsewhere(b.Get(b.View().Leader))
+	b.awaitNewSnapshot(last)
 
-	b.roll(current, []*drill.Member{upgraded[1], last})
+	b.roll(old, []*drill.Member{last})
+	b.leaseIsFixed(upgraded[0])
+	if _, err := upgraded[0].APIClient().FinalizeUpgrade(t.Context()); err == nil || !strings.Contains(err.Error(), last.ID+" ") {
+		t.Fatalf("finalizing while %s runs the older program: %v", last.ID, err)
+	}
+
+	b.roll(current, []*drill.Member{last})
+	b.finalize()
 	b.leaseIsShort(last)
 
 	r := b.Judge(false)
 	t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
+}
+
+// awaitNewSnapshot waits until a member has written one more raft snapshot.
+func (b *sandbox) awaitNewSnapshot(m *drill.Member) {
+	b.T.Helper()
+	pattern := filepath.Join(m.Home, "raft", "snapshots", "*[0-9]", "meta.json") // an unfinished one ends in .tmp
+	before, err := filepath.Glob(pattern)
+	box.Must(b.T, err)
+	b.Eventually(3*time.Minute, "a new raft snapshot of "+m.ID, func(context.Context) error {
+		now, err := filepath.Glob(pattern)
+		if err == nil && slices.Equal(now, before) {
+			err = fmt.Errorf("there are only %q", now)
+		}
+		return err
+	})
 }
 
 // leaseIsFixed checks that an upgraded member reports the fixed lease, and that the range does reach that far.

@@ -80,6 +80,7 @@ func TestRollsFromTheRelease(t *testing.T) {
 			}
 		}
 		if turn == 2 {
+			b.finalize()
 			b.Complete(box.Verify(backup, wire.VerifyRequest{}), time.Minute)
 			box.Must(t, b.Remember(t.Context()))
 			b.Complete(box.Restore(backup, wire.RestoreRequest{Member: b.Other(b.View().Holder()).ID}), time.Minute)
@@ -162,6 +163,24 @@ func (b *sandbox) roll(program string, members []*drill.Member) {
 			b.Whole()
 		}
 		b.T.Logf("%s runs %s, %s holds", m.ID, filepath.Base(filepath.Dir(program)), b.View().Holder())
+	}
+}
+
+// finalize finalizes the upgrade, once the asked member has heard that all run the current program.
+func (b *sandbox) finalize() {
+	b.T.Helper()
+	cl := b.Members[0].APIClient()
+	b.Eventually(time.Minute, "all members are ready to finalize", func(ctx context.Context) error {
+		v, err := cl.ClusterVersion(ctx)
+		if err == nil && !v.Ready {
+			err = fmt.Errorf("%+v", v)
+		}
+		return err
+	})
+	for _, changes := range []bool{true, false} {
+		if v, err := cl.FinalizeUpgrade(b.T.Context()); err != nil || v.Changed != changes || !v.Version.Finalized {
+			b.T.Fatalf("finalizing should change something: %v; the answer is %+v, %v", changes, v, err)
+		}
 	}
 }
 

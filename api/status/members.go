@@ -28,7 +28,7 @@ func (s *Snapshot) Member(id string) wire.Member {
 		Node: cmp.Or(r.Node, "unknown"), Head: wire.Block{Num: r.Head.Num, Slot: r.Head.Slot, ID: r.Head.ID},
 		LIB: r.LIB, Peers: r.Peers, Paused: r.Paused, Sealed: r.Sealed, Stalled: r.Stalled, Doubled: r.Doubled,
 		Priority: m.Priority, NoFailover: m.NoFailover, Maintenance: m.Maintenance, Until: wire.FormatMillis(m.Until),
-		Fence: m.Fence, Version: m.Version, NodeVersion: m.Node, EntryVersion: m.EntryVersion,
+		Fence: m.Fence, Version: m.Version, NodeVersion: m.Node, EntryVersion: s.entryVersion(id),
 		API: m.API, Raft: m.Raft, P2P: m.P2P,
 		Joined: wire.FormatMillis(m.Joined), Started: wire.FormatMillis(m.Started),
 	}
@@ -91,7 +91,7 @@ const configOKVersion = 5
 // ConfigOK reports whether a member's configuration is usable according to its latest report.
 func (s *Snapshot) ConfigOK(id string) (ok, known bool) {
 	r := s.Peers[id].Report
-	reported := r.ConfigOK || r.Problems != 0 || s.State.Members[id].EntryVersion >= configOKVersion
+	reported := r.ConfigOK || r.Problems != 0 || s.entryVersion(id) >= configOKVersion
 	return r.ConfigOK && r.Problems == 0, r.At != 0 && reported
 }
 

@@ -32,6 +32,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkRemovedMembers(alerts)
 	s.checkNodeConfigs(alerts)
 	s.checkMaintenance(alerts)
+	s.checkUpgrade(alerts)
 }
 
 // Links and hints that several alert types share.
@@ -101,6 +102,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertDiskFull, wire.Critical, 10 * time.Minute, "monitoring.md#alert-diskfull", ""},
 	{wire.AlertStateFull, wire.Critical, 10 * time.Minute, "monitoring.md#alert-statedatabasefull", ""},
 	{wire.AlertDataSetAside, wire.Warning, 0, "backups.md#data-that-is-set-aside", ""},
+	{wire.AlertUpgradeUnfinalized, wire.Info, 0, "operate.md#finalize-the-upgrade", ""},
 
 	// An alarm in the history has its event kind as its code.
 	{"alarm.doubled", wire.Critical, 0, linkDoubleSigning, hintAlarms},

@@ -137,9 +137,9 @@ func (s *Snapshot) alarmCause(e fsm.Event, problem *configProblem, headAt int64)
 		if r.ConfigOK || r.Problems != 0 {
 			return false, true
 		}
-		return true, m.EntryVersion >= configOKVersion && e.At >= m.Started
+		return true, s.entryVersion(m.ID) >= configOKVersion && e.At >= m.Started
 	case problem != nil:
-		return false, m.EntryVersion > configOKVersion && r.At > e.At // older members do not report these
+		return false, s.entryVersion(m.ID) > configOKVersion && r.At > e.At // older members do not report these
 	case e.Details().Cause == fsm.CauseNodeNotStarted:
 		ranSince := headAt > e.At
 		return !ranSince, ranSince || r.Node != "running" && e.At >= m.Started

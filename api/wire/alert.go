@@ -70,4 +70,5 @@ const (
 	AlertDiskFull            = "disk_full"
 	AlertStateFull           = "state_full"
 	AlertDataSetAside        = "data_set_aside"
+	AlertUpgradeUnfinalized  = "upgrade_unfinalized"
 )

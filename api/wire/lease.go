@@ -35,7 +35,7 @@ const (
 	ReservePause       = "pause"        // a recent pause of the holder's manager
 	ReserveAlone       = "alone"        // no other member could take over
 	ReserveSwitch      = "switch"       // fixed, by ClusterConfig.FixedLease
-	ReserveOlderMember = "older_member" // fixed, until every member is upgraded
+	ReserveOlderMember = "older_member" // fixed, until every member is upgraded and the upgrade is finalized
 	ReserveUnknown     = "unknown"      // there is no holder, or no recent report of it
 )
 

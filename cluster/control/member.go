@@ -59,6 +59,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		s, _ = c.cluster.View()
 	}
 	want := c.record
+	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // the way back stays open until an operator finalizes
 	if c.node != nil {
 		n := c.node.View()
 		want.Node, want.Finalizers = n.Version, n.Finalizers
@@ -89,6 +90,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	var refused *fsm.Refusal
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
+	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // finalized meanwhile: try again
 	case errors.Is(err, fsm.ErrFinalizer) || errors.Is(err, fsm.ErrTooOld):
 		c.onFatal(fmt.Errorf("this member's record is refused: %w (hint: %s)", err, refused.Hint))
 	case want.Reader && errors.Is(err, fsm.ErrNotYet):

@@ -48,6 +48,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r := health.Report{Member: m.id, Incarnation: m.incarnation, At: m.now().UnixMilli(), Node: "none", Stalled: m.cluster.Stalled(), Doubled: m.doubled.Load()}
 	ahead, _, _ := m.clocks.judge(m.now())
 	r.OffsetMs = ahead.Milliseconds()
+	r.EntryVersion = m.record.EntryVersion
 	r.Tells, r.Told = m.told()
 	r.ConfigOK = m.configOK != nil && m.configOK()
 	if m.problems != nil {

@@ -65,6 +65,10 @@ type Report struct {
 	// ConfigOK is set if its config.toml is valid and the files that it names are usable.
 	ConfigOK bool     `json:"ok,omitempty"`
 	Problems Problems `json:"pr,omitempty"`
+
+	// EntryVersion is the highest that its program understands, which its record shows only once an upgrade is
+	// finalized. 0: its program is older, and the record has it.
+	EntryVersion uint32 `json:"ev,omitempty"`
 }
 
 // WithheldByNodeos reports whether Withheld quotes nodeos. Until nodeos gives its reason, it is the manager's observation.

@@ -74,7 +74,7 @@ func rootCommand() *cobra.Command {
 		"change": {
 			handoffCommand(), takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),
 			backupCommand(), planCommand(), maintenanceCommand(), leaderCommand(), configCommand(), finalizerCommand(),
-			jobCommand(), tokenCommand(),
+			jobCommand(), tokenCommand(), clusterVersionCommand(),
 		},
 		"run": {
 			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),

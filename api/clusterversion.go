@@ -1,0 +1,37 @@
+package api
+
+import (
+	"context"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+func (s *Server) getClusterVersion(*Request) (Response, error) {
+	return Response{Body: s.source.quickSnapshot().ClusterVersion()}, nil
+}
+
+// postFinalize finalizes an upgrade of Roundtable if every member is seen to run the new program.
+func (s *Server) postFinalize(r *Request) (Response, error) {
+	changed := true // also if Change repeats the result of an earlier request
+	_, err := r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
+		seen := s.source.quickSnapshot()
+		v := seen.ClusterVersion()
+		switch {
+		case v.Finalized:
+			changed = false
+			return seen.State.Index, nil
+		case !v.Ready:
+			return 0, control.Refuse(fsm.ErrNotYet, status.Obstacles(v),
+				"nothing was changed; every member must run the new version, so upgrade or start it, or remove it if it is lost")
+		}
+		c := fsm.FinalizeUpgrade{Version: v.Newest, Members: map[string]string{}}
+		for id, m := range seen.State.Members {
+			c.Members[id] = m.Incarnation
+		}
+		return s.cfg.Control.Change(ctx, c, key)
+	})
+	return Response{Body: wire.Finalized{Changed: changed, Version: s.source.quickSnapshot().ClusterVersion()}}, err
+}

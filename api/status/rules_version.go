@@ -1,0 +1,82 @@
+package status
+
+import (
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// unfinalizedFeatures lists what needs the newest entry version.
+var unfinalizedFeatures = []string{
+	"failover in one slot", "jobs", "readers", "handoffs without a holder", "recounts of missed slots", "changes of the chain id",
+}
+
+// ClusterVersion returns the state of an upgrade of Roundtable.
+func (s *Snapshot) ClusterVersion() wire.ClusterVersion {
+	v := wire.ClusterVersion{
+		InUse: s.State.VersionInUse(), Newest: fsm.EntryVersion, Finalized: s.finalized(), Ready: !s.finalized(),
+		Unavailable: []string{}, Members: []wire.MemberProgram{},
+	}
+	if !v.Finalized {
+		v.Unavailable = append(v.Unavailable, unfinalizedFeatures...)
+	}
+	for _, id := range s.State.MemberIDs() {
+		m, p := s.State.Members[id], s.Peers[id]
+		program := wire.MemberProgram{ID: id, Version: m.Version}
+		switch {
+		case !p.Alive:
+			program.Obstacle = "is not alive"
+		case p.Report.Incarnation != m.Incarnation:
+			program.Obstacle = "is starting"
+		default:
+			if program.EntryVersion = s.entryVersion(id); program.EntryVersion < v.Newest {
+				program.Obstacle = "runs an older version"
+			}
+		}
+		if v.Finalized {
+			program.Obstacle = ""
+		}
+		v.Ready = v.Ready && program.Obstacle == ""
+		v.Members = append(v.Members, program)
+	}
+	return v
+}
+
+// Obstacles describes why an upgrade cannot be finalized yet; "" if nothing is in the way.
+func Obstacles(v wire.ClusterVersion) string {
+	var list []string
+	for _, m := range v.Members {
+		if m.Obstacle != "" {
+			list = append(list, m.ID+" "+m.Obstacle)
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+func (s *Snapshot) finalized() bool { return s.State.VersionInUse() >= fsm.EntryVersion }
+
+// entryVersion returns the highest entry version that a member's program understands. Until an upgrade is finalized, its
+// record has a lower one.
+func (s *Snapshot) entryVersion(id string) uint32 {
+	m, r := s.State.Members[id], s.Peers[id].Report
+	if r.Incarnation != m.Incarnation {
+		return m.EntryVersion
+	}
+	return max(m.EntryVersion, r.EntryVersion)
+}
+
+// checkUpgrade reports an upgrade of Roundtable that is not finalized.
+func (s *Snapshot) checkUpgrade(alerts *Alerts) {
+	if s.finalized() {
+		return
+	}
+	v := s.ClusterVersion()
+	hint := "roundtable cluster-version"
+	if v.Ready {
+		hint = "roundtable cluster-version finalize"
+	}
+	alerts.Add(wire.AlertUpgradeUnfinalized, "the upgrade of Roundtable is not finalized").
+		Detail(", so members can still go back").optionalDetail("; ", Obstacles(v)).
+		Detail("; not available until then: %s", strings.Join(v.Unavailable, ", ")).Hint("%s", hint)
+}

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+)
+
+func clusterVersionCommand() *cobra.Command {
+	cmd := remote(&cobra.Command{
+		Use: "cluster-version", Short: "Show or finalize an upgrade of Roundtable itself", Args: onlyArgs(),
+		Long: `After an upgrade of Roundtable, the cluster writes only what the former version can read, so any
+member can go back. Some new features wait until you finalize the upgrade. This command shows which,
+and what each member runs. To upgrade nodeos, see "roundtable upgrade".`,
+		Example: "roundtable cluster-version\nroundtable cluster-version finalize",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		return explainOlderManager(get(cmd.Context(), con, cl.ClusterVersion, view.ClusterVersion))
+	})
+	cmd.AddCommand(finalizeCommand())
+	return cmd
+}
+
+func finalizeCommand() *cobra.Command {
+	return withYes(remote(&cobra.Command{
+		Use: "finalize", Short: "Finalize an upgrade of Roundtable; there is no way back", Args: cobra.NoArgs,
+		Long: `Checks that every member is alive and runs the new version, then lets the cluster use its features.
+The former version can no longer read the log afterwards. If there is nothing to finalize, the
+command changes nothing and succeeds. Needs the admin role.`,
+		Example: "roundtable cluster-version finalize\nroundtable cluster-version finalize --yes",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		err := con.confirm("finalize the upgrade", func() (string, error) {
+			v, err := cl.ClusterVersion(cmd.Context())
+			if err != nil {
+				return "", err
+			}
+			view.ClusterVersion(con.err, v)
+			return "After finalizing, no member can go back to the former version of Roundtable. Finalize?", nil
+		})
+		if err == nil {
+			err = change(cmd.Context(), con, cl.FinalizeUpgrade, func(w *term.Printer, v wire.Finalized) {
+				if v.Changed {
+					w.Line("the upgrade is finalized: the cluster uses entry version %d", v.Version.InUse)
+				} else {
+					w.Line("nothing to finalize: the cluster already uses entry version %d", v.Version.InUse)
+				}
+			})
+		}
+		return explainOlderManager(err)
+	}))
+}
+
+// explainOlderManager translates the answer of a manager that does not have the routes of cluster-version.
+func explainOlderManager(err error) error {
+	if refusedWith(err, http.StatusNotFound) {
+		return exit.New(exit.Failed, "the manager that answered does not know this request: it runs an older version of Roundtable",
+			"upgrade and restart it, or name an upgraded member with --server URL")
+	}
+	return err
+}
