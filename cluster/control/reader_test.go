@@ -54,7 +54,7 @@ func TestAReaderEndsAmongOlderMembers(t *testing.T) {
 		Cluster: g, Node: newNodeos(), OnFatal: func(err error) { ended = err },
 	})
 	_, err := (&memberController{Manager: m}).Reconcile(t.Context(), s)
-	if err == nil || ended == nil || !strings.Contains(ended.Error(), `"c" understands entry version 5`) {
+	if err == nil || ended == nil || !strings.Contains(ended.Error(), `"c" is held at entry version 5`) {
 		t.Errorf("refused with %v, ended by %v", err, ended)
 	}
 }
