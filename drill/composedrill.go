@@ -187,7 +187,7 @@ func (d *composed) killContainer(ctx context.Context) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	d.printf("  %s is dead, %s signs; docker start %s", e.From, e.To, m.ID)
+	d.printf("  %s is dead, %s is the holder; docker start %s", e.From, e.To, m.ID)
 	if _, err := d.compose.docker(ctx, "start", d.compose.containers[m.ID]); err != nil {
 		return e, err
 	}
@@ -206,7 +206,7 @@ func (d *composed) disconnect(ctx context.Context) (Event, error) {
 		return err
 	})
 	if err == nil {
-		d.printf("  %s is cut off, %s signs; docker network connect in %s", e.From, e.To, disconnected)
+		d.printf("  %s is cut off, %s is the holder; docker network connect in %s", e.From, e.To, disconnected)
 		err = clock.Sleep(ctx, disconnected)
 	}
 	if heal != nil { // whatever went wrong: it must be reached to be looked at

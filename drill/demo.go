@@ -129,7 +129,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err != nil {
 			return err
 		}
-		printf("  %s is dead; %s holds the lease and signs", e.From, e.To)
+		printf("  %s is dead; %s is the holder now", e.From, e.To)
 		r.Events = append(r.Events, e)
 		killed, err := s.Member(e.From)
 		if err != nil {

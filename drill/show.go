@@ -21,7 +21,7 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "the cluster is up; %s signs\n", o.Holder())
+		fmt.Fprintf(w, "the cluster is up; the holder is %s\n", o.Holder())
 		if page != nil {
 			var sockets []string
 			for _, m := range s.Members {

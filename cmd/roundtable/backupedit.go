@@ -139,7 +139,7 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 	}
 	var responses []json.RawMessage
 	var refusals []string
-	var hint string
+	var hint, code string
 	var aborted error
 	for _, id := range ids {
 		v := wire.BackupSet{Backup: known[id]}
@@ -150,6 +150,7 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 		if refusedWith(err, http.StatusNotFound, http.StatusConflict) {
 			refusal, _ := errors.AsType[*client.Error](err)
 			refusals, hint = append(refusals, err.Error()), cmp.Or(hint, refusalHint(refusal, false))
+			code = cmp.Or(code, refusal.Code)
 			continue
 		}
 		if err != nil {
@@ -170,7 +171,7 @@ func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, id
 		}
 	}
 	if aborted == nil && len(refusals) > 0 {
-		return exit.New(exit.Failed, strings.Join(refusals, "\n"), hint)
+		return exit.New(exit.Failed, strings.Join(refusals, "\n"), hint).Because(code)
 	}
 	return aborted
 }

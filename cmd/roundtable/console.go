@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
@@ -76,9 +75,11 @@ func local(cmd *cobra.Command, f localFunc) *cobra.Command {
 		if err := f(cmd, args, con); err != nil || con.out.Err == nil {
 			return err
 		}
-		return fmt.Errorf("the output was not written: %w", con.out.Err)
+		return notWritten(con.out.Err)
 	})
 }
+
+func notWritten(err error) error { return fmt.Errorf("the output was not written: %w", err) }
 
 // interactive is local for a command that has no machine-readable output.
 func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
@@ -110,26 +111,26 @@ func loadConfig(home string) (*config.Config, error) {
 // human reports whether the output is for people.
 func (con *console) human() bool { return con.format == "table" }
 
-// show prints a JSON document as JSON or YAML, or calls render for people.
+// show calls render for people. For programs, raw becomes the command's result, which is printed as JSON or YAML when
+// the command ends: see document.
 func (con *console) show(raw []byte, render func(w *term.Printer)) error {
-	switch con.format {
-	case "json":
-		var b bytes.Buffer
-		if err := json.Indent(&b, bytes.TrimSpace(raw), "", "  "); err != nil {
-			return err
-		}
-		_, err := fmt.Fprintln(con.out, b.String())
-		return err
-	case "yaml":
-		b, err := toYAML(raw)
-		if err != nil {
-			return err
-		}
-		_, err = con.out.Write(b)
+	if con.human() {
+		render(con.out)
+		return nil
+	}
+	var b bytes.Buffer
+	if err := json.Compact(&b, raw); err != nil {
 		return err
 	}
-	render(con.out)
+	con.result.held = b.Bytes()
 	return nil
+}
+
+// flush prints the result now, for a command that keeps running while the result is used.
+func (con *console) flush() error {
+	err := con.result.finish(con.out, con.format, nil)
+	con.result.printed = true
+	return err
 }
 
 // showValue is show for a value that is not yet encoded.
@@ -147,37 +148,7 @@ func (con *console) showLine(v any, format string, args ...any) error {
 }
 
 // showRecord prints one element of a stream: a line of JSON, or a YAML document.
-func (con *console) showRecord(raw []byte) error {
-	if con.format == "json" {
-		_, err := fmt.Fprintf(con.out, "%s\n", raw)
-		return err
-	}
-	fmt.Fprintln(con.out, "---")
-	return con.show(raw, nil)
-}
-
-// toYAML converts JSON to block-style YAML, keeping the order of keys.
-func toYAML(raw []byte) ([]byte, error) {
-	var doc yaml.Node
-	if err := yaml.Unmarshal(raw, &doc); err != nil {
-		return nil, err
-	}
-	var plain func(n *yaml.Node)
-	plain = func(n *yaml.Node) {
-		n.Style = 0
-		for _, c := range n.Content {
-			plain(c)
-		}
-	}
-	plain(&doc)
-	var b bytes.Buffer
-	e := yaml.NewEncoder(&b)
-	e.SetIndent(2)
-	if err := e.Encode(&doc); err != nil {
-		return nil, err
-	}
-	return b.Bytes(), e.Close()
-}
+func (con *console) showRecord(raw []byte) error { return writeRecord(con.out, con.format, raw) }
 
 // All times are printed in UTC and say so, whatever TZ is: members, operators and the chain may be in different zones.
 

@@ -69,6 +69,9 @@ it.`,
 		}); err != nil {
 			return err
 		}
+		if err := con.flush(); err != nil {
+			return err
+		}
 		return d.serve(ctx, l)
 	})
 	cmd.Flags().StringVar(&listen, "listen", "", "local listen `ADDRESS` (default: "+dashboardAddress+", or a free port if taken)")

@@ -24,11 +24,17 @@ func explain(err error) error {
 		return err
 	}
 	uncertain := errors.Is(err, client.ErrUnknownOutcome)
+	reason := func(code string) string {
+		if uncertain { // a script must not conclude from the last server's refusal that nothing was changed
+			return wire.CodeUnknownOutcome
+		}
+		return code
+	}
 	if e, ok := errors.AsType[*client.Error](err); ok {
-		return exit.New(exit.Failed, err.Error(), refusalHint(e, uncertain))
+		return exit.New(exit.Failed, err.Error(), refusalHint(e, uncertain)).Because(reason(e.Code))
 	}
 	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
-		return explainUnreachable(e, uncertain)
+		return explainUnreachable(e, uncertain).Because(reason(""))
 	}
 	if errors.Is(err, client.ErrBadResponse) {
 		return exit.New(exit.Failed, err.Error(), "is this the API of a roundtable manager of this version? see: roundtable version")
@@ -65,7 +71,7 @@ func refusalHint(e *client.Error, uncertain bool) string {
 	return e.Hint
 }
 
-func explainUnreachable(e *client.UnreachableError, uncertain bool) error {
+func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error {
 	if len(e.Alternatives) > 0 {
 		var names []string
 		for _, s := range e.Alternatives {
@@ -101,7 +107,8 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) error {
 func unconfirmed(err error, check string) error {
 	if !errors.As(err, new(*client.UnreachableError)) &&
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
-		return exit.New(exit.Timeout, "no manager answered in time: whether the change took effect is not known", "check with: "+check)
+		return exit.New(exit.Timeout, "no manager answered in time: whether the change took effect is not known",
+			"check with: "+check).Because(wire.CodeUnknownOutcome)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func roundCommand() *cobra.Command {
 	hours, days, from := false, false, ""
 	cmd := remote(&cobra.Command{
 		Use: "round", Short: "Show your producer's next window and misses by slot, hour and day", Args: onlyArgs("show"),
-		Long: `Shows when our next window is and who signs now, what was missed, and our last windows slot by slot:
+		Long: `Shows when our next window is and which member is the holder, what was missed, and our last windows slot by slot:
 # is a signed slot, ! a missed one, . one that is upcoming or unknown.
 
 A window is "not final" until it has been counted again on the irreversible chain. Without a quorum

@@ -25,6 +25,7 @@ type machine struct {
 	now            func() time.Time
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
 	socket         string               // the default server, if it exists
+	result         *document            // for stdout; set by run
 }
 
 func thisMachine() machine {

@@ -8,22 +8,15 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/simnodeos/sim"
-	"roundtable/config"
 	"roundtable/drill"
 	"roundtable/manager"
-	"roundtable/node"
-	"roundtable/node/gate"
 )
 
 const exitHelp = "Exit codes: 0 done, 1 refused or failed, 2 usage, 3 unreachable, 4 timed out (still running)"
@@ -40,6 +33,7 @@ func main() {
 // run executes a command line and returns the exit code.
 func run(args []string, m machine) int {
 	started := false
+	m.result = &document{}
 	root := rootCommand()
 	root.SetIn(m.stdin)
 	root.SetOut(m.stdout)
@@ -50,6 +44,11 @@ func run(args []string, m machine) int {
 	var f *exit.Error
 	if err != nil && !started && !errors.As(err, &f) { // cobra rejected the command line
 		err = exit.Usagef("see: "+cmd.CommandPath()+" --help", "%v", err)
+	}
+	if format := programFormat(cmd, args, !started); format != "" {
+		if failed := m.result.finish(m.stdout, format, errorForPrograms(err)); failed != nil && err == nil {
+			err = notWritten(failed)
+		}
 	}
 	return report(err, m.stderr)
 }
@@ -92,52 +91,4 @@ func rootCommand() *cobra.Command {
 	root.SetHelpCommandGroupID("self")
 	root.SetCompletionCommandGroupID("self")
 	return root
-}
-
-// report prints an error with its hint and returns the exit code.
-func report(err error, stderr io.Writer) int {
-	if err == nil {
-		return exit.OK
-	}
-	if problems := config.Problems(err); len(problems) > 0 {
-		for _, p := range problems {
-			printError(stderr, p.Error(), p.Hint)
-		}
-		return exit.Failed
-	}
-	var f *exit.Error
-	if errors.As(err, &f) {
-		if f.Message != "" { // otherwise the exit code is the whole result
-			printError(stderr, err.Error(), f.Hint)
-		}
-		return f.Code
-	}
-	// These two have their hint in their text. It moves to its own line; whatever wraps them is still printed.
-	if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
-		printError(stderr, strings.ReplaceAll(err.Error(), c.Error(), c.Message), c.Hint)
-		return exit.Failed
-	}
-	if n, ok := errors.AsType[*node.ConfigError](err); ok {
-		bare := &node.ConfigError{Key: n.Key, Text: n.Text}
-		printError(stderr, strings.ReplaceAll(err.Error(), n.Error(), bare.Error()), n.Hint)
-		return exit.Failed
-	}
-	if errors.Is(err, gate.ErrKeyFile) {
-		printError(stderr, err.Error(),
-			"put one private key (5... or PVT_K1_...) on each line of signer.key_file, readable only by this user")
-		return exit.Failed
-	}
-	printError(stderr, err.Error(), "")
-	return exit.Failed
-}
-
-func printError(w io.Writer, message, hint string) {
-	p := &term.Printer{Writer: w, Width: term.Columns(w)}
-	text := "error: " + message
-	if hint != "" {
-		text += "\nhint: " + hint
-	}
-	for l := range strings.SplitSeq(exit.Scrub(text), "\n") {
-		p.Line("%s", l)
-	}
 }

@@ -75,6 +75,9 @@ expires after --ttl. --wait waits until the member is a voter. Needs the admin r
 		if err != nil {
 			return err
 		}
+		if err := con.flush(); err != nil { // nobody can join without the string
+			return err
+		}
 		return awaitMember(cmd, con, cl, "the joining of "+id, id+" has joined and votes", func(ctx context.Context) string {
 			switch m, err := cl.Member(ctx, id); {
 			case err != nil:

@@ -29,6 +29,13 @@ const referenceHead = `# Commands
 | 3 | no manager answered |
 | 4 | timed out; it may still be running |
 
+With ` + "`--output json`" + ` or ` + "`yaml`" + `, an error is also printed on stdout, in [the API's format](errors.md): ` +
+	"`{\"error\":{\"code\":...,\"message\":...,\"hint\":...}}`" + `.
+The hint is left out if there is none. The code is the API's, or else ` + "`failed`, `usage`, `unreachable` or `not_finished`" + ` for the exit codes 1 to 4.
+Stdout is always one document. If the command also has a result, such as the operation that failed, the error is a field of that object.
+In a stream it is the last line. It goes to stderr only after a partial list, and after a result that was printed before the command
+went on, as by ` + "`members add --wait`" + `.
+
 ` + "`status --check`" + ` uses Nagios exit codes. ` + "`source <(roundtable completion bash)`" + ` completes commands, members and operations.
 
 Commands find a manager through flags, then the environment, then the [context](#roundtable-context), then locally: the socket in

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +21,7 @@ func statusCommand() *cobra.Command {
 	watch, check := false, false
 	cmd := local(withConnection(&cobra.Command{
 		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: onlyArgs("show"),
-		Long: `Shows the whole cluster as one member sees it: what is wrong first, then who signs, our next
+		Long: `Shows the whole cluster as one member sees it: what is wrong first, then the holder, our next
 window, what was missed in the last 24 h, running operations and the members. If the local manager
 is down, it queries another member. The exit code is 0 whenever there is an answer.
 
@@ -97,16 +98,16 @@ var nagios = map[string]struct {
 func checkStatus(cmd *cobra.Command, con *console) error {
 	cl, err := connect(cmd, client.Config{})
 	if err != nil {
-		return reportCheck(con, "unknown", err.Error(), nil)
+		return reportUnknown(con, err)
 	}
 	defer cl.Close()
 	o, err := cl.Overview(cmd.Context())
 	if err != nil {
-		return reportCheck(con, "unknown", err.Error(), nil)
+		return reportUnknown(con, err)
 	}
 	list := alertsOf(o, cl.Servers()[0].Local())
 	if len(list) == 0 {
-		return reportCheck(con, "", o.Lease.Holder+" signs; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
+		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
 	worst := slices.MaxFunc(list, func(a, b wire.Alert) int { return nagios[a.Severity].code - nagios[b.Severity].code })
 	text := worst.Text
@@ -114,6 +115,16 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 		text += fmt.Sprintf(" (and %d more)", more)
 	}
 	return reportCheck(con, worst.Severity, text, list)
+}
+
+// reportUnknown reports that the cluster could not be checked. Programs get the error, since an empty list of alerts
+// would mean that all is well.
+func reportUnknown(con *console, err error) error {
+	if con.human() {
+		return reportCheck(con, "unknown", err.Error(), nil)
+	}
+	f := failures(explain(err))[0]
+	return exit.New(nagios["unknown"].code, f.Message, f.Hint).Because(cmp.Or(f.Reason, exit.DefaultReason(f.Code)))
 }
 
 // reportCheck prints a Nagios status line, or the alerts for programs, and returns the severity's exit code.

@@ -36,7 +36,7 @@ func TestCheck(t *testing.T) {
 		line string
 	}{
 		"healthy": {exampleOverview(), 0,
-			"ROUNDTABLE OK - a signs; ours: 7 of 12 signed so far; next window in 2:03 (12:02:06 UTC); missed: 4 of 8,228 slots in the last 24 h"},
+			"ROUNDTABLE OK - holder a; ours: 7 of 12 signed so far; next window in 2:03 (12:02:06 UTC); missed: 4 of 8,228 slots in the last 24 h"},
 		"info":            {with(info), 0, "ROUNDTABLE OK - maintenance is on"},
 		"warning":         {with(info, warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
 		"critical":        {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more)"},

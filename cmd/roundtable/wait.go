@@ -94,6 +94,9 @@ func (w waiter) poll(ctx context.Context, s *subject, f pollFunc) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return exit.New(exit.Timeout, fmt.Sprintf("%s has not ended within %s%s", s.name, w.timeout, pending), s.check)
 	}
+	if !w.con.human() {
+		return exit.New(exit.Timeout, "interrupted; "+s.name+" continues", s.check)
+	}
 	p.Keep("%s continues; %s", s.name, s.check)
 	if s.cancel != "" {
 		p.Keep("to stop it: %s", s.cancel)

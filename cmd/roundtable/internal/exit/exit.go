@@ -20,13 +20,38 @@ type Error struct {
 	Code    int
 	Message string
 	Hint    string // what the operator can do about it
+
+	Reason    string // the error code for programs; "": DefaultReason
+	Operation string // id of the operation that failed, if any
 }
 
 // Error returns the message.
 func (e *Error) Error() string { return e.Message }
 
 // New returns an Error.
-func New(code int, message, hint string) *Error { return &Error{code, message, hint} }
+func New(code int, message, hint string) *Error {
+	return &Error{Code: code, Message: message, Hint: hint}
+}
+
+// Because sets the Reason and returns e.
+func (e *Error) Because(reason string) *Error {
+	e.Reason = reason
+	return e
+}
+
+// DefaultReason returns the error code for programs of a failure that has no more specific one. These are a contract
+// too.
+func DefaultReason(code int) string {
+	switch code {
+	case Usage:
+		return "usage"
+	case Unreachable:
+		return "unreachable"
+	case Timeout:
+		return "not_finished"
+	}
+	return "failed"
+}
 
 // Usagef returns a usage error.
 func Usagef(hint, format string, args ...any) error {

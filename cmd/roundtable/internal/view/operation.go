@@ -179,7 +179,9 @@ func Failure(o wire.Operation, consequence string) error {
 	if states := memberStates(o); states != "" {
 		message += "\n" + states
 	}
-	return exit.New(exit.Failed, message, hint)
+	return &exit.Error{
+		Code: exit.Failed, Message: message, Hint: hint, Reason: "operation." + string(o.Outcome), Operation: o.ID,
+	}
 }
 
 // failedAt returns the step at which an operation failed, ignoring the rollback after it; "" if it has no steps.

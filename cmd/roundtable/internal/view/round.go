@@ -122,7 +122,7 @@ const shownWindows = 12
 func Round(w *term.Printer, r wire.Round) {
 	w.Para("", "round     ", RoundLine(r))
 	if r.Yielded != nil {
-		w.Para("", "signer    ", externalSigner(r.Yielded))
+		w.Para("", "holder    ", outsideNode(r.Yielded))
 	}
 	style := term.Plain
 	switch {

@@ -16,7 +16,7 @@ import (
 func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	Alerts(w, alerts)
 	w.Line("")
-	w.Para("", "signer    ", signerLine(o))
+	w.Para("", "holder    ", holderLine(o))
 	w.Para("", "round     ", RoundLine(o.Round))
 	w.Para("", "missed    ", MissedLine(o.Round))
 	printSigning(w, o)
@@ -41,19 +41,19 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	Members(w, o.Members, alerts)
 }
 
-// signerLine is signer, except that a member without a leader cannot know what happened after the last lease it saw.
-func signerLine(o wire.Overview) string {
+// holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
+func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		return "unknown without a quorum; " + l.Holder + " had the lease until " + Clock(l.LastAt)
 	}
-	return signer(o.Lease, o.At)
+	return holder(o.Lease, o.At)
 }
 
-// signer describes who may sign and since when. The alerts explain why if no member may.
-func signer(l wire.Lease, now string) string {
+// holder describes who may sign and since when. The alerts explain why if no member may.
+func holder(l wire.Lease, now string) string {
 	switch {
 	case l.Yielded != nil && (l.Released || l.SlotsLeft < 0 || l.Epoch == 0):
-		return externalSigner(l.Yielded)
+		return outsideNode(l.Yielded)
 	case l.Epoch == 0:
 		return "nobody yet"
 	case l.Released:
@@ -69,9 +69,9 @@ func signer(l wire.Lease, now string) string {
 	return l.Holder + ", for " + Age(at.Sub(first))
 }
 
-// externalSigner describes the signer while production is yielded.
-func externalSigner(y *wire.Yielded) string {
-	return "a node outside of this cluster, from " + DateTime(y.FromAt) + " on"
+// outsideNode describes who signs while production is yielded.
+func outsideNode(y *wire.Yielded) string {
+	return "none: a node outside of this cluster produces from " + DateTime(y.FromAt) + " on"
 }
 
 func jobsLine(s wire.JobSummary) string {

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
+
+	"roundtable/api/wire"
+)
+
+// document is what a command prints for programs. It is held back until the command ends, so that an error can become
+// part of it: a script that parses stdout gets exactly one JSON or YAML document.
+type document struct {
+	held    []byte // JSON; nil if there is no result
+	printed bool   // by console.flush, so an error goes to stderr only
+}
+
+// finish prints the held result, with the failure if there is one. Without a result the failure is printed as one
+// record, which is a whole document and can also end a stream.
+func (d *document) finish(w io.Writer, format string, failure *wire.Error) error {
+	switch {
+	case d.printed, d.held == nil && failure == nil:
+		return nil
+	case failure == nil:
+		return writeDocument(w, format, d.held)
+	}
+	if d.held == nil {
+		body, _ := json.Marshal(wire.ErrorBody{Error: failure, Operation: failure.Operation}) // strings only
+		return writeRecord(w, format, body)
+	}
+	field, _ := json.Marshal(failure)
+	return writeDocument(w, format, withError(d.held, field))
+}
+
+// withError adds the error to a result that is an object. A list has no place for it and stays as it is, since scripts
+// expect all of its elements to be alike.
+func withError(result, failure []byte) []byte {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(result, &fields) != nil || len(fields) == 0 || fields["error"] != nil {
+		return result
+	}
+	return slices.Concat(bytes.TrimSuffix(result, []byte("}")), []byte(`,"error":`), failure, []byte("}"))
+}
+
+// writeDocument writes JSON as indented JSON or as YAML.
+func writeDocument(w io.Writer, format string, raw []byte) error {
+	if format == "yaml" {
+		text, err := toYAML(raw)
+		if err == nil {
+			_, err = w.Write(text)
+		}
+		return err
+	}
+	var b bytes.Buffer
+	if err := json.Indent(&b, raw, "", "  "); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(w, b.String())
+	return err
+}
+
+// writeRecord writes one element of a stream: a line of JSON, or a YAML document.
+func writeRecord(w io.Writer, format string, raw []byte) error {
+	if format == "json" {
+		_, err := fmt.Fprintf(w, "%s\n", raw)
+		return err
+	}
+	if _, err := fmt.Fprintln(w, "---"); err != nil {
+		return err
+	}
+	return writeDocument(w, format, raw)
+}
+
+// programFormat returns json or yaml if the command line asks for one, and otherwise "". cobra stops at the first
+// mistake, so a command line that it rejected is searched again for --output alone.
+func programFormat(cmd *cobra.Command, args []string, rejected bool) string {
+	format := stringFlag(cmd, "output")
+	if rejected {
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		flags.ParseErrorsAllowlist.UnknownFlags = true
+		flags.SetOutput(io.Discard)
+		flags.StringVarP(&format, "output", "o", format, "")
+		_ = flags.Parse(args) // what it has read up to a mistake is all there is to know
+	}
+	if format != "json" && format != "yaml" {
+		return ""
+	}
+	return format
+}
+
+// toYAML converts JSON to block-style YAML, keeping the order of keys.
+func toYAML(raw []byte) ([]byte, error) {
+	var doc yaml.Node
+	if err := yaml.Unmarshal(raw, &doc); err != nil {
+		return nil, err
+	}
+	var plain func(n *yaml.Node)
+	plain = func(n *yaml.Node) {
+		n.Style = 0
+		for _, c := range n.Content {
+			plain(c)
+		}
+	}
+	plain(&doc)
+	var b bytes.Buffer
+	e := yaml.NewEncoder(&b)
+	e.SetIndent(2)
+	if err := e.Encode(&doc); err != nil {
+		return nil, err
+	}
+	return b.Bytes(), e.Close()
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/cluster"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/node"
+	"roundtable/node/gate"
+)
+
+// report prints an error with its hint and returns the exit code.
+func report(err error, stderr io.Writer) int {
+	if err == nil {
+		return exit.OK
+	}
+	list := failures(err)
+	for _, f := range list {
+		if f.Message != "" { // otherwise the exit code is the whole result
+			printError(stderr, f.Message, f.Hint)
+		}
+	}
+	return list[0].Code
+}
+
+// failures returns what to report for an error. Only a configuration can have more than one.
+func failures(err error) (list []*exit.Error) {
+	invalid := func(message, hint string) *exit.Error {
+		return exit.New(exit.Failed, message, hint).Because(fsm.ErrConfig.Rule)
+	}
+	for _, p := range config.Problems(err) {
+		list = append(list, invalid(p.Error(), p.Hint))
+	}
+	if len(list) > 0 {
+		return list
+	}
+	if f, ok := errors.AsType[*exit.Error](err); ok {
+		whole := *f
+		if f.Message != "" {
+			whole.Message = err.Error()
+		}
+		return append(list, &whole)
+	}
+	// These two have their hint in their text. It moves to its own line; whatever wraps them is still printed.
+	if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
+		return append(list, invalid(strings.ReplaceAll(err.Error(), c.Error(), c.Message), c.Hint))
+	}
+	if n, ok := errors.AsType[*node.ConfigError](err); ok {
+		bare := &node.ConfigError{Key: n.Key, Text: n.Text}
+		return append(list, invalid(strings.ReplaceAll(err.Error(), n.Error(), bare.Error()), n.Hint))
+	}
+	if errors.Is(err, gate.ErrKeyFile) {
+		return append(list, invalid(err.Error(),
+			"put one private key (5... or PVT_K1_...) on each line of signer.key_file, readable only by this user"))
+	}
+	return append(list, exit.New(exit.Failed, err.Error(), ""))
+}
+
+// errorForPrograms returns an error in the API's format, or nil if there is none or the exit code is the whole result.
+// Several problems of a configuration become the lines of one message.
+func errorForPrograms(err error) *wire.Error {
+	if err == nil {
+		return nil
+	}
+	list := failures(err)
+	if list[0].Message == "" {
+		return nil
+	}
+	code := cmp.Or(list[0].Reason, exit.DefaultReason(list[0].Code))
+	var messages, hints []string
+	for _, f := range list {
+		messages = append(messages, strings.ReplaceAll(f.Message, " ["+code+"]", "")) // see client.Error
+		if f.Hint != "" && !slices.Contains(hints, f.Hint) {
+			hints = append(hints, f.Hint)
+		}
+	}
+	return &wire.Error{
+		Code: code, Operation: list[0].Operation,
+		Message: exit.Scrub(strings.Join(messages, "\n")), Hint: exit.Scrub(strings.Join(hints, "\n")),
+	}
+}
+
+func printError(w io.Writer, message, hint string) {
+	p := &term.Printer{Writer: w, Width: term.Columns(w)}
+	text := "error: " + message
+	if hint != "" {
+		text += "\nhint: " + hint
+	}
+	for l := range strings.SplitSeq(exit.Scrub(text), "\n") {
+		p.Line("%s", l)
+	}
+}
