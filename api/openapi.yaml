@@ -1461,6 +1461,7 @@ components:
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
         backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
+        planned_handoffs: {type: array, items: {$ref: "#/components/schemas/Plan"}, description: "Scheduled handoffs, the next one first; absent if there is none"}
         jobs: {$ref: "#/components/schemas/JobSummary"}
         signing: {$ref: "#/components/schemas/Signing"}
         finalizer_keys: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Public BLS keys of the nodes, by member"}

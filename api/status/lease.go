@@ -95,8 +95,8 @@ func (s *Snapshot) leaseReason() string {
 		return reason
 	}
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
-	case s.Leaderless() && len(s.Servers) > 0 && !s.quorumAlive():
-		return reasonNoLeader + "; if the other members still reach each other, one of them may be signing"
+	case s.quorumLost():
+		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
 	case s.Leaderless():
 		return reasonNoLeader
 	case fence != "":

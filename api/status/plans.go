@@ -1,6 +1,10 @@
 package status
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/fsm"
@@ -34,6 +38,17 @@ func PlannedHandoff(id string, h fsm.PlannedHandoff) wire.Plan {
 		ID: id, Action: fsm.KindHandoff, To: h.To, When: h.When,
 		Due: wire.FormatMillis(h.At), Missed: wire.SkipLate, Actor: h.Actor,
 	}
+}
+
+// plannedHandoffs returns the scheduled handoffs, the next one first.
+func plannedHandoffs(state *fsm.State) (list []wire.Plan) {
+	byTime := func(a, b string) int {
+		return cmp.Or(cmp.Compare(state.Handoffs[a].At, state.Handoffs[b].At), cmp.Compare(a, b))
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(state.Handoffs), byTime) {
+		list = append(list, PlannedHandoff(id, state.Handoffs[id]))
+	}
+	return list
 }
 
 // PlanFailing reports whether the last operation that a plan started has failed or expired.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 
 	"roundtable/api/wire"
 	"roundtable/chain"
@@ -12,18 +13,45 @@ import (
 const regrantSlots = 4
 
 func (s *Snapshot) checkProduction(alerts *Alerts) {
+	if s.quorumLost() { // first, since it is the cause of the others
+		s.addQuorumLost(alerts)
+	}
 	switch {
 	case s.State.Yielded != nil:
 		s.addYielded(alerts)
 	case !s.Held():
 		s.addNoHolder(alerts)
 	}
-	if !s.checkElections(alerts) && s.Leaderless() {
+	if !s.checkElections(alerts) && s.Leaderless() && !s.quorumLost() {
 		alerts.Add(wire.AlertNoLeader, "no raft leader is known here").
 			Detail(": nothing can be changed until a majority of the members reach each other")
 	}
 	if s.Held() {
 		s.checkHolder(alerts)
+	}
+}
+
+// addQuorumLost names the voters that this member can reach, and how many of the others must come back.
+func (s *Snapshot) addQuorumLost(alerts *Alerts) {
+	var up, down []string
+	for _, id := range s.voters() {
+		if id == s.Self || s.Peers[id].Alive {
+			up = append(up, id)
+		} else {
+			down = append(down, id)
+		}
+	}
+	d := alerts.Add(wire.AlertNoLeader, "quorum lost")
+	if len(up) == 0 {
+		d.Detail(": no voter is reachable")
+	} else {
+		d.Detail(": of the voters, this member reaches only %s", strings.Join(up, ", "))
+	}
+	switch missing := (len(up)+len(down))/2 + 1 - len(up); missing {
+	case 1:
+		d.Detail("; start or reconnect %s", strings.Join(down, " or "))
+	default:
+		d.Detail("; start or reconnect %d of %s", missing, strings.Join(down, ", "))
 	}
 }
 

@@ -100,3 +100,6 @@ func (s *Snapshot) quorumAlive() bool {
 	}
 	return alive > len(voters)/2
 }
+
+// quorumLost reports whether there is no leader because too few voters are reachable from here.
+func (s *Snapshot) quorumLost() bool { return s.Leaderless() && len(s.Servers) > 0 && !s.quorumAlive() }

@@ -19,6 +19,8 @@ type Overview struct {
 	Members     []Member    `json:"members"`
 	Operations  []Operation `json:"operations"` // running ones only
 
+	Handoffs []Plan `json:"planned_handoffs,omitempty"` // the next one first
+
 	Backups []BackupStanding `json:"backups"` // by repository and kind
 
 	Signing *Signing `json:"signing,omitempty"` // omitted by older managers

@@ -23,7 +23,7 @@ func backupVerifyCommand() *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		Long: `Reads a backup and compares it with its checksums; a damaged one is marked as such. With --trial a
 standby restores it into a scratch folder and starts an isolated node on it, which must reach the
-backup's block. Needs the operate role.
+backup's block. The ID "latest" means the newest good backup. Needs the operate role.
 With --url it reads a repository directly, without a manager.
 Prints the operation's id and returns; --wait waits for it to finish.`,
 		Example: "roundtable backup verify 20261121-033000-1a2b3c4d --trial --wait\n" +
@@ -35,8 +35,11 @@ Prints the operation's id and returns; --wait waits for it to finish.`,
 		if from.url != "" {
 			return verifyDirectly(cmd, con, from, args[0])
 		}
-
-		return start(cmd, con, cl, bind2(cl.VerifyBackup, args[0], req))
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0])
+		if err != nil {
+			return err
+		}
+		return start(cmd, con, cl, bind2(cl.VerifyBackup, id, req))
 	}), backupWait)
 	cmd.Flags().BoolVar(&req.Trial, "trial", false, "restore to a scratch directory and start a node there")
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
@@ -53,10 +56,11 @@ func backupRestoreCommand() *cobra.Command {
 		Long: `Fetches and verifies the backup while the node runs, after a check for free space. Then stops the
 node, moves its data aside and starts it from the backup. If the node does not come back, its former
 data is restored. Never on the holder: hand production over first. Needs the operate role. Prints
-the operation's id and returns; --wait waits for it to finish.
+the operation's id and returns; --wait waits for it to finish. The ID "latest" means the newest
+good backup, of either kind.
 
-With --url it reads a repository directly, without a manager, into the folder --to: that folder is
-then a node's data folder.`,
+With --url it reads a repository directly, without a manager, and restores to the folder named by
+--to, which a node can then use as its data folder.`,
 		Example: "roundtable backup restore 20261121-033000-1a2b3c4d --member m2 --wait\n" +
 			"roundtable backup restore 20261121-033000-1a2b3c4d --url file:///mnt/backups --to /var/lib/nodeos/data",
 		ValidArgsFunction: firstArg(completeBackups),
@@ -74,13 +78,16 @@ then a node's data folder.`,
 		if from.url != "" {
 			return restoreDirectly(cmd, con, from, args[0], folder)
 		}
-
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0])
+		if err != nil {
+			return err
+		}
 		if err := con.confirm("replace the data of a node", func() (string, error) {
-			return restorePrompt(cmd.Context(), cl, args[0], req.Member, con.now())
+			return restorePrompt(cmd.Context(), cl, id, req.Member, con.now())
 		}); err != nil {
 			return err
 		}
-		return start(cmd, con, cl, bind2(cl.RestoreBackup, args[0], req))
+		return start(cmd, con, cl, bind2(cl.RestoreBackup, id, req))
 	}), backupWait))
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "target member `ID`")
 	from.addFlags(cmd)

@@ -89,6 +89,9 @@ What other faults miss is reported but not judged.`,
 			if anyFailed(reports) {
 				failed = errors.Join(failed, errDrill)
 			}
+			if len(reports) > 0 {
+				fmt.Fprintln(cmd.OutOrStdout(), drillVerdict(reports, failed))
+			}
 			if !keep && os.Remove(p.Sandbox.Dir) != nil { // not empty: runs that pass remove their files
 				fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers of failed runs are left in %s\n", p.Sandbox.Dir)
 			}
@@ -111,6 +114,23 @@ What other faults miss is reported but not judged.`,
 	sandboxFlags(c, &p.Sandbox)
 	c.AddCommand(drillReportCommand(), drillComposeCommand(), drillChainCommand(), drillSoakCommand())
 	return c
+}
+
+// drillVerdict returns the last line of a drill. err is what the command returns.
+func drillVerdict(reports []drill.Report, err error) string {
+	var failed []string
+	for _, r := range reports {
+		if !r.Passed() {
+			failed = append(failed, r.Scenario)
+		}
+	}
+	switch {
+	case len(failed) > 0:
+		return "FAILED: " + strings.Join(failed, ", ")
+	case err != nil:
+		return "INCOMPLETE: the runs above passed, but the drill ended with an error"
+	}
+	return "PASSED: no slot was signed twice, and no run exceeded its limit of missed slots"
 }
 
 // checkDrill validates the flags before anything is started.

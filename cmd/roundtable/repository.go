@@ -200,6 +200,9 @@ func showRepository(con *console, list []backup.Info) error {
 }
 
 func verifyDirectly(cmd *cobra.Command, con *console, f directRepository, id string) error {
+	if id == latestBackup {
+		return errLatestWithURL
+	}
 	if err := f.run(cmd, con, worker.Job{Do: worker.DoVerify, ID: id}, "reading "+id, func(worker.Line) {}); err != nil {
 		return err
 	}
@@ -210,6 +213,9 @@ func verifyDirectly(cmd *cobra.Command, con *console, f directRepository, id str
 }
 
 func restoreDirectly(cmd *cobra.Command, con *console, f directRepository, id, folder string) error {
+	if id == latestBackup {
+		return errLatestWithURL
+	}
 	var info backup.Info
 	if err := f.run(cmd, con, worker.Job{Do: worker.DoRestore, ID: id, Folder: folder}, "restoring "+id, func(l worker.Line) {
 		if l.Info != nil {

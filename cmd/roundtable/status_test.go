@@ -172,3 +172,14 @@ func TestRoundLineWithoutOurBlocks(t *testing.T) {
 		t.Errorf("two slots missed: %s", got)
 	}
 }
+
+func TestStatusShowsAPlannedHandoff(t *testing.T) {
+	f := newFakeAPI(t)
+	o := exampleOverview()
+	o.Handoffs = []wire.Plan{{ID: "handoff-9", To: "b", Due: "2026-11-21T15:00:00Z"}}
+	f.on("GET /cluster", o)
+	const want = "planned   handoff to b at 2026-11-21 15:00:00Z; to cancel it: roundtable plan rm handoff-9"
+	if out := mustRun(t, "status", "--server", f.URL); !strings.Contains(out, want) {
+		t.Error(out)
+	}
+}

@@ -99,7 +99,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	}
 	if t.Repository == "" {
 		if t.Repository = m.defaultRepository(); t.Repository == "" {
-			return 0, &fsm.Refusal{Rule: fsm.ErrAsked.Rule, Message: fsm.ErrAsked.Message + ": in which repository is not said, and there is not just one", Hint: knownAre(m.repositories())}
+			return 0, noDefaultRepository(m.repositories())
 		}
 	}
 	t.Limit = m.taskTime(kind, limit).Milliseconds()
@@ -113,8 +113,22 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	return m.cluster.Propose(ctx, m.newTask(kind, t, queue), key)
 }
 
-// knownAre is the hint if no repository, or an unknown one, was named.
-func knownAre(repositories []string) string { return "known are: " + strings.Join(repositories, ", ") }
+// noDefaultRepository is the refusal of a request that names no repository, if there is none or several.
+func noDefaultRepository(known []string) error {
+	message := "several backup repositories are configured, and the request names none"
+	if len(known) == 0 {
+		message = "no backup repository is configured"
+	}
+	return &fsm.Refusal{Rule: fsm.ErrAsked.Rule, Message: message, Hint: repositoryHint(known)}
+}
+
+// repositoryHint is the hint if no repository, or an unknown one, was named.
+func repositoryHint(known []string) string {
+	if len(known) == 0 {
+		return "add a section [backup.repositories.NAME] to config.toml on each member; see backups.md in the manual"
+	}
+	return "use --repository with one of: " + strings.Join(known, ", ")
+}
 
 // taskHint returns the hint for a refusal.
 func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
@@ -122,7 +136,7 @@ func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
 	case (kind == fsm.KindRestore || kind == fsm.KindBackup) && s.Lease.Open() && s.Lease.Holder == t.Member:
 		return "hand production over first: roundtable handoff --wait"
 	case !slices.Contains(known, t.Repository):
-		return knownAre(known)
+		return repositoryHint(known)
 	}
 	return rollHint
 }

@@ -51,14 +51,14 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		"no other standby":         {sick("c"), data, ErrBackupRefused, "no fit standby would be left while the node of b is stopped"},
 		"nobody produces":          {sick("a"), data, ErrBackupRefused, "the holder, a, is sick"},
 		"a restore of a standby":   {nil, restore("b", "done"), nil, ""},
-		"a restore of the holder":  {nil, restore("a", "done"), ErrBackupRefused, "a holds the lease"},
+		"a restore of the holder":  {nil, restore("a", "done"), ErrBackupRefused, "a is the holder and cannot be restored"},
 		"of what there is not":     {nil, restore("b", "none"), fsm.ErrNoBackup, "none"},
 		"of nobody's node":         {nil, restore("x", "done"), fsm.ErrMember, "x"},
 		"a repository nobody has":  {nil, func(m *machine) (uint64, error) { return m.Scan(t.Context(), ScanRequest{Repository: "y"}, "") }, ErrBackupRefused, `has no repository "y"`},
 		"a sweep":                  {nil, func(m *machine) (uint64, error) { return m.Sweep(t.Context(), SweepRequest{}, "") }, nil, ""},
 		"a verification":           {nil, func(m *machine) (uint64, error) { return m.Verify(t.Context(), VerifyRequest{Backup: "done"}, "") }, nil, ""},
 		"a plan that is run":       {nil, func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, nil, ""},
-		"and nobody is fit for it": {sick("b", "c"), func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, ErrBackupRefused, "nobody is fit"},
+		"and nobody is fit for it": {sick("b", "c"), func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "p", "") }, ErrBackupRefused, "no member can do it"},
 		"a plan that there is not": {nil, func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "q", "") }, fsm.ErrNoPlan, "q"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -160,5 +160,14 @@ func TestPlanReason(t *testing.T) {
 	look(testNow.Add(-time.Hour))
 	if p := m.group.State.Plans["due"]; p.Count != 1 || m.PlanReason("due") != "" {
 		t.Errorf("%+v, %q", p, m.PlanReason("due"))
+	}
+}
+
+func TestRequestWithoutARepositorySaysWhatToDo(t *testing.T) {
+	for want, known := range map[string][]string{"[backup.repositories.NAME]": nil, "one of: far, near": {"far", "near"}} {
+		r, ok := errors.AsType[*fsm.Refusal](noDefaultRepository(known))
+		if !ok || !strings.Contains(r.Hint, want) || strings.HasPrefix(r.Message, "no backup repository") != (known == nil) {
+			t.Errorf("%v: %+v", known, r)
+		}
 	}
 }

@@ -19,7 +19,7 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 		p.Task.Repository = m.defaultRepository()
 	}
 	if known := m.repositories(); len(known) > 0 && !slices.Contains(known, p.Task.Repository) {
-		return p, control.Refuse(fsm.ErrPlan, fmt.Sprintf("no member has a repository %q", p.Task.Repository), knownAre(known))
+		return p, control.Refuse(fsm.ErrPlan, fmt.Sprintf("no member has a repository %q", p.Task.Repository), repositoryHint(known))
 	}
 	switch {
 	case p.Due != 0 || p.DueBlock != 0: // set by the caller

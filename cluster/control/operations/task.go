@@ -134,8 +134,14 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 		may = append(may, id)
 	}
 	slices.Sort(not)
-	if len(may) == 0 {
-		return "", "", "nobody is fit for it: " + cmp.Or(strings.Join(not, "; "), "there is no such member")
+	switch {
+	case len(may) > 0:
+	case len(not) == 0:
+		return "", "", "there is no such member"
+	case t.Member != "":
+		return "", "", not[0]
+	default:
+		return "", "", "no member can do it: " + strings.Join(not, "; ")
 	}
 	slices.SortStableFunc(may, func(a, b string) int {
 		return cmp.Or(
@@ -161,7 +167,6 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 // unable returns why a member cannot do a task, or "".
 func (p *look) unable(kind string, t fsm.Task, id string) string {
 	known := p.peers[id].Report.Repositories
-	of := kind == fsm.KindBackup || kind == fsm.KindRestore
 	other, stopped := p.state.Working(id)
 	switch {
 	case p.away(id) != "":
@@ -170,7 +175,9 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
 		return "" // its lease belongs to an earlier process and cannot be used, and its node may be the only one
-	case id == p.holder && (of || kind == fsm.KindVerify):
+	case id == p.holder && kind == fsm.KindRestore:
+		return "is the holder and cannot be restored"
+	case id == p.holder && (kind == fsm.KindBackup || kind == fsm.KindVerify):
 		return "holds the lease"
 	case kind == fsm.KindRestore && held(p.peers[id]): // the restored node could not start
 		return "is a reader that keeps its node stopped"

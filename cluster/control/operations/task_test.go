@@ -111,12 +111,12 @@ func TestPlanTask(t *testing.T) {
 		"who failed, but nobody else is fit":  {backup(data, fsm.StepValidate, "").with(asked(func(task *fsm.Task) { task.Avoid = []string{"c"} })).with(without("b")), "turn prepare of c for 2h0m0s"},
 		"who is at work comes late":           {backup(snap, fsm.StepValidate, "").with(otherTask(fsm.KindVerify, fsm.StepCheck, "c")), "turn chain snapshot of b for 2h0m0s"},
 		"who does not say comes late":         {backup(snap, fsm.StepValidate, "").with(knows("c")), "turn chain snapshot of b for 2h0m0s"},
-		"who lacks the repository does not":   {backup(snap, fsm.StepValidate, "").with(knows("c", "other")).with(of("c")), `wait: nobody is fit for it: c has no repository "main" in its configuration`},
+		"who lacks the repository does not":   {backup(snap, fsm.StepValidate, "").with(knows("c", "other")).with(of("c")), `wait: c has no repository "main" in its configuration`},
 		"in maintenance":                      {backup(snap, fsm.StepValidate, "").with(member("c", func(m *fsm.Member) { m.Maintenance = true })), "turn chain snapshot of b for 2h0m0s"},
 		"in maintenance, and asked for":       {backup(snap, fsm.StepValidate, "").with(member("c", func(m *fsm.Member) { m.Maintenance = true })).with(of("c")), "turn chain snapshot of c for 2h0m0s"},
-		"the holder never":                    {backup(snap, fsm.StepValidate, "").with(of("a")), "wait: nobody is fit for it: a holds the lease"},
-		"nobody is fit":                       {backup(snap, fsm.StepValidate, "").sick("b").dead("c"), "wait: nobody is fit for it: a holds the lease; b is sick; c is not alive"},
-		"nobody was fit in time":              {backup(snap, fsm.StepValidate, "").sick("b").dead("c").with(overdue).later(10 * time.Minute), "failed: nobody is fit for it: a holds the lease; b is sick; c is not alive"},
+		"the holder never":                    {backup(snap, fsm.StepValidate, "").with(of("a")), "wait: a holds the lease"},
+		"nobody is fit":                       {backup(snap, fsm.StepValidate, "").sick("b").dead("c"), "wait: no member can do it: a holds the lease; b is sick; c is not alive"},
+		"nobody was fit in time":              {backup(snap, fsm.StepValidate, "").sick("b").dead("c").with(overdue).later(10 * time.Minute), "failed: no member can do it: a holds the lease; b is sick; c is not alive"},
 		"data, and no other standby":          {backup(data, fsm.StepValidate, "").sick("b"), "wait: no fit standby would be left while the node of c is stopped: b is sick"},
 		"a snapshot, and no other standby":    {backup(snap, fsm.StepValidate, "").sick("b"), "turn chain snapshot of c for 2h0m0s"},
 		"data of two":                         {backup(data, fsm.StepValidate, "").with(without("c")), "turn prepare of b for 2h0m0s"},
@@ -157,9 +157,9 @@ func TestPlanTask(t *testing.T) {
 
 		"a restore":                              {restore(fsm.StepValidate, "b"), "turn fetch of b for 2h0m0s"},
 		"of a node that is down":                 {restore(fsm.StepValidate, "b").down("b"), "turn fetch of b for 2h0m0s"},
-		"of the holder":                          {restore(fsm.StepValidate, "a"), "wait: nobody is fit for it: a holds the lease"},
+		"of the holder":                          {restore(fsm.StepValidate, "a"), "wait: a is the holder and cannot be restored"},
 		"of a holder that was restarted":         {restore(fsm.StepValidate, "a").with(staleLease), "turn fetch of a for 2h0m0s"},
-		"of one that is away":                    {restore(fsm.StepValidate, "b").dead("b"), "wait: nobody is fit for it: b is not alive"},
+		"of one that is away":                    {restore(fsm.StepValidate, "b").dead("b"), "wait: b is not alive"},
 		"fetched":                                {restore(fsm.StepFetch, "b").ended("b", ""), "turn replace of b for 2h0m0s"},
 		"fetched, the other is sick":             {restore(fsm.StepFetch, "b").ended("b", "").sick("c"), "wait: no fit standby would be left while the node of b is stopped: c is sick"},
 		"fetched, both are down":                 {restore(fsm.StepFetch, "b").ended("b", "").down("b", "c"), "turn replace of b for 2h0m0s"},
@@ -172,7 +172,7 @@ func TestPlanTask(t *testing.T) {
 		"by a node that is down":                 {tasks(fsm.KindVerify, "", fsm.StepValidate, "").down("b"), "turn check of b for 2h0m0s"},
 		"a sweep":                                {tasks(fsm.KindSweep, "", fsm.StepValidate, ""), "turn sweep of c for 2h0m0s"},
 		"a sweep by the holder, if nobody else":  {tasks(fsm.KindSweep, "", fsm.StepValidate, "").dead("b").dead("c"), "turn sweep of a for 2h0m0s"},
-		"a scan where nobody has the repository": {tasks(fsm.KindScan, "", fsm.StepValidate, "").with(knows("a", "x")).with(knows("b", "x")).with(knows("c", "x")).with(of("b")), `wait: nobody is fit for it: b has no repository "main" in its configuration`},
+		"a scan where nobody has the repository": {tasks(fsm.KindScan, "", fsm.StepValidate, "").with(knows("a", "x")).with(knows("b", "x")).with(knows("c", "x")).with(of("b")), `wait: b has no repository "main" in its configuration`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := c.w.decide(); got != c.want {

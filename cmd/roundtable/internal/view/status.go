@@ -35,6 +35,10 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	for _, op := range o.Operations {
 		w.Para(term.Yellow, "running   ", operationLine(op))
 	}
+	for _, p := range o.Handoffs {
+		w.Para("", "planned   ", fmt.Sprintf("handoff to %s at %s; to cancel it: roundtable plan rm %s",
+			cmp.Or(p.To, "the best standby"), DateTime(p.Due), p.ID))
+	}
 	w.Para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
 		OrDash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
