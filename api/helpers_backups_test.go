@@ -37,7 +37,7 @@ func (w *world) task(ctx context.Context, kind string, t fsm.Task, limit, queue 
 func (w *world) Backup(ctx context.Context, r operations.BackupRequest, key string) (uint64, error) {
 	if w.unfitFor != "" {
 		return 0, &fsm.Refusal{Rule: operations.ErrBackupRefused.Rule,
-			Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "look at: roundtable status"}
+			Message: operations.ErrBackupRefused.Message + ": " + w.unfitFor, Hint: "see: roundtable status"}
 	}
 	return w.task(ctx, fsm.KindBackup, fsm.Task{Copies: r.Copies, Member: r.Member, Repository: r.Repository,
 		Keep: r.Keep.Milliseconds()}, r.Limit, r.Queue, key)

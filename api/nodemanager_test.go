@@ -160,11 +160,11 @@ func TestFailedPauseChangesNothing(t *testing.T) {
 	s := w.server(t)
 	(&process{state: "running"}).attach(s)
 	srv := listen(t, s)
-	noStandby := &fsm.Refusal{Rule: fsm.ErrHandoff.Rule, Message: "no fit standby: b is not alive", Hint: "look at: roundtable status"}
+	noStandby := &fsm.Refusal{Rule: fsm.ErrHandoff.Rule, Message: "no fit standby: b is not alive", Hint: "see: roundtable status"}
 	w.handoff = func(context.Context, string, string, string) (uint64, error) { return 0, noStandby }
 	for _, name := range []string{"safely_pause_production", "maintenance"} {
 		if status, body := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name+"?sync=true"); status != 500 ||
-			body != "ERROR: "+name+" failed: no fit standby: b is not alive; look at: roundtable status\n" {
+			body != "ERROR: "+name+" failed: no fit standby: b is not alive; see: roundtable status\n" {
 			t.Errorf("%d %q", status, body)
 		}
 		if status, _ := callRaw(t, srv.URL, http.MethodPost, "/v1/"+name); status != 409 {

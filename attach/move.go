@@ -130,7 +130,7 @@ const (
 	both          = "BOTH the old node and the cluster can sign now"
 	nobody        = "NOBODY can sign now"
 	signerUnknown = "It is unknown whether anybody signs now"
-	notAtStake    = "The old node is no producer, so production stays where it was"
+	notAtStake    = "The old node is not a producer, so production stays where it was"
 )
 
 // failed adds to an error which side can sign. A Problem's own hint comes before the general one.

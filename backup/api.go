@@ -14,7 +14,7 @@ import (
 var (
 	ErrNoRepository = errors.New("there is no repository")
 	ErrNotEmpty     = errors.New("there is something else in the store")
-	ErrKey          = errors.New("the key does not fit the repository")
+	ErrKey          = errors.New("the encryption key does not match the repository")
 	ErrNewer        = errors.New("the repository was made by a newer version")
 	ErrNoBackup     = errors.New("there is no such backup")
 	ErrChanged      = errors.New("a file has changed while it was read")
@@ -164,7 +164,7 @@ func validID(id string) error {
 	if id == "" || len(id) > 100 || strings.HasPrefix(id, ".") || strings.ContainsFunc(id, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.", r)
 	}) {
-		return fmt.Errorf("%.120q is no id of a backup: at most 100 of a-z A-Z 0-9 - _ . and no dot at the front", id)
+		return fmt.Errorf("%.120q is not a valid backup id: at most 100 of a-z A-Z 0-9 - _ . and no dot at the front", id)
 	}
 	return nil
 }

@@ -126,7 +126,7 @@ func (d *manifestDecoder) read(m *manifest) error {
 		return err
 	}
 	if _, err := d.next(); !errors.Is(err, io.EOF) {
-		return errors.Join(errors.New("there is something behind its end"), err)
+		return errors.Join(errors.New("there is data after its end"), err)
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (m *manifest) refs() iter.Seq[*packRef] {
 // validPath reports whether a path may be in a backup: below the folder, and nothing that is never in one.
 func validPath(p string) error {
 	if !fs.ValidPath(p) || p == "." || len(p) > maxPath || !utf8.ValidString(p) || strings.ContainsAny(p, "\x00\\") {
-		return fmt.Errorf("%.200q is no path that a backup may have", p)
+		return fmt.Errorf("%.200q is not a valid path in a backup", p)
 	}
 	for name := range strings.SplitSeq(p, "/") {
 		if secret(name) {

@@ -209,5 +209,5 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 		}
 		at += 8 + int64(size) //nolint:gosec // checked
 	}
-	return refuse("it does not say of which chain it is")
+	return refuse("it does not name its chain")
 }

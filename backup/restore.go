@@ -193,13 +193,13 @@ func (s *restorer) make(f *file) error {
 			return s.root.Mkdir(f.Path, 0o700)
 		}
 		if !info.IsDir() {
-			return fmt.Errorf("%w: %s is no folder", ErrFolder, f.Path)
+			return fmt.Errorf("%w: %s is not a folder", ErrFolder, f.Path)
 		}
 		return s.root.Chmod(f.Path, 0o700)
 	}
 	if there {
 		if !info.Mode().IsRegular() {
-			return fmt.Errorf("%w: %s is no file", ErrFolder, f.Path)
+			return fmt.Errorf("%w: %s is not a file", ErrFolder, f.Path)
 		}
 		if err := s.root.Chmod(f.Path, 0o600); err != nil {
 			return err

@@ -49,7 +49,7 @@ func walk(src Source, log *slog.Logger) ([]*found, error) {
 		return nil, fmt.Errorf("%w: %w", ErrSource, err)
 	}
 	if !info.IsDir() {
-		return nil, fmt.Errorf("%w: %s is no folder", ErrSource, src.Dir)
+		return nil, fmt.Errorf("%w: %s is not a folder", ErrSource, src.Dir)
 	}
 	if err := w.folder(".", src.Dir, info); err != nil {
 		return nil, err

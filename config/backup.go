@@ -179,19 +179,19 @@ var schemes = []string{"file", "s3", "gs", "azblob"}
 func (c *Config) checkRepository(found *problems, name string, r Repository) {
 	at := func(key string) string { return repositoriesKey + "." + name + "." + key }
 	if !repositoryPattern.MatchString(name) {
-		found.add(c, repositoriesKey+"."+name, "1 to 63 small letters, digits, dashes", "is not a name of a repository")
+		found.add(c, repositoriesKey+"."+name, "use 1 to 63 lowercase letters, digits and dashes", "is not a valid repository name")
 	}
 	c.checkStoreURL(found, at("url"), r.URL)
 	if r.EncryptionKeyFile == "" && len(r.Recipients) > 0 {
-		found.add(c, at("recipients"), "name encryption_key_file too: a member reads back what it has stored", "stand there without a key of ours")
+		found.add(c, at("recipients"), "name encryption_key_file too: a member reads back what it has stored", "are set without encryption_key_file")
 	}
 	for _, text := range r.Recipients {
 		if _, err := age.ParseRecipients(strings.NewReader(text)); err != nil {
-			found.add(c, at("recipients"), "an age recipient begins with age1: `roundtable backup keygen` shows it", "%.12q... is no age recipient", text)
+			found.add(c, at("recipients"), "an age recipient begins with age1: `roundtable backup keygen` shows it", "%.12q... is not an age recipient", text)
 		}
 	}
 	for key, n := range map[string]int{"keep_last": r.KeepLast, "keep_daily": r.KeepDaily, "keep_weekly": r.KeepWeekly, "keep_monthly": r.KeepMonthly} {
-		c.between(found, at(key), n, 0, 10_000, "leave it out for no such rule")
+		c.between(found, at(key), n, 0, 10_000, "leave it out to turn this rule off")
 	}
 }
 
@@ -209,7 +209,7 @@ func (c *Config) checkStoreURL(found *problems, key, address string) {
 		if n := Nearest(u.Scheme, schemes); n != "" {
 			hint = "did you mean " + n + "://?"
 		}
-		found.add(c, key, hint, "is a URL of no kind that is known here")
+		found.add(c, key, hint, "has an unsupported URL scheme")
 	case u.Scheme == "file" && (u.Host != "" || !path.IsAbs(u.Path)):
 		found.add(c, key, "write file:// and the full path, which begins with / : file:///var/backups", "names no folder")
 	case u.Scheme != "file" && u.Host == "":
@@ -254,9 +254,9 @@ func (c *Config) Missing() error {
 		}
 		switch {
 		case err != nil:
-			found.add(c, at+"encryption_key_file", "make one with: roundtable backup keygen", "is no file of age identities")
+			found.add(c, at+"encryption_key_file", "make one with: roundtable backup keygen", "is not an age identity file")
 		case mixed(keys, r.Recipients):
-			found.add(c, at+"recipients", "take post-quantum ones only (age1pq1...), or none, here and in encryption_key_file", "are post-quantum and classic ones, which age does not encrypt for together")
+			found.add(c, at+"recipients", "take post-quantum ones only (age1pq1...), or none, here and in encryption_key_file", "mix post-quantum and classic keys, which age does not support")
 		}
 	}
 	return found.join()
@@ -318,11 +318,11 @@ func (c *Config) checkBootstrap(found *problems) {
 	b := c.Bootstrap
 	needs := func(key, value string) {
 		if value != "" && len(c.Backup.Repositories) == 0 {
-			found.add(c, key, "write a section ["+repositoriesKey+".NAME] with its url", "there is no repository that it could come from")
+			found.add(c, key, "write a section ["+repositoriesKey+".NAME] with its url", "needs a backup repository, and none is configured")
 		}
 	}
 	if b.Backup != "" && !backupIDPattern.MatchString(b.Backup) {
-		found.add(c, "bootstrap.backup", "`roundtable backup list` shows the ids", "is no id of a backup")
+		found.add(c, "bootstrap.backup", "`roundtable backup list` shows the ids", "is not a valid backup id")
 	}
 	needs("bootstrap.backup", b.Backup)
 	if !b.SnapshotFile() {
@@ -332,18 +332,18 @@ func (c *Config) checkBootstrap(found *problems) {
 		needs("bootstrap.latest", "true")
 	}
 	if b.SHA256 != "" && !digestPattern.MatchString(b.SHA256) {
-		found.add(c, "bootstrap.sha256", "sha256sum FILE shows it: 64 hex digits", "is no SHA-256")
+		found.add(c, "bootstrap.sha256", "sha256sum FILE shows it: 64 hex digits", "is not a SHA-256 checksum")
 	}
 	if b.SHA256 != "" && b.Archive == "" && !b.SnapshotFile() {
-		found.add(c, "bootstrap.archive", "name the archive, or take bootstrap.sha256 out", "is missing: there is a checksum of it")
+		found.add(c, "bootstrap.archive", "name the archive, or take bootstrap.sha256 out", "is missing, although bootstrap.sha256 is set")
 	}
 	if scheme := c.fetched(found, "bootstrap.archive", b.Archive, ".tar.zst"); scheme != "" && b.SHA256 == "" {
-		found.add(c, "bootstrap.sha256", "give the SHA-256 of the archive, from whom you trust", "is missing: what comes over the network is checked")
+		found.add(c, "bootstrap.sha256", "give the archive's SHA-256, from a source that you trust", "is missing: a downloaded archive must have a checksum")
 	}
 	if scheme := c.fetched(found, "bootstrap.snapshot", b.Snapshot, ".bin.zst"); scheme == "http" && b.SnapshotSHA256() == "" {
-		found.add(c, "bootstrap.snapshot", "write https://, or give the SHA-256 of the file", "comes over the network without any protection")
+		found.add(c, "bootstrap.snapshot", "write https://, or give the SHA-256 of the file", "would be downloaded without TLS or a checksum")
 	}
 	if b.Backup != "" && b.Snapshot != "" {
-		found.add(c, "bootstrap.snapshot", "name the one or the other", "bootstrap.backup is named, too")
+		found.add(c, "bootstrap.snapshot", "set only one of them", "bootstrap.backup is named, too")
 	}
 }

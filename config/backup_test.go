@@ -134,7 +134,7 @@ encryption_key_file = "loose"
 	for _, want := range []struct{ key, message, hint string }{
 		{"backup.pre_hook", "cannot be run", "chmod +x"}, {"backup.post_hook", "cannot be run", "chmod +x"}, {"backup.volume_driver", "cannot be run", "chmod +x"},
 		{"backup.repositories.a.env_file", "no such file", "put the file there"}, {"backup.repositories.a.encryption_key_file", "no such file", "put the file there"},
-		{"backup.repositories.b.env_file", "others may read", "chmod 600"}, {"backup.repositories.b.encryption_key_file", "no file of age identities", "keygen"},
+		{"backup.repositories.b.env_file", "others may read", "chmod 600"}, {"backup.repositories.b.encryption_key_file", "not an age identity file", "keygen"},
 		{"backup.repositories.c.env_file", "line 2", "NAME=value"}, {"backup.repositories.c.encryption_key_file", "others may read", "chmod 600"},
 	} {
 		wantProblem(t, missing, want.key, want.message, want.hint)

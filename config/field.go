@@ -84,7 +84,7 @@ func (f field) put(v any) error {
 	case *string:
 		s, ok := v.(string)
 		if !ok {
-			return errors.New(`must be a text, in "quotes"`)
+			return errors.New(`must be a string, in "quotes"`)
 		}
 		*dst = s
 	case *bool:
@@ -118,7 +118,7 @@ func (f field) put(v any) error {
 			ok = ok && text
 		}
 		if !ok {
-			return errors.New(`must be a list of texts, such as ["a", "b"]`)
+			return errors.New(`must be a list of strings, such as ["a", "b"]`)
 		}
 		*dst = texts
 	case *map[string]string:
@@ -130,7 +130,7 @@ func (f field) put(v any) error {
 			ok = ok && text
 		}
 		if !ok {
-			return errors.New(`must be a table of texts, such as { NAME = "value" }`)
+			return errors.New(`must be a table of strings, such as { NAME = "value" }`)
 		}
 		*dst = texts
 	default:
@@ -159,7 +159,7 @@ func (f field) parse(s string) error {
 		if strings.HasPrefix(s, "[") || strings.HasPrefix(s, "{") {
 			var doc struct{ V any }
 			if err := toml.Unmarshal([]byte("V = "+s), &doc); err != nil {
-				return fmt.Errorf("is not written as in TOML: %w", err)
+				return fmt.Errorf("is not valid TOML: %w", err)
 			}
 			return f.put(doc.V)
 		}

@@ -79,7 +79,7 @@ func (c *Config) checkLastResortAPIs(found *problems) {
 		case u.User != nil || strings.ContainsAny(api, "?#"):
 			found.add(c, key, "these URLs appear in logs and alerts", "entry %d has a user, a query or a fragment", i+1)
 		case u.Scheme == "http" && !nearby(u.Hostname()):
-			found.add(c, key, "use https://", "entry %d uses http://, so anybody between could fake missed rounds", i+1)
+			found.add(c, key, "use https://", "entry %d uses http://, so anybody on the network path could fake missed rounds", i+1)
 		}
 	}
 }

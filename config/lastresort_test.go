@@ -30,7 +30,7 @@ key_file = "unreg.key"
 		{"= 3", "= 101", "must be 2 to 100"},
 		{`"https://api.example.com"`, "", "must have 1 to 8 URLs"},
 		{"https://", "", "entry 1 is not an https:// URL"},
-		{"https://", "http://", "anybody between"},
+		{"https://", "http://", "on the network path"},
 		{"https://", "https://me:" + secret + "@", "has a user"},
 		{".com", ".com/?key=" + secret, "a query"},
 		{`"abab`, `"`, "64 hex digits"},

@@ -33,7 +33,7 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 	case err != nil:
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
 	case info.Size() > maxFile:
-		return nil, &Problem{File: file, Message: fmt.Sprintf("%d bytes are more than a configuration has", info.Size()), Hint: "is it the right file?"}
+		return nil, &Problem{File: file, Message: fmt.Sprintf("%d bytes are too many for a configuration file", info.Size()), Hint: "is it the right file?"}
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -172,7 +172,7 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 	if _, ok := tableOf(f.value.Type()); ok {
 		var doc struct{ V any }
 		if err := toml.Unmarshal([]byte("V = "+value), &doc); err != nil {
-			*found = append(*found, &Problem{File: origin, Key: key, Message: "is not written as in TOML", Hint: `such as { NAME = { url = "file:///folder" } }`})
+			*found = append(*found, &Problem{File: origin, Key: key, Message: "is not valid TOML", Hint: `such as { NAME = { url = "file:///folder" } }`})
 			return
 		}
 		c.putTable(f, doc.V, origin, found)

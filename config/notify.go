@@ -46,7 +46,7 @@ func (c *Config) checkNotify(found *problems) {
 	c.oneOf(found, "notify.severity", n.Severity, "critical", "warning", "info")
 	for _, kind := range n.History {
 		if !kindPattern.MatchString(kind) {
-			found.add(c, "notify.history", "`roundtable history` shows the kinds, such as lease.transferred", "%q is no kind of a line of the history", kind)
+			found.add(c, "notify.history", "`roundtable history` shows the kinds, such as lease.transferred", "%q is not a kind of history event", kind)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (n Notify) Webhook() (*url.URL, error) {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
-		return nil, fmt.Errorf("%s is no file with a URL", n.WebhookFile)
+		return nil, fmt.Errorf("%s is not a file with a URL", n.WebhookFile)
 	case info.Mode().Perm()&0o077 != 0:
 		return nil, fmt.Errorf("others may read %s, mode %04o (hint: chmod 600 %s)", n.WebhookFile, info.Mode().Perm(), n.WebhookFile)
 	}
@@ -100,7 +100,7 @@ func (n Notify) Webhook() (*url.URL, error) {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return nil, errors.New("there is no https:// URL in the file")
 	case u.Scheme == "http" && !nearby(u.Hostname()):
-		return nil, errors.New("the URL begins with http://, so that anybody between could read the secret in it")
+		return nil, errors.New("the URL begins with http://, so that anybody on the network path could read the secret in it")
 	case n.Format == FormatTelegram && u.Query().Get("chat_id") == "":
 		return nil, errors.New("the URL names no chat_id")
 	case n.Format == FormatNtfy && strings.Trim(u.Path, "/") == "":

@@ -23,7 +23,7 @@ func TestReceivers(t *testing.T) {
 		"without a chat":       {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage", 0o600, "the URL names no chat_id"},
 		"without a topic":      {`format = "ntfy"`, "https://ntfy.sh/", 0o600, "the URL names no topic"},
 		"readable by others":   {"", "https://example.org/" + secret, 0o644, "others may read"},
-		"without protection":   {"", "http://example.org/" + secret, 0o600, "anybody between could read the secret"},
+		"without protection":   {"", "http://example.org/" + secret, 0o600, "anybody on the network path could read the secret"},
 		"two lines":            {"", "https://example.org/" + secret + "\nhttps://example.org/b", 0o600, "more than a URL"},
 		"no URL":               {"", secret, 0o600, "no https:// URL"},
 		"another scheme":       {"", "file:///" + secret, 0o600, "no https:// URL"},

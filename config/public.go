@@ -42,7 +42,7 @@ func (c *Config) checkPublicAPI(found *problems) {
 	p := c.PublicAPI
 	for _, path := range p.Paths {
 		if err := publicapi.CheckPath(path); err != nil {
-			found.add(c, "public_api.paths", "write paths such as /v1/trace_api/get_block; what controls the node never passes", "%v", err)
+			found.add(c, "public_api.paths", "write paths such as /v1/trace_api/get_block; paths that control the node are never served", "%v", err)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.Members)) {

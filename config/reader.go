@@ -80,7 +80,7 @@ func (c *Config) checkReader(found *problems) {
 	switch {
 	case !c.Manager.Reader:
 		if c.set["reader"] {
-			found.add(c, "reader", "set manager.reader = true, or take the [reader] section out", "this member is no reader")
+			found.add(c, "reader", "set manager.reader = true, or take the [reader] section out", "this member is not a reader")
 		}
 		return
 	case c.Manager.Witness:

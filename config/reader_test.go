@@ -46,7 +46,7 @@ func TestTheCertificateCoversTheReadersHost(t *testing.T) {
 func TestBadReaders(t *testing.T) {
 	const secret = "s3cr3t"
 	for _, test := range []struct{ text, key, want string }{
-		{good + "[reader]\n", "reader", "is no reader"},
+		{good + "[reader]\n", "reader", "is not a reader"},
 		{strings.Replace(goodReader, "reader =", "witness = true\nreader =", 1), "manager.reader", "no node to read"},
 		{goodReader + "[signer]\n", "signer", "never signs"},
 		{goodReader + "[finalizer]\n", "finalizer", "never signs"},
@@ -55,7 +55,7 @@ func TestBadReaders(t *testing.T) {
 		{goodReader + "data_dir = \"/d\"\n[reader]\nstore = \"file:///d/x\"", "reader.store", "a restore replaces"},
 		{goodReader + "[public_api]\nlisten = \"127.0.0.1:9999\"", "public_api.listen", "no transactions"},
 		{goodReader + "[backup]\nauto_restore = \"first\"", "backup.auto_restore", "skip blocks"},
-		{goodReader + "[reader]\nstore = \"s4://me:" + secret + "@b?key=" + secret + `"`, "reader.store", "no kind"},
+		{goodReader + "[reader]\nstore = \"s4://me:" + secret + "@b?key=" + secret + `"`, "reader.store", "unsupported URL scheme"},
 		{goodReader + "[reader]\nenv_file = \"nowhere\"", "reader.env_file", "no such file"},
 		{goodReader + "[reader]\nlisten = \"127.0.0.1:9080\"", "reader.listen", "port of manager.api"},
 		{goodReader + "[reader]\nlisten = \"10.0.0.1:1\"", "reader.listen", "loopback"},

@@ -121,13 +121,13 @@ func (c *Config) checkManager(found *problems) {
 			if !accountPattern.MatchString(p) {
 				found.add(c, key, "an account is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not an account name", p)
 			} else if slices.Contains(list[:i], p) {
-				found.add(c, key, "name each producer once", "%q stands there twice", p)
+				found.add(c, key, "name each producer once", "%q is listed twice", p)
 			}
 		}
 	}
 	for _, p := range c.Node.Producers {
 		if len(c.Cluster.Producers) > 0 && !slices.Contains(c.Cluster.Producers, p) {
-			found.add(c, "node.producers", "leave node.producers out: the cluster's are taken", "%q is none of cluster.producers %q", p, c.Cluster.Producers)
+			found.add(c, "node.producers", "leave node.producers out: it defaults to cluster.producers", "%q is not in cluster.producers %q", p, c.Cluster.Producers)
 		}
 	}
 }
@@ -175,7 +175,7 @@ func (c *Config) checkAddresses(found *problems) {
 		case key != "node.p2p" && c.TLS.Off:
 			found.add(c, key, "listen on 127.0.0.1, or take tls.off = true out and set up [tls]", "without TLS only loopback addresses may be listened on")
 		case unspecified(host) && c.Manager.Advertise == "" && key != "manager.agent_check" && key != "public_api.listen":
-			found.add(c, key, "set manager.advertise to the name or address that the other members reach this one by", "every address is listened on, and which one others reach is not known")
+			found.add(c, key, "set manager.advertise to the name or address that the other members reach this one by", "listens on all addresses, so it is unknown which one the other members should use")
 		}
 	}
 	if a := c.Manager.Advertise; a != "" && security.CheckHost(a) != nil {
@@ -191,7 +191,7 @@ func (c *Config) checkAddresses(found *problems) {
 func (c *Config) checkTiming(found *problems) {
 	r := c.Raft
 	if r.Heartbeat.D() < minHeartbeat || r.Heartbeat.D() > time.Minute {
-		found.add(c, "raft.heartbeat", "300ms suits most machines", "must be 100ms to 1m: shorter ones make a busy machine elect without need")
+		found.add(c, "raft.heartbeat", "300ms suits most machines", "must be 100ms to 1m: a shorter one causes needless elections on a busy machine")
 	}
 	if r.Election < r.Heartbeat || r.Election.D() > time.Minute {
 		found.add(c, "raft.election", "set it as long as raft.heartbeat", "must be raft.heartbeat (%s) to 1m", r.Heartbeat)
@@ -246,7 +246,7 @@ func (c *Config) checkNode(found *problems) {
 		found.add(c, "node.start_timeout", "1m suits most", "must be 1s or more")
 	}
 	if n.StartLimit < n.StartTimeout {
-		found.add(c, "node.start_limit", "6h suits most: a large state may be looked through for long without a line", "must be node.start_timeout (%s) or more", n.StartTimeout)
+		found.add(c, "node.start_limit", "6h suits most: nodeos can take hours to load a large state without logging a line", "must be node.start_timeout (%s) or more", n.StartTimeout)
 	}
 	if n.StopLimit < n.StopTimeout {
 		found.add(c, "node.stop_limit", "leave it out: it is 1h, or node.stop_timeout", "must be node.stop_timeout (%s) or more", n.StopTimeout)
@@ -254,7 +254,7 @@ func (c *Config) checkNode(found *problems) {
 	if n.SnapshotEvery != 0 && n.SnapshotEvery.D() < time.Minute && !c.Sandbox || n.SnapshotEvery < 0 {
 		found.add(c, "node.snapshot_every", "2h suits most; 0s switches it off", "must be 1m or more")
 	}
-	c.between(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000, "3 suits most: a damaged one is passed over for the one before it")
+	c.between(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000, "3 suits most: if one is damaged, the one before it is used")
 	if n.CrashBudget < 1 {
 		found.add(c, "node.crash_budget", "5 suits most", "must be 1 or more")
 	}
@@ -268,7 +268,7 @@ func (c *Config) checkNode(found *problems) {
 		return // it has no gate
 	}
 	if n.Fence == "gate" && slices.ContainsFunc(n.Args, secondSigner) {
-		found.add(c, "node.args", "put the key into signer.key_file", "names a signature-provider: with the gate there is no other signer than the gate")
+		found.add(c, "node.args", "put the key into signer.key_file", "names a signature-provider: nodeos may sign only through the gate")
 	}
 	if s := c.Socket(); n.Fence == "gate" && len(s) > maxSocketPath {
 		found.add(c, "manager.home", "choose a shorter home", "the gate's socket %s has %d characters, the system's limit is %d", s, len(s), maxSocketPath)
@@ -302,7 +302,7 @@ func (c *Config) checkSigner(found *problems) {
 		case u.Scheme == "unix" && strings.HasPrefix(u.Path, "/") && u.Host == "":
 		case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "":
 			if u.Scheme == "http" && !loopback(u.Hostname()) {
-				found.add(c, "signer.url", "use https, or a keosd on this machine", "plain HTTP to another machine lets anybody between ask for signatures")
+				found.add(c, "signer.url", "use https, or a keosd on this machine", "plain HTTP to another machine lets anybody on the network path ask for signatures")
 			}
 		default:
 			found.add(c, "signer.url", "write http://host:port, or unix:///path/to/keosd.sock", "is not the URL of a keosd")
@@ -329,7 +329,7 @@ func (c *Config) checkFinalizer(found *problems) {
 	case f.Account == "":
 		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "is missing: there are several producers")
 	case !slices.Contains(c.Cluster.Producers, f.Account):
-		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "%q is none of cluster.producers %q", f.Account, c.Cluster.Producers)
+		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "%q is not in cluster.producers %q", f.Account, c.Cluster.Producers)
 	}
 	switch {
 	case slices.Contains(broadPermissions, f.Permission):
@@ -362,7 +362,7 @@ func (c *Config) checkUpgrade(found *problems) {
 		wrong("upgrade.folders", versions.CheckTag(tag))
 		switch {
 		case tag == versions.Genesis:
-			found.add(c, "upgrade.folders", "set node.path: that is what it runs", "%s is the version that is there from the start", tag)
+			found.add(c, "upgrade.folders", "set node.path: that is what it runs", "%s is the name of the initial version", tag)
 		case u.Folders[tag] == "":
 			found.add(c, "upgrade.folders", "name the folder that has it", "%q has no folder", tag)
 		}

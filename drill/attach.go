@@ -103,7 +103,7 @@ func (d *drill) invite(ctx context.Context, id string) (string, error) {
 	}
 	var invited apiwire.Invited
 	if json.Unmarshal(out, &invited) != nil || invited.Join == "" {
-		return "", errors.New("drill: members add gave no string to join with")
+		return "", errors.New("drill: members add printed no join string")
 	}
 	return invited.Join, nil
 }

@@ -17,7 +17,7 @@ import (
 const bridgeHost = "127.77.0."
 
 var (
-	errNoRoot  = errors.New("drill: network namespaces need root (or go without --netns: proxies do as well)")
+	errNoRoot  = errors.New("drill: network namespaces need root (or leave --netns out to use proxies)")
 	errNoDelay = errors.New("drill: latency in network namespaces needs netem in the kernel (CONFIG_NET_SCH_NETEM) and tc; without --netns proxies delay")
 )
 
@@ -38,7 +38,7 @@ type bridge struct {
 func checkBridge() error {
 	for tool, from := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("drill: network namespaces need %s: install %s (or go without --netns: proxies do as well)", tool, from)
+			return fmt.Errorf("drill: network namespaces need %s: install %s (or leave --netns out to use proxies)", tool, from)
 		}
 	}
 	n, err := newNamespace()

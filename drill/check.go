@@ -60,7 +60,7 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 	}
 	ledger := slices.DeleteFunc(all, func(s Signature) bool { return !slices.Contains(signers, s.Node) })
 	if n := len(all) - len(ledger); n > 0 {
-		r.Failures = append(r.Failures, fmt.Sprintf("%d lines of the ledgers are of no member's node", n))
+		r.Failures = append(r.Failures, fmt.Sprintf("%d ledger lines belong to no member's node", n))
 	}
 	r.Doubles = Doubles(ledger)
 	if r.Doubled = len(r.Doubles); unread != nil {

@@ -112,7 +112,7 @@ func (d *composed) run(ctx context.Context) error {
 	for _, m := range d.Members {
 		steps = append(steps, composeStep{"restart", "compose restart " + m.ID, composeRestartMisses, func(ctx context.Context) (Event, error) { return d.restart(ctx, m) }})
 	}
-	steps = append(steps, composeStep{"move", "every container is made anew, and gets another address", uncounted, d.move})
+	steps = append(steps, composeStep{"move", "every container is recreated with a new address", uncounted, d.move})
 	for i, s := range steps {
 		d.printf("%s", s.text)
 		act := func(_ *drill, ctx context.Context) (Event, error) { return s.act(ctx) }

@@ -48,7 +48,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	case !act.runsOn(p.Sandbox.Nodeos):
 		return Report{}, fmt.Errorf("drill: %s works only with the stand-in (hint: leave --nodeos out)", act.name)
 	case p.Runs < 1:
-		return Report{}, fmt.Errorf("drill: %d runs are not a drill", p.Runs)
+		return Report{}, fmt.Errorf("drill: the number of runs must be at least 1, not %d", p.Runs)
 	case p.Length < 0 || p.Longest < 0:
 		return Report{}, fmt.Errorf("drill: a fault cannot last %s", min(p.Length, p.Longest))
 	case p.Only < 0 || p.Only > p.Runs:

@@ -15,7 +15,7 @@ import (
 )
 
 // errSandboxOnly is for faults that a manager only accepts in a sandbox.
-var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is no sandbox to its managers: no clock can be moved and no disk stalled in it")
+var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sandbox, so the drill cannot move its clocks or stall its disks")
 
 // secure is what makes a cluster one with TLS, as an operator has it.
 type secure struct {

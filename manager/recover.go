@@ -66,18 +66,18 @@ func (r *Recovery) Check(lost []string) error {
 	case len(lost) == 0:
 		return &cluster.ConfigError{Message: "no lost member is named", Hint: "the members are " + strings.Join(known, ", ")}
 	case slices.Contains(lost, self):
-		return &cluster.ConfigError{Message: self + " is this home's own member: it is the one that goes on", Hint: "run this on the home of a member that is not lost"}
+		return &cluster.ConfigError{Message: self + " is this home's own member: it is the survivor", Hint: "run this on the home of a member that is not lost"}
 	case len(strange) > 0:
 		return &cluster.ConfigError{Message: "no such member: " + strings.Join(strange, ", "), Hint: "the members are " + strings.Join(known, ", ")}
 	case len(kept) > 0:
 		return &cluster.ConfigError{
-			Message: fmt.Sprintf("what about %s? Exactly one member goes on, and only one", strings.Join(kept, ", ")),
+			Message: fmt.Sprintf("what about %s? Exactly one member can be the survivor", strings.Join(kept, ", ")),
 			Hint:    "stop the manager and the node of each, name it as lost too, and empty its raft folder afterwards: it joins again",
 		}
 	case ahead > maxAhead:
 		return &cluster.ConfigError{
 			Message: fmt.Sprintf("this machine's clock is at least %s late: the newest entry is of %s", ahead.Round(time.Second), time.UnixMilli(f.Newest).UTC().Format(time.RFC3339)),
-			Hint:    "set the clock: which slots the lost members may have signed is reckoned by it",
+			Hint:    "set the clock: it determines which slots the lost members may have signed",
 		}
 	}
 	return nil

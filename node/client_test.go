@@ -215,7 +215,7 @@ func TestClientErrors(t *testing.T) {
 	defer cancel()
 	dead := must[*Client](t)(NewClient(ClientConfig{Addr: "127.0.0.1:1"}))
 	if _, err := dead.Info(ctx); err == nil {
-		t.Error("nobody answers there")
+		t.Error("the store does not answer")
 	}
 }
 

@@ -163,7 +163,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	var list []*x509.Certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != certBlock {
-			return nil, fmt.Errorf("a %s stands where only certificates belong", strings.ToLower(block.Type))
+			return nil, fmt.Errorf("a %s is in a file that must hold only certificates", strings.ToLower(block.Type))
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {

@@ -57,7 +57,7 @@ func ParseJoin(text string) (Join, error) {
 		return j, fmt.Errorf("%w: it was not copied whole", ErrJoin)
 	}
 	if err := json.Unmarshal(b, &j); err != nil {
-		return Join{}, fmt.Errorf("%w: %s", ErrJoin, "it is of another version of roundtable")
+		return Join{}, fmt.Errorf("%w: %s", ErrJoin, "it is from another version of roundtable")
 	}
 	return j, j.check()
 }

@@ -141,7 +141,7 @@ func Introduction(cas []string, now func() time.Time) *tls.Config {
 				}
 			}
 			if err := peerIs(s, "", pool, now()); err != nil {
-				return fmt.Errorf("security: the server is not of the cluster that the join string is for: %w", err)
+				return fmt.Errorf("security: the server does not belong to the cluster of this join string: %w", err)
 			}
 			return nil
 		},

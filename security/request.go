@@ -75,7 +75,7 @@ func parseRequest(text []byte) (request, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil || block.Type != csrBlock {
-		return request{}, fmt.Errorf("%w: it is no PEM of a %s", ErrRequest, strings.ToLower(csrBlock))
+		return request{}, fmt.Errorf("%w: it is not a PEM-encoded %s", ErrRequest, strings.ToLower(csrBlock))
 	}
 	csr, err := x509.ParseCertificateRequest(block.Bytes)
 	if err != nil {
@@ -115,7 +115,7 @@ func p256(key any) (*ecdsa.PublicKey, bool) {
 func CheckHost(host string) error {
 	if ip := net.ParseIP(host); ip != nil {
 		if ip.IsUnspecified() || ip.IsMulticast() {
-			return fmt.Errorf("security: %s is no one host's address", host)
+			return fmt.Errorf("security: %s is not the address of a single host", host)
 		}
 		return nil
 	}
@@ -126,7 +126,7 @@ func CheckHost(host string) error {
 	}
 	last := labels[len(labels)-1]
 	if bad || strings.Trim(last, "0123456789") == "" { // a name that ends in a number is a mistyped address
-		return fmt.Errorf("security: %q is no host", host)
+		return fmt.Errorf("security: %q is not a valid host", host)
 	}
 	return nil
 }

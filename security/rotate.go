@@ -98,10 +98,10 @@ func (f Files) ForgetCAs() (gone []string, err error) {
 	issuer := m.info().Issuer
 	i := slices.IndexFunc(m.cas, func(c *x509.Certificate) bool { return Fingerprint(c) == issuer })
 	if i < 0 {
-		return nil, errors.New("security: the certificate here is of none of the CAs that are believed")
+		return nil, errors.New("security: this member's certificate is from none of the trusted CAs")
 	}
 	if ca, _, err := f.ca(); err == nil && Fingerprint(ca.cert) != issuer {
-		return nil, errors.New("security: the certificate here is not of the CA that signs here: renew it first")
+		return nil, errors.New("security: this member's certificate is not from the current CA: renew it first")
 	} else if err != nil && !errors.Is(err, ErrNoCA) {
 		return nil, err
 	}

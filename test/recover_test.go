@@ -76,7 +76,7 @@ func TestRecover(t *testing.T) {
 	box.Must(t, b.KillMember(t.Context(), m2))
 	refuses("nobody named", 1, "the members are m1, m2, m3")
 	refuses("a stranger named", 1, "no such member: m9", "--lost", "m1,m2,m9")
-	refuses("itself named", 1, "the one that goes on", "--lost", "m1,m2,m3")
+	refuses("itself named", 1, "it is the survivor", "--lost", "m1,m2,m3")
 	refuses("one not named", 1, "what about m1", "--lost", "m2", "--confirm-off", "m2")
 	refuses("not confirmed, and no terminal to ask at", 2, "confirm that the nodes of m1, m2 are off", "--lost", "m1,m2")
 	refuses("half confirmed", 2, "confirm that the nodes of m2 are off", "--lost", "m1,m2", "--confirm-off", "m1")

@@ -127,7 +127,7 @@ func (s *Snapshot) checkNonvoters(alerts *Alerts, voters []string) {
 			len(voters), len(s.State.Members), strings.Join(append(waiting, demoted...), ", ")).Detail(": %s", tolerance)
 	}
 	if len(demoted) > 0 {
-		alerts.Add(wire.AlertVoteTaken, "an operator took the vote of %s", strings.Join(demoted, ", ")).
+		alerts.Add(wire.AlertVoteTaken, "an operator revoked the vote of %s", strings.Join(demoted, ", ")).
 			Detail(": %s", tolerance).Hint(promote, demoted[0])
 	}
 }

@@ -64,7 +64,7 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 		return nil, "", needs("blobs/read (in a shared access signature: list)", err)
 	}
 	if out.Segment == nil {
-		return nil, "", errors.New("the answer is no list")
+		return nil, "", errors.New("the response is not a list")
 	}
 	for _, o := range out.Segment.BlobItems {
 		object := backup.Object{Name: value(o.Name)}

@@ -83,7 +83,7 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 	case key != "":
 		shared, err := container.NewSharedKeyCredential(account.name, key)
 		if err != nil {
-			return nil, problem(Credentials, errors.New("AZURE_STORAGE_KEY is no key: base64"), "")
+			return nil, problem(Credentials, errors.New("AZURE_STORAGE_KEY is not valid base64"), "")
 		}
 		return container.NewClientWithSharedKeyCredential(where, shared, options)
 	case sas != "":

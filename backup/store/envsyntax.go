@@ -25,10 +25,10 @@ var (
 // The errors of a credentials file. None contains its text.
 var (
 	errNoAssignment = errors.New("it is not NAME=value")
-	errEnvName      = errors.New("the name is none that a cloud's library knows: " +
+	errEnvName      = errors.New("the name is not a known variable of a cloud provider: " +
 		"AWS_..., GOOGLE_..., AZURE_..., STORAGE_EMULATOR_HOST, SSL_CERT_FILE")
 	errOpenQuote = errors.New("the quote does not end")
-	errBlank     = errors.New("the value goes on after a blank: put it in quotes, or begin a comment with #")
+	errBlank     = errors.New("the value continues after a space: put it in quotes, or begin a comment with #")
 	errExpansion = errors.New("only $NAME and ${NAME} are expanded, and no command is run: " +
 		"write the value itself, in single quotes")
 	errUnset = errors.New("the value names a variable that is not set: if the $ is part of it, put it in single quotes")

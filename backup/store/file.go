@@ -341,7 +341,7 @@ func (f *folder) diagnose(err error) verdict {
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
 		return verdict{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + f.root + ", or create_dir=true in the URL"}
 	case errors.Is(err, durable.ErrForeign):
-		return verdict{code: Permission, hint: "root writes into nobody else's folder: run it as its owner, or give it a folder of root's"}
+		return verdict{code: Permission, hint: "root must not write to another user's folder: run it as its owner, or give it a folder of root's"}
 	case errors.Is(err, errTooBig):
 		return verdict{code: TooBig}
 	case errors.Is(err, Unreadable):

@@ -41,7 +41,7 @@ func googleCredentials(ctx context.Context, env *environment) (*google.Credentia
 		Type google.CredentialsType `json:"type"`
 	}
 	if json.Unmarshal(data, &kind) != nil {
-		return nil, errors.New(path + " is no file of Google's credentials") // Unmarshal's error may contain parts of the file
+		return nil, errors.New(path + " is not a Google credentials file") // Unmarshal's error may contain parts of the file
 	}
 	return google.CredentialsFromJSONWithType(ctx, data, kind.Type, googleScope)
 }

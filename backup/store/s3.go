@@ -111,7 +111,7 @@ func checkEndpoint(endpoint string) error {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return errors.New("the endpoint is not http://host:port or https://host")
 	case u.User != nil:
-		return errors.New("credentials do not belong into the endpoint")
+		return errors.New("credentials do not belong in the endpoint")
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	if u.User != nil {
 		p := problem(BadURL, nil, "%s", Mask(raw))
-		p.Hint = "credentials do not belong into a URL, which many may read: put them into the repository's file of credentials"
+		p.Hint = "credentials do not belong in a URL, which others may read: put them into the repository's file of credentials"
 		return nil, "", p
 	}
 	known, ok := parameters[u.Scheme]
@@ -61,11 +61,11 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 		}
 	}
 	if u.Fragment != "" {
-		return wrong("what stands behind # would be lost")
+		return wrong("the part after # would be ignored")
 	}
 	q, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return wrong("what stands behind ? is not NAME=VALUE&NAME=VALUE")
+		return wrong("the part after ? is not NAME=VALUE&NAME=VALUE")
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {

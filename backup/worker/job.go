@@ -88,12 +88,12 @@ var codes = []struct {
 	code, hint string
 }{
 	{backup.ErrNoRepository, "no_repository", "look at the URL; the first backup makes a repository"},
-	{backup.ErrNotEmpty, "not_empty", "a repository wants a bucket, folder or prefix of its own"},
+	{backup.ErrNotEmpty, "not_empty", "a repository needs a bucket, folder or prefix of its own"},
 	{backup.ErrKey, "key", "set encryption_key_file to the key that the repository was made with; without that key it cannot be read"},
 	{backup.ErrNewer, "newer", "upgrade roundtable on this member first"},
 	{backup.ErrNoBackup, "no_backup", "`roundtable backup list` shows those that are there; `roundtable backup scan` looks into the repository"},
 	{backup.ErrChanged, "changed", "another process writes into the node's data folder"},
-	{backup.ErrChain, "chain", "use a repository of its own for each chain"},
+	{backup.ErrChain, "chain", "use a separate repository for each chain"},
 	{backup.ErrFolder, "folder", "empty the folder, or name another one"},
 	{backup.ErrSource, "source", "the node's data folder holds no chain"},
 	{backup.ErrExchanged, CodeExchanged, "somebody else can write into the repository: change its credentials, restore another backup, and make a new one"},

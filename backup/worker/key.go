@@ -20,7 +20,7 @@ func NewKey(now time.Time) (text []byte, recipient string, err error) {
 }
 
 // errKey quotes nothing of the file: it may hold a key with a typing error.
-var errKey = errors.New("it is no file of age identities")
+var errKey = errors.New("it is not an age identity file")
 
 // keys reads the text of a file of identities: those that decrypt, and the recipients to encrypt for.
 func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err error) {
@@ -42,7 +42,7 @@ func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err 
 	for _, text := range r.Recipients {
 		more, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
-			return nil, nil, fmt.Errorf("an age recipient that is none: %.12q", text)
+			return nil, nil, fmt.Errorf("invalid age recipient: %.12q", text)
 		}
 		recipients = append(recipients, more...)
 	}

@@ -150,7 +150,7 @@ func (w *worker) do(ctx context.Context, r *backup.Repository, j Job) error {
 		}
 		return err
 	default:
-		return fmt.Errorf("worker: a job of no kind that is known: %.40q", j.Do)
+		return fmt.Errorf("worker: unknown kind of job: %.40q", j.Do)
 	}
 	if err == nil {
 		w.put(Line{Info: &info})
@@ -222,7 +222,7 @@ func failure(err error) *Failure {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		f.Code, f.Hint = string(store.NoSpace), "free some room on the disk"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		f.Code, f.Hint = string(store.Permission), "the user that runs roundtable must be allowed to"
+		f.Code, f.Hint = string(store.Permission), "check the permissions of the user that runs roundtable"
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		f.Code = "ended"
 	default:

@@ -11,10 +11,10 @@ import (
 //
 // Deprecated: use the variables of package operations, where ErrOperationLate is named ErrLate.
 var (
-	ErrRestart       = &fsm.Refusal{Rule: "restart.refused", Message: "the restart is not begun"}
-	ErrUpgrade       = &fsm.Refusal{Rule: "upgrade.refused", Message: "the upgrade is not begun"}
-	ErrRollout       = &fsm.Refusal{Rule: "rollout.refused", Message: "the rollout is not begun"}
-	ErrBackupRefused = &fsm.Refusal{Rule: "backup.refused", Message: "it is not begun"}
+	ErrRestart       = &fsm.Refusal{Rule: "restart.refused", Message: "the restart was refused"}
+	ErrUpgrade       = &fsm.Refusal{Rule: "upgrade.refused", Message: "the upgrade was refused"}
+	ErrRollout       = &fsm.Refusal{Rule: "rollout.refused", Message: "the rollout was refused"}
+	ErrBackupRefused = &fsm.Refusal{Rule: "backup.refused", Message: "the request was refused"}
 	ErrOperationLate = &fsm.Refusal{Rule: "operation.late", Message: "the operation has gone too far to be canceled"}
 )
 

@@ -61,7 +61,7 @@ func (m *Manager) unsure(s *fsm.State, n NodeView) string {
 		return ""
 	}
 	if len(s.Cluster.Producers) == 0 { // no blocks to look for
-		return "it does not know the account yet"
+		return "it does not know the producer account yet"
 	}
 	if now < m.started+peerSlots && cutFromOthers(s, n) {
 		return "its node has no p2p peer outside of the cluster yet"

@@ -37,7 +37,7 @@ func (m *Manager) mayPatch(c fsm.PatchCluster) error {
 		}
 	}
 	if _, err := fsm.Encode(fsm.Entry{Command: c}); err != nil { // an overlay with many escaped characters
-		return Refuse(fsm.ErrConfig, err.Error(), "make the overlay shorter: what differs between members belongs into their own node.config_template")
+		return Refuse(fsm.ErrConfig, err.Error(), "make the overlay shorter: what differs between members belongs in their own node.config_template")
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // if it is refused, no member can sign
 	switch {
 	case h.To != "" && !known:
-		return fsm.FireHandoff{ID: id, Skip: h.To + " is no member any more"}, true
+		return fsm.FireHandoff{ID: id, Skip: h.To + " is no longer a member"}, true
 	case h.To != "" && h.To == s.Lease.Holder && s.Lease.Open():
 		return fsm.FireHandoff{ID: id, Skip: h.To + " produced already"}, true
 	case reason != "":

@@ -30,7 +30,7 @@ func TestPlanPlanned(t *testing.T) {
 		"nobody produces":             {"b", func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, 0, "wait", time.Time{}},
 		"the target is not fit":       {"b", func(_ *fsm.State, p map[string]health.Peer) { delete(p, "b") }, 0, "wait", time.Time{}},
 		"the target stays unfit":      {"b", func(_ *fsm.State, p map[string]health.Peer) { delete(p, "b") }, lateHandoff + 1, "skip: it was due at 2000-01-01 00:00:51 UTC: handoff.unfit: b is not alive in gossip", time.Time{}},
-		"the target has been removed": {"x", nil, 0, "skip: x is no member any more", time.Time{}},
+		"the target has been removed": {"x", nil, 0, "skip: x is no longer a member", time.Time{}},
 	} {
 		s, peers := world()
 		s.Handoffs = map[string]fsm.PlannedHandoff{"h": {To: c.to, When: "safe", At: due}}

@@ -54,7 +54,7 @@ func TestBackupCommands(t *testing.T) {
 	s.run("backup create --kind all")
 	s.run("backup create --keep long")
 	f.answer("POST /cluster/backup", http.StatusConflict,
-		`{"error":{"code":"backup.refused","message":"it is not begun: b is 40 slots behind; a holds the lease","hint":"look at: roundtable status"}}`)
+		`{"error":{"code":"backup.refused","message":"the request was refused: b is 40 slots behind; a holds the lease","hint":"see: roundtable status"}}`)
 	s.run("backup create --member b")
 	f.answer("POST /cluster/backups/"+exampleID+"/verify", http.StatusAccepted, started)
 	s.run("backup verify " + exampleID)

@@ -15,9 +15,9 @@ func certificateCACommand() *cobra.Command {
 open:
 
   1. where the CA's key is:   roundtable certificate ca new --home DIR
-  2. on each other member:    roundtable certificate renew --home DIR --server https://FOUNDER:9080   (it learns of the new CA)
+  2. on each other member:    roundtable certificate renew --home DIR --server https://FOUNDER:9080   (to trust the new CA)
   3. where the CA's key is:   roundtable certificate ca use --home DIR
-  4. on every member:         roundtable certificate renew --home DIR [--server https://FOUNDER:9080]  (of the new CA)
+  4. on every member:         roundtable certificate renew --home DIR [--server https://FOUNDER:9080]  (signed by the new CA)
   5. on every member:         roundtable certificate ca forget --home DIR
 
 Between the steps roundtable certificate show lists which CAs a member trusts and which one signed

@@ -104,7 +104,7 @@ func TestChangeCommands(t *testing.T) {
 	f.answer("POST /cluster/restart", http.StatusAccepted, wire.Started{Operation: "130"})
 	f.answer("POST /cluster/upgrade", http.StatusAccepted, wire.Started{Operation: "131"})
 	f.answer("POST /cluster/rollout", http.StatusConflict,
-		`{"error":{"code":"rollout.refused","message":"the rollout is not begun: no member has a configuration that it does not run",`+
+		`{"error":{"code":"rollout.refused","message":"the rollout was refused: no member has a pending configuration change",`+
 			`"hint":"change one first"}}`)
 	s.run("restart --member d")
 	s.run("restart d --limit 5m --queue 1h")

@@ -142,7 +142,7 @@ func checkDrill(names []string, p drill.Plan) error {
 	}
 	switch {
 	case p.Runs < 1:
-		return exit.Usagef("the number of runs, at least 1", "--runs %d", p.Runs)
+		return exit.Usagef("the number of runs, at least 1", "--runs %d is too low", p.Runs)
 	case p.Only < 0 || p.Only > p.Runs:
 		return exit.Usagef("the number of a run, with the --runs and --seed of that drill", "--only %d of %d runs", p.Only, p.Runs)
 	case p.Length < 0 || p.Longest < 0:

@@ -29,7 +29,7 @@ for a usage error. Missed slots and failovers do not affect it.`,
 		Args: cobra.NoArgs, Example: "roundtable drill soak --for 1h",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if p.Length < 10*time.Second || p.Every < time.Second {
-				return exit.Usagef("at least --for 10s and --every 1s", "--for %s --every %s", p.Length, p.Every)
+				return exit.Usagef("at least --for 10s and --every 1s", "--for %s or --every %s is too short", p.Length, p.Every)
 			}
 			ctx, stop := interruptible(cmd)
 			defer stop()

@@ -84,7 +84,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 		return exit.New(exit.Unreachable, message,
 			"run this on the host of "+strings.Join(names, " or ")+", or name one with --server URL and give a token")
 	}
-	hint := "is one running? name any member with --server URL, ROUNDTABLE_SERVER or a context (roundtable context add)"
+	hint := "check that the manager runs, or name another member with --server URL, ROUNDTABLE_SERVER or a context (roundtable context add)"
 	switch {
 	case uncertain:
 		hint = mayHaveApplied

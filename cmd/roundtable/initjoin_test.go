@@ -109,7 +109,7 @@ func TestInitJoinRefused(t *testing.T) {
 		want     string
 		requests int
 	}{
-		"an impostor": {func(d *joinServer) { d.join.APIs = []string{foreign.URL} }, exit.Unreachable, "not of the cluster", 0},
+		"an impostor": {func(d *joinServer) { d.join.APIs = []string{foreign.URL} }, exit.Unreachable, "does not belong to the cluster", 0},
 		"used": {func(d *joinServer) {
 			d.answer = func(wire.JoinRequest) (int, any) {
 				return 409, wire.ErrorBody{Error: &wire.Error{Code: "invite.used", Message: "the invite was used already", Hint: "ask for a new one"}}

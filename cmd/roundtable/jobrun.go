@@ -40,7 +40,7 @@ irreversible. The exit code is 0 only if the firing was seen to succeed. Needs t
 func jobRedoCommand() *cobra.Command {
 	var blocks wire.RedoRequest
 	cmd := withResult(remote(&cobra.Command{
-		Use: "redo NAME", Short: "Hand blocks behind a job's cursor to it again", Args: cobra.ExactArgs(1),
+		Use: "redo NAME", Short: "Process blocks behind a job's cursor again", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
 		Long: `Works through the blocks --from to --to once more, both included, and waits for the result. The cursor
 stays where it is. Needs the operate role.`,

@@ -74,7 +74,7 @@ func (n *Node) Ended(ctx context.Context) error {
 func (n *Node) LockSnapshots(ctx context.Context) error {
 	for !n.Shooting.TryLock() {
 		if clock.Sleep(ctx, 100*time.Millisecond) != nil {
-			return fmt.Errorf("nodeos is at another chain snapshot: %w", context.Cause(ctx))
+			return fmt.Errorf("nodeos is busy with another chain snapshot: %w", context.Cause(ctx))
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case h.Typeflag == tar.TypeXGlobalHeader, name == ".":
 			continue
 		case !filepath.IsLocal(name) || strings.ContainsRune(h.Name, 0):
-			return fmt.Errorf("%.200q in it leads out of it (hint: do not use this archive, and find out where it comes from)", h.Name)
+			return fmt.Errorf("%.200q points outside the archive (hint: do not use this archive, and find out where it comes from)", h.Name)
 		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // facts 38 and 39
 			continue
 		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS' attributes
@@ -111,7 +111,7 @@ func atEnd(r io.Reader) error {
 	const largestRecord = 64 << 20 // tar --blocking-factor
 	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
 	case err == nil:
-		return errors.New("it goes on after its end")
+		return errors.New("there is data after the end of the archive")
 	case !errors.Is(err, io.EOF):
 		return fmt.Errorf("it cannot be read: %w", err)
 	}
@@ -125,7 +125,7 @@ func unpackFile(ctx context.Context, r io.Reader, root *os.Root, name string, ta
 	}
 	f, err := root.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o644)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%.200q is twice in it", name)
+		return fmt.Errorf("%.200q is in the archive twice", name)
 	} else if err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func (r *Runner) meta(ctx context.Context, t operations.BackupTask) (backup.Meta
 	}
 	info, err := r.node.Client.Info(ctx)
 	if err != nil {
-		return backup.Meta{}, fmt.Errorf("the node does not say what it has: %w", err)
+		return backup.Meta{}, fmt.Errorf("the node does not report its chain and head: %w", err)
 	}
 	if t.ChainID != "" && info.ChainID != t.ChainID {
 		return backup.Meta{}, fmt.Errorf("the node is on chain %s, the cluster's is %s", info.ChainID, t.ChainID)
@@ -145,7 +145,7 @@ func (r *Runner) copyStopped(ctx context.Context, t operations.BackupTask, j *jo
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
 	}
 	if _, err := r.node.Supervisor.Layout().DropLeftovers(); err != nil {
-		r.log.Warn("what a chain snapshot left is still there", logkey.Err, err)
+		r.log.Warn("cannot delete the leftovers of a chain snapshot", logkey.Err, err)
 	}
 	files, dir, err := r.files(func(node.DataFile) bool { return true })
 	if err != nil {
@@ -358,6 +358,6 @@ func (r *Runner) dropFile(j *journal) {
 	}
 	j.File = ""
 	if err := r.save(j, "drop the chain snapshot"); err != nil {
-		r.log.Warn("what a backup left is not noted", logkey.Err, err)
+		r.log.Warn("cannot record the leftovers of a backup", logkey.Err, err)
 	}
 }

@@ -98,14 +98,14 @@ func (r *Runner) WantsBootstrap() bool {
 	label := named(b)
 	done := slices.Contains(known.Applied, label) || unsettled && s.Operation == 0 && s.Backup == label
 	if err != nil || label != "" && !done {
-		r.blockStart("what it is to begin with is not there yet")
+		r.blockStart("its initial data is not ready yet")
 		return true
 	}
 	if holds, err := node.LayoutOf(c.Node.ConfigDir, c.Node.DataDir, c.Node.Args).Holds(); unsettled || err == nil && !holds.Empty() {
 		r.log.Info("the node begins with the data that is there")
 		return false
 	}
-	r.blockStart("what it is to begin with is not there yet")
+	r.blockStart("its initial data is not ready yet")
 	return true
 }
 
@@ -150,8 +150,8 @@ func (r *Runner) bootstrap(ctx context.Context) {
 			return
 		}
 		text := err.Error()
-		r.blockStart("what it is to begin with could not be put in place: %s", text)
-		r.log.Error("the node is not started: what it is to begin with could not be put in place", logkey.Err, err, "again", pause)
+		r.blockStart("its initial data could not be installed: %s", text)
+		r.log.Error("the node is not started: its initial data could not be installed", logkey.Err, err, "again", pause)
 		if text != said && (!errors.Is(err, errNoChain) || r.now().Sub(began) > time.Minute) { // a manager that has just started does not know it yet
 			said = text
 			r.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
@@ -250,7 +250,7 @@ func (r *Runner) boot(ctx context.Context) error {
 	return nil
 }
 
-var errNoChain = errors.New("of which chain the cluster is is not known yet (hint: a majority of the members must be reachable)")
+var errNoChain = errors.New("the cluster's chain is not known yet (hint: a majority of the members must be reachable)")
 
 // chain is the cluster's chain id, "" if it has none yet. It fails if the cluster's state is unknown.
 func (r *Runner) chain() (string, error) {
@@ -279,7 +279,7 @@ func (r *Runner) bootBackup(ctx context.Context, id string, snapshot bool) (side
 		return "", "", err
 	}
 	if snapshot && info.Meta.Kind != fsm.CopiesSnapshot {
-		return "", "", fmt.Errorf("backup %s is of the node's data and no chain snapshot (hint: name it in bootstrap.backup)", id)
+		return "", "", fmt.Errorf("backup %s is a data backup, not a chain snapshot (hint: name it in bootstrap.backup)", id)
 	}
 	file, err = fetchedSnapshot(side, info.Meta.Kind)
 	return side, file, err

@@ -299,15 +299,15 @@ func TestUntarRefuses(t *testing.T) {
 		return tar.Header{Name: name, Typeflag: tar.TypeReg, Size: 3, Mode: 0o644}
 	}
 	for want, archive := range map[string][]byte{
-		"leads out":            archiveOf(t, file("../x")),
-		"leads out of it":      archiveOf(t, file("blocks/../../x")),
-		`"/x" in it leads out`: archiveOf(t, file("/x")),
-		"neither a file":       archiveOf(t, tar.Header{Name: "blocks", Typeflag: tar.TypeSymlink, Linkname: ".."}, file("blocks/x")),
-		"neither":              archiveOf(t, tar.Header{Name: "x", Typeflag: tar.TypeLink, Linkname: "/etc/passwd"}),
-		`"pipe" in it`:         archiveOf(t, tar.Header{Name: "pipe", Typeflag: tar.TypeFifo}),
-		"twice":                archiveOf(t, file("x"), file("./x")),
-		"EOF":                  {1},
-		"cannot be read":       archiveOf(t, file("x"))[:513],
+		"points outside":      archiveOf(t, file("../x")),
+		"outside the archive": archiveOf(t, file("blocks/../../x")),
+		`"/x" points outside`: archiveOf(t, file("/x")),
+		"neither a file":      archiveOf(t, tar.Header{Name: "blocks", Typeflag: tar.TypeSymlink, Linkname: ".."}, file("blocks/x")),
+		"neither":             archiveOf(t, tar.Header{Name: "x", Typeflag: tar.TypeLink, Linkname: "/etc/passwd"}),
+		`"pipe" in it`:        archiveOf(t, tar.Header{Name: "pipe", Typeflag: tar.TypeFifo}),
+		"twice":               archiveOf(t, file("x"), file("./x")),
+		"EOF":                 {1},
+		"cannot be read":      archiveOf(t, file("x"))[:513],
 	} {
 		dir := filepath.Join(t.TempDir(), "side")
 		if err := os.Mkdir(dir, 0o700); err != nil {

@@ -196,7 +196,7 @@ func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, say func(percent 
 	for i, b := range list {
 		job.IDs = append(job.IDs, b.ID)
 		at[b.ID] = i
-		refused[i] = fmt.Errorf("%w: the repository does not tell of it", operations.ErrUnproved)
+		refused[i] = fmt.Errorf("%w: the repository does not list it", operations.ErrUnproved)
 	}
 	err = r.do(ctx, job, say, 50, 100, func(l worker.Line) {
 		switch {

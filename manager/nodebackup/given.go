@@ -96,7 +96,7 @@ func (r *Runner) give(ctx context.Context, name, sum string) (*given, error) {
 func (r *Runner) download(ctx context.Context, from, sum string) (path string, err error) {
 	u, err := url.Parse(from)
 	if err != nil {
-		return "", errors.New("it is no URL") // the error's text may contain a password
+		return "", errors.New("it is not a URL") // the error's text may contain a password
 	}
 	dir := r.data(sideFolder, fetchFolder)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -118,7 +118,7 @@ func (r *Runner) progress(name string) func(done, size int64, text string) {
 	return func(done, size int64, text string) {
 		if now := r.now(); text != said || now.Sub(last) > time.Minute {
 			last, said = now, text
-			r.log.Info("what the node is to begin with is on its way", "from", shown(name), "step", text, "done", meter.FormatSize(done), "of", meter.FormatSize(size))
+			r.log.Info("fetching the node's initial data", "from", shown(name), "step", text, "done", meter.FormatSize(done), "of", meter.FormatSize(size))
 		}
 	}
 }

@@ -23,7 +23,7 @@ func (r *Runner) before(ctx context.Context, j *journal) error {
 	}
 	lines, err := r.runHook(ctx, hook, j, "")
 	if err != nil {
-		return fmt.Errorf("nothing was stopped, for the hook failed: %w", err)
+		return fmt.Errorf("nothing was stopped, because the hook failed: %w", err)
 	}
 	r.log.Info("the hook before an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
 	j.Hooked = true

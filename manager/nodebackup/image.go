@@ -90,7 +90,7 @@ func (r *Runner) imageRoom(copied int64) error {
 	}
 	need, keep := copied/10*imageHeadroom, int64(s.Blocks/10)*s.Bsize //nolint:gosec // a disk's size
 	if have := int64(min(free, 1<<62)); have < need+keep {            //nolint:gosec // bounded
-		return fmt.Errorf("%w: an image wants %s in %s beside the %s that nodeos wants free; %s are free", errNoRoom, meter.FormatSize(need), r.data(), meter.FormatSize(keep), meter.FormatSize(have))
+		return fmt.Errorf("%w: an image needs %s in %s, besides the %s that must stay free for nodeos; %s are free", errNoRoom, meter.FormatSize(need), r.data(), meter.FormatSize(keep), meter.FormatSize(have))
 	}
 	return nil
 }

@@ -123,11 +123,11 @@ func (r *Runner) settleBoot(ctx context.Context) {
 		if s.Rescue {
 			r.log.Info("the node is up with a new state", "from", s.Backup)
 		} else {
-			r.log.Info("the node is up with what it was to begin with", "from", s.Backup)
+			r.log.Info("the node is up with its initial data", "from", s.Backup)
 		}
 	}
 	if err != nil {
-		r.log.Warn("that the node is up with its new data is not noted", logkey.Err, err)
+		r.log.Warn("cannot record that the node is up with its new data", logkey.Err, err)
 	}
 }
 

@@ -197,7 +197,7 @@ func (r *Runner) room(dir string, bytes, have int64) error {
 	}
 	need := max(bytes/10*headroom+bytes%10*headroom/10, bytes+r.reserve(dir))
 	if missing := need - have - int64(min(free, 1<<62)); missing > 0 { //nolint:gosec // bounded
-		return fmt.Errorf("%w: %s of data want %s of room in %s, %s are free: %s are missing (hint: free some room there; data that an earlier restore moved aside is in %s)",
+		return fmt.Errorf("%w: %s of data need %s of space in %s, %s are free: %s are missing (hint: free some room there; data that an earlier restore moved aside is in %s)",
 			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)), meter.FormatSize(missing), r.data(asideFolder)) //nolint:gosec // the same
 	}
 	return nil

@@ -220,7 +220,7 @@ func TestSweepAndScan(t *testing.T) {
 	if err := errors.Join(os.Chmod(torn, 0o600), os.Truncate(torn, 100)); err != nil {
 		t.Fatal(err)
 	}
-	if ids := scanned(); !slices.Equal(ids, []string{"two"}) || !strings.HasSuffix(said, "; damaged, for their manifests cannot be read: one") {
+	if ids := scanned(); !slices.Equal(ids, []string{"two"}) || !strings.HasSuffix(said, "; damaged, because their manifests cannot be read: one") {
 		t.Errorf("found %q: %s", ids, said)
 	}
 	if what, err := r.runner.Sweep(ctx, sweep, func(id string) operations.Fate { return fates[id] }, func(_ context.Context, id string) error {

@@ -233,7 +233,7 @@ func (r *Runner) snapshotRoom() error {
 		case !is:
 			return nil
 		case n <= 1:
-			return fmt.Errorf("%w: a chain snapshot wants %s, and %s", errNoRoom, meter.FormatSize(int64(need)), s) //nolint:gosec // a file's size
+			return fmt.Errorf("%w: a chain snapshot needs %s, and %s", errNoRoom, meter.FormatSize(int64(need)), s) //nolint:gosec // a file's size
 		}
 		r.expireSnapshots(n - 1)
 	}
@@ -256,7 +256,7 @@ func (r *Runner) keepSnapshot(ctx context.Context, path string) error {
 	}
 	info, err := r.node.Client.Info(ctx)
 	if err != nil {
-		return fmt.Errorf("of which chain the node is: %w", err)
+		return fmt.Errorf("cannot determine the node's chain: %w", err)
 	}
 	dir := r.localFolder()
 	if known, err := os.ReadFile(filepath.Join(dir, chainFile)); err != nil || string(known) != info.ChainID {

@@ -83,7 +83,7 @@ func (r *Runner) release(ctx context.Context, j *journal) {
 	}
 	j.Volume = ""
 	if err := r.save(j, "release the image"); err != nil {
-		r.log.Warn("what a backup left is not noted", logkey.Err, err)
+		r.log.Warn("cannot record the leftovers of a backup", logkey.Err, err)
 	}
 }
 

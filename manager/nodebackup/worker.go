@@ -147,7 +147,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 }
 
 // The hint for an operator if a repository is missing: no new one is ever created in its place.
-const lostHint = "there was one: is its disk mounted, and is the URL the same on all members? For one that is lost for good: `roundtable backup rm` its backups, then the next one makes it anew"
+const lostHint = "this repository existed before: is its disk mounted, and is the URL the same on all members? For one that is lost for good: `roundtable backup rm` its backups, then the next one makes it anew"
 
 // jobWords describe completed jobs.
 var jobWords = map[string]string{
@@ -189,7 +189,7 @@ func (r *Runner) info(ctx context.Context, repository, id string) (info backup.I
 		}
 	})
 	if err == nil && info.ID != id {
-		err = fmt.Errorf("the repository does not tell of %s", id)
+		err = fmt.Errorf("the repository does not list %s", id)
 	}
 	return info, err
 }
@@ -232,7 +232,7 @@ func tornText(torn []*worker.Failure) (text string) {
 		}
 	}
 	if len(damaged) > 0 {
-		text += "; damaged, for their manifests cannot be read: " + strings.Join(damaged, ", ")
+		text += "; damaged, because their manifests cannot be read: " + strings.Join(damaged, ", ")
 	}
 	return text
 }

@@ -105,11 +105,11 @@ type built struct {
 func (c configuration) build(settings node.Settings, v version) (built, error) {
 	// A key in the overlay would appear in the cluster's log and in every response with its configuration.
 	if key := keyIn(c.Overlay); key != "" {
-		return built{}, &node.ConfigError{Key: key, Text: "stands in the cluster's overlay, which everybody may read", Hint: "keys belong into each member's own node.config_template; take this one for lost"}
+		return built{}, &node.ConfigError{Key: key, Text: "is in the cluster's overlay, which everybody may read", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
 	}
 	// A key in a version would be the same on all members: two nodes with one key vote against each other.
 	if key := keyIn(v.Overlay); key != "" {
-		return built{}, &node.ConfigError{Key: key, Text: "stands in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong into each member's own node.config_template; take this one for lost"}
+		return built{}, &node.ConfigError{Key: key, Text: "is in the config of run.toml, version " + v.Tag + ", which is the same for all members", Hint: "keys belong in each member's own node.config_template; treat this one as compromised"}
 	}
 	buildLogging := node.BuildLogging
 	if settings.Leap5 {

@@ -90,7 +90,7 @@ func (u *Updater) adoptFirstKeys() error {
 		if keys, _ := u.Node.RemoteKeys(); len(keys) > 0 {
 			return ""
 		}
-		return cmp.Or(u.Node.SignerProblem(), "its signer has not told its keys yet")
+		return cmp.Or(u.Node.SignerProblem(), "its signer has not listed its keys yet")
 	}
 	if text := why(); text != "" {
 		return &node.HeldError{Cause: node.CauseSignerAway, Text: text, Why: why}

@@ -151,7 +151,7 @@ func (u *Updater) Ready(ctx context.Context, up fsm.Upgrade) error {
 		fmt.Sprintf("ROUNDTABLE_BLOCK=%d", v.Head.Num),
 	})
 	if err != nil {
-		return fmt.Errorf("nothing was stopped, for the hook failed: %w", err)
+		return fmt.Errorf("nothing was stopped, because the hook failed: %w", err)
 	}
 	u.Log.Info("the hook before an upgrade has run", "hook", hook, "said", strings.Join(lines, " | "))
 	return nil

@@ -286,7 +286,7 @@ func (w *Watchdog) reclaim(rooms []health.Room) bool {
 		for _, f := range w.Reclaims {
 			removed, err := f(r.Dir)
 			if err != nil {
-				w.Log.Warn("what could make room is still there", "disk", r.Dir, logkey.Err, err)
+				w.Log.Warn("cannot delete expendable data to free disk space", "disk", r.Dir, logkey.Err, err)
 			}
 			if removed != "" {
 				w.Log.Warn("the disk is nearly full: removed what the node can do without", "disk", r.Dir, "left_mb", r.Left, "removed", removed)

@@ -141,7 +141,7 @@ func TestEveryErrorIsExplained(t *testing.T) {
 			continue
 		}
 		if m[1] != m[2] || rows[m[2]] {
-			t.Errorf("errors.md:%d: the anchor of %s is %q, or it stands there twice", i+1, m[2], m[1])
+			t.Errorf("errors.md:%d: the anchor of %s is %q, or it is listed twice", i+1, m[2], m[1])
 		}
 		rows[m[2]] = true
 	}

@@ -10,7 +10,7 @@ import (
 
 // ErrLate is the refusal of a cancellation after the last safe moment.
 var ErrLate = &fsm.Refusal{
-	Rule: "operation.late", Message: "the operation has gone too far to be canceled", Hint: "let it end: it has a deadline of its own; then undo it with another one",
+	Rule: "operation.late", Message: "the operation has gone too far to be canceled", Hint: "wait until it ends or times out, then undo it with another operation",
 }
 
 // Cancel ends an operation if that is safe: before any node is stopped, a rolling operation after the current member, a

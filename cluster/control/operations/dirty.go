@@ -48,7 +48,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(c.cluster.Peers()))
 	switch {
 	case why == noBackup:
-		return dirtyEvery, c.complain(ctx, reason, why, "restore it by hand, or let it sync anew")
+		return dirtyEvery, c.complain(ctx, reason, why, "restore it by hand, or let it sync from the start")
 	case why != "":
 		return dirtyEvery, nil
 	}

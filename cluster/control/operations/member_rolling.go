@@ -65,7 +65,7 @@ func urgency(step string) int {
 // work does a step and returns its result.
 func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err error) {
 	if c.updater == nil {
-		return "", errors.New("its program can neither restart nor upgrade its node")
+		return "", errors.New("this manager cannot restart or upgrade its node")
 	}
 	switch j.step {
 	case fsm.StepStage:
@@ -116,7 +116,7 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 	tag, config, stop := c.target(j)
 	if stop && j.step == fsm.StepRestart && tag != "" { // missing if the home folder was lost
 		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.say(percent/4, text) }); err != nil {
-			return "", fmt.Errorf("%s, which it is to run, cannot be made ready: %w", tag, err)
+			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)
 		}
 	}
 	kept, err := c.snapshotBeforeSwitch(ctx, j, tag)
@@ -326,7 +326,7 @@ func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if err := c.updater.Disarm(ctx); err != nil {
-		return fmt.Errorf("the stop at a block is not taken back: %w", err)
+		return fmt.Errorf("cannot cancel the node's stop at a block: %w", err)
 	}
 	c.armed = 0
 	return nil

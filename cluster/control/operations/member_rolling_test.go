@@ -227,7 +227,7 @@ func TestWhatAMemberDoes(t *testing.T) {
 		"a stage":                              {rolls(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), nil, "stage v2", ""},
 		"a stage that fails":                   {rolls(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), fails("stage v2"), "stage v2", "no luck"},
 		"a chain snapshot":                     {rolls(fsm.KindUpgrade, fsm.StepSnapshot, "b"), nil, "snapshot", ""},
-		"a program without homes":              {rolls(fsm.KindRestart, fsm.StepRestart, "b"), func(a *atWork) { a.updater = nil }, "", "can neither restart nor upgrade"},
+		"a program without homes":              {rolls(fsm.KindRestart, fsm.StepRestart, "b"), func(a *atWork) { a.updater = nil }, "", "cannot restart or upgrade"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

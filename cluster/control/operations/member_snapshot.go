@@ -144,7 +144,7 @@ func snapshotDelay(s *fsm.State, o fsm.Operation, id string) string {
 	}
 	next := slices.IndexFunc(parts, func(p fsm.Part) bool { return p.Ended == 0 && !holds(p.Member) })
 	if next >= 0 && parts[next].Member != id {
-		return "waits with its chain snapshot for " + parts[next].Member
+		return "has its chain snapshot and waits for " + parts[next].Member
 	}
 	return ""
 }

@@ -103,7 +103,7 @@ func (c *taskMember) end() {
 func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err error) {
 	switch {
 	case c.backups == nil:
-		return "", errors.New("its program has no repositories for backups")
+		return "", errors.New("this member has no backup repository")
 	case !slices.Contains(c.backups.Repositories(), j.task.Repository):
 		return "", fmt.Errorf("it has no repository %q in its configuration", j.task.Repository)
 	}
@@ -271,9 +271,9 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 	back := c.prove(ctx, j.later)
 	switch {
 	case err != nil && back != nil:
-		return "", fmt.Errorf("%w; and its node is not proved back: %w", err, back)
+		return "", fmt.Errorf("%w; and its node was not seen to recover: %w", err, back)
 	case back != nil:
-		return "", fmt.Errorf("its node is not proved back: %w", back)
+		return "", fmt.Errorf("its node was not seen to recover: %w", back)
 	}
 	return "its node is back", err
 }
@@ -432,7 +432,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	case refused == "":
 		return what, nil
 	case taken == 0:
-		return "", errors.New("nothing there can be used: " + refused)
+		return "", errors.New("no backup in the repository is usable: " + refused)
 	default:
 		return what + "; not taken: " + refused, nil
 	}

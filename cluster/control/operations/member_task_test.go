@@ -189,7 +189,7 @@ func TestWhatAMemberDoesWithBackups(t *testing.T) {
 		"a copy":                           {w: of(fsm.KindBackup, fsm.StepCopy), calls: "copy", home: "prove", text: "its node is back"},
 		"a copy that fails":                {w: of(fsm.KindBackup, fsm.StepCopy), change: vaultFails("copy", errNoLuck), calls: "copy", home: "prove", fault: "no luck"},
 		"a copy that is canceled":          {w: of(fsm.KindBackup, fsm.StepCopy).with(canceled), home: "prove", fault: "canceled by an operator"},
-		"a copy, and no proof":             {w: of(fsm.KindBackup, fsm.StepCopy), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "copy", home: "prove", fault: "its node is not proved back: no luck"},
+		"a copy, and no proof":             {w: of(fsm.KindBackup, fsm.StepCopy), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "copy", home: "prove", fault: "its node was not seen to recover: no luck"},
 		"a store":                          {w: of(fsm.KindBackup, fsm.StepStore), calls: "store", text: "block 9"},
 		"a store that fails":               {w: of(fsm.KindBackup, fsm.StepStore), change: vaultFails("store", errNoLuck), calls: "store", fault: "no luck"},
 		"a fetch":                          {w: of(fsm.KindRestore, fsm.StepFetch), calls: "fetch"},
@@ -327,7 +327,7 @@ func TestAScanSaysWhatIsNotTaken(t *testing.T) {
 		"one refused": {[]fsm.Backup{good, unproved}, "", "scanned; new to the cluster are 1, which are pinned: give up what is not needed (roundtable backup unpin); not taken: unproved: it cannot be used: it is none"},
 		"one ahead":   {[]fsm.Backup{good, ahead}, "", "scanned; new to the cluster are 1, which are pinned: give up what is not needed (roundtable backup unpin); not taken: ahead: it cannot be used: it is said to be of block 999999999"},
 		"one of two":  {[]fsm.Backup{good, other}, "", "scanned; new to the cluster are 1, which are pinned: give up what is not needed (roundtable backup unpin); not taken: other: backup.invalid"},
-		"the other":   {[]fsm.Backup{other}, "nothing there can be used: other", ""},
+		"the other":   {[]fsm.Backup{other}, "no backup in the repository is usable: other", ""},
 		"all of them": {[]fsm.Backup{good}, "", "scanned; new to the cluster are 1"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,7 +19,7 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	case p.Every > 0:
 		return time.UnixMilli(due.Step(p.Due, p.Every, after.UnixMilli())), nil
 	case p.Cron == "":
-		return time.Time{}, noPlan("it comes by blocks, not by time")
+		return time.Time{}, noPlan("the plan is scheduled by blocks, not by time")
 	}
 	next, err := due.Cron(p.Cron, time.UTC, after)
 	if err != nil {
@@ -82,7 +82,7 @@ func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 			next += (h - next + uint64(p.Blocks)) / uint64(p.Blocks) * uint64(p.Blocks)
 		}
 		if next > 1<<32-1 {
-			return d, noPlan("its next block is beyond the last number there is")
+			return d, noPlan("its next block would exceed the highest block number")
 		}
 		d.block = uint32(next) //nolint:gosec // G115: checked
 		return d, nil

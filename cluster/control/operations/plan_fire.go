@@ -54,7 +54,7 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	start, reason := in.startWithRoom(nil)
 	switch {
 	case d.missed && !p.CatchUp:
-		return skip(cmp.Or(reason, "nobody led the cluster then"))
+		return skip(cmp.Or(reason, "the cluster had no leader at that time"))
 	case start == nil && d.again && reason == nothingToVerify:
 		return skip(reason)
 	case reason != "":

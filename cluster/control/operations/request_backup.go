@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBackupRefused is the refusal of a backup operation that this member knows to be impossible, before anything changes.
-var ErrBackupRefused = &fsm.Refusal{Rule: "backup.refused", Message: "it is not begun"}
+var ErrBackupRefused = &fsm.Refusal{Rule: "backup.refused", Message: "the request was refused"}
 
 // BackupRequest requests a backup.
 type BackupRequest struct {

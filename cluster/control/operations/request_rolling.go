@@ -16,12 +16,12 @@ import (
 
 // The refusals of rolling operations that this member knows to be impossible, before anything changes.
 var (
-	ErrRestart = &fsm.Refusal{Rule: "restart.refused", Message: "the restart is not begun"}
-	ErrUpgrade = &fsm.Refusal{Rule: "upgrade.refused", Message: "the upgrade is not begun"}
-	ErrRollout = &fsm.Refusal{Rule: "rollout.refused", Message: "the rollout is not begun"}
+	ErrRestart = &fsm.Refusal{Rule: "restart.refused", Message: "the restart was refused"}
+	ErrUpgrade = &fsm.Refusal{Rule: "upgrade.refused", Message: "the upgrade was refused"}
+	ErrRollout = &fsm.Refusal{Rule: "rollout.refused", Message: "the rollout was refused"}
 )
 
-const rollHint = "look at: roundtable status"
+const rollHint = "see: roundtable status"
 
 // RestartRequest requests a restart of one or all members' nodes.
 type RestartRequest struct {
@@ -65,7 +65,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 			return 0, control.Refuse(ErrUpgrade, fmt.Sprintf("the hard fork is at block %d, the head is block %d", r.AtBlock, head), "all nodes must be ready before the block")
 		}
 		if named {
-			return 0, control.Refuse(ErrUpgrade, "a hard fork is for all members", "name none")
+			return 0, control.Refuse(ErrUpgrade, "a hard fork is for all members", "leave --members out")
 		}
 	} else if reason := m.mayRoll(s, r.Members); reason != "" {
 		return 0, control.Refuse(ErrUpgrade, reason, rollHint)
@@ -121,7 +121,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 		}
 	}
 	if len(members) == 0 {
-		return 0, control.Refuse(ErrRollout, "no member has a configuration that it does not run", "change the template of config.ini or the overlay first")
+		return 0, control.Refuse(ErrRollout, "no member has a pending configuration change", "change the template of config.ini or the overlay first")
 	}
 	if reason := m.mayRoll(s, members); reason != "" {
 		return 0, control.Refuse(ErrRollout, reason, rollHint)

@@ -78,7 +78,7 @@ func planRetention(s *fsm.State, repository string, expired func(string, []fsm.B
 		case b.Expires > 0 && b.Expires <= now.UnixMilli():
 			why = "it was to be kept until " + time.UnixMilli(b.Expires).UTC().Format(time.RFC3339)
 		case slices.Contains(gone, b.ID):
-			why = "the retention does not keep it"
+			why = "no retention rule keeps it"
 		}
 		if why == "" || b.Pinned || s.Newest(b) || inUse(s, b.ID) {
 			continue

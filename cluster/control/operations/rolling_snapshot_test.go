@@ -61,7 +61,7 @@ func TestSnapshotDelay(t *testing.T) {
 	for _, c := range []struct {
 		w        *rolled
 		id, want string
-	}{{all, "a", holdsReason}, {all, "b", ""}, {all, "c", "waits with its chain snapshot for b"}, {only, "a", ""}} {
+	}{{all, "a", holdsReason}, {all, "b", ""}, {all, "c", "has its chain snapshot and waits for b"}, {only, "a", ""}} {
 		if got := snapshotDelay(c.w.s, c.w.op, c.id); got != c.want {
 			t.Errorf("%s of %d: %q, want %q", c.id, len(c.w.now().Parts), got, c.want)
 		}

@@ -194,7 +194,7 @@ func TestRefusals(t *testing.T) {
 		"a hard fork":                {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), nil, ""},
 		"a hard fork too soon":       {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 70}}), ErrUpgrade, "the hard fork is at block 70, the head is block 50"},
 		"a hard fork of some":        {nil, upgrade(UpgradeRequest{Members: []string{"a"}, Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), ErrUpgrade, "all members"},
-		"nothing to roll out":        {nil, rollout, ErrRollout, "no member has a configuration"},
+		"nothing to roll out":        {nil, rollout, ErrRollout, "no member has a pending configuration"},
 		"what was refused, by hand": {func(s *fsm.State, _ map[string]health.Peer) {
 			s.Homes = map[string]fsm.Home{"b": {Refused: "n", Runs: fsm.Runs{Config: "o", Offers: "n"}}}
 		}, rollout, nil, ""},

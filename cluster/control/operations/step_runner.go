@@ -143,7 +143,7 @@ func (j *stepRun) refused(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.now.fault == "" {
-		j.now.fault, j.now.stored, j.now.damaged = "what came out of it is not taken: "+err.Error(), nil, false
+		j.now.fault, j.now.stored, j.now.damaged = "its result was rejected: "+err.Error(), nil, false
 	}
 }
 

@@ -208,7 +208,7 @@ func readEnv(t table) map[string]string {
 	const example = `such as env = { PAIR = "eosusd" }`
 	values, ok := t.values["env"].(map[string]any)
 	if t.has("env") && !ok {
-		t.fail("env", example, "must be a table of texts")
+		t.fail("env", example, "must be a table of strings")
 	}
 	if len(values) == 0 {
 		return nil

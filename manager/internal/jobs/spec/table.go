@@ -114,7 +114,7 @@ func (t table) texts(key, example string) []string {
 		texts, ok = append(texts, text), ok && isText && !strings.ContainsRune(text, 0)
 	}
 	if t.has(key) && !ok {
-		t.fail(key, "such as "+key+" = "+example, "must be a list of texts")
+		t.fail(key, "such as "+key+" = "+example, "must be a list of strings")
 	}
 	return texts
 }
