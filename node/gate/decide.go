@@ -187,7 +187,7 @@ func (g *Gate) ask(ctx context.Context, q request) (string, error) {
 	return s.String(), nil
 }
 
-// refusal counts and logs a refusal: the first of its kind as a warning, repeats at debug level. The caller holds g.mu.
+// refusal counts and logs a refusal: the first of its kind as a warning or info, repeats at debug level. The caller holds g.mu.
 func (g *Gate) refusal(reason, detail string, q request) Refusal {
 	r := Refusal{Reason: reason, Detail: detail, At: g.cfg.Now()}
 	if reason != ReasonBadRequest {
@@ -201,6 +201,9 @@ func (g *Gate) refusal(reason, detail string, q request) Refusal {
 	log := g.cfg.Log.Debug
 	if g.count.lastReason != reason {
 		log = g.cfg.Log.Warn
+		if reason == ReasonClosed || reason == ReasonNoLease { // normal while production moves
+			log = g.cfg.Log.Info
+		}
 	}
 	g.count.lastReason = reason
 	log("signature refused", "reason", reason, "detail", detail, "slot", r.Slot, "num", r.Num, "epoch", g.permit.Epoch)
