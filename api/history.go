@@ -11,16 +11,13 @@ import (
 // getHistory lists events, newest first. With ?incidents=true it lists one event per incident instead.
 func (s *Server) getHistory(r *Request) (Response, error) {
 	history, query := s.state().History, r.URL.Query()
-	incidents, limit := query.Get("incidents"), len(history)
+	incidents := query.Get("incidents")
 	if incidents != "" && incidents != "true" && incidents != "false" {
 		return Response{}, badInput("?incidents=true", "incidents must be true or false, not %.32q", incidents)
 	}
-	if text := query.Get("limit"); text != "" {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 {
-			return Response{}, badInput("such as ?limit=20", "limit must be a positive number, not %.32q", text)
-		}
-		limit = min(limit, n)
+	limit, err := listLimit(r, len(history))
+	if err != nil {
+		return Response{}, err
 	}
 	if incidents == "true" {
 		list := status.Incidents(history, s.cfg.Now().UnixMilli())
@@ -31,4 +28,24 @@ func (s *Server) getHistory(r *Request) (Response, error) {
 		list = append(list, status.Event(e))
 	}
 	return Response{Body: list}, nil
+}
+
+// getTimeline lists the incidents and the planned changes, newest first.
+func (s *Server) getTimeline(r *Request) (Response, error) {
+	list := status.Timeline(s.state(), s.cfg.Now().UnixMilli())
+	limit, err := listLimit(r, len(list))
+	return Response{Body: list[:limit]}, err
+}
+
+// listLimit returns how many of a list's elements ?limit= asks for.
+func listLimit(r *Request, length int) (int, error) {
+	text := r.URL.Query().Get("limit")
+	if text == "" {
+		return length, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return 0, badInput("such as ?limit=20", "limit must be a positive number, not %.32q", text)
+	}
+	return min(length, n), nil
 }

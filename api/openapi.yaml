@@ -1127,6 +1127,20 @@ paths:
       responses:
         "200": {description: The lines, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Event"}}}}}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/timeline:
+    get:
+      tags: [status]
+      operationId: getTimeline
+      x-role: read
+      summary: "List incidents and planned changes, newest first"
+      description: |
+        The web page's "What happened": the incidents of the history, and handoffs, restarts, upgrades, rollouts, restores, maintenance and
+        changes of membership. Successful backups are left out.
+      parameters:
+        - {name: limit, in: query, description: Maximum entries, schema: {type: integer, minimum: 1}}
+      responses:
+        "200": {description: The entries, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/TimelineEntry"}}}}}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/events:
     get:
       tags: [status]
@@ -2407,6 +2421,16 @@ components:
         text: {type: string}
         since: {type: string, description: Start of an event with a duration}
         until: {type: string, description: End of that event}
+    TimelineEntry:
+      type: object
+      required: [at, text, incident, members]
+      properties:
+        at: {type: string, description: When it began}
+        text: {type: string}
+        incident: {type: boolean, description: False for a planned change}
+        members: {type: array, items: {type: string}, description: The current members that it concerns}
+        operation: {type: string, description: ID of its operation; absent once the cluster has forgotten it}
+        actor: {type: string, description: The requester; absent for automatic actions}
     Gap:
       type: object
       required: [after, oldest]

@@ -46,6 +46,8 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Candidate": wire.Candidate{}, "PastLease": wire.PastLease{},
 		"Block": wire.Block{}, "Member": wire.Member{}, "Round": wire.Round{}, "Turn": wire.Turn{}, "Total": wire.Total{},
 		"Alert": wire.Alert{}, "ProducerRound": wire.ProducerRound{}, "Window": wire.Window{}, "Operation": wire.Operation{},
+		"TimelineEntry": wire.TimelineEntry{},
+
 		"Step": wire.Step{}, "Event": wire.Event{}, "Gap": wire.Gap{}, "RaftStatus": cluster.RaftStatus{}, "RaftPeer": cluster.RaftPeer{},
 		"Snapshot": cluster.Snapshot{}, "RaftAll": wire.RaftAll{}, "Version": wire.Version{},
 		"HandoffRequest": wire.HandoffRequest{}, "Started": wire.Started{},
@@ -230,6 +232,7 @@ func TestContract(t *testing.T) {
 		"/cluster", "/cluster/raft", "/cluster/raft?all=true", "/cluster/members", "/cluster/members/a", "/cluster/members/w",
 		"/cluster/lease", "/cluster/round", "/cluster/operations",
 		"/cluster/operations/" + running, "/cluster/history", "/cluster/history?limit=3", "/cluster/history?incidents=true&limit=3",
+		"/cluster/timeline", "/cluster/timeline?limit=3",
 		"/cluster/events", "/cluster/events?since=0", "/cluster/config", "/metrics", "/version", "/openapi.yaml",
 		"/health", "/health/live", "/health/ready", "/", "/page/troubleshooting.md", "/session",
 	} {
@@ -300,6 +303,7 @@ func TestContract(t *testing.T) {
 		{wire.Read, "GET", "/cluster/operations/zz", "", 404},
 		{wire.Read, "GET", "/cluster/history?limit=0", "", 400},
 		{wire.Read, "GET", "/cluster/history?incidents=1", "", 400},
+		{wire.Read, "GET", "/cluster/timeline?limit=0", "", 400},
 		{wire.Read, "GET", "/cluster/events?since=x", "", 400},
 		{wire.Read, "GET", "/cluster/config?x=1", "", 400},
 		{wire.Read, "GET", "/version?x=1", "", 400},

@@ -17,6 +17,7 @@ func (s *Server) builtInRoutes() []Route {
 		get("/cluster", wire.Read, s.cached(func(v *status.Snapshot) any { return s.status.Overview(v) })),
 		get("/cluster/round", wire.Read, s.cached(func(v *status.Snapshot) any { return v.RoundDetails() })),
 		get("/cluster/history", wire.Read, s.getHistory, "limit", "incidents"),
+		get("/cluster/timeline", wire.Read, s.getTimeline, "limit"),
 		stream(http.MethodGet, "/cluster/events", wire.Read, s.getEvents, "since"),
 		get("/cluster/config", wire.Read, s.getConfig),
 		patch("/cluster/config", wire.Admin, s.patchConfig),

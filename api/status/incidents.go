@@ -42,6 +42,14 @@ type incident struct {
 
 // Incidents condenses a history to one event per problem, newest first. now is in Unix milliseconds.
 func Incidents(history []fsm.Event, now int64) []wire.Event {
+	events := []wire.Event{}
+	for _, i := range incidents(history, now) {
+		events = append(events, i.view())
+	}
+	return events
+}
+
+func incidents(history []fsm.Event, now int64) []*incident {
 	var list []*incident
 	for _, e := range history {
 		if i := incidentOf(e, now); i != nil {
@@ -50,13 +58,7 @@ func Incidents(history []fsm.Event, now int64) []wire.Event {
 	}
 	list = append(addMissedSlots(mergeMemberOutages(list), history), jobIncidents(history)...)
 	slices.SortStableFunc(list, func(a, b *incident) int { return cmp.Compare(b.Index, a.Index) })
-	events := []wire.Event{}
-	for _, i := range list {
-		if !i.routine || i.missed > 0 {
-			events = append(events, i.view())
-		}
-	}
-	return events
+	return slices.DeleteFunc(list, func(i *incident) bool { return i.routine && i.missed == 0 })
 }
 
 func (i *incident) view() wire.Event {
