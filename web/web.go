@@ -1,7 +1,7 @@
 // Package web serves the dashboard and the manual: plain HTML, CSS and JavaScript, without a build step.
 //
 // The page finds the API relative to its own address, so it works behind a proxy with a path prefix. Its server must
-// handle GET cluster, GET cluster/history, the session routes and the requests in page/actions.js.
+// handle the session routes and the requests that `roundtable dashboard` forwards.
 package web
 
 import (

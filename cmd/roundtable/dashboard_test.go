@@ -55,6 +55,8 @@ func TestDashboardGuards(t *testing.T) {
 	f.on("GET /cluster", exampleOverview())
 	f.on("GET /cluster/tokens", `["secret"]`)
 	f.on("POST /cluster/maintenance", wire.MaintenanceSet{})
+	f.on("GET /cluster/backups/b1", wire.Backup{ID: "b1"})
+	f.on("GET /cluster/jobs/claim/logs", []wire.JobLog{{Text: "claimed"}})
 	base, key := startDashboard(t, f.URL)
 	for name, tc := range map[string]struct {
 		method, path string
@@ -64,6 +66,9 @@ func TestDashboardGuards(t *testing.T) {
 	}{
 		"the page": {http.MethodGet, "/", nil, 200, "<!doctype html>"},
 		"its data": {http.MethodGet, "/cluster", map[string]string{"Roundtable-Key": key}, 200, `"demo"`},
+		"a backup": {http.MethodGet, "/cluster/backups/b1", map[string]string{"Roundtable-Key": key}, 200, `"b1"`},
+		"a job's output": {http.MethodGet, "/cluster/jobs/claim/logs",
+			map[string]string{"Roundtable-Key": key}, 200, "claimed"},
 		"a change": {http.MethodPost, "/cluster/maintenance",
 			map[string]string{"Roundtable-Key": key, "Sec-Fetch-Site": "same-origin"}, 200, ""},
 		"another user": {http.MethodGet, "/cluster", nil, 401, "page_key"},

@@ -211,21 +211,50 @@ func (b *browser) awaitText(id, want string) {
 		id, want)
 }
 
+// awaitVerdict waits until the page's first two lines are exactly these.
+func (b *browser) awaitVerdict(headline, summary string) {
+	b.t.Helper()
+	b.awaitScript(headline+" "+summary, `const got = ['headline', 'summary'].map(id => document.getElementById(id).textContent)
+		return got[0] === arguments[0] && got[1] === arguments[1] ? '' : 'got ' + got.join(' ')`, headline, summary)
+}
+
+// visit changes the address to a view such as member/m1, or to the overview, and waits until the page has followed.
+func (b *browser) visit(view string) {
+	b.t.Helper()
+	b.eval(`return new Promise(done => {
+		addEventListener('hashchange', () => done(true), {once: true})
+		location.hash = arguments[0]
+	})`, nil, view)
+}
+
+// The codes of keys in WebDriver.
+const (
+	enterKey  = "\ue007"
+	escapeKey = "\ue00c"
+)
+
+// press presses a key in the element that has the focus.
+func (b *browser) press(key string) {
+	b.t.Helper()
+	b.call(http.MethodPost, "/actions", json.RawMessage(fmt.Sprintf(`{"actions": [{"type": "key", "id": "keyboard",
+		"actions": [{"type": "keyDown", "value": %+[1]q}, {"type": "keyUp", "value": %+[1]q}]}]}`, key)), nil)
+}
+
 func (b *browser) text(id string) (text string) {
 	b.t.Helper()
 	b.eval(`return document.getElementById(arguments[0]).textContent`, &text, id)
 	return text
 }
 
-// click waits for a visible button with a label, and clicks it with the mouse. If member is not "", the button must be
+// click waits for a visible button or link with a label, and clicks it with the mouse. If member is not "", it must be
 // in that member's row.
 func (b *browser) click(label, member string) {
 	b.t.Helper()
 	b.await("the button "+label, func() string {
 		var found map[string]string
 		b.eval(`const [label, member] = arguments
-			return [...document.querySelectorAll('button')].find(b => b.textContent === label && b.checkVisibility() &&
-				(!member || b.closest('.member').querySelector('b').textContent === member)) ?? null`, &found, label, member)
+			return [...document.querySelectorAll('button, a')].find(b => b.textContent === label && b.checkVisibility() &&
+				(!member || b.closest('.member')?.querySelector('.id').textContent === member)) ?? null`, &found, label, member)
 		for _, id := range found {
 			b.call(http.MethodPost, "/element/"+id+"/click", nil, nil)
 			return ""

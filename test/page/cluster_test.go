@@ -18,24 +18,24 @@ import (
 
 // screenState is what a person reads on the page.
 type screenState struct {
-	Tone, Headline, Now string
-	Signs               []string          // members that are shown as signing
-	Members             map[string]string // status text by member
+	Tone, Headline, Summary, Now string
+	Holders                      []string          // members that are shown as the holder
+	Members                      map[string]string // status text by member
 }
 
 const readScript = `
 const members = [...document.querySelectorAll('.member')]
 const text = (e, part) => e.querySelector(part).textContent
 return {
-  Tone: document.documentElement.dataset.tone, Headline: text(document, '#headline'),
+  Tone: document.documentElement.dataset.tone, Headline: text(document, '#headline'), Summary: text(document, '#summary'),
   Now: document.querySelector('.seat.now text')?.textContent ?? '',
-  Signs: members.filter(m => m.dataset.tone === 'signs').map(m => text(m, 'b')),
-  Members: Object.fromEntries(members.map(m => [text(m, 'b'), text(m, '.words')]))
+  Holders: members.filter(m => m.dataset.tone === 'holder').map(m => text(m, '.id')),
+  Members: Object.fromEntries(members.map(m => [text(m, '.id'), text(m, '.words')]))
 }`
 
 var digits = regexp.MustCompile(`\d+`)
 
-// normalize removes what may differ between an alert and its headline: case, the period, and numbers that count
+// normalize removes what may differ between an alert and its summary: case, the period, and numbers that count
 // seconds.
 func normalize(text string) string {
 	return digits.ReplaceAllString(strings.ToLower(strings.TrimSuffix(text, ".")), "#")
@@ -43,15 +43,19 @@ func normalize(text string) string {
 
 // differs compares the screen with an overview, and returns "" if they agree.
 func differs(s screenState, o drill.Overview) string {
-	signer, tone, headline := o.Holder(), "calm", calm
-	if signer == "" {
-		tone = "critical"
-	}
+	holder, tone, summary := o.Holder(), "calm", fine
+	headlines := []string{"Producing on " + holder + "."}
 	if len(o.Alerts) > 0 {
-		headline = "We sign."
+		summary = ""
 		if worst := o.Alerts[0]; worst.Severity != wire.Info {
-			tone, headline = worst.Severity, worst.Summary
+			tone, summary, headlines = worst.Severity, worst.Summary, []string{"Still producing, on " + holder + "."}
 		}
+	}
+	// Which of the two it is depends on the slots that were missed so far. TestAreWeProducing covers that.
+	if holder == "" {
+		tone, summary, headlines = "critical", s.Summary, []string{stopped, unknown}
+	} else if strings.Contains(s.Summary, holder+" missed our last") && o.Round.Missed >= 12 { // on a stalled machine
+		tone, summary, headlines = "critical", s.Summary, []string{stopped}
 	}
 	var wrong []string
 	mismatch := func(what string, got, want any) {
@@ -60,24 +64,27 @@ func differs(s screenState, o drill.Overview) string {
 	if s.Tone != tone {
 		mismatch("color", s.Tone, tone)
 	}
-	if got := strings.Join(s.Signs, ", "); got != signer {
-		mismatch("signer", got, signer)
+	if got := strings.Join(s.Holders, ", "); got != holder {
+		mismatch("holder", got, holder)
 	}
-	if normalize(s.Headline) != normalize(headline) {
-		mismatch("headline", s.Headline, headline)
+	if !slices.Contains(headlines, s.Headline) {
+		mismatch("headline", s.Headline, headlines)
+	}
+	if normalize(s.Summary) != normalize(summary) {
+		mismatch("summary", s.Summary, summary)
 	}
 	if o.Round.Now != nil && s.Now != o.Round.Now.Producer {
 		mismatch("current producer", s.Now, o.Round.Now.Producer)
 	}
 	for _, m := range o.Members {
-		if words, shown := s.Members[m.ID]; !shown || strings.HasPrefix(words, "not heard") == m.Alive {
+		if words, shown := s.Members[m.ID]; !shown || strings.HasPrefix(words, "no contact") == m.Alive {
 			mismatch("member "+m.ID, words, fmt.Sprintf("alive: %v", m.Alive))
 		}
 	}
 	return strings.Join(wrong, "; ")
 }
 
-// TestCluster drives the page through a handoff, the loss of the signer, the loss of the member that the page talks to,
+// TestCluster drives the page through a handoff, the loss of the holder, the loss of the member that the page talks to,
 // which also costs the quorum, and the recovery.
 func TestCluster(t *testing.T) {
 	b := openBrowser(t)
@@ -95,7 +102,7 @@ func TestCluster(t *testing.T) {
 			b.eval(readScript, &s)
 			o, err := c.Overview(t.Context())
 			if err != nil || !reached(o) {
-				return fmt.Sprintf("signer %q, alerts %v, error %v", o.Holder(), o.Alerts, err)
+				return fmt.Sprintf("holder %q, alerts %v, error %v", o.Holder(), o.Alerts, err)
 			}
 			return differs(s, o)
 		})
@@ -121,8 +128,9 @@ func TestCluster(t *testing.T) {
 	b.picture("question", phone, "light")
 	b.click("Hand over to "+to.ID, "")
 	agree("handoff", func(o drill.Overview) bool { return o.Holder() == to.ID })
-	b.awaitText("outcome", to.ID+" signs now")
+	b.awaitText("outcome", to.ID+" is the holder now")
 	b.click("Close", "")
+	testDetails(t, b, c, to.ID)
 
 	kill(to)
 	agree("killed", func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != to.ID })
@@ -144,6 +152,24 @@ func TestCluster(t *testing.T) {
 	testLogin(t, b, c)
 }
 
+// testDetails opens each kind of view through the dashboard command, after a handoff to holder.
+func testDetails(t *testing.T, b *browser, c *box.Box, holder string) {
+	t.Helper()
+	handoff := c.Listed("handoff")[0]
+	b.awaitText("timeline", "handoff from "+handoff.From+" to "+holder)
+	for _, tc := range []struct{ view, id, want string }{
+		{"member/" + holder, "sections", "handoff from " + handoff.From},
+		{"operations", "sections", "handoff " + handoff.ID},
+		{"operation/" + handoff.ID, "sections", "await window"},
+		{"backups", "details-note", "No backups yet."},
+		{"job/none", "details-note", "no job with this name"},
+	} {
+		b.visit(tc.view)
+		b.awaitText(tc.id, tc.want)
+	}
+	b.visit("")
+}
+
 // testLogin uses the page that a manager serves itself.
 func testLogin(t *testing.T, b *browser, c *box.Box) {
 	t.Helper()
@@ -155,12 +181,12 @@ func testLogin(t *testing.T, b *browser, c *box.Box) {
 		b.click("Log in", "")
 	}
 	logIn("rt1_aaaaaaaa_aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")
-	b.awaitText("login-why", "Not accepted: ")
+	b.awaitText("login-why", "Login failed: ")
 	logIn(c.Token("read"))
 	b.awaitText("cluster", "on "+c.View().Cluster)
 	b.awaitText("logout", "Log out") // the role is known from here on
 	b.expectNone("a read-only user has buttons",
-		`return [...document.querySelectorAll('main button')].filter(b => b.checkVisibility()).map(b => b.textContent)`)
+		`return [...document.querySelectorAll('.card button')].filter(b => b.checkVisibility()).map(b => b.textContent)`)
 	b.expectNone("a script can read the cookie", `return document.cookie ? [document.cookie.slice(0, 20)] : []`)
 	b.click("Log out", "")
 	b.awaitText("login-why", "Log in with a token")

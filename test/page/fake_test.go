@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,16 +22,20 @@ import (
 type fakeServer struct {
 	*httptest.Server
 	state        atomic.Pointer[wire.Overview] // nil: 502
-	events       atomic.Pointer[[]wire.Event]
-	jobs         atomic.Pointer[wire.JobList] // nil: 502
+	responses    sync.Map                      // by path below /cluster/, see set
+	role         atomic.Value                  // of the session
 	unauthorized atomic.Bool
 	polls        atomic.Int64
 }
 
+// set sets the response to a path below /cluster/, such as operations/7. An int is a status, and nil is a 404.
+func (s *fakeServer) set(path string, response any) { s.responses.Store(path, response) }
+
 func newFakeServer(t *testing.T, state *wire.Overview) *fakeServer {
 	s, mux := &fakeServer{}, http.NewServeMux()
 	s.state.Store(state)
-	s.events.Store(&[]wire.Event{})
+	s.role.Store(wire.Operate)
+	s.set("timeline", []wire.TimelineEntry{})
 	respond := func(w http.ResponseWriter, body any) {
 		if s.unauthorized.Load() {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -45,9 +50,8 @@ func newFakeServer(t *testing.T, state *wire.Overview) *fakeServer {
 		}
 	})
 	mux.HandleFunc("GET /session", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, wire.Session{Actor: "token:ana", Role: wire.Operate, Login: true})
+		respond(w, wire.Session{Actor: "token:ana", Role: s.role.Load().(wire.Role), Login: true})
 	})
-	mux.HandleFunc("GET /cluster/history", func(w http.ResponseWriter, _ *http.Request) { respond(w, s.events.Load()) })
 	mux.HandleFunc("GET /cluster", func(w http.ResponseWriter, _ *http.Request) {
 		s.polls.Add(1)
 		if o := s.state.Load(); o != nil {
@@ -56,11 +60,15 @@ func newFakeServer(t *testing.T, state *wire.Overview) *fakeServer {
 			w.WriteHeader(http.StatusBadGateway)
 		}
 	})
-	mux.HandleFunc("GET /cluster/jobs", func(w http.ResponseWriter, _ *http.Request) {
-		if list := s.jobs.Load(); list != nil {
-			respond(w, list)
-		} else {
-			w.WriteHeader(http.StatusBadGateway)
+	mux.HandleFunc("/cluster/{path...}", func(w http.ResponseWriter, r *http.Request) {
+		response, _ := s.responses.Load(r.PathValue("path"))
+		switch response := response.(type) {
+		case nil:
+			w.WriteHeader(http.StatusNotFound)
+		case int:
+			w.WriteHeader(response)
+		default:
+			respond(w, response)
 		}
 	})
 	s.Server = httptest.NewServer(mux)
@@ -73,7 +81,7 @@ func ago(d time.Duration) string { return wire.FormatTime(time.Now().Add(-d)) }
 // unconfigured is a cluster right after its first start.
 func unconfigured() *wire.Overview {
 	return &wire.Overview{
-		At: ago(0), Member: "m1", Lease: wire.Lease{Reason: "the cluster has no configuration yet"},
+		At: ago(0), Member: "m1", Leader: "m1", Lease: wire.Lease{Reason: "the cluster has no configuration yet"},
 		Members: []wire.Member{}, Operations: []wire.Operation{}, Backups: []wire.BackupStanding{}, Producers: []string{},
 		Round: wire.Round{Schedule: []string{}, Producers: []wire.ProducerRound{}, Windows: []wire.Window{}},
 	}
@@ -87,7 +95,7 @@ func healthy(n, slots int, further ...string) *wire.Overview {
 		"olive pine poplar rowan spruce willow")[:n]
 	now, o := time.Now(), unconfigured()
 	slot, begun := chain.SlotAt(now.UnixMilli()), now.Add(-time.Duration(slots)*slotTime).Truncate(slotTime)
-	o.Cluster, o.Leader, o.Producers = "eos", "m1", append([]string{"mybp"}, further...)
+	o.Cluster, o.Producers = "eos", append([]string{"mybp"}, further...)
 	o.Lease = wire.Lease{Epoch: 41, Holder: "m1", First: slot - 900, Last: slot + 8, Slot: slot, SlotsLeft: 8}
 	turn := func(k int) *wire.Turn { // the k-th window since ours
 		at, p := begun.Add(time.Duration(k)*windowTime), schedule[(k%n+n)%n]
@@ -120,11 +128,15 @@ func healthy(n, slots int, further ...string) *wire.Overview {
 		o.Members = append(o.Members, wire.Member{
 			ID: id, Role: wire.RoleStandby, Alive: true, Fit: true, Node: "running", NodeVersion: "v1.2.2", Peers: 12 + i,
 			Head: wire.Block{Num: 418204117, Slot: slot}, ClockOffsetMs: int64(i) - 1, API: "https://" + id + ".example.org:9080",
+			Suffrage: "voter", Finalizer: wire.FinalizerStandby, LIB: 418204115, Started: ago(50 * time.Hour),
 		})
 	}
 	o.Members[0].Role, o.Members[0].Leader = wire.RoleHolder, true
+	o.Members[1].Finalizer = wire.FinalizerActive
+	o.Finality = &wire.Finality{State: wire.FinalizerActive, Member: "m2", LastVoteAt: ago(2 * time.Second)}
 	o.Backups = []wire.BackupStanding{
-		{Kind: "data", AgeSeconds: 3 * 3600, Verified: ago(2 * time.Hour)}, {Kind: "snapshot", AgeSeconds: 1800},
+		{Kind: "data", Last: backupID, AgeSeconds: 3 * 3600, Verified: ago(2 * time.Hour)},
+		{Kind: "snapshot", AgeSeconds: 1800},
 	}
 	return o
 }
@@ -141,8 +153,13 @@ func restarting() *wire.Overview {
 	o := healthy(21, 100)
 	o.Members[2].Fit, o.Members[2].Reason, o.Members[2].Node = false, "the node is starting", "starting"
 	o.Operations = []wire.Operation{{
-		ID: "148", Kind: "restart", Outcome: fsm.Running, Percent: 59, Message: "restart m3: " + progress + " (2 of 3)",
-		Steps: []wire.Step{{Name: "restart", Assignee: "m3", Parts: []wire.Part{{Member: "m3", Percent: 77, Text: progress}}}},
+		ID: "148", Kind: "restart", Outcome: fsm.Running, Started: ago(time.Minute), Seconds: 60, By: "m1",
+		Actor: "token:ana", Members: []string{"m2", "m3", "m1"}, Done: []string{"m2"},
+		Percent: 59, Message: "restart m3: " + progress + " (2 of 3)",
+		Steps: []wire.Step{
+			{Name: "restart", Since: ago(time.Minute), Seconds: 41, Parts: []wire.Part{{Member: "m2", Ended: ago(0)}}},
+			{Name: "restart", Since: ago(19 * time.Second), Parts: []wire.Part{{Member: "m3", Percent: 77, Text: progress}}},
+		},
 	}}
 	o.Alerts = []wire.Alert{newAlert(wire.Info, "m3", "member m3 is being restarted", "")}
 	return o
@@ -181,14 +198,21 @@ func lostQuorum() *wire.Overview {
 	return o
 }
 
-// incidents returns a history for an overview. The newest incident explains its missed slots.
-func incidents(o *wire.Overview) []wire.Event {
+// timeline returns a timeline for an overview. The newest incident explains its missed slots.
+func timeline(o *wire.Overview) []wire.TimelineEntry {
 	if len(o.Round.Windows) == 0 {
-		return []wire.Event{}
+		return []wire.TimelineEntry{}
 	}
-	return []wire.Event{
-		{At: o.Round.Windows[3].FirstAt, Text: "failover from m2 to m1: m2 stopped responding; 4 slots missed"},
-		{At: ago(26 * time.Hour), Text: "no member could sign: 1 of 3 members was alive"},
-		{At: ago(50 * time.Hour), Text: "upgrade 61 to v1.2.2 failed at m3 and was rolled back: the node did not reach its peers"},
+	return []wire.TimelineEntry{
+		{At: ago(5 * time.Minute), Text: "handoff from m3 to m1", Members: []string{"m1", "m3"}, Operation: "140"},
+		{
+			At: o.Round.Windows[3].FirstAt, Text: "failover from m2 to m3: m2 stopped responding; 4 slots missed",
+			Incident: true, Members: []string{"m2", "m3"},
+		},
+		{At: ago(25 * time.Hour), Text: "maintenance switched off for m2", Members: []string{"m2"}, Actor: "token:ana"},
+		{
+			At: ago(50 * time.Hour), Incident: true, Members: []string{"m3"}, Operation: "61",
+			Text: "upgrade 61 failed at m3 and was rolled back: " + strings.Repeat("nodeos printed a long error. ", 12),
+		},
 	}
 }

@@ -1,6 +1,7 @@
 package page_test
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ func someJobs() *wire.JobList {
 			Firing: &wire.JobFiring{Running: []wire.JobAttempt{{Worker: "sqlite-2"}}},
 		}, {
 			ID: "oracle", Status: wire.JobIdle, Schedule: "every 1m", Next: ago(-40 * time.Second), Failures: 3,
+			Kind: fsm.JobCommand, Definition: wire.JobDefinition{Program: true, Timeout: "30s"},
 			Counts:  wire.JobCounts{Done: 8809, Failed: 3},
 			Results: result(fsm.JobFailed, 20*time.Second, "m3", "exit status 6: could not resolve prices.example.org"),
 		}, {
@@ -47,9 +49,9 @@ func TestJobs(t *testing.T) {
 	o.Jobs = &wire.JobSummary{Total: 4, Running: 1, Failing: []string{"oracle"}, RefusedFiles: 1}
 	o.Alerts = []wire.Alert{newAlert(wire.Warning, "", "job oracle is failing", ": exit status 6")}
 	o.Alerts[0].Code, o.Alerts[0].Hint = wire.AlertJobFailing, "roundtable job show oracle"
-	s.jobs.Store(someJobs())
+	s.set("jobs", someJobs())
 	s.state.Store(o)
-	b.awaitText("headline", "We sign.\nCheck the jobs.")
+	b.awaitVerdict(calm, "Check the jobs.")
 	b.awaitText("alerts", "Job oracle is failing: exit status 6.")
 	for _, text := range []string{
 		"24h1s after each success", "running on sqlite-2", "block 418,204,200", "418,203,960", "8,809 done, 3 failed",
@@ -66,7 +68,7 @@ func TestJobs(t *testing.T) {
 		b.picture("jobs", on, "light")
 	}
 
-	s.jobs.Store(nil)
+	s.set("jobs", http.StatusBadGateway)
 	b.awaitText("jobs-problem", "out of date")
 	s.state.Store(healthy(21, 100))
 	b.awaitScript("no card after the last job is removed", hidden)

@@ -29,7 +29,7 @@ func TestReaders(t *testing.T) {
 	o.Alerts = []wire.Alert{newAlert(wire.Warning, "r2", "reader r2 has failed", ": line 7: unknown kind <b>X</b>")}
 	o.Alerts[0].Code, o.Alerts[0].Hint = wire.AlertReaderDown, "roundtable reader status"
 	s.state.Store(o)
-	b.awaitText("headline", "We sign.\nCheck the readers.")
+	b.awaitVerdict(calm, "Check the readers.")
 	for _, text := range []string{"418,204,099", "r1.example.org:10015", "none yet", "unknown kind <b>X</b>"} {
 		b.awaitText("readers", text)
 	}

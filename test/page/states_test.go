@@ -2,6 +2,7 @@ package page_test
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -11,33 +12,39 @@ import (
 	"roundtable/meter"
 )
 
-const calm = "We sign.\nNothing is wrong."
+// The headlines, and the summary of a healthy cluster.
+const (
+	calm    = "Producing on m1."
+	still   = "Still producing, on m1."
+	stopped = "Not producing."
+	unknown = "Production unknown."
+	fine    = "Nothing is wrong."
+)
 
 // TestStates shows each state on each screen, and checks that no text is cut off or too faint.
 func TestStates(t *testing.T) {
 	b := openBrowser(t)
 	for _, tc := range []struct {
-		name, headline, title string
-		state                 *wire.Overview
+		name, headline, summary, title string
+		state                          *wire.Overview
 	}{
-		{"between", calm, "● 1:", healthy(21, 100)},
-		{"signing", calm, "/12 mybp", healthy(21, 4)},
-		{"alone", calm, "/12 mybp", healthy(1, 4)},
-		{"three", calm, "mybp", healthy(3, 14)},
-		{"several", calm, "mybp, oak", healthy(21, 30, "oak")},
-		{"restart", "We sign.", "mybp", restarting()},
-		{"unfit", "Standby m2 is not fit.", "▲ standby m2 is not fit", unfitStandby()},
-		{"warning", "Member m3 is not alive.", "▲ member m3 is not alive", lostMember()},
-		{"critical", "No member may sign.", "▲ no member may sign", lostQuorum()},
-		{"new", "No member may sign.", "▲", unconfigured()},
+		{"between", calm, fine, "● 1:", healthy(21, 100)},
+		{"signing", calm, fine, "/12 Producing on m1 · mybp", healthy(21, 4)},
+		{"alone", calm, fine, "/12 Producing", healthy(1, 4)},
+		{"three", calm, fine, "mybp", healthy(3, 14)},
+		{"several", calm, fine, "mybp, oak", healthy(21, 30, "oak")},
+		{"restart", calm, "", "mybp", restarting()},
+		{"unfit", still, "Standby m2 is not fit.", "▲ Still producing, on m1: standby m2 is not fit", unfitStandby()},
+		{"warning", still, "Member m3 is not alive.", "member m3 is not alive", lostMember()},
+		{"critical", unknown, "Member m1 cannot reach a majority of the members.", "▲ Production unknown", lostQuorum()},
+		{"new", stopped, "No member holds the lease.", "▲ Not producing", unconfigured()},
 	} {
 		s := newFakeServer(t, tc.state)
-		s.events.Store(new(incidents(tc.state)))
+		s.set("timeline", timeline(tc.state))
 		b.open(s.URL)
 		b.awaitText("logout", "Log out") // the buttons are shown from here on
-		b.awaitScript(tc.name, `const [headline, title] = arguments, got = document.getElementById('headline').textContent
-			return got === headline && document.title.includes(title) ? '' : got + ', titled ' + document.title`,
-			tc.headline, tc.title)
+		b.awaitVerdict(tc.headline, tc.summary)
+		b.awaitScript(tc.name, `return document.title.includes(arguments[0]) ? '' : 'titled ' + document.title`, tc.title)
 		for _, theme := range []string{"dark", "light"} {
 			for _, on := range []screen{phone, laptop, wall} {
 				b.use(on, theme)
@@ -74,6 +81,18 @@ func TestDurationsAreFormattedAsInGo(t *testing.T) {
 	}
 }
 
+func TestSizesAreFormattedAsInGo(t *testing.T) {
+	s, b := newFakeServer(t, nil), openBrowser(t)
+	b.open(s.URL)
+	for _, size := range []int64{0, 1023, 1024, 102_348, 102_349, 1_048_063, 1_048_064, 37 << 30, 5 << 50} {
+		var got string
+		b.eval(`return import('./page/dom.js').then(m => m.formatSize(arguments[0]))`, &got, size)
+		if want := meter.FormatSize(size); got != want {
+			t.Errorf("%d bytes: got %q, want %q", size, got, want)
+		}
+	}
+}
+
 // faultsScript lists visible texts with less contrast than WCAG AA requires, and anything wider than the screen.
 const faultsScript = `
 const faults = []
@@ -100,6 +119,11 @@ if (document.documentElement.scrollWidth > innerWidth) faults.push('the page is 
 return faults
 `
 
+const injectedScript = `
+const links = [...document.querySelectorAll('a')].map(a => a.href).filter(h => !h.startsWith(location.origin))
+return [...document.querySelectorAll('img, [onerror]')].map(e => e.outerHTML)
+  .concat(links, document.title === 'taken' ? ['a script ran'] : [])`
+
 // TestTextStaysText: names and messages from the cluster are shown literally, and never interpreted as HTML.
 func TestTextStaysText(t *testing.T) {
 	const evil = `<img src=x onerror="document.title='taken'">`
@@ -113,22 +137,31 @@ func TestTextStaysText(t *testing.T) {
 	o.Alerts[0].Hint, o.Alerts[0].Link, o.Backups[0].Kind = evil, "javascript:document.title='taken'", evil
 	o.Jobs = &wire.JobSummary{Total: 1}
 	s, b := newFakeServer(t, o), openBrowser(t)
-	s.events.Store(&[]wire.Event{{Index: 1, At: ago(0), Kind: evil, Subject: evil, Text: evil}})
-	s.jobs.Store(&wire.JobList{
-		Jobs:    []wire.Job{{ID: evil, Status: evil, Schedule: evil, Waits: evil}},
+	s.set("timeline", []wire.TimelineEntry{{At: ago(0), Text: evil, Members: []string{evil}, Operation: evil, Actor: evil}})
+	s.set("operations/148", o.Operations[0])
+	s.set("backups/"+evil, wire.Backup{ID: evil, Created: ago(0), Repository: evil, Member: evil, Fault: evil})
+	s.set("jobs/"+evil+"/logs", []wire.JobLog{{Member: evil, Text: evil}})
+	s.set("jobs", wire.JobList{
+		Jobs:    []wire.Job{{ID: evil, Status: evil, Schedule: evil, Waits: evil, Definition: wire.JobDefinition{Program: true}}},
 		Refused: []wire.RefusedJobFile{{Member: evil, File: evil, Problem: evil}},
 	})
 	b.open(s.URL)
-	b.awaitText("job-list", evil)
-	b.awaitText("job-files", evil)
-	for id := range strings.FieldsSeq("headline detail cluster producer seen alerts round list operations backups incidents") {
+	name := url.PathEscape(evil)
+	for _, view := range []string{"member/" + name, "operation/148", "backup/" + name, "job/" + name, "history"} {
+		b.visit(view)
+		b.awaitText("sections", evil)
+		if view == "job/"+name {
+			b.awaitText("sections", "Firing 0 on "+evil)
+		}
+		b.expectNone("text was interpreted as HTML in "+view, injectedScript)
+	}
+	b.visit("")
+	const ids = "headline summary detail cluster producer seen alerts round list running backup-summary timeline job-list job-files"
+	for id := range strings.FieldsSeq(ids) {
 		b.awaitText(id, evil)
 	}
 	b.click("Hand over", "")
-	b.expectNone("text was interpreted as HTML", `
-		const links = [...document.querySelectorAll('a')].map(a => a.href).filter(h => !h.startsWith(location.origin))
-		return [...document.querySelectorAll('img, [onerror]')].map(e => e.outerHTML)
-			.concat(links, document.title === 'taken' ? ['a script ran'] : [])`)
+	b.expectNone("text was interpreted as HTML", injectedScript)
 	if text := b.text("question") + b.text("consequence"); strings.Count(text, evil) < 3 {
 		t.Errorf("the question is: %s", text)
 	}
@@ -151,7 +184,8 @@ func TestStaleAndLoggedOut(t *testing.T) {
 		return ""
 	})
 	s.state.Store(nil)
-	b.awaitText("headline", "This is ")
+	b.awaitText("headline", unknown)
+	b.awaitText("summary", "No contact for ")
 	b.expectNone("the title is not marked", `return document.title.startsWith('? ') ? [] : [document.title]`)
 	b.picture("old", laptop, "dark")
 	b.picture("old", laptop, "light")

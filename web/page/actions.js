@@ -1,16 +1,20 @@
 // The actions that change the cluster. Each needs a confirmation that names the cluster and the member, and shows its
 // result.
-import {$, make, setText} from './dom.js'
+import {$, make, sentence, setText} from './dom.js'
 import {formatDuration} from './clock.js'
 import {change, request, sleep} from './request.js'
-import {producers, signerOf} from './verdict.js'
+import {holderOf, producers} from './production.js'
 
 let role = ''
 let dialogCount = 0 // identifies the open dialog, so that a late result of an earlier one is ignored
 
 export const mayAct = () => role === 'operate' || role === 'admin'
-export const setRole = r => { role = r ?? '' }
+export const roleKnown = () => role !== ''
+export const setRole = r => { role = r }
 export const dialogOpen = () => $('dialog').open
+
+// Without a response, or after an error of the server, the request may have taken effect.
+const failureText = error => error.status === 0 || error.status >= 500 ? 'The result is unknown' : 'Refused'
 
 // openDialog shows a confirmation. act runs once it is confirmed, and returns the result as text.
 function openDialog(text, consequence, button, act, choices = []) {
@@ -31,7 +35,7 @@ function openDialog(text, consequence, button, act, choices = []) {
     try {
       report(await act(report))
     } catch (error) {
-      report(`Not done: ${error.message}${error.hint ? `. ${error.hint}` : ''}`)
+      report(`${failureText(error)}: ${error.message}.${error.hint ? ` Hint: ${error.hint}` : ''}`)
     }
     if (mine !== dialogCount) return
     yes.hidden = true
@@ -51,23 +55,35 @@ async function followOperation(id, report, describeSuccess) {
       if (error.status !== 0 && error.status < 500) throw error
     }
     if (op && op.outcome !== 'running') return op.outcome === 'done' ? describeSuccess(op) : `${op.kind} ${op.id}: ${op.message}`
-    if (op) report(`${op.kind} ${op.id}, ${op.percent} %: ${op.message}`)
+    if (op) report(`${op.kind} ${op.id}, ${op.percent}%: ${op.message}`)
     await sleep(500)
   }
 }
 
+// mayHandOver reports whether to offer a handoff to a member. Unlike a failover, a handoff may go to a member in
+// maintenance, and works while the whole cluster is in maintenance and has lost its holder.
+export function mayHandOver(o, m) {
+  const eligible = m.fit || (m.maintenance || m.nofailover) && m.node === 'running'
+  const movable = o.leader && (holderOf(o) || o.maintenance && !o.lease.yielded)
+  return mayAct() && m.role === 'standby' && m.alive && eligible && movable && !o.operations.some(op => op.kind === 'handoff')
+}
+
 export function confirmHandoff(o, to) {
-  const consequence = `Cluster ${o.cluster}: ${signerOf(o)} signs now. ${to} takes over without a missed slot.`
+  const holder = holderOf(o)
+  const consequence = `Cluster ${o.cluster}: ` + (holder
+    ? `${holder} is the holder now. ${to} takes over without missing a slot.`
+    : `no member holds the lease. Production resumes on ${to}.`)
   openDialog(`Hand production of ${producers(o)} over to ${to}?`, consequence, `Hand over to ${to}`, async report => {
     const started = await change('POST', 'cluster/handoff', {to, when: 'safe'})
     return followOperation(started.operation, report,
-      op => `${op.to} signs now, ${formatDuration(op.seconds * 1000)} after the request.`)
+      op => `${op.to} is the holder now. The handoff took ${formatDuration(op.seconds * 1000)}.`)
   })
 }
 
 export function confirmCancel(o, op) {
   const name = `${op.kind} ${op.id}`
-  const consequence = `Cluster ${o.cluster}: ${op.message}. Finished members stay as they are; a stopped node is restarted first.`
+  const consequence = `Cluster ${o.cluster}: ${sentence(op.message)} Finished steps are not undone. ` +
+    'If the operation has stopped a node, it starts that node again before it ends.'
   openDialog(`Cancel ${name}?`, consequence, `Cancel ${name}`, async () => {
     const result = await change('DELETE', `cluster/operations/${encodeURIComponent(op.id)}`)
     return result.outcome === 'running' ? `${name} stops after the current member.` : `${name}: ${result.message}`
@@ -93,7 +109,7 @@ export function confirmMaintenance(o) {
   const scopes = [...o.maintenance ? [''] : [], ...o.members.filter(m => m.maintenance).map(m => m.id)]
   if (scopes.length) {
     const names = scopes.map(id => id || 'the whole cluster').join(', ')
-    openDialog(`Switch maintenance off for ${names}?`, `Cluster ${o.cluster}: production moves automatically again.`, 'Switch off', async () => {
+    openDialog(`Switch maintenance off for ${names}?`, `Cluster ${o.cluster}: automatic failover works as usual again.`, 'Switch off', async () => {
       for (const member of scopes) await change('POST', 'cluster/maintenance', {on: false, member})
       return `Maintenance is off for ${names}.`
     })
@@ -104,12 +120,12 @@ export function confirmMaintenance(o) {
   const [where, member] = choice('For', [['', 'choose ...'], ...members, [cluster, `the whole cluster ${o.cluster}`]])
   const [how, length] = choice('How long', Object.entries(durations))
   const consequence = () => {
-    if (!member.value) return 'Choose a member, or the whole cluster. For the whole cluster, automatic failover will be OFF.'
-    const other = o.members.some(m => m.role === 'standby' && m.id !== member.value && !m.nofailover)
-    if (member.value !== cluster && (other || member.value === signerOf(o))) {
-      return `Production will not move to ${member.value} automatically. A handoff still works.`
+    if (!member.value) return 'Choose a member or the whole cluster. Maintenance of the whole cluster turns automatic failover OFF.'
+    const other = o.members.some(m => m.role === 'standby' && m.id !== member.value && m.fit)
+    if (member.value !== cluster && (other || member.value === holderOf(o))) {
+      return `A failover will not move production to ${member.value}. You can still hand over to it.`
     }
-    return 'Automatic failover will be OFF: if the member that signs is lost, production stops until you act.'
+    return 'Automatic failover will be OFF: if the holder fails, production stops until you hand it over yourself.'
   }
   openDialog('Switch maintenance on?', consequence(), 'Switch on', async () => {
     const body = {on: true, member: member.value === cluster ? '' : member.value}

@@ -2,13 +2,16 @@
 import {$, make, setText, syncRows, setAttr, setVisible} from './dom.js'
 import {pageVersion, request} from './request.js'
 import {formatTime, now, syncClock} from './clock.js'
-import {producers, signerOf, showVerdict, windowStatus} from './verdict.js'
+import {producers} from './production.js'
+import {showAllAlerts, showVerdict, windowStatus} from './verdict.js'
 import {confirmMaintenance, dialogOpen, mayAct, setRole} from './actions.js'
+import * as details from './details.js'
+import * as feed from './feed.js'
 import * as login from './login.js'
 import * as round from './round.js'
 import * as windows from './windows.js'
 import * as members from './members.js'
-import * as incidents from './incidents.js'
+import * as timeline from './timeline.js'
 import * as jobs from './jobs.js'
 import * as readers from './readers.js'
 
@@ -16,8 +19,7 @@ let overview = null // the newest response
 let receivedAt = performance.now()
 let lastError = '' // why there is no newer one
 let polling = false, lastSecond = 0
-let historyKey = '', historyAt = 0
-let jobsKey = '', jobsAt = 0
+let viewTitle = '' // of the second level, while it is open
 let sessionAt = 0, version = null
 let servedByMember = false, wasLoggedIn = false
 
@@ -35,12 +37,14 @@ async function poll() {
     setVisible($('waiting'), false)
     setVisible($('board'), true)
     show()
-    await Promise.all([pollHistory(), pollJobs(), pollSession()])
+    pollSession()
   } catch (error) {
     if (error.status === 401) {
       wasLoggedIn = overview !== null
       overview = null
       sessionAt = 0
+      setRole('')
+      feed.forgetAll()
       setVisible($('waiting'), false)
       login.open(error, wasLoggedIn)
     } else {
@@ -51,49 +55,17 @@ async function poll() {
   }
 }
 
-// pollHistory fetches the incidents when the overview suggests a new one, and otherwise every 15 s.
-async function pollHistory() {
-  const o = overview
-  const key = JSON.stringify([
-    o.lease.epoch, o.lease.released, o.maintenance, o.operations.map(op => op.id), o.round.windows[0]?.first,
-    (o.alerts ?? []).map(a => [a.code, a.member]), o.members.map(m => [m.id, m.started])
-  ])
-  if (key === historyKey && performance.now() - historyAt < 15000) return
-  try {
-    incidents.show(await request('GET', 'cluster/history?incidents=true&limit=12'))
-  } catch (error) {
-    if (error.status !== 400) throw error
-    incidents.show(null) // a member of an older version
-  }
-  historyKey = key
-  historyAt = performance.now()
-}
-
-// pollJobs fetches the jobs when their summary changes, and otherwise every 3 s. Its failure concerns their card only.
-async function pollJobs() {
-  if (!overview.jobs) {
-    jobsKey = ''
-    jobs.hide()
-    return
-  }
-  const key = JSON.stringify(overview.jobs)
-  if (document.hidden || key === jobsKey && performance.now() - jobsAt < 3000) return
-  jobsKey = key
-  jobsAt = performance.now()
-  try {
-    jobs.show(await request('GET', 'cluster/jobs'))
-  } catch (error) {
-    jobs.showError(error)
-  }
-}
-
 // pollSession fetches our role once a minute, and reloads the page if the server has a new version of it.
 async function pollSession() {
   if (sessionAt && performance.now() - sessionAt < 60000) return
   sessionAt = performance.now()
-  const session = await request('GET', 'session').catch(() => ({}))
+  const session = await request('GET', 'session').catch(() => null)
+  if (!session || !overview) {
+    sessionAt = 0 // the next poll tries again
+    return
+  }
   setRole(session.role)
-  servedByMember = session.login ?? servedByMember
+  servedByMember = session.login
   setVisible($('logout'), session.login)
   show()
   const newest = await pageVersion().catch(() => null)
@@ -103,31 +75,30 @@ async function pollSession() {
 
 // showLive renders the parts that change with time alone. In a hidden tab, only the verdict is updated, for the title.
 function showLive() {
-  const stale = showVerdict(overview, performance.now() - receivedAt, lastError).tone === 'old'
+  const stale = showVerdict(overview, performance.now() - receivedAt, lastError, viewTitle) === 'old'
   offerOtherMembers(stale && servedByMember)
   if (document.hidden) return
   round.show(overview, windowStatus(overview.round), stale)
   setText($('clock'), `${formatTime(now())} UTC`)
 }
 
-const reserveText = r => r.fixed ? 'fixed lease' : `reserve ${r.ms === undefined ? 'unknown' : `${r.ms} ms`}`
-
 function show() {
   if (!overview) return
   const o = overview
+  if (!document.hidden) viewTitle = details.show(o)
   showLive()
   if (document.hidden) return
   setText($('producer'), producers(o))
   setText($('cluster'), o.cluster && `on ${o.cluster}`)
-  const signer = signerOf(o)
-  const reserve = signer ? o.lease.reserve : null // older members send none
-  setText($('seen'), [signer && `${signer} signs`, reserve && reserveText(reserve), `seen by ${o.member}`].filter(Boolean).join(' · '))
-  setAttr($('seen'), 'title', reserve ? `${reserveText(reserve)}: ${reserve.reason}` : null)
+  setText($('seen'), `as seen by ${o.member}`)
+  if (details.isOpen()) return
   setVisible($('maintenance'), mayAct())
   setText($('maintenance'), o.maintenance || o.members.some(m => m.maintenance) ? 'End maintenance' : 'Maintenance')
   windows.show(o)
   members.show(o)
+  timeline.show(o)
   readers.show(o)
+  jobs.show(o)
 }
 
 // offerOtherMembers links to the pages of the other members: the one that serves this page may be down.
@@ -149,7 +120,7 @@ function tick() {
     if (wasLoggedIn) login.retryIfDue(poll)
   }
   if (overview) showLive()
-  else if (lastError) setText($('waiting'), `The cluster does not answer: ${lastError}. Retrying.`)
+  else if (lastError) setText($('waiting'), `Production unknown. No contact with the cluster: ${lastError}. Retrying.`)
 }
 
 function initThemeButton() {
@@ -175,6 +146,13 @@ function initThemeButton() {
 
 initThemeButton()
 login.init(poll)
+feed.init(show)
+details.init(show)
+addEventListener('hashchange', () => login.retry(poll)) // the address may have a key now
+$('more-alerts').addEventListener('click', () => {
+  showAllAlerts()
+  show()
+})
 addEventListener('focus', () => login.retry(poll)) // another tab may have logged in
 $('maintenance').addEventListener('click', () => confirmMaintenance(overview))
 document.addEventListener('visibilitychange', show)

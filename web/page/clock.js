@@ -23,12 +23,23 @@ export function formatCountdown(ms) {
 // formatTime formats the time of day in UTC: 14:40:13.
 export const formatTime = at => new Date(at).toISOString().slice(11, 19)
 
+const dateFormat = new Intl.DateTimeFormat('en', {month: 'short', day: 'numeric', timeZone: 'UTC'}) // Dec 26
+
 // formatMoment is formatTime for today, and adds the date for other days.
 export function formatMoment(at) {
   const text = new Date(at).toISOString()
   const today = new Date(now()).toISOString().slice(0, 10)
-  return text.startsWith(today) ? formatTime(at) : `${text.slice(5, 10)} ${text.slice(11, 16)}`
+  return text.startsWith(today) ? formatTime(at) : `${dateFormat.format(new Date(at))}, ${text.slice(11, 16)}`
 }
+
+// formatAgo formats the distance from now: "3 min ago" or "in 3 min".
+export function formatAgo(at) {
+  const ms = now() - Date.parse(at)
+  if (Math.abs(ms) < 1000) return 'just now'
+  return ms > 0 ? `${formatDuration(ms)} ago` : `in ${formatDuration(-ms)}`
+}
+
+export const formatWhen = at => `${formatMoment(at)} (${formatAgo(at)})`
 
 // formatDuration gives the same text as Go's meter.FormatDuration; test/page compares them.
 export function formatDuration(ms) {

@@ -10,6 +10,19 @@ export function setText(node, text) {
 
 export const formatCount = new Intl.NumberFormat('en').format // 8,228
 
+// formatSize gives the same text as Go's meter.FormatSize; test/page compares them.
+export function formatSize(bytes) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB']
+  for (; bytes >= 1023.5; bytes /= 1024) units.shift()
+  return `${bytes.toFixed(units[0] === 'B' || bytes >= 99.95 ? 0 : 1)} ${units[0]}`
+}
+
+// sentence adds a period and a capital. A first word with a digit, a dot or a hyphen is a name, and keeps its case.
+export function sentence(text) {
+  if (!text) return ''
+  return text.replace(/^[a-z](?=[a-z]*(?:[\s:,]|$))/, c => c.toUpperCase()) + (/[.!?]$/.test(text) ? '' : '.')
+}
+
 export const setVisible = (node, visible) => node.toggleAttribute('hidden', !visible)
 
 export function setAttr(node, name, value) {
@@ -51,12 +64,41 @@ export function syncRows(parent, items, key, build, fill) {
   let next = parent.firstElementChild
   for (const item of items) {
     const id = key(item)
+    if (!wanted.delete(id)) continue // a duplicate
     let row = known.get(id)
     if (!row) known.set(id, row = build(item))
     fill(row, item)
     if (row === next) next = next.nextElementSibling
     else parent.insertBefore(row, next)
   }
+}
+
+// setContent fills a node with text and links. content is a piece or a list of pieces, and a piece is a string, a number
+// or {text, href, target, tone, code}. Empty pieces are skipped.
+export function setContent(node, content) {
+  const pieces = [content].flat(Infinity).filter(p => p || p === 0).map(p => typeof p === 'object' ? p : {text: p})
+  const tagOf = p => p.href ? 'a' : p.code ? 'code' : 'span'
+  syncRows(node, [...pieces.entries()], ([i, p]) => `${i} ${tagOf(p)}`, ([, p]) => make(tagOf(p)), (child, [, p]) => {
+    setText(child, p.text)
+    setAttr(child, 'href', p.href)
+    setAttr(child, 'target', p.target)
+    setAttr(child, 'class', p.tone || null)
+  })
+}
+
+// joined returns content with a separator between the pieces that are not empty, or '' if all are.
+export function joined(pieces, separator) {
+  const list = pieces.filter(Boolean).flatMap((p, i) => i ? [separator, p] : [p])
+  return list.length ? list : ''
+}
+
+// setFacts fills a description list from {name: content}.
+export function setFacts(node, facts) {
+  const build = () => make('div', '', {name: 'dt', value: 'dd'})
+  syncRows(node, Object.entries(facts), ([name]) => name, build, (row, [name, value]) => {
+    setText(row.parts.name, name)
+    setContent(row.parts.value, value)
+  })
 }
 
 // manualURL returns the URL for a link into the manual, such as troubleshooting.md#lost-quorum.

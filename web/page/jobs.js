@@ -1,28 +1,36 @@
 // The jobs with their schedules and results, and the job files that were refused.
-import {$, formatCount, make, setText, syncRows, setAttr, setVisible} from './dom.js'
+import {$, formatCount, make, setAttr, setFacts, setText, setVisible, syncRows} from './dom.js'
 import {formatMoment} from './clock.js'
-import {showFacts} from './members.js'
+import {problemOf, read} from './feed.js'
+import {addressOf} from './route.js'
+
+// readJobs returns the feed of the jobs. It is fetched early if their summary has changed.
+export const readJobs = o => read('cluster/jobs', 2000, JSON.stringify(o.jobs))
 
 const failing = j => j.failures > 0 && !j.disabled
 
-// state returns a job's color and status text.
-function state(j) {
-  if (j.status === 'orphaned') return [j.disabled ? 'rest' : 'bad', 'no file']
+// stateOf returns a job's color and status text.
+export function stateOf(j) {
+  if (j.status === 'orphaned') return [j.disabled ? 'rest' : 'bad', 'its file is missing']
   if (failing(j)) return ['bad', 'failing']
   const runners = new Set((j.firing?.running ?? []).map(a => a.worker || a.member))
-  if (runners.size) return ['good', runners.size > 1 ? `running on ${runners.size}` : `running on ${[...runners][0]}`]
+  if (runners.size) return ['good', runners.size > 1 ? `running in ${runners.size} places` : `running on ${[...runners][0]}`]
   return ['rest', j.status]
+}
+
+export function firingCounts(j) {
+  const outcomes = ['done', 'failed', 'skipped', 'dropped'].filter(outcome => j.counts[outcome])
+  return outcomes.map(outcome => `${formatCount(j.counts[outcome])} ${outcome}`).join(', ') || 'none yet'
 }
 
 function factsOf(j) {
   const last = j.results?.[0]
-  const counts = ['done', 'failed', 'skipped', 'dropped'].filter(outcome => j.counts[outcome])
   return {
-    schedule: j.schedule,
-    next: j.next_block ? `block ${formatCount(j.next_block)}` : j.next ? formatMoment(j.next) : '–',
-    last: last ? `${last.outcome} ${formatMoment(last.ended)}${last.runner ? ` on ${last.runner}` : ''}` : '–',
-    firings: counts.map(outcome => `${formatCount(j.counts[outcome])} ${outcome}`).join(', ') || 'none yet',
-    ...j.cursor ? {cursor: formatCount(j.cursor)} : {}
+    Schedule: j.schedule,
+    Next: j.next_block ? `block ${formatCount(j.next_block)}` : j.next ? formatMoment(j.next) : '–',
+    Last: last ? `${last.outcome} ${formatMoment(last.ended)}${last.runner ? ` on ${last.runner}` : ''}` : '–',
+    Firings: firingCounts(j),
+    ...j.cursor ? {'Done up to': formatCount(j.cursor)} : {}
   }
 }
 
@@ -45,23 +53,27 @@ function showResults(node, results) {
 }
 
 function build() {
-  const who = make('span', 'who', {id: 'b', state: 'span', results: 'span'})
+  const who = make('span', 'who', {id: 'a', state: 'span', results: 'span'})
   setAttr(who.parts.results, 'role', 'img')
   const row = make('li', 'job', {who, facts: 'dl', reason: 'p'})
   Object.assign(row.parts, who.parts)
   return row
 }
 
-export function show(list) {
-  setVisible($('jobs'), true)
-  setVisible($('jobs-problem'), false)
+export function show(o) {
+  setVisible($('jobs'), o.jobs)
+  if (!o.jobs) return
+  const feed = readJobs(o), list = feed.data ?? {jobs: [], refused: []}
+  setText($('jobs-problem'), problemOf(feed))
+  setVisible($('jobs-problem'), feed.error)
   syncRows($('job-list'), list.jobs, j => j.id, build, (row, j) => {
-    const [tone, words] = state(j), why = reason(j)
+    const [tone, words] = stateOf(j), why = reason(j)
     row.dataset.tone = tone
     setText(row.parts.id, j.id)
+    setAttr(row.parts.id, 'href', addressOf('job', j.id))
     setText(row.parts.state, words)
     showResults(row.parts.results, j.results ?? [])
-    showFacts(row.parts.facts, factsOf(j))
+    setFacts(row.parts.facts, factsOf(j))
     setText(row.parts.reason, why)
     setVisible(row.parts.reason, why)
   })
@@ -69,12 +81,3 @@ export function show(list) {
     setText(row, `${f.member} refused ${f.file}: ${f.problem}`)
   })
 }
-
-// showError keeps the last list, and says that it is old.
-export function showError(error) {
-  setVisible($('jobs'), true)
-  setText($('jobs-problem'), `This list is out of date: ${error.message}.`)
-  setVisible($('jobs-problem'), true)
-}
-
-export const hide = () => setVisible($('jobs'), false)

@@ -1,5 +1,5 @@
 // The login form, for a server that requires a token. The server keeps the token in a cookie that no script can read.
-import {$, setText, setVisible} from './dom.js'
+import {$, sentence, setText, setVisible} from './dom.js'
 import {hasKey, request} from './request.js'
 
 let isOpen = false, openedAt = 0, triedAt = 0
@@ -11,11 +11,11 @@ export function open(error, wasLoggedIn) {
   if (isOpen) return
   isOpen = true
   openedAt = triedAt = performance.now()
-  const formless = hasKey || error.code === 'page_key' // roundtable dashboard has a key, and no form
+  const formless = hasKey() || error.code === 'page_key' // roundtable dashboard has a key, and no form
   setVisible($('login-form'), !formless)
   setVisible($('login-hint'), !formless)
   const why = wasLoggedIn ? `Log in again: ${error.message}.` : 'Log in with a token to see the cluster.'
-  setText($('login-why'), formless ? `${error.message}. ${error.hint}` : why)
+  setText($('login-why'), formless ? `${sentence(error.message)} ${sentence(error.hint)}` : why)
   setVisible($('board'), false)
   setVisible($('logout'), false)
   setText($('producer'), 'Roundtable')
@@ -56,7 +56,7 @@ export function init(done) {
       close()
       done()
     } catch (error) {
-      setText($('login-why'), error.status === 0 ? 'No answer. Try again.' : `Not accepted: ${error.message}.`)
+      setText($('login-why'), error.status === 0 ? 'The server did not respond. Try again.' : `Login failed: ${error.message}.`)
       field.select()
     }
   })

@@ -1,19 +1,24 @@
-// The members with their state, the running operations and the backups.
-import {$, formatCount, make, manualURL, setText, syncRows, setAttr, setVisible} from './dom.js'
-import {formatDuration, now} from './clock.js'
-import {signerOf} from './verdict.js'
-import {confirmCancel, confirmHandoff, mayAct} from './actions.js'
+// The members with their state, the running operations, the finalizer and the backups.
+import {
+  $, formatCount, joined, make, manualURL, setAttr, setContent, setFacts, setText, setVisible, syncRows
+} from './dom.js'
+import {formatAgo, formatDuration} from './clock.js'
+import {confirmCancel, confirmHandoff, mayAct, mayHandOver} from './actions.js'
+import {finalizerSummary} from './finality.js'
+import {holderOf} from './production.js'
+import {addressOf, linkTo} from './route.js'
 
-// state returns a member's color and status text.
-function state(m, signer) {
-  if (!m.alive) return ['bad', m.seen_seconds < 0 ? 'not heard yet' : `not heard for ${formatDuration(m.seen_seconds * 1000)}`]
-  if (m.id === signer) return m.fit || !m.reason ? ['signs', 'signs'] : ['bad', `signs, but ${m.reason}`]
-  if (m.sealed) return ['bad', `its gate is closed: ${m.sealed}`]
+// stateOf returns a member's color and status text.
+export function stateOf(m, holder) {
+  if (!m.alive) return ['bad', m.seen_seconds < 0 ? 'no contact yet' : `no contact for ${formatDuration(m.seen_seconds * 1000)}`]
+  if (m.sealed) return ['bad', `signing gate closed: ${m.sealed}`]
+  if (m.id === holder && m.maintenance) return ['holder', 'holder, in maintenance']
+  if (m.id === holder) return m.fit || !m.reason ? ['holder', 'holder'] : ['bad', `holder, but not fit: ${m.reason}`]
   if (m.role === 'witness') return ['ready', 'witness']
   if (m.maintenance) return ['rest', 'in maintenance']
   if (m.reader) return readerState(m)
-  if (m.fit) return ['ready', 'ready']
-  return ['bad', m.reason || 'not ready']
+  if (m.fit) return ['ready', 'standby']
+  return ['bad', m.reason ? `not fit: ${m.reason}` : 'not fit']
 }
 
 // readerState describes a reader's node. The reader itself has a card of its own.
@@ -29,27 +34,28 @@ function currentWork(o, id) {
     const step = op.steps.at(-1)
     const part = step?.parts?.find(p => p.member === id && !p.ended)
     if (part) return {percent: part.percent, text: `${op.kind}: ${part.text || step.name}`}
-    if (op.kind === 'handoff' && op.to === id) return {percent: op.percent, text: `takes over from ${op.from}`}
+    if (op.kind === 'handoff' && op.to === id) return {percent: op.percent, text: op.from ? `taking over from ${op.from}` : 'taking over'}
     if (!step?.parts?.length && step?.assignee === id && op.kind !== 'handoff') return {percent: op.percent, text: `${op.kind}: ${step.name}`}
   }
   return null
 }
 
 export function show(o) {
-  const signer = signerOf(o)
-  const moving = o.operations.some(op => op.kind === 'handoff')
+  const holder = holderOf(o)
   syncRows($('list'), o.members, m => m.id, build, (row, m) => {
     const job = m.alive ? currentWork(o, m.id) : null
-    const [tone, words] = job ? ['rest', job.text] : state(m, signer)
-    const {id, leads, words: text, link, facts, act, bar} = row.parts
+    const [tone, words] = job ? ['rest', job.text] : stateOf(m, holder)
+    const {id, leader, finalizer, words: text, link, facts, act, bar} = row.parts
     row.dataset.tone = tone
     setText(id, m.id)
-    setVisible(leads, m.leader)
+    setAttr(id, 'href', addressOf('member', m.id))
+    setVisible(leader, m.leader)
+    setVisible(finalizer, m.finalizer === 'active')
     setText(text, words)
     const alert = (o.alerts ?? []).find(a => a.member === m.id)
     setVisible(link, tone === 'bad')
     setAttr(link, 'href', manualURL(alert?.link || (m.alive ? 'troubleshooting.md#a-standby-is-not-fit' : 'troubleshooting.md#a-member-is-down')))
-    showFacts(facts, job || m.role === 'witness' || !m.alive ? {} : factsOf(m))
+    setFacts(facts, job || m.role === 'witness' || !m.alive ? {} : factsOf(m))
     const bare = !facts.childElementCount
     row.classList.toggle('busy', !!job)
     row.classList.toggle('bare', bare)
@@ -57,14 +63,14 @@ export function show(o) {
     setVisible(facts, !bare)
     setVisible(bar, job)
     if (job) setAttr(bar, 'value', job.percent)
-    setVisible(act, mayAct() && m.role === 'standby' && m.fit && m.alive && signer && !moving)
+    setVisible(act, mayHandOver(o, m))
     act.onclick = () => confirmHandoff(o, m.id)
   })
-  const buildOperation = () => make('li', 'operation', {text: 'span', bar: 'progress', cancel: 'button'})
-  syncRows($('operations'), o.operations.filter(op => !op.parent), op => op.id, buildOperation, (row, op) => {
+  const buildOperation = () => make('li', 'operation', {text: 'a', bar: 'progress', cancel: 'button'})
+  syncRows($('running'), o.operations.filter(op => !op.parent), op => op.id, buildOperation, (row, op) => {
     const {text, bar, cancel} = row.parts
-    setText(text, `${op.kind} ${op.id}, ${op.percent} %: ${op.message}`)
-    setAttr(text, 'title', op.message)
+    setText(text, `${op.kind} ${op.id}, ${op.percent}%: ${op.message}`)
+    setAttr(text, 'href', addressOf('operation', op.id))
     bar.max = 100
     setAttr(bar, 'value', op.percent)
     setAttr(bar, 'aria-label', `${op.kind} ${op.id}`)
@@ -75,30 +81,31 @@ export function show(o) {
     setVisible(cancel, mayAct() && !op.canceling)
     cancel.onclick = () => confirmCancel(o, op)
   })
-  setText($('backups'), backups(o.backups))
+  const finalizer = finalizerSummary(o)
+  setContent($('finalizer'), ['Finalizer: ', finalizer])
+  setVisible($('finalizer'), finalizer)
+  setContent($('backup-summary'), backups(o.backups))
 }
 
 // A node that does not run has no head and no peers to show.
-const hasHead = m => m.node === 'running' && m.head.num > 0
+export const hasHead = m => m.node === 'running' && m.head.num > 0
+
+export const clockOffset = m => `${m.clock_offset_ms < 0 ? '−' : '+'}${Math.abs(m.clock_offset_ms)} ms`
 
 const factsOf = m => ({
   ...hasHead(m) ? {head: formatCount(m.head.num), behind: formatCount(m.lag), peers: m.peers} : {head: '?', behind: '?', peers: '?'},
-  clock: `${m.clock_offset_ms < 0 ? '−' : '+'}${Math.abs(m.clock_offset_ms)} ms`, nodeos: m.node_version || m.home?.runs_tag || '–'
+  clock: clockOffset(m), nodeos: m.node_version || m.home?.runs_tag || '–'
 })
 
-export function showFacts(node, facts) {
-  syncRows(node, Object.entries(facts), ([name]) => name, () => make('div', '', {name: 'dt', value: 'dd'}), (row, [name, value]) => {
-    setText(row.parts.name, name)
-    setText(row.parts.value, value)
-  })
-}
-
 function build() {
-  const who = make('span', 'who', {id: 'b', leads: 'span'})
+  const who = make('span', 'who', {id: 'a', leader: make('span', 'badge'), finalizer: make('span', 'badge')})
   const how = make('span', 'how', {words: 'span', link: 'a'})
   const row = make('li', 'member', {who, how, facts: 'dl', bar: 'progress', act: 'button'})
   Object.assign(row.parts, who.parts, how.parts)
-  setText(row.parts.leads, 'leads')
+  setText(row.parts.leader, 'leader')
+  setAttr(row.parts.leader, 'title', 'The Raft leader')
+  setText(row.parts.finalizer, 'finalizer')
+  setAttr(row.parts.finalizer, 'title', 'Has the active finalizer key')
   setText(row.parts.link, 'What to do')
   row.parts.link.target = 'manual'
   row.parts.act.type = 'button'
@@ -109,12 +116,17 @@ function build() {
   return row
 }
 
+// backups summarizes each kind of backup, with links to the newest good one and to those in trouble.
 function backups(list = []) {
   if (!list.length) return 'No backups yet.'
-  return 'Backups: ' + list.map(b => {
-    const made = b.age_seconds < 0 ? 'none yet' : `${formatDuration(b.age_seconds * 1000)} ago`
-    const verified = b.verified ? `, verified ${formatDuration(now() - Date.parse(b.verified))} ago` : ''
-    const trouble = b.damaged?.length ? ', damaged' : b.failed ? ', the newest failed' : ''
-    return `${b.kind} ${b.running?.length ? 'running' : made}${verified}${trouble}`
-  }).join(' · ')
+  const trouble = (id, text) => id && {...linkTo('backup', id, text), tone: 'bad'}
+  const kinds = list.map(b => {
+    const newest = b.age_seconds < 0 ? `no ${b.kind} backup yet` : `${b.kind} ${formatDuration(b.age_seconds * 1000)} ago`
+    return joined([
+      linkTo('backup', b.last, newest) || newest, b.verified && `verified ${formatAgo(b.verified)}`,
+      linkTo('backup', b.running?.[0], 'one is running'), trouble(b.failed, 'the latest failed'),
+      trouble(b.damaged?.[0], `${b.damaged?.length} damaged`)
+    ], ', ')
+  })
+  return [{text: 'Backups', href: '#backups'}, ': ', joined(kinds, ' · ')]
 }

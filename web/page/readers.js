@@ -1,16 +1,16 @@
 // The readers, with their blocks, uploads and clients.
-import {$, formatCount, make, setText, syncRows, setVisible} from './dom.js'
-import {showFacts} from './members.js'
+import {$, formatCount, make, setAttr, setFacts, setText, syncRows, setVisible} from './dom.js'
+import {addressOf} from './route.js'
 
 // known reports whether the numbers come from the reader's process.
 const known = r => ['running', 'stopping', 'finished'].includes(r.state) || r.head > 0
 
-function factsOf(m) {
+export function readerFacts(m) {
   const r = m.reader
   const block = num => !known(r) ? '?' : num ? formatCount(num) : 'none yet'
   return {
-    head: block(r.head), final: block(r.final), uploaded: block(r.last_uploaded),
-    streams: r.state === 'running' ? formatCount(r.streams) : known(r) ? '–' : '?', gRPC: m.firehose || '–'
+    Head: block(r.head), Final: block(r.final), Uploaded: block(r.last_uploaded),
+    Streams: r.state === 'running' ? formatCount(r.streams) : known(r) ? '–' : '?', gRPC: m.firehose || '–'
   }
 }
 
@@ -20,7 +20,7 @@ function toneOf(r, alerts) {
 }
 
 function build() {
-  const who = make('span', 'who', {id: 'b', state: 'span'})
+  const who = make('span', 'who', {id: 'a', state: 'span'})
   const row = make('li', 'reader', {who, facts: 'dl', reason: 'p'})
   Object.assign(row.parts, who.parts)
   return row
@@ -33,8 +33,9 @@ export function show(o) {
     const alerts = (o.alerts ?? []).filter(a => a.member === m.id && a.code.startsWith('reader_'))
     row.dataset.tone = toneOf(m.reader, alerts)
     setText(row.parts.id, m.id)
+    setAttr(row.parts.id, 'href', addressOf('member', m.id))
     setText(row.parts.state, m.reader.state)
-    showFacts(row.parts.facts, factsOf(m))
+    setFacts(row.parts.facts, readerFacts(m))
     setText(row.parts.reason, alerts.map(a => a.text).join(' · '))
     setVisible(row.parts.reason, alerts.length)
   })

@@ -2,27 +2,35 @@
 
 // `roundtable dashboard` prints an address with a key in its fragment, which browsers do not send to other sites. The
 // key is stored for this tab.
-const key = (() => {
+let key = null
+
+// takeKey reads the key, and replaces it in the address by another fragment.
+function takeKey(fragment) {
   const given = /^#key=(\w+)$/.exec(location.hash)
+  key = given?.[1] ?? key
   try {
     if (given) {
-      sessionStorage.setItem('key', given[1])
-      history.replaceState(null, '', location.pathname)
+      sessionStorage.setItem('key', key)
+      history.replaceState(null, '', location.pathname + fragment)
     }
-    return sessionStorage.getItem('key')
+    key = sessionStorage.getItem('key')
   } catch {
-    return given && given[1]
+    // Without storage the key stays in the address, so that a reload finds it.
   }
-})()
+}
 
-export const hasKey = !!key
+takeKey('')
+// A link to a view that was opened in a new tab lacks the key. Pasting the address with the key returns to that view.
+addEventListener('hashchange', event => takeKey(new URL(event.oldURL).hash))
+
+export const hasKey = () => !!key
 
 export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
 // RequestError is a failed request. Its status is 0 if there was no response.
 export class RequestError extends Error {
   constructor(status, error) {
-    super(error?.message || (status ? `the server answered ${status}` : 'no answer'))
+    super(error?.message || (status ? `the server answered with status ${status}` : 'no response'))
     this.status = status
     this.code = error?.code
     this.hint = error?.hint

@@ -51,6 +51,6 @@ export function show(o, turn, stale) {
   setText(label, turn.label)
   setText(big, turn.big)
   big.classList.toggle('long', turn.big.length > 5)
-  setText(below, current ? current.ours ? `${current.producer} signs` : `now ${current.producer}` : '')
-  setAttr(svg, 'aria-label', `A round of ${schedule.length} producers${current ? `; ${current.producer} signs now` : ''}`)
+  setText(below, current ? current.ours ? 'our turn' : `now: ${current.producer}` : '')
+  setAttr(svg, 'aria-label', `A round of ${schedule.length} producers${current ? `; it is the turn of ${current.producer}` : ''}`)
 }

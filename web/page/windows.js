@@ -15,11 +15,11 @@ export function show(o) {
   const ended = r.windows.filter(w => w.first !== r.current?.first || w.producer !== r.current?.producer)
   const list = (r.current ? [{...r.current, runs: true}] : []).concat(ended).slice(0, maxWindows)
   syncRows($('windows'), list, w => `${w.producer} ${w.first}`, build, (row, w) => fill(row, w, o.producers.length > 1))
-  setAttr($('windows'), 'data-empty', list.length ? null : 'None has been counted yet.')
+  setAttr($('windows'), 'data-empty', list.length ? null : 'No windows counted yet.')
   total($('day'), r.last_24h, uncounted(r, day))
   total($('week'), r.last_7d, uncounted(r, 7 * day))
   const own = r.windows.find(w => w.counted_by)
-  const notes = [...own ? [`Includes ${own.counted_by}'s own count.`] : [], ...uncounted(r, 7 * day).slice(0, 2).map(period)]
+  const notes = [...own ? [`The latest windows were counted by ${own.counted_by} alone.`] : [], ...uncounted(r, 7 * day).slice(0, 2).map(period)]
   setText($('counted'), notes.join(' '))
   setVisible($('counted'), notes.length)
   const twice = Math.max(0, ...o.members.map(m => m.doubled))
@@ -42,7 +42,7 @@ function fill(row, w, named) {
   const signed = w.runs ? slots.split('s').length - 1 : w.signed
   setText(result, `${w.runs && !/[sm]/.test(slots) ? '–' : signed}/${w.due || 12}`)
   const missed = w.runs ? slots.includes('m') : w.missed > 0
-  setAttr(row, 'title', w.provisional ? 'Not final: it is counted again when it is irreversible.' : null)
+  setAttr(row, 'title', w.provisional ? 'Provisional: this window is counted again once its blocks are irreversible.' : null)
   setAttr(row, 'data-missed', missed ? '' : null)
   setAttr(result, 'aria-label', `${signed} of ${w.due || 12} slots signed${w.runs ? ' so far' : ''}`)
 }

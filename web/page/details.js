@@ -1,0 +1,106 @@
+// The second level of the page. A view is a function of the overview and an ID that returns:
+//
+//   title     and, unless there is nothing to show, state: content for setContent
+//   note      why the view is empty or out of date
+//   percent   of a progress bar
+//   actions   [{label, run}]
+//   sections  [{title, note, facts: {name: content}, rows: [{key, cells: {column: content}}], output}]
+//
+// Everything but the title is optional. Empty facts, columns and sections are left out.
+import {$, make, setAttr, setContent, setFacts, setText, setVisible, syncRows} from './dom.js'
+import {currentRoute} from './route.js'
+import {dialogOpen} from './actions.js'
+import {backupsView, backupView} from './backup-view.js'
+import {jobView} from './job-view.js'
+import {memberView} from './member-view.js'
+import {operationsView, operationView} from './operation-view.js'
+import {historyView} from './timeline.js'
+
+const itemViews = new Map(Object.entries({member: memberView, operation: operationView, job: jobView, backup: backupView}))
+const listViews = new Map(Object.entries({operations: operationsView, backups: backupsView, history: historyView}))
+
+function currentView() {
+  const {name, id} = currentRoute()
+  const view = (id ? itemViews : listViews).get(name)
+  return view && (o => view(o, id))
+}
+
+export const isOpen = () => !!currentView()
+
+// show renders the view that the address selects, and returns its title. It returns '' for the overview.
+export function show(o) {
+  const view = currentView()?.(o)
+  setVisible($('details'), view)
+  $('board').classList.toggle('second-level', !!view)
+  if (!view) return ''
+  setText($('details-title'), view.title)
+  setContent($('details-state'), view.state)
+  setOptional($('details-note'), view.note)
+  setVisible($('details-progress'), view.percent !== undefined)
+  setAttr($('details-progress'), 'value', view.percent)
+  syncRows($('details-actions'), view.actions ?? [], a => a.label, () => make('button', 'quiet'), (button, a) => {
+    setText(button, a.label)
+    button.onclick = a.run
+  })
+  syncRows($('sections'), (view.sections ?? []).filter(hasContent), s => s.title, buildSection, fillSection)
+  return view.title
+}
+
+const present = content => !!content || content === 0
+const factsOf = s => Object.fromEntries(Object.entries(s.facts ?? {}).filter(([, value]) => present(value)))
+const hasContent = s => s.note || s.output || s.rows?.length || Object.keys(factsOf(s)).length
+
+function setOptional(node, content) {
+  setContent(node, content)
+  setVisible(node, content)
+}
+
+function buildSection() {
+  const table = make('table', '', {head: make('thead', '', {row: make('tr')}), body: make('tbody')})
+  const section = make('section', 'card', {title: make('h3'), note: 'p', facts: 'dl', table, output: 'pre'})
+  section.parts.output.tabIndex = 0 // it scrolls
+  return section
+}
+
+function fillSection(section, s) {
+  const {title, note, facts, table, output} = section.parts
+  section.classList.toggle('wide', !s.facts)
+  setOptional(title, s.title)
+  setOptional(note, s.note)
+  setFacts(facts, factsOf(s))
+  fillTable(table, s.rows ?? [])
+  setOptional(output, s.output)
+}
+
+function fillTable(table, rows) {
+  setVisible(table, rows.length)
+  const columns = Object.keys(rows[0]?.cells ?? {}).filter(name => rows.some(r => present(r.cells[name])))
+  syncRows(table.parts.head.parts.row, columns, name => name, () => make('th'), setText)
+  syncRows(table.parts.body, rows, r => r.key, () => make('tr'), (tr, r) => {
+    syncRows(tr, columns, name => name, () => make('td'), (td, name) => {
+      setAttr(td, 'data-column', name)
+      setContent(td, r.cells[name])
+    })
+  })
+}
+
+// init follows the address. The focus moves to the title of a view that opens, and afterwards returns to the link that
+// opened it.
+export function init(render) {
+  let opener = null, wasOpen = isOpen()
+  addEventListener('hashchange', () => {
+    if (!wasOpen) opener = document.activeElement
+    $('dialog').close()
+    render()
+    if (isOpen()) {
+      scrollTo(0, 0)
+      $('details-title').focus({preventScroll: true})
+    } else if (wasOpen) {
+      opener?.focus()
+    }
+    wasOpen = isOpen()
+  })
+  addEventListener('keydown', event => {
+    if (event.key === 'Escape' && isOpen() && !dialogOpen()) location.hash = ''
+  })
+}

@@ -1,0 +1,72 @@
+// Answers "are we producing?" from an overview.
+
+const windowSlots = 12
+
+// holderOf returns the member that may sign now, or ''.
+export function holderOf(o) {
+  const l = o.lease
+  const holder = o.members.find(m => m.id === l.holder)
+  return l.epoch > 0 && !l.released && l.slots_left >= 0 && holder?.role === 'holder' ? l.holder : ''
+}
+
+export const producers = o => o.producers.join(', ') || o.cluster || 'Roundtable'
+
+// missedInARow counts our newest slots that the chain shows as missed, back to the last signed one or to the slot from.
+function missedInARow(round, from) {
+  const current = round.current ? [round.current] : []
+  let missed = 0
+  for (const w of [...current, ...round.windows.filter(w => w.first !== round.current?.first)]) {
+    const slots = w.slots || (w.signed ? 's' : w.missed ? 'm' : '.').repeat(windowSlots)
+    for (let i = slots.length - 1; i >= 0; i--) {
+      if (slots[i] === 's' || w.first + i < from) return missed
+      if (slots[i] === 'm') missed++
+    }
+  }
+  return missed
+}
+
+function seesMajority(o) {
+  const voters = o.members.filter(m => m.suffrage !== 'nonvoter' && m.suffrage !== 'none')
+  return voters.filter(m => m.alive).length * 2 > voters.length
+}
+
+const no = (why, tone = 'critical') => ({answer: 'no', why, tone})
+const unknown = (why, tone = 'warning') => ({answer: 'unknown', why, tone})
+
+// productionOf returns the answer: 'yes' with the holder, or 'no' or 'unknown' with the reason and the mildest tone that
+// the page may have. A lease alone is no proof, since the holder's node may be unable to use it.
+export function productionOf(o) {
+  const holder = o.members.find(m => m.id === holderOf(o))
+  return holder ? withHolder(o, holder) : withoutHolder(o)
+}
+
+function withoutHolder(o) {
+  if (o.lease.yielded) return {...no('production was yielded to a node outside the cluster', 'warning'), elsewhere: true}
+  // The other members may have gone on without this one, unless the chain shows that they have not.
+  if (!o.leader && !seesMajority(o) && !missedInARow(o.round, o.lease.last + 1)) {
+    return unknown(`member ${o.member} cannot reach a majority of the members`, 'critical')
+  }
+  const planned = o.alerts?.some(a => a.code === 'no_holder' && a.severity === 'info') // the next grant is on its way
+  return no('no member holds the lease', planned ? 'warning' : 'critical')
+}
+
+function withHolder(o, holder) {
+  const alert = code => o.alerts?.find(a => a.code === code)
+  const lasting = code => alert(code) && alert(code).severity !== 'info' // these pass by in every handoff
+  const {schedule} = o.round, who = `the holder ${holder.id}`
+  if (schedule.length && !o.producers.some(name => schedule.includes(name))) {
+    return no(`the chain's schedule does not include ${producers(o)}`, 'calm')
+  }
+  if (!holder.alive || alert('holder_silent')) return unknown(`${who} is not responding`)
+  if (holder.sealed) return no(`the signing gate of ${who} is closed`)
+  if (holder.node === 'unknown') return unknown(`${who} has not reported on its node`)
+  if (holder.node !== 'running') return no(`the node of ${who} is not running`)
+  if (alert('production_withheld') || lasting('holder_paused')) return no(`the node of ${who} is paused`)
+  const missed = missedInARow(o.round, o.lease.first)
+  if (missed >= windowSlots) return no(`${who} missed our last ${missed} slots`)
+  if (alert('chain_stands')) return unknown('our nodes are receiving no blocks')
+  // Maintenance and nofailover make a member unfit for the next lease, but do not keep it from signing.
+  if (lasting('holder_unfit') && !holder.maintenance && !holder.nofailover) return unknown(`${who} is not fit`)
+  if (!schedule.length) return unknown("the chain's schedule is not known yet", 'calm')
+  return {answer: 'yes', holder: holder.id, tone: 'calm'}
+}
