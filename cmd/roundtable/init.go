@@ -51,6 +51,7 @@ type initOptions struct {
 	gossip      string
 	http, p2p   string
 	nodeosGiven bool
+	start       startOptions
 	attached    *attach.Plan // set if the node is already running
 }
 
@@ -125,6 +126,7 @@ func initCommand() *cobra.Command {
 	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
 	f.StringVar(&l.http, "http", d.Node.HTTP, "`HOST:PORT` of nodeos' API, loopback only")
 	f.StringVar(&l.p2p, "p2p", allInterfaces(d.Node.P2P), "nodeos p2p listen `HOST:PORT`")
+	l.start.addFlags(c)
 	return c
 }
 
@@ -183,6 +185,9 @@ func (l *initOptions) check() error {
 				"--advertise is missing: this machine's hostname is not a valid host")
 		}
 		l.advertise = name
+	}
+	if err := l.checkStart(); err != nil {
+		return err
 	}
 	return l.checkKeyFile()
 }
@@ -298,13 +303,15 @@ func firstTokens(host machine, home, dir string, more ...fsm.Token) (printTokens
 // printNextSteps prints what is left to do before a manager can run.
 func printNextSteps(host machine, m homeSpec) {
 	host.printf("Next:")
-	if m.signs() && m.keyFile == "" {
-		host.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").",
-			filepath.Join(m.home, "keys"))
+	keys := filepath.Join(m.home, "keys")
+	_, err := os.Stat(keys)
+	keyMissing := m.signs() && m.keyFile == "" && err != nil
+	if keyMissing {
+		host.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").", keys)
 	} else if m.keyFile != "" {
 		host.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
 	}
-	if !m.witness {
+	if !m.witness && m.start.snapshot == "" {
 		host.printf("  Give the node its chain: name a chain snapshot or the genesis in [bootstrap] of %s,",
 			filepath.Join(m.home, "config.toml"))
 		host.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
@@ -314,7 +321,7 @@ func printNextSteps(host machine, m homeSpec) {
 	}
 	if _, err := config.Load(filepath.Join(m.home, "config.toml"), os.Environ(), nil); err != nil {
 		for _, p := range config.Problems(err) {
-			if p.Key != "signer.key_file" || m.keyFile != "" {
+			if p.Key != "signer.key_file" || !keyMissing {
 				host.printf("  %s: %s (%s)", p.Key, p.Message, p.Hint)
 			}
 		}

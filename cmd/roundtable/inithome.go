@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,7 +33,8 @@ type homeSpec struct {
 
 func (l initOptions) spec(home, id, advertise string) homeSpec {
 	m := homeSpec{initOptions: l, home: home, id: id, advertise: advertise,
-		witness: l.witness || slices.Contains(l.witnesses, id), nodeArgs: l.nodeArgs, keyFile: l.keyFile}
+		witness: l.witness || slices.Contains(l.witnesses, id), nodeArgs: l.nodeArgs, keyFile: l.keyFile,
+		peers: l.start.peers}
 	if l.reader || slices.Contains(l.readers, id) {
 		m.reader, m.keyFile = true, ""
 	}
@@ -114,7 +116,7 @@ func (m homeSpec) render() []byte {
 		p("reader = true")
 	} else {
 		p("# priority = 10        # the higher one is preferred when production has to move")
-		p("# nofailover = true    # production moves here by a handoff only")
+		p("%snofailover = true    # production moves here by a handoff only", commentUnless(m.start.nofailover))
 	}
 	p("")
 	p("[cluster]")
@@ -148,7 +150,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		p("# the addresses, the producer, the signer and their plugins.")
 	}
 	if m.attached == nil {
-		p("# config_template = \"nodeos.ini\"")
+		p("%sconfig_template = %q", commentUnless(m.start.template != ""), cmp.Or(m.start.template, "nodeos.ini"))
 	} else {
 		p("config_template = %q", attach.Template)
 		p("# The data stays where nodeos had it, so that roundtable detach can go back.")
@@ -182,8 +184,9 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		p("")
 	}
 	p("# The chain snapshot that the node starts from. A file is used once, so this may stay.")
-	p("# [bootstrap]")
-	p("# snapshot = \"/var/lib/roundtable/snapshot.bin\"")
+	comment := commentUnless(m.start.snapshot != "")
+	p("%s[bootstrap]", comment)
+	p("%ssnapshot = %q", comment, cmp.Or(m.start.snapshot, "/var/lib/roundtable/snapshot.bin"))
 	p("")
 	p("# Where roundtable upgrade TAG downloads nodeos. Without this, put versions/TAG, with its run.toml and")
 	p("# binaries, on each member yourself.")
@@ -228,6 +231,14 @@ func renderPublic(p func(format string, args ...any), s attach.PublicSettings) {
 	if len(s.Paths) > 0 {
 		p("paths = %s", tomlList(s.Paths))
 	}
+}
+
+// commentUnless returns the prefix that turns a setting into an example, unless it is set.
+func commentUnless(set bool) string {
+	if set {
+		return ""
+	}
+	return "# "
 }
 
 // tomlList formats a TOML array of strings.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"roundtable/api"
@@ -64,7 +65,8 @@ func joinCluster(ctx context.Context, host machine, l initOptions) error {
 	if _, err := security.ParseGossipKeys([]byte(joined.GossipKey)); err != nil {
 		return fmt.Errorf("the cluster's response is invalid: %w", err)
 	}
-	m.cluster, m.producers, m.joins, m.peers = joined.Cluster, joined.Producers, joined.Join, joined.P2P
+	m.cluster, m.producers, m.joins = joined.Cluster, joined.Producers, joined.Join
+	m.peers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(joined.P2P, m.peers))))
 	if err := m.check(); err != nil {
 		return err
 	}
