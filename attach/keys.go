@@ -95,17 +95,23 @@ func (s *Settings) addKeyFile(file string) error {
 
 // checkKeys refuses a signer that has no key for an account in the active, the pending or the proposed schedule.
 func (p *Plan) checkKeys(accounts []string) error {
-	for _, e := range entries(p.evidence.schedules, accounts) {
-		if !hasKey(e.Producer, p.keys) {
+	return CheckKeys(p.keys, accounts, p.evidence.schedules, p.registered)
+}
+
+// CheckKeys returns a *Problem if a member with these public keys could not sign for one of the accounts, as they stand
+// in the schedules, which may be nil, or as they are registered.
+func CheckKeys(keys, accounts []string, schedules *node.Schedules, registered []node.Producer) error {
+	for _, e := range entries(schedules, accounts) {
+		if !hasKey(e.Producer, keys) {
 			return &Problem{
 				fmt.Sprintf("the %s schedule wants %s to sign with %s, but this member would only have %s",
-					e.schedule, e.Name, strings.Join(e.Keys, " or "), strings.Join(p.keys, ", ")),
+					e.schedule, e.Name, strings.Join(e.Keys, " or "), strings.Join(keys, ", ")),
 				keyFileHint,
 			}
 		}
 	}
-	for _, r := range p.registered {
-		if !hasKey(r, p.keys) {
+	for _, r := range registered {
+		if !hasKey(r, keys) {
 			return &Problem{
 				fmt.Sprintf("%s is registered to sign with %s, which this member would not have", r.Name, strings.Join(r.Keys, " or ")),
 				keyFileHint,

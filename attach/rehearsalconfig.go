@@ -11,19 +11,29 @@ import (
 	"roundtable/node/options"
 )
 
-// rehearsalConfig returns the config.ini that the manager would generate, with every folder, port and peer replaced,
-// and the address of its API.
+// rehearsalConfig returns the isolated config.ini for the plan, and the address of its API.
 func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address string, err error) {
+	producers := p.Producers
+	if len(producers) == 0 { // the cluster that it joins will name them
+		producers = []string{"eosio"}
+	}
+	r := Rehearsal{Template: p.Settings.Template, DataDir: p.Node.DataDir, Producers: producers}
+	return r.config(ctx, p.keys, p.Node.Has("state_history_plugin"))
+}
+
+// config returns the config.ini that the manager would generate, with every folder, port and peer replaced, and the
+// address of its API.
+func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool) (config []byte, address string, err error) {
 	ports := &sparePorts{}
 	defer ports.release()
 	address = ports.take(ctx)
-	template, err := node.ParseINI(p.Settings.Template)
+	template, err := node.ParseINI(r.Template)
 	if err != nil {
 		return nil, "", err
 	}
 	var kept []node.Setting
 	for _, s := range template {
-		if s, keep := p.isolate(s, address, func() string { return ports.take(ctx) }); keep {
+		if s, keep := r.isolate(s, address, func() string { return ports.take(ctx) }); keep {
 			kept = append(kept, s)
 		}
 	}
@@ -35,20 +45,16 @@ func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address stri
 			extra = append(extra, node.Setting{Key: key, Value: small})
 		}
 	}
-	if p.Node.Has("state_history_plugin") { // it has a default port
+	if stateHistory { // it has a default port
 		extra = append(extra, node.Setting{Key: "state-history-endpoint", Value: ports.take(ctx)})
 	}
 	text, err := options.Format(kept)
 	if err != nil {
 		return nil, "", err
 	}
-	producers := p.Producers
-	if len(producers) == 0 { // the cluster that it joins will name them
-		producers = []string{"eosio"}
-	}
 	built, err := node.Build(node.Settings{
 		Template: string(text), HTTP: address, P2P: ports.take(ctx), Extra: extra,
-		Producers: producers, Keys: p.keys, Socket: "/nonexistent/gate.sock", // it stays paused
+		Producers: r.Producers, Keys: keys, Socket: "/nonexistent/gate.sock", // it stays paused
 	})
 	if ports.err != nil {
 		return nil, "", ports.err
@@ -70,7 +76,7 @@ func namesExternalResource(key string) bool {
 
 // isolate changes a setting so that a nodeos with it shares nothing with the live node and contacts no peer. An option
 // stays wherever it can, so that nodeos still refuses a name that it does not know.
-func (p *Plan) isolate(s node.Setting, api string, port func() string) (isolated node.Setting, keep bool) {
+func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isolated node.Setting, keep bool) {
 	switch s.Key {
 	case "p2p-peer-address", "p2p-auto-bp-peer", "p2p-bp-gossip-endpoint", "p2p-server-address", "checkpoint",
 		"unix-socket-path", "state-history-unix-socket-path":
@@ -85,7 +91,7 @@ func (p *Plan) isolate(s node.Setting, api string, port func() string) (isolated
 		return s, true
 	case "trace-rpc-abi":
 		account, abi, _ := strings.Cut(s.Value, "=")
-		s.Value = account + "=" + under(p.Node.DataDir, abi)
+		s.Value = account + "=" + under(r.DataDir, abi)
 		return s, true
 	}
 	switch {

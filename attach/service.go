@@ -21,6 +21,12 @@ import (
 // standardHome is the home in the unit of the package.
 const standardHome = "/var/lib/roundtable"
 
+// The folders that ProtectHome and PrivateTmp hide from a service.
+var (
+	userHomes  = []string{"/home", "/root", "/run/user"}
+	sharedTemp = []string{"/tmp", "/var/tmp"}
+)
+
 // directive is a line of a unit's [Service] section. Its value is quoted, but its % signs are not yet escaped.
 type directive struct{ key, value string }
 
@@ -106,7 +112,6 @@ func (v service) paths() (all []string) {
 
 // sandbox opens the unit's sandbox as far as the node's files need it.
 func (v service) sandbox() (all []directive) {
-	homes := []string{"/home", "/root", "/run/user"}
 	uses := func(dirs ...string) bool {
 		return slices.ContainsFunc(v.paths(), func(path string) bool {
 			return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
@@ -116,13 +121,13 @@ func (v service) sandbox() (all []directive) {
 	if slices.Contains(writable, "/") {
 		return []directive{{"ProtectSystem", "no"}, {"ProtectHome", "no"}, {"PrivateTmp", "no"}}
 	}
-	if uses("/tmp", "/var/tmp") { // the shared ones are read-only, and the manager needs temporary files too
+	if uses(sharedTemp...) { // the shared ones are read-only, and the manager needs temporary files too
 		all = append(all, directive{"PrivateTmp", "no"}, directive{"ReadWritePaths", "/tmp /var/tmp"})
 	}
 	switch {
-	case slices.ContainsFunc(writable, func(dir string) bool { return slices.Contains(homes, dir) }):
+	case slices.ContainsFunc(writable, func(dir string) bool { return slices.Contains(userHomes, dir) }):
 		all = append(all, directive{"ProtectHome", "no"})
-	case uses(homes...):
+	case uses(userHomes...):
 		all = append(all, directive{"ProtectHome", "read-only"})
 	}
 	if v.home != standardHome {

@@ -2,12 +2,12 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 )
@@ -45,10 +45,7 @@ nodeos' own options: a rollout tries those on a standby first.`,
 }
 
 func checkConfig(con *console, file string) error {
-	c, problems := config.Load(file, os.Environ(), nil)
-	if problems == nil {
-		problems = errors.Join(c.Missing(), c.CheckReceivers())
-	}
+	c, problems := doctor.Validate(file)
 	verdict := configVerdict{File: file, OK: problems == nil, Problems: []configProblem{}}
 	for _, p := range config.Problems(problems) {
 		verdict.Problems = append(verdict.Problems, configProblem{p.Key, p.Error(), p.Hint})

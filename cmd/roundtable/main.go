@@ -78,6 +78,7 @@ func rootCommand() *cobra.Command {
 		"run": {
 			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),
 			notifyCommand(), recoverCommand(), readerCommand(),
+			doctorCommand(),
 		},
 		"try":  {sandboxCommand(), drillCommand()},
 		"self": {contextCommand(), versionCommand()},

@@ -1,0 +1,91 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"roundtable/node"
+	"roundtable/node/options"
+)
+
+// Rehearsal is a node's configuration, for nodeos itself to check.
+type Rehearsal struct {
+	Program   node.Program // without options for one start
+	Template  string       // the operator's lines of config.ini
+	DataDir   string       // the live one; only ABI files are read from it
+	Producers []string     // none for a node that never signs
+}
+
+// Run starts nodeos as the calling user on an empty chain in a temporary folder, with none of the live node's folders,
+// ports and peers, and stops it as soon as its API answers. A *Problem means that nodeos refuses the configuration; with
+// any other error that is unknown.
+func (r Rehearsal) Run(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+	defer cancel()
+	lines, err := node.ParseINI(r.Template)
+	if err != nil {
+		return err
+	}
+	args := options.Args(r.Program.Args)
+	stateHistory := slices.ContainsFunc(slices.Concat(lines, args), func(s node.Setting) bool {
+		return s.Key == "plugin" && strings.Contains(s.Value, "state_history_plugin")
+	})
+	template, err := options.Format(slices.DeleteFunc(lines, locksMemory))
+	if err != nil {
+		return err
+	}
+	r.Template = string(template)
+	config, address, err := r.config(ctx, []string{developmentKey}, stateHistory)
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "roundtable-trial-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	if err := os.WriteFile(filepath.Join(dir, "config.ini"), config, 0o600); err != nil {
+		return err
+	}
+	command := append([]string{"--config-dir", dir, "--data-dir", filepath.Join(dir, "data")}, isolatedArgs(args)...)
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), r.Program.Path, command...)
+	cmd.Env, cmd.SysProcAttr = r.Program.Env, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	output, err := runUntilAPIAnswers(ctx, cmd, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }, address)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return &Problem{
+		fmt.Sprintf("nodeos does not start with it (%v): %s", err, strings.Join(strings.Fields(failureLines(output)), " ")),
+		"correct node.config_template or node.args",
+	}
+}
+
+// locksMemory reports a setting that needs the service's limits, which the caller's shell lacks.
+func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
+
+// isolatedArgs leaves out the arguments that reach outside of the trial, or would allocate the live state's size. nodeos
+// accepts abbreviations, which could hide either kind, so those of the options that matter are left out too.
+func isolatedArgs(args []node.Setting) (kept []string) {
+	risky := []string{
+		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",
+		"state-history-dir", "state-history-retained-dir", "state-history-archive-dir", "trace-dir", "p2p-peer-address",
+		"p2p-auto-bp-peer", "checkpoint", "trace-rpc-abi", "chain-state-db-size-mb", "chain-state-db-guard-size-mb",
+	}
+	for _, a := range args {
+		abbreviates := func(name string) bool { return strings.HasPrefix(name, a.Key) }
+		switch {
+		case namesExternalResource(a.Key), locksMemory(a), slices.ContainsFunc(risky, abbreviates):
+		case a.Value == "":
+			kept = append(kept, "--"+a.Key)
+		default:
+			kept = append(kept, "--"+a.Key+"="+a.Value)
+		}
+	}
+	return kept
+}

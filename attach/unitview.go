@@ -1,0 +1,81 @@
+package attach
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Unit is the installed roundtable.service, as the properties that systemctl show prints.
+type Unit map[string]string
+
+// ParseUnit reads the output of systemctl show.
+func ParseUnit(shown string) Unit {
+	u := Unit{}
+	for line := range strings.Lines(shown) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		u[key] = value
+	}
+	return u
+}
+
+// Runs reports whether the unit starts the manager of a home.
+func (u Unit) Runs(home string) bool {
+	words := strings.Fields(strings.ReplaceAll(u["ExecStart"], "--home=", "--home "))
+	i := slices.Index(words, "--home")
+	return i >= 0 && i+1 < len(words) && resolved(words[i+1]) == resolved(home)
+}
+
+// User returns the name or number of the service's user.
+func (u Unit) User() string { return cmp.Or(u["User"], "root") }
+
+// Denies returns a *Problem if the unit's sandbox hides a path from the service, or keeps it from writing there.
+func (u Unit) Denies(path string, write bool) error {
+	const edit = "systemctl edit roundtable, and add to [Service]: "
+	target := resolved(path)
+	mounted := u.lists(target, "BindPaths") || !write && u.lists(target, "BindReadOnlyPaths")
+	inAny := func(dirs []string) bool {
+		return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) || within(target, dir) })
+	}
+	protectHome := u["ProtectHome"]
+	readOnly := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !within(target, "/dev") ||
+		protectHome == "read-only" && inAny(userHomes)
+	switch {
+	case inAny(userHomes) && (protectHome == "yes" || protectHome == "tmpfs" && !mounted):
+		return &Problem{"ProtectHome hides " + path + " from the service", "move it, or run " + edit + "ProtectHome=read-only"}
+	case mounted:
+	case inAny(sharedTemp) && u["PrivateTmp"] == "yes":
+		return &Problem{"PrivateTmp hides " + path + " from the service", "move it out of the temporary folder"}
+	case write && readOnly && !u.lists(target, "ReadWritePaths") && !u.lists(target, "StateDirectory"):
+		return &Problem{"the service may not write to " + path, "run " + edit + "ReadWritePaths=" + quoted(target)}
+	}
+	return nil
+}
+
+// lists reports whether a property with a list of folders covers a path.
+func (u Unit) lists(path, property string) bool {
+	for _, entry := range listEntries(u[property]) {
+		parts := strings.Split(strings.TrimLeft(entry, "-+"), ":") // of a bind mount: source, destination, options
+		dir := parts[min(1, len(parts)-1)]
+		if property == "StateDirectory" {
+			dir = filepath.Join("/var/lib", parts[0])
+		}
+		if within(path, resolved(dir)) {
+			return true
+		}
+	}
+	return false
+}
+
+// listEntries splits a list at the spaces that are not in double quotes.
+func listEntries(list string) (entries []string) {
+	for i, part := range strings.Split(list, `"`) {
+		if i%2 == 1 {
+			entries = append(entries, part)
+		} else {
+			entries = append(entries, strings.Fields(part)...)
+		}
+	}
+	return entries
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/config"
+	"roundtable/node"
+)
+
+const (
+	chainAPITimeout   = 10 * time.Second
+	repositoryTimeout = time.Minute
+)
+
+func doctorCommand() *cobra.Command {
+	var chainAPI string
+	var strict, quiet bool
+	cmd := atHome(&cobra.Command{
+		Use: "doctor", Short: "Check this host and its home, before the first start or while the manager runs",
+		Args: cobra.NoArgs,
+		Long: `Checks config.toml, permissions, disk space and latency, the clock, ports, the other members, nodeos
+and its configuration, the chain id, the signing and finalizer keys, jobs and backup repositories.
+Each line has the measured value and, for a problem, the fix. A check that could not be made is
+"unknown" and says why.
+
+Run it on every host. Under root it checks as the owner of the home. It is safe on the holder: it
+starts nodeos for a trial only while this member's node is down. Until the node is in sync, keys
+and permissions can only be checked through --chain-api.
+
+The exit code is 1 if a check failed, and with --strict also after a warning.`,
+		Example: "roundtable doctor\nroundtable doctor --chain-api https://api.example.org\n" +
+			"roundtable doctor --home /var/lib/roundtable --strict --output json",
+	}, func(cmd *cobra.Command, _ []string, con *console) (err error) {
+		o := doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
+		if o.Home, err = filepath.Abs(homeOf(cmd)); err != nil {
+			return err
+		}
+		if chainAPI != "" {
+			if o.ChainAPI, err = node.NewRemoteClient(chainAPI, chainAPITimeout); err != nil {
+				return exit.Usagef("such as --chain-api https://api.example.org", "--chain-api is not an http or https URL")
+			}
+			defer o.ChainAPI.Close()
+		}
+		if err := becomeOwner(o.Home); err != nil {
+			return exit.New(exit.Failed, fmt.Sprintf("cannot switch to the owner of %s: %v", o.Home, err),
+				"run roundtable doctor as that user")
+		}
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		report := doctor.Examine(ctx, o)
+		if ctx.Err() != nil {
+			return exit.New(exit.Failed, "interrupted before all checks were made", "")
+		}
+		return showReport(con, report, strict, quiet)
+	})
+	f := cmd.Flags()
+	f.StringVar(&chainAPI, "chain-api", "", "`URL` of an API of the chain, to check keys while the node is not in sync")
+	f.BoolVar(&strict, "strict", false, "exit with 1 after a warning, too")
+	f.BoolVarP(&quiet, "quiet", "q", false, "print only warnings and failures")
+	return cmd
+}
+
+func showReport(con *console, r doctor.Report, strict, quiet bool) error {
+	if err := con.showValue(r, func(w *term.Printer) { r.Print(w, quiet) }); err != nil {
+		return err
+	}
+	if r.Failed > 0 || strict && r.Warnings > 0 {
+		return exit.New(exit.Failed, "", "")
+	}
+	return nil
+}
+
+// becomeOwner gives up root for the owner of a home. Root would pass every test of permissions, leave its own files in
+// repositories, and run programs that the owner chose.
+func becomeOwner(home string) error {
+	info, err := os.Stat(home)
+	if err != nil || os.Geteuid() != 0 {
+		return nil //nolint:nilerr // the checks report a missing home
+	}
+	owner, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || owner.Uid == 0 {
+		return nil
+	}
+	gid, dir := int(owner.Gid), home
+	var groups []int
+	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil { // in a container it may have no account
+		if id, err := strconv.Atoi(u.Gid); err == nil {
+			gid, dir = id, u.HomeDir
+		}
+		names, _ := u.GroupIds() // without them it has fewer rights, never more
+		for _, name := range names {
+			if id, err := strconv.Atoi(name); err == nil {
+				groups = append(groups, id)
+			}
+		}
+	}
+	return errors.Join(os.Chdir("/"), os.Setenv("HOME", dir), // as in the service
+		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
+}
+
+// diagnoseRepository is backup check for one repository.
+func diagnoseRepository(ctx context.Context, name string, r config.Repository) doctor.Check {
+	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
+	defer cancel()
+	v := checkRepository(ctx, namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}})
+	switch {
+	case v.Problem != "":
+		return doctor.Check{Status: doctor.Failed, Detail: v.Problem, Fix: v.Hint}
+	case len(v.Unused) > 0:
+		return doctor.Check{
+			Status: doctor.Warning, Fix: "correct or remove them",
+			Detail: "these variables of its env_file have no effect: " + strings.Join(v.Unused, ", "),
+		}
+	}
+	return doctor.Check{
+		Status: doctor.OK,
+		Detail: fmt.Sprintf("%s can be written, read and listed, and has %s", v.URL, view.Plural(v.Backups, "backup")),
+	}
+}

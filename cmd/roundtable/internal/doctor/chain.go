@@ -1,0 +1,134 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"roundtable/cluster/control"
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+// maxHeadAge is the greatest age of a head whose state is taken for the chain's. It allows for a few missed windows.
+const maxHeadAge = 30 * time.Second
+
+// chainView is the API through which the checks read the chain.
+type chainView struct {
+	api   *node.Client // nil: there is none
+	own   bool         // it is this member's node
+	stale string       // how old its state is; "" if it is current
+}
+
+func (v chainView) close() {
+	if v.own {
+		v.api.Close()
+	}
+}
+
+// unusable returns why the chain's present state cannot be read, or "".
+func (v chainView) unusable() string {
+	if v.api == nil {
+		return "the node is not running; name an API of the chain with --chain-api URL"
+	}
+	return v.stale
+}
+
+// chainID is the chain that one source names.
+type chainID struct{ source, id string }
+
+// checkChain compares the chain of the node with those of the cluster and the APIs, and chooses the exam's view.
+func (e *exam) checkChain(ctx context.Context) {
+	l := e.about("chain id", "")
+	own := e.ownChain(ctx)
+	var others []chainID
+	if e.cluster != nil && e.cluster.ChainID != "" {
+		others = append(others, chainID{"the cluster", e.cluster.ChainID})
+	}
+	var outside node.Info
+	if e.ChainAPI != nil {
+		var err error
+		if outside, err = e.ChainAPI.Info(ctx); err != nil {
+			e.about("chain API", "").fail("correct --chain-api", "%v", err)
+		} else {
+			others = append(others, chainID{"--chain-api", outside.ChainID})
+		}
+	}
+	if id := e.cfg.LastResort.ChainID; id != "" {
+		others = append(others, chainID{"last_resort.chain_id", id})
+	}
+	all := others
+	if own.id != "" {
+		all = append([]chainID{own}, others...)
+	}
+	agreed := ""
+	for _, other := range all[min(1, len(all)):] {
+		if other.id != all[0].id {
+			l.fail("give the node the data of the right chain; if it is the cluster that is wrong: roundtable config set "+
+				"chain_id=ID", "%s has %.64s, but %s has %.64s", all[0].source, all[0].id, other.source, other.id)
+			return
+		}
+		agreed += ", and by " + other.source
+	}
+	if outside.ChainID != "" && e.chain.unusable() != "" {
+		e.chain.close()
+		e.chain = chainView{api: e.ChainAPI, stale: e.staleness("--chain-api", outside)}
+	}
+	switch {
+	case len(all) == 0:
+		l.unknown("it shows once the node has loaded its data")
+	case own.id == "":
+		l.unknown("the node's shows once it has loaded its data; it must be %.64s, as given by %s%s",
+			all[0].id, all[0].source, agreed)
+	case control.IsDefaultChain(own.id):
+		l.warn("unless this is a test, name a snapshot of your chain in [bootstrap]",
+			"%s has %s, the chain that nodeos begins when it has no data", own.source, own.id)
+	default:
+		l.ok("%.64s, as given by %s%s", own.id, own.source, agreed)
+	}
+}
+
+// ownChain asks the running node for its chain, or lets nodeos compute the id of a genesis. Loading a snapshot or the
+// state just for that would take too long.
+func (e *exam) ownChain(ctx context.Context) chainID {
+	if self, _ := e.self(); self.Node == "running" {
+		api, err := node.NewClient(node.ClientConfig{Addr: e.cfg.Node.HTTP, Timeout: requestTimeout})
+		if err != nil {
+			return chainID{}
+		}
+		info, err := api.Info(ctx)
+		e.chain = chainView{api: api, own: true, stale: e.staleness("the node", info)}
+		if err != nil {
+			e.chain.stale = "the node does not answer: " + err.Error()
+		}
+		return chainID{"the node", info.ChainID}
+	}
+	if e.origin.Genesis == "" || e.originErr != nil || !e.tried {
+		return chainID{}
+	}
+	info, err := e.tryGenesis(ctx)
+	if errors.Is(err, node.ErrTrial) {
+		e.about("chain data", "").fail("name the genesis.json of your chain", "%s: %v", e.origin.Text, err)
+	}
+	return chainID{"the genesis", info.ChainID}
+}
+
+func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
+	dir, err := os.MkdirTemp("", "roundtable-trial-")
+	if err != nil {
+		return node.Info{}, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	program := e.start.Program
+	program.Args = []string{"--genesis-json", e.origin.Genesis}
+	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})
+}
+
+func (e *exam) staleness(source string, info node.Info) string {
+	if age := e.Host.Now().Sub(info.HeadTime.Time); age > maxHeadAge {
+		return fmt.Sprintf("the newest block of %s is %s old", source, meter.FormatDuration(age))
+	}
+	return ""
+}

@@ -1,0 +1,211 @@
+package doctor
+
+import (
+	"context"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/manager"
+	"roundtable/security"
+)
+
+// skew is how far this clock is ahead of another: at least low, at most high.
+type skew struct{ low, high time.Duration }
+
+// overviewAge is how long a manager may reuse an overview, with a margin.
+const overviewAge = 100 * time.Millisecond
+
+// askCluster gets the cluster's status from the home's manager or, if none runs, from the first member that answers.
+func (e *exam) askCluster(ctx context.Context) {
+	servers, transport := []string{"unix://" + e.cfg.APISocket()}, http.RoundTripper(nil)
+	if !e.running {
+		servers, transport = e.otherAPIs(), e.memberTransport()
+		if transport == nil {
+			return
+		}
+	}
+	for _, server := range servers {
+		c, err := client.New(client.Config{
+			Servers: []string{server}, Transport: transport, Direct: true, Timeout: requestTimeout,
+		})
+		if err != nil {
+			continue
+		}
+		asked := e.Host.Now()
+		o, err := c.Overview(ctx)
+		if err != nil || o.Cluster != e.cfg.Cluster.Name && !e.running {
+			continue
+		}
+		e.cluster, e.manager = &o, c
+		if at, err := time.Parse(time.RFC3339, o.At); err == nil {
+			e.skew = skew{asked.Sub(at) - overviewAge, e.Host.Now().Sub(at)}
+		}
+		return
+	}
+}
+
+// otherAPIs returns the URLs of the other members. A member that never ran knows only their gossip addresses, and
+// assumes that their API has the same port as its own.
+func (e *exam) otherAPIs() (urls []string) {
+	saved := cluster.SavedAPIs(e.cfg.RaftDir())
+	delete(saved, e.cfg.Manager.ID)
+	if len(saved) > 0 {
+		return slices.Sorted(maps.Values(saved))
+	}
+	scheme, _, _ := strings.Cut(e.cfg.APIURL(), "://")
+	for _, gossip := range e.cfg.Manager.Join {
+		if host := hostOf(gossip); host != hostOf(e.cfg.GossipAddr()) {
+			urls = append(urls, scheme+"://"+net.JoinHostPort(host, portOf(e.cfg.Manager.API)))
+		}
+	}
+	return urls
+}
+
+// memberTransport shows this member's certificate, and accepts that of any member. It is nil without a certificate.
+func (e *exam) memberTransport() http.RoundTripper {
+	if e.cfg.Plain() {
+		return &http.Transport{DisableKeepAlives: true}
+	}
+	own, err := security.Open(security.Config{Files: manager.Files(e.cfg), Member: e.cfg.Manager.ID, Now: e.Host.Now})
+	if err != nil {
+		return nil
+	}
+	return own.Transport(func(string) (string, bool) { return "", true })
+}
+
+// self returns this member's status, if its manager runs and has reported it.
+func (e *exam) self() (wire.Member, bool) {
+	if e.running && e.cluster != nil {
+		for _, m := range e.cluster.Members {
+			if m.ID == e.cfg.Manager.ID {
+				return m, true
+			}
+		}
+	}
+	return wire.Member{}, false
+}
+
+func (e *exam) checkManager() {
+	l := e.about("manager", "")
+	switch self, known := e.self(); {
+	case known:
+		l.ok("%s runs in cluster %s, as %s", self.ID, e.cluster.Cluster, self.Role)
+	case e.running && e.cluster != nil:
+		l.warn("roundtable status", "%s runs, but is not a member of the cluster yet", e.cfg.Manager.ID)
+	case e.running:
+		l.warn("wait if it is starting or stopping; otherwise read its log", "it runs, but does not answer on %s",
+			e.cfg.APISocket())
+	default:
+		if err := manager.CheckRaftFolder(e.cfg); err != nil {
+			l.failWith(err, "see the permissions of "+e.cfg.RaftDir())
+			return
+		}
+		l.ok("%s is not running; its home lets it create, join or rejoin cluster %s", e.cfg.Manager.ID, e.cfg.Cluster.Name)
+	}
+}
+
+func (e *exam) checkCertificate() {
+	l, now := e.about("certificate", ""), e.Host.Now()
+	if e.cfg.Plain() || e.blocked(l, "tls.ca", "tls.cert", "tls.key") {
+		return
+	}
+	const fix = "see roundtable certificate show, and check the clock"
+	info, problem, err := security.Inspect(manager.Files(e.cfg), e.cfg.Manager.ID, now)
+	uncovered := slices.DeleteFunc(e.cfg.Hosts(), func(host string) bool {
+		return slices.ContainsFunc(info.Hosts, func(h string) bool {
+			return strings.EqualFold(h, host) || net.ParseIP(h) != nil && net.ParseIP(h).Equal(net.ParseIP(host))
+		})
+	})
+	switch {
+	case err != nil:
+		l.failWith(err, fix)
+	case problem != nil:
+		l.failWith(problem, fix)
+	case len(uncovered) > 0 && e.cfg.TLS.Renew:
+		l.warn("the running manager gets a new one from a member that has the CA's key",
+			"it is not valid for %s yet", strings.Join(uncovered, ", "))
+	case len(uncovered) > 0:
+		l.fail("issue a new one", "it is not valid for %s", strings.Join(uncovered, ", "))
+	default:
+		l.ok("valid until %s", view.Stamp(info.NotAfter))
+	}
+}
+
+// maxClockOffset is the offset at which a member becomes unfit.
+const maxClockOffset = chain.SlotMillis * time.Millisecond
+
+func (e *exam) checkClock() {
+	const fix = "run chrony or systemd-timesyncd (timedatectl set-ntp true); in a container, on its host"
+	l := e.about("clock", "")
+	switch synced, err := e.Host.Synced(); {
+	case err != nil:
+		l.unknown("the kernel does not say whether it is synchronized: %v", err)
+	case !synced:
+		l.warn(fix, "the kernel does not report it as synchronized")
+	default:
+		l.ok("the kernel reports it as synchronized")
+	}
+
+	l = e.about("clock offset", "")
+	self, known := e.self()
+	switch offset := time.Duration(self.ClockOffsetMs) * time.Millisecond; {
+	case known && e.alive() < 3:
+		l.unknown("it takes three live members to tell which clock is wrong")
+	case known && offset.Abs() > maxClockOffset:
+		l.fail(fix, "%s from the members' median; the limit is %s", millis(offset), millis(maxClockOffset))
+	case known:
+		l.ok("%d ms from the members' median (limit %s)", self.ClockOffsetMs, millis(maxClockOffset))
+	case e.running || e.skew == skew{}:
+		l.unknown("no other member answered")
+	case e.skew.low > maxClockOffset:
+		l.fail(fix, "at least %s ahead of %s", millis(e.skew.low), e.cluster.Member)
+	case e.skew.high < -maxClockOffset:
+		l.fail(fix, "at least %s behind %s", millis(-e.skew.high), e.cluster.Member)
+	case max(e.skew.high, -e.skew.low) > maxClockOffset:
+		l.unknown("%s answered too slowly to tell", e.cluster.Member)
+	default:
+		l.ok("within %s of %s (limit %s)", millis(max(e.skew.high, -e.skew.low)), e.cluster.Member, millis(maxClockOffset))
+	}
+}
+
+// alive counts the live members.
+func (e *exam) alive() (n int) {
+	for _, m := range e.cluster.Members {
+		if m.Alive {
+			n++
+		}
+	}
+	return n
+}
+
+// checkAlerts repeats the problems that the running manager knows.
+func (e *exam) checkAlerts() {
+	if !e.running || e.cluster == nil {
+		return
+	}
+	before := len(e.checks)
+	for _, a := range e.cluster.Alerts {
+		fix := a.Hint
+		if fix == "" {
+			fix = "see " + a.Link + " in the manual"
+		}
+		switch a.Severity {
+		case wire.Critical:
+			e.about("cluster", "").fail(fix, "%s", a.Text)
+		case wire.Warning:
+			e.about("cluster", "").warn(fix, "%s", a.Text)
+		}
+	}
+	if len(e.checks) == before {
+		e.about("cluster", "").ok("%d of %d members are alive, and status has no warning", e.alive(), len(e.cluster.Members))
+	}
+}

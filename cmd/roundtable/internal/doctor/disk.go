@@ -1,0 +1,100 @@
+package doctor
+
+import (
+	"context"
+	"math"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+const (
+	homeNeeds = 64 << 20 // bytes without which raft cannot save a snapshot for long
+	homeWants = 1 << 30
+	maxFsync  = 10 * time.Millisecond
+)
+
+func size(bytes uint64) string { return meter.FormatSize(int64(min(bytes, math.MaxInt64))) }
+
+func (e *exam) checkSpace() {
+	statfs := func(dir string, st *unix.Statfs_t) error { return e.Host.Statfs(existing(dir), st) }
+	l, home := e.about("disk space", ""), e.cfg.Manager.Home
+	var spaces []node.Space
+	if e.start != nil {
+		spaces = e.start.Spaces(statfs)
+	}
+	if e.cfg.HasNode() && len(spaces) == 0 {
+		l.unknown("the folders of nodeos' data are not known, or cannot be read")
+	}
+	var seen []string
+	for _, s := range spaces {
+		if slices.ContainsFunc(seen, func(dir string) bool { return node.SameDisk(dir, existing(s.Dir)) }) {
+			continue
+		}
+		seen = append(seen, existing(s.Dir))
+		e.checkNodeSpace(s)
+	}
+
+	var st unix.Statfs_t
+	err := statfs(home, &st)
+	shared := slices.ContainsFunc(seen, func(dir string) bool { return node.SameDisk(dir, existing(home)) })
+	switch free := st.Bavail * uint64(st.Bsize); {
+	case err != nil:
+		l.unknown("%s: %v", home, err)
+	case free < homeNeeds:
+		l.fail("free some space", "%s has %s free; a manager that cannot write its raft log stops", home, size(free))
+	case shared:
+	case free < homeWants:
+		l.warn("free some space", "%s has %s free; a manager should have %s", home, size(free), size(homeWants))
+	default:
+		l.ok("%s has %s free", home, size(free))
+	}
+}
+
+func (e *exam) checkNodeSpace(s node.Space) {
+	const fix = "free some space, or move node.data_dir to a larger disk"
+	l, layout := e.about("disk space", ""), e.start.Layout()
+	var state unix.Stat_t
+	if node.SameDisk(existing(s.Dir), existing(layout.Snapshots)) {
+		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // without a state, no copy needs room
+	}
+	switch copySize := uint64(state.Blocks) * 512; {
+	case s.Tight():
+		l.fail(fix, "%v", s)
+	case s.Free-s.Least < copySize:
+		l.warn(fix, "%v; snapshots and backups need up to %s more", s, size(copySize))
+	default:
+		l.ok("%s has %s free of %s (nodeos stops at %s)", s.Dir, size(s.Free), size(s.Size), size(s.Least))
+	}
+}
+
+// checkFsync measures the disk of the raft log. The median is judged, so that one stall does not condemn a disk.
+func (e *exam) checkFsync(ctx context.Context) {
+	const fix = "put the home on a local SSD that nothing else keeps busy"
+	l, dir := e.about("fsync", ""), existing(e.cfg.RaftDir())
+	if point, volatile := e.Host.Mount(dir); volatile && !e.cfg.Sandbox {
+		l.warn("put the home on a disk", "%s is in memory, so a reboot loses the raft log", point)
+		return
+	}
+	samples, err := e.Host.Fsync(ctx, dir)
+	if err != nil {
+		l.unknown("%v", err)
+		return
+	}
+	slices.Sort(samples)
+	median, slowest := samples[len(samples)/2], samples[len(samples)-1]
+	measured := "median " + millis(median) + ", slowest " + millis(slowest)
+	switch {
+	case median >= e.cfg.Raft.Heartbeat.D():
+		l.fail(fix, "%s in %s; that is longer than raft.heartbeat", measured, dir)
+	case median >= maxFsync:
+		l.warn(fix, "%s in %s; it should be below %s", measured, dir, maxFsync)
+	default:
+		l.ok("%s of %d writes (limit %d ms)", measured, len(samples), maxFsync.Milliseconds())
+	}
+}

@@ -1,0 +1,155 @@
+// Package doctor tests whether a host and a manager's home are fit to run, before the first start or beside a running
+// manager. Wherever the manager, init or attach has a check, it calls that one.
+//
+// It changes no file of the home and nothing in the cluster. Beside a running node it neither binds a port nor starts a
+// nodeos. Read this file first: Examine lists the checks in their order.
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/config"
+	"roundtable/manager"
+	"roundtable/manager/nodebackup"
+	"roundtable/manager/nodeupdate"
+	"roundtable/node"
+)
+
+// Options says what to examine.
+type Options struct {
+	Home     string       // absolute
+	ChainAPI *node.Client // stands in for the member's node while that is not in sync; may be nil
+	Host     Host
+	// Repository tests a backup repository and returns a Check without a name.
+	Repository func(ctx context.Context, name string, r config.Repository) Check
+}
+
+// requestTimeout limits one request to a manager, a node or a signer.
+const requestTimeout = 5 * time.Second
+
+// exam holds what the checks have found so far. Later checks build on earlier ones.
+type exam struct {
+	Options
+	checks []Check
+
+	cfg     *config.Config
+	invalid []string // the keys of config.toml that have a problem
+
+	running bool           // a manager runs in the home
+	cluster *wire.Overview // as this or another member sees it; nil if none answered
+	manager *client.Client // of the member that answered
+	skew    skew           // of this clock against that member's
+
+	start     *nodeupdate.Preview // nil if the node's configuration cannot be built
+	origin    nodebackup.Origin
+	originErr error    // why the node has no data to start from
+	tried     bool     // nodeos has started with that configuration
+	keys      []string // the signer's public keys
+	chain     chainView
+}
+
+// Examine runs all checks that apply to the member's role. After ctx has ended, the report is meaningless.
+func Examine(ctx context.Context, o Options) Report {
+	e := &exam{Options: o}
+	if e.checkConfig(); e.cfg == nil {
+		e.checkAccess([]string{o.Home}, []string{filepath.Join(o.Home, "config.toml")})
+		e.about("other checks", "").unknown("they need a config.toml that can be read")
+		return e.report()
+	}
+	e.running = manager.Runs(ctx, e.cfg)
+	e.askCluster(ctx)
+	e.checkManager()
+	var built error
+	if e.cfg.HasNode() {
+		built = e.previewStart()
+	}
+
+	e.checkCertificate()
+	e.checkPermissions()
+	e.checkService(ctx)
+	e.checkSpace()
+	e.checkFsync(ctx)
+	e.checkClock()
+	e.checkAddress()
+	e.checkPorts(ctx)
+	e.checkMembers(ctx)
+
+	if e.cfg.HasNode() {
+		e.checkNodeos(ctx, built)
+		e.checkOtherNodes()
+		e.checkChain(ctx)
+		defer e.chain.close()
+	}
+	if e.cfg.MaySign() {
+		e.checkSigner(ctx)
+		e.checkSigningKey(ctx)
+		e.checkFinalizer(ctx)
+	}
+	e.checkJobs(ctx)
+	e.checkLastResort(ctx)
+	e.checkRepositories(ctx)
+	e.checkAlerts()
+	return e.report()
+}
+
+// Validate reads a config.toml as a starting manager would, and checks the files that it names. The configuration is
+// nil if the file cannot be parsed. config.Problems lists what the error holds.
+func Validate(file string) (*config.Config, error) {
+	c, err := config.Load(file, os.Environ(), nil)
+	if err == nil {
+		err = errors.Join(c.Missing(), c.CheckReceivers())
+	}
+	return c, err
+}
+
+func (e *exam) checkConfig() {
+	file := filepath.Join(e.Home, "config.toml")
+	var err error
+	if e.cfg, err = Validate(file); err == nil {
+		e.about("config", "").ok("%s is valid", file)
+	}
+	for _, p := range config.Problems(err) {
+		e.invalid = append(e.invalid, p.Key)
+		detail := p.Message
+		if p.File != file || p.Key == "" {
+			detail = p.File + ": " + detail
+		}
+		if p.Value != "" {
+			detail = fmt.Sprintf("%s (it is %s)", detail, p.Value)
+		}
+		e.about("config", p.Key).fail(p.Hint, "%s", detail)
+	}
+}
+
+// blocked reports a check as not made if one of the keys that it needs has a problem.
+func (e *exam) blocked(l line, keys ...string) bool {
+	i := slices.IndexFunc(keys, func(key string) bool { return slices.Contains(e.invalid, key) })
+	if i >= 0 {
+		l.unknown("it needs a valid %s", keys[i])
+	}
+	return i >= 0
+}
+
+func (e *exam) checkRepositories(ctx context.Context) {
+	if !e.cfg.HasNode() {
+		return
+	}
+	for _, name := range e.cfg.Backup.RepositoryNames() {
+		c := e.Repository(ctx, name, e.cfg.Backup.Repositories[name])
+		e.about("repository", name).add(c.Status, c.Fix, "%s", c.Detail)
+	}
+	if len(e.cfg.Backup.Repositories) == 0 {
+		e.about("repository", "").unknown("none is configured, so this member can neither make nor restore a backup")
+	}
+	if e.cfg.Manager.Reader {
+		e.about("reader store", "").unknown("test it with: roundtable reader check")
+	}
+}

@@ -1,0 +1,187 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// writes returns the folders that the manager and its node write to. They need not exist yet.
+func (e *exam) writes() []string {
+	c := e.cfg
+	dirs := []string{c.Manager.Home, c.RaftDir()}
+	if c.HasNode() {
+		dirs = append(dirs, c.Node.ConfigDir, c.Node.DataDir)
+	}
+	if e.start != nil {
+		l := e.start.Layout()
+		dirs = append(dirs, l.Blocks, l.State, l.Snapshots, l.Finalizers)
+	}
+	return dirs
+}
+
+// reads returns the files that config.toml names and that must be visible to the manager.
+func (e *exam) reads() []string {
+	c := e.cfg
+	files := []string{
+		c.TLS.CA, c.TLS.Cert, c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Jobs.Dir,
+		c.Notify.OnEvent, c.Notify.WebhookFile, c.Upgrade.Hook, c.Node.ConfigTemplate, e.origin.File,
+	}
+	if c.MaySign() && c.Signer.Kind == "keosd" {
+		files = append(files, localPath(c.Signer.URL, "unix"))
+	} else if c.MaySign() {
+		files = append(files, c.Signer.KeyFile)
+	}
+	if e.start != nil {
+		program, _ := exec.LookPath(e.start.Program.Path) // a missing one is reported elsewhere
+		files = append(files, program)
+	}
+	for _, name := range c.Backup.RepositoryNames() {
+		files = append(files, c.Backup.Repositories[name].EnvFile, c.Backup.Repositories[name].EncryptionKeyFile)
+	}
+	return slices.DeleteFunc(files, func(file string) bool { return file == "" })
+}
+
+// localPath returns the path of a URL with the given scheme, and "" for any other.
+func localPath(address, scheme string) string {
+	if u, err := url.Parse(address); err == nil && u.Scheme == scheme {
+		return u.Path
+	}
+	return ""
+}
+
+// existing returns a path or, if it does not exist, the folder in which it would be created.
+func existing(path string) string {
+	for {
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(path) == path {
+			return path
+		}
+		path = filepath.Dir(path)
+	}
+}
+
+// userName returns the name of the user that the checks run as.
+func userName() string {
+	id := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(id); err == nil {
+		return u.Username
+	}
+	return id
+}
+
+// checkPermissions finds what a copy as root left behind. config.toml's own checks cover the files that it names.
+func (e *exam) checkPermissions() {
+	writes := e.writes()
+	inner := []string{e.cfg.RaftDir()}
+	if e.start != nil {
+		l := e.start.Layout()
+		inner = append(inner, e.cfg.Node.ConfigDir, l.Blocks, filepath.Join(l.Blocks, "reversible"), l.State, l.Finalizers)
+	}
+	for _, dir := range inner {
+		entries, _ := os.ReadDir(dir) // a missing folder has none, and a closed one is reported itself
+		for _, entry := range entries {
+			if entry.Name() != "lost+found" {
+				writes = append(writes, filepath.Join(dir, entry.Name()))
+			}
+		}
+	}
+	e.checkAccess(writes, nil)
+	if err := e.cfg.OpenVolume(); err != nil {
+		e.about("permissions", "").warn("on a host with other users: chmod go-w "+e.cfg.Manager.Home, "%v", err)
+	}
+}
+
+func (e *exam) checkAccess(writes, reads []string) {
+	l, who := e.about("permissions", ""), userName()
+	var denied []string
+	var first string
+	try := func(verb string, mode uint32, paths []string) {
+		for _, path := range paths {
+			path = existing(path)
+			err := e.Host.Access(path, mode)
+			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) { // nodeos renames files
+				continue
+			}
+			if denied = append(denied, path); first == "" {
+				first = fmt.Sprintf("user %s cannot %s %s: %v", who, verb, path, err)
+			}
+		}
+	}
+	try("write to", unix.R_OK|unix.W_OK, writes)
+	try("read", unix.R_OK, reads)
+	if len(denied) > 1 {
+		first += fmt.Sprintf(" (and %d more)", len(denied)-1)
+	}
+	switch {
+	case len(denied) > 0:
+		l.fail(e.accessFix(who, denied), "%s", first)
+	case e.cfg != nil:
+		l.ok("user %s can write to the manager's folders", who)
+	}
+}
+
+// accessFix returns the command that gives the denied paths to a user. It never names a folder above ours.
+func (e *exam) accessFix(who string, denied []string) string {
+	if e.cfg == nil {
+		return "run this as the manager's user, who must own " + e.Home + " and the files in it"
+	}
+	var dirs []string
+	for _, dir := range e.writes() {
+		covers := func(path string) bool { return within(path, dir) || within(dir, path) }
+		if slices.ContainsFunc(denied, covers) && !slices.ContainsFunc(dirs, func(d string) bool { return within(dir, d) }) {
+			dirs = append(dirs, dir)
+		}
+	}
+	list := strings.Join(dirs, " ")
+	return fmt.Sprintf("mkdir -p %s && chown -R %s: %[1]s", list, who)
+}
+
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+// checkService compares the paths with the sandbox of roundtable.service, in which these checks do not run.
+func (e *exam) checkService(ctx context.Context) {
+	l := e.about("service", "")
+	unit, err := e.Host.Unit(ctx)
+	if err != nil {
+		l.unknown("systemctl show roundtable.service: %v", err)
+		return
+	}
+	if !unit.Runs(e.cfg.Manager.Home) {
+		return
+	}
+	before := len(e.checks)
+	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
+		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, e.cfg.Manager.Home),
+			"it runs as user %s, but these checks ran as %s", u, userName())
+	}
+	writes := e.writes()
+	for _, name := range e.cfg.Backup.RepositoryNames() {
+		if dir := localPath(e.cfg.Backup.Repositories[name].URL, "file"); dir != "" {
+			writes = append(writes, dir)
+		}
+	}
+	var denied []string
+	for i, path := range append(writes, e.reads()...) {
+		if slices.ContainsFunc(denied, func(dir string) bool { return within(path, dir) }) {
+			continue
+		}
+		if err := unit.Denies(path, i < len(writes)); err != nil {
+			denied = append(denied, path)
+			l.failWith(err, "")
+		}
+	}
+	if len(e.checks) == before {
+		l.ok("the sandbox of roundtable.service allows the paths in config.toml")
+	}
+}

@@ -1,0 +1,128 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/attach"
+	"roundtable/clock"
+	"roundtable/cluster"
+	"roundtable/node"
+	"roundtable/node/running"
+)
+
+// Host is how the checks measure the machine. Tests replace what they cannot control.
+type Host struct {
+	Now    func() time.Time
+	Synced func() (bool, error)
+	Statfs func(dir string, st *unix.Statfs_t) error
+	Access func(path string, mode uint32) error
+	// Fsync returns how long each of several synced writes in a folder took.
+	Fsync func(ctx context.Context, dir string) ([]time.Duration, error)
+	// Connect returns how long a TCP connection took to be accepted or refused.
+	Connect    func(ctx context.Context, address string) (time.Duration, error)
+	Advertised func(bind, advertise string) (ip, note string, err error)
+	// Unit returns roundtable.service; nil without systemd.
+	Unit  func(ctx context.Context) (attach.Unit, error)
+	Nodes func() (all []running.Node, hidden int, err error)
+	Mount func(path string) (point string, volatile bool)
+
+	// These start a nodeos.
+	CheckGate func(ctx context.Context, p node.Program) error
+	Rehearse  func(r attach.Rehearsal, ctx context.Context) error
+	Trial     func(ctx context.Context, c node.TrialConfig) (node.Info, error)
+}
+
+// ThisHost returns the Host of the local machine.
+func ThisHost() Host {
+	return Host{
+		Now: time.Now, Synced: clock.Synchronised, Statfs: unix.Statfs, Access: unix.Access, Fsync: timeFsyncs,
+		Connect: timeConnect, Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
+		Mount: running.Proc("/proc").Mount, CheckGate: node.CheckGateOf, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
+	}
+}
+
+const (
+	fsyncSamples = 20
+	fsyncBudget  = time.Second      // after which no further write begins
+	fsyncTimeout = 10 * time.Second // for a disk that hangs
+)
+
+// timeFsyncs rewrites one page of an unlinked file, as raft does in its log. That is too little to delay raft itself.
+func timeFsyncs(ctx context.Context, dir string) ([]time.Duration, error) {
+	type result struct {
+		samples []time.Duration
+		err     error
+	}
+	done := make(chan result, 1)
+	go func() { // a write cannot be interrupted, so this may outlive the call
+		samples, err := writePages(dir)
+		done <- result{samples, err}
+	}()
+	select {
+	case r := <-done:
+		return r.samples, r.err
+	case <-time.After(fsyncTimeout):
+		return []time.Duration{fsyncTimeout}, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func writePages(dir string) (samples []time.Duration, err error) {
+	f, err := os.CreateTemp(dir, ".doctor-")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, err
+	}
+	page := make([]byte, 4096)
+	for began := time.Now(); len(samples) == 0 || len(samples) < fsyncSamples && time.Since(began) < fsyncBudget; {
+		page[0]++
+		at := time.Now()
+		if _, err := f.WriteAt(page, 0); err != nil {
+			return nil, err
+		}
+		if err := f.Sync(); err != nil {
+			return nil, err
+		}
+		samples = append(samples, time.Since(at))
+	}
+	return samples, nil
+}
+
+const connectTimeout = 3 * time.Second
+
+// timeConnect measures one round trip, without the time to resolve a name.
+func timeConnect(ctx context.Context, address string) (time.Duration, error) {
+	var began time.Time
+	dialer := net.Dialer{Timeout: connectTimeout, FallbackDelay: -1, Control: func(string, string, syscall.RawConn) error {
+		began = time.Now()
+		return nil
+	}}
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	took := time.Since(began)
+	if err == nil {
+		conn.Close()
+	}
+	return took, err
+}
+
+func showUnit(ctx context.Context) (attach.Unit, error) {
+	if _, err := os.Stat("/run/systemd/system"); errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	shown, err := exec.CommandContext(ctx, "systemctl", "show", "roundtable.service").Output()
+	return attach.ParseUnit(string(shown)), err
+}

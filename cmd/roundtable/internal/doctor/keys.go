@@ -1,0 +1,166 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"roundtable/attach"
+	"roundtable/cluster/control"
+	"roundtable/manager/localnode"
+	"roundtable/node"
+	"roundtable/node/gate"
+)
+
+// checkSigner reads the signer's public keys. It asks for no signature.
+func (e *exam) checkSigner(ctx context.Context) {
+	l, s := e.about("signer", ""), e.cfg.Signer
+	if e.blocked(l, "signer.kind", "signer.key_file", "signer.url") {
+		return
+	}
+	if s.Kind == "keosd" {
+		keosd, err := gate.NewKeosdSigner(ctx, s.URL, requestTimeout)
+		if err != nil {
+			l.failWith(err, "start keosd, unlock its wallet, and check signer.url")
+			return
+		}
+		e.keys = keosd.Keys()
+		l.ok("keosd has %s", strings.Join(e.keys, ", "))
+		return
+	}
+	file, err := gate.NewFileSigner(s.KeyFile)
+	if err != nil {
+		l.failWith(err, "put the producer's private key into "+s.KeyFile)
+		return
+	}
+	e.keys = file.Keys()
+	l.ok("%s has the private key of %s", s.KeyFile, strings.Join(e.keys, ", "))
+}
+
+// checkSigningKey compares the signer's keys with those that the chain has for each producer.
+func (e *exam) checkSigningKey(ctx context.Context) {
+	l, accounts := e.about("signing key", ""), e.cfg.Node.Producers
+	if e.cluster != nil && len(e.cluster.Producers) > 0 && !slices.ContainsFunc(accounts, func(name string) bool {
+		return slices.Contains(e.cluster.Producers, name)
+	}) {
+		l.fail("correct cluster.producers", "this member signs for %s, but the cluster for %s",
+			strings.Join(accounts, ", "), strings.Join(e.cluster.Producers, ", "))
+		return
+	}
+	if len(e.keys) == 0 {
+		l.unknown("the signer has no keys to compare")
+		return
+	}
+	if e.chain.api == nil {
+		l.unknown("%s", e.chain.unusable())
+		return
+	}
+	schedules, err := e.chain.api.Schedule(ctx)
+	if err != nil {
+		l.unknown("%v", err)
+		return
+	}
+	for _, account := range accounts {
+		e.checkAccount(ctx, account, schedules)
+	}
+}
+
+func (e *exam) checkAccount(ctx context.Context, account string, schedules node.Schedules) {
+	const fix = "give the signer that private key, or register the key that it has (regproducer)"
+	l := e.about("signing key", account)
+	var registered []node.Producer
+	registration, found, unread := e.chain.api.Registration(ctx, account)
+	if found {
+		registered = append(registered, registration)
+	}
+	switch wrong := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {
+	case wrong != nil && e.chain.stale != "": // the node may be catching up, or the chain may have stopped for this reason
+		l.warn(fix, "%v; but %s", wrong, e.chain.stale)
+	case wrong != nil:
+		l.fail(fix, "%v", wrong)
+	case e.chain.stale != "":
+		l.unknown("%s", e.chain.stale)
+	case unread != nil:
+		l.unknown("its registration cannot be read: %v", unread)
+	case slices.Contains(schedules.Active.Names(), account):
+		l.ok("the signer has its key in schedule %d", schedules.Active.Version)
+	case found:
+		l.ok("the signer has its registered key; it is not in the active schedule")
+	default:
+		l.warn("correct cluster.producers, or register the account (regproducer)",
+			"it is neither in the active schedule nor a registered producer")
+	}
+}
+
+func (e *exam) checkFinalizer(ctx context.Context) {
+	var keys []string
+	if e.start != nil {
+		keys = e.start.BLSKeys
+	}
+	if len(keys) > 0 {
+		e.checkFinalizerKeys()
+	}
+	l, c := e.about("finalizer", ""), e.cfg.Finalizer
+	if c.KeyFile == "" || e.blocked(l, "finalizer.key_file", "finalizer.account", "finalizer.permission") {
+		return
+	}
+	const fix = "see Finalizer keys in operate.md"
+	finalizer, err := localnode.OpenFinalizer(c, e.chain.api)
+	checker, _ := finalizer.(control.FinalizerChecker)
+	switch {
+	case err != nil:
+		l.failWith(err, fix)
+		return
+	case e.start == nil:
+		l.unknown("it needs a valid configuration of nodeos")
+		return
+	case len(keys) == 0:
+		l.warn("add a signature-provider with its own BLS key to node.config_template",
+			"[finalizer] is set, but this node has no finalizer key, so it cannot take over the votes")
+		return
+	case e.chain.unusable() != "":
+		l.unknown("%s", e.chain.unusable())
+		return
+	}
+	var unregistered []string
+	var problem string
+	if e.chain.own {
+		unregistered, problem, err = checker.Check(ctx, keys)
+	} else {
+		unregistered, problem, err = localnode.CheckFinalizerAt(ctx, e.chain.api, c, keys)
+	}
+	switch permission := c.Account + "@" + c.Permission; {
+	case problem != "":
+		l.fail(fix, "%s", problem)
+	case len(unregistered) > 0:
+		l.fail("register it with regfinkey", "%s is not registered for %s", unregistered[0], c.Account)
+	case err != nil:
+		l.unknown("%v", err)
+	case e.chain.own:
+		l.ok("%s can activate this node's registered key", permission)
+	default:
+		l.unknown("finalizer.key_file has the key of %s, but only this member's node can try actfinkey", permission)
+	}
+}
+
+// checkFinalizerKeys makes sure that no other member votes with a key of this one.
+func (e *exam) checkFinalizerKeys() {
+	l := e.about("finalizer key", "")
+	if e.cluster == nil {
+		l.unknown("no other member answered, and none may have the same BLS key")
+		return
+	}
+	others := map[string]string{}
+	for member, keys := range e.cluster.FinalizerKeys {
+		for _, key := range keys {
+			if member != e.cfg.Manager.ID {
+				others[key] = member
+			}
+		}
+	}
+	if err := e.start.CheckFinalizerKeys(others); err != nil {
+		l.failWith(err, "")
+		return
+	}
+	l.ok("no other member has reported %.24s...", e.start.BLSKeys[0])
+}

@@ -1,0 +1,177 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/config"
+)
+
+// roundTripSamples is the number of connections to a port, of which the fastest counts.
+const roundTripSamples = 3
+
+// peer is another member, and what connecting to it has shown.
+type peer struct {
+	name   string
+	status *wire.Member // nil if only manager.join names it
+	ports  []*probe
+}
+
+// probe is one TCP port of a peer.
+type probe struct {
+	use, address string
+	assumed      bool // the peer may use another port
+	rtt          time.Duration
+	err          error
+}
+
+// refused reports that the host answered, but nothing listens on the port.
+func (p *probe) refused() bool { return errors.Is(p.err, syscall.ECONNREFUSED) }
+
+func (p *probe) run(ctx context.Context, h Host) {
+	for i := range roundTripSamples {
+		var took time.Duration
+		if took, p.err = h.Connect(ctx, p.address); p.err != nil && !p.refused() {
+			return
+		}
+		if i == 0 || took < p.rtt {
+			p.rtt = took
+		}
+	}
+}
+
+// peers lists the other members from the cluster's status, and those that only manager.join names.
+func (e *exam) peers() (all []peer) {
+	var members []wire.Member
+	if e.cluster != nil {
+		members = e.cluster.Members
+	}
+	known := map[string]int{} // indexes by host
+	for _, m := range members {
+		api, err := url.Parse(m.API)
+		if m.ID == e.cfg.Manager.ID || m.Raft == "" || err != nil {
+			continue
+		}
+		p := peer{m.ID, &m, []*probe{{use: "raft", address: m.Raft}, {use: "API", address: api.Host}}}
+		if e.cfg.HasNode() && m.Node == "running" && m.P2P != "" {
+			p.ports = append(p.ports, &probe{use: "p2p", address: m.P2P})
+		}
+		if _, shared := known[hostOf(m.Raft)]; shared {
+			known[hostOf(m.Raft)] = -1
+		} else {
+			known[hostOf(m.Raft)] = len(all)
+		}
+		all = append(all, p)
+	}
+	own := hostOf(e.cfg.GossipAddr())
+	for _, address := range e.cfg.Manager.Join {
+		gossip, host := &probe{use: "gossip", address: address}, hostOf(address)
+		switch i, ok := known[host]; {
+		case address == e.cfg.GossipAddr() || host == "":
+		case ok && i >= 0 && host != own:
+			all[i].ports = append(all[i].ports, gossip)
+		case len(known) > 0 && e.running: // gossip has found the members, so the list no longer matters
+		case host == own || len(known) > 0:
+			all = append(all, peer{name: address, ports: []*probe{gossip}})
+		default:
+			all = append(all, peer{name: host, ports: []*probe{
+				gossip,
+				{use: "raft", address: net.JoinHostPort(host, portOf(e.cfg.Manager.Raft)), assumed: true},
+				{use: "API", address: net.JoinHostPort(host, portOf(e.cfg.Manager.API)), assumed: true},
+			}})
+		}
+	}
+	return all
+}
+
+func (e *exam) checkMembers(ctx context.Context) {
+	peers := e.peers()
+	if len(peers) == 0 {
+		e.about("member", "").unknown("no other member is known yet")
+	}
+	var wg sync.WaitGroup
+	for _, p := range peers {
+		for _, port := range p.ports {
+			wg.Go(func() { port.run(ctx, e.Host) })
+		}
+	}
+	wg.Wait()
+	for _, p := range peers {
+		l := e.about("member", p.name)
+		if rtt, reached := p.checkReached(l); reached && e.checkRoundTrip(l, rtt) {
+			e.checkListening(l, p, rtt)
+		}
+	}
+}
+
+// checkReached reports a port from which no answer came. Otherwise it returns the round trip.
+func (p peer) checkReached(l line) (rtt time.Duration, reached bool) {
+	rtt = p.ports[0].rtt
+	for _, port := range p.ports {
+		if port.err == nil || port.refused() {
+			rtt = min(rtt, port.rtt)
+			continue
+		}
+		result, fix := Failed, "check that the host is up, and that firewalls allow this port from here"
+		if _, ok := errors.AsType[*net.DNSError](port.err); ok {
+			fix = "correct the name, the DNS or /etc/hosts"
+		} else if port.assumed {
+			result, fix = Warning, fix+", unless that member uses another one"
+		}
+		l.add(result, fix, "its %s port %s cannot be reached: %v", port.use, port.address, port.err)
+		return 0, false
+	}
+	return rtt, true
+}
+
+func (e *exam) checkRoundTrip(l line, rtt time.Duration) bool {
+	needed := status.HeartbeatNeeded(rtt, e.cfg.Raft.Heartbeat.D())
+	if needed == 0 {
+		return true
+	}
+	raft := config.Raft{Heartbeat: config.Duration(needed), Election: config.Duration(needed)}
+	l.fail(fmt.Sprintf("choose closer hosts, or set raft.heartbeat and raft.election to %s and lease.slots to %d on every "+
+		"member", needed, raft.MinSlots()),
+		"the round trip takes %s, too long to keep a raft leader with raft.heartbeat = %s", millis(rtt), e.cfg.Raft.Heartbeat)
+	return false
+}
+
+// checkListening judges a peer whose host answers in time.
+func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
+	var open []string
+	for _, port := range p.ports {
+		if port.err == nil {
+			open = append(open, port.use)
+		}
+	}
+	closed := slices.IndexFunc(p.ports, func(port *probe) bool { return port.refused() && !port.assumed })
+	alive := p.status != nil && p.status.Alive
+	reached := "round trip " + millis(rtt) + "; reached over TCP: " + strings.Join(open, ", ")
+	switch {
+	case closed >= 0 && alive:
+		l.fail("check its listen addresses and manager.advertise, and the firewalls", "it is alive, but its %s port %s "+
+			"refuses connections", p.ports[closed].use, p.ports[closed].address)
+	case closed >= 0 && p.status != nil:
+		l.warn("start its manager", "nothing listens on %s (round trip %s)", p.ports[closed].address, millis(rtt))
+	case closed >= 0:
+		l.unknown("%s refuses connections, as it does before its manager starts (round trip %s)",
+			p.ports[closed].address, millis(rtt))
+	case !e.running || p.status == nil:
+		l.ok("%s (UDP shows only once this manager runs)", reached)
+	case !alive || p.status.RTTMs == 0:
+		l.warn("allow its gossip port for UDP too, in both directions; after a start, wait a few seconds",
+			"%s; but it has answered no gossip ping over UDP", reached)
+	default:
+		l.ok("%s; over UDP: gossip", reached)
+	}
+}

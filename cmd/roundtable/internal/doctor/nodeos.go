@@ -1,0 +1,211 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/attach"
+	"roundtable/manager/nodebackup"
+	"roundtable/manager/nodeupdate"
+	"roundtable/node"
+)
+
+// previewStart builds the node's configuration and finds its data. checkNodeos reports the error.
+func (e *exam) previewStart() error {
+	start, err := nodeupdate.PreviewStart(e.cfg)
+	if err != nil {
+		return err
+	}
+	e.start = &start
+	e.origin, e.originErr = nodebackup.PreviewOrigin(e.cfg, start.Setup)
+	return nil
+}
+
+// nodeIsDown reports whether this member is known to have no nodeos process.
+func (e *exam) nodeIsDown() bool {
+	self, _ := e.self()
+	return !e.running || slices.Contains([]string{"stopped", "backoff", "failed"}, self.Node)
+}
+
+func (e *exam) checkNodeos(ctx context.Context, built error) {
+	program, settings := e.about("nodeos", ""), e.about("nodeos config", "")
+	switch {
+	case errors.Is(built, nodeupdate.ErrNoPreview):
+		settings.unknown("%v", built)
+	case built != nil && !e.blocked(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
+		settings.failWith(built, "correct node.config_template, or the file that is named")
+	}
+	switch {
+	case !e.nodeIsDown():
+		e.checkRunningNodeos(program, settings)
+	case e.start == nil:
+		program.unknown("it needs a valid configuration")
+	case e.mayRun(program) && e.checkProgram(ctx, program):
+		e.rehearse(ctx, settings)
+	default:
+		settings.unknown("it needs a nodeos that works")
+	}
+	e.checkData()
+}
+
+// mayRun refuses a program that is missing, or that another user could have replaced.
+func (e *exam) mayRun(l line) bool {
+	if e.blocked(l, "node.path", "manager.home", "node.config_template") {
+		return false
+	}
+	if slices.Contains(e.invalid, "") {
+		l.unknown("other users may change config.toml")
+		return false
+	}
+	if err := e.cfg.CheckProgram(e.start.Program.Path); err != nil && strings.Contains(e.start.Program.Path, "/") {
+		l.failWith(err, "")
+		return false
+	}
+	return true
+}
+
+// checkRunningNodeos makes no trial run, which would take CPU time from a node that may be signing.
+func (e *exam) checkRunningNodeos(program, settings line) {
+	self, _ := e.self()
+	switch {
+	case self.Node != "running":
+		program.unknown("the node is starting or stopping, or its manager does not answer")
+	case !e.cfg.MaySign():
+		program.ok("%s is running", self.NodeVersion)
+	case self.Fit:
+		program.ok("%s is running, and the member is fit to sign", self.NodeVersion)
+	default:
+		program.warn("roundtable members show "+self.ID, "%s is running, but the member is not fit: %s",
+			self.NodeVersion, self.Reason)
+	}
+	switch {
+	case e.start == nil:
+	case self.Node != "running" || self.Home == nil:
+		settings.unknown("nodeos has not started with it yet")
+	case self.Home.Offers != "" || self.Home.Config != self.Home.RunsConfig:
+		settings.unknown("a change waits for its rollout, which tries it on a standby first")
+	default:
+		settings.ok("the node runs with it")
+	}
+}
+
+// checkProgram reports whether nodeos runs on this host.
+func (e *exam) checkProgram(ctx context.Context, l line) bool {
+	p := e.start.Program
+	name := p.Path
+	// ReadVersion fails for a build without a version, and for one that needs node.env. The trials decide.
+	version, versionErr := node.ReadVersion(ctx, p.Path)
+	if versionErr == nil {
+		name += " " + version.String()
+	}
+	if !e.cfg.MaySign() {
+		if versionErr != nil {
+			l.unknown("%v", versionErr)
+		} else {
+			l.ok("%s", name)
+		}
+		return true
+	}
+	const fix = "install a supported nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
+	switch err := e.Host.CheckGate(ctx, p); {
+	case err == nil:
+		l.ok("%s works with the signing gate", name)
+	case errors.Is(err, node.ErrGateUnsupported):
+		l.fail(fix, "%s: %v", name, err)
+	case versionErr != nil:
+		l.fail(fix, "%v", err)
+		return false
+	default:
+		l.unknown("%s: %v", name, err)
+	}
+	return true
+}
+
+func (e *exam) rehearse(ctx context.Context, l line) {
+	r := attach.Rehearsal{Program: e.start.Program, Template: e.start.Template, DataDir: e.start.DataDir}
+	r.Program.Args = e.origin.Args
+	if e.cfg.MaySign() {
+		r.Producers = e.cfg.Node.Producers
+	} else {
+		r.Template = node.WithoutDeepMind(r.Template)
+	}
+	err := e.Host.Rehearse(r, ctx)
+	_, refused := errors.AsType[*attach.Problem](err)
+	switch e.tried = err == nil; {
+	case refused:
+		l.failWith(err, "")
+	case err != nil:
+		l.unknown("trial run of nodeos: %v", err)
+	case len(e.start.Notes) > 0:
+		l.ok("nodeos starts with it on an empty chain; overridden: %s", strings.Join(e.start.Notes, "; "))
+	default:
+		l.ok("nodeos starts with it on an empty chain")
+	}
+}
+
+// checkData finds out whether the node has a chain to start from.
+func (e *exam) checkData() {
+	l, o := e.about("chain data", ""), e.origin
+	if e.start == nil {
+		l.unknown("it needs a valid configuration of nodeos")
+		return
+	}
+	once := slices.DeleteFunc(slices.Clone(o.OneOffs), func(name string) bool { return name == "--genesis-json" })
+	if len(once) > 0 {
+		e.about("nodeos config", "").warn("remove it; [bootstrap] names what a node begins with",
+			"node.args has %s, which is meant for a single start", strings.Join(once, " and "))
+	}
+	self, _ := e.self()
+	if self.Node == "running" {
+		l.ok("the node is at block %d, with %d peers", self.Head.Num, self.Peers)
+		return
+	}
+	if !e.nodeIsDown() {
+		l.unknown("the node is starting or stopping, or its manager does not answer")
+		return
+	}
+	switch user := e.start.InUse(); {
+	case user != "":
+		l.fail("stop that nodeos, or bring it into the cluster with roundtable attach", "%s", user)
+	case e.originErr != nil:
+		l.fail(fmt.Sprintf("name a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
+			"state into %s", e.start.DataDir), "%v", e.originErr)
+	case o.Dirty:
+		l.warn("if it is a copy, stop the source cleanly and copy it again; otherwise the manager tries to recover it",
+			"%s was not closed cleanly", o.Text)
+	case o.Unseen:
+		l.unknown("the node will start from %s, which the manager fetches", o.Text)
+	default:
+		l.ok("the node will start from %s", o.Text)
+	}
+	if e.running {
+		e.about("node", "").warn("roundtable members show "+self.ID, "its state is %s: %s", self.Node, self.Reason)
+	}
+}
+
+// checkOtherNodes looks for a nodeos on this host that could produce for our accounts outside of the lease.
+func (e *exam) checkOtherNodes() {
+	l := e.about("other nodeos", "")
+	all, hidden, err := e.Host.Nodes()
+	before := len(e.checks)
+	for _, n := range all {
+		names := n.All("producer-name")
+		i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(e.cfg.Cluster.Producers, name) })
+		if i >= 0 && !n.Managed {
+			l.warn("before the cluster takes over, stop it; or bring it into the cluster with roundtable attach",
+				"process %d on this host is set up to produce for %s", n.PID, names[i])
+		}
+	}
+	switch {
+	case len(e.checks) > before:
+	case err != nil:
+		l.unknown("%v", err)
+	case hidden > 0:
+		l.unknown("a nodeos of another user runs on this host, and may produce for the same account")
+	default:
+		l.ok("none on this host is set up to produce for %s", strings.Join(e.cfg.Cluster.Producers, ", "))
+	}
+}

@@ -1,0 +1,147 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+
+	"roundtable/node/options"
+)
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// checkAddress finds out whether other machines could reach the address that this member gives them.
+func (e *exam) checkAddress() {
+	l, m := e.about("address", ""), e.cfg.Manager
+	if e.blocked(l, "manager.advertise", "manager.api", "manager.raft", "manager.gossip") {
+		return
+	}
+	const fix = "set manager.advertise to the address at which the other members reach this host, or correct /etc/hosts"
+	ip, note, err := e.Host.Advertised(m.Gossip, e.cfg.GossipAddr())
+	remote := slices.IndexFunc(m.Join, func(address string) bool {
+		return net.ParseIP(hostOf(address)) != nil && !isLoopback(hostOf(address))
+	})
+	private := slices.IndexFunc(e.listeners()[:3], func(p listener) bool { return isLoopback(hostOf(p.address)) })
+	switch {
+	case err != nil:
+		l.failWith(err, fix)
+	case note != "":
+		l.warn(fix, "%s; gossip falls back to %s", note, ip)
+	case isLoopback(ip) && remote >= 0:
+		l.fail(fix, "this member advertises %s, which %s cannot reach", ip, hostOf(m.Join[remote]))
+	case !isLoopback(ip) && private >= 0:
+		l.fail("listen on 0.0.0.0", "this member advertises %s, but %s listens on loopback only", ip, e.listeners()[private].key)
+	case ip == hostOf(e.cfg.GossipAddr()):
+		l.ok("this member advertises %s", ip)
+	default:
+		l.ok("this member advertises %s, which is %s", hostOf(e.cfg.GossipAddr()), ip)
+	}
+}
+
+// listener is an address that config.toml has this member listen on.
+type listener struct {
+	key, address string
+	ofNode       bool // nodeos opens it
+}
+
+// listeners begins with the three that the other managers use.
+func (e *exam) listeners() []listener {
+	c := e.cfg
+	all := []listener{
+		{key: "manager.gossip", address: c.Manager.Gossip}, {key: "manager.raft", address: c.Manager.Raft},
+		{key: "manager.api", address: c.Manager.API},
+	}
+	if c.Manager.AgentCheck != "" {
+		all = append(all, listener{key: "manager.agent_check", address: c.Manager.AgentCheck})
+	}
+	if c.PublicAPI.Listen != "" {
+		all = append(all, listener{key: "public_api.listen", address: c.PublicAPI.Listen})
+	}
+	if c.Manager.Reader {
+		all = append(all, listener{key: "reader.listen", address: c.Reader.Listen})
+	}
+	if c.HasNode() {
+		all = append(all, listener{"node.http", c.Node.HTTP, true}, listener{"node.p2p", options.HostPort(c.Node.P2P), true})
+	}
+	return all
+}
+
+func (e *exam) checkPorts(ctx context.Context) {
+	var good []string
+	for _, p := range e.listeners() {
+		l := e.about("ports", p.key)
+		if e.blocked(l, p.key) {
+			continue
+		}
+		if e.running && e.checkOpen(ctx, l, p) || !e.running && checkFree(ctx, l, p) {
+			good = append(good, portOf(p.address))
+		}
+	}
+	switch l := e.about("ports", ""); {
+	case len(good) == 0:
+	case e.running:
+		l.ok("%s: open, as they should be while the manager runs", strings.Join(good, ", "))
+	default:
+		l.ok("%s: free", strings.Join(good, ", "))
+	}
+}
+
+// checkFree binds an address for a moment.
+func checkFree(ctx context.Context, l line, p listener) bool {
+	var network net.ListenConfig
+	tcp, err := network.Listen(ctx, "tcp", p.address)
+	if err == nil {
+		tcp.Close()
+	}
+	if err == nil && p.key == "manager.gossip" {
+		var udp net.PacketConn
+		if udp, err = network.ListenPacket(ctx, "udp", p.address); err == nil {
+			_ = udp.Close() // nothing was sent
+		}
+	}
+	switch {
+	case err == nil:
+	case errors.Is(err, syscall.EADDRINUSE):
+		l.fail(takenFix(p), "%s is in use by another program", p.address)
+	case errors.Is(err, syscall.EACCES):
+		l.warn("choose a port above 1023, unless the service has CAP_NET_BIND_SERVICE",
+			"user %s may not listen on %s", userName(), p.address)
+	default:
+		l.fail("use 0.0.0.0 or an address of this host", "%v", err)
+	}
+	return err == nil
+}
+
+func takenFix(p listener) string {
+	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.address) + "'"
+}
+
+// checkOpen connects to an address. Binding it could take it from a node that restarts.
+func (e *exam) checkOpen(ctx context.Context, l line, p listener) bool {
+	_, err := e.Host.Connect(ctx, p.address)
+	self, _ := e.self()
+	switch {
+	case p.ofNode && err == nil && e.nodeIsDown():
+		l.fail(takenFix(p), "%s is in use, although this member's node is down", p.address)
+	case p.ofNode && self.Node != "running":
+		l.unknown("the node is not running")
+	case err != nil:
+		l.warn("if config.toml has changed, restart the manager; otherwise read its log", "%v", err)
+	default:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,129 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"roundtable/attach"
+	"roundtable/cluster"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/node"
+)
+
+// Status is the result of a check.
+type Status string
+
+// The results.
+const (
+	OK      Status = "ok"
+	Warning Status = "warning" // it works, but not as well as it should
+	Failed  Status = "failed"
+	Unknown Status = "unknown" // the check could not be made
+)
+
+// Check is one line of a report.
+type Check struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject,omitempty"` // the key, member, job or repository, where a check has several
+	Status  Status `json:"status"`
+	Detail  string `json:"detail"` // what was measured, or why nothing was
+	Fix     string `json:"fix,omitempty"`
+}
+
+// Report is the result of Examine.
+type Report struct {
+	Home     string  `json:"home"`
+	Member   string  `json:"member,omitempty"`
+	Running  bool    `json:"running"` // a manager runs in the home
+	Passed   int     `json:"passed"`
+	Warnings int     `json:"warnings"`
+	Failed   int     `json:"failed"`
+	Unknown  int     `json:"unknown"`
+	Checks   []Check `json:"checks"`
+}
+
+func (e *exam) report() Report {
+	r := Report{Home: e.Home, Running: e.running, Checks: e.checks}
+	if e.cfg != nil {
+		r.Member = e.cfg.Manager.ID
+	}
+	counts := map[Status]*int{OK: &r.Passed, Warning: &r.Warnings, Failed: &r.Failed, Unknown: &r.Unknown}
+	for _, c := range r.Checks {
+		*counts[c.Status]++
+	}
+	return r
+}
+
+var labels = map[Status]term.Styled{
+	OK: term.Plain.Paint("ok"), Warning: term.Yellow.Paint("WARNING"), Failed: term.Red.Paint("FAILED"),
+	Unknown: term.Plain.Paint("unknown"),
+}
+
+// Print writes one line per check, and a summary. If quiet, it writes only warnings and failures.
+func (r Report) Print(w *term.Printer, quiet bool) {
+	for _, c := range r.Checks {
+		if quiet && (c.Status == OK || c.Status == Unknown) {
+			continue
+		}
+		text := c.Detail
+		if c.Status == Unknown {
+			text = "not checked: " + text
+		}
+		if c.Subject != "" {
+			text = c.Subject + ": " + text
+		}
+		if c.Fix != "" {
+			text = strings.TrimSuffix(text, ".") + ". Fix: " + c.Fix
+		}
+		w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
+	}
+	if !quiet {
+		w.Line("\n%d passed, %s, %d failed, %d not checked", r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
+	}
+}
+
+// line adds the results of one check to an exam.
+type line struct {
+	exam          *exam
+	name, subject string
+}
+
+func (e *exam) about(name, subject string) line { return line{e, name, subject} }
+
+func (l line) add(status Status, fix, format string, args ...any) {
+	detail := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ") // of joined errors
+	l.exam.checks = append(l.exam.checks, Check{l.name, l.subject, status, exit.Scrub(detail), fix})
+}
+
+func (l line) ok(format string, args ...any)        { l.add(OK, "", format, args...) }
+func (l line) unknown(format string, args ...any)   { l.add(Unknown, "", format, args...) }
+func (l line) warn(fix, format string, args ...any) { l.add(Warning, fix, format, args...) }
+func (l line) fail(fix, format string, args ...any) { l.add(Failed, fix, format, args...) }
+
+// failWith reports an error with its own hint, or with fix if it has none.
+func (l line) failWith(err error, fix string) {
+	detail, hint := err.Error(), ""
+	if p, ok := errors.AsType[*attach.Problem](err); ok {
+		hint = p.Hint
+	} else if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
+		detail, hint = c.Message, c.Hint
+	} else if n, ok := errors.AsType[*node.ConfigError](err); ok {
+		detail, hint = n.Key+": "+n.Text, n.Hint
+	}
+	if hint != "" {
+		fix = hint
+	}
+	l.fail(fix, "%s", detail)
+}
+
+// millis formats a short duration.
+func millis(d time.Duration) string {
+	if d.Abs() >= 100*time.Millisecond {
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	}
+	return fmt.Sprintf("%.1f ms", float64(d)/float64(time.Millisecond))
+}

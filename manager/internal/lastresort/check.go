@@ -1,0 +1,31 @@
+package lastresort
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Check looks once at the outside APIs and the key, and sends nothing. It returns the problems of the APIs that are not
+// usable, and the key's. It must not be called on a Switch that runs.
+func (s *Switch) Check(ctx context.Context) (apis, key error) {
+	var usable []*watcher
+	for _, url := range s.cfg.APIs {
+		api, err := s.connect(url)
+		if err != nil {
+			return err, nil
+		}
+		defer api.Close()
+		w := &watcher{url: url, api: api, chainID: s.cfg.ChainID, now: s.cfg.Now}
+		if _, err := w.currentInfo(ctx); err != nil {
+			apis = errors.Join(apis, fmt.Errorf("%s: %w", url, err))
+			continue
+		}
+		usable = append(usable, w)
+	}
+	if len(usable) == 0 {
+		return apis, fmt.Errorf("no outside API is usable: %w", apis)
+	}
+	_, key = s.authorize(ctx, usable)
+	return apis, key
+}

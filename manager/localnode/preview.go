@@ -1,0 +1,35 @@
+package localnode
+
+import (
+	"context"
+	"errors"
+
+	"roundtable/config"
+	"roundtable/node"
+)
+
+// SettingsOf returns Node.Settings without opening the signer, for whose keys UnknownKey stands.
+func SettingsOf(c *config.Config) node.Settings {
+	return (&Node{cfg: c, keys: []string{UnknownKey}}).Settings()
+}
+
+// CheckFinalizerAt is the part of control.FinalizerChecker's Check that only reads from the chain. The rest shows a
+// signed actfinkey to the API, which somebody else's API could then broadcast.
+func CheckFinalizerAt(ctx context.Context, api *node.Client, c config.Finalizer,
+	keys []string) (unregistered []string, problem string, err error) {
+	f := &finalizer{client: api, cfg: c}
+	registered, err := f.registeredKeys(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	for _, key := range keys {
+		if registered != nil && !registered[key] {
+			unregistered = append(unregistered, key)
+		}
+	}
+	err = f.checkPermission(ctx)
+	if wrong, ok := errors.AsType[setupError](err); ok {
+		return unregistered, string(wrong), nil
+	}
+	return unregistered, "", err
+}

@@ -1,0 +1,109 @@
+package nodebackup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/config"
+	"roundtable/inflate"
+	"roundtable/node"
+)
+
+// Origin is where the node would get its chain from at its next start.
+type Origin struct {
+	Text    string   // such as "the chain snapshot FILE"
+	File    string   // the source, if it is a local file
+	Unseen  bool     // only the start will show whether the source has the data
+	Genesis string   // the file, if the node begins a chain with it
+	Dirty   bool     // the state that is there was not closed cleanly
+	Args    []string // the node's arguments without the options for one start
+	OneOffs []string // the names of those options
+}
+
+// PreviewOrigin finds the source that the node's next start would use, and checks the beginning of a local file. It
+// neither downloads nor writes. Args and OneOffs are valid even with an error.
+func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
+	plain, once := splitOneOffs(s.Program.Args)
+	o.Args = plain
+	for _, option := range once {
+		o.OneOffs = append(o.OneOffs, option.name)
+	}
+	var known booted
+	if err := readJSON(filepath.Join(c.Manager.Home, backupFolder, "bootstrap.json"), &known); err != nil {
+		return o, err
+	}
+	data, err := s.Layout().Holds()
+	if err != nil {
+		return o, err
+	}
+	b := c.Bootstrap
+	pending := named(b) != "" && !slices.Contains(known.Applied, named(b))
+	switch {
+	case pending && b.Backup == "" && b.SnapshotFile():
+		err = o.file("the chain snapshot", b.Snapshot, checkSnapshotFile)
+	case pending:
+		o.Text, o.Unseen = "the "+named(b), true
+	case !data.Empty():
+		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
+	case b.Latest:
+		o.Text, o.Unseen = "the newest chain snapshot in the repository", true
+	case b.Archive != "":
+		err = o.file("the archive", b.Archive, nil)
+	case b.Script != "":
+		o.Text, o.Unseen = "the output of "+b.Script, true
+		err = c.CheckProgram(b.Script)
+		if _, missing := os.Stat(b.Script); missing != nil {
+			err = fmt.Errorf("bootstrap.script: %w", missing)
+		}
+	case b.Genesis != "":
+		o.Genesis, err = b.Genesis, o.file("the genesis", b.Genesis, nil)
+	case once.has(optSnapshot):
+		err = o.file("the chain snapshot", once.path(optSnapshot), checkSnapshotFile)
+	case once.has(optGenesis):
+		o.Genesis, err = once.path(optGenesis), o.file("the genesis", once.path(optGenesis), nil)
+	default:
+		err = errors.New("the node has no chain data, and [bootstrap] names no source")
+	}
+	return o, err
+}
+
+// file sets a source that is a path or a URL. check may be nil.
+func (o *Origin) file(kind, name string, check func(io.Reader) error) error {
+	o.Text = kind + " " + shown(name)
+	if o.Unseen = strings.Contains(name, "://"); o.Unseen {
+		return nil
+	}
+	o.File = name
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
+		return fmt.Errorf("%s is not a file", o.Text)
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return fmt.Errorf("%s cannot be read: %w", kind, err)
+	}
+	defer f.Close()
+	if check != nil {
+		if err := check(f); err != nil {
+			return fmt.Errorf("%s: %w", o.Text, err)
+		}
+	}
+	return nil
+}
+
+// checkSnapshotFile refuses a file whose first bytes show that it holds no chain snapshot.
+func checkSnapshotFile(r io.Reader) error {
+	plain, err := decompress(r)
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	if inflate.Format(plain.head) != "" {
+		return nil
+	}
+	return misfit(plain.head)
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// Setup describes a start of nodeos whose config.ini need not have been written yet. Its methods change nothing.
+type Setup struct {
+	Program Program
+	DataDir string
+	Config  []Setting // the lines of its config.ini
+}
+
+// asArgs returns the whole configuration as one command line, in which later options take precedence.
+func (s Setup) asArgs() (args []string) {
+	for _, line := range s.Config {
+		args = append(args, "--"+line.Key+"="+line.Value)
+	}
+	return append(args, s.Program.Args...)
+}
+
+// Layout returns the folders that the node would use.
+func (s Setup) Layout() Layout { return LayoutOf(os.DevNull, s.DataDir, s.asArgs()) }
+
+// Spaces is Supervisor.Spaces for this start.
+func (s Setup) Spaces(statfs func(string, *unix.Statfs_t) error) []Space {
+	idle := Supervisor{cfg: Config{ConfigDir: os.DevNull, DataDir: s.DataDir, Statfs: statfs}, lastArgs: s.asArgs()}
+	return idle.Spaces()
+}
+
+// InUse returns why a supervisor would wait for another process before this start, or "".
+func (s Setup) InUse() string {
+	if held := s.Layout().inUse(); held != nil {
+		return held.Text
+	}
+	return ""
+}
