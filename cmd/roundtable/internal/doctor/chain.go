@@ -70,7 +70,7 @@ func (e *exam) checkChain(ctx context.Context) {
 				"chain_id=ID", "%s has %.64s, but %s has %.64s", all[0].source, all[0].id, other.source, other.id)
 			return
 		}
-		agreed += ", and by " + other.source
+		agreed += " and by " + other.source
 	}
 	if outside.ChainID != "" && e.chain.unusable() != "" {
 		e.chain.close()

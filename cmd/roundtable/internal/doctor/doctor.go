@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"roundtable/api/client"
@@ -122,7 +123,7 @@ func (e *exam) checkConfig() {
 		if p.File != file || p.Key == "" {
 			detail = p.File + ": " + detail
 		}
-		if p.Value != "" {
+		if p.Value != "" && !strings.Contains(detail, strings.Trim(p.Value, `"`)) {
 			detail = fmt.Sprintf("%s (it is %s)", detail, p.Value)
 		}
 		e.about("config", p.Key).fail(p.Hint, "%s", detail)

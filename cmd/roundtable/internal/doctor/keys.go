@@ -70,7 +70,7 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 	l := e.about("signing key", account)
 	var registered []node.Producer
 	registration, found, unread := e.chain.api.Registration(ctx, account)
-	if found {
+	if found = found && !slices.Contains(registration.Keys, ""); found { // a contract's table may have no keys
 		registered = append(registered, registration)
 	}
 	switch wrong := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {

@@ -50,7 +50,8 @@ func (p *probe) run(ctx context.Context, h Host) {
 	}
 }
 
-// peers lists the other members from the cluster's status, and those that only manager.join names.
+// peers lists the other members from the cluster's status, and those that only manager.join names. It leaves out their
+// p2p ports: nodeos logs a probe as an error, and counts it against p2p-max-nodes-per-host.
 func (e *exam) peers() (all []peer) {
 	var members []wire.Member
 	if e.cluster != nil {
@@ -63,9 +64,6 @@ func (e *exam) peers() (all []peer) {
 			continue
 		}
 		p := peer{m.ID, &m, []*probe{{use: "raft", address: m.Raft}, {use: "API", address: api.Host}}}
-		if e.cfg.HasNode() && m.Node == "running" && m.P2P != "" {
-			p.ports = append(p.ports, &probe{use: "p2p", address: m.P2P})
-		}
 		if _, shared := known[hostOf(m.Raft)]; shared {
 			known[hostOf(m.Raft)] = -1
 		} else {
@@ -140,9 +138,10 @@ func (e *exam) checkRoundTrip(l line, rtt time.Duration) bool {
 		return true
 	}
 	raft := config.Raft{Heartbeat: config.Duration(needed), Election: config.Duration(needed)}
-	l.fail(fmt.Sprintf("choose closer hosts, or set raft.heartbeat and raft.election to %s and lease.slots to %d on every "+
-		"member", needed, raft.MinSlots()),
-		"the round trip takes %s, too long to keep a raft leader with raft.heartbeat = %s", millis(rtt), e.cfg.Raft.Heartbeat)
+	fix := fmt.Sprintf("choose closer hosts, or set raft.heartbeat and raft.election to %s and lease.slots to %d "+
+		"on every member", needed, raft.MinSlots())
+	l.fail(fix, "the round trip takes %s, too long to keep a raft leader with raft.heartbeat = %s",
+		millis(rtt), e.cfg.Raft.Heartbeat)
 	return false
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -85,7 +86,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 	case e.start == nil:
 	case self.Node != "running" || self.Home == nil:
 		settings.unknown("nodeos has not started with it yet")
-	case self.Home.Offers != "" || self.Home.Config != self.Home.RunsConfig:
+	case self.Home.Offers != "" && self.Home.Offers != self.Home.RunsConfig:
 		settings.unknown("a change waits for its rollout, which tries it on a standby first")
 	default:
 		settings.ok("the node runs with it")
@@ -160,7 +161,12 @@ func (e *exam) checkData() {
 	}
 	self, _ := e.self()
 	if self.Node == "running" {
-		l.ok("the node is at block %d, with %d peers", self.Head.Num, self.Peers)
+		if self.Peers == 0 {
+			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
+				self.Head.Num)
+		} else {
+			l.ok("the node is at block %d, with %s", self.Head.Num, view.Plural(self.Peers, "peer"))
+		}
 		return
 	}
 	if !e.nodeIsDown() {

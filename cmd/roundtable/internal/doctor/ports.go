@@ -43,7 +43,8 @@ func (e *exam) checkAddress() {
 	case isLoopback(ip) && remote >= 0:
 		l.fail(fix, "this member advertises %s, which %s cannot reach", ip, hostOf(m.Join[remote]))
 	case !isLoopback(ip) && private >= 0:
-		l.fail("listen on 0.0.0.0", "this member advertises %s, but %s listens on loopback only", ip, e.listeners()[private].key)
+		l.fail("listen on 0.0.0.0", "this member advertises %s, but %s listens on loopback only",
+			ip, e.listeners()[private].key)
 	case ip == hostOf(e.cfg.GossipAddr()):
 		l.ok("this member advertises %s", ip)
 	default:
@@ -131,8 +132,11 @@ func takenFix(p listener) string {
 
 // checkOpen connects to an address. Binding it could take it from a node that restarts.
 func (e *exam) checkOpen(ctx context.Context, l line, p listener) bool {
-	_, err := e.Host.Connect(ctx, p.address)
 	self, _ := e.self()
+	if p.key == "node.p2p" && !e.nodeIsDown() { // nodeos exits without this port, and would log a probe as an error
+		return self.Node == "running"
+	}
+	_, err := e.Host.Connect(ctx, p.address)
 	switch {
 	case p.ofNode && err == nil && e.nodeIsDown():
 		l.fail(takenFix(p), "%s is in use, although this member's node is down", p.address)

@@ -82,7 +82,8 @@ func (r Report) Print(w *term.Printer, quiet bool) {
 		w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
 	}
 	if !quiet {
-		w.Line("\n%d passed, %s, %d failed, %d not checked", r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
+		w.Line("\n%d passed, %s, %d failed, %d not checked",
+			r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
 	}
 }
 
@@ -124,6 +125,9 @@ func (l line) failWith(err error, fix string) {
 func millis(d time.Duration) string {
 	if d.Abs() >= 100*time.Millisecond {
 		return fmt.Sprintf("%d ms", d.Milliseconds())
+	}
+	if d.Abs() < time.Millisecond {
+		return fmt.Sprintf("%.2f ms", float64(d)/float64(time.Millisecond))
 	}
 	return fmt.Sprintf("%.1f ms", float64(d)/float64(time.Millisecond))
 }
