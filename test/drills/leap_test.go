@@ -17,11 +17,9 @@ func TestLeap(t *testing.T) {
 	if err := os.WriteFile(leap, []byte("#!/bin/sh\nexec '"+spring+"' --sim-leap \"$@\"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for name, o := range map[string]drill.Options{
-		"handoff": {Nodeos: leap, FullBlocks: true},
-		"backup":  {Nodeos: leap},
-		"upgrade": {Nodeos: leap, NodeosNext: spring},
-	} {
+	for _, name := range []string{"handoff", "backup", "upgrade"} {
+		// The drill knows a node by its executable, which is NodeosNext also behind the script.
+		o := drill.Options{Nodeos: leap, NodeosNext: spring, FullBlocks: name == "handoff"}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if r := do(t, drill.Plan{Scenario: name, Runs: 1, Seed: 1, Sandbox: o}); !r.OK() {
