@@ -1742,6 +1742,7 @@ components:
         | `state_full` | critical | likewise for the state database |
         | `data_set_aside` | warning | a restore or a recovery set data aside that no backup holds; it stays until you remove it |
         | `upgrade_unfinalized` | info | an upgrade of Roundtable is not finalized: members can go back, and some features wait |
+        | `heartbeat_failed` | warning | a member's last call of the heartbeat URL failed; info for the first minute |
         | `member_unconfirmed` | info | a member was invited with a token |
         | `vote_taken` | info | an operator revoked a member's vote |
         | `alarm.doubled` | critical | a slot was signed twice |

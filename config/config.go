@@ -208,7 +208,7 @@ func Default() *Config {
 			TrialLimit: Duration(30 * time.Minute), SnapshotTimeout: Duration(15 * time.Minute),
 		},
 		TLS:       TLS{Renew: true},
-		Notify:    Notify{HookTimeout: Duration(30 * time.Second), Format: FormatJSON, Severity: "warning"},
+		Notify:    Notify{HookTimeout: Duration(30 * time.Second), Format: FormatJSON, Severity: "warning", HeartbeatInterval: Duration(time.Minute)},
 		PublicAPI: defaultPublicAPI,
 		Reader:    defaultReader,
 		set:       map[string]bool{}, origin: map[string]string{},
@@ -260,6 +260,7 @@ func (c *Config) fill() {
 	under(&c.LastResort.KeyFile)
 	under(&c.Notify.OnEvent)
 	under(&c.Notify.WebhookFile)
+	under(&c.Notify.HeartbeatFile)
 	if !c.set["node.stop_limit"] {
 		c.Node.StopLimit = max(c.Node.StopLimit, c.Node.StopTimeout)
 	}

@@ -21,6 +21,10 @@ type Notify struct {
 	Format      string   `toml:"format" change:"live"`       // webhook format: json, slack, discord, telegram, ntfy
 	Severity    string   `toml:"severity" change:"live"`     // minimum severity: critical, warning, info
 	History     []string `toml:"history" change:"live"`      // history kinds to send too, such as `lease.transferred`, or prefixes, such as `operation`
+
+	// file with the URL of an outside monitor, which is called while the cluster produces; mode 0600
+	HeartbeatFile     string   `toml:"heartbeat_file" change:"live"`
+	HeartbeatInterval Duration `toml:"heartbeat_interval" change:"live"` // time between two such calls, for the whole cluster; 5s to 1h
 }
 
 // Values of notify.format.
@@ -41,6 +45,9 @@ func (c *Config) checkNotify(found *problems) {
 	n := c.Notify
 	if n.HookTimeout.D() < time.Second || n.HookTimeout.D() > maxNotify {
 		found.add(c, "notify.hook_timeout", "30s suits most", "must be 1s to %s", maxNotify)
+	}
+	if d := n.HeartbeatInterval.D(); n.HeartbeatFile != "" && (d < 5*time.Second || d > time.Hour) {
+		found.add(c, "notify.heartbeat_interval", "1m suits most", "must be 5s to 1h")
 	}
 	c.oneOf(found, "notify.format", n.Format, FormatJSON, FormatSlack, FormatDiscord, FormatTelegram, FormatNtfy)
 	c.oneOf(found, "notify.severity", n.Severity, "critical", "warning", "info")
@@ -66,6 +73,12 @@ func (c *Config) CheckReceivers() error {
 			}
 		}
 	}
+	if before := len(found); n.HeartbeatFile != "" {
+		c.readable(&found, "notify.heartbeat_file", n.HeartbeatFile, true)
+		if _, err := n.Heartbeat(); err != nil && len(found) == before {
+			found.add(c, "notify.heartbeat_file", webhookHint(FormatJSON), "%v", err)
+		}
+	}
 	return found.join()
 }
 
@@ -76,17 +89,23 @@ const maxNotify = 5 * time.Minute
 const maxWebhookFile = 8 << 10
 
 // Webhook reads the URL of the webhook. No error quotes it.
-func (n Notify) Webhook() (*url.URL, error) {
-	info, err := os.Stat(n.WebhookFile)
+func (n Notify) Webhook() (*url.URL, error) { return readSecretURL(n.WebhookFile, n.Format) }
+
+// Heartbeat reads the URL of the outside monitor. No error quotes it.
+func (n Notify) Heartbeat() (*url.URL, error) { return readSecretURL(n.HeartbeatFile, "") }
+
+// readSecretURL reads a file with one URL, which must have what the webhook format needs, if one is given.
+func readSecretURL(file, format string) (*url.URL, error) {
+	info, err := os.Stat(file)
 	switch {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
-		return nil, fmt.Errorf("%s is not a file with a URL", n.WebhookFile)
+		return nil, fmt.Errorf("%s is not a file with a URL", file)
 	case info.Mode().Perm()&0o077 != 0:
-		return nil, fmt.Errorf("others may read %s, mode %04o (hint: chmod 600 %s)", n.WebhookFile, info.Mode().Perm(), n.WebhookFile)
+		return nil, fmt.Errorf("others may read %s, mode %04o (hint: chmod 600 %s)", file, info.Mode().Perm(), file)
 	}
-	text, err := textfile.Read(n.WebhookFile)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
@@ -100,10 +119,10 @@ func (n Notify) Webhook() (*url.URL, error) {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return nil, errors.New("there is no https:// URL in the file")
 	case u.Scheme == "http" && !nearby(u.Hostname()):
-		return nil, errors.New("the URL begins with http://, so that anybody on the network path could read the secret in it")
-	case n.Format == FormatTelegram && u.Query().Get("chat_id") == "":
+		return nil, errors.New("the URL begins with http://, so that anybody between could read the secret in it")
+	case format == FormatTelegram && u.Query().Get("chat_id") == "":
 		return nil, errors.New("the URL names no chat_id")
-	case n.Format == FormatNtfy && strings.Trim(u.Path, "/") == "":
+	case format == FormatNtfy && strings.Trim(u.Path, "/") == "":
 		return nil, errors.New("the URL names no topic")
 	}
 	u.Fragment = ""

@@ -126,6 +126,7 @@ type manager struct {
 	operations  *operations.Coordinator
 	watchdog    *watchdog.Watchdog // nil for a witness
 	announcer   *announce.Announcer
+	heartbeat   *announce.Heartbeat
 	public      *publicapi.Server // nil: off
 	mayDelay    atomic.Bool       // the cluster is open, and the node does not stop with this manager
 	leaving     atomic.Bool       // public requests go to other members
@@ -201,6 +202,8 @@ func (m *manager) open(ctx context.Context) error {
 	}
 	m.announcer = m.newAnnouncer()
 	conf.Told, conf.ConfigOK, conf.Problems = m.announcer.Told, m.reload.ok.Load, m.problems
+	m.heartbeat = announce.NewHeartbeat(m.config, m.log.With(logkey.Part, "notify"))
+	conf.Heartbeat = m.heartbeat.Report
 	conf.First = fsm.Cluster{
 		Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots), FixedLease: c.Lease.Fixed,
 	}
@@ -386,6 +389,7 @@ func (m *manager) openAPI(listener net.Listener, features []feature) (drain func
 	m.background("notifications", closeNotifications, func(ctx context.Context) error {
 		return m.announcer.Run(ctx, conf.Status.Alerts)
 	})
+	m.startHeartbeat(conf.Status.Snapshot)
 	return server.Drain, m.serveAgentCheck(server)
 }
 

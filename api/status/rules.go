@@ -28,6 +28,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkCounting(alerts)
 	s.checkFences(alerts)
 	s.checkCertificate(alerts)
+	s.checkHeartbeats(alerts)
 	s.checkRollout(alerts)
 	s.checkRemovedMembers(alerts)
 	s.checkNodeConfigs(alerts)
@@ -103,6 +104,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertStateFull, wire.Critical, 10 * time.Minute, "monitoring.md#alert-statedatabasefull", ""},
 	{wire.AlertDataSetAside, wire.Warning, 0, "backups.md#data-that-is-set-aside", ""},
 	{wire.AlertUpgradeUnfinalized, wire.Info, 0, "operate.md#finalize-the-upgrade", ""},
+	{wire.AlertHeartbeatFailed, wire.Warning, time.Minute, "monitoring.md#heartbeat", "roundtable notify test"},
 
 	// An alarm in the history has its event kind as its code.
 	{"alarm.doubled", wire.Critical, 0, linkDoubleSigning, hintAlarms},

@@ -71,4 +71,5 @@ const (
 	AlertStateFull           = "state_full"
 	AlertDataSetAside        = "data_set_aside"
 	AlertUpgradeUnfinalized  = "upgrade_unfinalized"
+	AlertHeartbeatFailed     = "heartbeat_failed"
 )

@@ -30,6 +30,8 @@ type Config struct {
 	Problems func() health.Problems
 	// Told returns what its reports say of notifications; nil: there are none. It must not block.
 	Told func() (tells bool, told []byte)
+	// Heartbeat returns health.Report.Heartbeat; nil: there is none. It must not block.
+	Heartbeat func() health.Heartbeat
 	// Watch returns what this member's watchdog sees, for its reports; nil: there is none. It must not block.
 	Watch func() health.Watch
 	// Reader returns the summary of this member's reader, for its reports; nil: it has none. It must not block.
@@ -65,6 +67,7 @@ type Manager struct {
 	configOK        func() bool
 	problems        func() health.Problems
 	told            func() (tells bool, told []byte)
+	heartbeat       func() health.Heartbeat
 	watched         func() health.Watch
 	reader          func() health.Reader
 	now             func() time.Time
@@ -129,7 +132,7 @@ func NewManager(c Config) *Manager {
 	m := &Manager{
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
 		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
-		last: c.Last, keepSettings: c.Keep, problems: c.Problems, reader: c.Reader,
+		last: c.Last, keepSettings: c.Keep, problems: c.Problems, heartbeat: c.Heartbeat, reader: c.Reader,
 		extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()

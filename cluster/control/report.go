@@ -50,6 +50,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.OffsetMs = ahead.Milliseconds()
 	r.EntryVersion = m.record.EntryVersion
 	r.Tells, r.Told = m.told()
+	if m.heartbeat != nil {
+		r.Heartbeat = m.heartbeat()
+	}
 	r.ConfigOK = m.configOK != nil && m.configOK()
 	if m.problems != nil {
 		r.Problems = m.problems()

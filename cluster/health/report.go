@@ -54,6 +54,8 @@ type Report struct {
 	Tells bool   `json:"at,omitempty"`
 	Told  []byte `json:"ao,omitempty"` // at most 64 bytes
 
+	Heartbeat Heartbeat `json:"hb,omitzero"`
+
 	Watch Watch `json:"wd,omitzero"`
 
 	Signing Signing `json:"sk,omitzero"`

@@ -31,6 +31,8 @@ type deliveryResult struct {
 func notifyTestCommand() *cobra.Command {
 	return atHome(&cobra.Command{
 		Use: "test", Short: "Send a test message to the [notify] receivers in config.toml and show their responses", Args: cobra.NoArgs,
+		Long: `Sends a test message to the webhook and to on_event, calls the heartbeat URL once, and shows the
+responses. The heartbeat is sent even if the cluster is not producing.`,
 		Example: "roundtable notify test --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
 		home := homeOf(cmd)
@@ -42,9 +44,9 @@ func notifyTestCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if !c.Notify.Active() {
+		if !c.Notify.Active() && c.Notify.HeartbeatFile == "" {
 			return exit.New(exit.Failed, c.File()+" has no receiver",
-				"set notify.webhook_file or notify.on_event: see Notifications in docs/monitoring.md")
+				"set notify.webhook_file, notify.on_event or notify.heartbeat_file: see Notifications in docs/monitoring.md")
 		}
 		if err := c.CheckReceivers(); err != nil {
 			return err

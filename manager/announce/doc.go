@@ -8,4 +8,5 @@
 // Nothing in the manager waits for this package: it polls published state once a second and sends in the background.
 //
 // Read tracker.go for what is sent and when, announcer.go for which member sends, and webhook.go and format.go for how.
+// heartbeat.go is separate: it tells an outside monitor that all is well.
 package announce

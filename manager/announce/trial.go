@@ -10,12 +10,13 @@ import (
 
 // Outcome is the result of a test message.
 type Outcome struct {
-	Receiver string `json:"receiver"` // webhook or on_event
+	Receiver string `json:"receiver"` // webhook, on_event or heartbeat
 	Answer   string `json:"answer"`   // its response, if any
 	Err      error  `json:"-"`        // contains no secret
 }
 
-// Try sends a test message to every receiver that a configuration names.
+// Try sends a test message to every receiver that a configuration names, and calls its heartbeat URL whatever
+// the state of the cluster.
 func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	m := compose(c.Cluster.Name, c.Manager.ID, now, []Event{{
 		State: Trial, Code: "trial", Severity: wire.Info, Member: c.Manager.ID,
@@ -29,6 +30,10 @@ func Try(ctx context.Context, c *config.Config, now time.Time) []Outcome {
 	if c.Notify.OnEvent != "" {
 		answer, err := runHook(ctx, c, m)
 		list = append(list, Outcome{onEvent, answer, err})
+	}
+	if c.Notify.HeartbeatFile != "" {
+		answer, err := newPoster().ping(ctx, c.Notify)
+		list = append(list, Outcome{"heartbeat", answer, err})
 	}
 	return list
 }

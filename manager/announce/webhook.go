@@ -63,6 +63,11 @@ func (p *poster) post(ctx context.Context, n config.Notify, m Message) (string, 
 		return "", errors.New("notify.webhook_file: the URL is not valid for a request") // the error would quote it
 	}
 	r.Header = out.header
+	return p.do(r, to, "notify.webhook_file")
+}
+
+// do sends a request and returns the answer in one line. to is the secret URL, and key the setting that names its file.
+func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 	r.Header.Set("User-Agent", "roundtable")
 	resp, err := p.client.Do(r)
 	if err != nil {
@@ -86,7 +91,7 @@ func (p *poster) post(ctx context.Context, n config.Notify, m Message) (string, 
 		return status, nil
 	case code >= 300 && code < 400:
 		return "", &postError{text: fmt.Sprintf("%s answered %d, a redirect; it is not followed, since the URL is a secret "+
-			"(hint: write the final URL into notify.webhook_file)", to.Host, code)}
+			"(hint: write the final URL into %s)", to.Host, code, key)}
 	}
 	return "", &postError{to.Host + " answered " + status, parseRetryAfter(resp.Header.Get("Retry-After"))}
 }

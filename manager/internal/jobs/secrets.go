@@ -29,7 +29,7 @@ func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
 	secrets := slices.Concat(hostSecrets, credentials(os.Environ()), []string{
 		c.Manager.Home, c.File(), c.Signer.KeyFile, c.Finalizer.KeyFile, c.Node.ConfigDir, c.Node.ConfigTemplate,
 		c.TLS.CAKey, c.TLS.Key, c.TLS.GossipKey, c.Upgrade.TokenFile, c.Notify.WebhookFile, c.LastResort.KeyFile,
-		c.Reader.Key,
+		c.Reader.Key, c.Notify.HeartbeatFile,
 	})
 	if home, err := os.UserHomeDir(); err == nil {
 		for _, name := range []string{".aws", ".azure", ".config/gcloud", ".config/roundtable", "eosio-wallet"} {

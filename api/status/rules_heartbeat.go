@@ -1,0 +1,69 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+)
+
+// Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a
+// fit holder, and more than half of the slots signed in the latest window of each scheduled producer: a failover
+// passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign is enough.
+// Whatever is unknown counts as not producing.
+func (s *Snapshot) Vitals() (ok bool, problem string) {
+	holder := s.State.Lease.Holder
+	peer := s.Peers[holder]
+	best := min(control.OthersHead(s.State, s.Peers, holder), s.slot())
+	switch unfit := control.NodeUnfit(s.State, holder, peer, best, s.Now); {
+	case s.Leaderless():
+		return false, "no leader is known"
+	case !s.Held():
+		return false, "no member holds the lease"
+	case unfit != "":
+		return false, fmt.Sprintf("the holder %s is not fit: %s", holder, unfit)
+	case peer.Report.Paused || peer.Report.Withheld != "":
+		return false, "production is paused on the holder " + holder
+	case len(s.State.Round.Schedule) == 0:
+		return false, "the producer schedule is not known"
+	}
+	if _, overdue := s.UncountedSince(); overdue {
+		return false, "our slots are not being counted"
+	}
+	for _, producer := range s.State.Cluster.Producers {
+		if !slices.Contains(s.State.Round.Schedule, producer) {
+			continue
+		}
+		switch w, found := s.latestWindow(producer); {
+		case !found:
+			return false, producer + " has not finished a window yet"
+		case 2*w.Signed <= w.Due:
+			return false, fmt.Sprintf("%s missed %d of the %d slots of its last window", producer, w.Missed, w.Due)
+		}
+	}
+	return true, ""
+}
+
+// latestWindow returns a producer's last counted window, unless that is from an earlier time in the schedule. A new
+// schedule can put almost two rounds between two windows.
+func (s *Snapshot) latestWindow(producer string) (fsm.Window, bool) {
+	maxAge := chain.Slot(2*len(s.State.Round.Schedule)+1)*chain.WindowSlots + countGrace
+	for _, w := range slices.Backward(s.windows()) {
+		if w.Producer == producer && w.Due > 0 {
+			return w, w.First+maxAge >= s.slot()
+		}
+	}
+	return fsm.Window{}, false
+}
+
+func (s *Snapshot) checkHeartbeats(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if p := s.Peers[id]; p.Alive && p.Report.Heartbeat.Problem != "" {
+			alerts.Add(wire.AlertHeartbeatFailed, "member %s cannot send the heartbeat", id).
+				Detail(": %s", p.Report.Heartbeat.Problem).Member(id)
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package announce
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/clock"
+	"roundtable/cluster/health"
+	"roundtable/config"
+	"roundtable/logkey"
+	"roundtable/meter"
+)
+
+const (
+	heartbeatTurn  = 3 * time.Second  // how long a member waits for each one that ranks before it
+	heartbeatRetry = 15 * time.Second // after a failed call, while no other member succeeds
+	withheldAfter  = 10 * time.Second // a shorter delay, as in a handoff, is not logged
+	maxProblem     = 120              // characters of an error in the health report
+)
+
+// Heartbeat calls an outside monitor while the cluster is seen to produce, so that the monitor raises an alarm when the
+// calls stop.
+//
+// The members report the age of their last accepted call. An interval after the newest one, the live member with the
+// lowest ID calls again. The others follow a few seconds apart, unless they hear of a call first.
+type Heartbeat struct {
+	settings func() *config.Config
+	log      *slog.Logger
+	call     func(context.Context, config.Notify) (string, error)
+	own      atomic.Pointer[lastCall] // nil: the heartbeat is off
+	counts   meter.Tally
+
+	// The rest belongs to Run.
+	newest   time.Time // the last accepted call of any member
+	withheld time.Time // since when a due call is being withheld
+	logged   bool      // that was logged
+}
+
+// lastCall describes this member's own calls.
+type lastCall struct {
+	tried, accepted time.Time
+	problem         string // of the one that was tried
+}
+
+// NewHeartbeat creates a Heartbeat. settings returns the current configuration and must not block.
+func NewHeartbeat(settings func() *config.Config, log *slog.Logger) *Heartbeat {
+	h := &Heartbeat{settings: settings, log: log, call: newPoster().ping}
+	h.counts.Add(countSent, 0)
+	h.counts.Add(countFailed, 0)
+	return h
+}
+
+// Report returns the heartbeat's part of this member's health report. It never blocks.
+func (h *Heartbeat) Report() health.Heartbeat {
+	own := h.own.Load()
+	if own == nil {
+		return health.Heartbeat{}
+	}
+	r := health.Heartbeat{On: true, Problem: own.problem}
+	if !own.accepted.IsZero() {
+		r.AgeMs = max(time.Since(own.accepted).Milliseconds(), 1)
+	}
+	return r
+}
+
+// Counts returns the number of this member's calls by outcome: sent or failed.
+func (h *Heartbeat) Counts() map[string]uint64 { return h.counts.Read() }
+
+// Run sends heartbeats until ctx ends.
+func (h *Heartbeat) Run(ctx context.Context, snapshot func() *status.Snapshot) {
+	for clock.Sleep(ctx, clock.NextTick(tickInterval)) == nil {
+		n := h.settings().Notify
+		if n.HeartbeatFile == "" {
+			h.own.Store(nil)
+			continue
+		}
+		if h.own.CompareAndSwap(nil, &lastCall{}) {
+			h.newest = time.Now().Add(startupDelay - n.HeartbeatInterval.D())
+		}
+		if s := snapshot(); h.due(s, n.HeartbeatInterval.D()) && h.allowed(s) {
+			h.send(ctx, n)
+		}
+	}
+}
+
+// due reports whether it is this member's turn to call.
+func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
+	now, delay := time.Now(), time.Duration(0)
+	for id, p := range s.Peers {
+		r := p.Report.Heartbeat
+		if id == s.Self || !p.Alive || !r.On {
+			continue
+		}
+		if id < s.Self {
+			delay += heartbeatTurn
+		}
+		at := now.Add(-max(s.Now.Sub(p.Seen), 0) - time.Duration(r.AgeMs)*time.Millisecond)
+		if r.AgeMs > 0 && at.After(h.newest) {
+			h.newest = at
+		}
+	}
+	late := now.Sub(h.newest) >= interval+delay
+	if !late {
+		h.withheld = time.Time{}
+	}
+	own := h.own.Load()
+	if own.problem == "" {
+		return late
+	}
+	// It also tries while another member does the job, or its alert would never end.
+	return now.Sub(own.tried) >= interval || late && now.Sub(own.tried) >= heartbeatRetry
+}
+
+// allowed reports whether the cluster produces, and logs when that changes.
+func (h *Heartbeat) allowed(s *status.Snapshot) bool {
+	ok, problem := s.Vitals()
+	switch {
+	case ok:
+		if h.logged {
+			h.log.Info("heartbeat resumed")
+		}
+		h.withheld, h.logged = time.Time{}, false
+	case h.withheld.IsZero():
+		h.withheld = time.Now()
+	case !h.logged && time.Since(h.withheld) >= withheldAfter:
+		h.logged = true
+		h.log.Warn("heartbeat withheld", logkey.Reason, problem)
+	}
+	return ok
+}
+
+func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
+	before, started := h.own.Load(), time.Now()
+	answer, err := h.call(ctx, n)
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		h.counts.Add(countFailed, 1)
+		h.own.Store(&lastCall{tried: started, accepted: before.accepted, problem: shorten(sanitize(err.Error()), maxProblem)})
+		if before.problem == "" {
+			h.log.Warn("heartbeat not sent", logkey.Err, err)
+		}
+	default:
+		h.counts.Add(countSent, 1)
+		h.own.Store(&lastCall{tried: started, accepted: started})
+		h.newest = started
+		level := slog.LevelDebug
+		if before.problem != "" || before.accepted.IsZero() {
+			level = slog.LevelInfo
+		}
+		h.log.Log(ctx, level, "heartbeat sent", "answer", answer)
+	}
+}
+
+// ping calls the heartbeat URL and returns the monitor's answer in one line. It uses GET, which needs no agreement on a
+// format.
+func (p *poster) ping(ctx context.Context, n config.Notify) (string, error) {
+	const key = "notify.heartbeat_file"
+	to, err := n.Heartbeat()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", key, err)
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
+	if err != nil {
+		return "", errors.New(key + ": the URL is not valid for a request") // the error would quote it
+	}
+	return p.do(r, to, key)
+}
