@@ -39,6 +39,14 @@ func (r *Request) forwardToLeader() (Response, bool) {
 // Forwarded reports whether another member sent the request for its own client. Such a request is answered locally.
 func (r *Request) Forwarded() bool { return r.Header.Get(viaHeader) != "" }
 
+// StatusError is the HTTP status of a member's unsuccessful response.
+type StatusError int
+
+// Error names the status.
+func (e StatusError) Error() string {
+	return fmt.Sprintf("it answered %d %s", int(e), http.StatusText(int(e)))
+}
+
 // GetFromMember repeats this GET at another member's API and decodes the response. It is safe for concurrent use.
 func (r *Request) GetFromMember(api string, timeout time.Duration, into any) error {
 	text, err := getWithin(r.Context(), timeout, &r.server.cfg, api, r.URL.RequestURI(), r.Header.Get("Authorization"))
@@ -76,7 +84,7 @@ func getWithin(ctx context.Context, timeout time.Duration, cfg *Config, api, pat
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answered %s", resp.Status)
+		return nil, StatusError(resp.StatusCode)
 	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxMemberResponse+1))
 	if err == nil && len(text) > maxMemberResponse {

@@ -97,6 +97,39 @@ paths:
         "201": {description: The invite, content: {application/json: {schema: {$ref: "#/components/schemas/Invited"}}}}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/members/{id}/logs:
+    parameters: [{$ref: "#/components/parameters/member"}]
+    get:
+      tags: [members]
+      operationId: getMemberLogs
+      x-role: operate
+      x-peers: true
+      summary: Get a page of a member's log
+      description: |
+        Any member passes the request on. It responds with 503 `member.unreachable` if that member does not answer, and with 501 if it is too old.
+      parameters:
+        - {name: after, in: query, description: "The `next` of the previous page", schema: {type: integer, format: int64, minimum: 0}}
+        - {name: last, in: query, description: Start this many lines before the end, schema: {type: integer, minimum: 0}}
+        - {name: since, in: query, description: "The oldest time, in RFC 3339", schema: {type: string}}
+        - {name: level, in: query, description: The lowest level, schema: {type: string, enum: [debug, info, warn, error]}}
+        - {name: source, in: query, description: Only the lines of this program, schema: {type: string, enum: [manager, nodeos]}}
+        - {name: wait, in: query, description: "How long to wait for a new line, such as `20s`", schema: {type: string}}
+      responses:
+        "200": {description: The page, content: {application/json: {schema: {$ref: "#/components/schemas/LogPage"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/members/{id}/support:
+    parameters: [{$ref: "#/components/parameters/member"}]
+    get:
+      tags: [members]
+      operationId: getMemberSupport
+      x-role: operate
+      x-peers: true
+      summary: Get a member's status and configuration for a bug report
+      responses:
+        "200": {description: "The files, without secrets", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/SupportFile"}}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/members/{id}:
     parameters: [{$ref: "#/components/parameters/member"}]
     get:
@@ -2206,6 +2239,31 @@ components:
         expires: {type: string, description: "Omitted: never"}
         failures: {type: integer, description: "Failed removals"}
         problem: {type: string}
+    LogPage:
+      type: object
+      required: [lines, next, newest, gap]
+      properties:
+        lines: {type: array, items: {$ref: "#/components/schemas/LogLine"}}
+        next: {type: integer, format: int64, description: "The parameter `after` for the next page"}
+        newest: {type: integer, format: int64, description: "There are more pages until `next` reaches it"}
+        gap: {type: boolean, description: "Lines after `after` were already discarded"}
+    LogLine:
+      type: object
+      required: [id, at, level, source, message, fields]
+      properties:
+        id: {type: integer, format: int64}
+        at: {type: string}
+        level: {type: string}
+        source: {type: string}
+        message: {type: string}
+        fields: {type: string, description: "`key=value` pairs"}
+    SupportFile:
+      type: object
+      required: [name, text]
+      properties:
+        name: {type: string}
+        text: {type: string}
+        problem: {type: string, description: "Why there is no text"}
     JobLog:
       type: object
       required: [member, firing, attempt, text]

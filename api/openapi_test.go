@@ -56,6 +56,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"Finality":       wire.Finality{},
 		"ClusterVersion": wire.ClusterVersion{}, "MemberProgram": wire.MemberProgram{}, "Finalized": wire.Finalized{},
 		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
+		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
 		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{}, "Reserve": wire.Reserve{},
 		"TakeoverRequest": struct{}{}, "TakenOver": wire.TakenOver{}, "MaintenanceRequest": wire.MaintenanceRequest{},
 		"MaintenanceSet": wire.MaintenanceSet{}, "TransferRequest": wire.TransferRequest{},
@@ -69,6 +70,8 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
 		"RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
 		"ScanRequest": wire.ScanRequest{}, "BackupPatchRequest": wire.BackupPatch{}, "PlanRequest": wire.PlanRequest{}, "PlanPatchRequest": wire.PlanPatch{},
+
+		"LogPage": wire.LogPage{}, "LogLine": wire.LogLine{}, "SupportFile": wire.SupportFile{},
 
 		"BlockLookup": wire.BlockLookup{}, "ChainBlock": wire.ChainBlock{}, "BlockGap": wire.BlockGap{},
 		"JobList": wire.JobList{}, "RefusedJobFile": wire.RefusedJobFile{}, "Job": wire.Job{},

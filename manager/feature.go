@@ -38,7 +38,7 @@ func (m *manager) features() []feature {
 	configMap := feature{RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) }}
 	all := []feature{
 		lease, operations, backups, configMap, m.jobsFeature(), m.blockTime(), m.lastResort(), m.readerFeature(),
-		m.heartbeatFeature(),
+		m.heartbeatFeature(), {Extension: m.recent.Extension},
 	}
 	return append(all, m.opts.features...)
 }

@@ -24,6 +24,7 @@ import (
 	"roundtable/logkey"
 	"roundtable/manager/announce"
 	"roundtable/manager/internal/reading"
+	"roundtable/manager/internal/support"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodeupdate"
 	"roundtable/manager/watchdog"
@@ -72,14 +73,19 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	}
 	m := &manager{cfg: c, opts: o, log: o.Log, clock: shifted, fatal: make(chan error, 4), stack: &stack{log: o.Log},
 		alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
+	m.recent = support.NewLog(m.config)
+	o.Log = slog.New(m.recent.Handler(o.Log.Handler()))
+	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
 	m.reload = newConfigReloader(c, m.apply, m.offer, m.raiseAlarm, o.Log)
 	defer func() {
 		if errors.Is(err, errFatal) {
+			m.stopSaving()
 			return // this process can no longer be relied on: its exit ends the node and the gate, too
 		}
 		err = errors.Join(err, m.stack.close(hurry))
 	}()
 	if err := m.open(ctx); err != nil {
+		m.log.Error("cannot start", logkey.Err, err)
 		return err
 	}
 	if o.Ready != nil {
@@ -111,6 +117,8 @@ type manager struct {
 	reload      *reloader
 	opts        Options
 	log         *slog.Logger
+	recent      *support.Log
+	stopSaving  func() // saves the last lines of recent
 	stack       *stack
 	clock       *clock.Clock // nil except in a sandbox
 	incarnation string       // this process's
@@ -175,7 +183,11 @@ func (m *manager) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.stack.push("home", time.Second, func(context.Context) error { return unlock() })
+	m.stopSaving = m.saveLog()
+	m.stack.push("home", closeLog+time.Second, func(context.Context) error {
+		m.stopSaving()
+		return unlock()
+	})
 	if m.founds, err = mayFound(c.Manager.Home); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}

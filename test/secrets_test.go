@@ -2,6 +2,7 @@ package test
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"crypto/x509"
 	"encoding/base64"
@@ -269,8 +270,8 @@ func (b *sandbox) paths(m *drill.Member) (list []string) {
 			path = strings.TrimRight(strings.TrimSpace(line), ":")
 		case strings.HasPrefix(line, "    get:"):
 			switch path {
-			case "/cluster/members/{id}":
-				list = append(list, "/cluster/members/"+m.ID)
+			case "/cluster/members/{id}", "/cluster/members/{id}/logs", "/cluster/members/{id}/support":
+				list = append(list, strings.Replace(path, "{id}", m.ID, 1))
 			case "/cluster/operations/{id}":
 				list = append(list, "/cluster/operations/"+backup.ID)
 			case "/cluster/backups/{id}":
@@ -315,7 +316,7 @@ func (b *sandbox) commands() map[string][]byte {
 	home := b.Members[0].Home
 	for _, line := range []string{
 		"status", "members", "raft --all", "lease", "round", "operations", "history", "config get", "token list", "version", "certificate show",
-		"events --since 1h", "job list", "job show " + aJob, "reader status",
+		"events --since 1h", "job list", "job show " + aJob, "reader status", "logs m2 --lines 10000",
 	} {
 		for _, output := range []string{"table", "json", "yaml"} {
 			args := append(strings.Fields(line), "--home", home, "--output", output)
@@ -326,6 +327,17 @@ func (b *sandbox) commands() map[string][]byte {
 			said["roundtable "+line+" -o "+output] = []byte(out)
 		}
 	}
+	file := filepath.Join(b.T.TempDir(), "report.tar.gz")
+	out, err := b.command("support", "--home", home, "--file", file)
+	box.Must(b.T, err)
+	unpacked, err := gzip.NewReader(strings.NewReader(box.Read(b.T, file)))
+	box.Must(b.T, err)
+	archive, err := io.ReadAll(unpacked)
+	box.Must(b.T, err)
+	if !bytes.Contains(archive, []byte("member-m2/config.ini")) {
+		b.T.Errorf("the archive is incomplete: %s", out)
+	}
+	said["roundtable support"] = append(archive, out...)
 	return said
 }
 

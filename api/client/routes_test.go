@@ -89,6 +89,7 @@ func sampleArguments(ctx context.Context, method reflect.Type) (args []reflect.V
 	samples := []any{
 		ctx, "ID", 5, BackupFilter{"k", "s", "r", "m"}, wire.Cursor{},
 		true, time.Second, uint32(7), JobLogFilter{"m", 1, 2},
+		LogFilter{1, 2, time.Unix(3, 0), "warn", "nodeos", time.Second},
 	}
 	for in := range method.Ins() {
 		i := slices.IndexFunc(samples, func(v any) bool { return reflect.TypeOf(v).AssignableTo(in) })

@@ -69,6 +69,7 @@ func rootCommand() *cobra.Command {
 		"inspect": {
 			statusCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
 			raftCommand(), operationsCommand(), historyCommand(), eventsCommand(), blockCommand(),
+			logsCommand(), supportCommand(),
 		},
 		"change": {
 			handoffCommand(), takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),

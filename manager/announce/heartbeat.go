@@ -37,9 +37,11 @@ type Heartbeat struct {
 	counts   meter.Tally
 
 	// The rest belongs to Run.
-	newest   time.Time // the last accepted call of any member
-	withheld time.Time // since when a due call is being withheld
-	logged   bool      // that was logged
+	newest   time.Time     // the last accepted call of any member
+	withheld time.Time     // since when a due call is being withheld
+	unwell   time.Time     // when the cluster was last seen not to produce
+	delay    time.Duration // for the members that rank before this one
+	logged   bool          // that was logged
 }
 
 // lastCall describes this member's own calls.
@@ -105,6 +107,7 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 			h.newest = at
 		}
 	}
+	h.delay = delay
 	late := now.Sub(h.newest) >= interval+delay
 	if !late {
 		h.withheld = time.Time{}
@@ -120,6 +123,9 @@ func (h *Heartbeat) due(s *status.Snapshot, interval time.Duration) bool {
 // allowed reports whether the cluster produces, and logs when that changes.
 func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 	ok, problem := s.Vitals()
+	if !ok {
+		h.unwell = time.Now()
+	}
 	switch {
 	case ok:
 		if h.logged {
@@ -132,7 +138,7 @@ func (h *Heartbeat) allowed(s *status.Snapshot) bool {
 		h.logged = true
 		h.log.Warn("heartbeat withheld", logkey.Reason, problem)
 	}
-	return ok
+	return ok && time.Since(h.unwell) >= h.delay // after an outage the members take turns, too
 }
 
 func (h *Heartbeat) send(ctx context.Context, n config.Notify) {

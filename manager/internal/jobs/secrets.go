@@ -23,25 +23,37 @@ var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATIO
 	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
 	GOOGLE_APPLICATION_CREDENTIALS`)
 
-// guard lists what commands are kept from. A new setting that names a file with a secret belongs here.
+// SecretFiles lists the files with secrets that a configuration names; an unset one is "". A new setting that names
+// such a file belongs here: commands are kept from it, and its contents are hidden in logs.
+func SecretFiles(c *config.Config) []string {
+	files := append(credentials(os.Environ()), c.Signer.KeyFile, c.Finalizer.KeyFile, c.TLS.CAKey, c.TLS.Key,
+		c.TLS.GossipKey, c.Upgrade.TokenFile, c.Notify.WebhookFile, c.Notify.HeartbeatFile, c.LastResort.KeyFile,
+		c.Reader.Key)
+	for _, r := range stores(c) {
+		files = append(files, r.EnvFile, r.EncryptionKeyFile)
+		if env, err := store.ReadEnv(r.EnvFile); err == nil {
+			files = append(files, credentials(env)...)
+		}
+	}
+	return files
+}
+
+func stores(c *config.Config) []config.Repository {
+	readerStore := config.Repository{URL: c.Reader.Store, EnvFile: c.Reader.EnvFile}
+	return append(slices.Collect(maps.Values(c.Backup.Repositories)), readerStore)
+}
+
+// guard lists what commands are kept from.
 func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
 	g := command.Guard{Jobs: jobsDir, Shared: []string{c.Node.DataDir}}
-	secrets := slices.Concat(hostSecrets, credentials(os.Environ()), []string{
-		c.Manager.Home, c.File(), c.Signer.KeyFile, c.Finalizer.KeyFile, c.Node.ConfigDir, c.Node.ConfigTemplate,
-		c.TLS.CAKey, c.TLS.Key, c.TLS.GossipKey, c.Upgrade.TokenFile, c.Notify.WebhookFile, c.LastResort.KeyFile,
-		c.Reader.Key, c.Notify.HeartbeatFile,
-	})
+	secrets := slices.Concat(hostSecrets, SecretFiles(c),
+		[]string{c.Manager.Home, c.File(), c.Node.ConfigDir, c.Node.ConfigTemplate})
 	if home, err := os.UserHomeDir(); err == nil {
 		for _, name := range []string{".aws", ".azure", ".config/gcloud", ".config/roundtable", "eosio-wallet"} {
 			secrets = append(secrets, filepath.Join(home, name))
 		}
 	}
-	readerStore := config.Repository{URL: c.Reader.Store, EnvFile: c.Reader.EnvFile}
-	for _, r := range append(slices.Collect(maps.Values(c.Backup.Repositories)), readerStore) {
-		secrets = append(secrets, r.EnvFile, r.EncryptionKeyFile)
-		if env, err := store.ReadEnv(r.EnvFile); err == nil {
-			secrets = append(secrets, credentials(env)...)
-		}
+	for _, r := range stores(c) {
 		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "file" && filepath.IsAbs(u.Path) {
 			g.Shared = append(g.Shared, u.Path)
 		}

@@ -106,6 +106,7 @@ func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line [
 		return err
 	}
 	out := newOutput(a.Log, cmp.Or(job.Command.Output, defaultOutput), stdout)
+	out.env = job.Command.Env
 	return launch(ctx, p, append(request, '\n'), out, a.Until)
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -25,6 +26,7 @@ type output struct {
 	mu    sync.Mutex
 	log   io.Writer
 	limit uint64
+	env   map[string]string // the command's
 	size  uint64
 	last  []string // of stderr
 	crash string   // why a Go program has crashed, which it prints before its stacks
@@ -46,7 +48,7 @@ func (o *output) fail(err error) {
 
 func (o *output) remember(line []byte, _ bool) error {
 	if line = bytes.TrimSpace(line); len(line) > 0 {
-		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], node.Mask(string(line)))
+		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], o.mask(string(line)))
 		switch text := o.last[len(o.last)-1]; {
 		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 			o.crash = text
@@ -55,6 +57,18 @@ func (o *output) remember(line []byte, _ bool) error {
 		}
 	}
 	return nil
+}
+
+var secretVariable = regexp.MustCompile(`(?i)key|secret|token|pass`)
+
+// mask hides private keys and the values of secret variables. A failure's reason goes to members that do not know them.
+func (o *output) mask(line string) string {
+	for name, value := range o.env {
+		if len(value) >= 6 && secretVariable.MatchString(name) {
+			line = strings.ReplaceAll(line, value, "***")
+		}
+	}
+	return node.Mask(line)
 }
 
 // finish takes the last lines if they lack a newline. It returns the end of stderr, and what was wrong with the output.

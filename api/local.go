@@ -1,0 +1,31 @@
+package api
+
+import (
+	"bytes"
+	"net/http"
+	"net/url"
+)
+
+// GetLocal returns this member's response to a GET of another path, with the client's own rights.
+func (r *Request) GetLocal(path string) ([]byte, error) {
+	get := r.Clone(r.Context())
+	get.Method, get.URL, get.RequestURI = http.MethodGet, &url.URL{Path: path}, path
+	get.Header.Del("Accept")
+	get.Header.Del("Accept-Encoding")
+	get.Header.Set(viaHeader, "1.1 "+r.server.cfg.Self) // or the leader might answer
+	w := &bufferedResponse{header: http.Header{}, status: http.StatusOK}
+	r.server.ServeHTTP(w, get)
+	if w.status != http.StatusOK {
+		return nil, StatusError(w.status)
+	}
+	return w.Bytes(), nil
+}
+
+type bufferedResponse struct {
+	bytes.Buffer
+	header http.Header
+	status int
+}
+
+func (w *bufferedResponse) Header() http.Header    { return w.header }
+func (w *bufferedResponse) WriteHeader(status int) { w.status = status }

@@ -1,0 +1,32 @@
+package wire
+
+// Values of the parameter "source" of a member's log.
+const (
+	SourceManager = "manager"
+	SourceNodeos  = "nodeos"
+)
+
+// LogPage is the response to GET /cluster/members/:id/logs.
+type LogPage struct {
+	Lines  []LogLine `json:"lines"`  // oldest first
+	Next   int64     `json:"next"`   // the parameter "after" for the next page
+	Newest int64     `json:"newest"` // there are more pages until Next reaches it
+	Gap    bool      `json:"gap"`    // lines after the given "after" were already discarded
+}
+
+// LogLine is one message of a manager or its nodeos, without secrets.
+type LogLine struct {
+	ID      int64  `json:"id"` // increases, also across restarts
+	At      string `json:"at"`
+	Level   string `json:"level"`
+	Source  string `json:"source"`
+	Message string `json:"message"` // may have several lines
+	Fields  string `json:"fields"`  // key=value pairs
+}
+
+// SupportFile is one element of the response to GET /cluster/members/:id/support.
+type SupportFile struct {
+	Name    string `json:"name"`
+	Text    string `json:"text"`
+	Problem string `json:"problem,omitempty"` // why there is no text
+}

@@ -1,0 +1,203 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/config"
+	"roundtable/manager"
+)
+
+const (
+	followWait  = 20 * time.Second       // for a new line, in one request
+	followPause = 250 * time.Millisecond // so that a busy log is fetched in batches
+	followRetry = 2 * time.Second
+	gapNotice   = "lines are missing here: they were discarded before they could be read"
+)
+
+func logsCommand() *cobra.Command {
+	var follow bool
+	var since string
+	var filter client.LogFilter
+	cmd := remote(&cobra.Command{
+		Use: "logs MEMBER", Short: "Show the log of a member's manager and nodeos", Args: cobra.ExactArgs(1),
+		Long: `Shows a member's recent log, without secrets. Any member passes the request on, even without a quorum.
+On the host of a stopped manager it shows the saved log. It needs the role operate.`,
+		Example:           "roundtable logs m2\nroundtable logs m2 --follow --source nodeos\nroundtable logs m2 --since 1h --level warn",
+		ValidArgsFunction: firstArg(completeMembers),
+	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
+		from, err := parseFilter(since, "", con.now())
+		switch {
+		case err != nil || from.after != wire.Cursor{}:
+			return exit.Usagef("such as 1h or 2026-11-21T12:00:00Z", "--since %q is neither a duration nor a time", since)
+		case filter.Last < 1:
+			return exit.Usagef("", "--lines must be 1 or more, not %d", filter.Last)
+		case !slices.Contains([]string{"", "debug", "info", "warn", "error"}, filter.Level):
+			return exit.Usagef("", "--level must be debug, info, warn or error, not %q", filter.Level)
+		case !slices.Contains([]string{"", wire.SourceManager, wire.SourceNodeos}, filter.Source):
+			return exit.Usagef("", "--source must be manager or nodeos, not %q", filter.Source)
+		case since != "" && !cmd.Flags().Changed("lines"):
+			filter.Last = 0
+		}
+		filter.Since = from.from
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		home, _ := localConfig(cl) // support reports its problems
+		_, _ = cl.Members(ctx)     // finds the other members if the local manager is down
+		_ = cl.Discover(ctx)       // the given servers may be enough
+		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, home, follow)
+		if follow && ctx.Err() != nil {
+			return nil // Ctrl-C is the normal end
+		}
+		return err
+	})
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show new lines until ^C, also across restarts")
+	cmd.Flags().IntVarP(&filter.Last, "lines", "n", 100, "start with the last `N` lines; with --since, all by default")
+	cmd.Flags().StringVar(&since, "since", "", "start from a duration ago (1h) or a time (2026-11-21T12:00:00Z)")
+	cmd.Flags().StringVar(&filter.Level, "level", "", "lowest level: debug, info, warn or error")
+	cmd.Flags().StringVar(&filter.Source, "source", "", "only the lines of manager, or of nodeos")
+	return cmd
+}
+
+func showLog(ctx context.Context, con *console, log *memberLog, home *config.Config, follow bool) error {
+	show := func(page wire.LogPage) error {
+		if page.Gap {
+			con.err.Line(gapNotice)
+		}
+		for _, line := range page.Lines {
+			if con.human() {
+				printLogLine(con.out, line)
+				continue
+			}
+			raw, _ := json.Marshal(line) // texts and a number always encode
+			if err := con.showRecord(raw); err != nil {
+				return err
+			}
+		}
+		return con.out.Err
+	}
+	err := log.read(ctx, show)
+	if err != nil && mayRecover(err) && home != nil && home.Manager.ID == log.member {
+		con.err.Line("%s's manager does not answer; this is the log that it saved", log.member)
+		var saved manager.Saved
+		if saved, err = manager.ReadSaved(home); err == nil {
+			err = log.readSaved(saved, show)
+		}
+	}
+	if err != nil || !follow {
+		return err
+	}
+	log.filter.Wait = followWait
+	for pause := followPause; clock.Sleep(ctx, pause) == nil; {
+		switch err := log.read(ctx, show); {
+		case err == nil:
+			pause = followPause
+		case !mayRecover(err):
+			return err
+		case pause != followRetry:
+			con.err.Line("%s does not answer; waiting for it: %s", log.member, err)
+			pause = followRetry
+		}
+	}
+	return nil
+}
+
+// mayRecover reports whether a member could not be reached.
+func mayRecover(err error) bool {
+	return errors.As(err, new(*client.UnreachableError)) || refusedWith(err, http.StatusServiceUnavailable)
+}
+
+// printLogLine indents the further lines of a message, so that none can pass for a message of its own.
+func printLogLine(w *term.Printer, l wire.LogLine) {
+	first, rest, _ := strings.Cut(strings.TrimSpace(l.Message+"  "+l.Fields), "\n")
+	w.Raw("", fmt.Sprintf("%s %-5s %-7s %s", l.At, strings.ToUpper(l.Level), l.Source, first))
+	if rest != "" {
+		w.Raw("    ", rest)
+	}
+}
+
+// memberLog reads a member's log and remembers its position.
+type memberLog struct {
+	cl     *client.Client
+	member string
+	filter client.LogFilter
+}
+
+func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) error {
+	return l.pages(show, func() (wire.LogPage, error) {
+		return askAny(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) { return c.Logs(ctx, l.member, l.filter) })
+	})
+}
+
+func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error) error {
+	return l.pages(show, func() (wire.LogPage, error) {
+		return saved.Logs(l.filter.After, l.filter.Last, l.filter.Since, l.filter.Level, l.filter.Source), nil
+	})
+}
+
+// pages shows the lines up to the one that is the newest now.
+func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
+	for end := int64(-1); end < 0 || l.filter.After < end; {
+		page, err := fetch()
+		if err != nil {
+			return err
+		}
+		if end < 0 || page.Newest < end {
+			end = page.Newest
+		}
+		l.filter.After, l.filter.Last = page.Next, 0
+		if err := show(page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// askAny sends a request about a member to each known server until one succeeds: one may be too old to pass it on, or
+// cut off from that member. A server's own explanation is preferred to a failure to reach it.
+func askAny[T any](cl *client.Client, member string, ask func(*client.Client) (T, error)) (result T, failure error) {
+	best := 0
+	for _, c := range cl.Split() {
+		v, err := ask(c)
+		if err == nil {
+			return v, nil
+		}
+		rank := 1
+		if e, answered := errors.AsType[*client.Error](err); answered && e.Code == wire.CodeUnknownPath {
+			rank, err = 2, exit.New(exit.Failed,
+				fmt.Sprintf("the manager at %s is too old to serve the log of %s", c.Servers()[0].URL, member),
+				"upgrade Roundtable, or run on the member's host: journalctl -u roundtable")
+		} else if answered {
+			rank = 3
+		}
+		if rank > best {
+			best, failure = rank, err
+		}
+	}
+	return result, failure
+}
+
+// localConfig returns the configuration of the manager whose socket the client uses, or nil. An invalid one may be
+// returned with its problems.
+func localConfig(cl *client.Client) (*config.Config, error) {
+	for _, s := range cl.Servers() {
+		if socket, local := strings.CutPrefix(s.URL, "unix://"); local {
+			return loadConfig(filepath.Dir(socket))
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cluster"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/config"
+	"roundtable/manager"
+)
+
+// bugReport collects the files of an archive. It is safe for concurrent use.
+type bugReport struct {
+	File    string   `json:"file"`
+	Members []string `json:"members"`
+	Missing []string `json:"missing"` // what could not be collected, and why
+
+	mu    sync.Mutex
+	files map[string]string
+}
+
+func supportCommand() *cobra.Command {
+	var file string
+	cmd := remote(&cobra.Command{
+		Use: "support", Short: "Collect the status, configuration and logs of all members for a bug report", Args: cobra.NoArgs,
+		Long: `Writes one archive with each member's status, history, metrics, configuration and recent log. It has
+addresses and account names, but no secrets. What cannot be collected is named in the output and in
+the archive. It works without a quorum, and on the host of a stopped manager. It needs the role operate.`,
+		Example: "roundtable support\nroundtable support --file /tmp/report.tar.gz",
+	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		now := con.now().UTC()
+		r := &bugReport{
+			File: cmp.Or(file, now.Format("roundtable-support-20060102-150405.tar.gz")), Missing: []string{},
+			files: map[string]string{},
+		}
+		if err := r.collect(cmd.Context(), cl); err != nil {
+			return err
+		}
+		if err := r.write(now); err != nil {
+			return exit.New(exit.Failed, "cannot write the archive: "+err.Error(), "name a new file with --file")
+		}
+		return con.showValue(r, func(w *term.Printer) {
+			w.Line("wrote %s", r.File)
+			r.summarize(w)
+		})
+	})
+	cmd.Flags().StringVar(&file, "file", "", "archive `FILE`, which must not exist (default roundtable-support-TIME.tar.gz)")
+	return cmd
+}
+
+// collect fails only if there is nothing to report.
+func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
+	home, invalid := localConfig(cl)
+	var status, history []byte
+	overview, err := cl.Overview(ctx, client.RawBody(&status))
+	if err != nil && home == nil {
+		return err
+	}
+	r.miss("the status of the cluster", err)
+	if invalid != nil {
+		r.files["config-problems.txt"] = config.Words(invalid, 100) + "\n"
+	}
+	_ = cl.Discover(ctx) // the given servers may be enough
+	ids := []string{overview.Member}
+	for _, m := range overview.Members {
+		ids = append(ids, m.ID)
+	}
+	raft, _ := cl.Raft(ctx) // a manager that started without a quorum may know the members only from there
+	for _, p := range raft.Peers {
+		ids = append(ids, p.ID)
+	}
+	if home != nil {
+		ids = slices.AppendSeq(append(ids, home.Manager.ID), maps.Keys(cluster.SavedAPIs(home.RaftDir())))
+	}
+	slices.Sort(ids)
+	r.Members = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
+
+	var wg sync.WaitGroup
+	errs := make([]error, len(r.Members))
+	for i, id := range r.Members {
+		wg.Go(func() { errs[i] = r.collectMember(ctx, cl, id, home) })
+	}
+	wg.Wait()
+	if len(errs) > 0 && refusedWith(errs[0], 401, 403) && len(r.files) == 0 {
+		return errs[0]
+	}
+	if err == nil && !slices.Contains(errs, nil) { // older members have at least these
+		r.files["status.json"] = manager.RedactJSON(status)
+		_, err := cl.History(ctx, 0, client.RawBody(&history))
+		r.files["history.json"] = manager.RedactJSON(history)
+		r.miss("the history", err)
+	}
+	slices.Sort(r.Missing)
+	return nil
+}
+
+func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id string, home *config.Config) error {
+	var text strings.Builder
+	w, log := &term.Printer{Writer: &text}, &memberLog{cl: cl, member: id}
+	show := func(page wire.LogPage) error {
+		if page.Gap {
+			w.Line(gapNotice)
+		}
+		for _, line := range page.Lines {
+			printLogLine(w, line)
+		}
+		return nil
+	}
+	files, err := askAny(cl, id, func(c *client.Client) ([]wire.SupportFile, error) { return c.Support(ctx, id) })
+	logErr := log.read(ctx, show)
+	switch {
+	case err != nil && logErr != nil && home != nil && home.Manager.ID == id:
+		r.miss(id+": its status (its configuration and log were read from its home)", err)
+		saved, readErr := manager.ReadSaved(home)
+		files = saved.Files()
+		r.miss(id+": its log", errors.Join(readErr, log.readSaved(saved, show)))
+	case err != nil && text.Len() == 0:
+		r.miss(id+": everything", err)
+	default:
+		r.miss(id+": its status and configuration", err)
+		r.miss(id+": its log", logErr)
+	}
+	if text.Len() > 0 {
+		files = append(files, wire.SupportFile{Name: "log.txt", Text: text.String()})
+	}
+	for _, f := range files {
+		if f.Problem != "" {
+			r.miss(id+": "+f.Name, errors.New(f.Problem))
+			continue
+		}
+		r.mu.Lock()
+		r.files["member-"+url.PathEscape(id)+"/"+url.PathEscape(f.Name)] = f.Text
+		r.mu.Unlock()
+	}
+	return err
+}
+
+// miss records that something could not be collected, unless err is nil.
+func (r *bugReport) miss(what string, err error) {
+	if err != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.Missing = append(r.Missing, what+": "+exit.Scrub(err.Error()))
+	}
+}
+
+func (r *bugReport) summarize(w *term.Printer) {
+	w.Line("members: %s", strings.Join(r.Members, ", "))
+	for _, m := range r.Missing {
+		w.Line("missing: %s", m)
+	}
+	if len(r.Missing) == 0 {
+		w.Line("nothing is missing")
+	}
+}
+
+func (r *bugReport) write(now time.Time) error {
+	var summary, packed bytes.Buffer
+	fmt.Fprintf(&summary, "collected at %s by roundtable %s\n", wire.FormatTime(now), version)
+	r.summarize(&term.Printer{Writer: &summary})
+	r.files["summary.txt"] = summary.String()
+
+	compressor := gzip.NewWriter(&packed)
+	archive := tar.NewWriter(compressor)
+	for _, name := range slices.Sorted(maps.Keys(r.files)) {
+		header := &tar.Header{Name: "roundtable-support/" + name, Mode: 0o600, Size: int64(len(r.files[name])), ModTime: now}
+		if err := archive.WriteHeader(header); err != nil {
+			return err
+		}
+		if _, err := archive.Write([]byte(r.files[name])); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(archive.Close(), compressor.Close()); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(r.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(packed.Bytes())
+	return errors.Join(err, f.Close())
+}

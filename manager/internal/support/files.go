@@ -1,0 +1,38 @@
+package support
+
+import (
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/node/options"
+)
+
+// ConfigFiles returns the member's configuration, without secrets.
+func (l *Log) ConfigFiles() []wire.SupportFile {
+	c := l.settings()
+	files := []wire.SupportFile{l.file("config.txt", c.Listing(), nil)}
+	if !c.HasNode() {
+		return files
+	}
+	text, err := readFile(nodeConfigFile(c))
+	return append(files,
+		l.file("nodeos-args.txt", listOptions(options.Args(c.Node.Args)), nil), l.optionsFile("config.ini", text, err))
+}
+
+func (l *Log) optionsFile(name, text string, err error) wire.SupportFile {
+	var settings []options.Setting
+	if err == nil {
+		settings, err = options.Parse(text)
+	}
+	return l.file(name, listOptions(settings), err)
+}
+
+func (l *Log) file(name, text string, err error) wire.SupportFile {
+	switch {
+	case err != nil:
+		return wire.SupportFile{Name: name, Problem: l.secrets.redact(err.Error())}
+	case strings.HasSuffix(name, ".json"):
+		return wire.SupportFile{Name: name, Text: RedactJSON(text, l.secrets.redact)}
+	}
+	return wire.SupportFile{Name: name, Text: l.secrets.redact(text)}
+}

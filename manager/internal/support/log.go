@@ -1,0 +1,219 @@
+// Package support keeps a member's recent log and serves it, with the other files of a bug report, without secrets.
+//
+// Logging only appends to a bounded buffer. Readers, including the one that saves the log to disk, fetch pages from it
+// and keep their own position, so a slow one loses lines and never delays the manager or nodeos.
+//
+// Configurations are listed by allow-lists. All other text is searched for the exact values of the member's secrets
+// (secrets.go), and then for anything with the form of one (redact.go). Start with log.go.
+package support
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/config"
+	"roundtable/logkey"
+)
+
+// Sizes in bytes.
+const (
+	maxKept      = 1 << 20  // for each source, so that a flood from nodeos does not displace the manager's lines
+	maxText      = 24 << 10 // of a message, and of its fields
+	maxPage      = 64 << 10 // with one more line and JSON's escapes, below what members accept from each other
+	lineOverhead = 128
+)
+
+// Log is a member's recent log. It is safe for concurrent use.
+type Log struct {
+	settings func() *config.Config
+	secrets  redactor
+	learning sync.Mutex // held while the secrets are read from disk
+
+	mu      sync.Mutex
+	lines   []wire.LogLine // by ID, not yet redacted
+	size    map[string]int // by source
+	lost    map[string]int64
+	newest  int64
+	changed chan struct{} // closed by the next line; nil if nobody waits
+}
+
+// NewLog returns an empty log. settings returns the current configuration and must not block.
+func NewLog(settings func() *config.Config) *Log {
+	return &Log{settings: settings, size: map[string]int{}, lost: map[string]int64{}}
+}
+
+func sizeOf(l wire.LogLine) int { return len(l.Message) + len(l.Fields) + lineOverhead }
+
+// add appends a line, and raises its ID if that is needed to keep the order.
+func (l *Log) add(line wire.LogLine) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	line.ID = max(line.ID, l.newest+1)
+	l.lines, l.newest = append(l.lines, line), line.ID
+	if l.size[line.Source] += sizeOf(line); l.size[line.Source] > maxKept {
+		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // an eighth at once, so that this is rare
+			if old.Source != line.Source || l.size[old.Source] <= maxKept*7/8 {
+				return false
+			}
+			l.size[old.Source] -= sizeOf(old)
+			l.lost[old.Source] = old.ID
+			return true
+		})
+	}
+	if l.changed != nil {
+		close(l.changed)
+		l.changed = nil
+	}
+}
+
+// Query selects lines. The zero value selects all.
+type Query struct {
+	After  int64
+	Last   int
+	Since  time.Time
+	Level  string
+	Source string
+}
+
+var levels = []string{"debug", "info", "warn", "error"}
+
+// Page returns the first lines that match, redacted.
+func (l *Log) Page(q Query) wire.LogPage {
+	page := l.rawPage(q)
+	for i := range page.Lines {
+		line := &page.Lines[i]
+		line.Message, line.Fields = l.secrets.redact(line.Message), l.secrets.redact(line.Fields)
+	}
+	return page
+}
+
+func (l *Log) rawPage(q Query) wire.LogPage {
+	since, wanted := wire.FormatTime(q.Since), levels[max(slices.Index(levels, q.Level), 0):]
+	fromSource := func(source string) bool { return q.Source == "" || q.Source == source }
+	matches := func(line wire.LogLine) bool {
+		return fromSource(line.Source) && line.At >= since && slices.Contains(wanted, line.Level)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	page := wire.LogPage{Lines: []wire.LogLine{}, Next: l.newest, Newest: l.newest}
+	for source, id := range l.lost {
+		page.Gap = page.Gap || fromSource(source) && q.After > 0 && id > q.After
+	}
+	start, _ := slices.BinarySearchFunc(l.lines, q.After+1, func(line wire.LogLine, id int64) int {
+		return cmp.Compare(line.ID, id)
+	})
+	for i, left := len(l.lines)-1, q.Last; left > 0 && i >= start; i-- {
+		if matches(l.lines[i]) {
+			if left--; left == 0 {
+				start = i
+			}
+		}
+	}
+	size := 0
+	for _, line := range l.lines[start:] {
+		if !matches(line) {
+			continue
+		}
+		page.Lines = append(page.Lines, line)
+		if size += sizeOf(line); size >= maxPage {
+			page.Next = line.ID
+			break
+		}
+	}
+	return page
+}
+
+// await returns when there is a line after the given one, or ctx has ended.
+func (l *Log) await(ctx context.Context, after int64) {
+	l.mu.Lock()
+	if l.newest > after {
+		l.mu.Unlock()
+		return
+	}
+	if l.changed == nil {
+		l.changed = make(chan struct{})
+	}
+	changed := l.changed
+	l.mu.Unlock()
+	select {
+	case <-changed:
+	case <-ctx.Done():
+	}
+}
+
+// learnSecrets reads the member's current secrets.
+func (l *Log) learnSecrets() {
+	l.learning.Lock()
+	defer l.learning.Unlock()
+	l.secrets.learn(secretsOf(l.settings()))
+}
+
+// Handler returns a handler that records what next accepts, and then passes it on.
+func (l *Log) Handler(next slog.Handler) slog.Handler {
+	buffer := &fieldBuffer{}
+	fieldsOnly := func(groups []string, a slog.Attr) slog.Attr {
+		if len(groups) == 0 && (a.Key == slog.LevelKey || a.Key == slog.MessageKey) {
+			return slog.Attr{}
+		}
+		return a
+	}
+	fields := slog.NewTextHandler(buffer, &slog.HandlerOptions{ReplaceAttr: fieldsOnly})
+	return recorder{Handler: next, log: l, source: wire.SourceManager, fields: fields, buffer: buffer}
+}
+
+type fieldBuffer struct {
+	sync.Mutex
+	bytes.Buffer
+}
+
+type recorder struct {
+	slog.Handler
+	log    *Log
+	source string
+	fields slog.Handler // writes to buffer
+	buffer *fieldBuffer
+}
+
+func (h recorder) Handle(ctx context.Context, r slog.Record) error {
+	timeless := r
+	timeless.Time = time.Time{}
+	h.buffer.Lock()
+	h.buffer.Reset()
+	_ = h.fields.Handle(ctx, timeless) // a buffer accepts everything
+	fields := strings.TrimSpace(h.buffer.String())
+	h.buffer.Unlock()
+	level := levels[min(max(int(r.Level-slog.LevelDebug)/4, 0), len(levels)-1)]
+	h.log.add(wire.LogLine{
+		ID: r.Time.UnixMicro(), At: wire.FormatTime(r.Time), Level: level, Source: h.source,
+		Message: shorten(r.Message), Fields: shorten(fields),
+	})
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h recorder) WithAttrs(attrs []slog.Attr) slog.Handler {
+	if slices.ContainsFunc(attrs, slog.String(logkey.Part, wire.SourceNodeos).Equal) {
+		h.source = wire.SourceNodeos
+	}
+	h.Handler, h.fields = h.Handler.WithAttrs(attrs), h.fields.WithAttrs(attrs)
+	return h
+}
+
+func (h recorder) WithGroup(name string) slog.Handler {
+	h.Handler, h.fields = h.Handler.WithGroup(name), h.fields.WithGroup(name)
+	return h
+}
+
+// shorten cuts a long text between words, because half a secret would not be recognized.
+func shorten(text string) string {
+	if len(text) <= maxText {
+		return text
+	}
+	return text[:strings.LastIndexAny(text[:maxText], " \n")+1] + "[cut]"
+}

@@ -1,0 +1,60 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/config"
+	"roundtable/logkey"
+	"roundtable/manager/internal/support"
+)
+
+// closeLog is how long a manager that exits waits for its last lines to be saved.
+const closeLog = 2 * time.Second
+
+// saveLog loads the log of earlier runs and saves that of this one until stop is called. The home must be locked.
+func (m *manager) saveLog() (stop func()) {
+	saved, err := m.recent.Load(m.cfg.Manager.Home)
+	if err != nil {
+		m.log.Warn("cannot read the log of earlier runs", logkey.Err, err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		m.recent.Save(ctx, m.cfg.Manager.Home, saved)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-done:
+		case <-time.After(closeLog): // the disk hangs
+		}
+	}
+}
+
+// Saved is what a manager that is not running has left in its home for a bug report, without secrets.
+type Saved struct{ log *support.Log }
+
+// ReadSaved reads the home of a configuration, which need not be valid.
+func ReadSaved(c *config.Config) (Saved, error) {
+	log := support.NewLog(func() *config.Config { return c })
+	last, err := log.Load(c.Manager.Home)
+	if err == nil && last == 0 {
+		err = errors.New("no log was saved in " + c.Manager.Home)
+	}
+	return Saved{log}, err
+}
+
+// Files returns the configuration. It also works if ReadSaved failed.
+func (s Saved) Files() []wire.SupportFile { return s.log.ConfigFiles() }
+
+// Logs returns a page of the log. The arguments are the parameters of GET /cluster/members/:id/logs.
+func (s Saved) Logs(after int64, last int, since time.Time, level, source string) wire.LogPage {
+	return s.log.Page(support.Query{After: after, Last: last, Since: since, Level: level, Source: source})
+}
+
+// RedactJSON hides whatever has the form of a secret in a JSON document.
+func RedactJSON(document []byte) string { return support.RedactJSON(string(document), support.Redact) }
