@@ -16,7 +16,7 @@ func TestSuggestions(t *testing.T) {
 		"pause":         "roundtable maintenance on",
 		"resume":        "roundtable maintenance off",
 		"ps":            "roundtable members",
-		"logs":          "roundtable events",
+		"log":           "roundtable logs",
 		"reload":        "roundtable rollout",
 		"statsu":        "roundtable status",
 		"members lst":   "roundtable members list",
