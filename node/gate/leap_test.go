@@ -260,7 +260,8 @@ func TestLeapSlotAgainstModel(t *testing.T) {
 func TestClockWatch(t *testing.T) {
 	w := watchClock()
 	defer w.close()
-	if w.wasSet() && w.wasSet() { // the machine's clock may really be set once
+	w.wasSet() // the machine's clock may really have been set
+	if w.wasSet() {
 		t.Error("a clock that nobody sets counts as set")
 	}
 	if !(clockWatch{-1}).wasSet() {
