@@ -53,6 +53,12 @@ func (s standing) Handle(_ context.Context, r slog.Record) error {
 // leased runs a scenario with n members, for some seeds. Each starts at another moment between two heartbeats.
 func leased(t *testing.T, n int, scenario func(w *leasedWorld) error) {
 	t.Helper()
+	leasedWithTimeout(t, n, 0, scenario)
+}
+
+// leasedWithTimeout is leased with another heartbeat and election timeout for raft; 0 is the default.
+func leasedWithTimeout(t *testing.T, n int, timeout time.Duration, scenario func(w *leasedWorld) error) {
+	t.Helper()
 	for seed := range uint64(3) {
 		var verdict error
 		synctest.Test(t, func(*testing.T) {
@@ -60,6 +66,9 @@ func leased(t *testing.T, n int, scenario func(w *leasedWorld) error) {
 			w.prepare = func(cfg *cluster.Config) {
 				cfg.Log, cfg.OnFatal = slog.New(standing{w, cfg.ID}), func(error) {}
 				cfg.Canary = func() error { return nil }
+				if timeout > 0 {
+					cfg.Heartbeat, cfg.Election, cfg.LeaderLease = timeout, timeout, leaderLease
+				}
 				cfg.Hold = func() {
 					w.mu.Lock()
 					until := w.stalls[cfg.ID]
@@ -184,6 +193,9 @@ func TestVirtualHolderReplacesTheLeader(t *testing.T) {
 
 // TestVirtualElectionDespite: what else is wrong with the group does not delay the election.
 func TestVirtualElectionDespite(t *testing.T) {
+	// Raft's own timers are random and can fire during the holder's election. Where no vote is spare, that splits the
+	// vote in about one run of 450, and costs another timeout. Here they fire after it.
+	const timeout = 370 * time.Millisecond
 	for name, c := range map[string]struct {
 		members int
 		before  func(w *leasedWorld) error
@@ -210,7 +222,7 @@ func TestVirtualElectionDespite(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			leased(t, c.members, func(w *leasedWorld) error {
+			leasedWithTimeout(t, c.members, timeout, func(w *leasedWorld) error {
 				if err := c.before(w); err != nil {
 					return err
 				}
