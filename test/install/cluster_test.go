@@ -100,33 +100,29 @@ func (c *cluster) set(guide *chapter) {
 	for i, m := range c.hosts {
 		m.allow(guide)
 		id, host := fmt.Sprintf("m%d", i+1), fmt.Sprintf("bp%d.example.org", i+1)
-		if i == 0 {
-			c.token = regexp.MustCompile(`operate +(rt1_\w+)`).FindStringSubmatch(m.run(guide.take("2.", 0)))[1]
-		} else {
-			// The invitation is the last line.
-			invitation := bp1.run(guide.take("6.", 0, "m2", id))
-			m.enter(guide.take("6.", 1, "bp2.example.org", host), lastLine(invitation)+"\n")
-		}
-		m.enter(guide.take("3.", 0), c.chain.key+"\n")
-		m.run(guide.take("3.", 1))
-		m.run(guide.take("3.", 2, host, "bp1.example.org")) // the example is bp1's
+		m.enter(guide.take("2.", 0), c.chain.key+"\n")
+		m.run(guide.take("2.", 1))
+		names := []string{"m2", id}
 		if i < 2 {
 			m.put(snapshot, "/root/snapshot.bin")
-			m.run(guide.take("4.", 1))
+			m.run(guide.take("3.", 0))
 		} else {
 			c.copyData(m, snapshot)
-			m.run(guide.take("4.", 0))
+			m.run(guide.take("3.", 1))
+			names = append(names, "bp2.example.org", host, host, "bp2.example.org", " --snapshot snapshot.bin", "")
 		}
 		if i == 0 {
-			m.run(guide.take("5.", 0))
-			m.run(guide.take("5.", 1))
+			c.token = regexp.MustCompile(`operate +(rt1_\w+)`).FindStringSubmatch(m.run(guide.take("4.", 0)))[1]
 		} else {
-			m.run(guide.take("6.", 2))
+			invitation := bp1.run(guide.take("6.", 0, names...))
+			m.enter(guide.take("6.", 1, names...), lastLine(invitation)+"\n")
 		}
+		m.run(guide.take("5.", 0))
 		m.until("the node is in sync", "roundtable healthcheck --role synced", "")
 	}
 	bp1.until("three voters", "roundtable raft", `(?s)(voter.*){3}`)
-	bp1.run("sed -i 's|^# join = .*|" + guide.take("6.", 3) + "|' /var/lib/roundtable/config.toml")
+	c.hosts[1].write("ca.key", "600", bp1.run("cat /var/lib/roundtable/tls/ca.key")+"\n")
+	c.hosts[1].run(guide.take("6.", 2))
 	check, plan, _ := strings.Cut(guide.take("7.", 0), "\n")
 	for _, m := range c.hosts {
 		m.run(addRepository)
@@ -158,7 +154,7 @@ var newest = regexp.MustCompile(`its newest block is \d+ of [0-9:]+`)
 // produce follows the sections 8 to 10.
 func (c *cluster) produce(guide *chapter) {
 	bp1 := c.hosts[0]
-	c.everywhere(guide.take("8.", 0))
+	c.everywhere("sed -i '/^nofailover = true/d' /var/lib/roundtable/config.toml") // instead of an editor
 	bp1.until("the old node is noticed", "roundtable status", "another node produces for mybp")
 	// The time in that line stands still for two seconds.
 	line, since := "", time.Now()
@@ -175,13 +171,13 @@ func (c *cluster) produce(guide *chapter) {
 		}
 		return nil
 	})
-	if out, err := c.chain.old.try(guide.take("8.", 1), ""); err == nil {
+	if out, err := c.chain.old.try(guide.take("8.", 0), ""); err == nil {
 		c.t.Errorf("pgrep still finds a nodeos: %s", out)
 	}
-	c.hosts[1].run(guide.take("8.", 2) + " --yes") // instead of the answer to its question
+	c.hosts[1].run(guide.take("8.", 1) + " --yes") // instead of the answer to its question
 	c.healthy(bp1)
-	bp1.until("a window is signed", guide.take("8.", 3)+" --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
-	c.backup = regexp.MustCompile(`done: (\S+):`).FindStringSubmatch(bp1.run(guide.take("8.", 4)))[1]
+	bp1.until("a window is signed", guide.take("8.", 2)+" --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
+	c.backup = regexp.MustCompile(`done: (\S+):`).FindStringSubmatch(bp1.run(guide.take("8.", 3)))[1]
 	bp1.run(guide.take("9.", 0))
 
 	away := c.chain.old

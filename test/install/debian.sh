@@ -7,8 +7,11 @@ if [ ! -e "$cache" ]; then
 	mkdir -p "$(dirname "$cache")"
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
-	# curl, man-db, procps: the documentation uses them.
-	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db,curl bookworm "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
+	# curl, man-db, procps: the documentation uses them. openssh-server, python3: Ansible needs them.
+	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db,curl,openssh-server,python3 \
+		bookworm "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
+	# No machine listens for SSH: a test starts sshd for each connection.
+	rm "$work/root/etc/systemd/system/multi-user.target.wants/ssh.service"
 	# Without lists apt can install nothing but the package itself.
 	rm -rf "$work"/root/var/{lib/apt/lists,cache/apt}/*
 	tar -C "$work/root" --numeric-owner -cf "$cache.new" .

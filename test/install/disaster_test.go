@@ -29,7 +29,7 @@ func (c *cluster) well(what string) {
 	c.hosts[0].until(what+": the next window is signed", "roundtable round", `ours: ([6-9]|1\d) of 12`)
 }
 
-// replaceFounder loses bp1's disk, which has the only CA key, and restores its node from the backup.
+// replaceFounder loses bp1's disk, and restores its node from the backup.
 func (c *cluster) replaceFounder() {
 	bp1, bp2 := c.hosts[0], c.hosts[1]
 	page := read(c.t, "troubleshooting.md", "## Replace a member")

@@ -19,7 +19,7 @@ import (
 
 const (
 	root   = "../.."
-	debian = "roundtable-test/debian:12-2" // the image that debian.sh makes; a change there needs a new tag
+	debian = "roundtable-test/debian:12-3" // the image that debian.sh makes; a change there needs a new tag
 )
 
 // machine is a bare Debian in a container with systemd as PID 1.
@@ -53,7 +53,7 @@ func makeImage(t *testing.T) {
 		}
 		t.Skip("skipped: only root can make a Debian, with debootstrap (Debian: apt-get install debootstrap)")
 	}
-	if out, err := command(t, 10*time.Minute, "./debian.sh", debian, filepath.Join(root, ".tools", "install", "debian-12-2.tar")); err != nil {
+	if out, err := command(t, 10*time.Minute, "./debian.sh", debian, filepath.Join(root, ".tools", "install", "debian-12-3.tar")); err != nil {
 		t.Fatalf("debian.sh: %v\n%s", err, out)
 	}
 }

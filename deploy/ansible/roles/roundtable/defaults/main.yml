@@ -1,0 +1,56 @@
+# Paths of packages, snapshots and roundtable_secrets_dir are on the machine that runs Ansible.
+
+# The cluster's name and the accounts that it signs for. Both are required, and are stored when the cluster is created.
+roundtable_cluster: ""
+roundtable_producers: []
+
+# The producer's private block-signing keys. Required, unless roundtable_config sets signer.kind to keosd.
+roundtable_keys: []
+
+# The Debian package from `make release`. Required. A package of another version upgrades or downgrades the cluster.
+roundtable_package: ""
+
+# The member's permanent id, and the name or address at which the other members reach it.
+roundtable_id: "{{ inventory_hostname_short }}"
+roundtable_address: "{{ inventory_hostname }}"
+
+# A witness votes, but has no nodeos and gets neither the producer's keys nor the settings of a node.
+roundtable_witness: false
+
+# A Debian package with nodeos, for hosts that have none. To change versions later, use `roundtable upgrade`.
+roundtable_nodeos_package: ""
+
+# Your lines of nodeos' config.ini.
+roundtable_nodeos_ini: ""
+
+# On a chain with instant finality, this host's own BLS key pair: PUB_BLS_...=KEY:PVT_BLS_...
+roundtable_finalizer_key: ""
+
+# The chain snapshot that new members start from: a path or an https:// URL. Existing members keep their data.
+# For another source, set bootstrap in roundtable_config.
+roundtable_snapshot: ""
+roundtable_snapshot_sha256: "" # checks the download from a URL
+
+# If true, a new cluster signs nothing until you run `roundtable takeover`. It has no effect on an existing cluster.
+roundtable_yield: false
+
+# Further settings of config.toml, by section: {manager: {priority: 10}}. See docs/reference/config.md.
+roundtable_config: {}
+
+# Further files in the home, as NAME: CONTENT or jobs.d/NAME: CONTENT. They are treated as secrets.
+# A file that starts with #! is executable. A file that you drop from this list stays on the hosts.
+roundtable_files: {}
+
+# Folders outside the home that the service may write to. node.data_dir is included automatically.
+roundtable_writable_paths: []
+
+# Where the API tokens and the CA of a new cluster are saved.
+# While this folder has a ca.pem, the role refuses to create another cluster.
+roundtable_secrets_dir: "{{ inventory_dir }}/secrets/{{ roundtable_cluster }}"
+
+# The ids of members that have lost their homes and may be replaced: -e roundtable_replace=m1,m2
+roundtable_replace: ""
+
+# Seconds to wait for the cluster to be healthy, and for a member that was started or changed to be in sync.
+roundtable_health_timeout: 180
+roundtable_sync_timeout: 3600

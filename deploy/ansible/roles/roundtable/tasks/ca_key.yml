@@ -1,0 +1,21 @@
+- name: Copy the CA key
+  vars:
+    source: "{{ rt_hosts | selectattr('has_ca_key') | first }}"
+    targets: "{{ rt_homes | rejectattr('has_ca_key') | sort(attribute='has_node', reverse=true) }}"
+  when: targets | map(attribute='name') | first | default('') == inventory_hostname
+  no_log: true
+  block:
+    - name: Read the CA key
+      ansible.builtin.slurp:
+        src: "{{ rt_home }}/tls/ca.key"
+      delegate_to: "{{ source.name }}"
+      register: rt_ca_key
+
+    - name: Write the CA key
+      ansible.builtin.copy:
+        content: "{{ rt_ca_key.content | b64decode }}"
+        dest: "{{ rt_home }}/tls/ca.key"
+        owner: roundtable
+        group: roundtable
+        mode: "0600"
+      diff: false

@@ -1,0 +1,16 @@
+- name: Delete the tokens of an interrupted init
+  ansible.builtin.file:
+    path: "{{ rt_home }}/first-tokens"
+    state: absent
+  when: rt_host.has_first_tokens
+
+- name: Create the first member's home
+  ansible.builtin.command:
+    cmd: >-
+      {{ rt_as_user }} roundtable init --home {{ rt_home }} --id {{ roundtable_id }} --cluster {{ roundtable_cluster }}
+      --producers {{ roundtable_producers | join(',') }} --advertise {{ roundtable_address }}
+      --nodeos {{ rt_nodeos | quote }} --token-dir {{ rt_home }}/first-tokens
+    chdir: "{{ rt_home }}"
+
+- name: Look at the new home
+  ansible.builtin.import_tasks: survey.yml

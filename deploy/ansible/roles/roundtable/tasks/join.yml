@@ -1,0 +1,66 @@
+- name: Wait for a raft leader
+  ansible.builtin.script:
+    cmd: "{{ rt_wait }} leader --timeout {{ roundtable_health_timeout }}"
+    executable: /usr/bin/python3
+  changed_when: false
+  when: rt_host.has_home
+
+- name: Look at the running cluster
+  ansible.builtin.import_tasks: survey.yml
+
+- name: Invite and start the new members
+  vars:
+    inviter: "{{ rt_hosts | selectattr('cluster') | first }}"
+    lost_home: "{{ not rt_host.has_home and roundtable_id in inviter.cluster.members }}"
+    founded_alone: "{{ inviter.cluster.members == [roundtable_id] and not inviter.cluster.has_produced }}"
+  block:
+    - name: Stop if a member has lost its home
+      ansible.builtin.fail:
+        msg: >-
+          {{ roundtable_id }} is a member of the cluster, but {{ rt_home }} has no home. If its disk is only not
+          mounted, mount it. To replace the member, run again with -e roundtable_replace={{ roundtable_id }}.
+          If it had a finalizer key, give it a new one first: its record of votes is lost.
+      when: lost_home and roundtable_id not in roundtable_replace.split(',')
+
+    - name: Remove the member that lost its home
+      ansible.builtin.command: roundtable members remove {{ roundtable_id }} --yes --wait --home {{ rt_home }}
+      delegate_to: "{{ inviter.name }}"
+      throttle: 1
+      when: lost_home
+
+    - name: Leave production to the node outside the cluster
+      ansible.builtin.command: roundtable yield --yes --reason roundtable_yield --home {{ rt_home }}
+      when: founded_alone and roundtable_yield | bool and not inviter.cluster.yielded
+
+    # The join string is a secret. The next task but one shows the errors that no_log hides.
+    - name: Invite the member
+      ansible.builtin.command: roundtable members add {{ roundtable_id }} --output json --home {{ rt_home }}
+      delegate_to: "{{ inviter.name }}"
+      register: rt_invitation
+      failed_when: false
+      no_log: true
+      when: not rt_host.has_home
+
+    - name: Create the member's home
+      ansible.builtin.command:
+        cmd: >-
+          {{ rt_as_user }} roundtable init --home {{ rt_home }} --join - --advertise {{ roundtable_address }}
+          {{ '--nodeos ' ~ rt_nodeos | quote if rt_has_node else '--witness' }}
+        stdin: "{{ (rt_invitation.stdout | from_json).join }}"
+        chdir: "{{ rt_home }}"
+      register: rt_join
+      failed_when: false
+      no_log: true
+      when: not rt_host.has_home and rt_invitation.rc == 0
+
+    - name: Stop if the member could not join
+      ansible.builtin.fail:
+        msg: "{{ result.stderr or result.stdout or result.msg }}"
+      vars:
+        result: "{{ rt_invitation if rt_invitation.rc != 0 else rt_join }}"
+      when: not rt_host.has_home and result.rc != 0
+
+    # The founder restarts with the others' addresses, and may produce from then on.
+    - name: Start the new members
+      ansible.builtin.include_tasks: start.yml
+      when: not rt_host.has_home or founded_alone

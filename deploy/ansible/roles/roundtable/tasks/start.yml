@@ -1,0 +1,13 @@
+- name: Configure the member
+  ansible.builtin.import_tasks: configure.yml
+
+- name: Start the manager
+  ansible.builtin.systemd:
+    name: roundtable
+    state: restarted
+    enabled: true
+    daemon_reload: true
+
+- name: Note the start
+  ansible.builtin.set_fact:
+    rt_started: true

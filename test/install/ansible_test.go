@@ -1,0 +1,184 @@
+package install
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/test/box"
+)
+
+const plantedSecret = "planted-secret-of-a-file"
+
+// TestAnsible follows the chapter "Ansible" of docs/install.md with the example inventory, on hosts without nodeos.
+func TestAnsible(t *testing.T) {
+	needAnsible(t)
+	needDebian(t)
+	first, second := build(t, "v0.0.1"), build(t, "v0.0.2")
+	d := newDeployment(t, first)
+	d.install()
+	d.chain.step("a second run")
+	d.ansible.changesNothing(d.play)
+	d.chain.step("the upgrade")
+	d.upgrade(second)
+	d.chain.step("a run after the upgrade")
+	d.ansible.changesNothing(d.play)
+	d.hosts[0].until("the next window runs", "roundtable round", `ours: ([6-9]|1\d) of 12`)
+	if signed := d.chain.judge(t); signed < 24 {
+		t.Errorf("the chain has only %d blocks of our producer", signed)
+	}
+	d.wipe()
+}
+
+// deployment is a cluster that Ansible manages.
+type deployment struct {
+	cluster
+	ansible *controller
+	guide   *chapter
+	play    string // the command that runs the playbook
+}
+
+// newDeployment starts three bare hosts and a chain on which our account has no producing node, and prepares the
+// controller.
+func newDeployment(t *testing.T, r release) *deployment {
+	t.Helper()
+	docker := fmt.Sprintf("rt-ansible-%d", time.Now().UnixNano())
+	must(t, "docker", "network", "create", docker)
+	t.Cleanup(func() { must(t, "docker", "network", "rm", docker) })
+	d := &deployment{cluster: cluster{t: t}, guide: read(t, "install.md", "## Ansible")}
+	for i := range 3 {
+		d.hosts = append(d.hosts, boot(t, docker, fmt.Sprintf("bp%d.example.org", i+1)))
+	}
+	d.chain = begin(t, docker, r.program)
+	for _, m := range d.hosts {
+		m.up()
+	}
+	a := newController(t, d.chain.key, plantedSecret)
+	a.connect(d.hosts)
+	d.ansible, d.play = a, d.guide.take("Install", 2, " --ask-vault-pass", "")
+
+	a.write("nodeos/DEBIAN/control", "Package: nodeos\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: a stand-in\n")
+	a.write("nodeos/usr/bin/nodeos", d.chain.nodeos)
+	a.run("mkdir -p nodeos/usr/local/bin; ln -s /usr/bin/roundtable nodeos" + standIn +
+		"; chmod -R 755 nodeos; dpkg-deb --root-owner-group --build nodeos nodeos.deb")
+	a.write("typed", d.guide.take("Install", 1, "5K...", d.chain.key)+"\nroundtable_files: {s3.env: "+plantedSecret+"}\n")
+	a.run("export EDITOR='cp typed'\n" + d.guide.take("Install", 0, "../../bin/release/roundtable_*_amd64.deb", r.deb))
+	must(t, "cp", d.chain.snapshot(t), a.path("snapshot.bin"))
+	d.chain.old.run("systemctl disable --now nodeos")
+	return d
+}
+
+// install creates the cluster in two runs: the first one fails after it has created the founder's home.
+func (d *deployment) install() {
+	a, bp1, bp2 := d.ansible, d.hosts[0], d.hosts[1]
+	const verbose = " -vvv --diff"
+	bp2.run(`systemd-run --unit arguments sh -c 'while sleep 0.1; do cat /proc/[0-9]*/cmdline; done > /tmp/arguments'`)
+	a.refuses(d.play+verbose+` -e '{"roundtable_config": {"manager": {"log_levle": "info"}}}'`, "did you mean manager.log_level?")
+	ca := bp1.run("cat /var/lib/roundtable/tls/ca.pem")
+	a.run(d.play + verbose)
+
+	bp1.expect("roundtable raft", `(?s)(voter.*){3}`)
+	bp1.expect("roundtable status --output json", `"holder": "m[123]"`)
+	arguments := bp2.run(`systemctl stop arguments; tr '\0' ' ' < /tmp/arguments`)
+	if !strings.Contains(arguments, "wait.py") {
+		d.t.Error("the arguments of Ansible's processes were not recorded")
+	}
+	a.noSecrets("a process's arguments", arguments)
+	for i, m := range d.hosts {
+		a.noSecrets("the journal", m.run("journalctl --no-pager"))
+		m.expect("cat /var/lib/roundtable/tls/ca.pem", "^"+regexp.QuoteMeta(ca)+"$")
+		m.expect("cd /var/lib/roundtable; stat -c '%a %U' keys s3.env; ls -d tls/ca.key *-tokens 2>/dev/null || true",
+			"^600 roundtable\n600 roundtable"+[]string{"\ntls/ca.key", "\ntls/ca.key", ""}[i]+"$")
+	}
+	if modes := a.run("cd secrets/mybp; stat -c %a . ca.key operate.token"); modes != "700\n600\n600\n" {
+		d.t.Errorf("the saved secrets have the modes %q", modes)
+	}
+	away := d.chain.old
+	away.write("ca.pem", "644", must(d.t, "cat", a.path("secrets/mybp/ca.pem")))
+	away.enter(read(d.t, "install.md", "## Three hosts").take("10.", 0), must(d.t, "cat", a.path("secrets/mybp/operate.token")))
+	bp1.until("it produces", "roundtable round", `ours: [1-9]\d? of 12`)
+}
+
+var restartedHost = regexp.MustCompile(`Restart the manager.*\nchanged: \[(\S+)\]`)
+
+// upgrade tries the upgrade with --check, then on an unhealthy cluster, and then does it.
+func (d *deployment) upgrade(to release) {
+	a, bp1 := d.ansible, d.hosts[0]
+	replace, play, _ := strings.Cut(d.guide.take("Upgrade and change", 0,
+		"../../bin/release/roundtable_*_amd64.deb", to.deb, " --ask-vault-pass", ""), "\n")
+	a.run(replace)
+	if out := a.run(play + " --check"); len(restartedHost.FindAllString(out, -1)) != 3 {
+		d.t.Errorf("--check does not announce three restarts:\n%s", tail(out))
+	}
+	bp1.run("roundtable maintenance on")
+	a.refuses(play+" -e roundtable_health_timeout=0", "the cluster is in maintenance")
+	bp1.run("roundtable maintenance off")
+	d.everywhere("roundtable version --client | grep v0.0.1")
+
+	holder, _ := d.sort()
+	began := time.Now()
+	order := restartedHost.FindAllStringSubmatch(a.run(play), -1)
+	if len(order) != 3 {
+		d.t.Fatalf("it restarted %q", order)
+	}
+	if last := order[2][1]; !strings.HasSuffix(holder.name, last) {
+		box.ErrorUnlessStalled(d.t, began, "it restarted %s last, and the holder was %s", last, holder.name)
+	}
+	for _, m := range d.hosts {
+		m.expect("roundtable version", to.version+`(?s).*`+to.version)
+	}
+	d.guide.complete()
+}
+
+// wipe empties the founder's home, and then all homes. Neither may lead to a second cluster.
+func (d *deployment) wipe() {
+	const empty = "systemctl stop roundtable; rm -rf /var/lib/roundtable/*"
+	a, bp1, bp2 := d.ansible, d.hosts[0], d.hosts[1]
+	bp1.run(empty)
+	a.run("mv secrets moved") // as on another operator's machine
+	a.refuses(d.play, "-e roundtable_replace=m1")
+	a.run(d.play + " -e roundtable_replace=m1")
+	bp1.expect("cat /var/lib/roundtable/tls/ca.pem", "^"+regexp.QuoteMeta(bp2.run("cat /var/lib/roundtable/tls/ca.pem"))+"$")
+	bp1.expect("roundtable raft", `(?s)(voter.*){3}`)
+
+	a.run("mv moved secrets")
+	d.everywhere("systemctl kill --signal KILL roundtable; " + empty)
+	a.refuses(d.play, "cluster mybp was created before")
+	d.everywhere("test ! -e /var/lib/roundtable/tls")
+}
+
+// TestAnsibleVariables needs no host: wrong variables stop the role before it connects.
+func TestAnsibleVariables(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs Ansible")
+	}
+	needAnsible(t)
+	const key = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
+	a := newController(t, key, plantedSecret)
+	a.write("ssh-config", "ProxyCommand false\n")
+	inventory := "roundtable:\n  vars: {roundtable_cluster: c, roundtable_producers: [bp], roundtable_package: site.yml, " +
+		"roundtable_keys: [" + key + "]}\n  hosts:\n"
+	var want []string
+	for i, tc := range []struct{ variable, want string }{
+		{"roundtable_clustre: c", "roundtable_clustre is not a variable"},
+		{"roundtable_id: m 1", "roundtable_id must be set to a name"},
+		{"roundtable_address: 'bp1:9060'", "without a port"},
+		{"roundtable_producers: bp", "roundtable_producers must be a list"},
+		{"roundtable_package: missing.deb", "`make release` builds it"},
+		{"roundtable_keys: [" + plantedSecret + "]", "roundtable_keys must list the producer's private keys"},
+		{"roundtable_witness: perhaps", "roundtable_witness must be true or false"},
+		{"roundtable_nodeos_ini: signature-provider = EOS1=KEY:" + key, "must not contain a private key"},
+		{"roundtable_files: {../x: " + plantedSecret + "}", "NAME or jobs.d/NAME"},
+		{"roundtable_config: {manager: {join: []}}", "must not set manager.join"},
+	} {
+		inventory += fmt.Sprintf("    host%d:\n      %s\n", i, tc.variable)
+		want = append(want, tc.want)
+	}
+	a.write("inventory.yml", inventory)
+	const play = "ansible-playbook -vvv -i inventory.yml site.yml"
+	a.refuses(play, want...)
+	a.write("host_vars/host0.yml", "roundtable_files: {a: "+plantedSecret+", b: '{{ missing }}'}\n")
+	a.refuses(play+" --limit host0", "variable cannot be evaluated. Check")
+}
