@@ -234,7 +234,7 @@ func (s *restorer) settle(ctx context.Context, parallel int) error {
 			files = append(files, f)
 		}
 	}
-	slices.Reverse(folders) // a folder's mode may lock us out of what is in it
+	slices.Reverse(folders)                                     // a folder's mode may lock us out of what is in it
 	if err := s.settleAll(ctx, files, 2*parallel); err != nil { // the disk is the bottleneck
 		return err
 	}

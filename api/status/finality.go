@@ -62,9 +62,9 @@ func (s *Snapshot) finalizerOf(id string) (state, lastVoteAt string) {
 	return wire.FinalizerStandby, ""
 }
 
-// policy returns the finalizer policy according to the running node with the newest head, and the start of our finalizer's
-// key in it. Among equal heads it prefers the newest vote, since a node only knows the votes since its start. The result is
-// nil if no node that follows the chain has reported a policy.
+// policy returns the finalizer policy according to the running node with the newest head, and the start of our
+// finalizer's key in it. Among equal heads it prefers the newest vote, since a node only knows the votes since its
+// start. The result is nil if no node that follows the chain has reported a policy.
 func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 	var best health.Report
 	var newest chain.Slot
@@ -77,7 +77,8 @@ func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 		if r.Policy == nil || !s.nodeRunning(id) || s.State.Members[id].Reader { // a reader's node does not process votes
 			continue
 		}
-		if best.Policy == nil || r.Head.Slot > best.Head.Slot || r.Head.Slot == best.Head.Slot && r.Policy.Voted > best.Policy.Voted {
+		if best.Policy == nil || r.Head.Slot > best.Head.Slot ||
+			r.Head.Slot == best.Head.Slot && r.Policy.Voted > best.Policy.Voted {
 			best = r
 		}
 	}

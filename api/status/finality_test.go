@@ -34,7 +34,9 @@ func TestFinalityAndMembersKeys(t *testing.T) {
 		members string // of a, b, c and w; c has no key
 	}{
 		"older programs report no policy": {func(*fixture) {}, unknown, "unknown unknown none none"},
-		"a standby votes":                 {func(f *fixture) { f.report(sees("b", "b"), nodes...) }, onB, "standby active none none"},
+		"a standby votes": {
+			func(f *fixture) { f.report(sees("b", "b"), nodes...) }, onB, "standby active none none",
+		},
 		"the active member is down": {func(f *fixture) {
 			f.report(sees("b", "b"), nodes...)
 			f.down(now, "b")
@@ -61,13 +63,20 @@ func TestFinalityAndMembersKeys(t *testing.T) {
 			f.report(sees("b", "b"), nodes...)
 			f.report(func(r *health.Report) { r.Policy.Voted = 0 }, "a")
 		}, onB, "standby active none none"},
-		"two of our producers are finalizers": {func(f *fixture) { f.report(sees("b", "a", "b"), nodes...) }, onB, "active active none none"},
-		"the policy has another name for us":  {func(f *fixture) { f.report(sees("", "b"), nodes...) }, onB, "standby active none none"},
+		"two of our producers are finalizers": {
+			func(f *fixture) { f.report(sees("b", "a", "b"), nodes...) }, onB, "active active none none",
+		},
+		"the policy has another name for us": {
+			func(f *fixture) { f.report(sees("", "b"), nodes...) }, onB, "standby active none none",
+		},
 		"the key is outside of the cluster": {
 			func(f *fixture) { f.report(sees("x"), nodes...) },
-			wire.Finality{State: "active", Key: health.KeyStart(key("x")) + "...", LastVoteAt: voted}, "standby standby none none",
+			wire.Finality{State: "active", Key: health.KeyStart(key("x")) + "...", LastVoteAt: voted},
+			"standby standby none none",
 		},
-		"not in the policy": {func(f *fixture) { f.report(sees(""), nodes...) }, wire.Finality{State: "none"}, "standby standby none none"},
+		"not in the policy": {
+			func(f *fixture) { f.report(sees(""), nodes...) }, wire.Finality{State: "none"}, "standby standby none none",
+		},
 		"before Savanna": {
 			func(f *fixture) { f.report(func(r *health.Report) { r.Policy = &health.Policy{} }, nodes...) },
 			wire.Finality{State: "off"}, "standby standby none none",

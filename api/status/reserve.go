@@ -21,7 +21,9 @@ func (s *Snapshot) Reserve() wire.Reserve {
 		return wire.Reserve{Fixed: true, Ms: &limit, LimitMs: limit, Cause: cause, Reason: reason}
 	}
 	l, held := s.State.Lease, s.State.FixedLeaseMembers()
-	older := slices.DeleteFunc(slices.Clone(held), func(id string) bool { return s.entryVersion(id) > s.State.Members[id].EntryVersion })
+	older := slices.DeleteFunc(slices.Clone(held), func(id string) bool {
+		return s.entryVersion(id) > s.State.Members[id].EntryVersion
+	})
 	p := s.Peers[l.Holder]
 	switch {
 	case s.State.Cluster.Name == "":

@@ -9,7 +9,8 @@ import (
 
 // unfinalizedFeatures lists what needs the newest entry version.
 var unfinalizedFeatures = []string{
-	"failover in one slot", "jobs", "readers", "handoffs without a holder", "recounts of missed slots", "changes of the chain id",
+	"failover in one slot", "jobs", "readers", "handoffs without a holder", "recounts of missed slots",
+	"changes of the chain id",
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.
@@ -56,8 +57,8 @@ func Obstacles(v wire.ClusterVersion) string {
 
 func (s *Snapshot) finalized() bool { return s.State.VersionInUse() >= fsm.EntryVersion }
 
-// entryVersion returns the highest entry version that a member's program understands. Until an upgrade is finalized, its
-// record has a lower one.
+// entryVersion returns the highest entry version that a member's program understands. Until an upgrade is finalized,
+// its record has a lower one.
 func (s *Snapshot) entryVersion(id string) uint32 {
 	m, r := s.State.Members[id], s.Peers[id].Report
 	if r.Incarnation != m.Incarnation {

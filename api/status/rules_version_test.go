@@ -24,7 +24,8 @@ func TestOnlyMembersThatWereSeenAreReadyToFinalize(t *testing.T) {
 		}
 		edit(f)
 		v := f.ClusterVersion()
-		if v.Finalized || v.InUse != 5 || v.Ready != (obstacles == "") || Obstacles(v) != obstacles || !f.hasAlert("upgrade_unfinalized") {
+		if v.Finalized || v.InUse != 5 || v.Ready != (obstacles == "") || Obstacles(v) != obstacles ||
+			!f.hasAlert("upgrade_unfinalized") {
 			t.Errorf("want the obstacles %q: %+v", obstacles, v)
 		}
 	}

@@ -21,7 +21,8 @@ type Finality struct {
 	// Key is the active public BLS key. It ends in "..." if it is no member's key, and is "" if it is not known which
 	// of the member's keys it is.
 	Key string `json:"key,omitempty"`
-	// LastVoteAt is the time of the newest block that the key voted for; "": the nodes have seen no vote since their start.
+	// LastVoteAt is the time of the newest block that the key voted for; "": the nodes have seen no vote since
+	// their start.
 	// Votes are read every 2 s, so a few seconds of age are normal. The alert finalizer_silent reports more than that.
 	LastVoteAt string `json:"last_vote_at,omitempty"`
 }

@@ -32,7 +32,7 @@ func TestErrorsAreJSON(t *testing.T) {
 	api.on("GET /cluster/operations/7", wire.Operation{ID: "7", Kind: "restart", Outcome: fsm.Failed, Reason: "no disk"})
 	server := " --server " + api.URL
 	home := t.TempDir()
-	file := writeFile(t, filepath.Join(home, "config.toml"), "[manager]\nlog_levle = 1\n")
+	file := writeFile(t, filepath.Join(home, "config.toml"), "[manager]\nlog_lvl = 1\n")
 
 	for _, tc := range []struct {
 		line          string
@@ -50,7 +50,7 @@ func TestErrorsAreJSON(t *testing.T) {
 		{"status --check -o json --home " + home, 3, "unreachable", "no manager answered"},
 		{"handoff m2 -o json" + server, exit.Failed, "handoff.unfit", "m2 is not fit"},
 		{"operations 7 --follow -o json" + server, exit.Failed, "operation.failed", "no disk"},
-		{"config check -o json " + file, exit.Failed, "config.invalid", "log_levle"},
+		{"config check -o json " + file, exit.Failed, "config.invalid", "log_lvl"},
 		{"backup keygen -o json " + file, exit.Failed, "failed", "exists"},
 	} {
 		code, out, errs := command(strings.Fields(tc.line)...)

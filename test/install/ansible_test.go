@@ -75,7 +75,7 @@ func (d *deployment) install() {
 	a, bp1, bp2 := d.ansible, d.hosts[0], d.hosts[1]
 	const verbose = " -vvv --diff"
 	bp2.run(`systemd-run --unit arguments sh -c 'while sleep 0.1; do cat /proc/[0-9]*/cmdline; done > /tmp/arguments'`)
-	a.refuses(d.play+verbose+` -e '{"roundtable_config": {"manager": {"log_levle": "info"}}}'`, "did you mean manager.log_level?")
+	a.refuses(d.play+verbose+` -e '{"roundtable_config": {"manager": {"priorty": 1}}}'`, "did you mean manager.priority?")
 	ca := bp1.run("cat /var/lib/roundtable/tls/ca.pem")
 	a.run(d.play + verbose)
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -19,7 +18,7 @@ import (
 
 func newLog(c *config.Config) (*Log, *slog.Logger) {
 	l := NewLog(func() *config.Config { return c })
-	return l, slog.New(l.Handler(slog.NewTextHandler(io.Discard, nil)))
+	return l, slog.New(l.Handler(slog.NewTextHandler(new(strings.Builder), nil)))
 }
 
 func saveNow(l *Log, home string) {
@@ -123,7 +122,9 @@ func TestAFloodCostsASlowReaderOnlyTheLinesOfNodeos(t *testing.T) {
 	if p := l.rawPage(Query{After: position}); !p.Gap || p.Next >= p.Newest {
 		t.Errorf("gap %v, next %d of %d", p.Gap, p.Next, p.Newest)
 	}
-	for _, q := range []Query{{After: position, Source: wire.SourceManager}, {Level: "warn"}, {Last: 1, Source: "manager"}} {
+	for _, q := range []Query{
+		{After: position, Source: wire.SourceManager}, {Level: "warn"}, {Last: 1, Source: "manager"},
+	} {
 		if p := l.Page(q); p.Gap || len(p.Lines) != 1 || p.Lines[0].Message != "second" {
 			t.Errorf("%+v: %+v", q, p)
 		}
