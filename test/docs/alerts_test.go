@@ -72,6 +72,12 @@ func TestMetricsExist(t *testing.T) {
 	if len(known) < 20 {
 		t.Fatalf("only %d metrics in the reference", len(known))
 	}
+	// The variables of the Ansible role have the same prefix as the metrics.
+	for _, line := range pageOf(t, "deploy/ansible/roles/roundtable/defaults/main.yml").lines {
+		if name, _, _ := strings.Cut(line, ":"); metricName.FindString(name) == name {
+			known[name] = true
+		}
+	}
 	for _, p := range pages(t) {
 		for _, s := range p.spans {
 			for _, m := range metricName.FindAllString(s.code, -1) {
