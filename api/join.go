@@ -86,7 +86,7 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	case s.cfg.Authority == nil:
 		return use, errNoTLS
 	case err != nil:
-		return use, badInput("it is in the join string that roundtable member add prints", `"invite" is malformed`)
+		return use, badInput("it is in the join string that roundtable members add prints", `"invite" is malformed`)
 	}
 	if err := checkID("id", body.ID); err != nil {
 		return use, err

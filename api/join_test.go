@@ -224,14 +224,14 @@ func TestInvitedWithAToken(t *testing.T) {
 	}
 	votes := func(id string) bool { state, _ := e.View(); return !state.Members[id].Nonvoter }
 
-	if v := join(as(http.MethodPost, "/cluster/members", `{"id":"d"}`, nil)); votes("d") || v.Confirm != "roundtable member promote d" {
+	if v := join(as(http.MethodPost, "/cluster/members", `{"id":"d"}`, nil)); votes("d") || v.Confirm != "roundtable members promote d" {
 		t.Errorf("invited with a token, it votes: %v; %+v", votes("d"), v)
 	}
 	if v := join(s.onHost(http.MethodPost, "/cluster/members", `{"id":"f"}`)); !votes("f") || v.Confirm != "" {
 		t.Errorf("invited on a host, it votes: %v; %+v", votes("f"), v)
 	}
 	unsure := slices.DeleteFunc(s.Alerts(), func(a wire.Alert) bool { return a.Code != wire.AlertMemberUnconfirmed })
-	if len(unsure) != 1 || unsure[0].Member != "d" || unsure[0].Hint != "roundtable member promote d" {
+	if len(unsure) != 1 || unsure[0].Member != "d" || unsure[0].Hint != "roundtable members promote d" {
 		t.Errorf("%+v", unsure)
 	}
 	const vote = `{"voter":true}`

@@ -129,7 +129,7 @@ func (s *Server) postMember(r *Request) (Response, error) {
 	}
 	invited := wire.Invited{ID: body.ID, Join: join.Text(), Expires: wire.FormatMillis(expires)}
 	if !r.client.OnHost {
-		invited.Confirm = "roundtable member promote " + body.ID
+		invited.Confirm = "roundtable members promote " + body.ID
 	}
 	return Response{Status: http.StatusCreated, Body: invited}, nil
 }

@@ -232,7 +232,7 @@ func (m *move) rollBack(ctx context.Context, reason error) error {
 		if err := m.leaveCluster(ctx); err != nil {
 			return m.failed(ctx, errors.Join(reason, err), hint)
 		}
-		hint = "to try again, get a new join string: roundtable member add " + m.r.Member
+		hint = "to try again, get a new join string: roundtable members add " + m.r.Member
 	}
 	var err error
 	if m.oldNodeUntouched() {

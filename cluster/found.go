@@ -61,7 +61,7 @@ func (h storedState) mayStart(found bool, join []string) error {
 	}
 	return &ConfigError{
 		"this member has no raft log, nobody to join, and no permission to found a cluster: where it was in one before, it would found a second one beside it, and both would sign",
-		"name the other members' gossip addresses in manager.join, and it joins them (or invite it again: roundtable member add); a new cluster is begun in a new home, with: roundtable init",
+		"name the other members' gossip addresses in manager.join, and it joins them (or invite it again: roundtable members add); a new cluster is begun in a new home, with: roundtable init",
 	}
 }
 

@@ -119,7 +119,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return nil, errors.New("there is no https:// URL in the file")
 	case u.Scheme == "http" && !nearby(u.Hostname()):
-		return nil, errors.New("the URL begins with http://, so that anybody between could read the secret in it")
+		return nil, errors.New("the URL begins with http://, so anybody on the network path could read the secret in it")
 	case format == FormatTelegram && u.Query().Get("chat_id") == "":
 		return nil, errors.New("the URL names no chat_id")
 	case format == FormatNtfy && strings.Trim(u.Path, "/") == "":

@@ -7,7 +7,7 @@ func (n Invite) ByToken() bool { return strings.HasPrefix(n.Actor, "token:") }
 
 // ErrUnconfirmed refuses a vote to a member that was invited with a token, and what could bring it one. It is no result of an entry: whoever passes
 // one on checks it.
-var ErrUnconfirmed = &Refusal{"member.unconfirmed", "the member was invited with a token, and nobody on a host has confirmed it", "on the host of a member that votes, as root: roundtable member promote ID"}
+var ErrUnconfirmed = &Refusal{"member.unconfirmed", "the member was invited with a token, and nobody on a host has confirmed it", "on the host of a member that votes, as root: roundtable members promote ID"}
 
 // InvitedByToken reports whether the newest invite that a member used was made with a token. Only somebody on a host may give it a vote, so that
 // a stolen token is not enough for one.

@@ -20,7 +20,7 @@ const (
 )
 
 // Join is all that a new member needs to find the cluster, to know it for the right one, and to be let in: `roundtable
-// member add` prints it as one string. It holds the invite, so it is a secret until it was used.
+// members add` prints it as one string. It holds the invite, so it is a secret until it was used.
 type Join struct {
 	Member string   `json:"m"` // who may join with it
 	APIs   []string `json:"u"` // URLs of members' APIs, any of which takes the request

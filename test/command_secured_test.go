@@ -93,7 +93,7 @@ func (s *secured) invite(c cli) {
 	}()
 	c.want(1, "members promote m4 --context admin", "member.unconfirmed")
 	box.Eventually(t, 30*time.Second, "status to say that m4 waits", func(context.Context) error {
-		const line = "member m4 was invited with a token and has no vote until it is confirmed on the host of another member; try: roundtable member promote m4"
+		const line = "member m4 was invited with a token and has no vote until it is confirmed on the host of another member; try: roundtable members promote m4"
 		if _, out, errs := c.run("status --context read"); !strings.Contains(out, line) {
 			return fmt.Errorf("%s%s", out, errs)
 		}

@@ -42,19 +42,24 @@ func (c *Client) Version(ctx context.Context, opts ...Option) (wire.Version, err
 
 // History returns up to limit events, newest first. A limit of 0 returns all that the cluster has.
 func (c *Client) History(ctx context.Context, limit int, opts ...Option) ([]wire.Event, error) {
-	return get[[]wire.Event](ctx, c, historyPath(url.Values{}, limit), opts)
+	return get[[]wire.Event](ctx, c, withLimit("/cluster/history", url.Values{}, limit), opts)
 }
 
 // Incidents is like History, but returns one summary for each failure.
 func (c *Client) Incidents(ctx context.Context, limit int, opts ...Option) ([]wire.Event, error) {
-	return get[[]wire.Event](ctx, c, historyPath(url.Values{"incidents": {"true"}}, limit), opts)
+	return get[[]wire.Event](ctx, c, withLimit("/cluster/history", url.Values{"incidents": {"true"}}, limit), opts)
 }
 
-func historyPath(query url.Values, limit int) string {
+// Timeline returns the incidents together with the planned changes that concern production, newest first.
+func (c *Client) Timeline(ctx context.Context, limit int, opts ...Option) ([]wire.TimelineEntry, error) {
+	return get[[]wire.TimelineEntry](ctx, c, withLimit("/cluster/timeline", url.Values{}, limit), opts)
+}
+
+func withLimit(path string, query url.Values, limit int) string {
 	if limit != 0 {
 		query.Set("limit", strconv.Itoa(limit))
 	}
-	return withQuery("/cluster/history", query)
+	return withQuery(path, query)
 }
 
 // Health runs a health check, such as live, ready or holder, on the first configured server. No other member answers in

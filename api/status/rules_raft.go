@@ -107,7 +107,7 @@ func (s *Snapshot) checkVoters(alerts *Alerts) {
 }
 
 func (s *Snapshot) checkNonvoters(alerts *Alerts, voters []string) {
-	const promote = "roundtable member promote %s"
+	const promote = "roundtable members promote %s"
 	var waiting, demoted []string
 	for _, id := range s.State.MemberIDs() {
 		switch m := s.State.Members[id]; {

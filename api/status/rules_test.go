@@ -177,7 +177,7 @@ func TestMemberAlerts(t *testing.T) {
 			f.Servers[2].Suffrage = "nonvoter"
 			f.apply(fsm.SetMember{ID: "c", Nonvoter: new(true)})
 			f.want("info members_without_vote: 2 of 4 members vote, not b, c: the cluster survives the loss of 0",
-				"info vote_taken: an operator revoked the vote of c: *hint: roundtable member promote c")
+				"info vote_taken: an operator revoked the vote of c: *hint: roundtable members promote c")
 		},
 		"removed but running": func(f *fixture) {
 			f.apply(fsm.RemoveMember{ID: "c", Ban: true})

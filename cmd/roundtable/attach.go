@@ -99,7 +99,7 @@ func runAttach(ctx context.Context, con *console, l initOptions, o attach.Option
 		}
 		join, err := security.ParseJoin(l.join)
 		if err != nil {
-			return exit.Usagef("copy the whole string that roundtable member add printed", "%v", err)
+			return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
 		}
 		o.Member = join.Member
 	}
@@ -138,7 +138,7 @@ func runAttach(ctx context.Context, con *console, l initOptions, o attach.Option
 func checkAttach(l *initOptions, o *attach.Options) error {
 	switch {
 	case (l.cluster == "") == (l.join == ""):
-		return exit.Usagef("--cluster NAME founds one with this node, --join - joins one: roundtable member add",
+		return exit.Usagef("--cluster NAME founds one with this node, --join - joins one: roundtable members add",
 			"name either --cluster or --join")
 	case (o.StartCommand == "") != (o.StopCommand == ""), (o.ManagerStart == "") != (o.ManagerStop == ""):
 		return exit.Usagef("a rollback needs both", "start and stop commands must be given together")

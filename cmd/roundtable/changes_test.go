@@ -37,9 +37,9 @@ func TestChangeCommands(t *testing.T) {
 	s.run("members add d")
 	s.run("members add d --ttl 1d --wait")
 	s.run("members add d --ttl soon")
-	s.run("member add d --output json")
+	s.run("members add d --output json")
 	f.answer("POST /cluster/members", http.StatusCreated, wire.Invited{
-		ID: "d", Join: "rtj1_JOINSTRING", Expires: "2026-11-21T13:00:00.000Z", Confirm: "roundtable member promote d",
+		ID: "d", Join: "rtj1_JOINSTRING", Expires: "2026-11-21T13:00:00.000Z", Confirm: "roundtable members promote d",
 	})
 	s.run("members add d")
 	s.run("members promote d --wait")

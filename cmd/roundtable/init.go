@@ -64,7 +64,7 @@ func initCommand() *cobra.Command {
 
   The first member (creates the cluster's CA in its home and prints the tokens once):
       roundtable init --home DIR --id m1 --cluster NAME --producers ACCOUNT [--advertise HOST]
-  A member that was invited with "roundtable member add":
+  A member that was invited with "roundtable members add":
       roundtable init --home DIR --join - [--advertise HOST]
   All members at once, for containers (a rerun adds what is missing):
       roundtable init --dir DIR --members m1=host1,m2=host2,m3=host3 --cluster NAME --producers ACCOUNT
@@ -258,7 +258,7 @@ func initFounder(host machine, l initOptions) error {
 		return nil
 	}
 	printNextSteps(host, m)
-	add := "roundtable member add ID"
+	add := "roundtable members add ID"
 	if home != filepath.Dir(host.socket) {
 		add += " --home " + home
 	}

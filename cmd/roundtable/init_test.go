@@ -293,7 +293,7 @@ func TestInitAll(t *testing.T) {
 	}
 	must(t, os.Remove(filepath.Join(dir, "m1/tls/ca.key")))
 	four[4] = "m1=h1,m2=h2,w,m4,m5"
-	if code, _, errs := command(four...); code != exit.Failed || !strings.Contains(errs, "roundtable member add") {
+	if code, _, errs := command(four...); code != exit.Failed || !strings.Contains(errs, "roundtable members add") {
 		t.Errorf("without the CA's key: exit %d: %s", code, errs)
 	}
 }

@@ -48,7 +48,7 @@ func initAll(host machine, l initOptions) error {
 	if founded { // its CA signs the new members' certificates
 		if _, err := os.Stat(security.InHome(founder.home).CAKey); err != nil {
 			return exit.New(exit.Failed, fmt.Sprintf("the CA's key is not in the home of %s: %v", founder.id, err),
-				"invite further members with: roundtable member add")
+				"invite further members with: roundtable members add")
 		}
 	}
 	ca, gossipKey, err := security.Found(security.InHome(founder.home), l.cluster, host.now())

@@ -34,7 +34,7 @@ func joinCluster(ctx context.Context, host machine, l initOptions) error {
 	}
 	join, err := security.ParseJoin(text)
 	if err != nil {
-		return exit.Usagef("copy the whole string that roundtable member add printed", "%v", err)
+		return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
 	}
 	home, err := filepath.Abs(l.home)
 	if err != nil {

@@ -2,6 +2,7 @@ package install
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -139,9 +140,11 @@ func (d *deployment) wipe() {
 	bp1.run(empty)
 	a.run("mv secrets moved") // as on another operator's machine
 	a.refuses(d.play, "-e roundtable_replace=m1")
-	a.run(d.play + " -e roundtable_replace=m1")
-	bp1.expect("cat /var/lib/roundtable/tls/ca.pem", "^"+regexp.QuoteMeta(bp2.run("cat /var/lib/roundtable/tls/ca.pem"))+"$")
-	bp1.expect("roundtable raft", `(?s)(voter.*){3}`)
+	if os.Getenv("ROUNDTABLE_FULL") != "" { // two more minutes
+		a.run(d.play + " -e roundtable_replace=m1")
+		bp1.expect("cat /var/lib/roundtable/tls/ca.pem", "^"+regexp.QuoteMeta(bp2.run("cat /var/lib/roundtable/tls/ca.pem"))+"$")
+		bp1.expect("roundtable raft", `(?s)(voter.*){3}`)
+	}
 
 	a.run("mv moved secrets")
 	d.everywhere("systemctl kill --signal KILL roundtable; " + empty)

@@ -32,7 +32,7 @@ var _ = register(
 	planMutant("the plan never gets stale", whoProduces, "plan.go", "paused != p.evidence.paused {", "paused != paused {",
 		"TestRecheck", "after a failover by hand during the prompt, the cluster signs beside the new producer"),
 	planMutant("keys are not compared with the schedule", beforeStop, "keys.go",
-		"if !hasKey(e.Producer, p.keys) {", "if false {",
+		"if !hasKey(e.Producer, keys) {", "if false {",
 		"TestKeysAreCheckedAgainstEverySchedule", "the old node is stopped for a member that cannot sign"),
 	planMutant("finalizer keys are not compared", beforeStop, "keys.go",
 		"if slices.Contains(p.finalizers,", "if false && slices.Contains(p.finalizers,",
