@@ -84,7 +84,8 @@ func TestNoPlantedSecretIsShown(t *testing.T) {
 		"5K" + base58("a"), "PVT_K1_" + base58("b"), "PVT_R1_" + base58("c"), "PUB_BLS_x=KEY:PVT_BLS_" + base58("d"),
 		"PW5" + base58("e"), "AGE-SECRET-KEY-PQ-1" + base58("F"), plant(token), plant(invite), "rtj1_" + random(),
 		"-----BEGIN EC PRIVATE KEY-----\n" + random(), "s3://u:" + random() + "@b", "https://b/c?sig=" + random(),
-		"Non-default options: x = " + random(), "the argument ('" + random() + "') is invalid", plant("\x1b"), plant("\u202e"),
+		"Non-default options: x = " + random(), "the argument ('" + random() + "') is invalid",
+		plant("\x1b"), plant("\u202e"),
 	} {
 		log.With(logkey.Part, "nodeos").Error("saw " + unknown + " there")
 	}

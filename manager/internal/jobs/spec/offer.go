@@ -64,7 +64,8 @@ func (f *Files) mayPropose() bool {
 	err := state.Understood(fsm.PutJobHost{})
 	if err != nil && len(f.usable) > 0 && !f.waiting {
 		f.waiting = true
-		f.cfg.Log.Warn("job files wait until every member is upgraded", logkey.Reason, err.Error(), "hint", fsm.ErrNotYet.Hint)
+		f.cfg.Log.Warn("job files wait until every member is upgraded",
+			logkey.Reason, err.Error(), "hint", fsm.ErrNotYet.Hint)
 	}
 	return err == nil
 }
