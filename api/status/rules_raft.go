@@ -56,7 +56,7 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 				heartbeat, slots).
 			Detail(", restart them all, then: roundtable config set slots=%d", slots)
 	case flapping:
-		d := alerts.Add(wire.AlertLeaderFlapping, "the members elect leader after leader, %d times within a minute",
+		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)
 		if farthest == "" {
 			d.Detail(", and answer no ping in time: the network between them is slow or loses packets")

@@ -203,7 +203,7 @@ func (f *fixture) keepFor(d time.Duration) {
 }
 
 func TestElectionAlerts(t *testing.T) {
-	const flapping = "warning leader_flapping: the members elect leader after leader, 4 times within a minute"
+	const flapping = "warning leader_flapping: the raft leader keeps changing: 4 elections within a minute"
 	rtt := func(f *fixture, d time.Duration, ids ...string) {
 		for _, id := range ids {
 			f.peer(id, func(p *health.Peer) { p.RTT = d })

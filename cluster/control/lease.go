@@ -285,10 +285,18 @@ func Reasons(list []Candidate) string {
 	var texts []string
 	for _, c := range list {
 		if !c.Fit {
-			texts = append(texts, c.ID+" "+c.Reason)
+			texts = append(texts, Explain(c.ID, c.Reason))
 		}
 	}
 	return strings.Join(texts, "; ")
+}
+
+// Explain joins a member's id and the reason why it is unfit: "m2 is not alive", or "m2: its node is stopped".
+func Explain(id, reason string) string {
+	if strings.HasPrefix(reason, "its ") {
+		return id + ": " + reason
+	}
+	return id + " " + reason
 }
 
 // leaseController grants the lease; it runs only while this member leads.

@@ -238,7 +238,7 @@ func exampleTask() []any {
 		v := o
 		v.Percent, v.Message, v.Steps, v.Step, v.Seconds = percent, message, steps, steps[len(steps)-1].Name, float64(len(steps))
 		if len(steps) > 1 {
-			v.Member, v.Why = "b", "of b, c it is needed least for production: a holds the lease"
+			v.Member, v.Why = "b", "production needs it least among b, c: a holds the lease"
 		}
 		return v
 	}

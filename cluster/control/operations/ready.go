@@ -86,11 +86,11 @@ func (p *rollPlan) ready(target string, done []string) (reason, culprit string) 
 			return fmt.Sprintf("%s, which was %s, %s", id, how, reason), id
 		}
 		if reason := p.away(id); reason != "" {
-			return id + " " + reason, id
+			return control.Explain(id, reason), id
 		}
 	}
 	if reason := p.away(target); reason != "" {
-		return target + " " + reason, target
+		return control.Explain(target, reason), target
 	}
 	for _, id := range p.state.MemberIDs() {
 		if o, ok := p.state.Working(id); ok && o.ID != p.op.ID {

@@ -171,7 +171,7 @@ func TestRefusals(t *testing.T) {
 		"one":                 {nil, restart("b"), nil, ""},
 		"one is dead":         {dead("c"), restart(""), ErrRestart, "not alive: c"},
 		"another one is dead": {dead("c"), restart("b"), nil, ""},
-		"nobody else is fit":  {alone, restart(""), ErrRestart, "nobody could take production over from a: b its node is not fit; c"},
+		"nobody else is fit":  {alone, restart(""), ErrRestart, "nobody could take production over from a: b: its node is not fit; c"},
 		"there is nobody else": {func(s *fsm.State, _ map[string]health.Peer) {
 			delete(s.Members, "b")
 			delete(s.Members, "c")
@@ -294,7 +294,7 @@ func TestWhoIsWorkedOn(t *testing.T) {
 		{lease(work()), "c"},
 		{lease(work(), sick("a", "c")), "b"},
 		{lease(work().ended("b", ""), sick("a", "c")), "b"},
-		{lease(work(), sick("a", "b", "c")), "no fit candidate: b its node is being restarted: restart 50; c is sick; a is sick"},
+		{lease(work(), sick("a", "b", "c")), "no fit candidate: b: its node is being restarted: restart 50; c is sick; a is sick"},
 		{lease(fork(), at(999)), "b"},
 		{lease(fork(), at(1000)), waits},
 		{lease(fork().ended("c", ""), at(999)), waits},

@@ -128,7 +128,7 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 			continue
 		}
 		if why := p.unable(kind, t, id); why != "" {
-			not = append(not, id+" "+why)
+			not = append(not, control.Explain(id, why))
 			continue
 		}
 		may = append(may, id)
@@ -153,7 +153,7 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 	})
 	why = "asked for"
 	if t.Member == "" {
-		why = "of " + strings.Join(may, ", ") + " it is needed least for production"
+		why = "production needs it least among " + strings.Join(may, ", ")
 		if len(may) == 1 {
 			why = "nobody else can"
 		}
