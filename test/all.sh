@@ -57,7 +57,7 @@ computations() {
 # carry seven with room to spare. test/install starts with a burst, so the other queue starts with its light packages.
 first_queue() {
 	step "clusters, first queue"
-	plain ./test/install
+	plain -skip '^TestAnsible$' ./test/install
 	plain -p 1 -parallel 3 ./test ./test/{observe,reader}
 	if docker info >/dev/null 2>&1; then
 		step "Compose"
@@ -77,5 +77,8 @@ start computations
 start first_queue
 second_queue
 finish first_queue
+# Ansible keeps a CPU busy for minutes, which would starve the other clusters.
+step "Ansible"
+plain -run '^TestAnsible$' ./test/install
 finish computations
 exit $failed

@@ -81,7 +81,7 @@ func TestTheChainSaysWhen(t *testing.T) {
 	}
 	t.Run("a block", func(t *testing.T) {
 		b := b.in(t)
-		nodes, tag, at := b.Nodes(), b.otherVersion(), b.Head()+stageBlocks
+		nodes, tag, at := b.Nodes(), b.otherVersion(), b.Head()+stageBlocks+20
 		id := b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, Limit: limit}))
 		b.waits(id, nodes)
 		for head := b.Head(); head < at-2; time.Sleep(250 * time.Millisecond) {
