@@ -239,6 +239,7 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 		all.Go(func() {
 			h := &checker{decoder: newDecoder(maxSegment)}
 			defer h.decoder.Close()
+			defer h.target.close()
 			for j := range jobs {
 				if ctx.Err() == nil {
 					if err := c.pack(ctx, h, c.m.Packs[j.pack], j.pieces); err != nil {
@@ -282,7 +283,6 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, pieces []piec
 	if err != nil {
 		return err
 	}
-	defer h.target.close()
 	var segment []byte
 	for i, p := range pieces {
 		_, n := c.span(p)

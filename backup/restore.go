@@ -8,11 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"roundtable/durable"
 )
@@ -220,64 +218,60 @@ func (s *restorer) make(f *file) error {
 	return o.Truncate(f.Size)
 }
 
-// settleBatch is how many files get their modes and times before the first of them is synced. They then share one commit of
-// the file system's journal.
-const settleBatch = 32
-
-// settle gives files and folders their modes and times, and makes all of it durable.
+// settle gives files and folders their modes and times, and makes all of it last.
 func (s *restorer) settle(ctx context.Context, parallel int) error {
-	var files, folders []*file
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	jobs := make(chan *file)
+	var all sync.WaitGroup
+	for range 2 * parallel { // the disk is the bottleneck
+		all.Go(func() {
+			for f := range jobs {
+				if ctx.Err() != nil {
+					continue
+				}
+				if err := s.last(f); err != nil {
+					cancel(err)
+				}
+			}
+		})
+	}
 	for i := range s.m.Files {
-		if f := &s.m.Files[i]; f.Dir {
-			folders = append(folders, f)
-		} else {
-			files = append(files, f)
+		if f := &s.m.Files[i]; !f.Dir && ctx.Err() == nil {
+			select {
+			case jobs <- f:
+			case <-ctx.Done():
+			}
 		}
 	}
-	slices.Reverse(folders)                                     // a folder's mode may lock us out of what is in it
-	if err := s.settleAll(ctx, files, 2*parallel); err != nil { // the disk is the bottleneck
-		return err
+	close(jobs)
+	all.Wait()
+	for i := len(s.m.Files) - 1; i >= 0 && ctx.Err() == nil; i-- { // what is in a folder comes after it
+		if f := &s.m.Files[i]; f.Dir {
+			if err := s.last(f); err != nil {
+				cancel(err)
+			}
+		}
 	}
-	return s.settleAll(ctx, folders, 1)
-}
-
-// settleAll settles files in batches, which keep their order if parallel is 1.
-func (s *restorer) settleAll(ctx context.Context, files []*file, parallel int) error {
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(parallel)
-	for some := range slices.Chunk(files, settleBatch) {
-		group.Go(func() error { return s.settleTogether(running, some) })
-	}
-	return group.Wait()
-}
-
-func (s *restorer) settleTogether(ctx context.Context, files []*file) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	var opened []*os.File
-	for _, f := range files {
-		o, err := s.root.OpenFile(f.Path, os.O_RDONLY|noFollow, 0)
-		if err != nil {
-			return err
-		}
-		defer o.Close()
-		if err := o.Chmod(fs.FileMode(f.Mode)); err != nil {
-			return err
-		}
-		at := time.Unix(0, f.MTime)
-		if err := s.root.Chtimes(f.Path, at, at); err != nil {
-			return err
-		}
-		opened = append(opened, o)
-	}
-	for _, o := range opened {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if err := o.Sync(); err != nil {
-			return err
-		}
-	}
 	return nil
+}
+
+// last gives a file or folder its mode and times, and syncs it.
+func (s *restorer) last(f *file) error {
+	o, err := s.root.OpenFile(f.Path, os.O_RDONLY|noFollow, 0)
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	if err := o.Chmod(fs.FileMode(f.Mode)); err != nil {
+		return err
+	}
+	at := time.Unix(0, f.MTime)
+	if err := s.root.Chtimes(f.Path, at, at); err != nil {
+		return err
+	}
+	return o.Sync()
 }

@@ -32,10 +32,8 @@ func (t *target) of(s *restorer, index uint32) (*os.File, error) {
 	return f, nil
 }
 
-// close starts writing the file to the disk, which then works while the next segments are fetched.
 func (t *target) close() {
 	if t.open != nil {
-		_ = unix.SyncFileRange(int(t.open.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // the final sync reports errors
 		t.open.Close()
 		t.open = nil
 	}
