@@ -124,7 +124,7 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 	if err := c.read(ctx, counts); err != nil {
 		return err
 	}
-	if err := s.settle(ctx, r.parallel); err != nil {
+	if err := s.settle(ctx); err != nil {
 		return err
 	}
 	marked.Done = true
@@ -218,13 +218,17 @@ func (s *restorer) make(f *file) error {
 	return o.Truncate(f.Size)
 }
 
-// settle gives files and folders their modes and times, and makes all of it last.
-func (s *restorer) settle(ctx context.Context, parallel int) error {
+// concurrentSyncs is how many files are synced at a time. A sync mostly waits for the disk to flush its cache, and
+// syncs that wait together share one flush, so the number does not depend on the cores.
+const concurrentSyncs = 32
+
+// settle gives files and folders their modes and times, and makes all of it durable.
+func (s *restorer) settle(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	jobs := make(chan *file)
 	var all sync.WaitGroup
-	for range 2 * parallel { // the disk is the bottleneck
+	for range concurrentSyncs {
 		all.Go(func() {
 			for f := range jobs {
 				if ctx.Err() != nil {
