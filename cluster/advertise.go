@@ -76,7 +76,7 @@ func (h hosts) advertised(bind, advertise string) (ip string, port int, note str
 	}
 	candidates, err := h.reachable()
 	if err != nil {
-		return "", 0, "", fmt.Errorf("%s; the addresses of this machine: %w", why, err)
+		return "", 0, "", fmt.Errorf("%s; cannot list this machine's addresses: %w", why, err)
 	}
 	if len(candidates) != 1 {
 		return "", 0, "", fmt.Errorf("%s; and this machine has %d addresses that others could reach%s", why, len(candidates), listed(candidates))

@@ -153,7 +153,8 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 		c.log.Warn("leadership not transferred, trying again", "err", err)
 		return
 	}
-	c.fatal(fmt.Errorf("%w for %v: raft's main loop does not answer and this member leads", ErrStalled, busy.Round(time.Millisecond)))
+	c.fatal(fmt.Errorf("%w for %v: this member is the leader, and its raft loop does not respond",
+		ErrStalled, busy.Round(time.Millisecond)))
 }
 
 // otherVoters returns the voters other than this member.

@@ -65,7 +65,8 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 	if supersedes(ours, cl.group) {
 		if now.Sub(found.warnedAt) >= claimAlarm {
 			found.warnedAt = now
-			c.log.Warn("a manager of the group before the recovery runs: stop it and empty its raft folder, then it may join again", logkey.Peer, cl.id, "group", cl.group)
+			c.log.Warn("a manager from before the recovery is running: stop it and empty its raft folder, so that it can rejoin",
+				logkey.Peer, cl.id, "group", cl.group)
 		}
 		return false
 	}
@@ -81,7 +82,9 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 			found.confirmedSince = now
 		}
 		if !c.streams.hasConnected(cl.id) || now.Sub(found.confirmedSince) >= claimConfirmedFor {
-			c.fatal(fmt.Errorf("%w: its group is %s now, as %s proves, and this member's is %s (hint: stop this manager, empty its raft folder %s and start it: it joins again)", ErrSuperseded, group, cl.id, ours, c.cfg.Dir))
+			c.fatal(fmt.Errorf("%w: the raft group is now %s, as %s has proved, but this member is in %s "+
+				"(hint: stop this manager, empty its raft folder %s, and start it again to rejoin)",
+				ErrSuperseded, group, cl.id, ours, c.cfg.Dir))
 			return true
 		}
 		return false

@@ -102,21 +102,25 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	switch {
 	case c.ID == "" || len(c.ID) > maxName/2 || strings.ContainsAny(c.ID, " \t\n\x00"):
-		return c, &ConfigError{fmt.Sprintf("member id %q is not usable", c.ID), "give this manager a short id of its own, without blanks"}
+		return c, &ConfigError{fmt.Sprintf("member id %q is not usable", c.ID),
+			"give this manager a short, unique id without spaces"}
 	case len(c.Name) > maxName:
 		return c, &ConfigError{"the cluster's name is too long", fmt.Sprintf("at most %d bytes", maxName)}
 	case c.Heartbeat < minTimeout || c.Election < minTimeout:
-		return c, &ConfigError{fmt.Sprintf("raft heartbeat %v, election %v are too short", c.Heartbeat, c.Election), fmt.Sprintf("at least %v; 300ms is the measured choice", minTimeout)}
+		return c, &ConfigError{fmt.Sprintf("raft heartbeat %v, election %v are too short", c.Heartbeat, c.Election),
+			fmt.Sprintf("use at least %v; 300ms is recommended", minTimeout)}
 	case c.Election < c.Heartbeat:
-		return c, &ConfigError{fmt.Sprintf("raft election timeout %v is below the heartbeat timeout %v", c.Election, c.Heartbeat), "make it at least as long"}
+		return c, &ConfigError{fmt.Sprintf("raft election timeout %v is below the heartbeat timeout %v", c.Election, c.Heartbeat),
+			"set raft.election to at least raft.heartbeat"}
 	case c.LeaderLease > c.Heartbeat || c.LeaderLease < 5*time.Millisecond:
-		return c, &ConfigError{fmt.Sprintf("raft leader lease %v must not exceed the heartbeat timeout %v", c.LeaderLease, c.Heartbeat), "leave it out: 0.8 of the heartbeat"}
+		return c, &ConfigError{fmt.Sprintf("raft leader lease %v must not exceed the heartbeat timeout %v", c.LeaderLease, c.Heartbeat),
+			"leave it unset to use 0.8 of the heartbeat timeout"}
 	case c.Dir == "" && c.Stores.Log == nil:
 		return c, &ConfigError{"no folder for the raft log", "set the manager's home"}
 	}
 	for _, key := range c.GossipKeys {
 		if len(key) != 32 {
-			return c, &ConfigError{fmt.Sprintf("the gossip key has %d bytes", len(key)), "it must have 32"}
+			return c, &ConfigError{fmt.Sprintf("the gossip key has %d bytes", len(key)), "a gossip key must have 32 bytes"}
 		}
 	}
 	if c.Network == nil {

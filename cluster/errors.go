@@ -12,7 +12,7 @@ var (
 	// ErrUnknownOutcome means that the answer was lost: the command may have taken effect, or may still do so.
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	// ErrLagging means that the command took effect, but this member had not applied it before the context ended.
-	ErrLagging = errors.New("committed, not yet applied here")
+	ErrLagging = errors.New("the change is committed, but not yet applied on this member")
 	// ErrClosed means that the cluster was closed here.
 	ErrClosed = errors.New("cluster is closed")
 	// ErrStalled means that this member's disk does not respond.

@@ -37,7 +37,7 @@ var errFilling = errors.New("this member has lost its log and has not regained i
 // markFilling durably marks this member as filling, before it accepts anything from a leader.
 func (c *Cluster) markFilling() error {
 	if err := c.stores.Stable.Set(fillingKey, []byte(c.cfg.Incarnation+"\n")); err != nil {
-		return fmt.Errorf("cluster: note that there is no log yet: %w", err)
+		return fmt.Errorf("cluster: mark the raft log as incomplete: %w", err)
 	}
 	c.filling.Store(true)
 	return nil
@@ -100,14 +100,14 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 	defer cancel()
 	p, err := c.forwarding.to(ctx, leader, n.Raft)
 	if err != nil {
-		return fmt.Errorf("%w; %s is not reached: %w", errFilling, leader, err)
+		return fmt.Errorf("%w; cannot reach %s: %w", errFilling, leader, err)
 	}
 	resp, err := p.do(ctx, request{Op: opBarrier, LimitMs: answerTime.Milliseconds()})
 	if err == nil && (resp.Code != "" || resp.Refusal != nil) {
 		err = errors.New(resp.Text)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; %s commits nothing without it: %w", errFilling, leader, err)
+		return fmt.Errorf("%w; %s cannot commit without this member: %w", errFilling, leader, err)
 	}
 	c.provenLeader = leader
 	return nil

@@ -80,7 +80,7 @@ func writeFrame(w io.Writer, v any) error {
 		return err
 	}
 	if len(b) > maxFrame {
-		return fmt.Errorf("a frame of %d bytes, at most %d", len(b), maxFrame)
+		return fmt.Errorf("a frame of %d bytes exceeds the limit of %d", len(b), maxFrame)
 	}
 	_, err = w.Write(append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(b)), uint32(len(b))), b...))
 	return err
@@ -105,7 +105,7 @@ func readFrame(r io.Reader, v any) error {
 		return err
 	}
 	if body.Len() > 0 || d.More() {
-		return errors.New("more in a frame than one value")
+		return errors.New("a frame contains more than one value")
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (c *Cluster) answer(ctx context.Context, from string, req request) response
 	return resp
 }
 
-var errNotLeading = errors.New("does not lead")
+var errNotLeading = errors.New("not the leader")
 
 func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, error) {
 	switch {

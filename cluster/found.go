@@ -41,7 +41,7 @@ type storedState struct {
 func readStoredState(s Stores) (h storedState, err error) {
 	recovering, err := storedText(s.Stable, recoveringKey)
 	if err == nil && recovering != "" {
-		return h, &ConfigError{"a recovery of this home was begun and not finished", "run the same command again: roundtable recover"}
+		return h, &ConfigError{"a recovery of this home was interrupted", "run the same command again: roundtable recover"}
 	}
 	group, gerr := storedText(s.Stable, groupKey)
 	filling, ferr := storedText(s.Stable, fillingKey)
@@ -60,8 +60,10 @@ func (h storedState) mayStart(found bool, join []string) error {
 		return nil
 	}
 	return &ConfigError{
-		"this member has no raft log, nobody to join, and no permission to found a cluster: where it was in one before, it would found a second one beside it, and both would sign",
-		"name the other members' gossip addresses in manager.join, and it joins them (or invite it again: roundtable members add); a new cluster is begun in a new home, with: roundtable init",
+		"this member has no raft log, nobody to join, and no permission to found a cluster: " +
+			"if it was a member before, it would create a second cluster, and both would sign",
+		"to rejoin, name the other members' gossip addresses in manager.join " +
+			"(or invite it again: roundtable members add); to create a new cluster, use a new home: roundtable init",
 	}
 }
 
@@ -109,7 +111,7 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 			err = c.stores.Stable.Set(fillingKey, nil)
 		}
 		if err != nil {
-			return false, fmt.Errorf("cluster: keep the group's id: %w", err)
+			return false, fmt.Errorf("cluster: save the raft group's id: %w", err)
 		}
 	case !h.existing:
 		if err := c.markFilling(); err != nil {
@@ -121,13 +123,13 @@ func (c *Cluster) openGroup() (founds bool, err error) {
 	}
 	if c.cfg.Found && !founds && !c.mayFound.Load() {
 		if err := c.cfg.Founded(); err != nil {
-			return false, fmt.Errorf("cluster: take away the permission to found: %w", err)
+			return false, fmt.Errorf("cluster: remove the permission to found a cluster: %w", err)
 		}
 	}
 	c.streams.group.Store(&h.group)
 	c.streams.adopt = func(group string) error {
 		if err := c.stores.Stable.Set(groupKey, []byte(group)); err != nil {
-			return fmt.Errorf("keep the group's id: %w", err)
+			return fmt.Errorf("save the raft group's id: %w", err)
 		}
 		return nil
 	}
@@ -146,7 +148,7 @@ func (c *Cluster) soloConfiguration() raft.Configuration {
 func (c *Cluster) founded() error {
 	c.log.Info("founded a cluster of one", "raft", c.streams.advertise, "group", c.streams.groupID())
 	if err := c.cfg.Founded(); err != nil {
-		return fmt.Errorf("cluster: the cluster is founded, and the permission for it stays: %w", err)
+		return fmt.Errorf("cluster: founded, but cannot remove the permission to found a cluster: %w", err)
 	}
 	return nil
 }
@@ -232,17 +234,17 @@ func planFound(self string, unheard []string, nodes map[string]Node, now time.Ti
 		}
 	}
 	if len(unheard) > 0 {
-		return waitOn, "nobody is heard at " + strings.Join(unheard, ", ") + ", and whether a group exists is not known without them"
+		return waitOn, "no answer from " + strings.Join(unheard, ", ") + ", so it is unknown whether a cluster already exists"
 	}
 	for _, id := range ids {
 		switch n := nodes[id]; {
 		case !n.Alive || now.Sub(n.Seen) >= freshFor:
 			return waitOn, id + " is silent"
 		case n.Founds && id < self:
-			return waitOn, id + " has a permission to found, too, and comes first"
+			return waitOn, id + " may also found the cluster, and has priority"
 		}
 	}
-	return foundNow, "all others are heard, and none is in a group: " + strings.Join(ids, ", ")
+	return foundNow, "all other members have answered, and none is in a group: " + strings.Join(ids, ", ")
 }
 
 // unheard lists the join addresses without a live manager.

@@ -34,7 +34,7 @@ func TestPlanFound(t *testing.T) {
 		{"one said nothing of late", nil, fresh, heard(func(n *Node) { n.Seen = now.Add(-freshFor) }), waitOn, "m3 is silent"},
 		{"one said nothing yet", nil, Node{Alive: true}, fresh, waitOn, "m1 is silent"},
 		{"two may, and this one comes first", nil, fresh, heard(func(n *Node) { n.Founds = true }), foundNow, "m1, m3"},
-		{"two may, and the other one comes first", nil, heard(func(n *Node) { n.Founds = true }), fresh, waitOn, "m1 has a permission"},
+		{"two may, and the other one comes first", nil, heard(func(n *Node) { n.Founds = true }), fresh, waitOn, "m1 may also found the cluster"},
 	} {
 		got, why := planFound("m2", c.unheard, map[string]Node{"m1": c.m1, "m3": c.m3}, now)
 		if got != c.want || !strings.Contains(why, c.why) {

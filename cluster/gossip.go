@@ -131,7 +131,8 @@ func openGossip(cfg Config, local func() meta, fill func() beat, member, banned 
 	if cfg.GossipAdvertise != "" {
 		ip, port, note, err := thisHost(cfg.names).advertised(cfg.GossipBind, cfg.GossipAdvertise)
 		if err != nil {
-			return nil, &ConfigError{"gossip: " + err.Error(), "set manager.advertise to the address that the other managers reach this one at, or correct /etc/hosts"}
+			return nil, &ConfigError{"gossip: " + err.Error(),
+				"set manager.advertise to an address that the other managers can reach, or correct /etc/hosts"}
 		}
 		if note != "" {
 			g.log.Warn("gossip advertises an address of this machine instead of what its name resolves to", "address", ip, logkey.Reason, note,
@@ -144,7 +145,8 @@ func openGossip(cfg Config, local func() meta, fill func() beat, member, banned 
 	}
 	t, err := cfg.Network.Gossip(cfg.GossipBind, mc.Logger)
 	if err != nil {
-		return nil, &ConfigError{fmt.Sprintf("cannot listen for gossip at %s: %v", cfg.GossipBind, err), "is another manager running, or the port taken? choose another one under [manager] gossip"}
+		return nil, &ConfigError{fmt.Sprintf("cannot listen for gossip at %s: %v", cfg.GossipBind, err),
+			"check whether another manager or program uses the port, or change manager.gossip"}
 	}
 	mc.Transport = t
 	if g.list, err = memberlist.Create(mc); err != nil {

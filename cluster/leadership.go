@@ -337,7 +337,7 @@ func (c *Cluster) confirmLeader(ctx context.Context, before, to string) error {
 		if s.leading && before != c.cfg.ID { // the leadership moved to this member
 			if err := c.barrier(ctx); err == nil {
 				if to != "" && to != c.cfg.ID {
-					return fmt.Errorf("%w: it came here, not to %s", ErrTransfer, to)
+					return fmt.Errorf("%w: this member became the leader instead of %s", ErrTransfer, to)
 				}
 				return nil
 			}

@@ -30,7 +30,7 @@ type applied struct {
 	term uint64
 }
 
-var errBroken = errors.New("cluster: an earlier entry could not be decoded, nothing is applied any more")
+var errBroken = errors.New("cluster: an earlier entry could not be decoded, so no further entries are applied")
 
 func newMachine(threshold uint64, fatal func(error)) *machine {
 	m := &machine{fatal: fatal, threshold: threshold, wanted: make(chan struct{}, 1)}

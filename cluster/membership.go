@@ -80,7 +80,7 @@ func planMembership(in membershipInput) (change, bool) {
 		if old, ok := at(servers, n.Raft); ok {
 			// A new member has the address of an old one. Raft does not allow that, so the old one must go first.
 			if old := string(old.ID); old != in.self && !in.nodes[old].Alive && in.safeWithout(old, 1) {
-				return change{remove, old, n.Raft, "its address is " + id + "'s now"}, true
+				return change{remove, old, n.Raft, "its address now belongs to " + id}, true
 			}
 			continue
 		}
@@ -97,10 +97,10 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	switch {
 	case id == in.self:
 		if _, taken := at(servers, in.address); !taken && in.address != "" {
-			return change{readdress, id, in.address, "this member moved, and nobody led who could have said so"}, true
+			return change{readdress, id, in.address, "this member's address changed while there was no leader"}, true
 		}
 		if s.Suffrage == raft.Voter && in.nonvoter[id] && in.safeWithout(id, 1) {
-			return change{resign, id, string(s.Address), "an operator took its vote"}, true
+			return change{resign, id, string(s.Address), "an operator revoked its vote"}, true
 		}
 	case in.removed[id]:
 		if s.Suffrage != raft.Voter || in.safeWithout(id, 1) {
@@ -110,11 +110,11 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 		return change{}, false // a manager of another group with the same id
 	case known && n.Alive && n.Raft != "" && n.Raft != string(s.Address):
 		if _, taken := at(servers, n.Raft); !taken {
-			return change{readdress, id, n.Raft, "it moved"}, true
+			return change{readdress, id, n.Raft, "its address changed"}, true
 		}
 	case s.Suffrage == raft.Voter && in.nonvoter[id]:
 		if in.safeWithout(id, 1) {
-			return change{demote, id, string(s.Address), "an operator took its vote"}, true
+			return change{demote, id, string(s.Address), "an operator revoked its vote"}, true
 		}
 	case known && n.Alive && s.Suffrage != raft.Voter && !in.nonvoter[id]:
 		// A filling member would count for the quorum but give no vote: after the loss of the leader no other could be

@@ -95,7 +95,7 @@ func resolve(addr string) (string, int, error) {
 	}
 	port, err := strconv.Atoi(p)
 	if err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("address %q: port %q is none", addr, p)
+		return "", 0, fmt.Errorf("address %q: %q is not a valid port", addr, p)
 	}
 	if host == "" {
 		return "0.0.0.0", port, nil

@@ -82,7 +82,8 @@ func (f Found) Address(id string) string {
 // uses the home. A ConfigError has a hint for the operator.
 func OpenRecovery(dir, id string) (*Recovery, error) {
 	if _, err := os.Stat(filepath.Join(dir, raftFile)); err != nil {
-		return nil, &ConfigError{fmt.Sprintf("there is no raft log in %s: %v", dir, err), "name the home of a member that ran; one that never joined has nothing to go on with"}
+		return nil, &ConfigError{fmt.Sprintf("there is no raft log in %s: %v", dir, err),
+			"use the home of a member that has joined the cluster and run in it"}
 	}
 	stores, err := fileStores(dir, raftLogger(quiet), false)
 	if err != nil {
@@ -93,7 +94,9 @@ func OpenRecovery(dir, id string) (*Recovery, error) {
 		return nil, errors.Join(fmt.Errorf("cluster: %w", err), r.Close())
 	}
 	if !slices.Contains(r.found.Members(), id) {
-		return nil, errors.Join(&ConfigError{fmt.Sprintf("%s is no member by what %s holds: %s", id, dir, strings.Join(r.found.Members(), ", ")), "it was removed, or never joined: recover another survivor"}, r.Close())
+		return nil, errors.Join(&ConfigError{fmt.Sprintf("%s is not a member according to the raft log in %s, which lists: %s",
+			id, dir, strings.Join(r.found.Members(), ", ")),
+			"it was removed, or never joined: recover another survivor"}, r.Close())
 	}
 	return r, nil
 }
@@ -199,16 +202,16 @@ func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved s
 	}
 	saved = fmt.Sprintf("%s.before-recover-%s", r.dir, now.UTC().Format("20060102T150405.000Z"))
 	if err := copyFolder(r.dir, saved); err != nil {
-		return "", fmt.Errorf("cluster: keep the raft folder: %w", err)
+		return "", fmt.Errorf("cluster: save a copy of the raft folder: %w", err)
 	}
 	if err := r.step(stepGroup); err != nil {
 		return saved, err
 	}
 	if err := r.stores.Stable.Set(recoveringKey, []byte(now.UTC().Format(time.RFC3339))); err != nil {
-		return saved, fmt.Errorf("cluster: note that a recovery is under way: %w", err)
+		return saved, fmt.Errorf("cluster: mark the recovery as started: %w", err)
 	}
 	if err := r.stores.Stable.Set(groupKey, []byte(recoveredGroup(r.found.Group, r.id))); err != nil {
-		return saved, fmt.Errorf("cluster: keep the group's id: %w", err)
+		return saved, fmt.Errorf("cluster: save the raft group's id: %w", err)
 	}
 	if err := r.step(stepSnapshot); err != nil {
 		return saved, err
@@ -230,7 +233,7 @@ func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved s
 		return saved, fmt.Errorf("cluster: let the survivor vote: %w", err)
 	}
 	if err := r.stores.Stable.Set(recoveringKey, nil); err != nil {
-		return saved, fmt.Errorf("cluster: note that the recovery is done: %w", err)
+		return saved, fmt.Errorf("cluster: mark the recovery as finished: %w", err)
 	}
 	return saved, r.read()
 }

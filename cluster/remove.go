@@ -61,7 +61,7 @@ func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
 	}
 	wg.Wait()
 	if !in.safeWithout(id, 1) {
-		return fmt.Errorf("%w: without %s the live voters are no majority", ErrQuorum, id)
+		return fmt.Errorf("%w: without %s, the live voters would not be a majority", ErrQuorum, id)
 	}
 	return nil
 }

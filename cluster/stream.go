@@ -54,7 +54,8 @@ type streams struct {
 func listenStreams(cfg Config) (*streams, error) {
 	l, err := cfg.Network.Listen(cfg.RaftBind)
 	if err != nil {
-		return nil, &ConfigError{fmt.Sprintf("cannot listen for raft at %s: %v", cfg.RaftBind, err), "is another manager running, or the port taken? choose another one under [manager] raft"}
+		return nil, &ConfigError{fmt.Sprintf("cannot listen for raft at %s: %v", cfg.RaftBind, err),
+			"check whether another manager or program uses the port, or change manager.raft"}
 	}
 	s := &streams{id: cfg.ID, advertise: cfg.RaftAdvertise, network: cfg.Network, tls: cfg.TLS, log: cfg.Log.With(logkey.Part, "cluster"), listener: l, raft: make(chan net.Conn), regroup: make(chan struct{}, 1), open: map[*stream]struct{}{}}
 	if s.advertise == "" {
@@ -62,7 +63,8 @@ func listenStreams(cfg Config) (*streams, error) {
 	}
 	if host, _, err := net.SplitHostPort(s.advertise); err == nil {
 		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-			return nil, errors.Join(&ConfigError{fmt.Sprintf("raft would be advertised as %s", s.advertise), "set the address under which the other managers reach this one"}, l.Close())
+			return nil, errors.Join(&ConfigError{fmt.Sprintf("raft would be advertised as %s", s.advertise),
+				"set manager.advertise to an address that the other managers can reach"}, l.Close())
 		}
 	}
 	none := ""

@@ -145,9 +145,9 @@ func planClock(s *fsm.State, now time.Time, ahead time.Duration, wrong, jumped b
 	case wrong:
 		return "the clock is off"
 	case ahead.Abs() > maxOffset && (!s.Lease.Open() || right > s.Lease.Last): // it cannot grant the lease, so another leader has to
-		return "the clock is off and the lease is nobody's"
+		return "the clock is off and no member holds the lease"
 	case right+chain.Slot(s.Cluster.Slots)+aheadSlots > chain.SlotAt(now.UnixMilli())+fsm.MaxLease:
-		return "the clock is so late that it cuts the holder's extensions short" // Admit
+		return "the clock is so far behind that it shortens the holder's lease" // Admit
 	}
 	return ""
 }

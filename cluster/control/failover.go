@@ -19,7 +19,7 @@ const (
 // grantReason returns why the lease is granted to a member. Only takeovers and failovers have details.
 func grantReason(in leaseInput, id string) (string, fsm.Details) {
 	l := in.state.Lease
-	text := "the holder's range was used up"
+	text := "the holder's lease ran out"
 	switch {
 	case l.Epoch == 0:
 		text = "first lease"
@@ -93,7 +93,7 @@ func lostHolder(in leaseInput) string {
 	case p.Seen.Before(timeOf(l.Last)): // a grant comes so soon that the last report of a dead holder is still fresh
 		return notHeard(p.Seen.UnixMilli(), r.Leaving)
 	}
-	return "it is heard, but did not extend its lease beyond " + chain.Clock(l.Last.UnixMilli())
+	return "it is reachable, but did not extend its lease beyond " + chain.Clock(l.Last.UnixMilli())
 }
 
 // notHeard describes a silence since a time in Unix ms.

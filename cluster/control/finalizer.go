@@ -22,8 +22,8 @@ type Finalizer interface {
 
 // Errors of Activate.
 var (
-	ErrActive       = errors.New("the finalizer key is active already")
-	ErrUnregistered = errors.New("the chain has no such finalizer key of ours: register it with regfinkey")
+	ErrActive       = errors.New("the finalizer key is already active")
+	ErrUnregistered = errors.New("the finalizer key is not registered on the chain: register it with regfinkey")
 )
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is away, the holder
@@ -59,9 +59,9 @@ func planFinalizer(in finalizerInput) string {
 		return whose + "was removed"
 	// The key of a member that has left may still vote: detach gives it back to a plain nodeos.
 	case (r.Leaving || r.Finality.Stopping) && (in.peer.Alive || in.silent > 0) && !slices.Contains(in.node.Finalizers, v.Key):
-		return whose + "stops"
+		return whose + "is stopping"
 	case in.silent >= awayPatience && in.member != "" && (!in.peer.Alive || r.Node != "running"):
-		return whose + "is away"
+		return whose + "is down"
 	case in.silent >= illPatience:
 		return "the active key does not vote"
 	}

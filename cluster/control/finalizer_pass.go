@@ -36,7 +36,7 @@ type voteReader interface {
 // Why a key is not passed on.
 var (
 	errNoSender = errors.New("no [finalizer] section permits actfinkey")
-	errStands   = errors.New("no block becomes final, and a new key needs that")
+	errStands   = errors.New("finality has stalled, so no other key can become active")
 	errTooSlow  = errors.New("no other key became active in time")
 )
 
@@ -177,7 +177,7 @@ func (p *keyPass) send(ctx context.Context, n NodeView) error {
 	case stays:
 		keys = []string{p.sent}
 	}
-	p.sent, p.err = p.activate(ctx, keys, "member "+p.from+", whose key is active, stops")
+	p.sent, p.err = p.activate(ctx, keys, "member "+p.from+", whose key is active, is stopping")
 	p.next = p.now().Add(passResend)
 	if p.err != nil {
 		p.refused++

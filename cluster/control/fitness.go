@@ -155,7 +155,7 @@ func inOperation(s *fsm.State, id string) string {
 		return fmt.Sprintf("its node is being %s: %s %d", what, o.Kind, o.ID)
 	}
 	if o, ok := s.Halted(id); ok {
-		return fmt.Sprintf("its node writes a chain snapshot: %s %d", o.Kind, o.ID)
+		return fmt.Sprintf("its node is writing a chain snapshot: %s %d", o.Kind, o.ID)
 	}
 	return ""
 }
@@ -180,7 +180,7 @@ func unready(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.T
 	case m.Maintenance && !planned:
 		return "is in maintenance"
 	case m.Paused && !planned:
-		return "is paused: safely_resume_production ends that"
+		return "is paused until safely_resume_production is called"
 	case m.NoFailover && !planned:
 		return "has nofailover set"
 	case !p.Alive:
@@ -202,7 +202,8 @@ func unready(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.T
 	case r.Head.Slot+maxHeadLag < best:
 		return fmt.Sprintf("its head is %d slots behind", best-r.Head.Slot)
 	case !planned && r.Head.Slot+maxLost < signed(s) && !restoredByOperator(s, id):
-		return fmt.Sprintf("its head is %d slots behind what we signed: bring a node with newer data up, or give those blocks up and restore this one by hand", signed(s)-r.Head.Slot)
+		return fmt.Sprintf("its head is %d slots behind what we signed: start a node with newer data, "+
+			"or restore this node by hand to abandon those blocks", signed(s)-r.Head.Slot)
 	}
 	return ""
 }

@@ -70,7 +70,7 @@ func (m *Manager) unsure(s *fsm.State, n NodeView) string {
 		return fmt.Sprintf("its node is %d blocks behind its p2p peers", n.Behind)
 	}
 	if from := max(now-min(now, roundOf(n.Schedule)), l.Last+1); n.Unseen >= from {
-		return fmt.Sprintf("its node does not have the last round of the chain yet: %d s are missing", (n.Unseen-from+2)/2)
+		return fmt.Sprintf("its node has not received the chain's last round yet: %d s are missing", (n.Unseen-from+2)/2)
 	}
 	return ""
 }
@@ -156,13 +156,14 @@ func (m *Manager) TakeOver(ctx context.Context, key string) (uint64, error) {
 			return m.cluster.Propose(ctx, *d.grant, key)
 		}
 		if !Sleep(wait, m.untilSlot(max(f.Slot+nextBlockSlots, in.now)+1)) {
-			return 0, noTakeOver(fmt.Sprintf("the other node still produces for %s, block %d is its newest", f.Producer, f.Num), "stop it, or pause its production, and ask again")
+			return 0, noTakeOver(fmt.Sprintf("the other node still produces for %s: its newest block is %d", f.Producer, f.Num),
+				"stop that node or pause its production, then try again")
 		}
 	}
 }
 
 // ErrTakeOver is the refusal of a takeover.
-var ErrTakeOver = &fsm.Refusal{Rule: "lease.takeover", Message: "production is not taken over", Hint: "see: roundtable status"}
+var ErrTakeOver = &fsm.Refusal{Rule: "lease.takeover", Message: "the takeover was refused", Hint: "see: roundtable status"}
 
 func noTakeOver(reason, hint string) error {
 	return Refuse(ErrTakeOver, reason, cmp.Or(hint, ErrTakeOver.Hint))

@@ -47,7 +47,7 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 		"node":      {func(_ *fsm.State, p *health.Peer) { p.Report.Node, p.Report.Reason = "backoff", "exit status 1" }, "its node is waiting to be started again: exit status 1"},
 		"unfit":     {func(_ *fsm.State, p *health.Peer) { p.Report.Fit, p.Report.Reason = false, "its head stands still" }, "its node is not fit: its head stands still"},
 		"just died": {func(*fsm.State, *health.Peer) {}, "not heard since 00:00:51 UTC"},
-		"deaf":      {func(_ *fsm.State, p *health.Peer) { p.Seen = timeOf(104) }, "it is heard, but did not extend its lease beyond 00:00:52 UTC"},
+		"deaf":      {func(_ *fsm.State, p *health.Peer) { p.Seen = timeOf(104) }, "it is reachable, but did not extend its lease beyond 00:00:52 UTC"},
 		"released": {func(s *fsm.State, _ *health.Peer) {
 			s.Lease.Released = true
 			s.History = append(s.History, fsm.Event{Kind: "lease.released", Subject: "a", Text: "epoch 3, signed up to slot 104: node not healthy: no answer"})

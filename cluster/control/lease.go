@@ -86,23 +86,25 @@ func planLease(in leaseInput) leaseDecision {
 	case s.Yielded != nil && !in.takeOver && givenAway(s, max(l.Last+1, in.now)):
 		return leaseDecision{reason: Away(s)}
 	case forking != 0: // the old version must not build a block after the fork
-		return leaseDecision{reason: fmt.Sprintf("nobody produces until all nodes are through the hard fork of operation %d", forking)}
+		return leaseDecision{reason: fmt.Sprintf("production waits until all nodes have passed the hard fork of operation %d", forking)}
 	case in.jumped:
 		return leaseDecision{reason: "the leader's clock jumped"}
 	// A granted first slot far in the future could never be revoked.
 	case in.ahead.Abs() > maxOffset:
 		return leaseDecision{reason: fmt.Sprintf("the leader's clock is %d ms off the median", in.ahead.Milliseconds())}
 	case in.apart > maxOffset:
-		return leaseDecision{reason: fmt.Sprintf("the two clocks that are left differ by %d ms and nobody can say which is right: fix the clocks", in.apart.Milliseconds())}
+		return leaseDecision{reason: fmt.Sprintf("the two clocks that are left differ by %d ms, "+
+			"and it is unknown which is right: check both", in.apart.Milliseconds())}
 	case l.Open() && in.now < in.since+graceSlots:
-		return leaseDecision{reason: "a new leader gives the holder time to extend"}
+		return leaseDecision{reason: "the new leader is giving the holder time to extend its lease"}
 	case len(in.offsets) == 0 && len(s.Members) > 1 && in.now < in.since+hearSlots:
-		return leaseDecision{reason: "a new leader has not heard the others' clocks yet"}
+		return leaseDecision{reason: "the new leader has not compared its clock with the other members' yet"}
 	}
 	// The members lost in a recovery may have signed by a correct clock, and a late clock then made the fenced range too
 	// short.
 	if head := BestHead(s, in.peers); l.Fenced() && head > in.now+headAhead {
-		return leaseDecision{reason: fmt.Sprintf("after the recovery: a block of slot %d is seen, %d slots ahead of the leader's clock: set the clock", head, head-in.now)}
+		return leaseDecision{reason: fmt.Sprintf("after the recovery, the chain has a block in slot %d, "+
+			"%d slots ahead of the leader's clock: correct that clock", head, head-in.now)}
 	}
 	if other := Elsewhere(s, in.peers, in.now); other != "" && !in.takeOver {
 		return leaseDecision{reason: other}
@@ -146,7 +148,8 @@ func planLease(in leaseInput) leaseDecision {
 		return leaseDecision{reason: unsure}
 	}
 	if held != "" {
-		return leaseDecision{reason: "the cluster is in maintenance: fit, but production is not moved to them:" + held + "; end it to let it move, or run: roundtable handoff"}
+		return leaseDecision{reason: "the cluster is in maintenance, so production does not move to a fit standby (" +
+			strings.TrimSpace(held) + "); run roundtable maintenance off, or: roundtable handoff"}
 	}
 	return leaseDecision{reason: "no fit candidate: " + Reasons(candidates), cause: LeaseNoCandidate}
 }
@@ -371,7 +374,7 @@ func WithoutNumbers(text string) string {
 	}, text)
 }
 
-var errJumped = errors.New("the leader's clock jumped: it gives no slots any more")
+var errJumped = errors.New("the leader's clock jumped, so it no longer grants or extends the lease")
 
 // Admit checks a command on the leader right before it is appended. A range beyond slot(now)+MaxLease is clamped, not
 // refused, so that a holder whose clock runs a little ahead keeps its lease [L6]. A member whose program cannot read the

@@ -41,7 +41,8 @@ func (c *watchController) listen(ctx context.Context, s *fsm.State, heard []seen
 		if first.problem != "" || first.producer != b.producer || chain.SameID(first.block.ID, b.block.ID) {
 			continue
 		}
-		first.problem = fmt.Sprintf("two blocks for slot %d: %d %s and %d %s, by the log of this node; no gate is closed for that", b.block.Slot, first.block.Num, first.block.ID, b.block.Num, b.block.ID)
+		first.problem = fmt.Sprintf("two blocks for slot %d: %d %s and %d %s, according to this node's log; signing continues",
+			b.block.Slot, first.block.Num, first.block.ID, b.block.Num, b.block.ID)
 		c.logged[b.block.Slot] = first // reported once
 		if now := c.now(); now.Sub(c.alarmed) >= hearsayEvery {
 			c.alarmed = now

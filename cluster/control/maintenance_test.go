@@ -63,7 +63,7 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 		if l := g.State.Lease; !l.Released || l.Holder != "a" || len(g.State.Operations) != 0 {
 			t.Errorf("%+v, %d operations", l, len(g.State.Operations))
 		}
-		if r := g.BeforeLast; r.Fit || r.Reason != "its manager stops" { // otherwise the leader would grant the lease to it again at once
+		if r := g.BeforeLast; r.Fit || r.Reason != "its manager is stopping" { // otherwise the leader would grant the lease to it again at once
 			t.Errorf("told before: %+v", r)
 		}
 	})

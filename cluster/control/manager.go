@@ -278,23 +278,23 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		switch {
 		case running: // possibly the one we need
 		case asked:
-			return m.giveUp(ctx, l, "the manager stops")
+			return m.giveUp(ctx, l, "the manager is stopping")
 		case s.Cluster.Maintenance:
-			return m.giveUp(ctx, l, "the manager stops; the cluster is in maintenance, so production waits for it to come back")
+			return m.giveUp(ctx, l, "the manager is stopping; the cluster is in maintenance, so production waits for it to come back")
 		default:
 			asked = true
 			if _, err := m.startHandoff(ctx, "", "now", parent, ""); errors.Is(err, fsm.ErrBusy) || errors.Is(err, fsm.ErrEnded) {
 				asked = false // another handoff came first, or the parent operation ended: the next change will show
 			} else if err != nil {
 				m.log.Warn("handoff before the stop failed", "err", err)
-				return m.giveUp(ctx, l, "the manager stops and there is no fit standby")
+				return m.giveUp(ctx, l, "the manager is stopping and there is no fit standby")
 			} else {
 				continue
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(ctx.Err(), m.Release(context.WithoutCancel(ctx), l, "the manager stops"))
+			return errors.Join(ctx.Err(), m.Release(context.WithoutCancel(ctx), l, "the manager is stopping"))
 		case <-changed:
 		}
 	}

@@ -31,13 +31,14 @@ func (m *Manager) mayPatch(c fsm.PatchCluster) error {
 	}
 	if c.Slots != nil && *c.Slots < m.minSlots {
 		return &fsm.Refusal{
-			Rule:    fsm.ErrConfig.Rule,
-			Message: fmt.Sprintf("%d slots are %s, shorter than the worst election and 2 slots", *c.Slots, time.Duration(*c.Slots)*chain.SlotMillis*time.Millisecond),
-			Hint:    fmt.Sprintf("take at least %d, or shorten [raft] election on every member first", m.minSlots),
+			Rule: fsm.ErrConfig.Rule,
+			Message: fmt.Sprintf("a lease of %d slots lasts %s, less than the slowest election plus 2 slots",
+				*c.Slots, time.Duration(*c.Slots)*chain.SlotMillis*time.Millisecond),
+			Hint: fmt.Sprintf("use at least %d, or lower raft.election on every member first", m.minSlots),
 		}
 	}
 	if _, err := fsm.Encode(fsm.Entry{Command: c}); err != nil { // an overlay with many escaped characters
-		return Refuse(fsm.ErrConfig, err.Error(), "make the overlay shorter: what differs between members belongs in their own node.config_template")
+		return Refuse(fsm.ErrConfig, err.Error(), "shorten the overlay: move lines to each member's node.config_template")
 	}
 	return nil
 }

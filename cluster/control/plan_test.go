@@ -70,7 +70,7 @@ func TestPlanLease(t *testing.T) {
 			report(c, "a", func(p *health.Peer) { p.Report.Head.Slot = 104 })
 			report(c, "b", func(p *health.Peer) { p.Report.Head.Slot, p.Report.Fit = 100, false })
 			report(c, "c", func(p *health.Peer) { p.Report.Head.Slot = 97 })
-		}, "a", 105, "used up"},
+		}, "a", 105, "ran out"},
 		{"used up, but the leader's clock jumped", func(c change) { c.in.now, c.in.jumped = 136, true }, "", 0, "jumped"},
 		{"used up, holder dead", func(c change) { c.in.now = 104; report(c, "a", func(p *health.Peer) { p.Alive = false }) }, "b", 105, "failover"},
 		{"long dead: from the slot now on", func(c change) { c.in.now = 150; report(c, "a", func(p *health.Peer) { p.Alive = false }) }, "b", 150, "failover"},
@@ -79,7 +79,7 @@ func TestPlanLease(t *testing.T) {
 			report(c, "a", func(p *health.Peer) { p.Seen = testNow.Add(-2 * time.Second) })
 		}, "b", 105, "failover"},
 		{"a leader whose clock is off grants nothing", func(c change) { c.in.now, c.in.ahead = 104, 600*time.Millisecond }, "", 0, "clock"},
-		{"a new leader that heard nobody's clock waits", func(c change) { c.in.now, c.in.since, c.in.offsets, c.s.Lease.Released = 105, 102, nil, true }, "", 0, "clocks"},
+		{"a new leader that heard nobody's clock waits", func(c change) { c.in.now, c.in.since, c.in.offsets, c.s.Lease.Released = 105, 102, nil, true }, "", 0, "compared its clock"},
 		{"but not for ever", func(c change) { c.in.now, c.in.since, c.in.offsets, c.s.Lease.Released = 106, 102, nil, true }, "b", 106, "released"},
 		{"whose clock is off comes last", func(c change) { c.in.now, c.in.offsets["b"] = 104, -600*time.Millisecond }, "c", 105, "failover"},
 		{"and is taken where there is nobody else", func(c change) {
@@ -88,7 +88,7 @@ func TestPlanLease(t *testing.T) {
 				c.in.offsets[id] = 600 * time.Millisecond
 			}
 		}, "b", 105, "failover"},
-		{"a new leader waits", func(c change) { c.in.now, c.in.since = 104, 103 }, "", 0, "gives the holder time"},
+		{"a new leader waits", func(c change) { c.in.now, c.in.since = 104, 103 }, "", 0, "giving the holder time"},
 		{"a new leader grants what was released at once", func(c change) { c.in.now, c.in.since = 102, 102; c.s.Lease.Released = true }, "b", 105, "released"},
 		{"the only one that is left has old data", func(c change) {
 			c.in.now, c.s.Lease.Released = 102, true
@@ -150,7 +150,7 @@ func TestPlanLease(t *testing.T) {
 		{"cluster maintenance: only the holder again", func(c change) {
 			c.in.now, c.s.Cluster.Maintenance = 110, true
 			report(c, "a", func(p *health.Peer) { p.Alive = false })
-		}, "", 0, "in maintenance: fit, but production is not moved to them: b c"},
+		}, "", 0, "in maintenance, so production does not move to a fit standby (b c)"},
 		{"two clocks, far apart", func(c change) { c.in.now, c.in.apart = 104, 600*time.Millisecond }, "", 0, "two clocks"},
 		{"the first lease starts beyond every head seen", func(c change) {
 			c.in.now, c.s.Lease = 103, fsm.Lease{}
@@ -180,7 +180,7 @@ func TestPlanLease(t *testing.T) {
 			c.in.now = 103
 			c.s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 100, Released: true}
 			report(c, "c", func(p *health.Peer) { p.Report.Head.Slot = 104 + headAhead })
-		}, "", 0, "13 slots ahead of the leader's clock: set the clock"},
+		}, "", 0, "13 slots ahead of the leader's clock: correct that clock"},
 		{"a head far ahead is none for the first lease of all", func(c change) {
 			c.in.now, c.s.Lease = 103, fsm.Lease{}
 			for _, id := range []string{"a", "b", "c"} {
@@ -190,7 +190,7 @@ func TestPlanLease(t *testing.T) {
 		{"after a recovery, in maintenance", func(c change) {
 			c.in.now, c.s.Cluster.Maintenance = 330, true
 			c.s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 118, Released: true}
-		}, "", 0, "end it"},
+		}, "", 0, "maintenance off"},
 		{"no configuration", func(c change) { c.s.Cluster = fsm.Cluster{}; c.in.now = 200 }, "", 0, "no configuration"},
 	} {
 		s, peers := world()

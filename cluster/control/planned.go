@@ -60,7 +60,7 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	case h.To != "" && !known:
 		return fsm.FireHandoff{ID: id, Skip: h.To + " is no longer a member"}, true
 	case h.To != "" && h.To == s.Lease.Holder && s.Lease.Open():
-		return fsm.FireHandoff{ID: id, Skip: h.To + " produced already"}, true
+		return fsm.FireHandoff{ID: id, Skip: h.To + " was already the holder"}, true
 	case reason != "":
 		reason += " was under way"
 	case vacant(s, chain.SlotAt(now.UnixMilli())) && !start.Vacant:
@@ -73,7 +73,7 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	switch {
 	case now.After(over):
 		if led.After(over) || reason == "" {
-			reason = "the managers had no leader then"
+			reason = "the cluster had no leader at that time"
 		}
 		return fsm.FireHandoff{ID: id, Skip: fmt.Sprintf("it was due at %s: %s", chain.UTC(h.At), reason)}, true
 	case reason != "":

@@ -76,21 +76,21 @@ func lacksLastSlot(s *fsm.State, head chain.Block) bool {
 func planProduction(in productionInput) (produce bool, reason string) {
 	switch {
 	case !in.mine:
-		return false, "the lease is not ours"
+		return false, "this member does not hold the lease"
 	case in.now > in.lease.Last+patientSlots:
-		return false, "the range is used up"
+		return false, "the lease has run out"
 	case in.now+1 < in.lease.First: // too early, the gate refuses, and blocks are orphaned as without a lease
-		return false, "the range has not begun"
+		return false, "the lease has not begun yet"
 	case !in.node.Healthy:
 		return false, "the node is not healthy: " + in.node.Reason
 	case in.forked: // a resume would let it continue past the fork
-		return false, "the block of a hard fork is there"
+		return false, "the node has reached the block of a hard fork"
 	case !in.open: // the gate would refuse its first block
 		return false, "the gate is about to open"
 	case !in.hasAfter && in.patience > 0: // then it risks an orphan [L2]
 		return false, "waiting for the last holder's block"
 	}
-	return true, "the lease is ours"
+	return true, "this member holds the lease"
 }
 
 // productionController pauses and resumes nodeos.
@@ -150,7 +150,7 @@ func (c *productionController) Reconcile(ctx context.Context, s *fsm.State) (tim
 			return c.untilSlot(now + 1), nil
 		}
 		if node.ownLate(now) {
-			reason = "our finalizer does not vote: nodeos would pause itself, or has"
+			reason = "our finalizer is not voting, so nodeos has paused itself or soon would"
 		}
 	}
 	at := c.now()

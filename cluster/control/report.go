@@ -87,7 +87,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.Withheld, r.Finality, r.Watch = cut(m.Withheld(), 120), m.finality(n), m.watched()
 	r.Policy = policyOf(s, n)
 	if m.stopping.Load() {
-		r.Leaving, r.Fit, r.Reason = true, false, "its manager stops"
+		r.Leaving, r.Fit, r.Reason = true, false, "its manager is stopping"
 	}
 	return r
 }

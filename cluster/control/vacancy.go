@@ -67,8 +67,8 @@ func forVacancy(start fsm.StartOperation, s *fsm.State, peers map[string]health.
 	case grantsHandoffs(s):
 		start.Vacant = true
 	case s.Cluster.Maintenance:
-		return start, Refuse(fsm.ErrHandoff, "no member holds the lease, and one runs a version that cannot hand it off then",
-			"let a failover move it: roundtable maintenance off")
+		return start, Refuse(fsm.ErrHandoff, "no member holds the lease, and a member's version is too old for such a handoff",
+			"allow an automatic failover: roundtable maintenance off")
 	}
 	return start, nil
 }

@@ -104,7 +104,8 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	for _, b := range suspects {
 		if !signable(s, b.block) && c.provesSecondSigner(s, b) {
-			c.alarm(ctx, b, fmt.Sprintf("block %d %s in slot %d: no epoch could sign it", b.block.Num, b.block.ID, b.block.Slot))
+			c.alarm(ctx, b, fmt.Sprintf("block %d %s in slot %d: no lease of this cluster covered that slot",
+				b.block.Num, b.block.ID, b.block.Slot))
 		}
 	}
 	if len(later) > 0 {
@@ -200,7 +201,7 @@ func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock,
 	if c.gate.View().Sealed == "" {
 		blocks, err := c.cluster.Signed(ctx, g.by, b.block.Slot)
 		if err != nil {
-			c.log.Debug("not asked what it signed", logkey.Peer, g.by, logkey.Err, err)
+			c.log.Debug("cannot ask a member what it signed", logkey.Peer, g.by, logkey.Err, err)
 		}
 		if j := slices.IndexFunc(blocks, func(own chain.Block) bool { return differs(own, b.block) }); j >= 0 {
 			c.alarm(ctx, b, fmt.Sprintf("block %d %s in slot %d: member %s signed block %d %s for it", b.block.Num, b.block.ID, b.block.Slot, g.by, blocks[j].Num, blocks[j].ID))
@@ -210,7 +211,8 @@ func (c *watchController) contradictedByGossip(ctx context.Context, b seenBlock,
 	c.doubled.Add(1)
 	if now := c.now(); now.Sub(c.alarmed) >= hearsayEvery {
 		c.alarmed = now
-		problem := fmt.Sprintf("block %d %s in slot %d: by gossip member %s signed block %d %s for it; no gate is closed for that", b.block.Num, b.block.ID, b.block.Slot, g.by, g.Num, g.ID)
+		problem := fmt.Sprintf("block %d %s in slot %d: gossip says that member %s signed block %d %s for it; signing continues",
+			b.block.Num, b.block.ID, b.block.Slot, g.by, g.Num, g.ID)
 		c.log.Error("a member reports that it signed another block for this slot", "problem", problem, "producer", b.producer)
 		c.raise(ctx, b, "told", problem)
 	}

@@ -35,7 +35,7 @@ func TestWhatClosesAGateForGood(t *testing.T) {
 		{name: "the holder said it before its restart", block: blockOf(103), gossip: says("a", incB, other)},
 		{name: "a member that could not sign says it did", block: blockOf(103), gossip: says("c", incC, other)},
 		{name: "a stranger says it signed", block: blockOf(103), gossip: says("ghost", incA, other)},
-		{name: "nobody could sign it", block: blockOf(90), gossip: says("a", incA, other), doubled: 1, sealed: "no epoch could sign it"},
+		{name: "nobody could sign it", block: blockOf(90), gossip: says("a", incA, other), doubled: 1, sealed: "no lease of this cluster covered that slot"},
 		{name: "this gate signed another", block: blockOf(99), gossip: says("a", incA, blockOf(99)), doubled: 1, sealed: "this gate signed block 1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -145,7 +145,7 @@ func (m *Coordinator) clockDoubt() string {
 	case off:
 		return leaderClockOff
 	case apart > maxApart:
-		return fmt.Sprintf("the two clocks that are left differ by %s and nobody can say which is right", apart.Round(time.Second))
+		return fmt.Sprintf("the two clocks that are left differ by %s, and it is unknown which is right", apart.Round(time.Second))
 	}
 	return ""
 }

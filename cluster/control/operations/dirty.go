@@ -48,7 +48,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(c.cluster.Peers()))
 	switch {
 	case why == noBackup:
-		return dirtyEvery, c.complain(ctx, reason, why, "restore it by hand, or let it sync from the start")
+		return dirtyEvery, c.complain(ctx, reason, why, "start the node from a chain snapshot, or let it sync from genesis")
 	case why != "":
 		return dirtyEvery, nil
 	}

@@ -81,7 +81,7 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err 
 	case fsm.StepFork:
 		return c.fork(ctx, j)
 	}
-	return "", fmt.Errorf("this program does not know the step %q", j.step)
+	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
 // target returns the version and configuration to run after a step, "" for the current one, and whether the node has to be
@@ -149,7 +149,7 @@ func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config str
 	}
 	view := c.updater.View()
 	if tag != "" && view.Runs != tag {
-		return "", fmt.Errorf("it runs %s and not %s", versionName(view.Runs), versionName(tag))
+		return "", fmt.Errorf("its node runs %s instead of %s", versionName(view.Runs), versionName(tag))
 	}
 	return strings.TrimSpace("runs " + versionName(cmp.Or(view.Runs, c.node.View().Version))), nil
 }
@@ -160,7 +160,7 @@ const configured = "genesis"
 // versionName is a version of the node in messages: its first tag reads like a replay of the chain.
 func versionName(tag string) string {
 	if tag == configured {
-		return "as configured"
+		return "the configured version"
 	}
 	return tag
 }
@@ -195,14 +195,14 @@ func (c *rollingMember) trigger(ctx context.Context, j *stepRun) (string, error)
 			case err == nil && yes:
 				return what, nil
 			case err != nil && ctx.Err() == nil:
-				j.say(0, "the node does not say: "+err.Error())
+				j.say(0, "cannot check the upgrade's trigger: "+err.Error())
 			case err == nil:
-				j.say(0, "waits")
+				j.say(0, "waits for the upgrade's trigger")
 			}
 		} else {
 			head := c.node.View().Head.Num
 			if head >= at {
-				return fmt.Sprintf("block %d is there", head), nil
+				return fmt.Sprintf("reached block %d", head), nil
 			}
 			if refresh != 0 && head >= refresh {
 				refresh = 0
@@ -250,7 +250,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	c.giveUpFork(ctx, j) // at once: the holder's lease is of no use now
 	for until := c.now().Add(spreadTime); c.now().Before(until) && !c.spread(u.AtBlock); {
 		c.giveUpFork(ctx, j)
-		j.say(20, fmt.Sprintf("waits for the others to have block %d", u.AtBlock))
+		j.say(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))
 		if !control.Sleep(ctx, forkAgain) {
 			return "", ctx.Err()
 		}
@@ -278,7 +278,7 @@ func (c *rollingMember) stays(ctx context.Context, j *stepRun) error {
 				told = now
 			} else if ctx.Err() == nil && err.Error() != failed {
 				failed = err.Error()
-				c.log.Warn("telling the node where to stop failed", "block", at, logkey.Err, err)
+				c.log.Warn("cannot set the block at which the node stops", "block", at, logkey.Err, err)
 			}
 		}
 		j.say(0, fmt.Sprintf("waits for block %d", at))
@@ -294,7 +294,7 @@ func (c *rollingMember) stays(ctx context.Context, j *stepRun) error {
 func (c *rollingMember) giveUpFork(ctx context.Context, j *stepRun) {
 	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
 		if err := c.lease.Release(ctx, s.Lease, fmt.Sprintf("the hard fork at block %d", j.roll.Upgrade.AtBlock)); err != nil {
-			j.say(10, "gives the lease up: "+err.Error())
+			j.say(10, "cannot release the lease yet: "+err.Error())
 		}
 	}
 }

@@ -55,8 +55,8 @@ func yields(step string) bool {
 // The causes that end a run from outside.
 var (
 	errCanceled = errors.New("canceled by an operator")
-	errClaimed  = errors.New("production came to this member, and did not go away again")
-	errTooSlow  = errors.New("it takes too long")
+	errClaimed  = errors.New("this member became the holder, so its node cannot be stopped")
+	errTooSlow  = errors.New("the step exceeded its time limit")
 )
 
 // Reconcile starts, reports and ends runs.
@@ -105,7 +105,7 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	case c.backups == nil:
 		return "", errors.New("this member has no backup repository")
 	case !slices.Contains(c.backups.Repositories(), j.task.Repository):
-		return "", fmt.Errorf("it has no repository %q in its configuration", j.task.Repository)
+		return "", fmt.Errorf("its config.toml has no repository %q", j.task.Repository)
 	}
 	t, s, err := c.backupTask(ctx, j)
 	if err != nil {
@@ -133,7 +133,7 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	case fsm.StepScan:
 		return c.scan(ctx, j, t)
 	}
-	return "", fmt.Errorf("this program does not know the step %q", j.step)
+	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
 // holds stores the content of the backup for the final report.
@@ -202,7 +202,7 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 		if err == nil || ctx.Err() != nil || c.node.View().Run == run {
 			return err
 		}
-		j.say(0, "begins again: the node was started anew")
+		j.say(0, "starts over, because the node was restarted")
 		if !control.Sleep(ctx, control.RetryWait) {
 			return err
 		}
@@ -223,7 +223,7 @@ func (c *taskMember) limited(ctx context.Context, j *stepRun) (context.Context, 
 // stopped runs work that stops the node, as soon as that is allowed, and reports whether it was started.
 func (c *taskMember) stopped(ctx context.Context, j *stepRun, work func() error) (begun bool, err error) {
 	if c.updater == nil {
-		return false, errors.New("its program cannot prove that its node is back")
+		return false, errors.New("this manager cannot check its node after a restart, so it does not stop it")
 	}
 	c.pauseAt(ctx, "stop "+j.step)
 	claimed := time.Time{}
@@ -271,9 +271,9 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 	back := c.prove(ctx, j.later)
 	switch {
 	case err != nil && back != nil:
-		return "", fmt.Errorf("%w; and its node was not seen to recover: %w", err, back)
+		return "", fmt.Errorf("%w; its node also failed the health check afterward: %w", err, back)
 	case back != nil:
-		return "", fmt.Errorf("its node was not seen to recover: %w", back)
+		return "", fmt.Errorf("its node failed the health check after the copy: %w", back)
 	}
 	return "its node is back", err
 }
@@ -297,14 +297,14 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	defer cancelKeep()
 	if err != nil {
 		if back := c.putBack(keep, t); back != nil {
-			return "", fmt.Errorf("%w; and the node did not come back with its former data: %w", err, back)
+			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
 		}
-		return "", fmt.Errorf("%w; its node has the data that it had before", err)
+		return "", fmt.Errorf("%w; its node has its previous data again", err)
 	}
 	if err := c.backups.Settle(keep, t, false); err != nil {
 		c.log.Warn("cleaning up after the restore failed", "operation", j.op, logkey.Err, err)
 	}
-	return "runs with " + t.Backup, nil
+	return "restored from backup " + t.Backup, nil
 }
 
 // putBack restores the previous data. If no other member could produce, this one may have the lease by now, with an
@@ -316,7 +316,7 @@ func (c *taskMember) putBack(ctx context.Context, t BackupTask) error {
 	defer c.lease.SetNodeBusy(false)
 	s, _ := c.cluster.View()
 	if c.lease.Holds(s.Lease) {
-		if err := c.lease.Release(ctx, s.Lease, "its node goes back to the data that it had before a restore"); err != nil {
+		if err := c.lease.Release(ctx, s.Lease, "a restore failed, and its node returns to its previous data"); err != nil {
 			c.log.Warn("releasing the lease failed; the gate is closed", logkey.Err, err)
 		}
 	}
@@ -359,7 +359,7 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 	}
 	what, err := c.backups.Sweep(ctx, t, fate, dropped, j.say)
 	if err == nil && len(kept) > 0 {
-		what += "; kept, since the catalogue did not take them: " + strings.Join(slices.Sorted(maps.Keys(kept)), ", ")
+		what += "; not removed, because the catalogue could not record them: " + strings.Join(slices.Sorted(maps.Keys(kept)), ", ")
 	}
 	return what, err
 }
@@ -420,13 +420,14 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	case err != nil:
 		return what, err
 	case left > 0 && (passedOver || taken == 0):
-		return "", fmt.Errorf("%d backups there found no room in the catalogue, though it has older ones: it holds %d at most, and a scan keeps %d places free for new ones "+
-			"(hint: give old ones up with roundtable backup rm, then scan again)", left, fsm.MaxBackups, CatalogueReserve)
+		return "", fmt.Errorf("the catalogue has no room for %d backups in the repository: "+
+			"it holds at most %d, and a scan leaves room for %d new ones "+
+			"(hint: remove old backups with roundtable backup rm, then scan again)", left, fsm.MaxBackups, CatalogueReserve)
 	case left > 0:
-		what += fmt.Sprintf("; %d older ones were left out, for the catalogue holds %d", left, fsm.MaxBackups)
+		what += fmt.Sprintf("; %d older ones were left out, because the catalogue holds at most %d", left, fsm.MaxBackups)
 	}
 	if pinned > 0 {
-		what += fmt.Sprintf("; new to the cluster are %d, which are pinned: give up what is not needed (roundtable backup unpin)", pinned)
+		what += fmt.Sprintf("; %d added and pinned: unpin those that you do not need (roundtable backup unpin)", pinned)
 	}
 	switch refused := strings.Join(refusals, "; "); {
 	case refused == "":
@@ -434,7 +435,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	case taken == 0:
 		return "", errors.New("no backup in the repository is usable: " + refused)
 	default:
-		return what + "; not taken: " + refused, nil
+		return what + "; not added: " + refused, nil
 	}
 }
 
@@ -445,9 +446,10 @@ func (c *taskMember) proved(ctx context.Context, s *fsm.State, list []fsm.Backup
 	possible := func(b fsm.Backup) error {
 		switch {
 		case s.Cluster.ChainID == "" || newest == 0:
-			return fmt.Errorf("%w: nothing is known of the cluster's chain (hint: scan again when a node is up)", ErrUnproved)
+			return fmt.Errorf("%w: the cluster's chain is not known yet (hint: scan again when a node is up)", ErrUnproved)
 		case b.Of.Head > newest && b.Of.ChainID == s.Cluster.ChainID:
-			return fmt.Errorf("%w: it is said to be of block %d, the newest one of the chain is %d (hint: if the nodes are behind, scan again when they are in sync)", ErrUnproved, b.Of.Head, newest)
+			return fmt.Errorf("%w: it claims to be at block %d, but the chain's head is block %d "+
+				"(hint: if the nodes are behind, scan again when they are in sync)", ErrUnproved, b.Of.Head, newest)
 		}
 		return nil
 	}

@@ -189,14 +189,14 @@ func TestWhatAMemberDoesWithBackups(t *testing.T) {
 		"a copy":                           {w: of(fsm.KindBackup, fsm.StepCopy), calls: "copy", home: "prove", text: "its node is back"},
 		"a copy that fails":                {w: of(fsm.KindBackup, fsm.StepCopy), change: vaultFails("copy", errNoLuck), calls: "copy", home: "prove", fault: "no luck"},
 		"a copy that is canceled":          {w: of(fsm.KindBackup, fsm.StepCopy).with(canceled), home: "prove", fault: "canceled by an operator"},
-		"a copy, and no proof":             {w: of(fsm.KindBackup, fsm.StepCopy), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "copy", home: "prove", fault: "its node was not seen to recover: no luck"},
+		"a copy, and no proof":             {w: of(fsm.KindBackup, fsm.StepCopy), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "copy", home: "prove", fault: "its node failed the health check after the copy: no luck"},
 		"a store":                          {w: of(fsm.KindBackup, fsm.StepStore), calls: "store", text: "block 9"},
 		"a store that fails":               {w: of(fsm.KindBackup, fsm.StepStore), change: vaultFails("store", errNoLuck), calls: "store", fault: "no luck"},
 		"a fetch":                          {w: of(fsm.KindRestore, fsm.StepFetch), calls: "fetch"},
 		"a fetch of what is damaged":       {w: of(fsm.KindRestore, fsm.StepFetch), change: vaultFails("fetch", fmt.Errorf("pack 3: %w", ErrDamaged)), calls: "fetch", fault: "pack 3: the backup is damaged", damaged: true},
-		"a replacement":                    {w: of(fsm.KindRestore, fsm.StepReplace), calls: "replace; settle false", home: "prove", text: "runs with " + tasked},
-		"a replacement that fails":         {w: of(fsm.KindRestore, fsm.StepReplace), change: vaultFails("replace", errNoLuck), calls: "replace; settle true", fault: "no luck; its node has the data that it had before"},
-		"a replacement that is not proved": {w: of(fsm.KindRestore, fsm.StepReplace), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "replace; settle true", home: "prove", fault: "no luck; its node has the data that it had before"},
+		"a replacement":                    {w: of(fsm.KindRestore, fsm.StepReplace), calls: "replace; settle false", home: "prove", text: "restored from backup " + tasked},
+		"a replacement that fails":         {w: of(fsm.KindRestore, fsm.StepReplace), change: vaultFails("replace", errNoLuck), calls: "replace; settle true", fault: "no luck; its node has its previous data again"},
+		"a replacement that is not proved": {w: of(fsm.KindRestore, fsm.StepReplace), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "replace; settle true", home: "prove", fault: "no luck; its node has its previous data again"},
 		"a check":                          {w: of(fsm.KindVerify, fsm.StepCheck), calls: "check", text: "all is well"},
 		"a check that finds damage":        {w: of(fsm.KindVerify, fsm.StepCheck), change: vaultFails("check", ErrDamaged), calls: "check", fault: "damaged", damaged: true},
 		"a sweep":                          {w: of(fsm.KindSweep, fsm.StepSweep), calls: "sweep", text: "swept"},
@@ -306,7 +306,7 @@ func TestASweepAsksTheState(t *testing.T) {
 			if drop != nil || !done || gone || unknown != (s.Backups["stranger"].State == fsm.BackupExpired) {
 				t.Errorf("unknown %v: %v, %+v", unknown, drop, s.Backups)
 			}
-			if said := strings.Contains(a.last().Text, "kept, since the catalogue did not take them: NO ID"); said != unknown {
+			if said := strings.Contains(a.last().Text, "not removed, because the catalogue could not record them: NO ID"); said != unknown {
 				t.Errorf("reported %+v", a.last())
 			}
 		})
@@ -324,11 +324,11 @@ func TestAScanSaysWhatIsNotTaken(t *testing.T) {
 		scans       []fsm.Backup
 		fault, text string
 	}{
-		"one refused": {[]fsm.Backup{good, unproved}, "", "scanned; new to the cluster are 1, which are pinned: give up what is not needed (roundtable backup unpin); not taken: unproved: it cannot be used: it is none"},
-		"one ahead":   {[]fsm.Backup{good, ahead}, "", "scanned; new to the cluster are 1, which are pinned: give up what is not needed (roundtable backup unpin); not taken: ahead: it cannot be used: it is said to be of block 999999999"},
-		"one of two":  {[]fsm.Backup{good, other}, "", "scanned; new to the cluster are 1, which are pinned: give up what is not needed (roundtable backup unpin); not taken: other: backup.invalid"},
+		"one refused": {[]fsm.Backup{good, unproved}, "", "scanned; 1 added and pinned: unpin those that you do not need (roundtable backup unpin); not added: unproved: it cannot be used: it is none"},
+		"one ahead":   {[]fsm.Backup{good, ahead}, "", "scanned; 1 added and pinned: unpin those that you do not need (roundtable backup unpin); not added: ahead: it cannot be used: it claims to be at block 999999999"},
+		"one of two":  {[]fsm.Backup{good, other}, "", "scanned; 1 added and pinned: unpin those that you do not need (roundtable backup unpin); not added: other: backup.invalid"},
 		"the other":   {[]fsm.Backup{other}, "no backup in the repository is usable: other", ""},
-		"all of them": {[]fsm.Backup{good}, "", "scanned; new to the cluster are 1"},
+		"all of them": {[]fsm.Backup{good}, "", "scanned; 1 added and pinned"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -381,7 +381,7 @@ func TestAScanOfMoreThanFit(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		r, s := scan(t, found(600))
-		if !r.Ended || r.Fault != "" || !strings.HasPrefix(r.Text, "scanned; 155 older ones were left out, for the catalogue holds 512; new to the cluster are 445, ") {
+		if !r.Ended || r.Fault != "" || !strings.HasPrefix(r.Text, "scanned; 155 older ones were left out, because the catalogue holds at most 512; 445 added and pinned") {
 			t.Errorf("reported %+v", r)
 		}
 		if s.Backups["b0600"].State != fsm.BackupDone || s.Backups["b0156"].State != fsm.BackupDone || s.Backups["b0155"].ID != "" || len(s.Backups) > 512-50 {
@@ -391,7 +391,7 @@ func TestAScanOfMoreThanFit(t *testing.T) {
 		if r, again := scan(t, found(600), known...); r.Fault != "" || !strings.HasPrefix(r.Text, "scanned; 155 older ones were left out") || len(again.Backups) != len(s.Backups) {
 			t.Errorf("the second time reported %+v", r)
 		}
-		if r, _ := scan(t, found(700), known...); !strings.HasPrefix(r.Fault, "255 backups there found no room in the catalogue, though it has older ones") {
+		if r, _ := scan(t, found(700), known...); !strings.HasPrefix(r.Fault, "the catalogue has no room for 255 backups in the repository") {
 			t.Errorf("with newer ones reported %+v", r)
 		}
 	})

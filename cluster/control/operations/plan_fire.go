@@ -47,9 +47,9 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	case !d.due:
 		return in.again(last)
 	case running && d.again:
-		return skip(fmt.Sprintf("%s %d, which it started before, is still running", last.Kind, last.ID))
+		return skip(fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID))
 	case running:
-		return nil, fmt.Sprintf("%s %d, which it started before, is still running", last.Kind, last.ID)
+		return nil, fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID)
 	}
 	start, reason := in.startWithRoom(nil)
 	switch {
@@ -72,7 +72,8 @@ func (in fireInput) again(last fsm.Operation) (*fsm.FirePlan, string) {
 	}
 	at := time.UnixMilli(last.Ended).Add(tryAgain << min(p.Try, 6))
 	if in.at.Before(at) {
-		return nil, fmt.Sprintf("%s %d failed: try %d of %d at %s", last.Kind, last.ID, p.Try+1, p.Tries, at.UTC().Format(time.RFC3339))
+		return nil, fmt.Sprintf("%s %d failed: retry %d of %d starts at %s",
+			last.Kind, last.ID, p.Try+1, p.Tries, at.UTC().Format(time.RFC3339))
 	}
 	start, reason := in.startWithRoom(in.failed())
 	if reason != "" {
@@ -125,10 +126,10 @@ func (in fireInput) start(avoid []string) (*fsm.StartOperation, string) {
 	start := &fsm.StartOperation{Name: p.Name, Task: &t, Deadline: in.at.Add(taskPlanTime).UnixMilli()}
 	// The state would refuse it, and refusals increase the pause between attempts.
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
-		return nil, fmt.Sprintf("%s %d goes first", other.Kind, other.ID)
+		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
 	if p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) { //nolint:gosec // G115: not negative
-		return nil, "a window of ours is near"
+		return nil, "too close to the producer's window"
 	}
 	_, _, reason := in.choose(p.Name, t)
 	return start, reason

@@ -43,7 +43,7 @@ func (c *planLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	defer func() { c.plans.set(reasons) }()
 	whole := c.clockDoubt()
 	if whole == "" && now.Sub(c.since) < hearTime {
-		whole = "the leader is new"
+		whole = "the leader was only just elected"
 	}
 	var errs error
 	for _, id := range firingOrder(s.Plans) {

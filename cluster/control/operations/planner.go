@@ -83,21 +83,21 @@ func (p *look) lasted() time.Duration {
 
 // verbs describe a member's task in each step.
 var verbs = map[string]string{
-	fsm.StepStage:    "make the version ready",
-	fsm.StepTrigger:  "see what the upgrade waits for",
+	fsm.StepStage:    "install the new version",
+	fsm.StepTrigger:  "see the upgrade's trigger",
 	fsm.StepSnapshot: "make the chain snapshot",
 	fsm.StepArm:      "tell its node where to stop",
-	fsm.StepPrepare:  "store ahead what it can",
-	fsm.StepCopy:     "copy its node's data and come back",
+	fsm.StepPrepare:  "upload its data in advance",
+	fsm.StepCopy:     "copy its node's data and restart the node",
 	fsm.StepStore:    "store the backup",
 	fsm.StepFetch:    "fetch the backup",
-	fsm.StepReplace:  "come back with the backup's data",
+	fsm.StepReplace:  "start its node from the backup",
 	fsm.StepCheck:    "check the backup",
 	fsm.StepSweep:    "sweep the repository",
 	fsm.StepScan:     "scan the repository",
 }
 
-func verb(step string) string { return cmp.Or(verbs[step], "come back") }
+func verb(step string) string { return cmp.Or(verbs[step], "bring its node back") }
 
 func (p *look) wait(format string, args ...any) decision {
 	return decision{wait: fmt.Sprintf(format, args...)}

@@ -34,7 +34,7 @@ func TestRollingWithAReader(t *testing.T) {
 	}{
 		"it goes first":            {start().reader("b", ""), "turn restart of b"},
 		"the next follows":         {afterB().reader("b", ""), "turn restart of c"},
-		"it must be well":          {afterB().reader("b", "").sick("b"), "wait: b, which was done, is sick"},
+		"it must be well":          {afterB().reader("b", "").sick("b"), "wait: b was done, but is no longer fit: is sick"},
 		"unless it holds its node": {afterB().reader("b", "backlog"), "turn restart of c"},
 		"it is no successor": {
 			rolls(fsm.KindRestart, fsm.StepHandOver).done("b", "c").reader("b", ""), "handoff to c",

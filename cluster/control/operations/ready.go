@@ -83,7 +83,7 @@ func (p *rollPlan) ready(target string, done []string) (reason, culprit string) 
 			if slices.Contains(p.roll.Undone, id) {
 				how = "rolled back"
 			}
-			return fmt.Sprintf("%s, which was %s, %s", id, how, reason), id
+			return fmt.Sprintf("%s was %s, but is no longer fit: %s", id, how, reason), id
 		}
 		if reason := p.away(id); reason != "" {
 			return control.Explain(id, reason), id
@@ -114,13 +114,13 @@ func (p *look) unproductive() string {
 	case chain.SlotAt(p.millis()) > l.Last+1:
 		return fmt.Sprintf("the lease of %s has run out", p.holder)
 	case p.state.Members[p.holder].Incarnation != l.Incarnation:
-		return fmt.Sprintf("the holder, %s, was restarted", p.holder)
+		return fmt.Sprintf("the holder %s was restarted", p.holder)
 	}
 	if reason := p.fit(p.holder); reason != "" {
-		return fmt.Sprintf("the holder, %s, %s", p.holder, reason)
+		return "the holder " + control.Explain(p.holder, reason)
 	}
 	if reason := p.away(p.holder); reason != "" {
-		return fmt.Sprintf("the holder, %s, %s", p.holder, reason)
+		return "the holder " + control.Explain(p.holder, reason)
 	}
 	return ""
 }
@@ -150,9 +150,9 @@ func (p *look) away(id string) string {
 	case !peer.Alive || p.at.Sub(peer.Seen) > control.Fresh || peer.Report.Incarnation != p.state.Members[id].Incarnation:
 		return "is not alive"
 	case !peer.Seen.After(p.since):
-		return "has not been heard of by this leader yet"
+		return "has not reported to the new leader yet"
 	case p.lostSince(id, peer.Seen):
-		return "has not been heard of since it lost the lease"
+		return "has not reported since it lost the lease"
 	}
 	return ""
 }

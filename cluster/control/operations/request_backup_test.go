@@ -49,7 +49,7 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		"data":                     {nil, data, nil, ""},
 		"nobody is fit":            {sick("b", "c"), data, ErrBackupRefused, "a holds the lease; b is sick; c is sick"},
 		"no other standby":         {sick("c"), data, ErrBackupRefused, "no fit standby would be left while the node of b is stopped"},
-		"nobody produces":          {sick("a"), data, ErrBackupRefused, "the holder, a, is sick"},
+		"nobody produces":          {sick("a"), data, ErrBackupRefused, "the holder a is sick"},
 		"a restore of a standby":   {nil, restore("b", "done"), nil, ""},
 		"a restore of the holder":  {nil, restore("a", "done"), ErrBackupRefused, "a is the holder and cannot be restored"},
 		"of what there is not":     {nil, restore("b", "none"), fsm.ErrNoBackup, "none"},
@@ -154,7 +154,7 @@ func TestPlanReason(t *testing.T) {
 		m.reconcile(t, &planLeader{Coordinator: m.Coordinator, since: since})
 	}
 	look(testNow)
-	if due, later := m.PlanReason("due"), m.PlanReason("later"); !strings.Contains(due, "has not been heard of by this leader yet") || later != "" {
+	if due, later := m.PlanReason("due"), m.PlanReason("later"); !strings.Contains(due, "has not reported to the new leader yet") || later != "" {
 		t.Errorf("due: %q, later: %q", due, later)
 	}
 	look(testNow.Add(-time.Hour))

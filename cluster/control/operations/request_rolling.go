@@ -62,10 +62,12 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 	}
 	if r.HardFork {
 		if head := m.headNum(s); r.AtBlock <= head+lateBlocks {
-			return 0, control.Refuse(ErrUpgrade, fmt.Sprintf("the hard fork is at block %d, the head is block %d", r.AtBlock, head), "all nodes must be ready before the block")
+			return 0, control.Refuse(ErrUpgrade,
+				fmt.Sprintf("the hard fork at block %d is too close or has passed: the head is block %d", r.AtBlock, head),
+				"check --at-block: all nodes need time to prepare before that block")
 		}
 		if named {
-			return 0, control.Refuse(ErrUpgrade, "a hard fork is for all members", "leave --members out")
+			return 0, control.Refuse(ErrUpgrade, "a hard fork must upgrade all members", "leave out --members")
 		}
 	} else if reason := m.mayRoll(s, r.Members); reason != "" {
 		return 0, control.Refuse(ErrUpgrade, reason, rollHint)
@@ -121,7 +123,8 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 		}
 	}
 	if len(members) == 0 {
-		return 0, control.Refuse(ErrRollout, "no member has a pending configuration change", "change the template of config.ini or the overlay first")
+		return 0, control.Refuse(ErrRollout, "no member has a pending configuration change",
+			"change node.config_template or the overlay first")
 	}
 	if reason := m.mayRoll(s, members); reason != "" {
 		return 0, control.Refuse(ErrRollout, reason, rollHint)
@@ -196,7 +199,7 @@ func (p *look) cannotRoll(members []string) string {
 		}
 	}
 	if len(dead) > 0 {
-		return "not alive: " + strings.Join(dead, ", ")
+		return "these members are not alive: " + strings.Join(dead, ", ")
 	}
 	if i := slices.IndexFunc(members, func(id string) bool { return held(p.peers[id]) }); i >= 0 {
 		return "the reader of " + members[i] + " keeps its node stopped"
@@ -211,7 +214,7 @@ func (p *look) cannotRoll(members []string) string {
 	switch reason := p.unproductive(); {
 	case slices.Contains(members, p.holder) && fit == 0:
 		others := slices.DeleteFunc(candidates, func(c control.Candidate) bool { return c.ID == p.holder })
-		return "nobody could take production over from " + p.holder + ": " + cmp.Or(control.Reasons(others), "there is no other member")
+		return "no standby could take over from " + p.holder + ": " + cmp.Or(control.Reasons(others), "there is no other member")
 	case reason != "":
 		return reason
 	}

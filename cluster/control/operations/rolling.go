@@ -139,9 +139,9 @@ func through(s *fsm.State, o fsm.Operation) string {
 func (p *rollPlan) queued() decision {
 	switch {
 	case p.state.Waits(p.op) && p.late():
-		return p.finish(fsm.Failed, "the operation before it did not end in time")
+		return p.finish(fsm.Failed, "timed out in the queue, waiting for another operation to finish")
 	case p.state.Waits(p.op):
-		return p.wait("another operation goes first")
+		return p.wait("another operation must finish first")
 	}
 	return p.turn(fsm.StepValidate, planTime, "")
 }
@@ -158,14 +158,15 @@ func (p *rollPlan) validated() decision {
 		case p.away(id) != "":
 			missing = append(missing, id+" "+p.away(id))
 		case p.state.Homes[id].Runs.Tag == "" && !p.down(id): // the upgrade may fix a node that cannot start
-			missing = append(missing, id+" has not said which version its node runs: has it a home folder with versions (roundtable init)?")
+			missing = append(missing, id+" has not reported which version its node runs: "+
+				"check that its home was created by roundtable init")
 		}
 	}
 	switch {
 	case len(missing) > 0:
 		return p.waitUntil(p.planBy(), strings.Join(missing, "; "))
 	case p.state.Needless(p.op) && !slices.ContainsFunc(left, p.down):
-		return p.finish(fsm.Done, "all run "+p.roll.Upgrade.Tag+" already")
+		return p.finish(fsm.Done, "all nodes already run "+p.roll.Upgrade.Tag)
 	}
 	return p.turn(fsm.StepStage, stageTime, "", left...)
 }
@@ -177,16 +178,16 @@ func (p *rollPlan) begin() decision {
 	head := p.bestNum()
 	switch {
 	case u.HardFork && head == 0:
-		return p.waitUntil(p.planBy(), "the head is not known yet")
+		return p.waitUntil(p.planBy(), "the head block is not known yet")
 	case u.HardFork && head+lateBlocks > u.AtBlock:
-		return p.finish(fsm.Failed, fmt.Sprintf("the hard fork is at block %d, the head is block %d: too late", u.AtBlock, head))
+		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", u.AtBlock, head))
 	case !waited && u.HardFork && head+armBlocks < u.AtBlock,
 		!waited && (!u.HardFork && u.AtBlock != 0 || u.Feature != "" || u.Row != nil):
 		return p.turn(fsm.StepTrigger, waitTime, "", p.state.Left(p.op)...)
 	}
 	for _, other := range p.state.RunningOperations() {
 		if other.ID != p.op.ID && other.Disruptive() {
-			return p.waitUntil(p.planBy()+busyTime.Milliseconds(), fmt.Sprintf("%s %d goes first", other.Kind, other.ID))
+			return p.waitUntil(p.planBy()+busyTime.Milliseconds(), fmt.Sprintf("%s %d must finish first", other.Kind, other.ID))
 		}
 	}
 	switch {
@@ -213,7 +214,7 @@ func (p *rollPlan) working() decision {
 				return decision{handoff: to}
 			}
 		}
-		return p.lacks("%s holds the lease, and nobody can take it over", at[0])
+		return p.lacks("%s holds the lease, and no standby can take over", at[0])
 	}
 	// The holder is the last to take its snapshot for a hard fork.
 	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(at) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
@@ -223,20 +224,22 @@ func (p *rollPlan) working() decision {
 		return p.relieveHolder(p.planBy())
 	}
 	if p.step.Name == fsm.StepSwitch && len(at) == 1 && p.lostAtSnapshot(at[0]) {
-		return p.finish(fsm.Failed, fmt.Sprintf("%s has not been heard of for %s; to be put right when it comes back", at[0], p.limit()))
+		return p.finish(fsm.Failed,
+			fmt.Sprintf("%s has not reported for %s; its node will be rolled back when it returns", at[0], p.limit()))
 	}
 	// No node is stopped yet, so do not wait for a member that is gone.
 	if p.step.Name == fsm.StepStage || p.step.Name == fsm.StepSnapshot || p.step.Name == fsm.StepArm {
 		for _, id := range at {
 			if p.silentFor(id, planTime) {
-				return p.finish(fsm.Failed, fmt.Sprintf("%s has not been heard of for %s", id, planTime))
+				return p.finish(fsm.Failed, fmt.Sprintf("%s has not reported for %s", id, planTime))
 			}
 		}
 	}
 	// Production is stopped, and a member that is gone would not resume it. Its node is fixed when it returns.
 	gone := func(id string) bool { return p.at.Sub(p.peers[id].Seen) > forkSilence }
 	if p.step.Name == fsm.StepFork && len(p.roll.Done) > 0 && p.at.Sub(p.since) > forkSilence && !slices.ContainsFunc(at, func(id string) bool { return !gone(id) }) {
-		return p.finish(fsm.Failed, fmt.Sprintf("not heard of for %s: %s; done: %s", forkSilence, strings.Join(at, ", "), strings.Join(p.roll.Done, ", ")))
+		return p.finish(fsm.Failed, fmt.Sprintf("no report for %s from %s; done: %s",
+			forkSilence, strings.Join(at, ", "), strings.Join(p.roll.Done, ", ")))
 	}
 	for i, id := range at {
 		if !p.alive(id) {

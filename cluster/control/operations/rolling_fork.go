@@ -29,9 +29,9 @@ func (p *rollPlan) armed(fault string) decision {
 	case fault != "":
 		return p.finish(fsm.Failed, fault)
 	case head == 0:
-		return p.waitUntil(p.planBy(), "the head is not known yet")
+		return p.waitUntil(p.planBy(), "the head block is not known yet")
 	case head >= at:
-		return p.finish(fsm.Failed, fmt.Sprintf("the head is block %d already, the hard fork is at block %d", head, at))
+		return p.finish(fsm.Failed, fmt.Sprintf("too late for the hard fork at block %d: the head is block %d", at, head))
 	}
 	until := 2 * time.Duration(at-head) * chain.SlotMillis * time.Millisecond
 	return p.turn(fsm.StepFork, until+p.limit(), "", p.state.Left(p.op)...)
@@ -54,11 +54,11 @@ func (p *rollPlan) resume() decision {
 	stuck := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.peers[id].Report.Head.Num > at })
 	switch {
 	case head > at && len(stuck) == 0:
-		return p.finish(fsm.Done, fmt.Sprintf("block %d is behind the hard fork", head))
+		return p.finish(fsm.Done, fmt.Sprintf("the chain has passed the hard fork and is at block %d", head))
 	case head > at:
 		return p.waitUntil(p.op.Deadline, fmt.Sprintf("the chain has passed the hard fork at block %d, but not on %s", at, strings.Join(stuck, ", ")))
 	case p.late():
 		return p.waitUntil(p.op.Deadline, fmt.Sprintf("all nodes were switched at block %d, but no block came after it", at))
 	}
-	return p.lacks("no block behind the hard fork yet")
+	return p.lacks("waiting for the first block after the hard fork")
 }

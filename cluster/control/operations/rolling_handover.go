@@ -85,7 +85,8 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 	case reason != "":
 		return p.waitUntil(p.planBy(), reason)
 	case to == "":
-		return p.waitUntil(p.planBy(), "nobody to hand production over to: "+cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none was heard of yet"))
+		return p.waitUntil(p.planBy(), "no standby can take over: "+
+			cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))
 	case p.late(): // it would not finish in time
 		return p.waitUntil(p.planBy(), "production was not handed over in time")
 	}
@@ -105,17 +106,19 @@ func (p *rollPlan) endOnLast() decision {
 	case last == p.holder:
 		return done
 	case p.claimed():
-		return p.finish(fsm.Done, fmt.Sprintf("%s took production less than %s ago and keeps it", p.holder, claimTime))
+		return p.finish(fsm.Done,
+			fmt.Sprintf("%s became the holder less than %s ago, so production stays there", p.holder, claimTime))
 	case len(failed) >= handOverTries:
-		return p.finish(fsm.Done, fmt.Sprintf("all are through, but %s did not take production over: handoff %d: %s", last, child.ID, child.Reason))
+		return p.finish(fsm.Done,
+			fmt.Sprintf("all members are done, but %s did not take over: handoff %d: %s", last, child.ID, child.Reason))
 	case p.step.Name == fsm.StepTakeOver && p.late():
-		return p.finish(fsm.Done, fmt.Sprintf("all are through, but %s did not take production over in time", last))
+		return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over in time", last))
 	}
 	if reason := cmp.Or(p.unproductive(), control.Unfit(p.state, last, p.peers[last], p.best, p.at, false)); reason != "" {
 		if p.millis() > max(p.planBy(), p.since.Add(hearTime).UnixMilli()) {
-			return p.finish(fsm.Done, fmt.Sprintf("all are through, but %s did not take production over: %s", last, reason))
+			return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over: %s", last, reason))
 		}
-		return p.lacks("%s is to take production over: %s", last, reason)
+		return p.lacks("waiting for %s to take over: %s", last, reason)
 	}
 	if p.step.Name != fsm.StepTakeOver {
 		return p.turn(fsm.StepTakeOver, handOverTime, "")

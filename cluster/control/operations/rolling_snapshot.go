@@ -31,7 +31,7 @@ func (p *rollPlan) relieveHolder(deadline int64) decision {
 		switch {
 		case o.ID == p.op.ID:
 		case o.Outcome == fsm.Running && o.Disruptive():
-			return p.waitUntil(deadline, fmt.Sprintf("%s %d goes first", o.Kind, o.ID))
+			return p.waitUntil(deadline, fmt.Sprintf("%s %d must finish first", o.Kind, o.ID))
 		case o.Handoff != nil && o.Parent == 0 && o.Actor == "" && o.ID > p.op.ID && o.Started >= p.step.Since:
 			tried = append(tried, o.Handoff.To)
 		}
@@ -43,7 +43,7 @@ func (p *rollPlan) relieveHolder(deadline int64) decision {
 	if to := p.successor(tried, nil); to != "" {
 		return decision{handoff: to}
 	}
-	return p.waitUntil(deadline, stuck+"nobody can take production over")
+	return p.waitUntil(deadline, stuck+"no standby can take over")
 }
 
 // takesSnapshot reports whether a member said at staging that its switch will take a chain snapshot.

@@ -30,8 +30,8 @@ func TestPlanOfSnapshots(t *testing.T) {
 		"a member that says none": {staging("v2 says v2").ended("a", ""), "turn switch of c for 1m0s"},
 		"the holder still stages": {staging("fetching"), "wait: stage: a"},
 		"the holder waits":        {staging(holdsReason), "handoff"},
-		"one handoff at a time":   {staging(holdsReason).beside(fsm.KindHandoff, fsm.StepValidate), "wait: handoff 40 goes first"},
-		"nobody takes over":       {staging(holdsReason).sick("b").sick("c").with(func(w *rolled) { w.op.Deadline += 3_600_000 }).later(planTime), "failed: a needs a chain snapshot, but nobody"},
+		"one handoff at a time":   {staging(holdsReason).beside(fsm.KindHandoff, fsm.StepValidate), "wait: handoff 40 must finish first"},
+		"nobody takes over":       {staging(holdsReason).sick("b").sick("c").with(func(w *rolled) { w.op.Deadline += 3_600_000 }).later(planTime), "failed: a needs a chain snapshot, but no standby"},
 		"handoffs fail":           {staging(holdsReason).with(failedHandoffs), "failed: a needs a chain snapshot, but production"},
 		"another one has failed":  {staging(holdsReason).ended("b", "no room"), "failed: b: no room"},
 	} {

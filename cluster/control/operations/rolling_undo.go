@@ -23,7 +23,7 @@ func (p *rollPlan) undo(fault string) decision {
 	if len(left) == 0 {
 		reason := cmp.Or(fault, p.summary())
 		if len(gone) > 0 {
-			reason += "; to be put right when it comes back: " + strings.Join(gone, ", ")
+			reason += "; to be rolled back when it returns: " + strings.Join(gone, ", ")
 		}
 		return p.finish(fsm.Failed, reason)
 	}
@@ -40,7 +40,7 @@ func (p *rollPlan) undo(fault string) decision {
 	}
 	target := standbys[0]
 	if p.previousVersionUnknown(target) {
-		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: nobody knows what "+target+" ran before")
+		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+target+" is unknown")
 	}
 	if len(first) == 0 { // its node works, so it must wait until it may be stopped
 		if reason, _ := p.ready(target, p.roll.Undone); reason != "" {

@@ -90,7 +90,7 @@ func (p *look) memberRollout(id string) RolloutStatus {
 		return RolloutStatus{State: RolloutApplied}
 	case current && runs.Offers == "":
 		if runs.Overlaid != 0 && runs.Config != s.Homes[id].Config && p.down(id) { // it took the overlay without a rollout
-			return blocked("the node of %s does not run", id)
+			return blocked("the node of %s is not running", id)
 		}
 		return RolloutStatus{State: RolloutApplied}
 	case !p.alive(id):
@@ -114,7 +114,7 @@ func (p *look) memberRollout(id string) RolloutStatus {
 	case postponed(s, id, runs.Offers, p.at):
 		return blocked("rollout %d has tried the same configuration, so it is not repeated automatically now", last.ID)
 	}
-	return RolloutStatus{State: RolloutDue, Reason: "another operation goes first"}
+	return RolloutStatus{State: RolloutDue, Reason: "another operation must finish first"}
 }
 
 // readingOverlay returns the live members that have not reported on an overlay that was set a moment ago.

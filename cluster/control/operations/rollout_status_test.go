@@ -62,7 +62,7 @@ func TestStatusOfRollout(t *testing.T) {
 		"none is needed":     {overlaid().homes("abc", func(h *fsm.Home) { h.Runs.Offers = "" }), "applied 0 0"},
 		"switched off":       {overlaid().homes("abc", func(h *fsm.Home) { h.Runs.Auto = false }), `blocked 0 0 upgrade.rollout is "manual"`},
 		"maintenance":        {overlaid().with(func(w *rolled) { w.s.Cluster.Maintenance = true }), "blocked 0 0 maintenance is on"},
-		"no standby":         {overlaid().sick("b").sick("c"), "blocked 0 0 nobody could take production over"},
+		"no standby":         {overlaid().sick("b").sick("c"), "blocked 0 0 no standby could take over"},
 		"the living first":   {overlaid().homes("c", unread).dead("c"), "due 0 0 a rollout is about to start on a, b"},
 		"a member is down":   {overlaid().homes("ab", has).homes("c", unread).dead("c").with(justSet), "blocked 0 0 c is not alive"},
 		"one rejects it":     {overlaid().homes("ab", has).homes("c", unread).with(alarm), "blocked 0 0 c has not accepted the overlay: line 3"},

@@ -171,18 +171,18 @@ func TestRefusals(t *testing.T) {
 		"one":                 {nil, restart("b"), nil, ""},
 		"one is dead":         {dead("c"), restart(""), ErrRestart, "not alive: c"},
 		"another one is dead": {dead("c"), restart("b"), nil, ""},
-		"nobody else is fit":  {alone, restart(""), ErrRestart, "nobody could take production over from a: b: its node is not fit; c"},
+		"nobody else is fit":  {alone, restart(""), ErrRestart, "no standby could take over from a: b: its node is not fit; c"},
 		"there is nobody else": {func(s *fsm.State, _ map[string]health.Peer) {
 			delete(s.Members, "b")
 			delete(s.Members, "c")
-		}, restart(""), ErrRestart, "nobody could take production over from a: there is no other member"},
-		"nor for the holder":        {alone, restart("a"), ErrRestart, "nobody could take production over from a"},
+		}, restart(""), ErrRestart, "no standby could take over from a: there is no other member"},
+		"nor for the holder":        {alone, restart("a"), ErrRestart, "no standby could take over from a"},
 		"a standby that is not fit": {alone, restart("b"), nil, ""},
 		"nobody produces":           {func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, restart("b"), ErrRestart, "nobody holds the lease"},
 		"another node produces": {func(s *fsm.State, _ map[string]health.Peer) {
 			s.Lease.Released, s.Yielded = true, &fsm.Yielded{From: s.Lease.Last + 1}
 		}, restart(""), nil, ""},
-		"the holder is dead": {dead("a"), restart("b"), ErrRestart, "the holder, a, is not alive"},
+		"the holder is dead": {dead("a"), restart("b"), ErrRestart, "the holder a is not alive"},
 		"nobody knows it":    {nil, restart("x"), fsm.ErrMember, `"x"`},
 		"a witness": {func(s *fsm.State, _ map[string]health.Peer) {
 			m := s.Members["c"]
@@ -192,7 +192,7 @@ func TestRefusals(t *testing.T) {
 		"an upgrade":                 {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2"}}), nil, ""},
 		"one is dead for an upgrade": {dead("c"), upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2"}}), ErrUpgrade, "not alive: c"},
 		"a hard fork":                {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), nil, ""},
-		"a hard fork too soon":       {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 70}}), ErrUpgrade, "the hard fork is at block 70, the head is block 50"},
+		"a hard fork too soon":       {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 70}}), ErrUpgrade, "the hard fork at block 70 is too close or has passed: the head is block 50"},
 		"a hard fork of some":        {nil, upgrade(UpgradeRequest{Members: []string{"a"}, Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), ErrUpgrade, "all members"},
 		"nothing to roll out":        {nil, rollout, ErrRollout, "no member has a pending configuration"},
 		"what was refused, by hand": {func(s *fsm.State, _ map[string]health.Peer) {
@@ -289,7 +289,7 @@ func TestWhoIsWorkedOn(t *testing.T) {
 	}
 	work := func() *rolled { return rolls(fsm.KindRestart, fsm.StepRestart, "b") }
 	fork := func() *rolled { return rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c") }
-	const waits = "nobody produces until all nodes are through the hard fork of operation 50"
+	const waits = "production waits until all nodes have passed the hard fork of operation 50"
 	for _, c := range []struct{ got, want string }{
 		{lease(work()), "c"},
 		{lease(work(), sick("a", "c")), "b"},

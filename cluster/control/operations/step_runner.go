@@ -169,7 +169,7 @@ const freeAgain = 200 * time.Millisecond
 // the wait.
 func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(reason string) error, work func() error) error {
 	for !c.stops.TryLock() {
-		j.say(0, "waits: the node is being started for an operation that has ended")
+		j.say(0, "waits: an earlier operation is still starting the node")
 		if !control.Sleep(ctx, freeAgain) {
 			return ctx.Err()
 		}
@@ -233,7 +233,7 @@ func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
 	case s.Lease.Open() && s.Lease.Holder == c.id && (o.Kind != fsm.KindRestore || s.Lease.Incarnation == c.incarnation):
 		return holdsReason // the lease of an earlier process cannot be used, and the node to restore may be the only one
 	case g.Permitted > g.Closed:
-		return "waits for its gate"
+		return "waits for its signing gate to close"
 	}
 	return ""
 }
@@ -259,7 +259,7 @@ func (c *stepRunner) connected() bool {
 func (j *stepRun) lateFault() string {
 	text := fmt.Sprintf("not done within %s", j.given)
 	if j.task != nil {
-		text += " (hint: give it longer with --limit, or with backup.step_limit)"
+		text += " (hint: allow more time with --limit or backup.step_limit)"
 	}
 	return text
 }

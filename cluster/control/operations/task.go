@@ -79,9 +79,9 @@ func (p *taskPlan) turn(step string, members ...string) decision {
 func (p *taskPlan) queued() decision {
 	switch {
 	case p.state.Waits(p.op) && p.late():
-		return p.finish(fsm.Failed, "the operation before it did not end in time")
+		return p.finish(fsm.Failed, "timed out in the queue, waiting for another operation to finish")
 	case p.state.Waits(p.op):
-		return p.wait("another operation goes first")
+		return p.wait("another operation must finish first")
 	}
 	return p.turn(fsm.StepValidate)
 }
@@ -90,7 +90,7 @@ func (p *taskPlan) queued() decision {
 func (p *taskPlan) begin() decision {
 	id, why, reason := p.choose(p.op.Kind, p.task)
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && !calm(p.state, p.slot(), calmSlots, false) { // nodeos does nothing else while it writes
-		reason = "a window of ours is near"
+		reason = "too close to the producer's window"
 	}
 	if reason != "" {
 		return p.waitUntil(max(p.op.Deadline, p.step.Since+taskPlanTime.Milliseconds()), reason)
@@ -151,11 +151,11 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 			control.CompareBool(p.peers[a].Report.Repositories == nil, p.peers[b].Report.Repositories == nil),
 		)
 	})
-	why = "asked for"
+	why = "named in the request"
 	if t.Member == "" {
-		why = "production needs it least among " + strings.Join(may, ", ")
+		why = "the least needed for production among " + strings.Join(may, ", ")
 		if len(may) == 1 {
-			why = "nobody else can"
+			why = "the only member that can do it"
 		}
 		if len(not) > 0 {
 			why += ": " + strings.Join(not, "; ")
@@ -182,7 +182,7 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 	case kind == fsm.KindRestore && held(p.peers[id]): // the restored node could not start
 		return "is a reader that keeps its node stopped"
 	case stopped:
-		return fmt.Sprintf("is worked on: %s %d", other.Kind, other.ID)
+		return fmt.Sprintf("is busy with %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:
 		return "is in maintenance"
 	case kind == fsm.KindBackup && p.well(id) != "":
@@ -208,15 +208,15 @@ func (p *taskPlan) working() decision {
 	id := part.Member
 	heard := max(p.peers[id].Seen.UnixMilli(), p.step.Since, p.since.UnixMilli())
 	if silent := time.Duration(p.millis()-heard) * time.Millisecond; silent > taskSilence {
-		return p.finish(fsm.Failed, fmt.Sprintf("%s has not been heard of for %s, at step %q", id, taskSilence, p.step.Name))
+		return p.finish(fsm.Failed, fmt.Sprintf("%s has not reported for %s, at step %q", id, taskSilence, p.step.Name))
 	}
 	if reason := p.away(id); reason != "" {
 		return p.lacks("%s: %s, which %s", p.step.Name, id, reason)
 	}
 	if p.step.Name == fsm.StepCopy && !p.task.Cancel && p.outage() { // its node may be the only one left
-		return decision{cancel: &fsm.CancelOperation{ID: p.op.ID, Reason: "nobody else can produce"}}
+		return decision{cancel: &fsm.CancelOperation{ID: p.op.ID, Reason: "its node is needed: no other member can produce"}}
 	}
-	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "begins"))
+	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "starting"))
 }
 
 // stoppable returns why a standby's node must not be stopped now for a backup or a restore, or "". The holder must produce
@@ -237,7 +237,7 @@ func (p *look) stoppable(id string) string {
 	}
 	for _, o := range p.state.RunningOperations() {
 		if o.ID != p.op.ID && o.Disruptive() {
-			return fmt.Sprintf("%s %d goes first", o.Kind, o.ID)
+			return fmt.Sprintf("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
 	if !candidate {
@@ -247,7 +247,7 @@ func (p *look) stoppable(id string) string {
 		return reason
 	}
 	if !calm(p.state, p.slot(), calmSlots, true) {
-		return "waits for the end of our next window"
+		return "waiting for the end of the producer's next window"
 	}
 	return ""
 }
@@ -268,7 +268,8 @@ func (p *look) withoutStandby(id string) string {
 	if slices.ContainsFunc(list, func(c control.Candidate) bool { return c.Fit && c.ID != id && c.ID != p.holder && p.alive(c.ID) }) {
 		return ""
 	}
-	return fmt.Sprintf("no fit standby would be left while the node of %s is stopped: %s", id, cmp.Or(control.Reasons(list), "none was heard of yet"))
+	return fmt.Sprintf("no fit standby would be left while the node of %s is stopped: %s",
+		id, cmp.Or(control.Reasons(list), "none has reported yet"))
 }
 
 // calm reports whether a slot is more than a margin away from all windows of ours. If no gap between them is long enough,
