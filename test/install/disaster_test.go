@@ -37,11 +37,11 @@ func (c *cluster) replaceFounder() {
 	bp1.run("systemctl stop roundtable; rm -rf /var/lib/roundtable/*")
 	bp2.run(page.take("", 0))
 	invitation := bp2.run(page.take("", 1, "remove m3", "remove m1 --yes", "m3", "m1")) // --yes: there is no terminal
-	bp1.enter(page.take("", 2, "bp3", "bp1"), lastLine(invitation)+"\n")
 	for _, file := range []string{"keys", "nodeos.ini"} {
 		bp1.write(file, "600", bp2.run("cat /var/lib/roundtable/"+file))
 	}
-	bp1.run(page.take("", 3, "bp1", "bp3"))
+	bp1.run(page.take("", 2))
+	bp1.enter(page.take("", 3, "bp3", "bp1", "bp1", "bp3"), lastLine(invitation)+"\n")
 	bp1.run(addRepository)
 	bp1.run(page.take("", 4))
 	page.complete()
