@@ -15,7 +15,7 @@ import (
 // Scenarios for manager/watchdog. In each, a node must recover or production must leave it in time, without a missed slot.
 var watchdogs = []scenario{
 	stalled("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needSilence),
-	stalled("stalled-head", "the same, and reconnecting does not help", (*drill).stalledHead, needSilence),
+	stalled("stalled-head", "like silent-peers, but reconnecting does not help", (*drill).stalledHead, needSilence),
 	stalled("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes", (*drill).missingVotes,
 		func(o *Options) { o.Savanna = true }),
 	filling("disk-full", "the disk of the holder's node fills up", (*drill).diskFull),

@@ -26,10 +26,13 @@ func attachCommand() *cobra.Command {
 	c := interactive(&cobra.Command{
 		Use:   "attach",
 		Short: "Add a running local nodeos to a cluster, keeping its data and production",
-		Long: `Moves a local nodeos into a cluster, whether systemd, a container or a script runs it. Shows the
-changes first. The data stays where it is. If the node produces, it is replaced in the gap after its
-window. Succeeds when the cluster has signed a block or, if our window is far away, is ready to.
-Otherwise it goes back to the old node. Safe to rerun if interrupted; roundtable detach undoes it.`,
+		Long: `Moves a local nodeos into a cluster, whether systemd, a container or a script runs it. The command
+first shows what it will change. The node's data stays where it is. If the node is producing, the
+cluster takes over in the gap after your producer's window.
+
+The command succeeds once the cluster has signed a block or, if your next window is far away, is
+ready to sign. Otherwise it returns to the old setup. It is safe to rerun if interrupted. To undo
+it, run "roundtable detach".`,
 		Example: "roundtable attach --cluster prod --dry-run\n" +
 			"roundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos",
 		Args: cobra.NoArgs,
@@ -40,20 +43,21 @@ Otherwise it goes back to the old node. Safe to rerun if interrupted; roundtable
 	f := withYes(c).Flags()
 	f.StringVar(&o.Unit, "unit", "", "`NAME` of nodeos' systemd unit (default: the only local nodeos)")
 	f.IntVar(&o.PID, "pid", 0, "`PID` of nodeos")
-	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` to start nodeos without a unit or container")
-	f.StringVar(&o.StopCommand, "stop-command", "", "`COMMAND` to stop nodeos; both run in nodeos' working directory")
-	f.StringVar(&o.Role, "role", "", "the node's `ROLE`, producer or standby, if attach cannot observe it")
-	f.StringVar(&l.cluster, "cluster", "", "create cluster `NAME` with this node")
-	f.StringVar(&l.join, "join", "", "join `STRING` from roundtable members add, - for stdin")
-	f.StringVar(&l.id, "id", "m1", "with --cluster: permanent member `ID`")
+	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` that starts nodeos, if it has no unit or container")
+	f.StringVar(&o.StopCommand, "stop-command", "",
+		"`COMMAND` that stops nodeos; it and --start-command run in nodeos' working directory")
+	f.StringVar(&o.Role, "role", "", "the node's `ROLE`, producer or standby, if attach cannot detect it")
+	f.StringVar(&l.cluster, "cluster", "", "create a cluster called `NAME`, with this node as its first member")
+	f.StringVar(&l.join, "join", "", "join a cluster with the `STRING` from roundtable members add; - reads it from stdin")
+	f.StringVar(&l.id, "id", "m1", "with --cluster: `ID` of this member, which cannot be changed later")
 	f.StringSliceVar(&l.producers, "producers", nil, "with --cluster: producer `ACCOUNT`s (default: the node's)")
-	f.StringVar(&l.advertise, "advertise", "", "`HOST` advertised to other members (default: the hostname)")
+	f.StringVar(&l.advertise, "advertise", "", "`HOST` at which the other members reach this one (default: the hostname)")
 	f.StringVar(&l.home, "home", filepath.Dir(localSocket), "home `DIR` to create")
 	f.StringVar(&l.nodeos, "nodeos", "", "`PATH` of nodeos (default: the running binary)")
-	f.StringVar(&l.keyFile, "key-file", "", "producer's private key `FILE` (mode 0600), if nodeos has no key")
-	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "API listen `HOST:PORT`")
-	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "raft listen `HOST:PORT`")
-	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
+	f.StringVar(&l.keyFile, "key-file", "", "`FILE` with the producer's private key (mode 0600), if nodeos has no key")
+	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "`HOST:PORT` that the API listens on")
+	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "`HOST:PORT` that raft listens on")
+	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
 	f.StringVar(&o.ManagerStart, "manager-start", "",
 		"`COMMAND` that starts the manager and returns (default: systemctl enable --now roundtable)")
 	f.StringVar(&o.ManagerStop, "manager-stop", "", "`COMMAND` that stops the manager")

@@ -13,12 +13,12 @@ import (
 func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backup", Aliases: []string{"backups"}, Short: "Create, list, verify and restore backups", Args: onlyArgs(),
-		Long: `Backups are stored in repositories: a folder, S3, Google Storage or Azure, set in
-[backup.repositories.NAME] of config.toml. Standbys make and restore them, never the holder. See
-also: roundtable plan, which makes them regularly.
+		Long: `Backups are stored in repositories: a folder, S3, Google Cloud Storage or Azure. Configure each
+repository in a [backup.repositories.NAME] section of config.toml. Only standbys are backed up and
+restored, never the holder. To make backups on a schedule, see "roundtable plan".
 
-If no cluster is left: with --url, list, verify and restore read a repository directly, without a
-manager.`,
+If no cluster is left, pass --url to list, verify or restore. These commands then read the
+repository directly, without a manager.`,
 		Example: "roundtable backup create --wait\nroundtable backup list\n" +
 			"roundtable backup restore 20261121-033000-1a2b3c4d --member m2 --wait",
 		RunE: showHelp,
@@ -35,12 +35,17 @@ func backupCreateCommand() *cobra.Command {
 	var req wire.BackupRequest
 	cmd := withWait(remote(&cobra.Command{
 		Use: "create", Aliases: []string{"make"}, Short: "Back up the best standby", Args: cobra.NoArgs,
-		Long: `data: blocks, state and the rest of the node's data folder. The node is stopped cleanly for a copy
-of its state on its own disk and restarted; then the copy is stored. Without room for a copy, the
-node stays down until the upload ends.
-snapshot: a chain snapshot, which nodeos makes while it runs.
-Never uses the holder, nor a node whose window is near. Sends only what the repository does not have
-yet. Needs the operate role. Prints the operation's id and returns; --wait waits for it to finish.`,
+		Long: `Backs up the node of a standby. There are two kinds of backup (--kind).
+
+A data backup has the blocks, the state and the rest of the node's data folder. The member stops the
+node cleanly, copies its state on the local disk, restarts the node and then uploads the copy. If
+there is no room for a copy, the node stays down until the upload ends.
+
+A snapshot backup is a chain snapshot, which nodeos writes while it runs.
+
+A backup never uses the holder, or a node whose window is near. It uploads only data that the
+repository does not have yet. Needs the operate role. Prints the operation's ID and returns; --wait
+waits for the operation to finish.`,
 		Example: "roundtable backup create --wait\nroundtable backup create --kind snapshot --repository far --keep 30d",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if err := checkBackupKind(req.Kind); err != nil {
@@ -48,11 +53,13 @@ yet. Needs the operate role. Prints the operation's id and returns; --wait waits
 		}
 		return start(cmd, con, cl, bind(cl.CreateBackup, req))
 	}), backupWait)
-	cmd.Flags().StringVar(&req.Kind, "kind", fsm.CopiesData, "data (blocks and state) or snapshot (chain snapshot)")
+	cmd.Flags().StringVar(&req.Kind, "kind", fsm.CopiesData,
+		"kind of backup: data (blocks and state) or snapshot (chain snapshot)")
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))
-	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "member `ID` to back up (default: the best standby)")
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to back up (default: the best standby)")
 	addRepository(cmd, &req.Repository)
-	addDuration(cmd, &req.Keep, "keep", "retention, such as 30d (default: the repository's)")
+	addDuration(cmd, &req.Keep, "keep",
+		"how long to keep the backup, such as 30d (default: the repository's retention rules)")
 	return cmd
 }
 
@@ -68,8 +75,8 @@ func backupListCommand() *cobra.Command {
 	var filter client.BackupFilter
 	cmd := remote(&cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List backups, newest first", Args: cobra.NoArgs,
-		Long: `Lists the backups that the cluster knows, newest first; with --url those in a repository, without a
-manager.`,
+		Long: `Lists the backups that the cluster knows, newest first. With --url, lists the backups in that
+repository instead, without a manager.`,
 		Example: "roundtable backup list\nroundtable backup list --kind data --state done\n" +
 			"roundtable backup list --url s3://backups/eos --env-file s3.env --key-file backup.key",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
@@ -107,7 +114,7 @@ func backupShowCommand() *cobra.Command {
 	})
 }
 
-const anyStandby = "member `ID` to run on (default: the least needed standby)"
+const anyStandby = "`ID` of the member that does the work (default: the least needed standby)"
 
 // addTaskFlags adds the flags that all operations on backups share.
 func addTaskFlags(cmd *cobra.Command, member, limit, queue *string, memberUsage string) {
@@ -118,6 +125,6 @@ func addTaskFlags(cmd *cobra.Command, member, limit, queue *string, memberUsage 
 }
 
 func addRepository(cmd *cobra.Command, name *string) {
-	cmd.Flags().StringVar(name, "repository", "", "repository `NAME` in config.toml (default: backup.repository)")
+	cmd.Flags().StringVar(name, "repository", "", "`NAME` of a repository in config.toml (default: backup.repository)")
 	completeFlag(cmd, "repository", completeRepositories)
 }

@@ -35,11 +35,13 @@ func backupCheckCommand() *cobra.Command {
 	cmd := atHome(&cobra.Command{
 		Use: "check [REPOSITORY]", Short: "Test repository access from this machine: write, read, list, delete, decrypt",
 		Args: cobra.MaximumNArgs(1),
-		Long: `Tests the repositories of a home's config.toml, the named one, or with --url any: writes a small
-object, reads, lists and deletes it, and opens the repository with its key. For a home it also lists
-hooks that cannot be run. It needs no manager and changes no existing data. Run it on every member,
-as the manager's user. The service may have different credentials than this shell, and systemd may
-deny it folders that this shell can write to.`,
+		Long: `Tests every repository in the home's config.toml, or only REPOSITORY, or the repository at --url.
+The test writes a small object, reads, lists and deletes it, and opens the repository with its key.
+When it tests a home, the command also lists hooks that cannot be run. It needs no manager and
+changes no existing data.
+
+Run it on every member, as the manager's user. The service can still fail where this shell succeeds:
+it may have other credentials, and systemd may deny it access to a folder.`,
 		Example: "roundtable backup check --home /var/lib/roundtable\nroundtable backup check far\n" +
 			"roundtable backup check --url s3://backups/eos --env-file s3.env",
 	}, func(cmd *cobra.Command, args []string, con *console) error {

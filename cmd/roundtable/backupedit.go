@@ -23,9 +23,9 @@ func backupRemoveCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
 		Use: "rm ID...", Aliases: []string{"remove", "expire"}, Short: "Expire backups; the next sweep removes them",
 		Args: cobra.MinimumNArgs(1),
-		Long: `Marks backups as expired: they cannot be restored, and the next sweep removes them from their
-repository and from the list. Sweeps run automatically; roundtable backup sweep runs one now. Pinned
-backups are refused. Needs the admin role.`,
+		Long: `Marks backups as expired. They can no longer be restored, and the next sweep removes them from their
+repository and from the cluster's list. Sweeps run automatically; "roundtable backup sweep" runs one
+now. A pinned backup cannot be removed. Needs the admin role.`,
 		Example: "roundtable backup rm 20261121-033000-1a2b3c4d --yes", ValidArgsFunction: completeBackups,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if err := con.confirm("remove backups", func() (string, error) {
@@ -61,14 +61,15 @@ backups are refused. Needs the admin role.`,
 func backupPinCommand(pin bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "pin ID...", Short: "Keep backups until unpinned", Args: cobra.MinimumNArgs(1), ValidArgsFunction: completeBackups,
-		Long: `A pinned backup does not expire, whatever the retention is, and cannot be removed. Needs the
-operate role.`,
+		Long: `Pins backups. A pinned backup does not expire, regardless of the retention rules, and cannot be
+removed. Needs the operate role.`,
 		Example: "roundtable backup pin 20261121-033000-1a2b3c4d",
 	}
 	done := "is pinned: it does not expire"
 	if !pin {
 		c.Use, c.Short, c.Example = "unpin ID...", "Let pinned backups expire again", "roundtable backup unpin 20261121-033000-1a2b3c4d"
-		c.Long, done = "Retention rules and its expiry time apply again. Needs the admin role.", "is no longer pinned"
+		c.Long, done = "Unpins backups, so that retention rules and expiry times apply to them again. Needs the admin role.",
+			"is no longer pinned"
 	}
 	return remote(c, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return backupEdit{
@@ -83,8 +84,9 @@ func backupSetCommand() *cobra.Command {
 	expires := ""
 	cmd := remote(&cobra.Command{
 		Use: "set ID...", Short: "Set when backups expire", Args: cobra.MinimumNArgs(1), ValidArgsFunction: completeBackups,
-		Long: `Sets when backups expire: a duration from now, a time, or retention for the repository's rules.
-Extending needs the operate role; shortening needs admin.`,
+		Long: `Sets when backups expire. --expires takes a duration from now, a time, or the word "retention",
+which applies the repository's retention rules. Keeping a backup longer needs the operate role;
+letting it expire sooner needs the admin role.`,
 		Example: "roundtable backup set 20261121-033000-1a2b3c4d --expires 90d\n" +
 			"roundtable backup set 20261121-033000-1a2b3c4d --expires retention",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -105,7 +107,8 @@ Extending needs the operate role; shortening needs admin.`,
 			result:  func(b wire.Backup) string { return "expires " + view.BackupExpiry(b, con.now()) },
 		}.run(cmd.Context(), con, cl, args)
 	})
-	cmd.Flags().StringVar(&expires, "expires", "", "`WHEN` to expire: a duration (90d), a time (2027-01-31T00:00:00Z) or retention")
+	cmd.Flags().StringVar(&expires, "expires", "",
+		"`WHEN` the backups expire: a duration (90d), a time (2027-01-31T00:00:00Z) or the word retention")
 	return cmd
 }
 

@@ -21,11 +21,14 @@ func backupVerifyCommand() *cobra.Command {
 	cmd := withWait(remote(&cobra.Command{
 		Use: "verify ID", Aliases: []string{"test"}, Short: "Verify a backup with a full read or a trial restore",
 		Args: cobra.ExactArgs(1),
-		Long: `Reads a backup and compares it with its checksums; a damaged one is marked as such. With --trial a
-standby restores it into a scratch folder and starts an isolated node on it, which must reach the
-backup's block. The ID "latest" means the newest good backup. Needs the operate role.
-With --url it reads a repository directly, without a manager.
-Prints the operation's id and returns; --wait waits for it to finish.`,
+		Long: `Reads a whole backup and checks it against its checksums. A backup that fails is marked as damaged.
+With --trial, a standby restores the backup into a scratch folder and starts an isolated node on it,
+which must reach the backup's block.
+
+The ID "latest" means the newest good backup. Needs the operate role. Prints the operation's ID and
+returns; --wait waits for the operation to finish.
+
+With --url, the command reads a repository directly, without a manager.`,
 		Example: "roundtable backup verify 20261121-033000-1a2b3c4d --trial --wait\n" +
 			"roundtable backup verify 20261121-033000-1a2b3c4d --url file:///mnt/backups", ValidArgsFunction: firstArg(completeBackups),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -53,14 +56,16 @@ func backupRestoreCommand() *cobra.Command {
 	folder := ""
 	cmd := withYes(withWait(remote(&cobra.Command{
 		Use: "restore ID", Short: "Replace a node's data with a backup", Args: cobra.ExactArgs(1),
-		Long: `Fetches and verifies the backup while the node runs, after a check for free space. Then stops the
-node, moves its data aside and starts it from the backup. If the node does not come back, its former
-data is restored. Never on the holder: hand production over first. Needs the operate role. Prints
-the operation's id and returns; --wait waits for it to finish. The ID "latest" means the newest
-good backup, of either kind.
+		Long: `Replaces the data of a standby's node with a backup. While the node is still running, the member
+checks for free space, then downloads and verifies the backup. It then stops the node, moves the old
+data aside and starts the node from the backup. If the node does not come back, the old data is put
+back. The holder cannot be restored: hand production over first.
 
-With --url it reads a repository directly, without a manager, and restores to the folder named by
---to, which a node can then use as its data folder.`,
+The ID "latest" means the newest good backup, of either kind. Needs the operate role. Prints the
+operation's ID and returns; --wait waits for the operation to finish.
+
+With --url, the command reads a repository directly, without a manager. It restores to the folder
+named by --to, which a node can then use as its data folder.`,
 		Example: "roundtable backup restore 20261121-033000-1a2b3c4d --member m2 --wait\n" +
 			"roundtable backup restore 20261121-033000-1a2b3c4d --url file:///mnt/backups --to /var/lib/nodeos/data",
 		ValidArgsFunction: firstArg(completeBackups),
@@ -89,9 +94,9 @@ With --url it reads a repository directly, without a manager, and restores to th
 		}
 		return start(cmd, con, cl, bind2(cl.RestoreBackup, id, req))
 	}), backupWait))
-	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "target member `ID`")
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to restore")
 	from.addFlags(cmd)
-	cmd.Flags().StringVar(&folder, "to", "", "with --url: target `DIR`, new or empty")
+	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")
 	return cmd
 }
 
@@ -110,10 +115,14 @@ func backupSweepCommand() *cobra.Command {
 	var req wire.SweepRequest
 	cmd := withYes(withWait(remote(&cobra.Command{
 		Use: "sweep", Short: "Remove failed and expired backups and unreferenced data from a repository", Args: cobra.NoArgs,
-		Long: `Sweeps also run automatically. Backups that the cluster does not know, such as another cluster's,
-stay; --unknown removes them too, after confirmation, and needs the admin role. The next sweep
-retries what could not be deleted. Needs the operate role. Prints the operation's id and returns;
---wait waits for it to finish.`,
+		Long: `Removes failed and expired backups from a repository, and data that no backup uses. Sweeps also run
+automatically, and each one retries what the previous one could not delete.
+
+Backups that the cluster does not know, such as another cluster's, are kept. --unknown removes them
+too, after confirmation.
+
+Needs the operate role, or the admin role with --unknown. Prints the operation's ID and returns;
+--wait waits for the operation to finish.`,
 		Example: "roundtable backup sweep --wait\nroundtable backup sweep --repository far --unknown --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 
@@ -137,11 +146,14 @@ retries what could not be deleted. Needs the operate role. Prints the operation'
 func backupScanCommand() *cobra.Command {
 	var req wire.ScanRequest
 	cmd := withWait(remote(&cobra.Command{
-		Use: "scan", Short: "Add a repository's unknown backups to the cluster's list", Args: cobra.NoArgs,
-		Long: `Use it if the list was lost, as in a new cluster, or for a repository that another cluster of the
-same chain has written. It changes nothing in the repository, and pins the backups it finds so that
-retention keeps them. If they do not all fit, it takes the newest. Needs the operate role. Prints
-the operation's id and returns; --wait waits for it to finish.`,
+		Use: "scan", Short: "Find backups in a repository and add them to the cluster's list", Args: cobra.NoArgs,
+		Long: `Finds the backups in a repository that the cluster does not know, and adds them to the cluster's
+list. Use it if the list was lost, as in a new cluster, or if another cluster on the same chain
+wrote the repository.
+
+The scan changes nothing in the repository. It pins the backups that it finds, so that retention
+rules do not remove them. If the list has no room for all of them, it adds the newest. Needs the
+operate role. Prints the operation's ID and returns; --wait waits for the operation to finish.`,
 		Example: "roundtable backup scan --wait",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 

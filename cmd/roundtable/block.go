@@ -14,8 +14,9 @@ import (
 func blockCommand() *cobra.Command {
 	return remote(&cobra.Command{
 		Use: "block NUMBER|TIME", Short: "Find the block at a time, or the time of a block", Args: cobra.ExactArgs(1),
-		Long: `Asks a member's node. For a time it shows the last block at or before it, and says if the slot was
-missed. A time without a zone is UTC, and a date alone means its midnight.`,
+		Long: `Looks up a block by number or by time on a member's node. For a time, it shows the last block at or
+before that time, and says if the slot was missed. A time without a zone is UTC, and a date without
+a time means midnight.`,
 		Example: "roundtable block 2026-01-02T15:04:05Z\nroundtable block 2026-01-02\nroundtable block 123456",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if strings.Trim(args[0], "0123456789") != "" {

@@ -121,10 +121,13 @@ func certificateRenewCommand() *cobra.Command {
 	var servers []string
 	cmd := atHome(&cobra.Command{
 		Use: "renew", Short: "Renew the certificate now, even if the manager is stopped", Args: cobra.NoArgs,
-		Long: `Gets a new certificate now: signed here, where the CA's key is (tls.ca_key), or by the member that
-has it (--server). A running manager uses it at once, and connections stay open. Running managers
-renew automatically: this is for a manager that was off for a long time, or for a new CA. If the old
-certificate has expired, renewal needs the CA key on this host.`,
+		Long: `Gets a new certificate now. If this host has the CA key (tls.ca_key), the certificate is signed
+locally. Otherwise a member that has the key signs it (--server). A running manager uses the new
+certificate at once, and connections stay open.
+
+Running managers renew their certificates automatically. Use this command for a manager that was off
+for a long time, or to change to a new CA. If the old certificate has already expired, the CA key
+must be on this host.`,
 		Example: "roundtable certificate renew --home /var/lib/roundtable\n" +
 			"roundtable certificate renew --home /var/lib/roundtable --server https://bp1.example.org:9080",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
@@ -149,7 +152,7 @@ certificate has expired, renewal needs the CA key on this host.`,
 		con.out.Line("the certificate of %s is valid until %s", c.Manager.ID, view.DateTime(view.Stamp(certs.Status().NotAfter)))
 		return nil
 	})
-	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members with the CA key, if it is not local")
+	cmd.Flags().StringSliceVar(&servers, "server", nil, "API `URL`s of members that have the CA key, if this host does not")
 	return cmd
 }
 

@@ -11,17 +11,22 @@ import (
 func certificateCACommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ca", Short: "Rotate the cluster's CA without downtime", Args: onlyArgs(),
-		Long: `Changes the cluster's CA while the cluster runs. No manager is restarted, and connections stay
-open:
+		Long: `Replaces the cluster's CA while the cluster runs. No manager is restarted, and connections stay
+open.
 
-  1. where the CA's key is:   roundtable certificate ca new --home DIR
-  2. on each other member:    roundtable certificate renew --home DIR --server https://FOUNDER:9080   (to trust the new CA)
-  3. where the CA's key is:   roundtable certificate ca use --home DIR
-  4. on every member:         roundtable certificate renew --home DIR [--server https://FOUNDER:9080]  (signed by the new CA)
-  5. on every member:         roundtable certificate ca forget --home DIR
+  1. On the member with the CA key, generate the new CA:
+       roundtable certificate ca new --home DIR
+  2. On each other member, start trusting the new CA:
+       roundtable certificate renew --home DIR --server https://FOUNDER:9080
+  3. On the member with the CA key, start signing with the new CA:
+       roundtable certificate ca use --home DIR
+  4. On every member, get a certificate from the new CA:
+       roundtable certificate renew --home DIR [--server https://FOUNDER:9080]
+  5. On every member, stop trusting the old CA:
+       roundtable certificate ca forget --home DIR
 
-Between the steps roundtable certificate show lists which CAs a member trusts and which one signed
-its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
+Between the steps, "roundtable certificate show" lists the CAs that a member trusts and the one that
+signed its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
 		Example: "roundtable certificate ca new --home /var/lib/roundtable",
 		RunE:    showHelp,
 	}
@@ -54,7 +59,7 @@ its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
 				con.out.Line("the next CA signs now; renew the certificates of all members, this one's first")
 				return nil
 			}),
-		step("forget", "Trust only the CA of this home's certificate, once no other is in use",
+		step("forget", "Stop trusting the old CA, once every member has a certificate from the new one",
 			func(con *console, f security.Files, _ string) error {
 				gone, err := f.ForgetCAs()
 				if err != nil {

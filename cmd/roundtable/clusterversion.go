@@ -15,9 +15,12 @@ import (
 func clusterVersionCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "cluster-version", Short: "Show or finalize an upgrade of Roundtable itself", Args: onlyArgs(),
-		Long: `After an upgrade of Roundtable, the cluster writes only what the former version can read, so any
-member can go back. Some new features wait until you finalize the upgrade. This command shows which,
-and what each member runs. To upgrade nodeos, see "roundtable upgrade".`,
+		Long: `Shows which version of Roundtable each member runs, and whether an upgrade is waiting to be
+finalized. Until you finalize an upgrade, the cluster writes only what the previous version can
+read, so any member can be downgraded. Some new features are unavailable until then, and this
+command lists them.
+
+To upgrade nodeos, see "roundtable upgrade".`,
 		Example: "roundtable cluster-version\nroundtable cluster-version finalize",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return explainOlderManager(get(cmd.Context(), con, cl.ClusterVersion, view.ClusterVersion))
@@ -29,9 +32,9 @@ and what each member runs. To upgrade nodeos, see "roundtable upgrade".`,
 func finalizeCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
 		Use: "finalize", Short: "Finalize an upgrade of Roundtable; there is no way back", Args: cobra.NoArgs,
-		Long: `Checks that every member is alive and runs the new version, then lets the cluster use its features.
-The former version can no longer read the log afterwards. If there is nothing to finalize, the
-command changes nothing and succeeds. Needs the admin role.`,
+		Long: `Checks that every member is alive and runs the new version, then enables that version's features.
+Afterward, the previous version can no longer read the raft log. If there is nothing to finalize,
+the command changes nothing and succeeds. Needs the admin role.`,
 		Example: "roundtable cluster-version finalize\nroundtable cluster-version finalize --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("finalize the upgrade", func() (string, error) {

@@ -59,8 +59,8 @@ type localFunc func(cmd *cobra.Command, args []string, con *console) error
 
 // local completes a command that needs no manager: it adds the output flags and runs f with a console.
 func local(cmd *cobra.Command, f localFunc) *cobra.Command {
-	cmd.Flags().StringP("output", "o", "table", "table, json or yaml")
-	cmd.Flags().String("color", "auto", "auto (on a terminal, unless NO_COLOR is set), always or never")
+	cmd.Flags().StringP("output", "o", "table", "output format: table, json or yaml")
+	cmd.Flags().String("color", "auto", "when to use color: auto (on a terminal, unless NO_COLOR is set), always or never")
 	annotate(cmd, commonFlag, "output", "color")
 	completeFlag(cmd, "output", oneOf(formats...))
 	completeFlag(cmd, "color", oneOf(colorModes...))
@@ -95,7 +95,7 @@ func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
 
 // atHome is local for a command that reads a manager's home: see homeOf.
 func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
-	cmd.Flags().String("home", "", "manager's home `DIR` (ROUNDTABLE_HOME)")
+	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
 	return local(cmd, f)
 }
 

@@ -41,10 +41,10 @@ func describeContext(c *target.Contexts, name string) contextView {
 func contextCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "context", Short: "Manage your saved cluster connections", Args: onlyArgs(),
-		Long: `A context is a name for a cluster: its servers, its CA and a token. Contexts are stored in
-$XDG_CONFIG_HOME/roundtable/contexts.toml (or ~/.config/roundtable), which only this user may read.
-Commands use the one named by --context or ROUNDTABLE_CONTEXT, or the current one if no server is
-given.`,
+		Long: `A context is a saved connection to a cluster: its servers, its CA and a token. Contexts are stored
+in $XDG_CONFIG_HOME/roundtable/contexts.toml (or in ~/.config/roundtable), which only you can read.
+Commands use the context named by --context or ROUNDTABLE_CONTEXT, or the current context if no
+server is given.`,
 		Example: "roundtable context add prod --server https://m1:9080,https://m2:9080 --ca ca.pem --token-file operator.token\n" +
 			"roundtable context use prod",
 		RunE: showHelp,
@@ -171,10 +171,14 @@ func contextAddCommand() *cobra.Command {
 	use := false
 	cmd := local(&cobra.Command{
 		Use: "add NAME", Short: "Save a cluster connection", Args: cobra.ExactArgs(1),
-		Long: `Stores the address of a cluster and the credentials for it. The first context becomes the current
-one. --token-file names a file that is read each time; with --token, or --token-file - (which reads
-the token from stdin), the token itself is stored. If one server is named and it answers, the other
-members are stored as well, so that commands still work when it is down.`,
+		Long: `Saves the address of a cluster and the credentials for it. The first context becomes the current
+one.
+
+With --token-file FILE, the context stores the path, and each command reads the file. With --token,
+or with --token-file - (stdin), the context stores the token itself.
+
+If you name one server and it answers, the addresses of the other members are saved too, so that
+commands still work when that server is down.`,
 		Example: "roundtable context add prod --server https://m1:9080,https://m2:9080 --ca ca.pem --token-file operator.token\n" +
 			"roundtable context add local --home /srv/roundtable --use",
 	}, func(cmd *cobra.Command, args []string, con *console) error {

@@ -37,9 +37,9 @@ func dashboardCommand() *cobra.Command {
 	listen := ""
 	cmd := local(withConnection(&cobra.Command{
 		Use: "dashboard", Short: "Show the cluster in a local browser", Args: cobra.NoArgs,
-		Long: `Serves a web page that shows the cluster, and prints its address. The page uses this command's
-credentials and switches members if one stops responding. Access requires the full URL. Ctrl-C stops
-it.`,
+		Long: `Serves a web page that shows the cluster, and prints the page's URL. The page only opens with that
+full URL. It uses this command's credentials, and switches to another member if one stops
+responding. Press Ctrl-C to stop.`,
 		Example: "roundtable dashboard\nroundtable dashboard --context prod --listen 127.0.0.1:9086",
 	}), func(cmd *cobra.Command, _ []string, con *console) error {
 		cl, err := connect(cmd, client.Config{KeepAlive: true}) // the page polls every second

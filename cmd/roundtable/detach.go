@@ -28,23 +28,25 @@ func detachCommand() *cobra.Command {
 	c := interactive(&cobra.Command{
 		Use:   "detach",
 		Short: "Undo attach: restore nodeos' unit, container or scripts, config.ini and production",
-		Long: `Undoes roundtable attach. The cluster produces until the end of our window, then the old node
-starts with its old configuration. Succeeds when that has signed a block or, if our window is far
-away, is ready to. Otherwise production goes back to the cluster. The manager's home is kept, under
-another name. Safe to rerun if interrupted.`,
+		Long: `Undoes "roundtable attach". The cluster produces until the end of your producer's window, then the
+old node starts with its old configuration.
+
+The command succeeds once the old node has signed a block or, if your next window is far away, is
+ready to sign. Otherwise production goes back to the cluster. The manager's home is renamed, not
+deleted. The command is safe to rerun if interrupted.`,
 		Example: "roundtable detach\nroundtable detach --keep-production",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
 		return explainAttach(runDetach(cmd.Context(), con, o))
 	})
 	f := withYes(c).Flags()
-	f.StringVar(&o.home, "home", filepath.Dir(localSocket), "manager's home `DIR`")
+	f.StringVar(&o.home, "home", filepath.Dir(localSocket), "the manager's home `DIR`")
 	f.BoolVar(&o.keep, "keep-production", false,
-		"the other members keep producing; the old node stays stopped because it has the key")
+		"leave production with the other members; the old node stays stopped because it has the key")
 	f.BoolVar(&o.noSigner, "confirm-no-signer", false,
 		"confirm that the cluster has yielded or is stopped, if this host cannot reach it")
 	f.BoolVar(&o.allowOneStart, "allow-one-start-options", false,
-		"start the old node although an option such as --delete-all-blocks may take effect again")
+		"start the old node even if an option meant for one start, such as --delete-all-blocks, may apply again")
 	return c
 }
 

@@ -24,25 +24,32 @@ func drillCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drill SCENARIO...",
 		Short: "Repeat scenarios on a sandbox cluster; count missed and double-signed slots",
-		Long: `Starts clusters of real processes on loopback and runs SCENARIO --runs times with seeded timing. An
-independent checker counts slots due, missed and signed twice from the nodes' ledgers, the chain and
-the raft logs. "all" is every scenario that works with the chosen nodeos. --baselines also tests two
-conventional setups: "leader signs", and the installed keepalived, which is left out without root.
+		Long: `Starts clusters of real processes on loopback and runs each SCENARIO --runs times, with timing drawn
+from --seed. An independent checker reads the nodes' ledgers, the chain and the raft logs, and
+counts the slots that were due, missed and signed twice.
+
+The scenario "all" runs every scenario that works with the chosen nodeos. --baselines also tests two
+conventional setups: one in which the raft leader signs ("leader signs"), and the installed
+keepalived. Without root, keepalived is skipped.
 
 Scenarios:
 ` + drill.Describe() + `
-Exit code 0 if nothing was signed twice, every run recovered, no slot was lost to a planned
-operation, a lost leader or standby, or a needless failover, and no fault missed more slots than its
-limit; 1 otherwise, 2 for a usage error. The limits, and in brackets those with --fixed-lease or
-with --latency above 20ms:
+The exit code is 0 if the drill passes, 1 if it fails, and 2 for a usage error. It passes if:
 
-  the holder is killed, frozen or cut off   2 (7)
-  its node is frozen, its key hangs or dies 3 (6)
-  its disk hangs                            3 (4)
-  any of these with --full-blocks           3 (12)
-  the leader's disk hangs                   0 (4, or 12 with --full-blocks)
+  - no slot was signed twice, and the cluster recovered in every run
+  - planned operations, needless failovers and the loss of a leader or standby cost no slot
+  - no fault cost more slots than its limit
 
-What other faults miss is reported but not judged.`,
+These are the limits. Those in parentheses apply with --fixed-lease, or with --latency above 20ms.
+
+  the holder is killed, frozen or cut off           2 (7)
+  the holder's node freezes, or its signer fails    3 (6)
+  the holder's disk hangs                           3 (4)
+  any of the above with --full-blocks               3 (12)
+  the leader's disk hangs                           0 (4, or 12 with --full-blocks)
+
+A limit other than 0 rises by the holder's reserve in slots, up to 7. It is at least 7 if the holder
+was also the leader. Slots missed because of other faults are reported, but do not fail the drill.`,
 		Args:      cobra.MinimumNArgs(1),
 		Example:   "roundtable drill handoff --runs 50",
 		ValidArgs: append(drill.Scenarios(), "all"),
@@ -100,17 +107,18 @@ What other faults miss is reported but not judged.`,
 	}
 	f := c.Flags()
 	f.IntVar(&p.Runs, "runs", 10, "number of runs")
-	f.IntVar(&p.Only, "only", 0, "repeat only this run")
+	f.IntVar(&p.Only, "only", 0, "repeat only the run with this number")
 	f.DurationVar(&p.Length, "length", 0, "fault duration (default: random)")
 	f.DurationVar(&p.Longest, "longest", 0, "maximum fault duration (default: no cap)")
-	f.IntVar(&p.Parallel, "parallel", 1, "parallel clusters sharing the runs")
+	f.IntVar(&p.Parallel, "parallel", 1, "number of clusters that share the runs, in parallel")
 	f.BoolVar(&p.Baselines, "baselines", false, "compare with conventional setups")
-	f.BoolVar(&p.InWindow, "in-window", false, "with several producers, strike within our window (default: faults come in the gap)")
+	f.BoolVar(&p.InWindow, "in-window", false,
+		"with several producers, inject faults during the cluster's window (default: between its windows)")
 	f.Int64Var(&p.Seed, "seed", 0, "random seed, to repeat a drill (default: the clock)")
 	f.BoolVar(&p.Sandbox.Namespaces, "netns", false,
 		"one network namespace per member, with kernel-level partitions (needs root, iproute2 and nftables)")
-	f.StringVar(&file, "json", "", "JSON report file")
-	f.StringVar(&page, "html", "", "HTML report file, with each run's timeline")
+	f.StringVar(&file, "json", "", "write a JSON report to this file")
+	f.StringVar(&page, "html", "", "write an HTML report, with each run's timeline, to this file")
 	sandboxFlags(c, &p.Sandbox)
 	c.AddCommand(drillReportCommand(), drillComposeCommand(), drillChainCommand(), drillSoakCommand())
 	return c
@@ -175,14 +183,16 @@ func sandboxFlags(c *cobra.Command, o *drill.Options) {
 func clusterFlags(c *cobra.Command, o *drill.Options) {
 	f := c.Flags()
 	f.IntVar(&o.Managers, "managers", 3, "number of managers")
-	f.IntVar(&o.Witnesses, "witnesses", 0, "number of further members that vote and have no node")
+	f.IntVar(&o.Witnesses, "witnesses", 0, "number of additional members that vote but have no node")
 	f.BoolVar(&o.FullBlocks, "full-blocks", false, "fill every block, so that the nodes sign ahead of the clock")
-	f.IntVar(&o.Producers, "producers", 1, "number of producers; the cluster runs one, an extra node the rest")
-	f.BoolVar(&o.Savanna, "savanna", false, "instant finality on real Spring (always on with several producers or network faults)")
+	f.IntVar(&o.Producers, "producers", 1,
+		"number of producers; the cluster runs one of them, and an extra node runs the rest")
+	f.BoolVar(&o.Savanna, "savanna", false,
+		"enable instant finality on a real Spring nodeos (always on with several producers or network faults)")
 	f.StringVar(&o.Dir, "dir", "", "working directory (default: temporary, removed on exit)")
 	f.StringVar(&o.Nodeos, "nodeos", "", "nodeos binary (default: the built-in simulator)")
 	f.StringVar(&o.NodeosNext, "nodeos-next", "",
-		"nodeos to upgrade to (default: another simulator version, or the same nodeos retagged)")
+		"nodeos binary to upgrade to (default: another simulator version, or the same nodeos under a new tag)")
 	f.BoolVar(&o.Secure, "tls", false, "use TLS, tokens and encrypted gossip, as in production")
 	f.DurationVar(&o.Latency, "latency", 0, "one-way latency between members")
 	f.StringVar(&o.LogLevel, "log-level", "info", "manager log level: debug, info, warn, error")

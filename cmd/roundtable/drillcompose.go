@@ -16,13 +16,16 @@ func drillComposeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compose",
 		Short: "Run a drill on docker-compose.yml in a separate Compose project",
-		Long: `Starts docker-compose.yml as a separate project on free ports and runs a handoff over TLS with a
-token, docker kill of the holder, docker network disconnect of the next one, and a restart of each.
-Then checks the nodes' ledgers, the chains and the raft logs, and removes everything.
+		Long: `Starts docker-compose.yml as a separate project on free ports. The drill hands production over (with
+TLS and a token), runs docker kill on the holder and docker network disconnect on the next holder,
+and restarts both. It then checks the nodes' ledgers, the chains and the raft logs, and removes the
+project.
 
-Requires the image from "make image", a Docker engine, and docker compose or docker-compose. Exit
-code 0 if nothing was signed twice, handoff and restarts missed no slot, and kill and disconnect at
-most 7 each. Slots missed while this machine stalls are shown but not judged.`,
+Requires the image from "make image", a Docker engine, and docker compose or docker-compose.
+
+The exit code is 0 if no slot was signed twice, the handoff and the restarts missed no slot, and the
+kill and the disconnect missed at most 7 each. Slots missed while this machine stalls are shown, but
+do not fail the drill.`,
 		Args: cobra.NoArgs, Example: "roundtable drill compose --json compose.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
@@ -38,10 +41,10 @@ most 7 each. Slots missed while this machine stalls are shown but not judged.`,
 	}
 	f := c.Flags()
 	f.StringVar(&o.File, "file", "docker-compose.yml", "Compose file")
-	f.StringVar(&o.Image, "image", "roundtable:local", "manager image, never pulled")
+	f.StringVar(&o.Image, "image", "roundtable:local", "image of the managers; it is never pulled")
 	f.StringVar(&o.Project, "project", "", "Compose project name (default: generated)")
 	f.StringVar(&o.Dir, "dir", "", "keep logs and ledgers here (default: kept only on failure)")
-	f.StringVar(&file, "json", "", "JSON report file")
+	f.StringVar(&file, "json", "", "write a JSON report to this file")
 	return c
 }
 
@@ -63,6 +66,6 @@ func drillChainCommand() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&node, "node", "http://127.0.0.1:8888", "nodeos API URL")
-	c.Flags().Uint32Var(&from, "from", 2, "first block; 1 is genesis")
+	c.Flags().Uint32Var(&from, "from", 2, "first block to print; block 1 is the genesis block")
 	return c
 }

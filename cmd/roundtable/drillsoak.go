@@ -21,11 +21,12 @@ func drillSoakCommand() *cobra.Command {
 		Use:   "soak",
 		Short: "Compare the adaptive and the fixed lease on a busy machine",
 		Long: `Runs two clusters side by side, one with the adaptive lease and one with the fixed lease, while
-transactions and jobs run and every core is kept busy. Reports for each the slots missed and signed
-twice, failovers and elections, and the machine's CPU use. After Ctrl-C it reports the time so far.
+transactions and jobs run and every core is kept busy. For each cluster, it reports the slots missed
+and signed twice, the failovers and the elections. It also reports the machine's CPU use. After
+Ctrl-C, it reports the results so far.
 
-Exit code 0 if the soak ran to its end, nothing was signed twice and jobs were done; 1 otherwise, 2
-for a usage error. Missed slots and failovers do not affect it.`,
+The exit code is 0 if the soak ran to its end, no slot was signed twice and jobs were completed. It
+is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affect the exit code.`,
 		Args: cobra.NoArgs, Example: "roundtable drill soak --for 1h",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if p.Length < 10*time.Second || p.Every < time.Second {
@@ -57,9 +58,9 @@ for a usage error. Missed slots and failovers do not affect it.`,
 		},
 	}
 	f := c.Flags()
-	f.DurationVar(&p.Length, "for", 10*time.Minute, "run time")
+	f.DurationVar(&p.Length, "for", 10*time.Minute, "how long to run")
 	f.DurationVar(&p.Every, "every", time.Minute, "time between progress lines")
-	f.StringVar(&file, "json", "", "JSON report file")
+	f.StringVar(&file, "json", "", "write a JSON report to this file")
 	clusterFlags(c, &p.Sandbox)
 	return c
 }

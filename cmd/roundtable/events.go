@@ -33,8 +33,9 @@ func (f eventFilter) matches(id wire.Cursor, e wire.Event) bool {
 
 func addFilterFlags(cmd *cobra.Command, since, kind *string) {
 	cmd.Flags().StringVar(since, "since", "",
-		"start from a duration ago (1h), a time (2026-11-21T12:00:00Z), or after an event `ID` (1520.1)")
-	cmd.Flags().StringVar(kind, "kind", "", "filter by prefix, such as lease, lease.granted or alarm")
+		"start at a relative time (1h), at a timestamp (2026-11-21T12:00:00Z), or after an event `ID` (1520.1)")
+	cmd.Flags().StringVar(kind, "kind", "",
+		"show only events whose kind starts with this, such as lease, lease.granted or alarm")
 }
 
 func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
@@ -103,9 +104,9 @@ a failover or lost quorum, one per line.`,
 		}
 		return con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
 	})
-	cmd.Flags().IntVar(&limit, "limit", limit, "maximum lines")
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of lines")
 	addFilterFlags(cmd, &from, &kind)
-	cmd.Flags().BoolVar(&incidents, "incidents", false, "one line per incident")
+	cmd.Flags().BoolVar(&incidents, "incidents", false, "show only unplanned events, one line per incident")
 	return cmd
 }
 
@@ -114,9 +115,9 @@ func eventsCommand() *cobra.Command {
 	var from, kind string
 	cmd := remote(&cobra.Command{
 		Use: "events", Short: "Show live cluster events", Args: cobra.NoArgs,
-		Long: `Shows the cluster's history, oldest first. With --follow it shows new events until Ctrl-C, starting
-now or at --since. If the member goes down, it switches to another: no line is lost or repeated.
-With --output json each line is an object.`,
+		Long: `Shows the cluster's history, oldest first. With --follow, shows new events until Ctrl-C, starting
+now or at --since. If the member that answers goes down, the command switches to another member
+without losing or repeating a line. With --output json, each line is one object.`,
 		Example: "roundtable events --follow\nroundtable events --since 1h --kind lease\n" +
 			"roundtable events --follow --since 1520.1 --output json",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
@@ -138,7 +139,7 @@ With --output json each line is an object.`,
 		}
 		return followEvents(ctx, con, cl, filter)
 	})
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "stream events until ^C")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "stream events until Ctrl-C")
 	addFilterFlags(cmd, &from, &kind)
 	return cmd
 }

@@ -22,10 +22,12 @@ func finalizerCommand() *cobra.Command {
 func finalizerResetCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
 		Use: "reset", Short: "Let the local node vote despite a lost voting record", Args: cobra.NoArgs,
-		Long: `A node whose finalizers/safety.dat is missing or outdated is not started, because it could cast
-conflicting votes. Put the file back or give the node a new key, and it starts automatically. This
-command overrides the check. Use it only if earlier votes no longer matter, such as after a chain
-reset. Run it on that host.`,
+		Long: `The manager does not start a node whose finalizers/safety.dat is missing or outdated, because the
+node could cast conflicting votes. If you put the file back or give the node a new finalizer key,
+the node starts automatically.
+
+This command overrides that check. Use it only if the earlier votes no longer matter, such as after
+a chain reset. Run it on the node's host.`,
 		Example: "roundtable finalizer reset\nroundtable finalizer reset --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("let the node vote without the record of its votes", func() (string, error) {

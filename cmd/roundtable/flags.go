@@ -85,12 +85,12 @@ func apiDuration(flag, text string) (string, error) {
 
 // addQueue adds --queue to a command that starts an operation.
 func addQueue(cmd *cobra.Command, queue *string) {
-	addDuration(cmd, queue, "queue", "maximum wait for a conflicting operation (default: fail immediately)")
+	addDuration(cmd, queue, "queue", "how long to wait for a conflicting operation to end (default: fail immediately)")
 }
 
 // withYes adds --yes to a command that calls console.confirm.
 func withYes(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolP("yes", "y", false, "skip confirmation; required without a terminal")
+	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation; required without a terminal")
 	return cmd
 }
 

@@ -22,13 +22,14 @@ func handoffCommand() *cobra.Command {
 	var queue time.Duration
 	cmd := withWait(remote(&cobra.Command{
 		Use: "handoff [MEMBER]", Short: "Move production to another member", Args: cobra.MaximumNArgs(1),
-		Long: `Hands production over to the named member, or to the best fit standby, without a missed slot.
-Prints the operation's id and returns; --wait waits for it to finish. --timeout limits the total
-time.
+		Long: `Hands production over to the named member, or to the best fit standby, without missing a slot.
+Prints the operation's ID and returns; --wait waits for the operation to finish. --timeout limits
+the total time.
 
---at schedules it: 15:04 in local time, 15:04Z in UTC, +10m, or in full as 2026-12-24T15:04:00Z. It
-is then a plan that runs once: see roundtable plan list, and roundtable plan rm. If it cannot begin
-within 3 minutes, it is skipped, and the history records why.`,
+--at schedules the handoff for later: 15:04 in local time, 15:04Z in UTC, +10m, or in full as
+2026-12-24T15:04:00Z. This creates a plan that runs once. "roundtable plan list" shows the plan, and
+"roundtable plan rm" cancels it. If the handoff cannot begin within 3 minutes of that time, it is
+skipped, and the history records why.`,
 		Example:           "roundtable handoff --wait\nroundtable handoff --to m2 --wait --queue 1m\nroundtable handoff m2 --at 03:00Z",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -49,10 +50,12 @@ within 3 minutes, it is skipped, and the history records why.`,
 		}
 		return retryWhileBusy(cmd, con.err.Progress(), queue, func() error { return start(cmd, con, cl, bind(cl.Handoff, req)) })
 	}), shortWait)
-	cmd.Flags().String("to", "", "target member (default: the best fit standby)")
-	cmd.Flags().StringVar(&when, "when", "safe", "safe: after your producer's window; now: at the next block")
-	cmd.Flags().StringVar(&at, "at", "", "start `TIME`, such as 15:04, 15:04Z or +10m")
-	cmd.Flags().DurationVar(&queue, "queue", 0, "maximum wait for a running handoff (default: fail immediately)")
+	cmd.Flags().String("to", "", "member that takes over (default: the best fit standby)")
+	cmd.Flags().StringVar(&when, "when", "safe",
+		"when to move production: safe (after your producer's window) or now (at the next block)")
+	cmd.Flags().StringVar(&at, "at", "", "schedule the handoff for `TIME`, such as 15:04, 15:04Z or +10m")
+	cmd.Flags().DurationVar(&queue, "queue", 0,
+		"how long to wait for a conflicting operation to end (default: fail immediately)")
 	completeFlag(cmd, "to", completeMembers)
 	completeFlag(cmd, "when", oneOf("safe", "now"))
 	return cmd

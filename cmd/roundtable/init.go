@@ -60,16 +60,19 @@ func initCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Create a home (configuration, certificates, keys) for the first member, a joining member, or all members",
-		Long: `Creates a manager's home directory. Never overwrites files; safe to rerun if interrupted.
+		Long: `Creates a manager's home directory. It never overwrites files, and is safe to rerun if interrupted.
 
-  The first member (creates the cluster's CA in its home and prints the tokens once):
-      roundtable init --home DIR --id m1 --cluster NAME --producers ACCOUNT [--advertise HOST]
-  A member that was invited with "roundtable members add":
-      roundtable init --home DIR --join - [--advertise HOST]
-  All members at once, for containers (a rerun adds what is missing):
-      roundtable init --dir DIR --members m1=host1,m2=host2,m3=host3 --cluster NAME --producers ACCOUNT
-  Copy one of those homes into place, for example from a Kubernetes Secret:
-      roundtable init --home DIR --from DIR`,
+Create the first member. This generates the cluster's CA and prints the tokens once:
+  roundtable init --home DIR --id m1 --cluster NAME --producers ACCOUNT [--advertise HOST]
+
+Create a member that was invited with "roundtable members add":
+  roundtable init --home DIR --join - [--advertise HOST]
+
+Create all members at once, for containers. A rerun adds what is missing:
+  roundtable init --dir DIR --members m1=host1,m2=host2,m3=host3 --cluster NAME --producers ACCOUNT
+
+Copy one of those homes into place, for example from a Kubernetes Secret:
+  roundtable init --home DIR --from DIR`,
 		Example: "roundtable init --home /var/lib/roundtable --id m1 --cluster prod --producers mybp " +
 			"--advertise bp1.example.org --nodeos /usr/bin/nodeos\n" +
 			"roundtable init --home /var/lib/roundtable --join - --advertise bp2.example.org\n" +
@@ -98,34 +101,39 @@ func initCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&l.home, "home", "", "home `DIR` to create for one manager")
-	f.StringVar(&l.id, "id", "", "first member's permanent `ID`")
+	f.StringVar(&l.id, "id", "", "`ID` of the first member, which cannot be changed later")
 	f.StringVar(&l.cluster, "cluster", "", "cluster `NAME`")
 	f.StringSliceVar(&l.producers, "producers", nil, "producer `ACCOUNT`s")
-	f.StringVar(&l.join, "join", "", "join `STRING` from roundtable members add, - for stdin; secret until used")
-	f.StringVar(&l.advertise, "advertise", "", "`HOST` advertised to other members (default: the hostname)")
-	f.StringSliceVar(&l.hosts, "host", nil, "extra certificate `HOST`s, such as a load balancer")
-	f.BoolVar(&l.witness, "witness", false, "vote only, without a node")
-	f.BoolVar(&l.reader, "reader", false, "never sign; turn the node's blocks into Firehose files and streams")
-	f.StringVar(&l.dir, "dir", "", "`DIR` for all members' homes")
+	f.StringVar(&l.join, "join", "",
+		"join a cluster with the `STRING` from roundtable members add, which is secret until used; - reads it "+
+			"from stdin")
+	f.StringVar(&l.advertise, "advertise", "", "`HOST` at which the other members reach this one (default: the hostname)")
+	f.StringSliceVar(&l.hosts, "host", nil, "extra `HOST`s for the certificate, such as the name of a load balancer")
+	f.BoolVar(&l.witness, "witness", false, "create a witness, which votes but has no node")
+	f.BoolVar(&l.reader, "reader", false,
+		"create a reader, which never signs and turns its node's blocks into Firehose files and streams")
+	f.StringVar(&l.dir, "dir", "", "create the homes of all members in `DIR`")
 	f.StringSliceVar(&l.members, "members", nil, "`ID=HOST` of each member, founder first; HOST defaults to ID")
-	f.StringSliceVar(&l.witnesses, "witnesses", nil, "witness `ID`s among --members")
-	f.StringSliceVar(&l.readers, "readers", nil, "reader `ID`s among --members")
-	f.StringVar(&l.mounted, "at", "", "with --dir: each manager's home `DIR` once deployed (default: where created)")
+	f.StringSliceVar(&l.witnesses, "witnesses", nil, "`ID`s of the --members that are witnesses")
+	f.StringSliceVar(&l.readers, "readers", nil, "`ID`s of the --members that are readers")
+	f.StringVar(&l.mounted, "at", "",
+		"with --dir: the `DIR` that each home will be deployed to (default: where it is created)")
 	f.StringVar(&l.nodeos, "nodeos", "nodeos", "`PATH` of nodeos")
 	f.StringArrayVar(&l.nodeArgs, "node-arg", nil, "`ARGUMENT` for nodeos, repeatable")
 	f.StringVar(&l.keyFile, "key-file", "",
-		"producer's private key `FILE`, mode 0600; --home uses it in place, --dir copies it to each home")
+		"`FILE` with the producer's private key, mode 0600; --home uses it in place, --dir copies it to each home")
 	f.StringVar(&l.tokenDir, "token-dir", "",
 		"write tokens to `DIR`/admin.token, operate.token and read.token instead of printing them")
-	f.StringVar(&l.from, "from", "", "with --home alone: copy a home created by --dir from `DIR`, once; keeps existing files")
+	f.StringVar(&l.from, "from", "",
+		"with --home only: copy the home in `DIR`, which --dir created, once; existing files are kept")
 	f.StringVar(&l.scraperDir, "scraper-dir", "", "with --dir: write ca.pem and a read token to `DIR` for deploy/prometheus")
 	f.BoolVar(&l.demoChain, "demo-chain", false, "with --dir: generate a producer key and a new simnodeos chain")
 	d := config.Default()
-	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "API listen `HOST:PORT`")
-	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "raft listen `HOST:PORT`")
-	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "gossip listen `HOST:PORT`, TCP and UDP")
+	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "`HOST:PORT` that the API listens on")
+	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "`HOST:PORT` that raft listens on")
+	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
 	f.StringVar(&l.http, "http", d.Node.HTTP, "`HOST:PORT` of nodeos' API, loopback only")
-	f.StringVar(&l.p2p, "p2p", allInterfaces(d.Node.P2P), "nodeos p2p listen `HOST:PORT`")
+	f.StringVar(&l.p2p, "p2p", allInterfaces(d.Node.P2P), "`HOST:PORT` that nodeos listens on for p2p")
 	l.start.addFlags(c)
 	return c
 }

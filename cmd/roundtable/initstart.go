@@ -21,9 +21,11 @@ type startOptions struct {
 
 func (s *startOptions) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&s.template, "config-template", "", "`FILE` with your own lines of nodeos' config.ini, used in place")
+	f.StringVar(&s.template, "config-template", "",
+		"`FILE` with your own lines for nodeos' config.ini; it is used in place, not copied")
 	f.StringVar(&s.snapshot, "snapshot", "", "chain snapshot that the node starts from: a `FILE`, used in place, or an https:// URL")
-	f.StringSliceVar(&s.peers, "peers", nil, "p2p `HOST:PORT` of other nodes; a joining member also gets those of the members")
+	f.StringSliceVar(&s.peers, "peers", nil,
+		"p2p `HOST:PORT` of each peer; a joining member also gets the other members' p2p addresses")
 	f.BoolVar(&s.nofailover, "nofailover", false, "do not produce until the nofailover line is deleted from config.toml")
 }
 

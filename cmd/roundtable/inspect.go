@@ -17,11 +17,14 @@ import (
 
 func leaseCommand() *cobra.Command {
 	return remote(&cobra.Command{
-		Use: "lease", Short: "Show who may sign, until which slot, why, and possible successors", Args: onlyArgs("show"),
-		Long: `Shows the lease, its reserve, the candidates for it and earlier leases.
+		Use: "lease", Short: "Show the holder, its leased slots and its possible successors", Args: onlyArgs("show"),
+		Long: `Shows which member holds the lease and why, the slots that it may sign, the reserve, the candidates
+for the next lease, and earlier leases.
 
-The holder extends the lease one slot at a time. The reserve is how much earlier it does so. It grows when commits are
-slow or the manager was held up, and shrinks again by itself. Each 500 ms of it add a slot to the cost of a failover.`,
+The holder extends the lease one slot at a time. The reserve is the safety margin by which it
+extends earlier than strictly needed. The reserve grows when raft commits are slow or the manager
+was held up, and shrinks again automatically. Each 500 ms of reserve adds one slot to the cost of a
+failover.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Lease, view.Lease)
@@ -31,12 +34,13 @@ slow or the manager was held up, and shrinks again by itself. Each 500 ms of it 
 func roundCommand() *cobra.Command {
 	hours, days, from := false, false, ""
 	cmd := remote(&cobra.Command{
-		Use: "round", Short: "Show your producer's next window and misses by slot, hour and day", Args: onlyArgs("show"),
-		Long: `Shows when our next window is and which member is the holder, what was missed, and our last windows slot by slot:
-# is a signed slot, ! a missed one, . one that is upcoming or unknown.
+		Use: "round", Short: "Show your producer's next window and its missed slots", Args: onlyArgs("show"),
+		Long: `Shows your producer's next window, the holder, the number of missed slots, and your last windows
+slot by slot: # is a signed slot, ! is a missed slot, and . is a slot that is upcoming or unknown.
+--hours and --days show totals by hour and by day.
 
-A window is "not final" until it has been counted again on the irreversible chain. Without a quorum
-the member shows its "own count", or since when nothing was counted.`,
+A window is "not final" until it has been counted again on the irreversible chain. Without a quorum,
+the member that answers shows its "own count", or the time at which counting stopped.`,
 		Example: "roundtable round\nroundtable round --hours\nroundtable round --hours --since 3d\nroundtable round --days",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if hours && days || from != "" && !hours && !days {
@@ -64,8 +68,8 @@ the member shows its "own count", or since when nothing was counted.`,
 			}
 		})
 	})
-	cmd.Flags().BoolVar(&hours, "hours", false, "hourly slots, last 24 hours")
-	cmd.Flags().BoolVar(&days, "days", false, "daily slots (UTC), last 30 days")
+	cmd.Flags().BoolVar(&hours, "hours", false, "show slots per hour for the last 24 hours")
+	cmd.Flags().BoolVar(&days, "days", false, "show slots per day (UTC) for the last 30 days")
 	cmd.Flags().StringVar(&from, "since", "", "with --hours or --days: start time, such as 3d or 2026-11-21T12:00:00Z")
 	return cmd
 }
@@ -73,7 +77,8 @@ the member shows its "own count", or since when nothing was counted.`,
 func raftCommand() *cobra.Command {
 	all := false
 	cmd := remote(&cobra.Command{
-		Use: "raft", Short: "Show one or every member's raft state", Args: onlyArgs("show"), Example: "roundtable raft --all",
+		Use: "raft", Short: "Show the raft state of one member, or of all",
+		Args: onlyArgs("show"), Example: "roundtable raft --all",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if all {
 			return get(cmd.Context(), con, cl.RaftAll, view.Raft)
@@ -93,13 +98,16 @@ func healthcheckCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "healthcheck", Aliases: []string{"health"}, Short: "Report one manager's health as an exit code", Args: cobra.NoArgs,
 		Example: "roundtable healthcheck --role ready --home /var/lib/roundtable",
-		Long: "Queries only the first --server. Roles:\n" +
-			"  live     the program answers\n" +
-			"  ready    it is a member, knows the leader, and its node runs\n" +
-			"  synced   its node is healthy and its head near the best one\n" +
-			"  holder   it holds the lease for the current slot\n" +
-			"  standby  it does not, and could be given it\n" +
-			"  leader   it leads the raft group",
+		Long: `Asks one manager whether it passes the check named by --role, and exits with 0 if it does. Only
+the first --server is asked. The checks are:
+
+  live     the manager answers
+  ready    the manager is a member and knows the leader, and its node is running
+  synced   the node is healthy, and its head block is near the best one in the cluster
+  holder   the member holds the lease for the current slot
+  standby  the member does not hold the lease, but is fit to take over
+  leader   the member leads the raft group
+  public   the member's own node serves the public API`,
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		ok, reason, err := cl.Health(cmd.Context(), role)
 		switch {

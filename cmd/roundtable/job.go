@@ -16,9 +16,12 @@ func jobCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "job", Aliases: []string{"jobs"}, Args: onlyArgs(),
 		Short: "Manage jobs: actions, commands and workers that run on one member",
-		Long: `A job sends an action to the chain, runs a command, or hands work to a remote worker. It fires once
-in the whole cluster, and moves to another member if its own fails. Define it in a TOML file, and
-either copy that to jobs.d on the members or add it with roundtable job add.`,
+		Long: `A job sends an action to the chain, runs a command, or hands work to a remote worker. Each firing
+(one run of a job) happens once in the whole cluster, and moves to another member if the member that
+runs it fails.
+
+Define a job in a TOML file. Then either copy the file to jobs.d on the members, or add it with
+"roundtable job add".`,
 		Example: "roundtable job add claim.toml\nroundtable job list",
 		RunE:    showHelp,
 	}
@@ -29,7 +32,7 @@ either copy that to jobs.d on the members or add it with roundtable job add.`,
 
 func jobListCommand() *cobra.Command {
 	return remote(&cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List jobs with their last results, and refused job files",
+		Use: "list", Aliases: []string{"ls"}, Short: "List jobs with their last results, and job files that were refused",
 		Args: cobra.NoArgs, Example: "roundtable job list",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Jobs, view.Jobs)
@@ -49,12 +52,13 @@ func jobToggleCommand(disable bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "enable NAME", Short: "Enable a job", Args: cobra.ExactArgs(1), Example: "roundtable job enable claim",
 		ValidArgsFunction: firstArg(completeJobs),
-		Long: `Firings that were due meanwhile are skipped, but a range continues at its cursor. Needs the operate
-role.`,
+		Long: `Enables a job. Firings that were due while the job was disabled are skipped, but a job with a block
+range continues at its cursor. Needs the operate role.`,
 	}
 	if disable {
 		c.Use, c.Short, c.Example = "disable NAME", "Disable a job", "roundtable job disable claim"
-		c.Long = "The job does not fire until it is enabled again. Running attempts continue. Needs the operate role."
+		c.Long = "Disables a job, so that it does not fire until it is enabled again. Running attempts continue. Needs the " +
+			"operate role."
 	}
 	return remote(c, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		send := bind2(cl.UpdateJob, args[0], wire.JobPatch{Disabled: &disable})
@@ -76,8 +80,9 @@ func jobLogsCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "logs NAME", Aliases: []string{"log"}, Short: "Show the output of a job's last attempt",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: firstArg(completeJobs),
-		Long: `Output stays on the member that ran the attempt, so that member must be up. The output goes to
-stdout, and notes about it to stderr. A worker keeps its own output. Needs the operate role.`,
+		Long: `Shows the output of a job's last attempt. The output is kept on the member that ran the attempt, so
+that member must be up. The command prints the output to stdout, and its own notes to stderr. A
+remote worker keeps its own output. Needs the operate role.`,
 		Example: "roundtable job logs oracle\nroundtable job logs oracle --firing 41",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		var raw []byte
@@ -90,9 +95,9 @@ stdout, and notes about it to stderr. A worker keeps its own output. Needs the o
 		}
 		return view.JobLogsFailure(args[0], logs)
 	})
-	cmd.Flags().StringVar(&filter.Member, "member", "", "ask only the member `ID`")
-	cmd.Flags().Uint64Var(&filter.Firing, "firing", 0, "the last attempt of firing `N`, as numbered by job show")
-	cmd.Flags().Uint64Var(&filter.Attempt, "attempt", 0, "the attempt `ID`")
+	cmd.Flags().StringVar(&filter.Member, "member", "", "ask only the member with this `ID`")
+	cmd.Flags().Uint64Var(&filter.Firing, "firing", 0, "show the last attempt of firing `N`, as numbered by job show")
+	cmd.Flags().Uint64Var(&filter.Attempt, "attempt", 0, "show the attempt with this `ID`")
 	completeFlag(cmd, "member", completeMembers)
 	return cmd
 }
@@ -120,8 +125,8 @@ func jobRemoveCommand() *cobra.Command {
 	cmd := withYes(remote(&cobra.Command{
 		Use: "remove NAME", Aliases: []string{"rm"}, Short: "Remove a job with its cursor and results",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: firstArg(completeJobs),
-		Long: `Removes a job and its record, and ends its running attempts. If the job comes from a file, delete
-that from jobs.d on every member first. Needs the admin role.`,
+		Long: `Removes a job with its cursor and results, and ends its running attempts. If the job comes from a
+file, first delete that file from jobs.d on every member. Needs the admin role.`,
 		Example: "roundtable job remove claim",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if err := con.confirm("remove a job", func() (string, error) {
@@ -136,7 +141,7 @@ that from jobs.d on every member first. Needs the admin role.`,
 		})
 	}))
 	cmd.Flags().BoolVar(&force, "force", false,
-		"also forget its items, without deleting them, and a transaction that may still take effect")
+		"also forget the job's items (without deleting them) and any transaction that may still take effect")
 	return cmd
 }
 

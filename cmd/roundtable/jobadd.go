@@ -27,14 +27,14 @@ func jobAddCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "add FILE", Aliases: []string{"put"}, Short: "Add or change a job from a TOML file, or from stdin with -",
 		Args: cobra.MatchAll(cobra.ExactArgs(1), checkJobInput),
-		Long: `Adds the job that FILE defines, and names it after the file. A job of that name is replaced, and
-keeps its record. Needs the admin role.
+		Long: `Adds the job that FILE defines, and names it after the file. An existing job of that name is
+replaced, but keeps its cursor and results. Needs the admin role.
 
-An action's key_file must be in jobs.d on each member that may send it. The member that answers checks
-the key, its permission and the data against the chain first.
+An action's key_file must be in jobs.d on each member that may send the action. The member that
+answers first checks the key, its permission and the action's data against the chain.
 
-A job with a [command] is refused, because no token may start a program on a member. Copy such a file
-to jobs.d instead.`,
+A job with a [command] section is refused, because no token may start a program on a member. Copy
+such a file to jobs.d instead.`,
 		Example: "roundtable job add claim.toml\nroundtable job add - --name claim",
 		ValidArgsFunction: firstArg(
 			cobra.FixedCompletions([]string{"toml"}, cobra.ShellCompDirectiveFilterFileExt)),
@@ -48,7 +48,7 @@ to jobs.d instead.`,
 			w.Line("job %s: %s; next firing: %s", v.Job.ID, view.JobSummary(v.Job), view.JobNext(v.Job, con.now()))
 		})
 	})
-	cmd.Flags().String("name", "", "the job's `NAME` (default: the file's, without .toml)")
+	cmd.Flags().String("name", "", "the job's `NAME` (default: the file name without .toml)")
 	return cmd
 }
 

@@ -29,8 +29,9 @@ func jobRunCommand() *cobra.Command {
 	return withResult(remote(&cobra.Command{
 		Use: "run NAME", Short: "Fire a job now, and wait for its result", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
-		Long: `Fires a job once, after its current firing if it has one. An action is done when its block is
-irreversible. The exit code is 0 only if the firing was seen to succeed. Needs the operate role.`,
+		Long: `Fires a job once, and waits for the result. If a firing is already in progress, the new one follows
+it. An action is done when its block is irreversible. The exit code is 0 only if the command saw the
+firing succeed. Needs the operate role.`,
 		Example: "roundtable job run claim\nroundtable job run claim --no-wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return fire(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
@@ -40,10 +41,10 @@ irreversible. The exit code is 0 only if the firing was seen to succeed. Needs t
 func jobRedoCommand() *cobra.Command {
 	var blocks wire.RedoRequest
 	cmd := withResult(remote(&cobra.Command{
-		Use: "redo NAME", Short: "Process blocks behind a job's cursor again", Args: cobra.ExactArgs(1),
+		Use: "redo NAME", Short: "Reprocess blocks that a job has already finished", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
-		Long: `Works through the blocks --from to --to once more, both included, and waits for the result. The cursor
-stays where it is. Needs the operate role.`,
+		Long: `Processes the blocks from --from to --to (inclusive) again, and waits for the result. The blocks
+must be behind the job's cursor, which does not move. Needs the operate role.`,
 		Example: "roundtable job redo index --from 1000 --to 2000",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		switch hint := "such as --from 1000 --to 2000; the first block is 1"; {
@@ -56,15 +57,15 @@ stays where it is. Needs the operate role.`,
 			return cl.RedoJob(ctx, args[0], blocks, 0, opts...)
 		})
 	}))
-	cmd.Flags().Uint32Var(&blocks.From, "from", 0, "the first `BLOCK`")
-	cmd.Flags().Uint32Var(&blocks.To, "to", 0, "the last `BLOCK`")
+	cmd.Flags().Uint32Var(&blocks.From, "from", 0, "first `BLOCK` to process")
+	cmd.Flags().Uint32Var(&blocks.To, "to", 0, "last `BLOCK` to process")
 	return cmd
 }
 
 // withResult is withWait for a command that waits by default. It accepts --wait, which other commands need.
 func withResult(cmd *cobra.Command) *cobra.Command {
 	withWait(cmd, jobWait).Flag("wait").Hidden = true
-	cmd.Flag("timeout").Usage = "maximum wait; the firing continues afterward"
+	cmd.Flag("timeout").Usage = "how long to wait; the firing continues after a timeout"
 	cmd.Flags().Bool("no-wait", false, "return once the request is queued")
 	return cmd
 }

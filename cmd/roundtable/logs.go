@@ -35,8 +35,9 @@ func logsCommand() *cobra.Command {
 	var filter client.LogFilter
 	cmd := remote(&cobra.Command{
 		Use: "logs MEMBER", Short: "Show the log of a member's manager and nodeos", Args: cobra.ExactArgs(1),
-		Long: `Shows a member's recent log, without secrets. Any member passes the request on, even without a quorum.
-On the host of a stopped manager it shows the saved log. It needs the role operate.`,
+		Long: `Shows a member's recent log, without secrets. You can ask any member: it forwards the request, even
+without a quorum. On the host of a stopped manager, the command shows the saved log. Needs the
+operate role.`,
 		Example:           "roundtable logs m2\nroundtable logs m2 --follow --source nodeos\nroundtable logs m2 --since 1h --level warn",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -65,11 +66,12 @@ On the host of a stopped manager it shows the saved log. It needs the role opera
 		}
 		return err
 	})
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show new lines until ^C, also across restarts")
-	cmd.Flags().IntVarP(&filter.Last, "lines", "n", 100, "start with the last `N` lines; with --since, all by default")
-	cmd.Flags().StringVar(&since, "since", "", "start from a duration ago (1h) or a time (2026-11-21T12:00:00Z)")
-	cmd.Flags().StringVar(&filter.Level, "level", "", "lowest level: debug, info, warn or error")
-	cmd.Flags().StringVar(&filter.Source, "source", "", "only the lines of manager, or of nodeos")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show new lines until Ctrl-C, even across restarts")
+	cmd.Flags().IntVarP(&filter.Last, "lines", "n", 100,
+		"start with the last `N` lines; --since alone shows all lines since then")
+	cmd.Flags().StringVar(&since, "since", "", "start at a relative time (1h) or at a timestamp (2026-11-21T12:00:00Z)")
+	cmd.Flags().StringVar(&filter.Level, "level", "", "lowest level to show: debug, info, warn or error")
+	cmd.Flags().StringVar(&filter.Source, "source", "", "show only the lines of one program: manager or nodeos")
 	return cmd
 }
 

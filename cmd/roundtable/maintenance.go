@@ -15,13 +15,14 @@ import (
 func maintenanceCommand() *cobra.Command {
 	length := ""
 	cmd := remote(&cobra.Command{
-		Use: "maintenance [on|off] [MEMBER]", Short: "Suspend automatic failover, cluster-wide or to one member",
+		Use: "maintenance [on|off] [MEMBER]", Short: "Suspend automatic failover, entirely or only to one member",
 		Args: cobra.MaximumNArgs(2),
-		Long: `Maintenance disables automatic failover, either entirely or to the named member. The holder keeps
-signing, and planned handoffs are allowed. Needs the operate role.
+		Long: `Maintenance of the whole cluster turns automatic failover off. Maintenance of one member only keeps
+that member from being chosen automatically. In both cases the holder keeps signing, and handoffs
+still work. Needs the operate role.
 
-With --for it ends automatically, even across elections and restarts. Turning it on again without
---for removes the time limit. Without arguments, shows the current state.`,
+With --for, maintenance ends automatically, even across elections and restarts. Turning it on again
+without --for removes the time limit. Without arguments, the command shows the current state.`,
 		Example: "roundtable maintenance\nroundtable maintenance on --for 30m\nroundtable maintenance on m2 --for 2h\n" +
 			"roundtable maintenance off",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
@@ -67,7 +68,7 @@ With --for it ends automatically, even across elections and restarts. Turning it
 	})
 	cmd.Flags().String("member", "", "member `ID` (default: the whole cluster)")
 	ignoreYes(cmd)
-	cmd.Flags().StringVar(&length, "for", "", "duration, such as 30m or 2d (default: until turned off)")
+	cmd.Flags().StringVar(&length, "for", "", "how long maintenance lasts, such as 30m or 2d (default: until turned off)")
 	completeFlag(cmd, "member", completeMembers)
 	return cmd
 }
@@ -99,10 +100,11 @@ func leaderCommand() *cobra.Command {
 	transfer := remote(&cobra.Command{
 		Use: "transfer", Short: "Transfer raft leadership", Args: cobra.NoArgs,
 		Example: "roundtable leader transfer\nroundtable leader transfer --to m2",
-		Long: `Moves the raft leadership to a member, or to the most up to date one. This does not move
-production; see handoff. Needs the operate role.
+		Long: `Moves the raft leadership to the member named by --to, or to the most up-to-date member. This does
+not move production; for that, see "roundtable handoff". Needs the operate role.
 
-The holder does not stay the leader: unless the lease is fixed, it passes the leadership on after a second.`,
+If you make the holder the leader, it passes the leadership on after a second, unless the lease is
+fixed.`,
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return change(cmd.Context(), con, bind(cl.TransferLeadership, wire.TransferRequest{To: to}),
 			func(w *term.Printer, v wire.LeaderMoved) {

@@ -28,13 +28,15 @@ func membersCommand() *cobra.Command {
 	}, list)
 	cmd.AddCommand(
 		remote(&cobra.Command{
-			Use: "list", Aliases: []string{"ls"}, Short: "List members, their nodes and lease eligibility", Args: cobra.NoArgs,
+			Use: "list", Aliases: []string{"ls"}, Short: "List members, their nodes, and whether they are fit",
+			Args:    cobra.NoArgs,
 			Example: "roundtable members list",
 		}, list),
 		memberShowCommand(), memberAddCommand(), memberRemoveCommand(), memberSetCommand(),
 		voteCommand("promote", "Give a member a raft vote", "Gives a demoted member its vote back, once it has caught up.", "voter"),
 		voteCommand("demote", "Revoke a member's raft vote",
-			"Revokes a member's vote. It still replicates and may hold the lease. The cluster then survives fewer failures.", "nonvoter"))
+			"Revokes a member's raft vote, so the cluster survives fewer failures. The member still replicates "+
+				"the log and may hold the lease.", "nonvoter"))
 	return cmd
 }
 
@@ -51,8 +53,8 @@ func memberAddCommand() *cobra.Command {
 	ttl := "1h"
 	cmd := withWait(remote(&cobra.Command{
 		Use: "add ID", Short: "Invite a member and print its join string", Args: cobra.ExactArgs(1),
-		Long: `Invites a member with this id, and prints its join string. The string is a secret, works once, and
-expires after --ttl. --wait waits until the member is a voter. Needs the admin role.`,
+		Long: `Invites a member with this ID, and prints its join string. The string is a secret, works once, and
+expires after --ttl. --wait waits until the member has joined and is a voter. Needs the admin role.`,
 		Example: "roundtable members add m4\nroundtable members add m4 --ttl 24h --wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		id := args[0]
@@ -88,15 +90,16 @@ expires after --ttl. --wait waits until the member is a voter. Needs the admin r
 			return suffrageMismatch(ctx, cl, id, "voter")
 		})
 	}), shortWait)
-	addDuration(cmd, &ttl, "ttl", "invitation lifetime, up to 7d")
+	addDuration(cmd, &ttl, "ttl", "how long the invitation is valid, up to 7d")
 	return cmd
 }
 
 func memberRemoveCommand() *cobra.Command {
 	return withYes(withWait(remote(&cobra.Command{
 		Use: "remove ID", Aliases: []string{"rm"}, Short: "Remove a member permanently", Args: cobra.ExactArgs(1),
-		Long: `Removes a member from the raft group and the state. Its id and its certificate are refused until it
-is invited again. The holder cannot be removed: hand production over first. Needs the admin role.`,
+		Long: `Removes a member from the cluster and its raft group. The member's ID and certificate are refused
+until it is invited again. The holder cannot be removed: hand production over first. Needs the admin
+role.`,
 		Example:           "roundtable members remove m3\nroundtable members remove m3 --yes --wait",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -137,8 +140,9 @@ func memberSetCommand() *cobra.Command {
 	priority, nofailover := 0, false
 	cmd := remote(&cobra.Command{
 		Use: "set ID", Short: "Set a member's failover preferences", Args: cobra.ExactArgs(1),
-		Long: `Sets a member's priority (the fit member with the highest is chosen), or excludes it from automatic
-failover (nofailover); planned handoffs may still name it. Needs the operate role.`,
+		Long: `Sets a member's priority, or excludes the member from automatic failover. When the cluster chooses a
+new holder, it prefers the fit member with the highest priority. A member with --nofailover produces
+only if a handoff names it. Needs the operate role.`,
 		Example:           "roundtable members set m2 --priority 10\nroundtable members set m3 --nofailover=false",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -150,8 +154,8 @@ failover (nofailover); planned handoffs may still name it. Needs the operate rol
 			w.Line("%s: priority %d, nofailover %v", v.Member.ID, v.Member.Priority, v.Member.NoFailover)
 		})
 	})
-	cmd.Flags().IntVar(&priority, "priority", 0, "higher is preferred")
-	cmd.Flags().BoolVar(&nofailover, "nofailover", false, "never choose this member automatically")
+	cmd.Flags().IntVar(&priority, "priority", 0, "priority as holder; higher is preferred")
+	cmd.Flags().BoolVar(&nofailover, "nofailover", false, "never make this member the holder automatically")
 	return cmd
 }
 

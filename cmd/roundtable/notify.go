@@ -30,7 +30,8 @@ type deliveryResult struct {
 
 func notifyTestCommand() *cobra.Command {
 	return atHome(&cobra.Command{
-		Use: "test", Short: "Send a test message to the [notify] receivers in config.toml and show their responses", Args: cobra.NoArgs,
+		Use: "test", Short: "Send a test message to the receivers in [notify], and show their responses",
+		Args: cobra.NoArgs,
 		Long: `Sends a test message to the webhook and to on_event, calls the heartbeat URL once, and shows the
 responses. The heartbeat is sent even if the cluster is not producing.`,
 		Example: "roundtable notify test --home /var/lib/roundtable",

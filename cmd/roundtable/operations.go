@@ -30,10 +30,11 @@ func operationsCommand() *cobra.Command {
 	cmd := withFollow(remote(&cobra.Command{
 		Use: "operations [ID]", Aliases: []string{"operation"}, Short: "List operations, or show one with its steps",
 		Args: cobra.MaximumNArgs(1),
-		Long: `Lists running and recent operations, or shows the steps of one. --follow tracks the named or
-running operation until it ends; the exit code reports the outcome. After a change of the
-configuration it waits for the rollout to start, and fails unless the change reaches every node.
-Ctrl-C does not cancel the operation.`,
+		Long: `Lists running and recent operations, or shows the steps of one.
+
+--follow tracks the named or running operation until it ends, and the exit code reports the outcome.
+After a configuration change, --follow waits for the rollout to start, and fails unless the change
+reaches every node. Ctrl-C does not cancel the operation.`,
 		Example:           "roundtable operations\nroundtable operations 70\nroundtable operations 70 --follow",
 		ValidArgsFunction: firstArg(completeOperations),
 	}, show))
@@ -91,10 +92,15 @@ func cancelCommand() *cobra.Command {
 	return remote(&cobra.Command{
 		Use: "cancel ID", Short: "Cancel a running operation, if still possible", Args: cobra.ExactArgs(1),
 		Long: `Cancels a running operation.
-A handoff: until production is being moved; then it ends within seconds anyway. A restart, upgrade
-or rollout: at once if no node is stopped, else after the current member. Members that are done stay
-as they are. A backup: at once if no node is stopped, else when it is back. A restore: until the
-node's data is being replaced.`,
+
+A handoff can be canceled until production starts to move. After that, it ends within seconds
+anyway.
+
+A restart, upgrade or rollout ends at once if no node is stopped, and otherwise after the current
+member. Members that are already done stay as they are.
+
+A backup ends at once if no node is stopped, and otherwise when the node is back. A restore can be
+canceled until it starts to replace the node's data.`,
 		Example:           "roundtable operations cancel 70",
 		ValidArgsFunction: firstArg(completeOperations),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {

@@ -18,9 +18,11 @@ func planCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "plan", Aliases: []string{"plans"}, Short: "Manage scheduled backups, verifications, sweeps and handoffs",
 		Args: onlyArgs(),
-		Long: `A plan runs at an interval, by a cron expression (UTC), or every so many blocks. It runs once in the
-whole cluster, whichever member leads or restarts meanwhile. A handoff that is planned with
-roundtable handoff --at is in the list as well, and is removed here; it runs once.`,
+		Long: `A plan runs at an interval, on a cron schedule (UTC), or every N blocks. Each run happens once in
+the whole cluster, even if the leader changes or members restart.
+
+A handoff that was scheduled with "roundtable handoff --at" is a plan that runs once. These commands
+list and remove it like any other plan.`,
 		Example: "roundtable plan add nightly --every 1d --keep 30d\nroundtable plan list",
 		RunE:    showHelp,
 	}
@@ -51,11 +53,14 @@ func planAddCommand() *cobra.Command {
 	var p wire.PlanRequest
 	cmd := remote(&cobra.Command{
 		Use: "add ID", Aliases: []string{"put"}, Short: "Add or change a plan", Args: cobra.ExactArgs(1),
-		Long: `Adds a plan, or replaces the one with this id, which keeps its record. Needs the operate role.
+		Long: `Adds a plan, or replaces the plan with this ID and keeps its history. Needs the operate role.
+--action says what the plan does:
 
-backup makes one (--kind); verify reads the newest one that was not verified, with --trial by
-starting a node on it; sweep removes failed and expired ones, which managers also do automatically.
-Each backup of the data stops a node, so these are at least 10 minutes, or 1200 blocks, apart.`,
+  backup  make a backup of the given --kind
+  verify  read the newest unverified backup; with --trial, start a node on it
+  sweep   remove failed and expired backups, which managers also do automatically
+
+Each data backup stops a node, so data backups must be at least 10 minutes, or 1200 blocks, apart.`,
 		Example: "roundtable plan add nightly --every 1d --keep 30d --jitter 20m --tries 2\n" +
 			"roundtable plan add snapshots --kind snapshot --every 6h --missed skip\n" +
 			"roundtable plan add proof --action verify --trial --every 7d",
@@ -73,23 +78,27 @@ Each backup of the data stops a node, so these are at least 10 minutes, or 1200 
 		})
 	})
 	f := cmd.Flags()
-	f.StringVar(&p.Action, "action", fsm.KindBackup, "backup, verify or sweep")
+	f.StringVar(&p.Action, "action", fsm.KindBackup, "what the plan does: backup, verify or sweep")
 	f.StringVar(&p.Kind, "kind", "", "backup kind: data (default) or snapshot")
 	addRepository(cmd, &p.Repository)
-	addDuration(cmd, &p.Every, "every", "interval, such as 6h or 7d")
+	addDuration(cmd, &p.Every, "every", "run at this interval, such as 6h or 7d")
 	f.StringVar(&p.Cron, "cron", "", "UTC schedule (minute, hour, day, month, weekday), such as \"30 3 * * *\"")
 	f.Uint32Var(&p.Blocks, "blocks", 0, "run every `N` blocks")
-	addDuration(cmd, &p.Keep, "keep", "backup retention, such as 30d (default: the repository's)")
-	addDuration(cmd, &p.Jitter, "jitter", "maximum random start delay")
-	addDuration(cmd, &p.Blackout, "blackout", "do not start this close to your producer's windows, if the schedule allows; up to 1h")
-	f.StringVar(&p.Missed, "missed", wire.SkipLate, "missed runs: skip, or \"catch up\" once")
-	addDuration(cmd, &p.Late, "late", "delay before a run counts as missed (default: until the next is due)")
-	f.IntVar(&p.Tries, "tries", 0, "retries after a failure, preferring another member")
+	addDuration(cmd, &p.Keep, "keep",
+		"how long to keep each backup, such as 30d (default: the repository's retention rules)")
+	addDuration(cmd, &p.Jitter, "jitter", "delay each run by a random time up to this long")
+	addDuration(cmd, &p.Blackout, "blackout",
+		"do not start a run within this time of your producer's windows, if the schedule allows; up to 1h")
+	f.StringVar(&p.Missed, "missed", wire.SkipLate,
+		"what to do about missed runs: skip them, or \"catch up\" with a single run")
+	addDuration(cmd, &p.Late, "late",
+		"how late a run may start before it counts as missed (default: until the next run is due)")
+	f.IntVar(&p.Tries, "tries", 0, "number of retries after a failure, on another member if possible")
 	addDuration(cmd, &p.Limit, "limit", "time limit per step, up to 7d (default: backup.step_limit at run time)")
-	f.StringVar(&p.Member, "member", "", "member `ID` to run on (default: any fit member)")
+	f.StringVar(&p.Member, "member", "", "`ID` of the member that does the work (default: any fit member)")
 	f.BoolVar(&p.Trial, "trial", false, "for verify: restore to a scratch directory and start a node there")
 	f.BoolVar(&p.Unknown, "unknown", false, "for sweep: also remove backups unknown to the cluster; needs the admin role")
-	f.BoolVar(&p.Disabled, "disabled", false, "add the plan disabled")
+	f.BoolVar(&p.Disabled, "disabled", false, "add the plan, but leave it disabled")
 	completeFlag(cmd, "member", completeMembers)
 	completeFlag(cmd, "action", oneOf(fsm.KindBackup, fsm.KindVerify, fsm.KindSweep))
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))
@@ -118,11 +127,13 @@ func planToggleCommand(disable bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "enable ID", Short: "Enable a plan", Args: cobra.ExactArgs(1), Example: "roundtable plan enable nightly",
 		ValidArgsFunction: firstArg(completePlans),
-		Long:              `The plan is scheduled like a new one; missed runs are skipped. Needs the operate role.`,
+		Long: `Enables a plan and schedules it like a new one. Runs that were missed while it was disabled are
+skipped. Needs the operate role.`,
 	}
 	if disable {
 		c.Use, c.Short, c.Example = "disable ID", "Disable a plan", "roundtable plan disable nightly"
-		c.Long = "The plan does not run until it is enabled again. Operations it already started continue. Needs the operate role."
+		c.Long = "Disables a plan, so that it does not run until it is enabled again. Operations that it has already " +
+			"started continue. Needs the operate role."
 	}
 	return remote(c, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return change(cmd.Context(), con, bind2(cl.UpdatePlan, args[0], wire.PlanPatch{Disabled: &disable}),
@@ -141,7 +152,7 @@ func planRunCommand() *cobra.Command {
 		Use: "run ID", Short: "Run a plan now", Args: cobra.ExactArgs(1), Example: "roundtable plan run nightly --wait",
 		ValidArgsFunction: firstArg(completePlans),
 		Long: `Runs a plan now, even if it is disabled. Its schedule does not change. Needs the operate role.
-Prints the operation's id and returns; --wait waits for it to finish.`,
+Prints the operation's ID and returns; --wait waits for the operation to finish.`,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return start(cmd, con, cl, bind(cl.RunPlan, args[0]))
 	}), backupWait)

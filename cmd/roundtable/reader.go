@@ -38,17 +38,19 @@ type readerFlags struct {
 func readerCommand() *cobra.Command {
 	var f readerFlags
 	cmd := interactive(&cobra.Command{
-		Use: "reader FILE|-", Short: "Turn nodeos' deep mind into Firehose blocks, and inspect their files",
+		Use: "reader FILE|-", Short: "Convert nodeos' deep-mind output to Firehose blocks, and inspect block files",
 		Args: cobra.MaximumNArgs(1),
-		Long: `Decodes the deep mind in a file, or with - on stdin, without a cluster. The input may be compressed
-with gzip or zstd, and may contain other log lines. It must begin with a start of nodeos. Without
---out, --json or --fire it is only checked. The summary goes to stderr. A gap is a failure.
+		Long: `Decodes nodeos' deep-mind output from FILE, or from stdin with -, without a cluster. The input must
+begin where nodeos started. It may be compressed with gzip or zstd, and may contain other log lines.
+Without --out, --json or --fire, the input is only checked. A summary goes to stderr. The command
+fails if the blocks have a gap.
 
---out writes bundles of 100 irreversible blocks to merged-blocks/, the blocks of lost forks to
-forked-blocks/, and those that fill no bundle to one-blocks/. It overwrites nothing, and a later
-run continues where this one ended.
+--out writes bundles of 100 irreversible blocks to merged-blocks/, blocks of abandoned forks to
+forked-blocks/, and blocks that do not fill a bundle to one-blocks/. It never overwrites a file, and
+a later run continues where this one ended.
 
-A pipe loses blocks if this command dies while nodeos runs. A member with reader = true does not.`,
+If you pipe nodeos into this command, blocks are lost when the command dies while nodeos keeps
+running. A member with reader = true does not lose them.`,
 		Example: "roundtable reader deep-mind.log.gz --out blocks\n" +
 			"roundtable reader deep-mind.log --json --start-block 100 --stop-block 199\n" +
 			"roundtable reader - --fire --out s3://firehose/eos --env-file s3.env",
@@ -66,15 +68,18 @@ A pipe loses blocks if this command dies while nodeos runs. A member with reader
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&f.out, "out", "", "write the block files to a `DIR`, or to a store's URL: s3://, gs:// or azblob://")
-	flags.BoolVar(&f.json, "json", false, "print each accepted block, also of lost forks, as a line of protobuf JSON")
+	flags.BoolVar(&f.json, "json", false,
+		"print each accepted block as a line of protobuf JSON, including blocks of abandoned forks")
 	flags.BoolVar(&f.fire, "fire", false, "print the FIRE INIT and FIRE BLOCK lines that firehose-core reads")
-	flags.Uint32Var(&f.start, "start-block", 0, "leave out the blocks before this `NUMBER`")
-	flags.Uint32Var(&f.stop, "stop-block", 0, "leave out the blocks after this `NUMBER`, and end once it is irreversible")
+	flags.Uint32Var(&f.start, "start-block", 0, "skip the blocks before block `NUMBER`")
+	flags.Uint32Var(&f.stop, "stop-block", 0,
+		"skip the blocks after block `NUMBER`, and exit once that block is irreversible")
 	flags.BoolVar(&f.oneBlocks, "one-blocks", false, "with --out: also write every block to one-blocks/, for a merger")
-	flags.StringVar(&f.suffix, "suffix", "default", "with --out: the `WORD` that ends the names of one-block files")
+	flags.StringVar(&f.suffix, "suffix", "default", "with --out: `WORD` to append to the names of one-block files")
 	flags.StringVar(&f.envFile, "env-file", "", "with --out: the store's credentials, a `FILE` of NAME=value lines")
 	flags.StringVar(&f.workDir, "work-dir", "",
-		"with --out: `DIR` for the state between runs (default: .reader in the folder, or in ~/.cache for a URL)")
+		"with --out: `DIR` that keeps the state between runs (default: .reader in the output folder, or in "+
+			"~/.cache for a URL)")
 	cmd.AddCommand(readerStatusCommand(), readerPrintCommand(), readerCheckCommand())
 	return cmd
 }

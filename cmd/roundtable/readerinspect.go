@@ -25,8 +25,8 @@ func readerPrintCommand() *cobra.Command {
 	var selected []string
 	cmd := local(&cobra.Command{
 		Use: "print FILE|-", Short: "Show the blocks in a bundle or a one-block file", Args: cobra.ExactArgs(1),
-		Long: `Lists the blocks of a .dbin.zst file, also one that Firehose wrote. --output changes the format of
-that list. --json and --block print whole blocks instead, each as a line of protobuf JSON.`,
+		Long: `Lists the blocks in a .dbin.zst file, whether Roundtable or Firehose wrote it. --output changes the
+format of that list. --json and --block print whole blocks instead, each as a line of protobuf JSON.`,
 		Example: "roundtable reader print blocks/merged-blocks/0000000100.dbin.zst\n" +
 			"roundtable reader print blocks/merged-blocks/0000000100.dbin.zst --block 123",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
@@ -91,10 +91,11 @@ func readerCheckCommand() *cobra.Command {
 	var envFile string
 	cmd := local(&cobra.Command{
 		Use: "check STORE", Short: "Find gaps and damaged bundles in a store", Args: cobra.ExactArgs(1),
-		Long: `Lists the bundles in merged-blocks/ of a folder or a store's URL, reads each, and verifies that they
-form one chain. It changes nothing and needs no manager. It fails if a bundle is missing or damaged,
-or if there is none. Blocks before the first bundle and after the last count as missing only with
---start-block or --stop-block.`,
+		Long: `Reads every bundle in the merged-blocks/ of STORE, which is a folder or a URL, and verifies that the
+bundles form one chain. The command changes nothing and needs no manager.
+
+It fails if a bundle is missing or damaged, or if there are no bundles. Blocks before the first
+bundle or after the last one count as missing only if --start-block or --stop-block includes them.`,
 		Example: "roundtable reader check blocks\n" +
 			"roundtable reader check s3://firehose/eos --env-file s3.env --start-block 2 --list-only",
 	}, func(cmd *cobra.Command, args []string, con *console) (err error) {
@@ -138,9 +139,9 @@ or if there is none. Blocks before the first bundle and after the last count as 
 		return nil
 	})
 	flags := cmd.Flags()
-	flags.Uint32Var(&o.From, "start-block", 0, "check from the bundle with this block `NUMBER`")
-	flags.Uint32Var(&o.To, "stop-block", 0, "check up to the bundle with this block `NUMBER`")
-	flags.BoolVar(&o.ListOnly, "list-only", false, "look only for missing bundles, and read none")
+	flags.Uint32Var(&o.From, "start-block", 0, "start at the bundle that contains block `NUMBER`")
+	flags.Uint32Var(&o.To, "stop-block", 0, "stop at the bundle that contains block `NUMBER`")
+	flags.BoolVar(&o.ListOnly, "list-only", false, "only look for missing bundles, without reading any")
 	flags.StringVar(&envFile, "env-file", "", "the store's credentials, a `FILE` of NAME=value lines")
 	return cmd
 }

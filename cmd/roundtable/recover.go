@@ -31,26 +31,30 @@ func recoverCommand() *cobra.Command {
 	c := interactive(&cobra.Command{
 		Use:   "recover --home DIR --lost ID,ID",
 		Short: "Recover from one survivor after permanently losing the majority",
-		Long: `Rebuilds a cluster from one survivor after its majority is permanently lost. This is a last resort:
-if you can bring a majority back, do that instead.
+		Long: `Rebuilds a cluster from one survivor after the majority of its members is permanently lost. This is
+a last resort: if you can bring a majority back, do that instead.
 
-Choose the surviving member with the highest last index (--look shows it and changes nothing). Stop
-every other member, manager and node. Then, on the survivor's machine, with its manager stopped:
+Choose the surviving member with the highest last index (--look shows the index and changes
+nothing). Stop the manager and the node of every other member. Then stop the survivor's manager, and
+run this on its host, naming every other member in --lost:
 
-    roundtable recover --home DIR --lost ID,ID        every member but this one
+    roundtable recover --home DIR --lost ID,ID
 
-It shows what the home holds and asks you to confirm for each lost member that its NODE IS OFF and
-will stay off until its raft folder is emptied. An unreachable member may still be signing, and only
-you can rule that out. The command refuses while any of them responds at a known address. It uses
-this machine's clock to work out which slots they may have signed; if the clock is not synchronized,
-you must confirm that it is right.
+The command shows what the home contains. For each lost member, it asks you to confirm that the
+member's NODE IS OFF and will stay off until its raft folder is emptied. An unreachable member may
+still be signing, and only you can rule that out. The command refuses to run while a lost member
+responds at a known address. It uses this machine's clock to work out which slots the lost members
+may have signed. If the clock is not synchronized, you must confirm that it is right.
 
-The raft folder is copied aside, everything in its log counts as committed, the lost members are
-removed, and no member may sign a slot that they may have signed. Safe to rerun if interrupted.
-Afterwards start this manager. It runs alone, and starts to produce about a minute and one round
-after the recovery, when the lost members can no longer resume production on their own. Then bring
-them back: on each, stop the manager, delete DIR/raft and start it again. It joins as a new member.
-The founder's config.toml needs manager.join for that.`,
+The recovery keeps a copy of the raft folder, treats every entry in the log as committed, and
+removes the lost members. No member may then sign a slot that a lost member may have signed. The
+command is safe to rerun if interrupted.
+
+Afterward, start the survivor's manager. It runs alone, and starts to produce about a minute and one
+round after the recovery, when the lost members can no longer resume production on their own.
+
+Then bring the lost members back. On each one, stop the manager, delete DIR/raft and start the
+manager again. It joins as a new member. For the founder, first set manager.join in its config.toml.`,
 		Example: "roundtable recover --home /var/lib/roundtable --lost m2,m3 --look\n" +
 			"roundtable recover --home /var/lib/roundtable --lost m2,m3 --confirm-off m2,m3",
 		Args: cobra.NoArgs,
@@ -66,11 +70,12 @@ The founder's config.toml needs manager.join for that.`,
 		return errors.Join(recoverCluster(cmd.Context(), con, conf, r, o), r.Close())
 	})
 	c.Flags().StringVar(&home, "home", ".", "survivor's home `DIR`; its manager must be stopped")
-	c.Flags().StringSliceVar(&o.lost, "lost", nil, "all other members, as `ID,ID`")
-	c.Flags().StringSliceVar(&o.off, "confirm-off", nil, "confirm that the nodes of `ID,ID` are off (prompted on a terminal)")
+	c.Flags().StringSliceVar(&o.lost, "lost", nil, "all members except the survivor, as `ID,ID`")
+	c.Flags().StringSliceVar(&o.off, "confirm-off", nil,
+		"confirm that the nodes of `ID,ID` are off, instead of being asked on the terminal")
 	c.Flags().BoolVar(&o.clockChecked, "clock-checked", false,
-		"confirm that the local clock is correct (prompted on a terminal if unsynchronized)")
-	c.Flags().BoolVar(&o.look, "look", false, "only show the home's contents")
+		"confirm that an unsynchronized local clock is correct, instead of being asked on the terminal")
+	c.Flags().BoolVar(&o.look, "look", false, "show what the home contains, and change nothing")
 	return c
 }
 

@@ -27,20 +27,22 @@ const referenceHead = `# Commands
 | 1 | refused or failed; the message has a hint |
 | 2 | usage error; nothing was sent |
 | 3 | no manager answered |
-| 4 | timed out; it may still be running |
+| 4 | timed out; the operation may still be running |
 
 With ` + "`--output json`" + ` or ` + "`yaml`" + `, an error is also printed on stdout, in [the API's format](errors.md): ` +
 	"`{\"error\":{\"code\":...,\"message\":...,\"hint\":...}}`" + `.
-The hint is left out if there is none. The code is the API's, or else ` + "`failed`, `usage`, `unreachable` or `not_finished`" + ` for the exit codes 1 to 4.
-Stdout is always one document. If the command also has a result, such as the operation that failed, the error is a field of that object.
-In a stream it is the last line. It goes to stderr only after a partial list, and after a result that was printed before the command
-went on, as by ` + "`members add --wait`" + `.
+The hint is left out if there is none. The code is the API's error code if there is one.
+Otherwise it is ` + "`failed`, `usage`, `unreachable` or `not_finished`" + ` for the exit codes 1 to 4.
+
+Stdout always holds a single document. If the command also has a result, such as the operation that failed, the error
+is a field of that result. In a stream, the error is the last line. In two cases the error appears on stderr alone:
+after a partial list, and after a result that the command printed before it continued, as with ` + "`members add --wait`" + `.
 
 ` + "`status --check`" + ` uses Nagios exit codes. ` + "`source <(roundtable completion bash)`" + ` completes commands, members and operations.
 
-Commands find a manager through flags, then the environment, then the [context](#roundtable-context), then locally: the socket in
-/var/lib/roundtable, or 127.0.0.1:9080. If a server is slow or down, they try the next. If the local manager is down, read-only
-commands query other members.
+A command looks for a manager in this order: its flags, the environment, the [context](#roundtable-context), and then
+this machine (the socket in /var/lib/roundtable, or 127.0.0.1:9080). If a server is slow or down, the command tries the
+next one. If the local manager is down, read-only commands ask the other members.
 `
 
 // flagRow describes a flag, with or without its default.
@@ -95,12 +97,14 @@ func reference() string {
 	all := commands(rootCommand())
 	status := all[slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == "status" })]
 	common := flagsOf(status, true)
-	b.WriteString("\n## Common flags\n\nMost commands take these. A command's own table takes precedence.\n\n| flag | |\n|---|---|\n")
+	b.WriteString("\n## Common flags\n\nMost commands take these flags. " +
+		"If a command's own table lists one of them, that description applies.\n\n| flag | |\n|---|---|\n")
 	for _, f := range common {
 		b.WriteString(flagRow(f, true))
 	}
 	shared := sharedFlags(all, common)
-	b.WriteString("\nThese apply where a usage line lists them in brackets. A value there is that command's default.\n" +
+	b.WriteString("\nSeveral commands share the following flags. A command takes those that its usage line lists in " +
+		"brackets.\nA value in the brackets is that command's default.\n" +
 		"\n| flag | |\n|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(shared)) {
 		b.WriteString(flagRow(shared[name][0], sameDefault(shared[name])))

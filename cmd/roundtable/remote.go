@@ -29,7 +29,7 @@ func printNotices(w *term.Printer) func(client.Notice) {
 // withConnection adds the flags that connect reads.
 func withConnection(cmd *cobra.Command) *cobra.Command {
 	addProfileFlags(cmd)
-	cmd.Flags().String("context", "", "context `NAME`; see roundtable context (ROUNDTABLE_CONTEXT)")
+	cmd.Flags().String("context", "", "`NAME` of the context to use; see roundtable context (env: ROUNDTABLE_CONTEXT)")
 	annotate(cmd, commonFlag, "context")
 	completeFlag(cmd, "context", completeContexts)
 	return cmd
@@ -39,11 +39,11 @@ func withConnection(cmd *cobra.Command) *cobra.Command {
 func addProfileFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringSlice("server", nil,
-		"API `URL` of one or more members, tried in turn: https://, http:// or unix:///PATH (ROUNDTABLE_SERVER)")
-	f.String("home", "", "local manager's home `DIR`; its socket needs no token (ROUNDTABLE_HOME)")
-	f.String("token-file", "", "token `FILE`, - for stdin (ROUNDTABLE_TOKEN_FILE)")
-	f.String("token", "", "API `TOKEN`, visible to other local users; prefer --token-file or ROUNDTABLE_TOKEN")
-	f.String("ca", "", "cluster CA certificate `FILE` (ROUNDTABLE_CA)")
+		"API `URL` of one or more members, tried in turn: https://, http:// or unix:///PATH (env: ROUNDTABLE_SERVER)")
+	f.String("home", "", "home `DIR` of a local manager, whose socket needs no token (env: ROUNDTABLE_HOME)")
+	f.String("token-file", "", "read the API token from `FILE`, or from stdin with - (env: ROUNDTABLE_TOKEN_FILE)")
+	f.String("token", "", "API `TOKEN`; other local users can see it, so prefer --token-file or ROUNDTABLE_TOKEN")
+	f.String("ca", "", "`FILE` with the cluster's CA certificate (env: ROUNDTABLE_CA)")
 	annotate(cmd, commonFlag, "server", "home", "token-file", "token", "ca")
 }
 

@@ -32,10 +32,11 @@ type directRepository struct{ url, keyFile, envFile string }
 
 func (f *directRepository) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.url, "url", "",
-		"repository `URL` to access without a manager: file:///folder, s3://bucket/prefix?region=..., gs:// or azblob://")
-	cmd.Flags().StringVar(&f.keyFile, "key-file", "", "with --url: encryption key `FILE` from backup keygen")
+		"use the repository at `URL` directly, without a manager: file:///folder, s3://bucket/prefix?region=..., "+
+			"gs:// or azblob://")
+	cmd.Flags().StringVar(&f.keyFile, "key-file", "", "with --url: `FILE` with the encryption key from backup keygen")
 	cmd.Flags().StringVar(&f.envFile, "env-file", "",
-		"with --url: credentials `FILE` of NAME=value lines (default: the environment and cloud provider's files)")
+		"with --url: `FILE` with credentials as NAME=value lines (default: the environment and the cloud provider's files)")
 }
 
 // validate rejects flags that would have no effect: the repository's without --url, and managerFlags with it.
@@ -240,9 +241,10 @@ func restoreDirectly(cmd *cobra.Command, con *console, f directRepository, id, f
 func backupKeygenCommand() *cobra.Command {
 	return local(&cobra.Command{
 		Use: "keygen FILE", Short: "Generate a repository encryption key", Args: cobra.ExactArgs(1),
-		Long: `Writes a new age identity into FILE, which must not exist, readable only by its owner, and prints
-its recipient, which is public. Set FILE as encryption_key_file of the repository, on every member.
-Keep a copy away from the backups: without it they cannot be read.`,
+		Long: `Writes a new encryption key (an age identity) to FILE, and prints its public key (the age
+recipient). FILE must not exist yet, and is readable only by its owner. On every member, set the
+repository's encryption_key_file to a copy of FILE. Keep another copy away from the backups: without
+the key, they cannot be read.`,
 		Example: "roundtable backup keygen /var/lib/roundtable/backup.key",
 	}, func(_ *cobra.Command, args []string, con *console) error {
 		text, recipient, err := worker.NewKey(con.now())

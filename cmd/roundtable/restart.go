@@ -10,7 +10,8 @@ import (
 
 // addRollingFlags adds the flags that all rolling operations share.
 func addRollingFlags(cmd *cobra.Command, limit, queue *string) {
-	addDuration(cmd, limit, "limit", "time limit per member, from stop to healthy, up to 1h (default: upgrade.step_timeout)")
+	addDuration(cmd, limit, "limit",
+		"time limit for each node to stop and become healthy again, up to 1h (default: upgrade.step_timeout)")
 	addQueue(cmd, queue)
 }
 
@@ -18,9 +19,10 @@ func restartCommand() *cobra.Command {
 	var req wire.RestartRequest
 	cmd := withWait(remote(&cobra.Command{
 		Use: "restart [MEMBER]", Short: "Restart one node, or all in turn, without missing a slot", Args: cobra.MaximumNArgs(1),
-		Long: `Restarts nodeos; the managers keep running. --rolling restarts all nodes, waiting for each to be
-healthy: standbys first, then the holder after a handoff. It stops at the first failure. Needs the
-operate role. Prints the operation's id and returns; --wait waits for it to finish.`,
+		Long: `Restarts nodeos; the managers keep running. --rolling restarts all nodes in turn, and waits for each
+to become healthy: first the standbys, then the holder after a handoff. A rolling restart stops at
+the first failure. Needs the operate role. Prints the operation's ID and returns; --wait waits for
+the operation to finish.`,
 		Example:           "roundtable restart --rolling --wait\nroundtable restart --member m2 --wait",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -34,7 +36,7 @@ operate role. Prints the operation's id and returns; --wait waits for it to fini
 		}
 		return start(cmd, con, cl, bind(cl.Restart, req))
 	}), rollingWait)
-	cmd.Flags().String("member", "", "member `ID` to restart")
+	cmd.Flags().String("member", "", "`ID` of the member whose node to restart")
 	cmd.Flags().BoolVar(&req.Rolling, "rolling", false, "restart all nodes in turn")
 	ignoreYes(cmd)
 	addRollingFlags(cmd, &req.Limit, &req.Queue)
@@ -46,11 +48,13 @@ func rolloutCommand() *cobra.Command {
 	var req wire.RolloutRequest
 	cmd := withWait(remote(&cobra.Command{
 		Use: "rollout", Short: "Apply configuration changes node by node", Args: cobra.NoArgs,
-		Long: `Restarts the nodes with a changed configuration (the template, the cluster's overlay, see config
-set, or the node's settings in config.toml), one after another as restart --rolling does. Members do
-it automatically unless upgrade.rollout is "manual". If a node does not come back with its new
-configuration, that is rolled back and reaches no other member; this command tries it again. Needs
-the operate role.`,
+		Long: `Restarts the nodes whose configuration has changed, one after another, as "roundtable restart
+--rolling" does. A node's configuration comes from its template, its settings in config.toml, and
+the cluster's overlay (see "roundtable config set"). Rollouts start automatically unless
+upgrade.rollout is "manual".
+
+If a node does not come back with its new configuration, the change is rolled back and reaches no
+other member. Run this command to try it again. Needs the operate role.`,
 		Example: "roundtable rollout --wait",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return start(cmd, con, cl, bind(cl.Rollout, req))

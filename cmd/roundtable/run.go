@@ -31,9 +31,11 @@ func runCommand() *cobra.Command {
 		Long: `Runs one manager and its node from DIR/config.toml. ROUNDTABLE_SECTION_KEY environment variables
 override the file.
 
-SIGTERM or SIGINT stops it cleanly: a holder hands production over first, then the node is stopped.
-A second signal shortens that. Exit code 0 after a clean stop, 1 when it could not start or had to
-give up, 2 for a usage error. A crash ends it with SIGABRT.`,
+SIGTERM or SIGINT stops the manager cleanly: a holder hands production over first, then the node is
+stopped. A second signal speeds up the shutdown.
+
+The exit code is 0 after a clean stop, 1 if the manager could not start or had to give up, and 2 for
+a usage error. A crash ends the process with SIGABRT.`,
 		Args: cobra.NoArgs, Example: "roundtable run --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			conf, err := loadConfig(home)

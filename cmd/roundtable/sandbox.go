@@ -21,13 +21,13 @@ func sandboxCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sandbox",
 		Short: "Run a whole cluster on this machine, loopback only",
-		Long: `Runs a cluster of managers and nodes on loopback. One producer owns every slot, the worst case for
-a handoff. Stops on Ctrl-C or after --for.
+		Long: `Runs a cluster of managers and nodes on loopback. By default, one producer owns every slot, which is
+the worst case for a handoff. The sandbox stops on Ctrl-C or after --for.
 
 --demo runs two handoffs, kills the holder's manager and node with SIGKILL, checks the nodes'
-ledgers and exits. Exit code 0 only if nothing was signed twice, each handoff missed 0 slots and the
-kill at most 2 (7 with --fixed-lease). Slots missed while this machine stalls are shown but not
-judged.`,
+ledgers and exits. The exit code is 0 only if no slot was signed twice, the handoffs missed no slot,
+and the kill cost at most 2 slots (7 with --fixed-lease). Slots missed while this machine stalls are
+shown, but do not fail the demo.`,
 		Args:    cobra.NoArgs,
 		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo\nroundtable sandbox --readers 1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,9 +62,9 @@ judged.`,
 		},
 	}
 	sandboxFlags(c, &o)
-	c.Flags().IntVar(&o.Readers, "readers", 0, "number of further members that serve blocks as files and over gRPC")
+	c.Flags().IntVar(&o.Readers, "readers", 0, "number of additional members that serve blocks as files and over gRPC")
 	c.Flags().BoolVar(&demo, "demo", false, "demonstrate handoffs and a failover, then exit")
 	c.Flags().DurationVar(&idle, "bench-idle", 0, "measure an idle manager's resource use for this long, then exit")
-	c.Flags().DurationVar(&length, "for", 0, "run time (default: until ^C)")
+	c.Flags().DurationVar(&length, "for", 0, "how long to run (default: until Ctrl-C)")
 	return c
 }

@@ -90,17 +90,23 @@ func configSetCommand() *cobra.Command {
 	overlay, takeOver := "", false
 	cmd := withWait(remote(&cobra.Command{
 		Use: "set [KEY=VALUE...]", Short: "Change cluster settings",
-		Long: `Changes cluster settings atomically. Needs the admin role.
+		Long: `Changes cluster settings atomically. Needs the admin role. The keys are:
 
-  producers   the producer accounts that the cluster signs for, separated by commas
-  slots       the limit of the reserve: how far past the current slot the lease reaches when commits are slow
-  fixed_lease true: the lease always reaches that far. It outlasts longer stalls, but a failover costs that many slots
-  chain_id    binds the cluster to another chain, after a first start with the wrong data; a node must be on it
-  --overlay   lines of config.ini for every node, which override its own template; a rollout applies them, one node after another
-  --take-over after a rollout the member whose node was restarted last takes production over
+  producers    the accounts that the cluster signs for, separated by commas
+  slots        the limit of the reserve, in slots
+  fixed_lease  true or false: whether the lease always reaches that limit
+  chain_id     the chain that the cluster is bound to
 
-Only the overlay takes time. With --wait the exit code is 0 once every node runs it, and 1 if its
-rollout fails or cannot start.`,
+When raft commits are slow, the lease may reach up to "slots" past the current slot. A fixed lease
+always reaches that far: it outlasts longer stalls, but a failover costs that many slots. Change
+chain_id after a first start with the wrong data; at least one node must be on the new chain.
+
+--overlay sets config.ini lines for every node. They override each node's own template, and a
+rollout applies them to one node after another. With --take-over, production moves after a rollout
+to the member whose node was restarted last.
+
+Only a change of the overlay takes time. With --wait, the exit code is 0 once every node runs with
+the new overlay, and 1 if the rollout fails or cannot start.`,
 		Example: "roundtable config set slots=6\nroundtable config set fixed_lease=true\n" +
 			"roundtable config set producers=alice,bob\n" +
 			"roundtable config set --overlay overlay.ini --wait\nroundtable config set --take-over=false",

@@ -21,12 +21,12 @@ func statusCommand() *cobra.Command {
 	watch, check := false, false
 	cmd := local(withConnection(&cobra.Command{
 		Use: "status", Short: "Show problems, the holder and your producer's next window", Args: onlyArgs("show"),
-		Long: `Shows the whole cluster as one member sees it: what is wrong first, then the holder, our next
-window, what was missed in the last 24 h, running operations and the members. If the local manager
-is down, it queries another member. The exit code is 0 whenever there is an answer.
+		Long: `Shows the whole cluster as one member sees it: problems first, then the holder, your producer's next
+window, the slots missed in the last 24 hours, running operations and the members. If the local
+manager is down, the command asks another member. The exit code is 0 whenever a member answers.
 
---check is for Nagios, Icinga and scripts. It prints one line, and the exit code is the worst
-alert's:
+--check is for Nagios, Icinga and scripts. It prints one line, and the worst alert sets the exit
+code:
 
   0  OK: no alerts, or only informational ones
   1  WARNING: the cluster is less able to survive a failure
@@ -37,7 +37,7 @@ In a crontab, this sends mail only when something is wrong:
 
   */5 * * * *  out=$(roundtable status --check) || echo "$out"
 
-With --output json it prints the alerts: code, severity, member, since, text, hint.`,
+With --output json, --check prints the alerts: code, severity, member, since, text and hint.`,
 		Example: "roundtable status\nroundtable status --watch\nroundtable status --check",
 	}), func(cmd *cobra.Command, _ []string, con *console) error {
 		switch {
@@ -59,7 +59,7 @@ With --output json it prints the alerts: code, severity, member, since, text, hi
 			view.Status(w, o, alertsOf(o, cl.Servers()[0].Local()))
 		}))
 	})
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until ^C")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
 	cmd.Flags().BoolVar(&check, "check", false, "print one line and exit with a Nagios code (0-3)")
 	return cmd
 }

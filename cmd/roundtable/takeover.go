@@ -12,13 +12,16 @@ import (
 func takeoverCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
 		Use: "takeover", Short: "Take over production from a node outside the cluster", Args: cobra.NoArgs,
-		Long: `While the chain has new blocks of the account that this cluster did not sign, no member produces:
-two nodes would sign the same slots. Stop the other node, or pause its production, in the gap after
-its window; then this command starts production here at once. Without it the cluster waits for a
-whole round of the schedule without such a block.
+		Long: `Starts production in this cluster after a node outside it has been producing.
 
-A cluster that was down and restarts without one of its members also waits for this command. Make
-sure first that "roundtable recover" was not run on that member.`,
+No member produces while the chain has new blocks of your producer that this cluster did not sign,
+because two nodes would then sign the same slots. Stop the outside node, or pause its production, in
+the gap after its window. Then run this command to start producing at once. Without the command, the
+cluster waits until a whole round of the schedule has passed without an outside block. After
+"roundtable yield", the command is always required.
+
+A cluster that was down and restarts without one of its members also waits for this command. First
+make sure that nobody ran "roundtable recover" on the missing member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("take production over", func() (string, error) {
@@ -43,9 +46,12 @@ func yieldCommand() *cobra.Command {
 	reason := ""
 	cmd := withYes(remote(&cobra.Command{
 		Use: "yield", Short: "Give production to a node outside the cluster", Args: cobra.NoArgs,
-		Long: `The cluster signs until the end of your current window. After that no member gets the lease,
-whatever happens, until roundtable takeover. The command returns when the lease has ended: the other
-node may sign starting at the printed slot. Slots are missed until it does.`,
+		Long: `Stops production in this cluster, so that a node outside it can produce. The cluster signs until the
+end of your current window. After that, no member gets the lease, whatever happens, until you run
+"roundtable takeover".
+
+The command returns when the lease has ended, and prints the first slot that the outside node may
+sign. Your slots are missed until that node starts producing.`,
 		Example: "roundtable yield\nroundtable yield --yes --reason back-to-the-old-host",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("give production away", func() (string, error) {
@@ -60,7 +66,7 @@ node may sign starting at the printed slot. Slots are missed until it does.`,
 			w.Line("to take production back, stop the other node first, then: roundtable takeover")
 		})
 	}))
-	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` for the history")
+	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history as the reason")
 	return cmd
 }
 

@@ -18,9 +18,15 @@ import (
 func tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Aliases: []string{"tokens"}, Short: "Manage API tokens and their roles", Args: onlyArgs(),
-		Long: `A token identifies a client and gives it a role: read for status, operate for handoffs and
-maintenance, admin for membership, worker for nothing but the work of jobs. Only hashes are stored: a
-token is shown once, at creation. Managing tokens needs the admin role.`,
+		Long: `A token identifies a client and gives it one of these roles:
+
+  read     see the cluster's status
+  operate  also run operations, such as handoffs and maintenance
+  admin    also manage members and tokens
+  worker   only claim the work of jobs and report on it
+
+The cluster stores only hashes, so a token is shown just once, when it is created. Managing tokens
+needs the admin role.`,
 		Example: "roundtable token create grafana --role read > grafana.token\nroundtable token list",
 		RunE:    showHelp,
 	}
@@ -78,8 +84,9 @@ func tokenCreateCommand() *cobra.Command {
 	role, ttl := "", ""
 	cmd := remote(&cobra.Command{
 		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
-		Long: `Creates a token and prints only the token to stdout. It is not stored. The history shows its name
-with each change made with it. Roles: read, operate, admin, and worker for a job's remote worker.`,
+		Long: `Creates a token and prints it, and nothing else, to stdout. The token is not stored, so it cannot be
+shown again. The history records the token's name with each change that it makes. The roles are
+read, operate, admin, and worker (for a job's remote worker).`,
 		Example: "roundtable token create alice --role operate --ttl 90d > alice.token",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		switch role {
@@ -99,7 +106,7 @@ with each change made with it. Roles: read, operate, admin, and worker for a job
 			w.Line("%s", v.Token)
 		})
 	})
-	cmd.Flags().StringVar(&role, "role", "", "read, operate, admin or worker")
+	cmd.Flags().StringVar(&role, "role", "", "the token's role: read, operate, admin or worker")
 	addDuration(cmd, &ttl, "ttl", "lifetime, such as 90d (default: until revoked)")
 	completeFlag(cmd, "role", oneOf("read", "operate", "admin", "worker"))
 	return cmd
@@ -108,7 +115,8 @@ with each change made with it. Roles: read, operate, admin, and worker for a job
 func tokenRevokeCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
 		Use: "revoke ID", Aliases: []string{"remove", "rm"}, Short: "Revoke a token", Args: cobra.ExactArgs(1),
-		Long:    `Revokes a token and closes the streams opened with it. Give its id, or its name if that is unique.`,
+		Long: `Revokes a token and closes the streams that were opened with it. Give the token's ID, or its name if
+the name is unique.`,
 		Example: "roundtable token revoke alice", ValidArgsFunction: firstArg(completeTokens),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		t, err := findToken(cmd.Context(), cl, args[0])

@@ -20,13 +20,17 @@ func upgradeCommand() *cobra.Command {
 	var rowText string
 	cmd := withYes(withWait(remote(&cobra.Command{
 		Use: "upgrade TAG", Short: "Upgrade nodeos member by member without missing a slot", Args: cobra.ExactArgs(1),
-		Long: `Installs the version on every member (from HOME/versions/TAG, or as set in [upgrade] of
-config.toml), and then switches the nodes as restart --rolling does, at once or at a point of the
-chain. No node is stopped before all members have the version. A node that does not come back
-returns to its former version. If the new version may be unable to read a node's state, that member
-takes a chain snapshot before its switch and keeps it for a rollback. Going back to an older
-version works the same way. Needs the operate role. Prints the operation's id and returns; --wait
-waits for it to finish.`,
+		Long: `Installs the nodeos version TAG on every member, from HOME/versions/TAG or from the source in
+[upgrade] of config.toml. It then switches the nodes one by one, as "roundtable restart --rolling"
+does. The switch starts at once, or when the condition of --at-block, --feature or --row is met. A
+downgrade works the same way.
+
+No node is stopped until all members have the new version. A node that does not come back returns to
+its previous version. If the new version may be unable to read a node's state, that member takes a
+chain snapshot before it switches, and keeps the snapshot for a rollback.
+
+Needs the operate role. Prints the operation's ID and returns; --wait waits for the operation to
+finish.`,
 		Example: "roundtable upgrade v1.2.3 --wait\nroundtable upgrade v1.2.3 --at-block 412345678 --yes\n" +
 			"roundtable upgrade v1.2.3 --row eosio/eosio/global//nodeos=v1.2.3 --undo all\n" +
 			"roundtable upgrade v2.0.0 --at-block 412345678 --hard-fork",
@@ -48,15 +52,18 @@ waits for it to finish.`,
 		return start(cmd, con, cl, bind(cl.Upgrade, req))
 	}), rollingWait))
 	f := cmd.Flags()
-	f.Uint32Var(&req.AtBlock, "at-block", 0, "start at head block `N`; with --hard-fork, switch there")
+	f.Uint32Var(&req.AtBlock, "at-block", 0,
+		"start when the head reaches block `N`; with --hard-fork, switch all nodes at that block")
 	f.StringVar(&req.Feature, "feature", "", "start when this protocol feature (`NAME` or digest) activates")
 	f.StringVar(&rowText, "row", "",
 		"start when a table `ROW` matches CODE/SCOPE/TABLE/KEY/FIELD=VALUE; an empty KEY means the first row")
-	f.StringVar(&req.SHA256, "sha256", "", "download checksum (default: read from the release's checksum file and shown)")
+	f.StringVar(&req.SHA256, "sha256", "",
+		"SHA-256 checksum of the download (default: taken from the release's checksum file, and shown)")
 	f.BoolVar(&req.HardFork, "hard-fork", false, "stop all nodes at the block, switch them together, then resume production")
-	f.StringVar(&req.Undo, "undo", "", "what to roll back if a node fails: member (default), or all upgraded nodes too")
+	f.StringVar(&req.Undo, "undo", "",
+		"what to roll back if a node fails: member (only that node; the default) or all (every upgraded node)")
 	f.BoolVar(&req.Snapshot, "snapshot", false, "take chain snapshots even if the new version can read the state")
-	f.StringSliceVar(&req.Members, "members", nil, "upgrade only `ID,ID` (default: all members with a node)")
+	f.StringSliceVar(&req.Members, "members", nil, "upgrade only the members `ID,ID` (default: all members with a node)")
 	addRollingFlags(cmd, &req.Limit, &req.Queue)
 	completeFlag(cmd, "members", completeMembers)
 	completeFlag(cmd, "undo", oneOf(wire.UndoMember, wire.UndoAll))

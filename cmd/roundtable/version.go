@@ -93,7 +93,7 @@ reachable.`,
 			}
 		})
 	})
-	cmd.Flags().BoolVar(&clientOnly, "client", false, "client version only")
+	cmd.Flags().BoolVar(&clientOnly, "client", false, "show only the version of this program")
 	return cmd
 }
 

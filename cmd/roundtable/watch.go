@@ -31,15 +31,21 @@ func watchNodeCommand() *cobra.Command {
 	var o watchOptions
 	cmd := local(&cobra.Command{
 		Use: "watch", Short: "Watch an unmanaged nodeos; needs no cluster, home or root", Args: cobra.NoArgs,
-		Long: `Monitors a nodeos: alerts, the current producer, its next window, slots missed while watching,
-head, peers and votes. It only reads the node's HTTP API: it has no key and sends no command. Data
-from disabled APIs (producer_api, net_api) is shown as not known.
+		Long: `Monitors a nodeos and shows alerts, the current producer, the next window, the slots missed since
+the command started, the head block, peers and votes. The command only reads the node's HTTP API: it
+has no key and changes nothing. Data from a disabled API (producer_api, net_api) is shown as not
+known.
 
-On a terminal the page is updated in place. Otherwise it prints a line on each change and once a
-minute; --output json prints one object per second.
+On a terminal, the display is updated in place. Otherwise the command prints a line on each change,
+and once a minute. --output json prints one object per second.
 
---once shows it once, for scripts, and exits as status --check does: 0 nothing is wrong, 1 a
-warning, 2 production is at risk or the node does not answer, 3 the node could not be determined.`,
+--once prints the status once, for scripts. The exit codes are like those of "roundtable status
+--check":
+
+  0  nothing is wrong
+  1  there is a warning
+  2  production is at risk, or the node does not answer
+  3  the command could not tell which node to watch`,
 		Example: "roundtable watch\nroundtable watch --node http://127.0.0.1:8888 --producers mybp --listen 127.0.0.1:9099\n" +
 			"roundtable watch --once",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
