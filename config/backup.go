@@ -17,63 +17,80 @@ import (
 	"roundtable/textfile"
 )
 
-// Backup controls this node's backups, retention and restores. Requests can override some keys.
+// Backup controls this node's backups, retention and restores. Command flags and API requests can override some keys.
 type Backup struct {
-	Repository string   `toml:"repository" change:"live"` // default repository; default: the first by name
-	Parallel   int      `toml:"parallel" change:"live"`   // segments processed and packs transferred in parallel; 0: based on CPU count
-	StepLimit  Duration `toml:"step_limit" change:"live"` // time limit per operation step; at most 168h
-	// directory for `roundtable backup verify --trial`; must fit a whole backup; default: backup/scratch in the home
+	// repository to use if a request names none; default: the first by name
+	Repository string `toml:"repository" change:"live"`
+	// how many segments to process, and packs to transfer, at the same time; 0: based on the number of CPUs
+	Parallel  int      `toml:"parallel" change:"live"`
+	StepLimit Duration `toml:"step_limit" change:"live"` // time limit per operation step; at most 168h
+	// directory for `roundtable backup verify --trial`; it needs room for a whole backup; default: backup/scratch in
+	// the home
 	Scratch string `toml:"scratch" change:"live"`
 	// how long to keep data replaced by a restore; 0s: until the node is healthy again
 	KeepOld Duration `toml:"keep_old" change:"live"`
-	// executable run before a backup or restore stops anything; an error fails the step, with nothing stopped
+	// executable run before a backup or restore stops anything; if it fails, the step fails and nothing is stopped
 	PreHook string `toml:"pre_hook" change:"live"`
-	// executable run afterward; an error raises an alarm
-	PostHook    string   `toml:"post_hook" change:"live"`
-	HookTimeout Duration `toml:"hook_timeout" change:"live"` // kill and fail either hook after this long
+	// executable run afterward; if it fails, an alarm is raised
+	PostHook string `toml:"post_hook" change:"live"`
+	// kill either hook after this long, which counts as a failure
+	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
 	VolumeDriver string `toml:"volume_driver" change:"live"`
-	// when to restore a dirty nodeos database: last (if replay is impossible), first (immediately) or off
-	AutoRestore     string   `toml:"auto_restore" change:"manager"`
-	TrialLimit      Duration `toml:"trial_limit" change:"live"`      // time limit for a trial node to start
-	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"` // time limit for a chain snapshot, whose block must become irreversible
+	// when to restore a backup if nodeos' database is dirty: `last` (only if a replay is impossible), `first`
+	// (immediately, without waiting for a replay) or `off`
+	AutoRestore string `toml:"auto_restore" change:"manager"`
+	// time limit for the node of `roundtable backup verify --trial` to start
+	TrialLimit Duration `toml:"trial_limit" change:"live"`
+	// time limit for a chain snapshot, including the wait for its block to become irreversible
+	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"`
 	// see below
 	Repositories map[string]Repository `toml:"repositories" change:"live"`
 }
 
-// Repository is one repository, named the same on all members. Backups that no keep rule covers expire; without rules, all are kept.
+// Repository is one backup repository. Give it the same NAME on all members. A backup expires if no keep rule covers
+// it. Without keep rules, all backups are kept.
 type Repository struct {
-	URL     string `toml:"url"`      // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
-	EnvFile string `toml:"env_file"` // [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
-	// age identities to encrypt and decrypt with (`roundtable backup keygen`), mode 0600, the same on all members; default: not encrypted
+	URL string `toml:"url"` // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
+	// file with [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
+	EnvFile string `toml:"env_file"`
+	// file with the age identities that encrypt and decrypt backups (see `roundtable backup keygen`), mode 0600, the
+	// same on all members; default: not encrypted
 	EncryptionKeyFile string   `toml:"encryption_key_file"`
-	Recipients        []string `toml:"recipients"`   // extra age recipients, such as an offline key; must be post-quantum if encryption_key_file is
-	KeepLast          int      `toml:"keep_last"`    // keep the newest N backups of each kind
-	KeepDaily         int      `toml:"keep_daily"`   // keep each day's newest backup for N days that have one
-	KeepWeekly        int      `toml:"keep_weekly"`  // likewise for weeks
-	KeepMonthly       int      `toml:"keep_monthly"` // likewise for months
-	KeepWithin        Duration `toml:"keep_within"`  // keep all backups up to this age
-	// expire the oldest kept backups until the rest fit this size
-	KeepBytes     Size `toml:"keep_bytes"`
-	UploadLimit   Size `toml:"upload_limit"`   // bytes per second, such as "20MiB"; default: no limit
-	DownloadLimit Size `toml:"download_limit"` // likewise
+	Recipients        []string `toml:"recipients"` // extra age recipients, such as an offline key; must be post-quantum if encryption_key_file is
+	KeepLast          int      `toml:"keep_last"`  // keep the newest N backups of each kind
+	// keep the newest backup of each of the last N days that have a backup
+	KeepDaily int `toml:"keep_daily"`
+	// keep the newest backup of each of the last N weeks that have a backup
+	KeepWeekly int `toml:"keep_weekly"`
+	// keep the newest backup of each of the last N months that have a backup
+	KeepMonthly int      `toml:"keep_monthly"`
+	KeepWithin  Duration `toml:"keep_within"` // keep all backups up to this age
+	// of the backups that the other rules keep, expire the oldest until the rest fit in this size
+	KeepBytes Size `toml:"keep_bytes"`
+	// upload rate in bytes per second, such as "20MiB"; default: no limit
+	UploadLimit   Size `toml:"upload_limit"`
+	DownloadLimit Size `toml:"download_limit"` // download rate in bytes per second; default: no limit
 }
 
-// Bootstrap sets a node's initial data. The first available source wins: backup, snapshot, existing data, latest, archive, script, genesis. A
-// named backup or snapshot is installed once, moving existing data aside. On failure, the node stays stopped, and the manager raises an alarm
-// with the reason and retries. finalizers/ is never touched.
+// Bootstrap sets a node's initial data. The first available source is used, in this order: `backup`, `snapshot`, the
+// node's existing data, `latest`, `archive`, `script`, `genesis`. A named backup or snapshot is installed once, and
+// existing data is moved aside. If a source fails, the node stays stopped, and the manager raises an alarm with the
+// reason and retries. finalizers/ is never touched.
 //
-// Downloads are resumable and stay in restore/ in the data directory until unpacked. They leave 1 GiB free, or more if nodeos requires it. The
-// disk must fit the download and its contents, but not both at once: unpacked parts of the download are freed when space runs low.
+// An interrupted download resumes. It is kept in restore/ in the data directory until it is unpacked, and leaves 1 GiB
+// of the disk free, or more if nodeos requires it. The disk needs room for the download and for its contents, but not
+// for both at once: when space runs low, the parts of the download that are already unpacked are freed.
 type Bootstrap struct {
 	Backup string `toml:"backup" change:"live"` // ID of a backup in backup.repository
 	// path or https:// URL of a chain snapshot (.bin, .bin.zst, .bin.gz, .tar.gz, ...), or a snapshot backup's ID
 	Snapshot string `toml:"snapshot" change:"live"`
 	Latest   bool   `toml:"latest" change:"live"`  // use this chain's newest snapshot in backup.repository
 	Archive  string `toml:"archive" change:"live"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
-	SHA256   string `toml:"sha256" change:"live"`  // checksum of the archive (required for a URL), otherwise of the snapshot file
-	Script   string `toml:"script" change:"live"`  // executable that writes the node's data to $ROUNDTABLE_FOLDER
-	Genesis  string `toml:"genesis" change:"live"` // the chain's genesis.json
+	// checksum of `archive` (required if that is a URL) or, without an archive, of the `snapshot` file
+	SHA256  string `toml:"sha256" change:"live"`
+	Script  string `toml:"script" change:"live"`  // executable that writes the node's data to $ROUNDTABLE_FOLDER
+	Genesis string `toml:"genesis" change:"live"` // the chain's genesis.json
 }
 
 // SnapshotFile reports whether Snapshot is a path or a URL and not the id of a backup.

@@ -17,7 +17,7 @@ import (
 // change tags the class of each key (class.go). After Load, or Finish for one made in code, everything optional is filled in
 // and every path is absolute.
 type Config struct {
-	// test cluster: loopback only, no TLS, everyone is admin
+	// run as a test cluster: loopback only, no TLS, and every client is an admin
 	Sandbox   bool      `toml:"sandbox" change:"manager"`
 	Manager   Manager   `toml:"manager"`
 	Cluster   Cluster   `toml:"cluster"`
@@ -46,111 +46,155 @@ type Config struct {
 
 // Manager is this manager's identity and addresses.
 type Manager struct {
-	ID        string   `toml:"id" change:"manager"`        // permanent member name
-	Home      string   `toml:"home" change:"manager"`      // directory for this manager's files; default: config.toml's directory
-	API       string   `toml:"api" change:"manager"`       // HTTP API listen host:port
-	Raft      string   `toml:"raft" change:"manager"`      // raft listen host:port (TCP)
-	Gossip    string   `toml:"gossip" change:"manager"`    // gossip listen host:port (TCP and UDP)
-	Advertise string   `toml:"advertise" change:"manager"` // host advertised to other members; default: the listen host
-	Join      []string `toml:"join" change:"manager"`      // other members' gossip host:port; empty: create the cluster, if this home is authorized to
-	Priority  int      `toml:"priority" change:"live"`     // higher is preferred as holder
-	// never chosen as holder automatically; explicit handoffs still work
+	ID        string `toml:"id" change:"manager"`        // permanent member name
+	Home      string `toml:"home" change:"manager"`      // directory for this manager's files; default: config.toml's directory
+	API       string `toml:"api" change:"manager"`       // HTTP API listen host:port
+	Raft      string `toml:"raft" change:"manager"`      // raft listen host:port (TCP)
+	Gossip    string `toml:"gossip" change:"manager"`    // gossip listen host:port (TCP and UDP)
+	Advertise string `toml:"advertise" change:"manager"` // host advertised to other members; default: the listen host
+	// host:port of other members' gossip; if empty, this manager creates the cluster, provided that its home is
+	// authorized to
+	Join []string `toml:"join" change:"manager"`
+	// the fit member with the highest priority is preferred as holder
+	Priority int `toml:"priority" change:"live"`
+	// never make this member the holder automatically; a handoff can still name it
 	NoFailover bool `toml:"nofailover" change:"live"`
-	Witness    bool `toml:"witness" change:"manager"` // vote only, without a node; omit [node] and [signer]
-	// turn the node's blocks into Firehose files and streams, and never sign; omit [signer] and [finalizer]
+	// make this member a witness, which votes but has no node; omit [node] and [signer]
+	Witness bool `toml:"witness" change:"manager"`
+	// make this member a reader, which never signs and turns its node's blocks into Firehose files and streams; omit
+	// [signer] and [finalizer]
 	Reader bool `toml:"reader" change:"manager"`
-	// how long to report not ready before stopping the node, so load balancers drain it; skipped while producing
+	// how long a stopping manager reports "not ready" before it stops its node, so that load balancers can drain the
+	// node; skipped while the node produces
 	StopDelay Duration `toml:"stop_delay" change:"live"`
 	LogLevel  string   `toml:"log_level" change:"live"`     // debug, info, warn, error
 	LogFormat string   `toml:"log_format" change:"manager"` // text, json
-	// host:port for HAProxy's agent-check (up or down; plain text, no token); empty: off
-	AgentCheck     string `toml:"agent_check" change:"manager"`
-	AgentCheckRole string `toml:"agent_check_role" change:"manager"` // role to check: holder, standby, ready, synced, leader, live, public
+	// host:port on which to answer HAProxy's agent-check with "up" or "down", in plain text and without a token; empty:
+	// off
+	AgentCheck string `toml:"agent_check" change:"manager"`
+	// the health check that agent_check reports: holder, standby, ready, synced, leader, live or public
+	AgentCheckRole string `toml:"agent_check_role" change:"manager"`
 }
 
-// Cluster is the initial cluster state, written by the founder. Later edits here do not change it.
+// Cluster is what the founder writes into the cluster's state when it creates the cluster. Later edits of this section
+// do not change that state.
 type Cluster struct {
-	Name      string   `toml:"name" change:"manager"`      // the same on all members
+	Name      string   `toml:"name" change:"manager"`      // the cluster's name, the same on all members
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
 }
 
 // Node is the local nodeos.
 type Node struct {
-	Path           string            `toml:"path" change:"node"`            // nodeos binary; a bare name is looked up in PATH
-	Args           []string          `toml:"args" change:"node"`            // extra nodeos arguments
-	ConfigTemplate string            `toml:"config_template" change:"node"` // file of config.ini lines that Roundtable does not manage
-	DataDir        string            `toml:"data_dir" change:"manager"`     // nodeos data directory; default: node/data in the home
-	ConfigDir      string            `toml:"config_dir" change:"manager"`   // directory for the generated config.ini and logging.json; default: node/config in the home
-	HTTP           string            `toml:"http" change:"manager"`         // nodeos API host:port; unauthenticated, so loopback only
-	P2P            string            `toml:"p2p" change:"manager"`          // p2p listen host:port, with nodeos' suffixes `:blk` and `:RATE` if wanted
-	Peers          []string          `toml:"peers" change:"node"`           // peers' p2p host:port, with `:trx` or `:blk` if wanted
-	Producers      []string          `toml:"producers" change:"manager"`    // producer accounts; default: cluster.producers
-	Fence          string            `toml:"fence" change:"manager"`        // what prevents signing without the lease; only gate is supported
-	StartTimeout   Duration          `toml:"start_timeout" change:"live"`   // stop a starting nodeos after this long without CPU, I/O or log activity
-	StartLimit     Duration          `toml:"start_limit" change:"live"`     // time limit for a start that is active but logs nothing
-	StopTimeout    Duration          `toml:"stop_timeout" change:"live"`    // kill a stopping nodeos after this long without I/O or log activity, leaving its database dirty
-	StopLimit      Duration          `toml:"stop_limit" change:"live"`      // kill a stopping nodeos after this long, even if it is still writing state
-	SnapshotEvery  Duration          `toml:"snapshot_every" change:"live"`  // interval between local chain snapshots for power-loss recovery; the holder takes none near its slots; 0s: never
-	SnapshotKeep   int               `toml:"snapshot_keep" change:"live"`   // local snapshots to keep
-	Watchdog       bool              `toml:"watchdog" change:"live"`        // intervene when the node receives no blocks or its disk is nearly full; false: only alert
-	CrashBudget    int               `toml:"crash_budget" change:"live"`    // stop restarting the node after this many crashes within crash_window
-	CrashWindow    Duration          `toml:"crash_window" change:"live"`    // see crash_budget
-	Env            map[string]string `toml:"env" change:"node"`             // extra nodeos environment variables
+	Path string   `toml:"path" change:"node"` // nodeos binary; a bare name is looked up in PATH
+	Args []string `toml:"args" change:"node"` // extra nodeos arguments
+	// file with your own config.ini lines, for the options that Roundtable does not manage
+	ConfigTemplate string `toml:"config_template" change:"node"`
+	DataDir        string `toml:"data_dir" change:"manager"`   // nodeos data directory; default: node/data in the home
+	ConfigDir      string `toml:"config_dir" change:"manager"` // directory for the generated config.ini and logging.json; default: node/config in the home
+	// host:port of nodeos' API; it has no authentication, so only loopback is allowed
+	HTTP string `toml:"http" change:"manager"`
+	// host:port that nodeos listens on for p2p, optionally with nodeos' suffixes `:blk` and `:RATE`
+	P2P string `toml:"p2p" change:"manager"`
+	// p2p host:port of each peer, optionally with `:trx` or `:blk`
+	Peers     []string `toml:"peers" change:"node"`
+	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: cluster.producers
+	// what keeps the node from signing without the lease; the only supported value is `gate`
+	Fence        string   `toml:"fence" change:"manager"`
+	StartTimeout Duration `toml:"start_timeout" change:"live"` // stop a starting nodeos after this long without CPU, I/O or log activity
+	// stop a starting nodeos that has logged nothing for this long, even if it is using CPU or I/O
+	StartLimit  Duration `toml:"start_limit" change:"live"`
+	StopTimeout Duration `toml:"stop_timeout" change:"live"` // kill a stopping nodeos after this long without I/O or log activity, leaving its database dirty
+	StopLimit   Duration `toml:"stop_limit" change:"live"`   // kill a stopping nodeos after this long, even if it is still writing state
+	// interval between the local chain snapshots from which the node recovers after a power loss; the holder takes none
+	// near its slots; 0s: never
+	SnapshotEvery Duration `toml:"snapshot_every" change:"live"`
+	// number of local chain snapshots to keep
+	SnapshotKeep int `toml:"snapshot_keep" change:"live"`
+	// intervene when the node receives no blocks, or when its disk or state database is nearly full; false: only raise
+	// an alert
+	Watchdog    bool `toml:"watchdog" change:"live"`
+	CrashBudget int  `toml:"crash_budget" change:"live"` // stop restarting the node after this many crashes within crash_window
+	// period in which crashes count toward crash_budget
+	CrashWindow Duration          `toml:"crash_window" change:"live"`
+	Env         map[string]string `toml:"env" change:"node"` // extra nodeos environment variables
 	// replaces config_template in a pod: a ConfigMap (NAME or NAMESPACE/NAME), watched through the Kubernetes API
-	ConfigMap    string `toml:"config_map" change:"node"`
-	ConfigMapKey string `toml:"config_map_key" change:"node"` // key in that ConfigMap
+	ConfigMap string `toml:"config_map" change:"node"`
+	// the key in that ConfigMap that holds the config.ini lines
+	ConfigMapKey string `toml:"config_map_key" change:"node"`
 }
 
-// Signer is the source of block signing keys: a file, or a signer such as keosd. nodeos never has them; the manager writes its
-// signature-provider lines.
+// Signer is the store of the block signing keys: a file, or a server such as keosd. nodeos never gets the keys. The
+// manager writes the signature-provider lines of config.ini itself.
 type Signer struct {
-	Kind    string   `toml:"kind" change:"manager"`     // file, or keosd for any server with keosd's get_public_keys and sign_digest
-	KeyFile string   `toml:"key_file" change:"manager"` // for kind = "file": private keys, one per line; mode 0600; default: keys in the home
-	URL     string   `toml:"url" change:"manager"`      // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
-	Timeout Duration `toml:"timeout" change:"manager"`  // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
+	// `file`, or `keosd` for any server that implements keosd's get_public_keys and sign_digest
+	Kind string `toml:"kind" change:"manager"`
+	// for kind = "file": file with the private keys, one per line, mode 0600; default: `keys` in the home
+	KeyFile string   `toml:"key_file" change:"manager"`
+	URL     string   `toml:"url" change:"manager"`     // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
+	Timeout Duration `toml:"timeout" change:"manager"` // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
 }
 
 // Finalizer lets the cluster activate another member's finalizer key (actfinkey) when the node with the active key stops or is down.
 type Finalizer struct {
-	Account    string `toml:"account" change:"manager"`    // owner of the finalizer keys; default: the sole account in cluster.producers
-	Permission string `toml:"permission" change:"manager"` // account permission linked only to eosio::actfinkey
-	KeyFile    string `toml:"key_file" change:"manager"`   // the permission's private key, mode 0600; empty: never switch the active key
+	// account that owns the finalizer keys; default: the sole account in cluster.producers
+	Account string `toml:"account" change:"manager"`
+	// a permission of that account that is linked only to eosio::actfinkey
+	Permission string `toml:"permission" change:"manager"`
+	// file with that permission's private key, mode 0600; empty: never switch the active key
+	KeyFile string `toml:"key_file" change:"manager"`
 }
 
-// Lease is how far ahead the holder may sign. It is read when the cluster is founded.
+// Lease is how far ahead the holder may sign. This section is used only when the cluster is created.
 type Lease struct {
-	Slots int  `toml:"slots" change:"manager"` // limit of the reserve, or length of a fixed lease, in 500 ms slots; for a running cluster use `config set slots=N`
-	Fixed bool `toml:"fixed" change:"manager"` // always lease `slots` ahead: outlasts longer stalls, but a failover costs that many slots; for a running cluster use `config set fixed_lease=true`
+	// limit of the reserve, or length of a fixed lease, in slots of 500 ms; to change it in a running cluster, use
+	// `roundtable config set slots=N`
+	Slots int `toml:"slots" change:"manager"`
+	// always extend the lease `slots` ahead: the lease then outlasts longer stalls, but a failover costs that many
+	// slots; to change it in a running cluster, use `roundtable config set fixed_lease=true`
+	Fixed bool `toml:"fixed" change:"manager"`
 }
 
 // Raft is the raft group's timing.
 type Raft struct {
-	Heartbeat         Duration `toml:"heartbeat" change:"manager"`          // how long a follower waits for the leader before calling an election
-	Election          Duration `toml:"election" change:"manager"`           // time limit per election attempt
-	SnapshotThreshold int      `toml:"snapshot_threshold" change:"manager"` // entries between raft snapshots
-	TrailingLogs      int      `toml:"trailing_logs" change:"manager"`      // entries kept after taking a raft snapshot
+	Heartbeat Duration `toml:"heartbeat" change:"manager"` // how long a follower waits for the leader before calling an election
+	Election  Duration `toml:"election" change:"manager"`  // time limit per election attempt
+	// number of log entries between raft snapshots
+	SnapshotThreshold int `toml:"snapshot_threshold" change:"manager"`
+	// number of log entries to keep after a raft snapshot
+	TrailingLogs int `toml:"trailing_logs" change:"manager"`
 }
 
-// Upgrade controls nodeos downloads and upgrades. Requests can override some keys.
+// Upgrade controls nodeos downloads and upgrades. Command flags and API requests can override some keys.
 type Upgrade struct {
-	AutoInstall bool   `toml:"auto_install" change:"live"` // download missing versions; false: put them in versions/ on each member yourself
-	Source      string `toml:"source" change:"live"`       // `file:///DIR/nodeos-{version}.tar.gz`, `https://HOST/{tag}/nodeos-{arch}.deb` or `github.com/OWNER/REPO`; expands {tag}, {version} (the tag without v), {os} and {arch}
-	Asset       string `toml:"asset" change:"live"`        // release file name or pattern, such as `antelope-spring_{version}_{arch}.deb`; default: the only candidate
-	Checksums   string `toml:"checksums" change:"live"`    // SHA-256 file: a URL, or a file next to the asset; expands {asset} to the asset's name; default: the release's checksum, or common names
-	Binary      string `toml:"binary" change:"live"`       // path of nodeos in the asset, or a name to search for
-	// bearer token for the source, mode 0600
+	AutoInstall bool `toml:"auto_install" change:"live"` // download missing versions; false: put them in versions/ on each member yourself
+	// where to download nodeos from: `file:///DIR/nodeos-{version}.tar.gz`, `https://HOST/{tag}/nodeos-{arch}.deb` or
+	// `github.com/OWNER/REPO`; {tag}, {version} (the tag without its v), {os} and {arch} are filled in
+	Source string `toml:"source" change:"live"`
+	// name or pattern of the file to download from a release, such as `antelope-spring_{version}_{arch}.deb`; default:
+	// the only candidate
+	Asset string `toml:"asset" change:"live"`
+	// file with SHA-256 checksums: a URL, or the name of a file next to the asset; {asset} stands for the asset's name;
+	// default: the release's checksum, or a file with a common name
+	Checksums string `toml:"checksums" change:"live"`
+	Binary    string `toml:"binary" change:"live"` // path of nodeos in the asset, or a name to search for
+	// file with a bearer token for the source, mode 0600
 	TokenFile string `toml:"token_file" change:"live"`
-	// maximum reconnects without progress
-	ConnectionRetries int               `toml:"connection_retries" change:"live"`
-	Folders           map[string]string `toml:"folders" change:"live"` // directories by version tag, overriding versions/TAG
-	// versions to keep besides the current and previous; upgrades remove older ones
+	// how many times a download reconnects without making progress before it fails
+	ConnectionRetries int `toml:"connection_retries" change:"live"`
+	// the directory of each version, by tag, to use instead of versions/TAG
+	Folders map[string]string `toml:"folders" change:"live"`
+	// number of versions to keep besides the current and the previous one; upgrades remove older ones
 	Keep int `toml:"keep" change:"live"`
 	// executable run on each member before an upgrade stops its node; if it fails, nothing is stopped
-	Hook        string   `toml:"hook" change:"live"`
-	HookTimeout Duration `toml:"hook_timeout" change:"live"` // kill and fail the hook after this long
-	// time limit per member in a restart, upgrade or rollout, from stop to healthy; at most 1h; default: 10m, or node.stop_timeout plus 5m if longer
+	Hook string `toml:"hook" change:"live"`
+	// kill the hook after this long, which counts as a failure
+	HookTimeout Duration `toml:"hook_timeout" change:"live"`
+	// time limit for each node to stop and become healthy again in a restart, upgrade or rollout; at most 1h; default:
+	// 10m, or node.stop_timeout plus 5m if longer
 	StepTimeout Duration `toml:"step_timeout" change:"live"`
-	Rollout     string   `toml:"rollout" change:"live"` // when to apply node changes in this file or the template: auto, or manual (`roundtable rollout`)
+	// how changes to the template, and to `node` keys in this file, reach the node: `auto`, or `manual` (run
+	// `roundtable rollout`)
+	Rollout string `toml:"rollout" change:"live"`
 }
 
 // Values of upgrade.rollout.
@@ -161,14 +205,19 @@ const (
 
 // TLS secures raft, gossip and the API.
 type TLS struct {
-	Off       bool     `toml:"off" change:"manager"`        // disable TLS; loopback only
-	CA        string   `toml:"ca" change:"manager"`         // cluster CA certificate, or both during a rotation; default: tls/ca.pem in the home
-	CAKey     string   `toml:"ca_key" change:"manager"`     // CA key, mode 0600; a member without it asks one that has it; default: tls/ca.key in the home, if present
-	Cert      string   `toml:"cert" change:"manager"`       // this member's certificate; default: tls/cert.pem in the home
-	Key       string   `toml:"key" change:"manager"`        // its private key, mode 0600; default: tls/key.pem in the home
-	GossipKey string   `toml:"gossip_key" change:"manager"` // gossip encryption key file (32 bytes, base64), mode 0600; default: tls/gossip.key in the home
-	Renew     bool     `toml:"renew" change:"manager"`      // renew the certificate with a third of its lifetime left; false: replace the files yourself
-	Hosts     []string `toml:"hosts" change:"live"`         // extra names and addresses for this member's API, such as a load balancer's
+	Off bool `toml:"off" change:"manager"` // disable TLS; allowed only on loopback
+	// the cluster's CA certificate, or the old and the new one during a rotation; default: tls/ca.pem in the home
+	CA string `toml:"ca" change:"manager"`
+	// the CA's private key, mode 0600; a member without it gets its certificates from a member that has it; default:
+	// tls/ca.key in the home, if present
+	CAKey string `toml:"ca_key" change:"manager"`
+	Cert  string `toml:"cert" change:"manager"` // this member's certificate; default: tls/cert.pem in the home
+	// the certificate's private key, mode 0600; default: tls/key.pem in the home
+	Key       string `toml:"key" change:"manager"`
+	GossipKey string `toml:"gossip_key" change:"manager"` // gossip encryption key file (32 bytes, base64), mode 0600; default: tls/gossip.key in the home
+	// renew the certificate when a third of its lifetime is left; false: replace the files yourself
+	Renew bool     `toml:"renew" change:"manager"`
+	Hosts []string `toml:"hosts" change:"live"` // extra names and addresses for this member's API, such as a load balancer's
 }
 
 // Duration is a time.Duration that is written as Go writes one: "300ms", "1m30s".

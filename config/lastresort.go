@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// LastResort unregisters the producer when the chain shows that it has stopped producing. It needs neither a quorum nor
-// a node, so a witness can do it. It never registers the producer again.
+// LastResort unregisters the producer when the chain shows that it has stopped producing. This needs neither a quorum
+// nor a node, so a witness can do it. Roundtable never registers the producer again.
 type LastResort struct {
-	// send unregprod after this many rounds in a row without a block of ours; 0: off
+	// send unregprod after this many rounds in a row without a block from your producer; 0: off
 	MissedRounds int `toml:"missed_rounds" change:"manager"`
-	// URLs of chain APIs outside the cluster that you trust; name several
+	// URLs of trusted chain APIs outside the cluster; list several
 	APIs []string `toml:"apis" change:"manager"`
-	// the chain's id; an API of another chain is ignored
+	// the chain's ID; an API that serves another chain is ignored
 	ChainID string `toml:"chain_id" change:"manager"`
 	// PRODUCER@PERMISSION; the permission must be linked to eosio::unregprod and nothing else
 	Permission string `toml:"permission" change:"manager"`

@@ -13,18 +13,23 @@ import (
 	"roundtable/textfile"
 )
 
-// Notify reports failovers and alerts. One configured member sends, and the next takes over if it cannot, so configure all members alike.
+// Notify reports failovers and alerts. Only one of the members that have this section sends the messages, and another
+// takes over if it cannot, so configure all members alike.
 type Notify struct {
-	OnEvent     string   `toml:"on_event" change:"live"`     // executable run per message, with JSON on stdin and the main fields in the environment
-	HookTimeout Duration `toml:"hook_timeout" change:"live"` // kill and fail on_event after this long
+	// executable run for each message, with JSON on stdin and the main fields in the environment
+	OnEvent string `toml:"on_event" change:"live"`
+	// kill on_event after this long, which counts as a failure
+	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	WebhookFile string   `toml:"webhook_file" change:"live"` // file with the URL to post messages to, mode 0600
 	Format      string   `toml:"format" change:"live"`       // webhook format: json, slack, discord, telegram, ntfy
 	Severity    string   `toml:"severity" change:"live"`     // minimum severity: critical, warning, info
-	History     []string `toml:"history" change:"live"`      // history kinds to send too, such as `lease.transferred`, or prefixes, such as `operation`
+	// kinds of history events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
+	History []string `toml:"history" change:"live"`
 
 	// file with the URL of an outside monitor, which is called while the cluster produces; mode 0600
-	HeartbeatFile     string   `toml:"heartbeat_file" change:"live"`
-	HeartbeatInterval Duration `toml:"heartbeat_interval" change:"live"` // time between two such calls, for the whole cluster; 5s to 1h
+	HeartbeatFile string `toml:"heartbeat_file" change:"live"`
+	// time between calls of the heartbeat URL, for the whole cluster; 5s to 1h
+	HeartbeatInterval Duration `toml:"heartbeat_interval" change:"live"`
 }
 
 // Values of notify.format.

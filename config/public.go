@@ -10,27 +10,31 @@ import (
 	"roundtable/publicapi"
 )
 
-// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It is plain HTTP and uses that node only while it is
-// synced.
+// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It serves plain HTTP, and uses
+// the local node only while that node is in sync.
 type PublicAPI struct {
 	Listen string `toml:"listen" change:"manager"` // listen host:port, such as `0.0.0.0:9999`; empty: off
 	// paths allowed besides the standard /v1/chain/ ones, such as `/v1/trace_api/get_block`
 	Paths []string `toml:"paths" change:"live"`
-	// other members' public API host:port by ID, used while this node is not synced; default: their hosts, with listen's port
+	// host:port of the other members' public APIs, by member ID; they get the requests while this node is not in sync;
+	// default: their hosts, with the port of `listen`
 	Members     map[string]string `toml:"members" change:"live"`
 	AllowOrigin string            `toml:"allow_origin" change:"live"` // allowed CORS origin, such as `https://wallet.example.org`; `*`: all, empty: no CORS headers at all
 	// request headers that pages of that origin may send, such as `*`; empty: only those that browsers always allow
 	AllowHeaders     string `toml:"allow_headers" change:"live"`
 	AllowCredentials bool   `toml:"allow_credentials" change:"live"` // whether those pages may send cookies
-	// how long browsers may cache a CORS preflight; 0s: their default
+	// how long browsers may cache a CORS preflight; 0s: the browser's default
 	MaxAge Duration `toml:"max_age" change:"live"`
 	// largest request body; nodeos' max-body-size must allow it, too
 	MaxBody Size `toml:"max_body" change:"live"`
 
-	MaxConnections int      `toml:"max_connections" change:"live"` // maximum busy connections; further requests get 503
-	MaxRequests    int      `toml:"max_requests" change:"manager"` // maximum concurrent nodeos requests; others wait
-	Timeout        Duration `toml:"timeout" change:"live"`         // time limit for nodeos to answer and the client to read it; at most 1m
-	Cache          Size     `toml:"cache" change:"live"`           // response cache size; keeps get_info for 100 ms, irreversible blocks for 10 minutes; 0: off
+	MaxConnections int `toml:"max_connections" change:"live"` // maximum busy connections; further requests get 503
+	// maximum number of concurrent requests to nodeos; further requests wait
+	MaxRequests int `toml:"max_requests" change:"manager"`
+	// time limit for nodeos to answer and for the client to read the answer; at most 1m
+	Timeout Duration `toml:"timeout" change:"live"`
+	// size of the response cache, which keeps get_info for 100 ms and irreversible blocks for 10 minutes; 0: off
+	Cache Size `toml:"cache" change:"live"`
 }
 
 var defaultPublicAPI = PublicAPI{

@@ -15,7 +15,7 @@ import (
 type Reader struct {
 	// where block files go: a URL like that of a backup repository; default: reader/store in the home
 	Store string `toml:"store" change:"manager"`
-	// the store's [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
+	// file with the store's [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
 	EnvFile string `toml:"env_file" change:"live"`
 	// gRPC listen host:port; default: manager.api's host, port 10015
 	Listen string `toml:"listen" change:"manager"`
@@ -23,20 +23,22 @@ type Reader struct {
 	TLS bool `toml:"tls" change:"manager"`
 	// certificate for gRPC clients, such as one from a public CA; default: this member's
 	Cert string `toml:"cert" change:"manager"`
-	Key  string `toml:"key" change:"manager"` // its private key, mode 0600
+	Key  string `toml:"key" change:"manager"` // the certificate's private key, mode 0600
 	// require a cluster token of any role, or a member's certificate; false: anybody may read
 	Auth bool `toml:"auth" change:"live"`
 	// the chain's name in EndpointInfo, such as `eos`; default: cluster.name
-	ChainName  string `toml:"chain_name" change:"live"`
-	StartBlock int    `toml:"start_block" change:"manager"` // first block to keep; 0: the first that the node applies
-	// last block to keep; once it is final and uploaded, the node is stopped; 0: none
+	ChainName string `toml:"chain_name" change:"live"`
+	// first block to keep; 0: the first block that the node applies
+	StartBlock int `toml:"start_block" change:"manager"`
+	// last block to keep; once it is final and uploaded, the node is stopped; 0: never stop
 	StopBlock int `toml:"stop_block" change:"live"`
 	// also upload each block as a one-block file, for an outside merger
 	OneBlocks bool `toml:"one_blocks" change:"live"`
-	// stop the node while unread deep-mind lines, or files that wait for the store, take more than this
+	// keep the node stopped while its unread deep-mind output, or the files waiting for upload, exceed this size
 	MaxBacklog Size `toml:"max_backlog" change:"live"`
 	MaxStreams int  `toml:"max_streams" change:"live"` // maximum concurrent gRPC streams
-	// most blocks to replay for a gap that nothing else has filled; no new block is served meanwhile; 0: none
+	// maximum number of blocks to replay for a gap that nothing else has filled; no new blocks are served during a
+	// replay; 0: never replay
 	MaxReplay int `toml:"max_replay" change:"live"`
 }
 

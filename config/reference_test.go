@@ -27,11 +27,14 @@ const referenceHead = `# Configuration: config.toml
 
 ` + "`roundtable init`" + ` creates the file in the home.
 
-- Environment variables override it: ` + "`ROUNDTABLE_SECTION_KEY`" + `, with lists like ` + "`a:9060,b:9060`" + `.
+- Environment variables named ` + "`ROUNDTABLE_SECTION_KEY`" + ` override the file.
+  Write a list as ` + "`a:9060,b:9060`" + `.
 - Unknown keys are errors. All errors are reported together, each with a hint.
 - Paths are relative to the home. Durations are written ` + "`300ms`, `2m`, `1h30m`" + `, and sizes ` + "`20MiB`, `500GB`" + `.
-- A changed file is validated as a whole. The *change* column says when a key takes effect: ` + "`live`" + `, immediately; ` + "`node`" + `, at the node's
-  next start, which is [rolled out](../operate.md#change-nodeos-configuration); ` + "`manager`" + `, after ` + "`systemctl restart roundtable`" + `.
+- A changed file is validated as a whole. The *change* column says when a change takes effect:
+  - ` + "`live`" + `: immediately.
+  - ` + "`node`" + `: when the node next starts. A [rollout](../operate.md#change-nodeos-configuration) restarts it.
+  - ` + "`manager`" + `: after ` + "`systemctl restart roundtable`" + `.
 - Secrets go in separate files.
 `
 
@@ -70,7 +73,7 @@ func referenceText(t *testing.T) string {
 			section, tables = in, ""
 			heading, about := "## ["+in+"]", said[owner.Name()]
 			if in == "" {
-				heading, about = "## Top level", "Before the first section."
+				heading, about = "## Top level", "These keys come before the first section."
 			}
 			fmt.Fprintf(&b, "\n%s\n\n%s\n\n| key | value | default | change | meaning |\n|---|---|---|---|---|\n", heading, about)
 		}
@@ -106,7 +109,9 @@ Credentials come from the manager's environment, the cloud provider's files, or 
 func tableText(t *testing.T, f field, of reflect.Type, said map[string]string) string {
 	t.Helper()
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n### [%s.NAME]\n\n%s Changes are `%s`. The only environment override is `%s`: all entries, as TOML.\n\n| key | value | default | meaning |\n|---|---|---|---|\n",
+	fmt.Fprintf(&b, "\n### [%s.NAME]\n\n%s Changes are `%s`. "+
+		"The environment cannot override a single key: `%s` sets all entries, as TOML.\n\n"+
+		"| key | value | default | meaning |\n|---|---|---|---|\n",
 		f.key, said[of.Name()], f.class, env(f.key))
 	for _, in := range f.inside("") {
 		meaning, byDefault := meanings(t, said, of, in)
