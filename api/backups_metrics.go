@@ -14,13 +14,14 @@ var (
 		"Backups in the catalog. Damaged ones cannot be restored: replace them and check the storage.",
 		"repository", "kind", "state")
 	metricBackupLast = backupMetrics.gauge("backup_last_success_timestamp_seconds",
-		"Unix time the newest valid backup finished; 0 if planned but none exists. "+
-			"If too old, check roundtable backup list and roundtable operations.", "repository", "kind")
+		"Unix time at which the newest valid backup finished; 0 if backups are planned but none exists. If it is "+
+			"too old, check roundtable backup list and roundtable operations.", "repository", "kind")
 	metricBackupVerified = backupMetrics.gauge("backup_last_verified_timestamp_seconds",
 		"Unix time a valid backup last passed verification; 0 if never. Schedule one with roundtable plan add.",
 		"repository", "kind")
 	metricBackupBytes = backupMetrics.gauge("backup_bytes",
-		"Newest valid backup: size (apparent), data (without sparse holes), stored (added to the repository).",
+		"Bytes of the newest valid backup: size (apparent file size), data (without sparse holes) and stored "+
+			"(added to the repository).",
 		"repository", "kind", "what")
 	metricBackupStored = backupMetrics.gauge("backup_stored_bytes",
 		"Total bytes that valid backups added to the repository.", "repository", "kind")

@@ -134,7 +134,7 @@ func (c *collector) raft(v *status.Snapshot, out metricWriter) {
 
 var (
 	metricFailoverOff = coreMetrics.gauge("failover_off",
-		"1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded.")
+		"1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded from failover.")
 	metricConfigOK = coreMetrics.gauge("member_config_ok",
 		"0 while a member's configuration is invalid; absent if unknown. Run roundtable config check on its host.", "id")
 )

@@ -9,8 +9,8 @@ import (
 
 var (
 	metricFinalizer = coreMetrics.gauge("member_finalizer",
-		"1 for the state of a member's finalizer key: active, standby or none; absent if unknown. "+
-			"Stopping the active one's host costs your vote until another key is activated.", "id", "state")
+		"1 for the state of a member's finalizer key: active, standby or none; absent if unknown. If the member "+
+			"with the active key stops, your finalizer does not vote until another key is activated.", "id", "state")
 	metricVoteAge = coreMetrics.gauge("finalizer_vote_age_seconds",
 		"Age of the newest block that your active finalizer key voted for; absent if there is no such key or no vote was seen. "+
 			"A few seconds are normal; above 30, run roundtable status.")

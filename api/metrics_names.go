@@ -9,59 +9,65 @@ var (
 )
 
 var (
-	metricBuild  = coreMetrics.gauge("build_info", "Roundtable version; always 1. A lasting mix means an unfinished upgrade.", "version")
+	metricBuild = coreMetrics.gauge("build_info",
+		"Roundtable version; always 1. If the versions of the members differ for long, an upgrade is unfinished.",
+		"version")
 	metricMember = coreMetrics.gauge("member_info", "Member and cluster identity; always 1.", "id", "cluster")
 	metricAlerts = coreMetrics.gauge("alerts", "Current alerts; see roundtable status.", "code", "severity")
 
 	metricEpoch = coreMetrics.gauge("lease_epoch",
-		"Lease epoch; each grant or handoff adds one. A lagging member is cut off or its disk has stalled.")
+		"Lease epoch; each grant or handoff adds one. A member that reports a lower epoch than the others is cut "+
+			"off, or its disk has stalled.")
 	metricHeld = coreMetrics.gauge("lease_held",
-		"1 if any member may sign the current slot, or its extension is only just late. "+
-			"If 0 everywhere, production has stopped: run roundtable status.")
-	metricHolder    = coreMetrics.gauge("lease_holder", "1 for the holder of an open lease.", "id")
+		"1 if a member may sign the current slot, or if the extension of its lease is only slightly late. If 0 on "+
+			"all members, production has stopped: run roundtable status.")
+	metricHolder    = coreMetrics.gauge("lease_holder", "1 for the holder, unless it has released the lease.", "id")
 	metricSlotsLeft = coreMetrics.gauge("lease_slots_left",
 		"Leased slots after the current one; 0 or 1 is normal. If negative, check the leader and holder.")
 	metricReserve = coreMetrics.gauge("lease_reserve_seconds",
-		"How early the holder extends, or the length of a fixed lease; absent if unknown. "+
-			"Each 0.5 s adds a slot to the cost of a failover: roundtable lease has the cause.")
+		"How early the holder extends its lease, or the length of a fixed lease; absent if unknown. Each 0.5 s "+
+			"adds a slot to the cost of a failover. To see why it has grown, run roundtable lease.")
 	metricFixed = coreMetrics.gauge("lease_fixed",
 		"1 if the lease always reaches lease.slots ahead: fixed_lease is on, or a member runs an older version.")
 	metricExtensions = coreMetrics.counter("lease_extensions_total",
-		"Lease extensions this member committed; one or two per second while holder.")
+		"Lease extensions that this member committed; one or two per second while it is the holder.")
 	metricUnextended = coreMetrics.counter("lease_extension_failures_total",
-		"This member's extensions not committed within a slot. "+
-			"If rising steadily, check raft_apply_seconds, the leader's disk and the network.")
+		"This member's lease extensions that were not committed within a slot. If this rises steadily, check "+
+			"raft_apply_seconds, the leader's disk and the network.")
 	metricExtend = coreMetrics.histogram("lease_extend_seconds",
-		"Time from proposing an extension to applying it. "+
-			"The reserve grows with it. Near 0.5 s, check the leader's disk and the network.")
+		"Time from proposing a lease extension to applying it. The reserve grows with this time. If it nears 0.5 "+
+			"s, check the leader's disk and the network.")
 	metricLeaseRefuse = coreMetrics.counter("lease_refused_total",
 		"This member's proposals refused by a lease rule. "+
 			"A few are normal when the holder changes; report a steady rate as a bug.", "rule")
 	metricChanges = coreMetrics.counter("lease_changes_total",
-		"Lease changes: grant, transfer, release. A grant that replaces a lost holder also counts as failover.", "kind")
+		"Lease changes by kind: grant, transfer or release. A grant that replaces a lost holder is also counted "+
+			"under the kind failover.", "kind")
 	metricAlarms = coreMetrics.counter("alarms_total", "Alarms recorded; see roundtable history.")
 
 	metricGateOpen   = coreMetrics.gauge("gate_open", "1 if the gate may sign (holder only).")
 	metricGateSealed = coreMetrics.gauge("gate_sealed",
-		"1 if a foreign block or clock jump closed the gate until the manager restarts. "+
-			"Check roundtable status before restarting.")
+		"1 if a block signed outside the cluster, or a clock jump, has closed the gate until the manager "+
+			"restarts. Check roundtable status before you restart it.")
 	metricSignatures = coreMetrics.counter("gate_signatures_total", "Signatures issued.")
 	metricRefused    = coreMetrics.counter("gate_refused_total",
 		"Signing requests refused. "+
 			"no_lease and closed are normal when the holder changes; for signer_error, check the signer; for others, see docs/reference/errors.md.", "reason")
 	metricSignSeconds = coreMetrics.histogram("gate_sign_seconds",
-		"Signing latency, without waits for the lease. At 0.4 s the holder gives up the lease; above 0.1 s, check the signer.")
+		"Time to sign a block, without waits for the lease. Above 0.1 s, check the signer. The holder gives up "+
+			"the lease if a signature takes longer than signer.timeout or 0.4 s.")
 	metricWaitSeconds = coreMetrics.histogram("gate_wait_seconds",
 		"Time that signing requests waited for an extension of the lease. "+
 			"Short waits are normal with full blocks; above 0.5 s slots are at risk: check lease_extend_seconds.")
 	metricMismatches = coreMetrics.counter("gate_mismatches_total", "Blocks in the node's log that differ from what this gate signed.")
 
-	metricDue     = coreMetrics.counter("slots_due_total", "Your slots in finished windows.")
+	metricDue = coreMetrics.counter("slots_due_total",
+		"Slots that your producers were due to sign, in windows that have ended.")
 	metricSigned  = coreMetrics.counter("slots_signed_total", "Your slots with a block on the chain.")
 	metricMissed  = coreMetrics.counter("slots_missed_total", "Your slots without a block on the chain; see roundtable history.")
 	metricDoubled = coreMetrics.counter("slots_doubled_total",
-		"Your producers' blocks that this cluster did not sign, or signed differently. "+
-			"Above 0, another signer has the key: stop it immediately.")
+		"Your producers' blocks that this cluster did not sign, or signed differently. Above 0, a node outside "+
+			"the cluster is signing with your key: stop that node immediately.")
 
 	metricLeader      = coreMetrics.gauge("raft_leader", "1 on the leader.")
 	metricKnowsLeader = coreMetrics.gauge("raft_leader_known",
@@ -74,16 +80,19 @@ var (
 		"Last applied log index. If far behind the commit index, the disk or CPU is too slow.")
 	metricContact = coreMetrics.gauge("raft_last_contact_seconds", "Time since leader contact; 0 on the leader.")
 	metricStall   = coreMetrics.gauge("raft_disk_stall",
-		"1 if the home directory's disk is unresponsive. The member gives up its roles automatically.")
-	metricElections  = coreMetrics.counter("raft_elections_total", "Elections this member won. One after a change of the holder is normal.")
+		"1 if the home directory's disk is unresponsive. The member then automatically stops being the holder or leader.")
+	metricElections = coreMetrics.counter("raft_elections_total",
+		"Elections that this member won. An election after the holder changes is normal.")
 	metricCanary     = coreMetrics.counter("raft_canary_errors_total", "Failed test writes: the disk is full or broken.")
 	metricProposals  = coreMetrics.counter("raft_proposals_total", "Commands proposed by this member.")
 	metricForwarded  = coreMetrics.counter("raft_forwarded_total", "Commands forwarded to the leader.")
 	metricHandshakes = coreMetrics.counter("raft_handshakes_refused_total",
-		"TLS handshakes refused on the raft port: a non-member or an expired certificate.", "reason")
+		"TLS handshakes refused on the raft port, because the peer is not a member or its certificate has "+
+			"expired.", "reason")
 	metricRaftRefused = coreMetrics.counter("raft_refused_total", "This member's commands refused by cluster rules.")
 	metricApply       = coreMetrics.histogram("raft_apply_seconds",
-		"Time from append to apply on the leader: two disks and a round trip. Above 0.1 s, check the disks.")
+		"Time that the leader takes from appending an entry to applying it: two disk writes and a network round "+
+			"trip. Above 0.1 s, check the disks.")
 
 	metricOperations = coreMetrics.counter("operations_total", "Finished operations; see roundtable operations.", "kind", "outcome")
 	metricOpSeconds  = coreMetrics.add("summary", metricPrefix+"operation_seconds", "Duration of finished operations.", "kind")
@@ -96,43 +105,49 @@ var (
 	metricUp     = coreMetrics.gauge("member_up", "1 if alive in gossip.", "id")
 	metricFit    = coreMetrics.gauge("member_fit", "1 if fit to hold the lease; otherwise see roundtable status.", "id")
 	metricOffset = coreMetrics.gauge("clock_offset_seconds",
-		"Self-reported offset from the median clock. "+
-			"Beyond 0.5 s, the member cannot be holder or leader: fix its time synchronization.", "id")
+		"Offset of a member's clock from the members' median, as that member reports it. Beyond 0.5 s, the member "+
+			"cannot be holder or leader: fix its time synchronization.", "id")
 	metricMaintenance = coreMetrics.gauge("maintenance", "1 during cluster maintenance: no failover, even if the holder dies.")
-	metricMaintained  = coreMetrics.gauge("member_maintenance", "1 if in maintenance: never chosen automatically.", "id")
+	metricMaintained  = coreMetrics.gauge("member_maintenance",
+		"1 if a member is in maintenance, so that it never becomes the holder automatically.", "id")
 
 	metricNodeInfo = coreMetrics.gauge("member_node_info",
-		"Version reported by nodeos; always 1. A lasting mix means an unfinished upgrade.", "id", "version")
+		"Version reported by nodeos; always 1. If the versions differ for long, an upgrade is unfinished.", "id", "version")
 	metricConfigWaits = coreMetrics.gauge("member_config_waits",
 		"1 if a new config.ini awaits a node restart; run roundtable rollout.", "id")
 
 	metricNodeUp    = coreMetrics.gauge("node_up", "1 if the node is running and responding.")
 	metricNodeState = coreMetrics.gauge("node_state",
-		"1 for the current state. A failed node exited too often and stays down; see the manager's log.", "state")
+		"1 for the node's current state. The state failed means that the node crashed too often and stays down; "+
+			"see the manager's log.", "state")
 	metricNodeHead = coreMetrics.gauge("node_head", "Head block number.")
 	metricNodeLIB  = coreMetrics.gauge("node_lib", "Last irreversible block number.")
 	metricNodeLag  = coreMetrics.gauge("node_lag",
-		"Slots behind the best live member's head. Above 2, the node is unfit: check its peers and disk.")
+		"Slots by which the node's head is behind the best head of a live member. Above 2, the node is unfit: "+
+			"check its peers and disk.")
 	metricNodePeers    = coreMetrics.gauge("node_peers", "Connected p2p peers.")
 	metricNodePaused   = coreMetrics.gauge("node_paused", "1 if production is paused, as on every standby.")
 	metricNodeStarts   = coreMetrics.counter("node_starts_total", "Node starts.")
 	metricNodeRestarts = coreMetrics.counter("node_restarts_total", "Restarts after an unexpected exit; see the manager's log.")
 	metricNodeDisk     = coreMetrics.gauge("node_disk_bytes",
-		"Size of each data disk, and space left before nodeos stops.", "dir", "metric")
-	metricLogLines   = coreMetrics.counter("node_log_lines_total", "Node log lines by level (none if missing).", "level")
+		"For each data directory, the size of its disk (size) and the space left before nodeos stops (left).",
+		"dir", "metric")
+	metricLogLines = coreMetrics.counter("node_log_lines_total",
+		"Node log lines by level; lines without a level have the level none.", "level")
 	metricLogUnknown = coreMetrics.counter("node_log_unknown_total",
-		"Unrecognized node log lines. "+
-			"Many after a nodeos upgrade mean the format changed and log-derived data may be missing.")
+		"Node log lines that the manager did not recognize. If there are many after a nodeos upgrade, the log "+
+			"format has changed, and data that comes from the log may be missing.")
 	metricLogDropped = coreMetrics.counter("node_log_dropped_total", "Node log lines dropped because the manager's log was too slow.")
 
 	// These keep the names that node-manager gave them.
 	metricHeadNumber = coreMetrics.add("gauge", "head_block_number", "Head block number.")
 	metricHeadDrift  = coreMetrics.add("gauge", "head_block_time_drift", "Age of the head block in seconds.")
 	metricReady      = coreMetrics.add("gauge", "ready", "1 if /health/ready passes: member joined, leader known, node running.")
-	metricOldPeers   = coreMetrics.add("gauge", "nodeos_connected_peers_total", "Connected p2p peers. A gauge, named for compatibility.")
-	metricDBSize     = coreMetrics.add("gauge", "nodeos_db_size_info_bytes",
-		"State database: size, used, free, reclaimable. "+
-			"Raise chain-state-db-size-mb before free runs out and nodeos stops.", "metric")
+	metricOldPeers   = coreMetrics.add("gauge", "nodeos_connected_peers_total",
+		"Connected p2p peers. This is a gauge despite its name, which is kept for compatibility.")
+	metricDBSize = coreMetrics.add("gauge", "nodeos_db_size_info_bytes",
+		"Bytes of nodeos' state database: size, used, free and reclaimable. nodeos stops when no space is free, "+
+			"so raise chain-state-db-size-mb before then.", "metric")
 	metricProducing = coreMetrics.add("gauge", "nodeos_is_block_producer", "1 if the node is running and not paused.")
 
 	metricOldBackups = coreMetrics.add("gauge", "successful_backups", "Cluster backups completed since this manager started.")
@@ -141,14 +156,14 @@ var (
 	metricAPISeconds = requestMetrics.histogram("api_request_seconds",
 		"Request latency, including waits for operations, excluding event streams.", "route")
 	metricAPIRefused = coreMetrics.counter("api_refused_total",
-		"Requests refused before processing. "+
-			"no_token, bad_token: wrong credentials or an intruder; rate: rate limited.", "reason")
+		"Requests refused before processing. The reasons no_token and bad_token mean wrong credentials or an "+
+			"intruder; rate means that a client exceeded the rate limit.", "reason")
 	metricStreams  = requestMetrics.gauge("api_event_streams", "Open event streams.")
 	metricNotified = coreMetrics.counter("notifications_total",
-		"Notifications (docs/monitoring.md): sent, failed (attempts), dropped (undelivered events). "+
-			"If failed rises, run roundtable notify test.", "outcome")
+		"Notifications by outcome: sent, failed (counts attempts) or dropped (counts events that were never "+
+			"delivered). If failed rises, run roundtable notify test. See docs/monitoring.md.", "outcome")
 
 	metricCertificate = coreMetrics.gauge("certificate_expiry_seconds",
-		"Time until expiry. "+
-			"Members renew their own with a third left; under two weeks, no member with the CA key is reachable.", "certificate")
+		"Time until the certificate expires. A member renews its certificate when a third of the lifetime is "+
+			"left, so under two weeks means that it cannot reach a member with the CA key.", "certificate")
 )

@@ -16,8 +16,8 @@ var (
 		"1 if this node serves the public API (synced, not stopping). If it stays 0, see GET /v1/health on the public port.")
 	metricPublicConnections = coreMetrics.gauge("public_api_connections", "Open public API connections.")
 	metricPublicRequests    = coreMetrics.counter("public_api_requests_total",
-		"Public requests by responder (node, member) or failure reason. "+
-			"connections: closed or refused for exceeding public_api.max_connections.", "outcome")
+		"Public requests by who answered (node, or another member) or by why they failed. The outcome connections "+
+			"means closed or refused for exceeding public_api.max_connections.", "outcome")
 	metricPublicSeconds = coreMetrics.histogram("public_api_request_seconds", "Latency of public requests passed to a node.")
 )
 

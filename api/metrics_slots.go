@@ -11,9 +11,9 @@ import (
 
 var (
 	metricRecovered = coreMetrics.counter("slots_recovered_total",
-		"Slots in slots_missed_total whose block turned up when the window was counted again.")
+		"Slots that were counted in slots_missed_total, but whose block was found when the window was counted again.")
 	metricUncounted = coreMetrics.gauge("slots_uncounted_seconds",
-		"How long your slots have not been counted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
+		"How long your slots have gone uncounted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
 )
 
 // settledAfter is the age at which a provisional count is treated as final, because finality may have stalled or a

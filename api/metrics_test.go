@@ -279,8 +279,10 @@ func referenceText() string {
 Every manager serves these at ` + "`GET /metrics` (role `read`), plus the usual `go_*` and `process_*`" + `. Names, types and labels are stable;
 deploy/prometheus/alerts.yml and deploy/grafana use them. Counters reset when the manager starts, except those marked cluster-wide.
 
-Each member reports its view of the lease, slots and members. Take the maximum, because an isolated member lags. For local metrics
-(gate, node, raft, API), ` + "`roundtable_member_info` maps Prometheus's `instance`" + ` label to a member. Witnesses have no gate or node, readers no gate.
+Each member reports its own view of the lease, the slots and the members. In queries, take the maximum over all members,
+because an isolated member lags behind. The metrics of the gate, node, raft and API describe only the reporting member;
+` + "`roundtable_member_info` maps Prometheus's `instance`" + ` label to that member's ID.
+A witness has no gate or node metrics, and a reader has no gate metrics.
 
 | name | type | labels | meaning |
 |---|---|---|---|

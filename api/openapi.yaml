@@ -10,21 +10,25 @@ info:
     manager's home directory is an admin, as is every client of a sandbox (loopback only). The history records each change's `actor`: `token:NAME`,
     `member:ID`, `local:UID` or `sandbox`.
 
-    **Roles.** Each request has a minimum role (`x-role`), in ascending order `none`, `read`, `operate` or `admin`. `member` requires another member's
-    certificate; `host` requires `api.sock`. A `worker` token can only claim work and report on it, which otherwise only `admin` can.
+    **Roles.** Each request has a minimum role (`x-role`), in ascending order `none`, `read`, `operate` or `admin`. The
+    role `member` requires another member's certificate, and `host` requires `api.sock`. A `worker` token can only claim
+    work and report on it. The only other role that may do so is `admin`.
 
-    **Changes** return 200 and their log `index` once applied on the responding member. Longer ones are operations: they return 202 with an ID and
-    `Location`, unless you use `?wait=30s`. `PATCH` leaves omitted fields unchanged. Repeating a change with the same `Idempotency-Key` and content
-    only returns the first result, on any member (`/cluster/leader/transfer`: on the same member). The cluster remembers the last 256 keys.
+    **Changes** return 200 and their raft log `index` once the responding member has applied them. Changes that take
+    longer are operations: they return 202 with an ID and a `Location` header, unless you wait for the result with
+    `?wait=30s`. `PATCH` leaves omitted fields unchanged. If you repeat a change with the same `Idempotency-Key` and
+    content, nothing is done again and you get the first result. This works on any member, except that
+    `/cluster/leader/transfer` must be repeated on the same member. The cluster remembers the last 256 keys.
 
     **Errors** are `{"error":{"code","message","hint"}}`:
 
     - 400: bad input, including unknown fields and parameters
-    - 401, 403: access denied; names the caller and what is required
+    - 401, 403: access denied; the message names the caller and what is required
     - 404, 408, 413, 415: not found, too slow, too large, not JSON
     - 409: refused by the cluster rule in `code`
-    - 429, with `Retry-After`: over 10,000 requests, 20 changes, 100 claims and reports, or 10 denials (401, 403) per second, per token or anonymous address
-    - 503: no leader (lists the members tried), or this manager is unavailable
+    - 429, with `Retry-After`: a rate limit was exceeded. Each token, or address without a token, is allowed 10,000
+      requests, 20 changes, 100 claims and reports, and 10 denials (401, 403) per second
+    - 503: there is no leader (the error lists the members that were tried), or this manager is unavailable
 
     **Times** are RFC 3339 in UTC with milliseconds, or `""` if unset. **Slots** count half seconds since 2000-01-01; `..._at` fields give their
     times. Ignore unknown response fields: more may be added.
@@ -62,7 +66,7 @@ paths:
       parameters:
         - name: all
           in: query
-          description: "`true` queries every member; any that takes over a second has an `error`."
+          description: "`true` queries every member. A member that takes more than a second to answer has an `error`."
           schema: {type: string, enum: ["true", "false"]}
       responses:
         "200":
@@ -106,13 +110,14 @@ paths:
       x-peers: true
       summary: Get a page of a member's log
       description: |
-        Any member passes the request on. It responds with 503 `member.unreachable` if that member does not answer, and with 501 if it is too old.
+        You can ask any member, which forwards the request. The response is 503 `member.unreachable` if the named member
+        does not answer, and 501 if its version of Roundtable is too old.
       parameters:
         - {name: after, in: query, description: "The `next` of the previous page", schema: {type: integer, format: int64, minimum: 0}}
         - {name: last, in: query, description: Start this many lines before the end, schema: {type: integer, minimum: 0}}
-        - {name: since, in: query, description: "The oldest time, in RFC 3339", schema: {type: string}}
-        - {name: level, in: query, description: The lowest level, schema: {type: string, enum: [debug, info, warn, error]}}
-        - {name: source, in: query, description: Only the lines of this program, schema: {type: string, enum: [manager, nodeos]}}
+        - {name: since, in: query, description: "Return only lines from this time on, in RFC 3339", schema: {type: string}}
+        - {name: level, in: query, description: Lowest log level to return, schema: {type: string, enum: [debug, info, warn, error]}}
+        - {name: source, in: query, description: Return only the lines of this program, schema: {type: string, enum: [manager, nodeos]}}
         - {name: wait, in: query, description: "How long to wait for a new line, such as `20s`", schema: {type: string}}
       responses:
         "200": {description: The page, content: {application/json: {schema: {$ref: "#/components/schemas/LogPage"}}}}
@@ -161,8 +166,8 @@ paths:
       x-role: admin
       summary: Remove a member
       description: |
-        It loses its vote; its certificate and ID are refused until it is invited again. Stop its manager and node first: the holder cannot be
-        removed. Idempotent.
+        The member loses its vote, and its certificate and ID are refused until it is invited again. Stop its manager
+        and node first: the holder cannot be removed. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: Removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
@@ -203,8 +208,8 @@ paths:
       x-role: admin
       summary: Finalize an upgrade of Roundtable
       description: |
-        Afterwards the former version cannot read the log. Returns 409 `cluster.entry_version` unless every member is alive and runs the new
-        version. Idempotent.
+        Afterward, the previous version cannot read the raft log. Returns 409 `cluster.entry_version` unless every
+        member is alive and runs the new version. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: The upgrade is finalized, content: {application/json: {schema: {$ref: "#/components/schemas/Finalized"}}}}
@@ -217,9 +222,10 @@ paths:
       x-role: operate
       summary: Take over production from an external node
       description: |
-        No lease is granted while an external node signs for the account. This request confirms that it has stopped and immediately grants a lease
-        starting after its last block. If it is still running, both sign the same slots. Returns 409 `lease.takeover` if its blocks keep arriving, the
-        lease is held, or no member is fit.
+        No lease is granted while an external node signs for the account. With this request you confirm that the
+        external node has stopped, and the cluster immediately grants a lease that starts after that node's last block.
+        If the external node is still running, it and the cluster sign the same slots. Returns 409 `lease.takeover` if
+        external blocks keep arriving, a member already holds the lease, or no member is fit.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TakeoverRequest"}}}}
       responses:
@@ -274,9 +280,10 @@ paths:
       x-role: operate
       summary: "Restart one node, or all in turn"
       description: |
-        A rolling restart loses no slots and stops at the first failure, reporting why. Standbys go first; each must be healthy (running, head within
-        2 slots of the best, peers, 5 blocks about 500 ms apart) before the next. The holder goes last, after a handoff to a restarted node. A holder
-        restarted alone also hands off first. Managers keep running.
+        A rolling restart loses no slots and stops at the first failure, reporting why. Standbys go first, and each node
+        must be healthy before the next one is stopped. Healthy means that the node is running, has peers, is within 2
+        slots of the best head, and has received 5 blocks about 500 ms apart. The holder goes last, after a handoff to a
+        restarted node. If only the holder is restarted, it also hands off first. Managers keep running.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -297,9 +304,10 @@ paths:
       x-role: operate
       summary: Upgrade or downgrade nodeos
       description: |
-        Before any node stops, every member stages the version: it downloads and checksums it if missing, and checks the version it reports. A rolling
-        restart follows, immediately or at the given block, feature or row. A failed node is rolled back, ending the upgrade. With `hard_fork`, all
-        nodes stop at the block, switch together and resume production.
+        Before any node stops, every member stages the version: it downloads the version if necessary, verifies the
+        checksum, and checks which version the binary reports. A rolling restart follows, immediately or at the given
+        block, feature or row. A failed node is rolled back, ending the upgrade. With `hard_fork`, all nodes stop at the
+        block, switch together and resume production.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -342,8 +350,9 @@ paths:
       x-role: operate
       summary: Create a backup
       description: |
-        Runs on the named or best standby, never on the holder or a node whose window is near; 409 `backup.refused` explains why none is fit. Uploads
-        only what the repository lacks. The backup is `done` once fully read back; the operation has its ID.
+        Runs on the named or best standby, never on the holder or a node whose window is near; 409 `backup.refused`
+        explains why none is fit. Uploads only what the repository lacks. The backup is `done` once it has been read
+        back in full. The operation contains the backup's ID.
 
         A `snapshot` backup is a chain snapshot of the running node. A `data` backup covers the data directory except `finalizers/`. Append-only files
         are stored while the node runs. The rest is copied locally during a clean stop and stored once the node is healthy again.
@@ -390,7 +399,7 @@ paths:
       operationId: setBackup
       x-role: operate
       summary: Change a backup's retention
-      description: "Shortening it requires `admin`."
+      description: "Shortening the retention requires `admin`."
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BackupPatchRequest"}}}}
       responses:
@@ -404,7 +413,8 @@ paths:
       x-role: admin
       summary: Expire a backup
       description: |
-        It can no longer be restored; the next sweep removes it from the repository and catalog. Refused if pinned or in use. Idempotent.
+        The backup can no longer be restored, and the next sweep removes it from the repository and the catalog. Refused
+        if the backup is pinned or in use. Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: The updated backup, content: {application/json: {schema: {$ref: "#/components/schemas/BackupSet"}}}}
@@ -464,8 +474,8 @@ paths:
       x-role: operate
       summary: Delete failed and expired backups and unreferenced data from a repository
       description: |
-        Also runs automatically. Uncataloged backups, such as another cluster's, are kept unless `unknown` is set (requires `admin`). The next sweep
-        retries failed deletions.
+        Sweeps also run automatically. Backups that are not in the catalog, such as another cluster's, are kept unless
+        `unknown` is set (requires `admin`). The next sweep retries failed deletions.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -547,7 +557,7 @@ paths:
       x-role: none
       security: []
       summary: Check that this node is ready
-      description: "It must be running, near the best head, and neither stopping nor in maintenance. Ignores parameters."
+      description: "The node must be running, near the best head, and neither stopping nor in maintenance. Ignores parameters."
       responses:
         "200": {description: "`ready`", content: {text/plain: {schema: {type: string}}}}
         "503": {description: "`not ready: ` and the reason", content: {text/plain: {schema: {type: string}}}}
@@ -648,7 +658,7 @@ paths:
       operationId: safelyReloadNode
       x-role: operate
       summary: "Same as `/v1/reload`"
-      description: Both are safe.
+      description: Both requests are equally safe.
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -664,7 +674,7 @@ paths:
       operationId: pauseProduction
       x-role: operate
       summary: "Move production away from this member"
-      description: "The best standby takes over after your window. Production cannot return automatically until any member receives `/v1/safely_resume_production`."
+      description: "The best standby takes over after your window. Production does not return to this member automatically until one of the members receives `/v1/safely_resume_production`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -821,7 +831,7 @@ paths:
       operationId: removePlan
       x-role: operate
       summary: Remove a plan
-      description: Its running operations and backups remain.
+      description: The plan's running operations continue, and its backups are kept.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: Removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
@@ -836,7 +846,7 @@ paths:
       x-role: operate
       summary: Run a plan now
       description: |
-        Works even if disabled; the schedule is unchanged.
+        Works even if the plan is disabled. The schedule does not change.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -864,8 +874,9 @@ paths:
       x-role: admin
       summary: Add or replace a job
       description: |
-        The definition is the text of a job file. It cannot name a program (`job.program`), and a `key_file` must be a plain name in `jobs.d`.
-        Reusing an ID replaces a job that was added this way and keeps its record.
+        The definition is the text of a job file. It cannot name a program (`job.program`), and a `key_file` must be a
+        plain name in `jobs.d`. Reusing an ID replaces a job that was added through the API, and keeps its cursor and
+        results.
 
         The responding member checks an action's key, permission link and data against the chain (400 `job.check`). A witness, or a member whose
         node does not answer, cannot check them and refuses with 503 `job.unchecked`.
@@ -909,7 +920,7 @@ paths:
       x-role: admin
       summary: Remove a job and its record
       description: |
-        A job from a file is refused until no member has the file.
+        A job that comes from a file cannot be removed while any member still has the file.
       parameters:
         - {name: force, in: query, description: "`true` also forgets items and an unresolved transaction", schema: {type: string, enum: ["true", "false"]}}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -943,7 +954,7 @@ paths:
       tags: [jobs]
       operationId: redoJob
       x-role: operate
-      summary: Work through finished blocks again
+      summary: Reprocess blocks that a job has already finished
       description: |
         The blocks must be behind the job's cursor, which stays where it is.
       parameters:
@@ -976,8 +987,9 @@ paths:
       x-peers: true
       summary: Get a job's output
       description: |
-        Output stays on the member that ran the attempt, so the responding member asks the others, with its certificate. Each contributes its newest
-        attempt that matches. One that does not answer within 3 s has a `problem`.
+        Output stays on the member that ran the attempt, so the responding member asks the others, with its certificate.
+        Each member returns its newest matching attempt. The entry of a member that does not answer within 3 s has a
+        `problem`.
       parameters:
         - {name: member, in: query, description: Ask only this member, schema: {type: string}}
         - {name: firing, in: query, description: Number of the firing, schema: {type: integer, format: int64, minimum: 1}}
@@ -993,8 +1005,9 @@ paths:
       x-role: read
       summary: "Find the block at a time, or the time of a block"
       description: |
-        Searches the responding member's node. Give either `at` or `num`. 404 `block.too_early` is before the node's earliest block, and
-        `block.not_yet` after its head. A witness, or a member whose node does not answer, responds with 503 `block.unavailable`.
+        Searches the responding member's node. Give either `at` or `num`. The response is 404 `block.too_early` for a
+        block before the node's earliest one, and `block.not_yet` for a block after its head. A witness, or a member
+        whose node does not answer, responds with 503 `block.unavailable`.
       parameters:
         - {name: at, in: query, description: "RFC 3339, a time in UTC without a zone, or a date", schema: {type: string}}
         - {name: num, in: query, description: Number of a block, schema: {type: integer, format: int64, minimum: 1, maximum: 4294967295}}
@@ -1009,7 +1022,8 @@ paths:
       x-role: read
       summary: List the readers with their state
       description: |
-        The responding member asks each reader, and waits up to 3 seconds. One that does not answer has the state `unknown`, and the cause in `error`.
+        The responding member asks each reader, and waits up to 3 seconds. A reader that does not answer has the state
+        `unknown`, and the cause in `error`.
       responses:
         "200": {description: "The readers, sorted by member", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Reader"}}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1019,7 +1033,7 @@ paths:
       operationId: getReader
       x-role: read
       summary: Get the state of the responding member's reader
-      description: A member that is no reader responds with 404 `reader.none`.
+      description: A member that is not a reader responds with 404 `reader.none`.
       responses:
         "200": {description: The reader, content: {application/json: {schema: {$ref: "#/components/schemas/Reader"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -1040,11 +1054,12 @@ paths:
       x-role: worker
       summary: Claim work
       description: |
-        Work goes in turn to the workers that have the ability that a job needs. A worker has one attempt at a time: while it has one, it gets no
-        other. It must report within `silence_ms` of the claim and of each report, or it is replaced.
+        Workers that have the ability a job needs take turns getting its work. A worker gets only one attempt at a time.
+        It must report within `silence_ms` of its claim, and of each previous report, or it is replaced.
 
-        If the response is lost, a claim with the same `Idempotency-Key` returns the same work, on any member, until its first report. Without a
-        key, that work is handed out again after `silence_ms`. A member that is stopping ends the wait with 204.
+        If the response is lost, a claim with the same `Idempotency-Key` returns the same work, on any member, until the
+        worker's first report on that work. Without a key, that work is handed out again after `silence_ms`. A member
+        that is stopping ends the wait with 204.
       parameters:
         - {name: wait, in: query, description: "Time to wait for work, such as 20s (Go duration, maximum 1h)", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -1061,8 +1076,9 @@ paths:
       x-role: worker
       summary: Report on an attempt
       description: |
-        Send it to any member, with the token that claimed the work (else 409 `job.worker`). Repeating the last report is safe, also one that ended
-        the attempt, so no `Idempotency-Key` is needed. A member commits one report a second that does not end its attempt, and delays faster ones.
+        Send the report to any member, with the token that claimed the work (otherwise 409 `job.worker`). It is safe to
+        repeat the last report, even if it ended the attempt, so no `Idempotency-Key` is needed. Reports that do not end
+        their attempt are limited to one per second: the member delays faster ones.
 
         - 409 `job.attempt`: the attempt has ended or was replaced; stop the work
         - 409 `job.gap`: `final` came before the cursor reached `to`; the attempt has failed
@@ -1099,7 +1115,8 @@ paths:
       summary: Transfer raft leadership
       description: |
         Production does not move. Returns once the new leader commits an entry. Naming the current leader does nothing.
-        Unless the lease is fixed, the holder passes the leadership on after a second; `note` then says so.
+        If the new leader is the holder, it passes the leadership on after a second, unless the lease is fixed. `note`
+        in the response then says so.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TransferRequest"}}}}
       responses:
@@ -1134,8 +1151,8 @@ paths:
       x-role: operate
       summary: Cancel an operation
       description: |
-        A handoff can be canceled until it stops anything (then 409 `operation.late`). A rolling operation ends immediately if no node is stopped,
-        otherwise after the current member (202). Idempotent.
+        A handoff can be canceled until production starts to move; after that, the response is 409 `operation.late`. A
+        rolling operation ends immediately if no node is stopped, otherwise after the current member (202). Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: The operation as it ended, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
@@ -1183,12 +1200,12 @@ paths:
       description: |
         Sends the current lease, alerts and running operations, then these events:
 
-        - `history`: an Event; `id: INDEX.N` means the Nth from log entry INDEX.
+        - `history`: an Event; `id: INDEX.N` means the Nth event of raft log entry INDEX.
         - `operation`: an Operation that advanced or ended; progress within a step at most 4 times a second.
         - `backup`, `plan`: a changed Backup or Plan, at most 4 times a second. Removals appear in `history`.
         - `lease`: a Lease without candidates, when its epoch, holder or `released` changes (not on extensions).
         - `alerts`: every Alert, when one appears, clears or changes severity (not text).
-        - `gap`: a Gap, if the resume point has left the history. The remaining events follow.
+        - `gap`: a Gap, if the event to resume after is no longer in the history. The remaining events follow.
 
         A comment is sent at least every 15 seconds. Clients that read nothing for 5 seconds are disconnected. The limit is 64 streams, 16 per
         address.
@@ -1243,13 +1260,13 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/tokens/{id}:
     parameters:
-      - {name: id, in: path, required: true, description: The part between the token's two underscores, schema: {type: string}}
+      - {name: id, in: path, required: true, description: Token ID (the part between the token's two underscores), schema: {type: string}}
     delete:
       tags: [access]
       operationId: removeToken
       x-role: admin
       summary: Revoke a token
-      description: Also closes its event streams.
+      description: Also closes the event streams that were opened with the token.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: Removed, content: {application/json: {schema: {$ref: "#/components/schemas/Removed"}}}}
@@ -1346,7 +1363,7 @@ paths:
       security: []
       summary: Get the OpenAPI specification
       responses:
-        "200": {description: Get the OpenAPI specification, content: {application/yaml: {schema: {type: object}}}}
+        "200": {description: The OpenAPI specification, content: {application/yaml: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Error"}
   /debug/pprof/:
     get:
@@ -1481,9 +1498,10 @@ components:
         code:
           type: string
           description: |
-            Stable. A cluster rule such as `handoff.unfit`, or `bad_input`, `wrong_type`, `too_large`, `too_slow`, `unauthenticated`, `forbidden`,
-            `cross_origin`, `rate_limited`, `too_many_streams`, `unknown_path`, `wrong_method`, `shown_before`, `no_leader`, `lagging`, `stalled`,
-            `unknown_outcome`, `starting`, `closing`, `timeout`, `internal`.
+            A stable identifier. Either a cluster rule such as `handoff.unfit`, or one of `bad_input`, `bad_request`,
+            `not_implemented`, `removed`, `wrong_type`, `too_large`, `too_slow`, `unauthenticated`, `forbidden`,
+            `cross_origin`, `rate_limited`, `too_many_streams`, `unknown_path`, `wrong_method`, `shown_before`,
+            `no_leader`, `lagging`, `stalled`, `unknown_outcome`, `starting`, `closing`, `timeout`, `internal`.
         message: {type: string, description: What is wrong}
         hint: {type: string, description: What to do about it}
 
@@ -1518,10 +1536,10 @@ components:
       description: The state of an upgrade of Roundtable itself.
       required: [in_use, newest, finalized, ready, unavailable, members]
       properties:
-        in_use: {type: integer, description: "The entry version of the log; any program that understands it can be a member"}
+        in_use: {type: integer, description: "The entry version that the raft log uses; any version of Roundtable that understands it can run as a member"}
         newest: {type: integer, description: The highest entry version that the responding member understands}
-        finalized: {type: boolean, description: False while members can go back to their former program}
-        ready: {type: boolean, description: "Not finalized, and every member is alive and understands `newest`"}
+        finalized: {type: boolean, description: "False while members can still be downgraded to the previous version"}
+        ready: {type: boolean, description: "True if the upgrade is not finalized, and every member is alive and understands `newest`"}
         unavailable: {type: array, items: {type: string}, description: What cannot be used until the upgrade is finalized}
         members: {type: array, items: {$ref: "#/components/schemas/MemberProgram"}}
     MemberProgram:
@@ -1530,8 +1548,8 @@ components:
       properties:
         id: {type: string}
         version: {type: string, description: "Roundtable version, as last recorded"}
-        entry_version: {type: integer, description: "The highest that it understands; absent if unknown"}
-        obstacle: {type: string, description: Why it keeps the upgrade from being finalized}
+        entry_version: {type: integer, description: "The highest entry version that the member understands; absent if unknown"}
+        obstacle: {type: string, description: "Why this member prevents the upgrade from being finalized"}
     Finalized:
       type: object
       required: [changed, version]
@@ -1552,15 +1570,15 @@ components:
       description: The block signing keys that the chain wants for your producers, and the members that have them.
       required: [known, keys]
       properties:
-        known: {type: boolean, description: "False while no node can tell what the chain wants; an empty `wanted_by` then means nothing"}
+        known: {type: boolean, description: "False while no node can tell which keys the chain requires; ignore an empty `wanted_by` in that case"}
         keys: {type: array, items: {$ref: "#/components/schemas/SigningKey"}}
         last_refusal: {$ref: "#/components/schemas/GateRefusal"}
     SigningKey:
       type: object
       required: [key, wanted_by, ready, members]
       properties:
-        key: {type: string, description: "Public key; abbreviated with `...` if the responding member knows it only from the others"}
-        wanted_by: {type: array, items: {type: string}, description: "Any of `active`, `pending`, `proposed` (schedules) and `registered` (with the system contract)"}
+        key: {type: string, description: "Public key; abbreviated with `...` if the responding member knows it only from other members"}
+        wanted_by: {type: array, items: {type: string}, description: "What requires the key: any of the `active`, `pending` and `proposed` schedules, and `registered` (the system contract)"}
         ready: {type: boolean, description: Every member with a node can sign with it}
         members: {type: object, additionalProperties: {type: string}, description: "By member: `ready`, `retained`, `needs_restart`, `missing` or `unknown`"}
     GateRefusal:
@@ -1585,7 +1603,7 @@ components:
         last_at: {type: string}
         released: {type: boolean, description: Released by the holder; final for this epoch}
         slot: {type: integer, format: int64, description: "Current slot, by the responding member's clock"}
-        slots_left: {type: integer, format: int64, description: "Slots after the current one, normally 0 or 1. It stays 0 while an extension is up to 2 slots late; if negative, no member may sign"}
+        slots_left: {type: integer, format: int64, description: "Leased slots after the current one, normally 0 or 1. It stays 0 while an extension is up to 2 slots late; if negative, no member may sign"}
         reason: {type: string, description: "Why this member, or none, holds the lease"}
         reserve: {$ref: "#/components/schemas/Reserve"}
         yielded: {$ref: "#/components/schemas/Yielded"}
@@ -1593,20 +1611,20 @@ components:
         past: {type: array, items: {$ref: "#/components/schemas/PastLease"}, description: "Newest first; in /cluster/lease only"}
     Reserve:
       type: object
-      description: How much earlier than one slot ahead the holder extends the lease, or the length of a fixed lease.
+      description: "The safety margin by which the holder extends its lease earlier than one slot ahead, or the length of a fixed lease."
       required: [fixed, limit_ms, cause, reason]
       properties:
         fixed: {type: boolean, description: The lease always reaches the limit}
         ms: {type: integer, format: int64, description: Absent if unknown}
         limit_ms: {type: integer, format: int64, description: The setting `slots`}
-        cause: {type: string, description: "commit: the slowest recent commit; pause: a recent pause of the holder's manager; alone: no other member could take over; switch: fixed by `fixed_lease`; older_member: fixed until every member is upgraded; unknown: no holder, or no recent report of it"}
+        cause: {type: string, description: "What sets the reserve. `commit`: the slowest recent raft commit; `pause`: a recent pause of the holder's manager; `alone`: no other member could take over; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
         reason: {type: string, description: The cause in words}
     Yielded:
       type: object
       description: Present only while production is yielded to an external node.
       required: [from, from_at]
       properties:
-        from: {type: integer, format: int64, description: The first slot that it may sign}
+        from: {type: integer, format: int64, description: "The first slot that the external node may sign"}
         from_at: {type: string}
         reason: {type: string}
         actor: {type: string, description: "The requester, such as token:alice"}
@@ -1645,11 +1663,11 @@ components:
         leader: {type: boolean}
         alive: {type: boolean, description: Reachable by gossip and reported recently}
         seen_seconds: {type: number, description: "Time since its last report; -1: never"}
-        fit: {type: boolean, description: Could be given the lease; never a witness or a reader}
+        fit: {type: boolean, description: "True if the member could be given the lease; always false for a witness or a reader"}
         reason: {type: string, description: Why it is not fit}
         node: {type: string, enum: [running, starting, stopping, stopped, backoff, failed, none, unknown], description: "State of nodeos; backoff: exited and awaiting restart; none: a witness"}
         head: {$ref: "#/components/schemas/Block"}
-        lag: {type: integer, format: int64, description: Slots behind the best live member's head; 0 without a head}
+        lag: {type: integer, format: int64, description: "Slots by which its node is behind the best head of a live member; 0 if the node has no head"}
         lib: {type: integer, format: int64, description: Number of the last irreversible block}
         peers: {type: integer, description: Connected p2p peers of its node}
         paused: {type: boolean, description: Production is paused on its node}
@@ -1657,18 +1675,18 @@ components:
         rtt_ms: {type: number}
         sealed: {type: string, description: Why its gate is closed until the manager restarts}
         stalled: {type: boolean, description: Its disk is unresponsive}
-        doubled: {type: integer, format: int64, description: "Your producers' blocks it saw that this cluster did not sign, or signed differently"}
+        doubled: {type: integer, format: int64, description: "Number of your producers' blocks, as seen by this member, that this cluster did not sign or signed differently"}
         priority: {type: integer, description: Higher is preferred as holder}
         nofailover: {type: boolean, description: Gets the lease only by planned handoff}
         maintenance: {type: boolean, description: "Like nofailover, but temporary"}
-        maintenance_until: {type: string, description: When it ends automatically}
+        maintenance_until: {type: string, description: "When its maintenance ends automatically"}
         suffrage: {type: string, enum: [voter, nonvoter, none, unknown], description: "Raft voting status; none: not in the group"}
         nonvoter: {type: boolean, description: An operator revoked its vote}
-        fence: {type: string, description: "gate; empty for a witness or a reader"}
+        fence: {type: string, description: "`gate`, or empty for a witness or a reader"}
         version: {type: string, description: Roundtable version}
         node_version: {type: string, description: nodeos version}
         entry_version: {type: integer, description: The newest kind of log entry that it understands}
-        api: {type: string, description: URL}
+        api: {type: string, description: "URL of its API"}
         raft: {type: string}
         p2p: {type: string}
         joined: {type: string}
@@ -1687,7 +1705,7 @@ components:
         runs_tag: {type: string}
         config: {type: string, description: "The configuration the node should run; empty: the existing one"}
         runs_config: {type: string}
-        offers: {type: string, description: "The configuration on disk, which waits for a rollout"}
+        offers: {type: string, description: "The configuration on disk that is waiting for a rollout"}
         auto: {type: boolean, description: The rollout is automatic}
         refused: {type: string, description: A configuration that failed on this member}
     Session:
@@ -1705,8 +1723,10 @@ components:
     Alert:
       type: object
       description: |
-        `critical` (shown in red) means lost production or double signing, `warning` reduced redundancy, and `info` a notice. Severity is one level lower
-        while a problem is new and possibly transient, or operator-requested (a restart or stop). `alarm.*` codes are history events. They are shown for as long as the member reports their cause, or for an hour if they have no lasting cause.
+        `critical` (shown in red) means lost production or double signing, `warning` reduced redundancy, and `info` a
+        notice. The severity is one level lower while a problem is new and may be transient, or if an operator caused it
+        with a restart or stop. `alarm.*` codes are history events. They are shown for as long as the member reports
+        their cause, or for an hour if they have no lasting cause.
 
         | code | severity | |
         |---|---|---|
@@ -1734,20 +1754,20 @@ components:
         | `members_without_vote` | warning | members that should vote do not |
         | `removed_member_runs` | warning | a removed member is still running |
         | `not_scheduled` | warning | a producer left the schedule; info if unscheduled for the past day |
-        | `signing_key_missing` | warning | a member cannot sign with a key that the chain will want; critical if none can and it is in a schedule |
+        | `signing_key_missing` | warning | a member cannot sign with a key that the chain will want; critical if no member can and the key is in a schedule |
         | `signing_key_retained` | warning | a key was removed from a key file, and is kept while the chain may need it |
         | `key_file_problem` | warning | a key file cannot be reloaded, or the copy of a retained key cannot be saved |
-        | `slots_missed` | warning | in the last hour; critical above 24 in ten minutes, info after 15 minutes without a miss |
+        | `slots_missed` | warning | slots were missed in the last hour; critical above 24 in ten minutes, info after 15 minutes without a miss |
         | `slots_not_counted` | warning | a window has passed, and neither the cluster nor this member could count it |
         | `weak_fence` | warning | a member has no signing gate |
         | `certificate_ends` | warning | a certificate was not renewed; critical in its last two days |
         | `configuration_failed` | warning | a new node configuration was rolled back |
         | `configuration_waits` | warning | a rollout has been pending for an hour |
-        | `maintenance` | warning | at once for the cluster, since automatic failover is off; after two hours for a member |
-        | `backup_damaged` | warning | |
-        | `backup_failed` | warning | the newest of its kind |
+        | `maintenance` | warning | the cluster is in maintenance, so automatic failover is off; or a member has been in maintenance for two hours |
+        | `backup_damaged` | warning | a backup is damaged |
+        | `backup_failed` | warning | the newest backup of a kind failed |
         | `catalogue_full` | warning | the backup catalog is full or nearly full |
-        | `plan_failed` | warning | |
+        | `plan_failed` | warning | a plan's last run failed |
         | `plan_late` | warning | a plan is an hour overdue |
         | `last_resort_sent` | critical | this member sent `unregprod`; ends when the producer is registered again |
         | `last_resort_unready` | warning | the last resort has no usable outside API or key, or its `unregprod` was refused |
@@ -1766,15 +1786,15 @@ components:
         | `reader_behind` | warning | a reader is more than 20 blocks behind its node |
         | `reader_gap` | warning | a reader lacks blocks; info while its node replays them |
         | `reader_uploads_late` | warning | a file has waited more than 5 minutes for the store |
-        | `reader_conflict` | warning | a file in the store has other blocks than the reader's |
+        | `reader_conflict` | warning | a file in the store has blocks that differ from the reader's |
         | `reader_node_held` | warning | a reader's node is stopped until its backlog or spool shrinks |
         | `produced_outside` | info | production was yielded; warning if the external node misses a window |
         | `node_without_blocks` | warning | a node receives no blocks while others do |
         | `chain_stands` | warning | no node received a block for 30 minutes |
         | `disk_full` | critical | nodeos will soon run out of disk; warning if days remain or another member can produce |
-        | `state_full` | critical | likewise for the state database |
+        | `state_full` | critical | nodeos' state database will soon be full; the severity is as for `disk_full` |
         | `data_set_aside` | warning | a restore or a recovery set data aside that no backup holds; it stays until you remove it |
-        | `upgrade_unfinalized` | info | an upgrade of Roundtable is not finalized: members can go back, and some features wait |
+        | `upgrade_unfinalized` | info | an upgrade of Roundtable is not finalized: members can be downgraded, and some features are unavailable |
         | `heartbeat_failed` | warning | a member's last call of the heartbeat URL failed; info for the first minute |
         | `member_unconfirmed` | info | a member was invited with a token |
         | `vote_taken` | info | an operator revoked a member's vote |
@@ -1792,12 +1812,12 @@ components:
         code: {type: string, description: See the table; more may be added}
         severity: {type: string, enum: [critical, warning, info]}
         member: {type: string, description: The affected member}
-        subject: {type: string, description: "The affected backup, plan or producer. Code, member and subject identify an alert"}
+        subject: {type: string, description: "The affected backup, plan, producer or job. Together, `code`, `member` and `subject` identify an alert"}
         since: {type: string, description: "Start time, as known to the responding member"}
         text: {type: string}
         summary: {type: string, description: "The start of `text`, without the details."}
         hint: {type: string, description: A command to run}
-        link: {type: string, description: "To a paragraph of the manual, relative to docs"}
+        link: {type: string, description: "Link into the manual, relative to docs/"}
     Round:
       type: object
       required: [version, schedule, window, window_first, window_first_at, producers, windows, due, signed, missed, last_24h, last_7d, last_30d]
@@ -1818,7 +1838,7 @@ components:
         last_24h: {$ref: "#/components/schemas/Total"}
         last_7d: {$ref: "#/components/schemas/Total"}
         last_30d: {$ref: "#/components/schemas/Total"}
-        hours: {type: array, items: {$ref: "#/components/schemas/Total"}, description: "Hours with slots due, newest first; only in GET /cluster/round"}
+        hours: {type: array, items: {$ref: "#/components/schemas/Total"}, description: "Totals for each hour in which slots were due, newest first; only in GET /cluster/round"}
         uncounted:
           type: array
           description: Periods in which nobody counted your slots, newest first. The totals leave them out
@@ -1866,11 +1886,11 @@ components:
         signed: {type: integer}
         missed: {type: integer}
         slots: {type: string, pattern: '^[sm.]{12}$', description: "One character per slot: `s` signed, `m` missed, `.` unknown or upcoming"}
-        provisional: {type: boolean, description: It will be counted again when it is irreversible}
-        counted_by: {type: string, description: "The responding member, if this is its own count and the cluster has not stored it yet"}
+        provisional: {type: boolean, description: "The window will be counted again once it is irreversible"}
+        counted_by: {type: string, description: "ID of the responding member, if this is that member's own count and the cluster has not stored it yet"}
     Operation:
       type: object
-      description: "Inapplicable fields are absent. `members` through `snapshot` describe rolling operations, `repository` through `avoid` backup operations; later fields show progress."
+      description: "Fields that do not apply are absent. The fields from `members` to `snapshot` describe rolling operations, and those from `repository` to `avoid` describe backup operations. The remaining fields show progress."
       required: [id, kind, by, outcome, steps, percent, message, started, seconds]
       properties:
         id: {type: string}
@@ -1883,14 +1903,14 @@ components:
         actor: {type: string, description: The requester}
         outcome: {type: string, enum: [running, done, failed, canceled, expired]}
         reason: {type: string, description: "Why it ended or, if the leader is reachable, why it is waiting"}
-        step: {type: string, description: The current one while running}
+        step: {type: string, description: "The current step, while the operation runs"}
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
         percent: {type: integer, minimum: 0, maximum: 100, description: "Overall progress, frozen on failure"}
         message: {type: string, description: "One-line, human-readable status or result"}
-        waits_for: {type: string, description: "Another operation, a block, a feature, a row"}
+        waits_for: {type: string, description: "What it waits for: another operation, a block, a feature or a row"}
         started: {type: string}
         ended: {type: string}
-        deadline: {type: string, description: Of the current step}
+        deadline: {type: string, description: "Deadline of the current step"}
         seconds: {type: number, description: Elapsed time}
         members: {type: array, items: {type: string}, description: The affected members}
         limit: {type: string, description: "Time allowed per member from stop to healthy, or per backup step"}
@@ -1898,7 +1918,7 @@ components:
         tag: {type: string, description: "Target version (this and following fields: upgrades only)"}
         sha256: {type: string}
         at_block: {type: integer, format: int64, description: "Starting head block, or the hard fork block"}
-        feature: {type: string, description: A protocol feature whose activation begins it}
+        feature: {type: string, description: "The protocol feature whose activation starts the upgrade"}
         row: {$ref: "#/components/schemas/TableRow"}
         hard_fork: {type: boolean}
         undo: {type: string, enum: [member, all], description: What is rolled back on failure}
@@ -1912,12 +1932,12 @@ components:
         unknown: {type: boolean, description: The sweep also deletes uncataloged backups}
         auto: {type: boolean, description: The member requested this restore because its database is dirty}
         plan: {type: string, description: The plan that started it}
-        avoid: {type: array, items: {type: string}, description: Members chosen last because they failed earlier}
+        avoid: {type: array, items: {type: string}, description: "Members that failed earlier and are therefore chosen last"}
         why: {type: string, description: Why this backup operation's member was chosen}
         done: {type: array, items: {type: string}, description: "Finished members, in order"}
         undone: {type: array, items: {type: string}, description: Members rolled back}
         fault: {type: string, description: Why the remaining members are skipped}
-        canceling: {type: boolean, description: Stopping once the current member finishes or its node is back}
+        canceling: {type: boolean, description: "The operation was canceled, and ends once the current member finishes or its node is back"}
     Step:
       type: object
       required: [name, assignee, since, seconds]
@@ -1939,7 +1959,7 @@ components:
     TableRow:
       type: object
       additionalProperties: false
-      description: "Matches when `field` equals `value` in a contract table's first row at `key`."
+      description: "A condition on a contract table. It is met when, in the first row at `key`, `field` equals `value`."
       required: [code, scope, table, key, field, value]
       properties:
         code: {type: string}
@@ -1979,7 +1999,7 @@ components:
         pinned: {type: boolean, description: It does not expire}
         verified: {type: string, description: Last successful verification}
         trial: {type: boolean, description: That verification also started a node}
-        suspect: {type: boolean, description: May share another backup's damaged data and has not been verified since}
+        suspect: {type: boolean, description: "The backup may share damaged data with another backup, and has not been verified since"}
         fault: {type: string, description: "Why it failed, or what is damaged"}
         why: {type: string, description: Why it expired}
     BackupSet:
@@ -1999,9 +2019,9 @@ components:
         age_seconds: {type: number, description: "Its age; -1: no backup"}
         verified: {type: string, description: Last successful verification of a valid backup}
         good: {type: integer, description: Number of restorable backups}
-        stored: {type: integer, format: int64, description: Bytes that these added to the repository}
-        running: {type: array, items: {type: string}, description: IDs}
-        damaged: {type: array, items: {type: string}, description: IDs}
+        stored: {type: integer, format: int64, description: "Bytes that the restorable backups added to the repository"}
+        running: {type: array, items: {type: string}, description: "IDs of running backups"}
+        damaged: {type: array, items: {type: string}, description: "IDs of damaged backups"}
         failed: {type: string, description: "Failed backup newer than the last valid one (ID)"}
         fault: {type: string, description: Why it failed}
         operation: {type: string, description: The failed backup's operation}
@@ -2067,15 +2087,15 @@ components:
         id: {type: string}
         kind: {type: string, enum: [action, command, worker]}
         status: {type: string, enum: [running, waiting, idle, finished, disabled, orphaned], description: "`waiting`: a firing is due, queued or has begun, but no attempt is running. `orphaned`: no member has its file any more"}
-        disabled: {type: boolean, description: "Also while its last firing is still running"}
+        disabled: {type: boolean, description: "True even while its last firing is still running"}
         schedule: {type: string, description: "In words, such as \"every 1m\""}
         definition: {$ref: "#/components/schemas/JobDefinition"}
         actor: {type: string, description: "Who added it through the API"}
         from_file: {type: boolean}
-        members: {type: array, items: {type: string}, description: "That have the version of its file that is in force"}
-        outdated: {type: array, items: {type: string}, description: "Members that have another version"}
-        unconfined: {type: array, items: {$ref: "#/components/schemas/UnconfinedMember"}, description: "Where its program can read the manager's keys"}
-        refused: {type: array, items: {$ref: "#/components/schemas/RefusedJobFile"}, description: "Files with its name"}
+        members: {type: array, items: {type: string}, description: "Members that have the version of the job's file that is in effect"}
+        outdated: {type: array, items: {type: string}, description: "Members that have another version of the file"}
+        unconfined: {type: array, items: {$ref: "#/components/schemas/UnconfinedMember"}, description: "Members on which the job's program can read the manager's keys"}
+        refused: {type: array, items: {$ref: "#/components/schemas/RefusedJobFile"}, description: "Refused job files with this name"}
         next: {type: string, description: "Time of the next firing, if it is known"}
         next_block: {type: integer, format: int64}
         waits: {type: string, description: "Why work that is due has not started"}
@@ -2085,13 +2105,13 @@ components:
         state: {nullable: true, description: "Any JSON, from the last report that had one"}
         counts: {$ref: "#/components/schemas/JobCounts"}
         failures: {type: integer, description: "Failed firings since the last success"}
-        succeeded: {type: string, description: "The end of the last successful firing"}
+        succeeded: {type: string, description: "When the last successful firing ended"}
         results: {type: array, items: {$ref: "#/components/schemas/JobResult"}, description: "Newest first"}
         items: {type: integer}
-        items_size: {type: integer, format: int64, description: "Bytes"}
+        items_size: {type: integer, format: int64, description: "Total size of the job's items in bytes"}
     JobDefinition:
       type: object
-      description: "What all members know of a job's definition, with the defaults filled in; the names are those of its file. A program and its arguments stay on the members."
+      description: "The part of a job's definition that all members know, with the defaults filled in. The field names are the keys of the job file. A program and its arguments are known only to the members that have the file."
       required: [catch_up, holder, timeout, retries, backoff, program]
       properties:
         every: {type: string}
@@ -2111,7 +2131,7 @@ components:
         retries: {type: integer}
         backoff: {type: string}
         space: {type: integer, format: int64}
-        program: {type: boolean, description: "Its file names a program"}
+        program: {type: boolean, description: "True if the job file names a program"}
         action: {$ref: "#/components/schemas/JobAction"}
         needs: {type: string, description: "The ability that a worker must have"}
         params: {nullable: true, description: "Any JSON, passed to each attempt"}
@@ -2126,14 +2146,14 @@ components:
         name: {type: string}
         permission: {type: string, description: "Actor@permission"}
         key_file: {type: string}
-        data: {nullable: true, description: "Any JSON, omitted: a program supplies it"}
+        data: {nullable: true, description: "Any JSON; omitted if a program supplies the data"}
         not_yet: {type: array, items: {type: string}}
     JobRange:
       type: object
       required: [piece, parallel]
       properties:
         from: {type: integer, format: int64, description: "Omitted: the last irreversible block at the first firing"}
-        to: {type: integer, format: int64, description: "Omitted: it follows the chain"}
+        to: {type: integer, format: int64, description: "Last block; omitted if the job follows the chain"}
         piece: {type: integer, format: int64}
         parallel: {type: integer}
     UnconfinedMember:
@@ -2147,8 +2167,8 @@ components:
       required: [done, failed, skipped, dropped]
       properties:
         done: {type: integer, format: int64}
-        failed: {type: integer, format: int64, description: "Or ended with an unknown outcome"}
-        skipped: {type: integer, format: int64, description: "Or canceled"}
+        failed: {type: integer, format: int64, description: "Firings that failed or ended with an unknown outcome"}
+        skipped: {type: integer, format: int64, description: "Firings that were skipped or canceled"}
         dropped: {type: integer, format: int64, description: "Events that found the queue full"}
     JobFiring:
       type: object
@@ -2156,16 +2176,16 @@ components:
       properties:
         number: {type: integer, format: int64, description: "0 for the removal of an item"}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
-        subject: {type: string, description: "Of the event, or the name of the item"}
+        subject: {type: string, description: "The event's subject, or the item's name"}
         started: {type: string}
         from: {type: integer, format: int64}
         to: {type: integer, format: int64}
-        attempts: {type: integer, description: "Started so far"}
+        attempts: {type: integer, description: "Attempts started so far"}
         running: {type: array, items: {$ref: "#/components/schemas/JobAttempt"}}
         retry: {type: string, description: "Time of the next attempt, during a pause"}
         message: {type: string, description: "The last message or error"}
-        transaction: {type: string, description: "Id of the signed one, which is not irreversible yet"}
-        expires: {type: string, description: "Of that transaction"}
+        transaction: {type: string, description: "ID of the transaction that was signed and is not irreversible yet"}
+        expires: {type: string, description: "When that transaction expires"}
     JobAttempt:
       type: object
       required: [id, started, advanced]
@@ -2174,9 +2194,9 @@ components:
         member: {type: string}
         worker: {type: string}
         started: {type: string}
-        advanced: {type: string, description: "The last report that showed progress, or the start"}
+        advanced: {type: string, description: "Time of the attempt's start or last progress"}
         progress: {type: integer, format: int64}
-        from: {type: integer, format: int64, description: "Its piece"}
+        from: {type: integer, format: int64, description: "First block of this attempt's part of the range"}
         to: {type: integer, format: int64}
         cursor: {type: integer, format: int64}
     JobResult:
@@ -2185,14 +2205,14 @@ components:
       properties:
         firing: {type: integer, format: int64}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
-        request: {type: integer, format: int64, description: "The `request` of a run or redo, or the index of the event"}
+        request: {type: integer, format: int64, description: "The `request` that a run or redo returned, or the index of the event that fired the job"}
         outcome: {type: string, enum: [done, failed, skipped, canceled, unknown]}
         runner: {type: string, description: "The member or worker of the last attempt"}
         attempts: {type: integer}
         ended: {type: string}
         took_ms: {type: integer, format: int64}
-        block: {type: integer, format: int64, description: "That has the transaction, or the last one of the range"}
-        message: {type: string, description: "Or the error, or the id of an action's transaction"}
+        block: {type: integer, format: int64, description: "The block that contains the action's transaction, or the last block of the range"}
+        message: {type: string, description: "The last message, the error, or the ID of an action's transaction"}
     JobRequest:
       type: object
       additionalProperties: false
@@ -2220,7 +2240,7 @@ components:
         to: {type: integer, format: int64}
     JobRun:
       type: object
-      description: "`result` is absent until the firing is seen to end, and may have any outcome."
+      description: "`result` is absent unless the firing ended during the wait. It can report a failure as well as a success."
       required: [job, request]
       properties:
         job: {type: string}
@@ -2230,7 +2250,7 @@ components:
       type: object
       required: [place, size, created]
       properties:
-        place: {type: string, description: "A path in the job's folder on `member`, or else any text, such as a URL"}
+        place: {type: string, description: "Where the item is: a path in the job's folder on `member`, or any other text, such as a URL"}
         member: {type: string, description: "Omitted: it is not a file on a member"}
         size: {type: integer, format: int64}
         from: {type: integer, format: int64}
@@ -2245,7 +2265,7 @@ components:
       properties:
         lines: {type: array, items: {$ref: "#/components/schemas/LogLine"}}
         next: {type: integer, format: int64, description: "The parameter `after` for the next page"}
-        newest: {type: integer, format: int64, description: "There are more pages until `next` reaches it"}
+        newest: {type: integer, format: int64, description: "More pages follow until `next` reaches this value"}
         gap: {type: boolean, description: "Lines after `after` were already discarded"}
     LogLine:
       type: object
@@ -2270,8 +2290,8 @@ components:
       properties:
         member: {type: string}
         firing: {type: integer, format: int64, description: "0 for the removal of an item"}
-        attempt: {type: integer, format: int64, description: "0 with a `problem`"}
-        text: {type: string, description: "As the program wrote it, so it may contain control characters"}
+        attempt: {type: integer, format: int64, description: "0 if `problem` is set"}
+        text: {type: string, description: "The output exactly as the program wrote it, so it may contain control characters"}
         problem: {type: string, description: "Why this member's output is unknown"}
     JobSummary:
       type: object
@@ -2280,8 +2300,8 @@ components:
         total: {type: integer}
         running: {type: integer, description: "Jobs with a running attempt"}
         failing: {type: array, items: {type: string}, description: "Enabled jobs that have not succeeded since a failed firing"}
-        disabled: {type: array, items: {type: string}, description: "By name"}
-        refused_files: {type: integer, description: "Of all members together"}
+        disabled: {type: array, items: {type: string}, description: "Disabled jobs, sorted by name"}
+        refused_files: {type: integer, description: "Number of refused job files, over all members"}
     Reader:
       type: object
       description: A block number of 0 means that there is no such block yet. In the states `starting` and `unknown`, the numbers mean nothing.
@@ -2291,11 +2311,11 @@ components:
       properties:
         member: {type: string}
         state: {type: string, enum: [starting, running, stopping, finished, stopped, failed, unknown], description: "finished: the stop block is uploaded; stopped: it will be started again; failed: it needs an operator"}
-        error: {type: string, description: "Why it has failed or stopped, or is unknown"}
+        error: {type: string, description: "Why the state is failed, stopped or unknown"}
         hint: {type: string}
         held: {type: string, enum: [backlog, spool, failure, stop_block], description: "Why the manager keeps the node stopped"}
         replaying: {type: boolean, description: "The node replays blocks to fill a gap"}
-        restarts: {type: integer, format: int64, description: "Of the reader's process, since the manager started"}
+        restarts: {type: integer, format: int64, description: "Restarts of the reader's process since the manager started"}
         needs_node_restart: {type: boolean, description: "Lines were lost; reading resumes when the manager has restarted the node"}
         head: {type: integer, format: int64, description: "The newest block that clients can get"}
         head_id: {type: string}
@@ -2307,43 +2327,43 @@ components:
         last_bundled: {type: integer, format: int64, description: "The last block of the newest bundle"}
         last_uploaded: {type: integer, format: int64, description: "The last block of the newest bundle in the store"}
         store: {type: string, description: "URL, with secrets masked"}
-        store_error: {type: string, description: "Of the last attempt, until one succeeds"}
+        store_error: {type: string, description: "Error of the last store access, until one succeeds"}
         spool: {$ref: "#/components/schemas/ReaderSpool"}
-        conflicts: {type: array, items: {type: string}, description: "Files in the store that have other blocks than this reader's"}
-        backlog_bytes: {type: integer, format: int64, description: "Deep mind that nodeos has written and the reader has not read"}
+        conflicts: {type: array, items: {type: string}, description: "Files in the store whose blocks differ from this reader's"}
+        backlog_bytes: {type: integer, format: int64, description: "Bytes of deep-mind output that nodeos has written and the reader has not read yet"}
         gaps: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Oldest first"}
-        fill_error: {type: string, description: "Of the last attempt to fill a gap from other readers"}
+        fill_error: {type: string, description: "Error of the last attempt to fill a gap from other readers"}
         listen: {type: string, description: "The gRPC address; empty while it does not listen"}
-        listen_error: {type: string, description: "Why not; it keeps reading, and tries again"}
+        listen_error: {type: string, description: "Why the reader cannot listen; it keeps reading, and tries again"}
         tls: {type: boolean}
         streams: {type: integer, description: "Open gRPC streams"}
         counters: {$ref: "#/components/schemas/ReaderCounters"}
     ReaderSpool:
       type: object
-      description: The files that wait for their upload.
+      description: "The files that are waiting for upload."
       required: [files, bytes, age_seconds]
       properties:
         files: {type: integer}
         bytes: {type: integer, format: int64}
-        age_seconds: {type: number, description: "Of the oldest"}
+        age_seconds: {type: number, description: "Age of the oldest file"}
     BlockRange:
       type: object
       required: [from, to]
       properties:
         from: {type: integer, format: int64}
-        to: {type: integer, format: int64, description: "Included"}
+        to: {type: integer, format: int64, description: "Last block, inclusive"}
     ReaderCounters:
       type: object
-      description: Since the reader's process started.
+      description: "Counts since the reader's process started."
       required: [lines, bytes, blocks, uploads, upload_failures, streams, streams_refused, sent_blocks, sent_bytes]
       properties:
-        lines: {type: integer, format: int64, description: "Of deep mind"}
-        bytes: {type: integer, format: int64, description: "Of those lines"}
-        blocks: {type: integer, format: int64, description: "Decoded, including repeated ones and those of lost forks"}
+        lines: {type: integer, format: int64, description: "Deep-mind lines read"}
+        bytes: {type: integer, format: int64, description: "Bytes of deep-mind output read"}
+        blocks: {type: integer, format: int64, description: "Blocks decoded, including repeats and abandoned forks"}
         uploads: {type: integer, format: int64}
         upload_failures: {type: integer, format: int64}
-        streams: {type: integer, format: int64, description: "Opened"}
-        streams_refused: {type: integer, format: int64, description: "For a limit"}
+        streams: {type: integer, format: int64, description: "gRPC streams opened"}
+        streams_refused: {type: integer, format: int64, description: "gRPC streams refused because of a limit"}
         sent_blocks: {type: integer, format: int64}
         sent_bytes: {type: integer, format: int64}
     ReaderSummary:
@@ -2352,15 +2372,15 @@ components:
       required: [state, head, final, last_uploaded, spool_seconds, conflicts, missing_blocks, streams]
       properties:
         state: {type: string, enum: [starting, running, stopping, finished, stopped, failed, unknown]}
-        error: {type: string, description: "May be shortened"}
+        error: {type: string, description: "The reader's error, possibly shortened"}
         held: {type: string, enum: [backlog, spool, failure, stop_block]}
         replaying: {type: boolean}
         head: {type: integer, format: int64}
         final: {type: integer, format: int64}
         last_uploaded: {type: integer, format: int64}
-        spool_seconds: {type: number, description: "Age of the oldest file that waits for its upload"}
+        spool_seconds: {type: number, description: "Age of the oldest file that is waiting for upload"}
         conflicts: {type: integer}
-        missing_blocks: {type: integer, format: int64, description: "In all gaps together"}
+        missing_blocks: {type: integer, format: int64, description: "Number of blocks in all gaps"}
         streams: {type: integer}
         listen_failed: {type: boolean}
         start_block: {type: integer, format: int64}
@@ -2371,20 +2391,20 @@ components:
       properties:
         name: {type: string}
         can: {type: array, items: {type: string}}
-        actor: {type: string, description: "Its token"}
-        via: {type: string, description: "The member that it asked"}
-        seen: {type: string, description: "Renewed about once a minute while it asks for work"}
+        actor: {type: string, description: "The worker's token"}
+        via: {type: string, description: "The member that the worker asked"}
+        seen: {type: string, description: "When the worker was last seen; updated about once a minute while it asks for work"}
         working: {type: array, items: {type: string}, description: "The jobs of its running attempts"}
     ClaimRequest:
       type: object
       additionalProperties: false
       required: [worker, can]
       properties:
-        worker: {type: string, description: "Its name, which no other worker may use"}
-        can: {type: array, items: {type: string}, description: "Its abilities: it gets the work of jobs that need one of them"}
+        worker: {type: string, description: "The worker's name, which must be unique"}
+        can: {type: array, items: {type: string}, description: "The worker's abilities; it gets work from jobs that need one of them"}
     ReportRequest:
       type: object
-      description: "At most one of `final`, `later` and `error` is set, and ends the attempt. A report without optional fields is a heartbeat."
+      description: "Set at most one of `final`, `later` and `error`; each of them ends the attempt. A report without optional fields is a heartbeat."
       additionalProperties: false
       required: [job, attempt, order]
       properties:
@@ -2397,7 +2417,7 @@ components:
         items: {type: array, items: {$ref: "#/components/schemas/WorkItem"}, description: "Up to 20"}
         message: {type: string}
         final: {type: boolean, description: "The work is done; with blocks, the cursor must have reached `to`"}
-        later: {type: boolean, description: "Try again without alarm, and without using up a retry"}
+        later: {type: boolean, description: "Try again later, without raising an alarm or using up a retry"}
         error: {type: string, description: "Why the attempt failed"}
     Reported:
       type: object
@@ -2411,7 +2431,7 @@ components:
       required: [job, firing, attempt, trigger, due, timeout_ms]
       properties:
         job: {type: string}
-        firing: {type: integer, format: int64, description: "The same for all attempts of one firing; 0 for a removal"}
+        firing: {type: integer, format: int64, description: "Number of the firing, the same for all its attempts; 0 for the removal of an item"}
         attempt: {type: integer, format: int64, description: "Never reused; a higher one replaces a lower one"}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
         due: {type: string}
@@ -2419,7 +2439,7 @@ components:
         silence_ms: {type: integer, format: int64, description: "A worker that sends no report for this long is replaced"}
         block: {type: integer, format: int64, description: "The due block, if the schedule has one"}
         event: {$ref: "#/components/schemas/WorkEvent"}
-        from: {type: integer, format: int64, description: "The blocks to work through, both included"}
+        from: {type: integer, format: int64, description: "First block to process; `to` is the last"}
         to: {type: integer, format: int64}
         remove: {$ref: "#/components/schemas/WorkItem"}
         params: {nullable: true, description: "Any JSON, from the job's definition"}
@@ -2436,8 +2456,8 @@ components:
       type: object
       description: "Something that an attempt has produced. A worker sets `place`; `path` is for commands."
       properties:
-        path: {type: string, description: "Of a command's file, relative to its working directory"}
-        place: {type: string, description: "Of anything else, such as a URL"}
+        path: {type: string, description: "A command's file, relative to its working directory"}
+        place: {type: string, description: "Any other location, such as a URL"}
         size: {type: integer, format: int64}
         from: {type: integer, format: int64}
         to: {type: integer, format: int64}
@@ -2449,8 +2469,8 @@ components:
         block: {$ref: "#/components/schemas/ChainBlock"}
         at: {type: string, description: "The time that was asked for"}
         gap: {$ref: "#/components/schemas/BlockGap"}
-        member: {type: string, description: "Whose node was asked"}
-        calls: {type: integer, description: "Requests to that node"}
+        member: {type: string, description: "The member whose node was asked"}
+        calls: {type: integer, description: "Number of requests made to that node"}
     ChainBlock:
       type: object
       required: [num, id, time, slot, producer, irreversible]
@@ -2460,7 +2480,7 @@ components:
         time: {type: string}
         slot: {type: integer, format: int64}
         producer: {type: string}
-        irreversible: {type: boolean, description: "If not, a fork may still replace it"}
+        irreversible: {type: boolean, description: "If false, a fork may still replace the block"}
     BlockGap:
       type: object
       required: [missed_slots, next]
@@ -2488,14 +2508,14 @@ components:
         text: {type: string}
         incident: {type: boolean, description: False for a planned change}
         members: {type: array, items: {type: string}, description: The current members that it concerns}
-        operation: {type: string, description: ID of its operation; absent once the cluster has forgotten it}
+        operation: {type: string, description: "ID of the entry's operation; absent once the cluster no longer stores that operation"}
         actor: {type: string, description: The requester; absent for automatic actions}
     Gap:
       type: object
       required: [after, oldest]
       properties:
         after: {type: string, description: ID of the last event that the client has}
-        oldest: {type: integer, format: int64, description: Index of the oldest line that is left}
+        oldest: {type: integer, format: int64, description: "Index of the oldest event still in the history"}
     RaftStatus:
       type: object
       required: [id, state, term, leader, leader_address, last_index, commit_index, applied_index, last_contact_ms, peers, log_bytes, snapshots, stalled, elections, group]
@@ -2555,7 +2575,7 @@ components:
       properties:
         to: {type: string, description: "ID of a member; empty: the best fit standby"}
         when: {type: string, enum: ["", safe, now], default: safe}
-        at: {type: string, description: "Begin then, RFC 3339; empty: at once"}
+        at: {type: string, description: "Start time, RFC 3339; empty: at once"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 1h; empty: fail immediately"}
     RestartRequest:
       type: object
@@ -2576,10 +2596,10 @@ components:
         at_block: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "Start at this head block; 0: immediately"}
         feature: {type: string, description: "Start when this protocol feature (digest or name) is activated"}
         row: {allOf: [{$ref: "#/components/schemas/TableRow"}], nullable: true, description: "Start when this row matches; requires code, table and field"}
-        hard_fork: {type: boolean, description: All at once at the block}
+        hard_fork: {type: boolean, description: "Switch all nodes together at `at_block`"}
         undo: {type: string, enum: ["", member, all], default: member, description: "On failure, roll back that `member` (default) or `all` upgraded members"}
         snapshot: {type: boolean, description: Take a chain snapshot before the first node is stopped}
-        members: {type: array, items: {type: string}, nullable: true, description: "Empty: all that have a node"}
+        members: {type: array, items: {type: string}, nullable: true, description: "Empty: all members that have a node"}
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart, up to 720h"}
     RolloutRequest:
@@ -2637,7 +2657,7 @@ components:
       additionalProperties: false
       minProperties: 1
       properties:
-        pinned: {type: boolean, nullable: true, description: "It does not expire; false needs the role admin"}
+        pinned: {type: boolean, nullable: true, description: "A pinned backup does not expire; unpinning requires `admin`"}
         expires: {type: string, nullable: true, description: "A time or duration, such as 30d; empty: repository retention applies"}
     PlanRequest:
       type: object
@@ -2659,7 +2679,7 @@ components:
         jitter: {type: string, description: "Such as 10m, up to 24h"}
         blackout: {type: string, description: "Such as 30s, up to 1h"}
         missed: {type: string, enum: ["", catch up, skip], default: skip}
-        late: {type: string, description: "Such as 1h; empty: when it is due again"}
+        late: {type: string, description: "Such as 1h; empty: until the next run is due"}
         tries: {type: integer, minimum: 0, maximum: 16}
         disabled: {type: boolean}
     PlanPatchRequest:
@@ -2680,7 +2700,7 @@ components:
         jitter: {type: string, description: "Such as 10m, up to 24h", nullable: true}
         blackout: {type: string, description: "Such as 30s, up to 1h", nullable: true}
         missed: {type: string, enum: ["", catch up, skip], default: skip, nullable: true}
-        late: {type: string, description: "Such as 1h; empty: when it is due again", nullable: true}
+        late: {type: string, description: "Such as 1h; empty: until the next run is due", nullable: true}
         tries: {type: integer, minimum: 0, maximum: 16, nullable: true}
         disabled: {type: boolean, nullable: true}
     Started:
@@ -2704,7 +2724,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        reason: {type: string, description: For the history}
+        reason: {type: string, description: "Recorded in the history"}
     YieldedTo:
       type: object
       required: [index, from, from_at, next_at]
@@ -2712,7 +2732,7 @@ components:
         index: {type: integer, format: int64}
         from: {type: integer, format: int64, description: The first slot that the other node may sign}
         from_at: {type: string}
-        next_at: {type: string, description: Your first slot from then on; empty if the schedule is unknown}
+        next_at: {type: string, description: "Time of your first slot at or after `from`; empty if the schedule is unknown"}
     MaintenanceRequest:
       type: object
       additionalProperties: false
@@ -2749,7 +2769,7 @@ components:
         chain_id: {type: string}
         producers: {type: array, items: {type: string}}
         slots: {type: integer, format: int64, description: "The limit of the reserve, or the length of a fixed lease"}
-        fixed_lease: {type: boolean, description: "The lease always reaches `slots` ahead; a crash loses about that many"}
+        fixed_lease: {type: boolean, description: "The lease always reaches `slots` ahead, so a crash of the holder costs about that many slots"}
         maintenance: {type: boolean}
         overlay: {type: string, description: config.ini lines that override every node's template; private keys are masked}
         pending: {type: boolean, description: An overlay rollout is due or running}
@@ -2758,24 +2778,24 @@ components:
         rollout: {$ref: "#/components/schemas/Rollout"}
     Rollout:
       type: object
-      description: Whether the nodes run the configurations that they should
+      description: "Whether the nodes run their intended configurations."
       required: [state, revision]
       properties:
-        state: {type: string, enum: [applied, due, running, blocked, failed], description: "due: a rollout will start by itself; blocked: it will not"}
+        state: {type: string, enum: [applied, due, running, blocked, failed], description: "`due`: a rollout will start automatically; `blocked`: a rollout is needed, but will not start automatically"}
         reason: {type: string, description: Why a node does not have its configuration yet}
         operation: {type: string, description: The rollout that is running or has failed}
         revision: {type: integer, format: int64, description: Grows with each change of the overlay}
-        discarded: {type: string, description: The rollout whose failure restored the previous overlay; absent once another overlay is set}
-        discarded_revision: {type: integer, format: int64, description: The revision that it failed with}
+        discarded: {type: string, description: "ID of the failed rollout that caused the previous overlay to be restored; absent once another overlay is set"}
+        discarded_revision: {type: integer, format: int64, description: "The overlay revision that was discarded"}
     ConfigRequest:
       type: object
       additionalProperties: false
       minProperties: 1
       properties:
-        chain_id: {type: string, nullable: true, description: "Binds the cluster to another chain, which a member's node must be on"}
+        chain_id: {type: string, nullable: true, description: "Binds the cluster to another chain; at least one member's node must be on that chain"}
         producers: {type: array, items: {type: string}, nullable: true, description: The full list of your producers}
         slots: {type: integer, format: int64, minimum: 0, nullable: true, description: "1 to 14, and longer than the worst election"}
-        fixed_lease: {type: boolean, nullable: true, description: "true needs entry version 6 on every member; older programs cannot join afterwards"}
+        fixed_lease: {type: boolean, nullable: true, description: "`true` requires entry version 6 on every member; older versions of Roundtable cannot join afterward"}
         overlay: {type: string, maxLength: 8192, nullable: true, description: "config.ini lines, excluding keys and settings that Roundtable manages; empty: none"}
         take_over: {type: boolean, nullable: true}
     ConfigSet:
@@ -2829,7 +2849,7 @@ components:
         id: {type: string}
         join: {type: string, description: "For roundtable init --join; a secret"}
         expires: {type: string}
-        confirm: {type: string, description: "Command to run on another member's host to grant the vote. Absent if invited from such a host: the vote is then automatic"}
+        confirm: {type: string, description: "Command to run on another member's host to give the new member its vote. Absent if the invite was made on such a host, because the new member then gets its vote automatically"}
     Token:
       type: object
       required: [id, name, role, created, expires, actor]
@@ -2863,7 +2883,7 @@ components:
       required: [id, invite, csr]
       properties:
         id: {type: string}
-        invite: {type: string, description: Its text}
+        invite: {type: string, description: "The text of the invite"}
         csr: {type: string, description: A certificate request as PEM}
     Joined:
       type: object

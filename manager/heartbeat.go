@@ -14,7 +14,8 @@ import (
 var (
 	heartbeatMetrics metrics.Set
 	metricHeartbeats = heartbeatMetrics.Declare("counter", "heartbeats_total",
-		"This member's calls of the heartbeat URL: sent or failed. If failed rises, run roundtable notify test", "outcome")
+		"This member's calls of the heartbeat URL, by outcome: sent or failed. If failed rises, run roundtable "+
+			"notify test.", "outcome")
 )
 
 // heartbeatFeature adds the heartbeat's metrics. Its loop needs the API's view of the cluster: see startHeartbeat.

@@ -27,7 +27,8 @@ var declared metrics.Set
 // A job's label is "name", because Prometheus sets "job" itself.
 var (
 	metricFirings = declared.Declare("counter", "job_firings_total",
-		"Ended firings, cluster-wide: done, failed (or with an unknown outcome), skipped (or canceled).",
+		"Finished firings, cluster-wide, by outcome: done, failed (includes unknown outcomes) or skipped "+
+			"(includes canceled firings).",
 		"name", "outcome")
 	metricDropped = declared.Declare("counter", "job_events_dropped_total",
 		"Events that found the job's queue full and never fired, cluster-wide.", "name")
@@ -38,11 +39,13 @@ var (
 	metricFailing = declared.Declare("gauge", "job_failing",
 		"1 if an enabled job has not succeeded since a failed firing; see roundtable job show.", "name")
 	metricCursor = declared.Declare("gauge", "job_cursor",
-		"Block up to which the range is done; absent without a range, or until its start is known.", "name")
+		"Last block up to which the job's range is done; absent if the job has no range, or its first block is "+
+			"not known yet.", "name")
 	metricLag = declared.Declare("gauge", "job_lag_blocks",
-		"Irreversible blocks of the range that are not done; absent if unknown.", "name")
-	metricItems     = declared.Declare("gauge", "job_items", "Listed items. All jobs together may have 1,024.", "name")
-	metricItemBytes = declared.Declare("gauge", "job_item_bytes", "Total size of the listed items.", "name")
+		"Irreversible blocks in the job's range that are not done yet; absent if unknown.", "name")
+	metricItems = declared.Declare("gauge", "job_items",
+		"Items that the job has produced and the cluster still lists. The limit is 1,024 for all jobs together.", "name")
+	metricItemBytes = declared.Declare("gauge", "job_item_bytes", "Total size of the job's listed items.", "name")
 	metricWorkers   = declared.Declare("gauge", "job_workers",
 		"Remote workers seen within 3 minutes, for each ability that a worker has or a job needs.", "ability")
 	metricRefused = declared.Declare("gauge", "job_files_refused",

@@ -23,32 +23,37 @@ var (
 	metricState = gauge("state",
 		"1 for the current state: starting, running, stopping, finished, stopped, failed or unknown.", "state")
 	metricHeld = gauge("node_held",
-		"1 while the manager keeps the node stopped: for the backlog, the spool, a failure or the stop_block.", "reason")
+		"1 while the manager keeps the node stopped, by reason: backlog, spool, failure or stop_block.", "reason")
 	metricReplaying = gauge("replaying", "1 while the node replays blocks to fill a gap.")
 	metricRestarts  = counter("restarts", "Restarts of the reader's process since the manager started.")
 
 	metricBlock = gauge("block",
-		"Block numbers: head, final, first, and the last one that is bundled or uploaded. Absent until there is one.",
+		"The reader's block numbers: head, final, first, bundled (the last block in a bundle) and uploaded (the "+
+			"last block in the store). Each is absent until there is such a block.",
 		"block")
-	metricHeadTime  = gauge("head_timestamp_seconds", "Unix time of the head block.")
-	metricBacklog   = gauge("backlog_bytes", "Deep mind that is not read yet. Above reader.max_backlog the node is held.")
-	metricMissing   = gauge("missing_blocks", "Blocks in gaps. No stream passes a gap.")
-	metricFiles     = gauge("spool_files", "Files that wait for their upload.")
-	metricSpool     = gauge("spool_bytes", "Their size. Above reader.max_backlog the node is held.")
-	metricAge       = gauge("spool_age_seconds", "Upload lag: how long the oldest of them has waited; 0 if none waits.")
-	metricConflicts = gauge("conflicts", "Files in the store that have other blocks than this reader's.")
+	metricHeadTime = gauge("head_timestamp_seconds", "Unix time of the head block.")
+	metricBacklog  = gauge("backlog_bytes",
+		"Deep-mind output that the reader has not read yet. Above reader.max_backlog, the manager keeps the node "+
+			"stopped.")
+	metricMissing = gauge("missing_blocks", "Blocks that the reader is missing. A stream cannot continue past a gap.")
+	metricFiles   = gauge("spool_files", "Files waiting for upload.")
+	metricSpool   = gauge("spool_bytes",
+		"Size of the files waiting for upload. Above reader.max_backlog, the manager keeps the node stopped.")
+	metricAge = gauge("spool_age_seconds",
+		"Upload lag: how long the oldest file has been waiting for upload; 0 if none is waiting.")
+	metricConflicts = gauge("conflicts", "Files in the store whose blocks differ from this reader's.")
 	metricListening = gauge("listening", "1 if the gRPC port is open.")
 	metricStreams   = gauge("streams", "Open gRPC streams.")
 
 	metricLines      = counter("lines", "Deep-mind lines read.")
-	metricBytes      = counter("read_bytes", "Their size.")
-	metricBlocks     = counter("blocks", "Blocks decoded, including repeated ones and those of lost forks.")
+	metricBytes      = counter("read_bytes", "Bytes of deep-mind output read.")
+	metricBlocks     = counter("blocks", "Blocks decoded, including repeated blocks and blocks of abandoned forks.")
 	metricUploads    = counter("uploads", "Files uploaded.")
 	metricFailures   = counter("upload_failures", "Failed attempts to upload; roundtable reader status has the error.")
 	metricOpened     = counter("streams_opened", "gRPC streams opened.")
-	metricRefused    = counter("streams_refused", "gRPC streams refused for a limit, such as reader.max_streams.")
+	metricRefused    = counter("streams_refused", "gRPC streams refused because of a limit, such as reader.max_streams.")
 	metricSentBlocks = counter("sent_blocks", "Blocks sent to gRPC clients.")
-	metricSentBytes  = counter("sent_bytes", "Their size.")
+	metricSentBytes  = counter("sent_bytes", "Bytes of the blocks sent to gRPC clients.")
 )
 
 var (
