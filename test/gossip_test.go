@@ -82,7 +82,7 @@ func TestStrangerInGossip(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		for _, want := range []string{"alarm.superseded", "by gossip member " + holder} {
+		for _, want := range []string{"alarm.superseded", "gossip says that member " + holder} {
 			if !strings.Contains(fmt.Sprint(history), want) {
 				return fmt.Errorf("no %q: %v", want, history)
 			}

@@ -124,7 +124,7 @@ func TestRecover(t *testing.T) {
 		box.Must(t, os.RemoveAll(filepath.Join(m.Home, "raft")))
 	}
 	box.Must(t, b.StartMember(m1)) // as the founder, it has no addresses to join
-	b.ended(m1, "it would found a second one beside it")
+	b.ended(m1, "it would create a second cluster")
 	for _, m := range []*drill.Member{m1, m2} {
 		b.joinsAt(m, m3)
 		box.Must(t, b.StartMember(m))

@@ -59,10 +59,10 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)
 		if farthest == "" {
-			d.Detail(", and answer no ping in time: the network between them is slow or loses packets")
+			d.Detail(", and the other voters answer no ping in time: the network is slow or loses packets")
 			break
 		}
-		d.Detail(": look for one whose disk, CPU or network stalls").
+		d.Detail(": look for a member whose disk, CPU or network stalls").
 			Detail(" (the longest round trip from here takes %d ms, to %s)", rtt.Milliseconds(), farthest)
 	default:
 		return false

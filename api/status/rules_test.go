@@ -228,7 +228,7 @@ func TestElectionAlerts(t *testing.T) {
 			f.Elections++
 			f.want(flapping + ": look for one")
 			rtt(f, 0, "b", "c", "w")
-			f.want(flapping + ", and answer no ping in time")
+			f.want(flapping + ", and the other voters answer no ping in time")
 		},
 		"no quorum": func(f *fixture) {
 			f.lead("")

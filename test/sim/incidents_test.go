@@ -132,7 +132,7 @@ func TestWhatIsPlannedHappensOnce(t *testing.T) {
 				if len(s.Operations) != c.begun || len(s.Handoffs) != 0 || c.begun == 1 && s.Operations[0].Outcome != fsm.Done {
 					return fmt.Errorf("%s: %+v, planned still: %v", fsm.HandoffID(index), s.Operations, s.Handoffs)
 				}
-				if skipped := w.told("plan.skipped"); len(skipped) != 1-c.begun || len(skipped) == 1 && !strings.HasSuffix(skipped[0].Text, "the managers had no leader then") {
+				if skipped := w.told("plan.skipped"); len(skipped) != 1-c.begun || len(skipped) == 1 && !strings.HasSuffix(skipped[0].Text, "the cluster had no leader at that time") {
 					return fmt.Errorf("skipped: %+v", skipped)
 				}
 				if ended := w.told("maintenance.ended"); s.Cluster.Maintenance || len(ended) != 1 {

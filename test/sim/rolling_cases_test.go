@@ -369,7 +369,7 @@ func TestHardFork(t *testing.T) {
 						return err
 					}
 				}
-				if err := w.ends(id, fsm.Done, "is behind the hard fork"); err != nil {
+				if err := w.ends(id, fsm.Done, "has passed the hard fork and is at block"); err != nil {
 					return err
 				}
 				for b := w.members[0].node.top(); b.Num > at; b = b.below {

@@ -85,7 +85,7 @@ func TestANodeThatForgetsTheHardFork(t *testing.T) {
 					}
 				}
 				if err == nil {
-					err = w.ends(id, fsm.Done, "is behind the hard fork")
+					err = w.ends(id, fsm.Done, "has passed the hard fork and is at block")
 				}
 				if err == nil {
 					err = w.runAll(newVersion)

@@ -180,7 +180,7 @@ func TestMemberLostAtItsSnapshot(t *testing.T) {
 		err = w.kill(m)
 		w.hold.let()
 		_, late := w.await(id, time.Minute, over)
-		return errors.Join(err, late, w.start(m), w.ends(id, fsm.Failed, "has not been heard of"), w.runAll(oldVersion))
+		return errors.Join(err, late, w.start(m), w.ends(id, fsm.Failed, "has not reported for"), w.runAll(oldVersion))
 	})
 }
 
@@ -204,7 +204,7 @@ func TestHardForkTakesSnapshots(t *testing.T) {
 					first = 2
 				}
 				err = errors.Join(err, w.gapless(from), w.tookSnapshots(first, 1, 1))
-				return errors.Join(err, w.ends(id, fsm.Done, "is behind the hard fork"), w.runAll(otherFormat))
+				return errors.Join(err, w.ends(id, fsm.Done, "has passed the hard fork and is at block"), w.runAll(otherFormat))
 			})
 		})
 	}
