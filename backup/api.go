@@ -13,12 +13,12 @@ import (
 // Errors of operations on a repository; wrapped, for errors.Is.
 var (
 	ErrNoRepository = errors.New("there is no repository")
-	ErrNotEmpty     = errors.New("there is something else in the store")
+	ErrNotEmpty     = errors.New("the store is not empty")
 	ErrKey          = errors.New("the encryption key does not match the repository")
-	ErrNewer        = errors.New("the repository was made by a newer version")
+	ErrNewer        = errors.New("the repository was written by a newer version of Roundtable")
 	ErrNoBackup     = errors.New("there is no such backup")
-	ErrChanged      = errors.New("a file has changed while it was read")
-	ErrChain        = errors.New("it is of another chain")
+	ErrChanged      = errors.New("a file changed while it was being read")
+	ErrChain        = errors.New("the backup is from another chain")
 	ErrFolder       = errors.New("the folder is not empty")
 	ErrSource       = errors.New("there is nothing to back up")
 	ErrExchanged    = errors.New("the manifest is not the one that was stored") // always in a *Damage
@@ -164,7 +164,8 @@ func validID(id string) error {
 	if id == "" || len(id) > 100 || strings.HasPrefix(id, ".") || strings.ContainsFunc(id, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.", r)
 	}) {
-		return fmt.Errorf("%.120q is not a valid backup id: at most 100 of a-z A-Z 0-9 - _ . and no dot at the front", id)
+		return fmt.Errorf("%.120q is not a valid backup id: "+
+			"use at most 100 characters from a-z A-Z 0-9 - _ . and no leading dot", id)
 	}
 	return nil
 }

@@ -155,7 +155,8 @@ func (r *Repository) sameChain(ctx context.Context, chainID string) error {
 // ofChain refuses a manifest of another chain, as far as both are known: ErrChain.
 func (m *manifest) ofChain(chainID string) error {
 	if m.Meta.ChainID != "" && chainID != "" && m.Meta.ChainID != chainID {
-		return fmt.Errorf("%w: backup %s is of chain %.16s, this node has chain %.16s", ErrChain, m.ID, m.Meta.ChainID, chainID)
+		return fmt.Errorf("%w: backup %s has chain id %.16s, but this node has %.16s",
+			ErrChain, m.ID, m.Meta.ChainID, chainID)
 	}
 	return nil
 }
@@ -262,7 +263,7 @@ func (r *Repository) stock(ctx context.Context, id string, present map[string]in
 				rec.directory, err = parsePack(body)
 			}
 			if err != nil {
-				r.log.Warn("a pack of an earlier run is not used", "object", name, "error", err)
+				r.log.Warn("ignoring a pack from an earlier attempt", "object", name, "error", err)
 				continue
 			}
 		}

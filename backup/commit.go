@@ -96,7 +96,7 @@ func (m *manifest) among(sizes map[string]int64) error {
 			case !ok:
 				_ = c.damaged(name, ErrNotFound)
 			case size != ref.Size:
-				_ = c.damaged(name, fmt.Errorf("it has %d bytes, %d were written", size, ref.Size))
+				_ = c.damaged(name, fmt.Errorf("an object has %d bytes instead of %d", size, ref.Size))
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (r *Repository) Commit(ctx context.Context, id string) (Info, error) {
 	r.writeSummary(ctx, m.summary())
 	for _, at := range []string{pendingAt, aheadAt} {
 		if err := r.store.Delete(ctx, at+id); err != nil {
-			r.log.Warn("an object is left to the sweep", "object", at+id, "error", err)
+			r.log.Warn("cannot delete an object; the next sweep will retry", "object", at+id, "error", err)
 		}
 	}
 	r.dropJournal(id)

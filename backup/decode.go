@@ -23,7 +23,7 @@ const (
 	maxWindow   = 8 << 20 // of its compression
 )
 
-var errValue = errors.New("a value in it is too long")
+var errValue = errors.New("a JSON value is too long")
 
 // parseManifest reads what encode wrote. The result is consistent in itself.
 func parseManifest(body []byte) (*manifest, error) {
@@ -86,7 +86,7 @@ func (d *manifestDecoder) more() bool {
 
 func (d *manifestDecoder) read(m *manifest) error {
 	if t, err := d.next(); err != nil || t != json.Delim('{') {
-		return errors.Join(errors.New("it is no object"), err)
+		return errors.Join(errors.New("expected a JSON object"), err)
 	}
 	fields := map[string]any{
 		"version": &m.Version, "repository": &m.Repository, "id": &m.ID, "ahead": &m.Ahead, "meta": &m.Meta, "size": &m.Size, "data": &m.Data, "entries": &m.Entries,
@@ -104,7 +104,7 @@ func (d *manifestDecoder) read(m *manifest) error {
 		case key == "files":
 			m.Files, err = list(d, key, maxFiles, func(f *file) error {
 				if d.names += len(f.Path); d.names > maxNames {
-					return errors.New("its names are too long")
+					return errors.New("the file paths exceed the size limit")
 				}
 				return nil
 			})
@@ -116,7 +116,8 @@ func (d *manifestDecoder) read(m *manifest) error {
 			err = fmt.Errorf("unknown field %.40q", key)
 		}
 		if m.Version > formatVersion { // it comes first, and may explain all else
-			return fmt.Errorf("%w: it has version %d, known is %d", ErrNewer, m.Version, formatVersion)
+			return fmt.Errorf("%w: it has format version %d, and this program supports up to %d",
+				ErrNewer, m.Version, formatVersion)
 		}
 		if err != nil {
 			return err
@@ -126,7 +127,7 @@ func (d *manifestDecoder) read(m *manifest) error {
 		return err
 	}
 	if _, err := d.next(); !errors.Is(err, io.EOF) {
-		return errors.Join(errors.New("there is data after its end"), err)
+		return errors.Join(errors.New("unexpected data after the JSON object"), err)
 	}
 	return nil
 }
@@ -153,7 +154,7 @@ func list[T any](d *manifestDecoder, what string, most int, check func(*T) error
 	case t == nil: // null
 		return nil, nil
 	case t != json.Delim('['):
-		return nil, errors.New("there is no list where there must be one")
+		return nil, errors.New("expected a JSON array")
 	}
 	all := []T{}
 	for d.more() {

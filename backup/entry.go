@@ -23,7 +23,7 @@ func (s sum) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, s[:]),
 // UnmarshalText reads it from hex.
 func (s *sum) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(s)) {
-		return errors.New("a sum has 64 hex digits")
+		return errors.New("a checksum must have 64 hex digits")
 	}
 	_, err := hex.Decode(s[:], text)
 	return err
@@ -62,15 +62,15 @@ func entryAt(b []byte) (e entry) {
 func (e entry) check(n int64, packs []packRef) error {
 	switch {
 	case e.hole() && e != (entry{}):
-		return errors.New("a segment of zeros that is in a pack")
+		return errors.New("the entry of a hole is not all zeros")
 	case e.hole():
 		return nil
 	case int64(e.pack) >= int64(len(packs)):
-		return fmt.Errorf("a segment in pack %d of %d", e.pack, len(packs))
+		return fmt.Errorf("a segment refers to pack %d, but there are only %d packs", e.pack, len(packs))
 	case int64(e.off) < int64(len(packMagic)) || int64(e.off)+int64(e.len) > packs[e.pack].Size:
-		return errors.New("a segment outside of its pack")
+		return errors.New("a segment is outside of its pack")
 	case int64(e.len) > n:
-		return fmt.Errorf("a segment of %d bytes that has %d in its pack", n, e.len)
+		return fmt.Errorf("a segment of %d bytes takes up %d bytes in its pack", n, e.len)
 	}
 	return nil
 }

@@ -313,7 +313,7 @@ func (k *work) unchanged(ahead bool) error {
 	}
 	switch {
 	case now.Inode != k.Inode:
-		return changed("is another file now")
+		return changed("was replaced")
 	case ahead && now.Size < k.file.Size, !ahead && now.Size < k.Size:
 		return changed("has shrunk")
 	case ahead:

@@ -40,7 +40,7 @@ func (f format) encode() []byte {
 
 // parseFormat reads what encode wrote, and nothing else.
 func parseFormat(object []byte) (format, error) {
-	damaged := errors.New("the object format is damaged")
+	damaged := errors.New(`the repository's "format" object is damaged`)
 	rest, ok := bytes.CutPrefix(object, []byte(formatTitle))
 	if !ok || len(object) > maxFormat {
 		return format{}, damaged
@@ -66,7 +66,8 @@ func parseFormat(object []byte) (format, error) {
 		return format{}, damaged
 	}
 	if f.version > formatVersion && bytes.HasSuffix(object, []byte("\nblake3 "+sumOf(object[:max(0, len(object)-len("blake3 \n")-64)]).String()+"\n")) {
-		return format{}, fmt.Errorf("%w: its format is %d, known is %d (hint: use a newer roundtable)", ErrNewer, f.version, formatVersion)
+		return format{}, fmt.Errorf("%w: it has format version %d, and this program supports up to %d "+
+			"(hint: upgrade Roundtable)", ErrNewer, f.version, formatVersion)
 	}
 	if f.id, ok = word("id"); !ok || len(f.id) != 32 {
 		return format{}, damaged
@@ -107,15 +108,17 @@ func (f format) fits(k keys) error {
 	case f.check == nil && !k.encrypted():
 		return nil
 	case f.check == nil:
-		return fmt.Errorf("%w: the repository is not encrypted, but a key is configured (hint: an encrypted one is made in an empty store; this one is used without a key)", ErrKey)
+		return fmt.Errorf("%w: the repository is not encrypted, but a key is configured "+
+			"(hint: remove the key, or use an empty store for a new, encrypted repository)", ErrKey)
 	case !k.encrypted():
 		return fmt.Errorf("%w: the repository is encrypted, and no key is configured", ErrKey)
 	case len(k.identities) == 0:
-		return fmt.Errorf("%w: the repository is encrypted, and there is no key to read with", ErrKey)
+		return fmt.Errorf("%w: the repository is encrypted, and only recipients are configured, no key", ErrKey)
 	}
 	id, err := k.open(bytes.Clone(f.check))
 	if err != nil || string(id) != f.id {
-		return fmt.Errorf("%w: the configured key does not open it (hint: it was made with another one): %w", ErrKey, errors.Join(err, errors.New("the check in the object format does not open")))
+		return fmt.Errorf("%w: it was created with a different key: %w",
+			ErrKey, errors.Join(err, errors.New(`the key check in its "format" object failed`)))
 	}
 	if len(k.recipients) == 0 {
 		return nil // good for reading
@@ -126,7 +129,8 @@ func (f format) fits(k keys) error {
 		return err
 	}
 	if _, err := k.open(sealed); err != nil {
-		return fmt.Errorf("%w: what the configured recipients would get, the configured key cannot read: %w", ErrKey, err)
+		return fmt.Errorf("%w: the configured key cannot decrypt data that is encrypted for the configured "+
+			"recipients: %w", ErrKey, err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 			total += min(f.Size, f.blocks)
 		}
 	}
-	p := newProgress(report, "copying on this disk", total)
+	p := newProgress(report, "making a local copy", total)
 	for _, step := range []func(f *found, to string) error{ // one after the other for all
 		func(f *found, to string) error {
 			if !f.Dir {
@@ -80,7 +80,7 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 	if err := errors.Join(durable.Sync(folder), durable.Sync(filepath.Dir(folder))); err != nil {
 		return fmt.Errorf("image: %w", err)
 	}
-	p.end("copied on this disk")
+	p.end("made a local copy")
 	return nil
 }
 

@@ -49,7 +49,7 @@ func (r *Repository) openJournal(id string) (*journal, map[uint32]record) {
 	r.forgetJournals()
 	f, err := openCache(r.cache, r.journalPath(id))
 	if err != nil {
-		r.log.Warn("no journal for this backup: after a kill, what it has stored is read back", "error", err)
+		r.log.Warn("cannot open the backup's journal; resuming the backup would be slower", "error", err)
 		return j, nil
 	}
 	content, err := os.ReadFile(f.Name())
@@ -58,7 +58,7 @@ func (r *Repository) openJournal(id string) (*journal, map[uint32]record) {
 		err = f.Truncate(int64(good)) // what is torn is written again
 	}
 	if err != nil {
-		r.log.Warn("no journal for this backup: after a kill, what it has stored is read back", "error", err)
+		r.log.Warn("cannot open the backup's journal; resuming the backup would be slower", "error", err)
 		f.Close()
 		return j, nil
 	}
@@ -95,7 +95,7 @@ func (r *Repository) dropJournal(id string) {
 		return
 	}
 	if err := os.Remove(r.journalPath(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.log.Warn("the journal of a backup is left", "error", err)
+		r.log.Warn("cannot delete the journal of a backup", "error", err)
 	}
 }
 
@@ -148,7 +148,7 @@ func (j *journal) add(ref packRef, directory []entry) {
 		return
 	}
 	if _, err := j.file.Write(encodeRecord(ref, directory)); err != nil {
-		j.log.Warn("the journal of this backup ends: after a kill, what it stores from now on is read back", "error", err)
+		j.log.Warn("cannot write the backup's journal; resuming the backup would be slower", "error", err)
 		j.file.Close()
 		j.file = nil
 	}

@@ -65,7 +65,7 @@ func (m *manifest) encode() ([]byte, error) { return encodeJSON(manifestMagic, m
 // check refuses an inconsistent manifest: anyone with access to the store may have written it.
 func (m *manifest) check() error {
 	if m.Version != formatVersion || m.Entries < 0 || m.Size < 0 || m.Data < 0 {
-		return errors.New("the manifest's figures make no sense")
+		return errors.New("the manifest has an invalid version, size or segment count")
 	}
 	if err := validID(m.ID); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (m *manifest) check() error {
 			return err
 		}
 		if p.Size <= 0 || p.Size > maxObject {
-			return fmt.Errorf("the manifest has a pack of %d bytes", p.Size)
+			return fmt.Errorf("the manifest lists a pack with an invalid size of %d bytes", p.Size)
 		}
 	}
 	if int64(len(m.Tables)) != (m.Entries+tableEntries-1)/tableEntries {
@@ -88,26 +88,26 @@ func (m *manifest) check() error {
 			return err
 		}
 		if i > 0 && m.Files[i-1].Path >= f.Path {
-			return fmt.Errorf("the manifest has %.200q twice, or not in its order", f.Path)
+			return fmt.Errorf("the manifest lists %.200q twice or out of order", f.Path)
 		}
 		if !folders[path.Dir(f.Path)] {
-			return fmt.Errorf("the manifest has %.200q, but not its folder", f.Path)
+			return fmt.Errorf("the manifest lists %.200q, but not its folder", f.Path)
 		}
 		if fs.FileMode(f.Mode)&^fs.ModePerm != 0 {
-			return fmt.Errorf("the manifest has %.200q with mode %o", f.Path, f.Mode)
+			return fmt.Errorf("the manifest lists %.200q with the invalid mode %o", f.Path, f.Mode)
 		}
 		if f.Dir {
 			folders[f.Path] = true
 			if f.Size != 0 || f.First != 0 || f.Shift != 0 {
-				return fmt.Errorf("the manifest has the folder %.200q with segments", f.Path)
+				return fmt.Errorf("the manifest lists segments for the folder %.200q", f.Path)
 			}
 			continue
 		}
 		if f.Size < 0 || f.Size > maxSize || f.Shift < minShift || f.Shift > maxShift || f.First != next {
-			return fmt.Errorf("the manifest's figures of %.200q make no sense", f.Path)
+			return fmt.Errorf("the manifest has an invalid size or segment layout for %.200q", f.Path)
 		}
 		if next += f.count(); next > m.Entries {
-			return fmt.Errorf("the manifest has %d segments, its files have more", m.Entries)
+			return fmt.Errorf("the manifest declares %d segments, but its files have more", m.Entries)
 		}
 		if size += f.Size; size > maxSize {
 			return errors.New("the manifest's files are too large")
@@ -115,9 +115,9 @@ func (m *manifest) check() error {
 	}
 	switch {
 	case next != m.Entries:
-		return fmt.Errorf("the manifest has %d segments, its files have %d", m.Entries, next)
+		return fmt.Errorf("the manifest declares %d segments, but its files have %d", m.Entries, next)
 	case size != m.Size || m.Data > size:
-		return fmt.Errorf("the manifest has %d bytes, %d of them data, its files have %d", m.Size, m.Data, size)
+		return fmt.Errorf("the manifest declares %d bytes (%d of data), but its files have %d", m.Size, m.Data, size)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func validPath(p string) error {
 	}
 	for name := range strings.SplitSeq(p, "/") {
 		if secret(name) {
-			return fmt.Errorf("%.200q is never in a backup", p)
+			return fmt.Errorf("%.200q is not allowed in a backup", p)
 		}
 	}
 	return nil
@@ -208,10 +208,10 @@ func (r *Repository) parse(at, id string, object []byte) (*manifest, error) {
 		return damaged(err)
 	}
 	if m.ID != id || m.Repository != r.format.id || m.Ahead != (at == aheadAt) {
-		return damaged(fmt.Errorf("it is the manifest of backup %s of repository %s", m.ID, m.Repository))
+		return damaged(fmt.Errorf("the manifest belongs to backup %s in repository %s", m.ID, m.Repository))
 	}
 	if known := r.manifests[id]; known != "" && !m.Ahead && known != s.String() {
-		return damaged(fmt.Errorf("%w: its checksum is %s, it was %.64s", ErrExchanged, s, known))
+		return damaged(fmt.Errorf("%w: its checksum is %s instead of %.64s", ErrExchanged, s, known))
 	}
 	m.name, m.object, m.bytes = at+id, s, size
 	return m, nil

@@ -51,7 +51,7 @@ func (p *pack) finish() []byte {
 func parsePack(body []byte) ([]entry, error) {
 	const trailer = 4 + len(packEnd)
 	if len(body) < len(packMagic)+trailer || string(body[:len(packMagic)]) != packMagic || string(body[len(body)-len(packEnd):]) != packEnd {
-		return nil, errors.New("it is no pack")
+		return nil, errors.New("the object is not a valid pack")
 	}
 	n := int64(binary.LittleEndian.Uint32(body[len(body)-trailer:]))
 	start := int64(len(body)-trailer) - n*entryBytes
@@ -67,7 +67,7 @@ func parseDirectory(b []byte, end int64) ([]entry, error) {
 	for ; len(b) >= entryBytes; b = b[entryBytes:] {
 		e := entryAt(b)
 		if int64(e.off) < int64(len(packMagic)) || int64(e.off)+int64(e.len) > end || e.len == 0 || e.len > e.pack || e.pack > maxSegment {
-			return nil, errors.New("a pack's directory points out of it")
+			return nil, errors.New("a pack's directory has an invalid entry")
 		}
 		directory = append(directory, e)
 	}

@@ -60,13 +60,14 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 	for i := range m.Files {
 		if f := &m.Files[i]; !f.Dir {
 			if file != nil {
-				return Info{}, &Damage{Backup: id, Files: []string{file.Path, f.Path}, Err: errors.New("a chain snapshot is one file")}
+				return Info{}, &Damage{Backup: id, Files: []string{file.Path, f.Path},
+					Err: errors.New("a snapshot backup must contain exactly one file")}
 			}
 			file = f
 		}
 	}
 	if file == nil {
-		return Info{}, &Damage{Backup: id, Err: errors.New("there is no chain snapshot in it")}
+		return Info{}, &Damage{Backup: id, Err: errors.New("it contains no chain snapshot")}
 	}
 	reader := &fileReader{reader: reader{r: r, m: m}, file: file, checker: checker{decoder: newDecoder(maxSegment)}}
 	defer reader.decoder.Close()
@@ -92,7 +93,7 @@ type fileReader struct {
 // at gives the n bytes from an offset on.
 func (f *fileReader) at(ctx context.Context, off, n int64) ([]byte, error) {
 	if off < 0 || n < 0 || off > f.file.Size-n {
-		return nil, fmt.Errorf("%w: it ends too early", errSnapshot)
+		return nil, fmt.Errorf("%w: the file is truncated", errSnapshot)
 	}
 	all := make([]byte, 0, n)
 	for int64(len(all)) < n {
@@ -158,14 +159,14 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 		return fmt.Errorf("%w: %s", errSnapshot, fmt.Sprintf(format, args...))
 	}
 	if name := path.Base(f.file.Path); f.m.Meta.HeadID != "" && !strings.Contains(name, f.m.Meta.HeadID) {
-		return refuse("it is called %.100q, and said to be of block %s", name, f.m.Meta.HeadID)
+		return refuse("its name %.100q does not match the manifest's head block %s", name, f.m.Meta.HeadID)
 	}
 	head, err := f.at(ctx, 0, 8)
 	if err != nil {
 		return err
 	}
 	if magic, version := binary.LittleEndian.Uint32(head), binary.LittleEndian.Uint32(head[4:]); magic != snapshotMagic || version != snapshotVersion {
-		return refuse("it begins with %x", head)
+		return refuse("its header %x is invalid", head)
 	}
 	for at, n := int64(8), 0; n < maxSections; n++ {
 		b, err := f.at(ctx, at, 8)
@@ -177,7 +178,7 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 			break
 		}
 		if size > uint64(f.file.Size) { //nolint:gosec // positive
-			return refuse("a part of it has %d bytes", size)
+			return refuse("a section has an invalid size of %d bytes", size)
 		}
 		section, err := f.at(ctx, at+8, min(int64(size), 200)) //nolint:gosec // checked
 		if err != nil {
@@ -186,13 +187,13 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 		name, row, ok := bytes.Cut(section[min(8, len(section)):], []byte{0})
 		switch {
 		case !ok:
-			return refuse("a part of it has no name")
+			return refuse("a section has no name")
 		case n == 0 && (string(name) != sectionHeader || len(row) < 4):
-			return refuse("it begins with the part %.100q", name)
+			return refuse("its first section, %.100q, is not a valid header", name)
 		case n == 0:
 			content := binary.LittleEndian.Uint32(row)
 			if content < leastContent {
-				return refuse("its content has version %d", content)
+				return refuse("its format version %d is too old", content)
 			}
 			if content < namesChain {
 				return nil
@@ -203,11 +204,12 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 				return err
 			}
 			if id, err := hex.DecodeString(f.m.Meta.ChainID); err != nil || len(id) != 32 || !bytes.Contains(all, id) {
-				return fmt.Errorf("%w: the chain snapshot in backup %s is not of chain %.16s", ErrChain, f.m.ID, f.m.Meta.ChainID)
+				return fmt.Errorf("%w: the chain snapshot in backup %s does not belong to chain %.16s",
+					ErrChain, f.m.ID, f.m.Meta.ChainID)
 			}
 			return nil
 		}
 		at += 8 + int64(size) //nolint:gosec // checked
 	}
-	return refuse("it does not name its chain")
+	return refuse("it contains no chain id")
 }

@@ -39,31 +39,33 @@ func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 	r := newRepository(s, o)
 	if _, err := readFormat(ctx, s); !errors.Is(err, ErrNotFound) {
 		if err == nil {
-			err = fmt.Errorf("make a repository: %w", ErrExists)
+			err = fmt.Errorf("create the repository: %w", ErrExists)
 		}
 		return nil, err
 	}
 	for object, err := range s.List(ctx, "") {
 		if err != nil {
-			return nil, fmt.Errorf("make a repository: %w", err)
+			return nil, fmt.Errorf("create the repository: %w", err)
 		}
 		if strings.HasPrefix(object.Name, CheckAt) {
 			continue
 		}
 		if object.Name == formatName { // another process was faster
-			return nil, fmt.Errorf("make a repository: %w", ErrExists)
+			return nil, fmt.Errorf("create the repository: %w", ErrExists)
 		}
-		return nil, fmt.Errorf("make a repository: %w, such as %.200q (hint: use an empty bucket, folder or prefix; if a repository was here, its object %q was lost)", ErrNotEmpty, object.Name, formatName)
+		return nil, fmt.Errorf("create the repository: %w: it contains %.200q "+
+			"(hint: use an empty bucket, folder or prefix; if a repository was here, its object %q was lost)",
+			ErrNotEmpty, object.Name, formatName)
 	}
 	f, err := newFormat(r.keys)
 	if err != nil {
-		return nil, fmt.Errorf("make a repository: %w", err)
+		return nil, fmt.Errorf("create the repository: %w", err)
 	}
 	if err := f.fits(r.keys); err != nil { // before anything is written that could not be read
-		return nil, fmt.Errorf("make a repository: %w", err)
+		return nil, fmt.Errorf("create the repository: %w", err)
 	}
 	if err := s.Put(ctx, formatName, f.encode()); err != nil {
-		return nil, fmt.Errorf("make a repository: %w", err)
+		return nil, fmt.Errorf("create the repository: %w", err)
 	}
 	r.format = f
 	return r, nil
@@ -126,10 +128,10 @@ func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	name := CheckAt + rand.Text()
 	if err := r.store.Put(ctx, name, []byte("a backup begins\n")); err != nil {
-		return fmt.Errorf("write into the repository: %w", err)
+		return fmt.Errorf("write to the repository: %w", err)
 	}
 	if err := r.store.Delete(ctx, name); err != nil {
-		r.log.Warn("an object is left in the repository", "object", name, "error", err)
+		r.log.Warn("cannot delete a test object from the repository", "object", name, "error", err)
 	}
 	return r.sameChain(ctx, chainID)
 }

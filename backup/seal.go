@@ -40,7 +40,7 @@ func (k keys) seal(body []byte, buffer *bytes.Buffer) ([]byte, error) {
 		return body, nil
 	}
 	if len(k.recipients) == 0 {
-		return nil, fmt.Errorf("%w: no recipient to encrypt for is configured", ErrKey)
+		return nil, fmt.Errorf("%w: no encryption recipient is configured", ErrKey)
 	}
 	buffer.Reset()
 	buffer.Grow(cap(body) + cap(body)/1024 + 4096) // the capacity of packs is the same, their length is not: one buffer serves all
@@ -63,7 +63,7 @@ func (k keys) open(object []byte) ([]byte, error) {
 		return object, nil
 	}
 	if len(k.identities) == 0 {
-		return nil, fmt.Errorf("%w: there is none to decrypt with", ErrKey)
+		return nil, fmt.Errorf("%w: no decryption key is configured", ErrKey)
 	}
 	source := bytes.NewReader(object)
 	r, err := age.Decrypt(source, k.identities...)

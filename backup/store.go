@@ -9,8 +9,8 @@ import (
 
 // Errors of a Store; wrapped, for errors.Is. Other errors are about the connection to the store, and may be retried.
 var (
-	ErrExists     = errors.New("there is an object with this name already")
-	ErrNotFound   = errors.New("there is no such object")
+	ErrExists     = errors.New("the object already exists")
+	ErrNotFound   = errors.New("the object does not exist")
 	ErrUnreadable = errors.New("the disk cannot read the object") // a retry gets the same
 )
 

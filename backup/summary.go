@@ -119,7 +119,7 @@ func (r *Repository) readSummary(ctx context.Context, id string, size int64) (*s
 		return nil, err
 	}
 	if known := r.manifests[id]; s.Version != formatVersion || s.Repository != r.format.id || s.Info.ID != id || s.Size != size || known != "" && known != s.Info.Manifest {
-		return nil, errors.New("it is of another manifest")
+		return nil, errors.New("the summary belongs to another manifest")
 	}
 	for _, p := range slices.Concat(s.Packs, s.Tables) { // sorted by backup
 		if n := len(s.Info.Bases); p.Of != id && (n == 0 || s.Info.Bases[n-1] != p.Of) {
@@ -153,7 +153,7 @@ func encodeJSON(magic string, v any) ([]byte, error) {
 func checked(what, magic string, body []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(body, []byte(magic))
 	if !ok || len(rest) < len(sum{}) {
-		return nil, fmt.Errorf("it is no %s", what)
+		return nil, fmt.Errorf("the object is not a valid %s", what)
 	}
 	if sumOf(rest[len(sum{}):]) != sum(rest[:len(sum{})]) {
 		return nil, fmt.Errorf("the %s's checksum does not match", what)
@@ -171,7 +171,7 @@ func decodeJSON(magic string, body []byte, limit uint64, v any) error {
 	defer d.Close()
 	plain, err := d.DecodeAll(compressed, nil)
 	if err != nil {
-		return fmt.Errorf("decompress it: %w", err)
+		return fmt.Errorf("decompress the summary: %w", err)
 	}
 	return json.Unmarshal(plain, v)
 }
@@ -187,7 +187,7 @@ func (r *Repository) writeSummary(ctx context.Context, s *summary) {
 		err = r.store.Put(ctx, summariesAt+s.Info.ID, object)
 	}
 	if err != nil && !errors.Is(err, ErrExists) {
-		r.log.Warn("a backup has no summary: lists and sweeps read its manifest", "backup", s.Info.ID, "error", err)
+		r.log.Warn("cannot write a backup's summary; listings and sweeps will be slower", "backup", s.Info.ID, "error", err)
 	}
 }
 

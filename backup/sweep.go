@@ -134,7 +134,7 @@ func (s *sweep) clock(ctx context.Context) error {
 		}
 	}
 	if s.now.IsZero() {
-		return errors.New("the store does not list what was just written into it")
+		return errors.New("the store does not list an object that was just written")
 	}
 	return nil
 }
@@ -263,7 +263,8 @@ func (s *sweep) mark(ctx context.Context) error {
 		case errors.Is(err, ErrNotFound): // nothing refers to its packs
 		case errors.As(err, &damage) && m.at == aheadAt: // it is abandoned
 		case err != nil:
-			return fmt.Errorf("cannot determine which packs are still in use (hint: give backup %s up, if you do not need it): %w", m.id, err)
+			return fmt.Errorf("cannot determine which packs are still in use "+
+				"(hint: remove backup %s if you do not need it): %w", m.id, err)
 		}
 		return nil
 	})

@@ -80,9 +80,9 @@ func (r *Repository) object(ctx context.Context, m *manifest, at string, ref pac
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	case int64(len(object)) != ref.Size:
-		return damaged(fmt.Errorf("it has %d bytes, %d were written", len(object), ref.Size))
+		return damaged(fmt.Errorf("an object has %d bytes instead of %d", len(object), ref.Size))
 	case sumOf(object) != ref.Sum:
-		return damaged(errors.New("its bytes have changed"))
+		return damaged(errors.New("an object's checksum does not match"))
 	}
 	body, err := r.keys.open(object)
 	if err != nil {

@@ -41,7 +41,7 @@ func walk(src Source, log *slog.Logger) ([]*found, error) {
 	w.left = func(p, reason string) { log.Debug("left out of the backup", "path", p, "reason", reason) }
 	for _, p := range slices.Concat(src.Files, src.Except) {
 		if !fs.ValidPath(p) {
-			return nil, fmt.Errorf("%w: %.200q is no path in the folder", ErrSource, p)
+			return nil, fmt.Errorf("%w: %.200q is not a relative path inside the folder", ErrSource, p)
 		}
 	}
 	info, err := os.Stat(src.Dir)
@@ -60,7 +60,8 @@ func walk(src Source, log *slog.Logger) ([]*found, error) {
 		}
 	}
 	if len(w.all) > maxFiles {
-		return nil, fmt.Errorf("%w: %s has %d files and folders, a backup at most %d", ErrSource, src.Dir, len(w.all), maxFiles)
+		return nil, fmt.Errorf("%w: %s has %d files and folders, but the limit is %d",
+			ErrSource, src.Dir, len(w.all), maxFiles)
 	}
 	slices.SortFunc(w.all, func(a, b *found) int { return cmp.Compare(a.Path, b.Path) })
 	return w.all, nil
@@ -96,7 +97,7 @@ func (w *walker) thing(p, real string, d fs.DirEntry) error {
 		return nil
 	}
 	if secret(d.Name()) || passing(d.Name()) {
-		w.left(p, "by its name")
+		w.left(p, "files with this name are never backed up")
 		return nil
 	}
 	info, err := d.Info()
@@ -104,7 +105,7 @@ func (w *walker) thing(p, real string, d fs.DirEntry) error {
 		var to string
 		if to, err = filepath.EvalSymlinks(real); err == nil {
 			if slices.ContainsFunc(strings.Split(to, "/"), secret) {
-				w.left(p, "it leads to what is never in a backup")
+				w.left(p, "it links to a finalizer's vote record")
 				return nil
 			}
 			info, err = os.Stat(real)
@@ -129,7 +130,7 @@ func (w *walker) thing(p, real string, d fs.DirEntry) error {
 	case info.Mode().IsRegular():
 		return w.add(p, real, info)
 	}
-	w.left(p, "it is no file")
+	w.left(p, "it is not a regular file")
 	return nil
 }
 
@@ -137,7 +138,7 @@ func (w *walker) thing(p, real string, d fs.DirEntry) error {
 func (w *walker) wanted(p string) bool {
 	for _, e := range w.src.Except {
 		if matched, err := path.Match(e, p); e == p || err == nil && matched {
-			w.left(p, "as asked for")
+			w.left(p, "it is excluded")
 			return false
 		}
 	}

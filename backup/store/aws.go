@@ -28,18 +28,18 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	// The Bucket retries itself, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no effect.
 	if v := q.Get("rate_limiter_capacity"); v != "" {
 		if _, err := strconv.ParseInt(v, 10, 32); err != nil {
-			return cfg, problem(BadURL, errors.New("rate_limiter_capacity is a number"), "")
+			return cfg, problem(BadURL, errors.New("rate_limiter_capacity must be a number"), "")
 		}
 	}
 	role := q.Get("role")
 	if role != "" && !strings.HasPrefix(role, "arn:") {
-		return cfg, problem(BadURL, errors.New("role is an ARN: arn:aws:iam::123456789012:role/name"), "")
+		return cfg, problem(BadURL, errors.New("role must be an ARN, such as arn:aws:iam::123456789012:role/name"), "")
 	}
 	sums := map[string]string{"request_checksum_calculation": "", "response_checksum_validation": ""}
 	for name := range sums {
 		sums[name] = strings.ToLower(cmp.Or(q.Get(name), env.get("AWS_"+strings.ToUpper(name))))
 		if !slices.Contains([]string{"", "when_supported", "when_required"}, sums[name]) {
-			return cfg, problem(BadURL, fmt.Errorf("%s is when_supported or when_required", name), "")
+			return cfg, problem(BadURL, fmt.Errorf("%s must be when_supported or when_required", name), "")
 		}
 	}
 	anonymous, _ := strconv.ParseBool(q.Get("anonymous"))
@@ -80,7 +80,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	}
 	if cfg.Region == "" {
 		if !endpoint {
-			return cfg, problem(Region, errors.New("none is given"), "")
+			return cfg, problem(Region, errors.New("no region is set"), "")
 		}
 		cfg.Region = "us-east-1"
 	}
@@ -139,7 +139,7 @@ func awsIdentity(env *environment, anonymous bool) (who awsCredentials, err erro
 	if file := env.own("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
 		who = awsCredentials{tokenFile: file, role: env.own("AWS_ROLE_ARN"), session: env.own("AWS_ROLE_SESSION_NAME")}
 		if who.role == "" {
-			err = problem(Credentials, errors.New("AWS_WEB_IDENTITY_TOKEN_FILE is given without AWS_ROLE_ARN"), "")
+			err = problem(Credentials, errors.New("AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN"), "")
 		}
 		return who, err
 	}

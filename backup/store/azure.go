@@ -110,11 +110,14 @@ var azureCodes = map[bloberror.Code]verdict{
 	bloberror.OperationTimedOut:               {code: Server, temporary: true},
 	bloberror.InternalError:                   {code: Server, temporary: true},
 	bloberror.MD5Mismatch:                     {code: Lost, temporary: true},
-	bloberror.BlobImmutableDueToPolicy:        {code: Permission, hint: "the container keeps its blobs for a time: set none, for a repository deletes what has expired"},
-	bloberror.BlobArchived:                    {code: Unreadable, hint: archived},
-	bloberror.BlobBeingRehydrated:             {code: Unreadable, hint: "it is on its way back from an archive, which takes hours: wait for it, and take away the rule that moved it there"},
-	bloberror.SnapshotsPresent:                {code: Refused, hint: "the blob has snapshots, which only their maker may delete: delete them, and make none of a repository"},
-	bloberror.LeaseIDMissing:                  {code: Refused, hint: "somebody holds a lease on the blob: break it"},
+	bloberror.BlobImmutableDueToPolicy: {code: Permission, hint: "remove the container's immutability policy: " +
+		"expired backups must be deleted"},
+	bloberror.BlobArchived: {code: Unreadable, hint: archived},
+	bloberror.BlobBeingRehydrated: {code: Unreadable, hint: "wait until the blob is rehydrated, " +
+		"which takes hours, and remove the rule that archived it"},
+	bloberror.SnapshotsPresent: {code: Refused, hint: "delete the blob's snapshots, " +
+		"and do not take snapshots of a repository's blobs"},
+	bloberror.LeaseIDMissing: {code: Refused, hint: "the blob is leased: break the lease"},
 }
 
 func (azureBucket) know(err error) (verdict, bool) {

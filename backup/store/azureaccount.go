@@ -30,7 +30,7 @@ type azureAccount struct {
 func (a azureAccount) url() (string, error) {
 	domain, protocol := cmp.Or(a.domain, "blob.core.windows.net"), cmp.Or(a.protocol, "https")
 	if protocol != "http" && protocol != "https" {
-		return "", errors.New("protocol is http or https")
+		return "", errors.New("protocol must be http or https")
 	}
 	if a.emulator || strings.HasPrefix(domain, "127.0.0.1") || strings.HasPrefix(domain, "localhost") {
 		return protocol + "://" + domain + "/" + a.name, nil
@@ -72,7 +72,8 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 		return container.NewClientFromConnectionString(connection, u.Host, options)
 	}
 	if account.name == "" {
-		return nil, problem(Credentials, errors.New("no storage account is named: storage_account=... in the URL, or AZURE_STORAGE_ACCOUNT"), "")
+		return nil, problem(Credentials, errors.New("no storage account is set: add storage_account=... to the URL, "+
+			"or set AZURE_STORAGE_ACCOUNT"), "")
 	}
 	at, err := account.url()
 	if err != nil {
@@ -88,7 +89,7 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 		return container.NewClientWithSharedKeyCredential(where, shared, options)
 	case sas != "":
 		if own.name != "" && own != account { // never send a URL's signature to another account
-			return nil, problem(BadURL, errors.New("it names another account or host than AZURE_STORAGE_SAS_TOKEN is for"), "")
+			return nil, problem(BadURL, errors.New("AZURE_STORAGE_SAS_TOKEN is for a different account or host"), "")
 		}
 		return container.NewClientWithNoCredential(where+"?"+strings.TrimPrefix(sas, "?"), options)
 	}
@@ -132,7 +133,7 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 	}
 	if path := env.own("AZURE_FEDERATED_TOKEN_FILE"); path != "" {
 		if tenant == "" {
-			return nil, errors.New("AZURE_FEDERATED_TOKEN_FILE is given without AZURE_TENANT_ID")
+			return nil, errors.New("AZURE_FEDERATED_TOKEN_FILE is set without AZURE_TENANT_ID")
 		}
 		return azidentity.NewWorkloadIdentityCredential(&azidentity.WorkloadIdentityCredentialOptions{
 			ClientOptions: o, DisableInstanceDiscovery: private, ClientID: client, TenantID: tenant, TokenFilePath: path,

@@ -39,7 +39,7 @@ func (b *Bucket) withUnused(code Code, hint string) string {
 	if len(b.unused) == 0 || code != Credentials && code != Permission && code != Region {
 		return hint
 	}
-	return hint + "; without effect here: " + strings.Join(b.unused, ", ")
+	return hint + "; these variables are ignored: " + strings.Join(b.unused, ", ")
 }
 
 // Close closes the connections.

@@ -28,7 +28,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 	if e := quick.Delete(ctx, name); e != nil {
 		if err == nil && errors.Is(e, Permission) {
 			p, _ := errors.AsType[*Problem](e)
-			p.Hint = "what has expired could never be deleted: " + p.Hint + "; " + name + " is left there"
+			p.Hint = "expired backups could never be deleted: " + p.Hint + "; " + name + " was left behind"
 		}
 		return errors.Join(err, e)
 	}
@@ -37,7 +37,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 	}
 	if _, err := quick.Get(ctx, name); !errors.Is(err, NotFound) {
 		if err == nil {
-			err = problem(Wrong, errors.New("an object is there after it was deleted"), "%s: read %s", b.url, name)
+			err = problem(Wrong, errors.New("a deleted object can still be read"), "%s: read %s", b.url, name)
 		}
 		return err
 	}
@@ -53,7 +53,7 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 	if err := b.Put(ctx, name, other); err == nil {
 		return nil, problem(Replaces, nil, "%s: write %s", b.url, name)
 	} else if !errors.Is(err, Exists) {
-		return nil, fmt.Errorf("write an object that is there: %w", err)
+		return nil, fmt.Errorf("test whether the store rejects overwrites: %w", err)
 	}
 	got, err := b.Get(ctx, name)
 	if err != nil {
@@ -75,7 +75,8 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 		}
 	}
 	if own == nil {
-		return nil, problem(Wrong, errors.New("the list does not show it"), "%s: list %s", b.url, backup.CheckAt)
+		return nil, problem(Wrong, errors.New("the new object is missing from the listing"), "%s: list %s",
+			b.url, backup.CheckAt)
 	}
 	for _, o := range others {
 		if own.Modified.Sub(o.Modified) > checkOver {

@@ -39,7 +39,7 @@ func (c *cloud) put(ctx context.Context, name string, body []byte) error {
 }
 
 // errNoBucket replaces "not found" if the request was not for an object.
-var errNoBucket = errors.New("the bucket is not there")
+var errNoBucket = errors.New("the bucket does not exist")
 
 func (c *cloud) noBucket(err error) error {
 	if err != nil && c.diagnose(err).code == NotFound {

@@ -25,7 +25,7 @@ func ReadEnv(path string) ([]string, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe must not block
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, &Problem{Code: BadEnv, Message: path, Hint: "make it, or correct its path", Err: err}
+			return nil, &Problem{Code: BadEnv, Message: path, Hint: "create the file, or correct its path", Err: err}
 		}
 		return nil, problem(BadEnv, err, "%s", path)
 	}
@@ -35,11 +35,12 @@ func ReadEnv(path string) ([]string, error) {
 	case err != nil:
 		return nil, problem(BadEnv, err, "%s", path)
 	case !info.Mode().IsRegular():
-		return nil, problem(BadEnv, errors.New("it is no file"), "%s", path)
+		return nil, problem(BadEnv, errors.New("it is not a regular file"), "%s", path)
 	case info.Mode().Perm()&0o077 != 0:
 		return nil, &Problem{Code: BadEnv, Message: path, Hint: "chmod 600 " + path, Err: errors.New("other users may read it")}
 	case ok && s.Uid != 0 && int(s.Uid) != os.Geteuid():
-		return nil, &Problem{Code: BadEnv, Message: path, Hint: "chown it to the user that roundtable runs as", Err: errors.New("it belongs to somebody else")}
+		return nil, &Problem{Code: BadEnv, Message: path, Hint: "chown it to the user that roundtable runs as",
+			Err: errors.New("it belongs to another user")}
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxEnv+1))
 	if err != nil {

@@ -24,10 +24,10 @@ var (
 
 // The errors of a credentials file. None contains its text.
 var (
-	errNoAssignment = errors.New("it is not NAME=value")
+	errNoAssignment = errors.New("expected NAME=value")
 	errEnvName      = errors.New("the name is not a known variable of a cloud provider: " +
 		"AWS_..., GOOGLE_..., AZURE_..., STORAGE_EMULATOR_HOST, SSL_CERT_FILE")
-	errOpenQuote = errors.New("the quote does not end")
+	errOpenQuote = errors.New("the closing quote is missing")
 	errBlank     = errors.New("the value continues after a space: put it in quotes, or begin a comment with #")
 	errExpansion = errors.New("only $NAME and ${NAME} are expanded, and no command is run: " +
 		"write the value itself, in single quotes")
@@ -43,7 +43,7 @@ type envParser struct {
 // parseEnv parses the text for ReadEnv. For an error it returns the line number.
 func parseEnv(data []byte) (env []string, line int, err error) {
 	if len(data) > maxEnv {
-		return nil, 1, errors.New("it is too long for a file of credentials")
+		return nil, 1, errors.New("the file is larger than 64 KiB")
 	}
 	// Editors and web pages bring other line ends, and no-break spaces.
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "").Replace(string(data))
@@ -92,7 +92,7 @@ func (p *envParser) statement() error {
 		return errBlank
 	}
 	if strings.ContainsAny(value, "\x00\n") || len(value) > maxEnv {
-		return errors.New("the value is no credential: it is too long, or has a zero byte or a line break")
+		return errors.New("the value is too long, or contains a zero byte or a line break")
 	}
 	p.env = append(p.env, m[1]+"="+value)
 	return nil

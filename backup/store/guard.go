@@ -28,9 +28,9 @@ const (
 )
 
 var (
-	errThere     = errors.New("the object has a version")
-	errContended = errors.New("another process writes the same object")
-	errUnguarded = errors.New("it has neither conditional writes nor versions")
+	errThere     = errors.New("the object already has a version")
+	errContended = errors.New("another process is writing the same object")
+	errUnguarded = errors.New("the bucket has neither conditional writes nor versioning")
 )
 
 func (b *s3Bucket) create(ctx context.Context, name string, body []byte) error {

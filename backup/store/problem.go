@@ -38,32 +38,46 @@ const (
 
 // meanings describe the codes, with a hint for each.
 var meanings = map[Code]struct{ text, hint string }{
-	BadURL:      {"the store's URL is not valid", "write file:///folder, s3://bucket/prefix?region=...&endpoint=..., gs://bucket/prefix or azblob://container/prefix"},
-	BadEnv:      {"the file with the credentials cannot be used", "lines of NAME=value, readable by its owner alone: chmod 600"},
-	Credentials: {"the store does not accept the credentials", "set them in the environment, in the cloud's own files, or in the file of credentials of this repository; look for a key that was revoked or mistyped"},
-	Permission:  {"the credentials do not allow it", "a repository needs to write, read, list and delete objects below its prefix"},
-	NoBucket:    {"the bucket is not there", "make it first, or correct its name, the region and the endpoint in the URL"},
-	Region:      {"the bucket is in another region", "set region=... in the URL"},
-	Clock:       {"this machine's clock differs from the store's", "set the clock right: chronyc tracking, timedatectl"},
-	Unreachable: {"the store does not answer", "look at the name, the port, the firewall and the proxy, and whether the store runs"},
-	TLS:         {"the endpoint's certificate is not trusted, or it uses another protocol", "write http:// or https:// as the store does; a private authority's certificate goes into SSL_CERT_FILE or AWS_CA_BUNDLE"},
-	Lost:        {"the connection was lost", "all retries failed; check the network and at the store's log"},
-	Stalled:     {"the transfer stalled", "all retries failed; check the network and at the store's load"},
-	Throttled:   {"the store is throttling requests", "limit the bandwidth, or raise the store's limits"},
-	Server:      {"the store reports an internal error", "all retries failed; check the store's log"},
-	NoSpace:     {"no room is left", "free space or raise the quota, or let fewer backups be kept"},
-	ReadOnly:    {"the file system is read-only", "mount it for writing; under systemd name it in ReadWritePaths= of the unit; check the kernel log for a remount after a disk error"},
-	Unreadable:  {"the object cannot be read", "the disk or its file system has a fault: dmesg, smartctl"},
-	NotFound:    {"there is no such object", "verify the backup that needs it"},
-	Exists:      {"there is an object with this name already", ""},
-	TooBig:      {"the object is too large", "it does not belong to this repository"},
-	Replaces:    {"the store does not reject overwrites", "turn on the bucket's versioning and write conditional_writes=false into the URL, or use a store with conditional writes (If-None-Match)"},
-	Wrong:       {"the store does not return what was written", "do not trust it with a backup; check the caches and proxies in front of it"},
-	Refused:     {"the store refuses it", "look up the error in the store's documentation"},
+	BadURL: {"the store's URL is not valid",
+		"use file:///folder, s3://bucket/prefix?region=...&endpoint=..., gs://bucket/prefix or azblob://container/prefix"},
+	BadEnv: {"the credentials file cannot be used",
+		"the file must have NAME=value lines, and be readable only by its owner (chmod 600)"},
+	Credentials: {"the store does not accept the credentials",
+		"set them in the credentials file (env_file), the environment or the cloud provider's own files; " +
+			"check for a revoked or mistyped key"},
+	Permission: {"the credentials do not allow this operation",
+		"Roundtable must be able to write, read, list and delete objects under the repository's prefix"},
+	NoBucket: {"the bucket or folder does not exist",
+		"create the bucket, or correct its name, region or endpoint in the URL"},
+	Region: {"the bucket's region is wrong or missing", "set region=... in the URL"},
+	Clock: {"this machine's clock differs from the store's",
+		"synchronize the clock; check it with `chronyc tracking` or `timedatectl`"},
+	Unreachable: {"the store does not answer",
+		"check the host name, port, firewall and proxy, and that the store is running"},
+	TLS: {"the endpoint's certificate is not trusted, or it uses another protocol",
+		"check whether the endpoint needs http:// or https://; for a private CA, set SSL_CERT_FILE or AWS_CA_BUNDLE"},
+	Lost:      {"the connection was lost", "all retries failed; check the network and the store's log"},
+	Stalled:   {"the transfer stalled", "all retries failed; check the network and the store's load"},
+	Throttled: {"the store is throttling requests", "limit the bandwidth, or raise the store's limits"},
+	Server:    {"the store reports an internal error", "all retries failed; check the store's log"},
+	NoSpace:   {"no space is left", "free space, raise the quota, or keep fewer backups"},
+	ReadOnly: {"the file system is read-only",
+		"mount it read-write; under systemd, add it to the unit's ReadWritePaths=; " +
+			"check the kernel log for a remount after a disk error"},
+	Unreadable: {"the object cannot be read", "the disk or its file system is faulty: check dmesg and smartctl"},
+	NotFound:   {"the object does not exist", "verify the backup that needs it"},
+	Exists:     {"the object already exists", ""},
+	TooBig:     {"the object is too large", "it does not belong to this repository"},
+	Replaces: {"the store does not reject overwrites",
+		"turn on the bucket's versioning and add conditional_writes=false to the URL, " +
+			"or use a store with conditional writes (If-None-Match)"},
+	Wrong: {"the store does not return what was written",
+		"do not trust this store with backups; check the caches and proxies in front of it"},
+	Refused: {"the store refused the request", "look up the error in the store's documentation"},
 }
 
 // archived is the hint for an object that its cloud keeps in an archive tier.
-const archived = "a rule of the bucket has moved it to an archive: take the rule away, and bring its objects back"
+const archived = "a lifecycle rule has moved the object to an archive tier: remove the rule, and restore the objects"
 
 // Error returns the description.
 func (c Code) Error() string { return meanings[c].text }

@@ -62,7 +62,7 @@ func TestRefusals(t *testing.T) {
 		want   Code
 		hint   string
 	}{
-		"s3 archived": {"s3", refusal{403, "InvalidObjectState", "The operation is not valid for the object's storage class", nil}, Unreadable, "bring its objects back"},
+		"s3 archived": {"s3", refusal{403, "InvalidObjectState", "The operation is not valid for the object's storage class", nil}, Unreadable, "restore the objects"},
 		"s3 region": {
 			"s3", refusal{301, "PermanentRedirect", "Please send all future requests to this endpoint.", map[string]string{"X-Amz-Bucket-Region": "eu-west-3"}},
 			Region, "region=eu-west-3",
@@ -72,10 +72,10 @@ func TestRefusals(t *testing.T) {
 			Region, "region=eu-west-3",
 		},
 		"s3 clock":              {"s3", refusal{403, "RequestTimeTooSkewed", "The difference between the request time and the current time is too large.", nil}, Clock, "chronyc"},
-		"azblob archived":       {"azblob", refusal{409, "BlobArchived", "", nil}, Unreadable, "bring its objects back"},
-		"azblob on its way":     {"azblob", refusal{409, "BlobBeingRehydrated", "", nil}, Unreadable, "wait for it"},
-		"azblob with snapshots": {"azblob", refusal{409, "SnapshotsPresent", "", nil}, Refused, "delete them"},
-		"azblob leased":         {"azblob", refusal{412, "LeaseIdMissing", "", nil}, Refused, "break it"},
+		"azblob archived":       {"azblob", refusal{409, "BlobArchived", "", nil}, Unreadable, "restore the objects"},
+		"azblob on its way":     {"azblob", refusal{409, "BlobBeingRehydrated", "", nil}, Unreadable, "wait until"},
+		"azblob with snapshots": {"azblob", refusal{409, "SnapshotsPresent", "", nil}, Refused, "delete the blob's snapshots"},
+		"azblob leased":         {"azblob", refusal{412, "LeaseIdMissing", "", nil}, Refused, "break the lease"},
 		"azblob clock":          {"azblob", refusal{403, "AuthenticationFailed", "", hour}, Clock, "chronyc"},
 		"gs clock":              {"gs", refusal{401, "authError", "Invalid Credentials", hour}, Clock, "chronyc"},
 	} {

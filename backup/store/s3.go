@@ -109,7 +109,7 @@ func checkEndpoint(endpoint string) error {
 	u, err := url.Parse(endpoint)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return errors.New("the endpoint is not http://host:port or https://host")
+		return errors.New("the endpoint must be http://host:port or https://host")
 	case u.User != nil:
 		return errors.New("credentials do not belong in the endpoint")
 	}
@@ -154,7 +154,8 @@ var s3Codes = map[string]verdict{
 	"QuotaExceeded":                      {code: NoSpace},
 	"XMinioStorageFull":                  {code: NoSpace},
 	"InsufficientStorage":                {code: NoSpace},
-	"NotImplemented":                     {code: Refused, hint: "the store lacks what the URL asks for: ssetype, kmskeyid, request_checksum_calculation"},
+	"NotImplemented": {code: Refused, hint: "remove URL parameters that the store does not " +
+		"support: ssetype, kmskeyid or request_checksum_calculation"},
 }
 
 // expected matches the region that a message names.
@@ -165,7 +166,8 @@ func (*s3Bucket) know(err error) (verdict, bool) {
 	case errors.Is(err, errThere):
 		return verdict{code: Exists}, true
 	case errors.Is(err, errContended):
-		return verdict{code: Server, temporary: true, hint: "if it stays so, delete all but the oldest version of the object"}, true
+		return verdict{code: Server, temporary: true, hint: "if this persists, " +
+			"delete all but the oldest version of the object"}, true
 	case errors.Is(err, errUnguarded):
 		return verdict{code: Replaces, hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
 	}

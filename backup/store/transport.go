@@ -42,7 +42,7 @@ func newTransport(o Options, caFile string) (*transport, error) {
 			pool = x509.NewCertPool()
 		}
 		if !pool.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("no certificate is in %s", caFile)
+			return nil, fmt.Errorf("no certificate found in %s", caFile)
 		}
 		base.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}

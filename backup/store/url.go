@@ -41,12 +41,12 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	if u.User != nil {
 		p := problem(BadURL, nil, "%s", Mask(raw))
-		p.Hint = "credentials do not belong in a URL, which others may read: put them into the repository's file of credentials"
+		p.Hint = "credentials do not belong in a URL, which others may read: put them in the credentials file (env_file)"
 		return nil, "", p
 	}
 	known, ok := parameters[u.Scheme]
 	if !ok {
-		return wrong("no store has the scheme %.20q", u.Scheme)
+		return wrong("unknown scheme %.20q", u.Scheme)
 	}
 	if u.Scheme == "file" {
 		if _, err := folderOf(u); err != nil {
@@ -54,7 +54,7 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 		}
 	} else {
 		if u.Host == "" {
-			return wrong("it names no bucket")
+			return wrong("the bucket name is missing")
 		}
 		if prefix, err = prefixOf(u); err != nil {
 			return wrong("%w", err)
@@ -69,14 +69,14 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {
-			return wrong("%s:// knows no parameter %.40q, but %s", u.Scheme, name, strings.Join(known, ", "))
+			return wrong("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
 		}
 		if _, err := strconv.ParseBool(values[0]); err != nil && slices.Contains(switches, name) {
-			return wrong("%s is true or false", name)
+			return wrong("%s must be true or false", name)
 		}
 	}
 	if _, ok := readers[q.Get("readable_by")]; !ok {
-		return wrong("readable_by is owner, group or all")
+		return wrong("readable_by must be owner, group or all")
 	}
 	if err := checkEndpoint(q.Get("endpoint")); err != nil {
 		return wrong("%w", err)

@@ -87,16 +87,19 @@ var codes = []struct {
 	err        error
 	code, hint string
 }{
-	{backup.ErrNoRepository, "no_repository", "look at the URL; the first backup makes a repository"},
+	{backup.ErrNoRepository, "no_repository", "check the URL; the first backup creates the repository"},
 	{backup.ErrNotEmpty, "not_empty", "a repository needs a bucket, folder or prefix of its own"},
-	{backup.ErrKey, "key", "set encryption_key_file to the key that the repository was made with; without that key it cannot be read"},
+	{backup.ErrKey, "key",
+		"set encryption_key_file to the key that the repository was created with; no other key can read it"},
 	{backup.ErrNewer, "newer", "upgrade roundtable on this member first"},
-	{backup.ErrNoBackup, "no_backup", "`roundtable backup list` shows those that are there; `roundtable backup scan` looks into the repository"},
-	{backup.ErrChanged, "changed", "another process writes into the node's data folder"},
+	{backup.ErrNoBackup, "no_backup",
+		"`roundtable backup list` shows the known backups; `roundtable backup scan` finds others"},
+	{backup.ErrChanged, "changed", "check whether another process writes to the node's data folder"},
 	{backup.ErrChain, "chain", "use a separate repository for each chain"},
 	{backup.ErrFolder, "folder", "empty the folder, or name another one"},
 	{backup.ErrSource, "source", "the node's data folder holds no chain"},
-	{backup.ErrExchanged, CodeExchanged, "somebody else can write into the repository: change its credentials, restore another backup, and make a new one"},
+	{backup.ErrExchanged, CodeExchanged, "somebody else has write access to the repository: change its credentials, " +
+		"restore another backup, and make a new one"},
 	{backup.ErrExists, "exists", ""},
 	{backup.ErrNotFound, "not_found", "`roundtable backup verify` lists what is damaged"},
 }
@@ -132,7 +135,7 @@ func (f *Failure) As(target any) bool {
 // ReadLine reads a line of a worker's stdout.
 func ReadLine(text []byte) (l Line, err error) {
 	if err := json.Unmarshal(text, &l); err != nil {
-		return Line{}, fmt.Errorf("worker: a line that is none: %w", err)
+		return Line{}, fmt.Errorf("worker: invalid output line: %w", err)
 	}
 	return l, nil
 }

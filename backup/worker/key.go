@@ -13,7 +13,7 @@ import (
 func NewKey(now time.Time) (text []byte, recipient string, err error) {
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
-		return nil, "", fmt.Errorf("worker: make a key: %w", err)
+		return nil, "", fmt.Errorf("worker: generate a key: %w", err)
 	}
 	recipient = id.Recipient().String()
 	return fmt.Appendf(nil, "# created: %s\n# public key: %s\n%s\n", now.UTC().Format(time.RFC3339), recipient, id), recipient, nil
@@ -36,7 +36,7 @@ func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err 
 		case *age.HybridIdentity:
 			recipients = append(recipients, id.Recipient())
 		default:
-			return nil, nil, errors.New("an age identity of a kind that has no recipient")
+			return nil, nil, errors.New("this type of age identity is not supported")
 		}
 	}
 	for _, text := range r.Recipients {

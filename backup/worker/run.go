@@ -29,7 +29,7 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	err := w.run(ctx, in)
 	if err != nil {
 		if cause := context.Cause(ctx); cause != nil {
-			err = fmt.Errorf("ended before it was done: %w", cause)
+			err = fmt.Errorf("interrupted: %w", cause)
 		}
 		w.put(Line{Failed: failure(err)})
 		return err
@@ -75,10 +75,10 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	}
 	var j Job
 	if len(text) > maxJob {
-		return fmt.Errorf("worker: a job of more than %d bytes", maxJob)
+		return fmt.Errorf("worker: the job is larger than %d bytes", maxJob)
 	}
 	if err := json.Unmarshal(text, &j); err != nil {
-		return errors.New("worker: the job on stdin is none (hint: this command is for the manager)") // the text may hold a secret
+		return errors.New("worker: stdin is not a valid job (hint: only the manager runs this command)") // the text may hold a secret
 	}
 	debug.SetMemoryLimit(max(j.Memory, defaultMemory))
 	if j.Do == DoImage && j.Source != nil && j.Folder != "" {
@@ -86,12 +86,13 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	}
 	identities, recipients, err := j.Repository.keys()
 	if err != nil {
-		return &Failure{Code: "key", Text: "the encryption key: " + err.Error(), Hint: "make one with: roundtable backup keygen"}
+		return &Failure{Code: "key", Text: "invalid encryption key: " + err.Error(), Hint: "create a key with: " +
+			"roundtable backup keygen"}
 	}
 	bucket, err := store.Open(ctx, j.Repository.URL, store.Options{
 		Env: j.Repository.Env, Outage: j.Outage, Limits: store.NewLimits(j.Repository.Upload, j.Repository.Download), MaxObject: maxObject,
 		Retry: func(r store.Retry) {
-			w.put(Line{Say: fmt.Sprintf("%s: %v; again in %s", r.What, r.Err, r.Pause.Round(time.Millisecond))})
+			w.put(Line{Say: fmt.Sprintf("%s: %v; retrying in %s", r.What, r.Err, r.Pause.Round(time.Millisecond))})
 		},
 	})
 	if err != nil {
@@ -169,7 +170,8 @@ func (w *worker) prove(ctx context.Context, r *backup.Repository, ids []string) 
 			w.put(Line{Damaged: &f})
 		}
 		n++
-		w.progress(backup.Progress{Percent: 100 * n / len(ids), Text: fmt.Sprintf("looked into %d of %d new ones", n, len(ids))})
+		w.progress(backup.Progress{Percent: 100 * n / len(ids), Text: fmt.Sprintf("checked %d of %d new backups",
+			n, len(ids))})
 	})
 }
 
@@ -220,7 +222,7 @@ func failure(err error) *Failure {
 	switch {
 	case f.Code != "":
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		f.Code, f.Hint = string(store.NoSpace), "free some room on the disk"
+		f.Code, f.Hint = string(store.NoSpace), "free some disk space"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		f.Code, f.Hint = string(store.Permission), "check the permissions of the user that runs roundtable"
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):

@@ -200,7 +200,7 @@ func TestAWorkerThatIsEnded(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	lines, err := play(t, ctx, Job{Do: DoList, Repository: Repository{URL: "file://" + t.TempDir()}, Create: true})
-	if !errors.Is(err, context.Canceled) || last(lines).Failed == nil || !strings.Contains(last(lines).Failed.Text, "ended before it was done") {
+	if !errors.Is(err, context.Canceled) || last(lines).Failed == nil || !strings.Contains(last(lines).Failed.Text, "interrupted") {
 		t.Errorf("%v, %+v", err, lines)
 	}
 }

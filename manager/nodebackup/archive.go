@@ -62,7 +62,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 	}
 	defer plain.Close()
 	if bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
-		return errors.New("it is a chain snapshot (hint: name it in bootstrap.snapshot)")
+		return errors.New("it is a chain snapshot (hint: use bootstrap.snapshot instead)")
 	}
 	if err := misfit(plain.head); err != nil {
 		return err
@@ -76,7 +76,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked here
 			return fmt.Errorf("it cannot be read: %w", err)
 		case n > archiveEntries:
-			return fmt.Errorf("there are more than %d files in it", archiveEntries)
+			return fmt.Errorf("it contains more than %d files", archiveEntries)
 		}
 		name := filepath.Clean(strings.TrimSuffix(h.Name, "/"))
 		switch {
@@ -98,7 +98,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case tar.TypeReg, tar.TypeGNUSparse, tar.TypeCont:
 			err = unpackFile(ctx, t, root, name, take)
 		default:
-			err = fmt.Errorf("%.200q in it is neither a file nor a folder (hint: make the archive without links)", h.Name)
+			err = fmt.Errorf("the entry %.200q is neither a file nor a folder (hint: create the archive without links)",
+				h.Name)
 		}
 		if err != nil {
 			return err

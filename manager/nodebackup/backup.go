@@ -42,7 +42,7 @@ func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, say func(
 	job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true}
 	err = r.do(ctx, job, say, 0, 100, nil)
 	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) { // nodeos began a new stride, or there is too little to store in advance
-		r.log.Info("not all could be stored ahead", logkey.Reason, err)
+		r.log.Info("not all files could be uploaded before the node stops", logkey.Reason, err)
 		return nil
 	}
 	return err
@@ -81,7 +81,7 @@ func (r *Runner) meta(ctx context.Context, t operations.BackupTask) (backup.Meta
 		return backup.Meta{}, fmt.Errorf("the node does not report its chain and head: %w", err)
 	}
 	if t.ChainID != "" && info.ChainID != t.ChainID {
-		return backup.Meta{}, fmt.Errorf("the node is on chain %s, the cluster's is %s", info.ChainID, t.ChainID)
+		return backup.Meta{}, fmt.Errorf("the node is on chain %s, but the cluster is on chain %s", info.ChainID, t.ChainID)
 	}
 	m := backup.Meta{
 		Kind: t.Copies, Cluster: t.Cluster, ChainID: info.ChainID, Member: r.cfg().Manager.ID, NodeVersion: info.Version,
@@ -227,7 +227,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	there := j.Files
 	scheduled, err := r.node.Client.SnapshotRequests(ctx)
 	if err != nil {
-		return fmt.Errorf("nodeos' own snapshots: %w", err)
+		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
 	}
 	say(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg().Backup.SnapshotTimeout.D(), errSnapshotLate)
@@ -238,7 +238,8 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	}
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errSnapshotLate) {
-			err = fmt.Errorf("%w in %s (hint: nodeos answers when the block is irreversible; on a chain that stands still it never does)", errSnapshotLate, r.cfg().Backup.SnapshotTimeout)
+			err = fmt.Errorf("%w in %s (hint: nodeos waits until the block is irreversible; check that the chain "+
+				"advances, or raise backup.snapshot_timeout)", errSnapshotLate, r.cfg().Backup.SnapshotTimeout)
 		}
 		return fmt.Errorf("chain snapshot: %w", err)
 	}
@@ -253,7 +254,7 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 	if err := r.save(j, "shot"); err != nil {
 		return err
 	}
-	say(100, fmt.Sprintf("of block #%d", s.HeadNum))
+	say(100, fmt.Sprintf("snapshot of block #%d", s.HeadNum))
 	return nil
 }
 
@@ -269,7 +270,8 @@ func (r *Runner) snapshotOfHead(ctx context.Context, layout node.Layout) (node.S
 			return node.Snapshot{HeadNum: f.Num, HeadID: f.ID, Time: info.HeadTime, Path: f.Path}, nil
 		}
 	}
-	return node.Snapshot{}, errors.Join(err, fmt.Errorf("%w, and it is not in %s", node.ErrSnapshotExists, layout.Snapshots))
+	return node.Snapshot{}, errors.Join(err, fmt.Errorf("%w, but the file is not in %s",
+		node.ErrSnapshotExists, layout.Snapshots))
 }
 
 var errSnapshotLate = errors.New("the chain snapshot was not finished")
@@ -286,7 +288,8 @@ func (r *Runner) Store(ctx context.Context, t operations.BackupTask, say func(pe
 		return *j.Stored, nil
 	case stageCopied, stageShot, stageWritten:
 	default:
-		return fsm.Stored{}, fmt.Errorf("there is nothing to store of backup %s (hint: its copy is on the member that made it)", t.Backup)
+		return fsm.Stored{}, fmt.Errorf("this member has no data to upload for backup %s "+
+			"(hint: the copy is on the member that made it)", t.Backup)
 	}
 	if j.Stage != stageWritten && j.Folder != "" {
 		if err := r.write(ctx, t, j, j.Folder, say, 0, 60); err != nil {
@@ -353,7 +356,7 @@ func (r *Runner) dropFile(j *journal) {
 		return
 	}
 	if err := os.Remove(j.File); err != nil && !errors.Is(err, os.ErrNotExist) {
-		r.log.Warn("the chain snapshot of a backup is still there", "file", j.File, logkey.Err, err)
+		r.log.Warn("cannot delete the chain snapshot of a backup", "file", j.File, logkey.Err, err)
 		return
 	}
 	j.File = ""

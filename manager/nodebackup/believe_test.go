@@ -120,7 +120,7 @@ func TestWhatAScanBelieves(t *testing.T) {
 		return list[0], refused[0]
 	}
 	for id, want := range map[string]string{
-		shotID: "", "copied": "", "seven-bytes": "nodeos would not load", "misnamed": "said to be of block", "another-chain": "is not of chain abab",
+		shotID: "", "copied": "", "seven-bytes": "nodeos would not load", "misnamed": "does not match the manifest", "another-chain": "does not belong to chain abab",
 	} {
 		b, err := prove(id)
 		if want == "" && (err != nil || b.Of.Head != of.Head || b.Of.Manifest == "") || want != "" && (!errors.Is(err, operations.ErrUnproved) || !strings.Contains(err.Error(), want)) {
@@ -171,7 +171,7 @@ func TestTheRepositoryIsTriedFirst(t *testing.T) {
 	var steps []string
 	r.runner.step = func(op string) { steps = append(steps, op) }
 	for copies, begin := range map[string]func(context.Context, operations.BackupTask, func(int, string)) error{fsm.CopiesSnapshot: r.runner.Snapshot, fsm.CopiesData: r.runner.Prepare} {
-		if err := begin(t.Context(), task(1, fsm.KindBackup, copies, "x-"+copies), quiet); err == nil || !strings.Contains(err.Error(), "not there") || len(steps) > 0 {
+		if err := begin(t.Context(), task(1, fsm.KindBackup, copies, "x-"+copies), quiet); err == nil || !strings.Contains(err.Error(), "does not exist") || len(steps) > 0 {
 			t.Errorf("%s: %v, after %q", copies, err, slices.Clone(steps))
 		}
 	}

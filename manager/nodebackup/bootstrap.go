@@ -194,13 +194,13 @@ func (r *Runner) boot(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			return begin("bootstrap.snapshot names it", "", file, "")
+			return begin("bootstrap.snapshot is set", "", file, "")
 		}
 		side, snapshot, err := r.bootBackup(ctx, cmp.Or(b.Backup, b.Snapshot), b.Backup == "")
 		if err != nil {
 			return err
 		}
-		return begin("the configuration names it", side, snapshot, "")
+		return begin("[bootstrap] names this backup", side, snapshot, "")
 	}
 	holds, err := r.node.Supervisor.Layout().Holds()
 	if err != nil {
@@ -221,7 +221,7 @@ func (r *Runner) boot(ctx context.Context) error {
 				return err
 			}
 			label = "chain snapshot " + id
-			return begin("it is the latest one of the chain, and there is no data", side, snapshot, "")
+			return begin("bootstrap.latest is set, and the node has no data", side, snapshot, "")
 		}
 		r.log.Info("there is no chain snapshot in the repository yet", "repository", r.cfg().Backup.Repository)
 	}
@@ -232,21 +232,21 @@ func (r *Runner) boot(ctx context.Context) error {
 		if side, err = r.unpack(ctx, b, side); err != nil {
 			return err
 		}
-		return begin("bootstrap.archive, and there is no data", side, "", "")
+		return begin("bootstrap.archive is set, and the node has no data", side, "", "")
 	case b.Script != "":
 		label = "script " + b.Script
 		if side, err = r.script(ctx, b.Script, side); err != nil {
 			return err
 		}
-		return begin("bootstrap.script, and there is no data", side, "", "")
+		return begin("bootstrap.script is set, and the node has no data", side, "", "")
 	case b.Genesis != "":
 		label = "genesis " + b.Genesis
 		if _, err := os.Stat(b.Genesis); err != nil {
 			return fmt.Errorf("bootstrap.genesis: %w", err)
 		}
-		return begin("bootstrap.genesis, and there is nothing else", "", "", b.Genesis)
+		return begin("bootstrap.genesis is set, and no other source applies", "", "", b.Genesis)
 	}
-	r.log.Info("the node has no data: nothing of what [bootstrap] says applies")
+	r.log.Info("the node has no data, and no source in [bootstrap] applies")
 	return nil
 }
 
@@ -269,17 +269,18 @@ func (r *Runner) bootBackup(ctx context.Context, id string, snapshot bool) (side
 		return "", "", err
 	}
 	if s, _ := r.updater.State(); s.Backups[id].Of.Manifest == "" {
-		r.log.Warn("the cluster's catalogue does not have this backup: what it holds is taken on the repository's word", "backup", id)
+		r.log.Warn("this backup is not in the cluster's catalogue: trusting the repository's copy", "backup", id)
 	}
 	side = r.data(sideFolder, bootFolder+"-"+id) // Forget removes what operations fetched
 	info, err := r.fetch(ctx, r.cfg().Backup.Repository, id, chain, side, func(percent int, text string) {
-		r.log.Debug("fetching what the node is to begin with", "percent", percent, "text", text)
+		r.log.Debug("fetching the backup that the node starts from", "percent", percent, "text", text)
 	})
 	if err != nil {
 		return "", "", err
 	}
 	if snapshot && info.Meta.Kind != fsm.CopiesSnapshot {
-		return "", "", fmt.Errorf("backup %s is a data backup, not a chain snapshot (hint: name it in bootstrap.backup)", id)
+		return "", "", fmt.Errorf("backup %s is a data backup, not a chain snapshot "+
+			"(hint: use bootstrap.backup instead)", id)
 	}
 	file, err = fetchedSnapshot(side, info.Meta.Kind)
 	return side, file, err
@@ -319,7 +320,8 @@ func (r *Runner) latest(ctx context.Context) (string, error) {
 	})
 	for _, i := range all {
 		if i.Meta.ChainID != all[0].Meta.ChainID {
-			return "", fmt.Errorf("there are chain snapshots of more than one chain in repository %q, and the cluster has none yet (hint: name one in bootstrap.snapshot)", repository)
+			return "", fmt.Errorf("repository %q has snapshots of more than one chain, "+
+				"and the cluster has no chain id yet (hint: set bootstrap.snapshot to a backup's id)", repository)
 		}
 	}
 	slices.SortFunc(all, func(a, b backup.Info) int {
@@ -374,7 +376,7 @@ func rootOf(side string) (string, error) {
 		}
 		below := names(dir)
 		if len(below) != 1 {
-			return "", errors.New("there is no chain in it (hint: it must have the folder blocks, or state, at its top)")
+			return "", errors.New("no chain data found (hint: the top level must have a blocks or state folder)")
 		}
 		dir = filepath.Join(dir, below[0])
 	}

@@ -44,7 +44,7 @@ func (r *Runner) check(ctx context.Context, t operations.BackupTask, say func(pe
 	if err := r.do(ctx, job, say, 0, 100, nil); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("all %s of it are whole", meter.FormatSize(t.Record.Of.Data)), nil
+	return fmt.Sprintf("all %s are intact", meter.FormatSize(t.Record.Of.Data)), nil
 }
 
 // try restores a backup into a scratch folder and starts a nodeos on it.
@@ -77,7 +77,7 @@ func (r *Runner) try(ctx context.Context, t operations.BackupTask, say func(perc
 	if err != nil {
 		return "", err
 	}
-	say(70, "starting a node on it")
+	say(70, "starting a trial node")
 	program, err := r.updater.Chosen()
 	if err != nil {
 		return "", err
@@ -90,13 +90,16 @@ func (r *Runner) try(ctx context.Context, t operations.BackupTask, say func(perc
 	got, err := node.Trial(bounded, node.TrialConfig{Program: program, Dir: dir, Snapshot: snapshot, StateMB: r.stateMB(data), Log: r.log})
 	switch {
 	case err != nil && bounded.Err() != nil && ctx.Err() == nil:
-		return "", fmt.Errorf("no node came up on it in %s (hint: raise backup.trial_limit): %w", r.cfg().Backup.TrialLimit, err)
+		return "", fmt.Errorf("the trial node did not start within %s (hint: raise backup.trial_limit): %w",
+			r.cfg().Backup.TrialLimit, err)
 	case err != nil:
 		return "", err
 	case got.ChainID != info.Meta.ChainID:
-		return "", fmt.Errorf("the node that came up is on chain %s, the backup is said to be of %s", got.ChainID, info.Meta.ChainID)
+		return "", fmt.Errorf("the trial node is on chain %s, but the backup's manifest says %s",
+			got.ChainID, info.Meta.ChainID)
 	}
-	return fmt.Sprintf("all %s of it are whole; nodeos %s came up on it at block #%d", meter.FormatSize(info.Data), got.Version, got.HeadNum), nil
+	return fmt.Sprintf("all %s are intact; nodeos %s started from the backup at block #%d",
+		meter.FormatSize(info.Data), got.Version, got.HeadNum), nil
 }
 
 // trialFolder is the scratch folder for a backup's trial.
@@ -165,9 +168,11 @@ func (r *Runner) Sweep(ctx context.Context, t operations.BackupTask, fate func(i
 			return "", err
 		}
 	}
-	what := fmt.Sprintf("%d backups are gone, %d packs of %s were removed", len(swept.Gone), swept.Packs, meter.FormatSize(swept.Bytes))
+	what := fmt.Sprintf("removed %d backups and %d packs, freeing %s",
+		len(swept.Gone), swept.Packs, meter.FormatSize(swept.Bytes))
 	if swept.Failed > 0 {
-		what += fmt.Sprintf("; %d objects could not be removed, the next sweep tries again: %s", swept.Failed, swept.Problem)
+		what += fmt.Sprintf("; %d objects could not be removed, and the next sweep will retry: %s",
+			swept.Failed, swept.Problem)
 	}
 	return what, nil
 }
@@ -254,7 +259,7 @@ func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) er
 		for _, path := range kinds {
 			j, err := readJournal(path)
 			if err != nil {
-				r.log.Warn("what an operation left here is not known", logkey.Err, err)
+				r.log.Warn("cannot read an operation's journal to clean up after it", logkey.Err, err)
 				continue
 			}
 			r.release(ctx, j)
@@ -266,7 +271,8 @@ func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) er
 				continue // release has logged it
 			}
 			if j.Volume != "" || j.Image != "" || j.File != "" {
-				failed = errors.Join(failed, fmt.Errorf("not all that %s %d left is gone", j.Kind, j.Operation))
+				failed = errors.Join(failed, fmt.Errorf("some leftovers of %s %d could not be removed",
+					j.Kind, j.Operation))
 				continue
 			}
 			failed = errors.Join(failed, os.Remove(path))
@@ -289,7 +295,8 @@ func (r *Runner) settleLeft(ctx context.Context, s swap) error {
 		r.node.OrderStart()
 		return err
 	default:
-		r.log.Info("the node is not up with its new data yet: whether that is kept is seen later", "backup", s.Backup, "state", st.State)
+		r.log.Info("the node is not up yet: the decision to keep its new data is postponed", "backup", s.Backup,
+			"state", st.State)
 		return nil
 	}
 }

@@ -46,7 +46,7 @@ func shown(name string) string {
 func hinted(err error) error {
 	hint := download.Hint(err)
 	if errors.Is(err, inflate.ErrMemory) {
-		hint = "decompress it by hand, and name the result"
+		hint = "decompress it yourself, and use the resulting file"
 	}
 	if hint != "" {
 		return fmt.Errorf("%w (hint: %s)", err, hint)
@@ -65,7 +65,7 @@ func (r *Runner) give(ctx context.Context, name, sum string) (*given, error) {
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("there is no file %s (hint: put it there, readable for the user that runs roundtable)", path)
+		return nil, fmt.Errorf("there is no file %s (hint: put it there, readable by the user that runs roundtable)", path)
 	} else if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,8 @@ func (r *Runner) give(ctx context.Context, name, sum string) (*given, error) {
 	if sum != "" && !fetched {
 		have, _, err := download.Sum(ctx, f, r.progress(name))
 		if err == nil && !strings.EqualFold(have, sum) {
-			err = fmt.Errorf("it has SHA-256 %s, not %s (hint: nothing of it is used; ask who made it)", have, strings.ToLower(sum))
+			err = fmt.Errorf("it has SHA-256 %s, not %s (hint: check bootstrap.sha256, or get the file again)",
+				have, strings.ToLower(sum))
 		}
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)
@@ -150,8 +151,11 @@ func (r *Runner) spare(dir string, bytes int64) error {
 }
 
 func (r *Runner) tooSmall(dir string, bytes, room int64) error {
-	return download.NewProblem(download.ErrNoSpace, "free some room there; data that an earlier restore moved aside is in "+r.data(asideFolder),
-		"%s or more are wanted in %s, and %s may be used: %s stay free", meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)), meter.FormatSize(max(givenHeadroom, r.reserve(dir)))).Because(errNoRoom)
+	return download.NewProblem(download.ErrNoSpace,
+		"free some space there; data that an earlier restore moved aside is in "+r.data(asideFolder),
+		"at least %s are needed in %s, but only %s are available, since %s must stay free",
+		meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)),
+		meter.FormatSize(max(givenHeadroom, r.reserve(dir)))).Because(errNoRoom)
 }
 
 // disk bounds what is unpacked by the free space. When that gets short, the space of a download is given back as far as it was read.

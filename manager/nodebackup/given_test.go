@@ -167,7 +167,7 @@ func TestBombStops(t *testing.T) {
 	}
 	r := fetcher(t, 16<<20)
 	_, err := unpackArchive(t, r, config.Bootstrap{Archive: path})
-	if !errors.Is(err, errNoRoom) || !strings.Contains(err.Error(), "free some room") {
+	if !errors.Is(err, errNoRoom) || !strings.Contains(err.Error(), "free some space") {
 		t.Errorf("%d bytes became 32 MiB: %v", packed.Len(), err)
 	}
 	if left := sizeOf(r.data()); left > 0 {

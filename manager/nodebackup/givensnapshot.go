@@ -36,7 +36,7 @@ func (r *Runner) chainSnapshot(ctx context.Context, b config.Bootstrap) (string,
 				return "", err
 			}
 			if strings.HasSuffix(shown(b.Snapshot), ".br") && !bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
-				return "", errors.New("it seems to be packed with brotli (hint: unpack it and name the result)") // no magic
+				return "", errors.New("it seems to be packed with brotli (hint: unpack it, and use the resulting file)") // no magic
 			}
 			if !in.fetched && !plain.Packed {
 				return b.Snapshot, nil

@@ -29,7 +29,7 @@ func (r *Runner) takeImage(ctx context.Context, dir string, j *journal, say func
 		if err := r.save(j, "note the image"); err != nil { // recorded first, so that it is removed in any case
 			return false, err
 		}
-		say(5, "making an image")
+		say(5, "making a local copy")
 		if err = r.folder(image); err == nil {
 			job := worker.Job{Do: worker.DoImage, ID: j.Backup, Folder: image, Source: &backup.Source{Dir: dir, Files: j.Files, Sizes: sizes}}
 			err = r.do(ctx, job, say, 5, 95, nil)
@@ -43,9 +43,9 @@ func (r *Runner) takeImage(ctx context.Context, dir string, j *journal, say func
 	if ctx.Err() != nil {
 		return false, err // Forget or the next attempt removes it
 	}
-	r.log.Warn("no image of the node's data: it is stopped until all is stored", logkey.Reason, err)
+	r.log.Warn("cannot make a local copy of the data: the node stays stopped until the upload is done", logkey.Reason, err)
 	if err := r.dropImage(j); err != nil {
-		r.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
+		r.log.Warn("cannot delete the local copy of a backup", "folder", j.Image, logkey.Err, err)
 	}
 	return false, nil
 }
@@ -90,7 +90,8 @@ func (r *Runner) imageRoom(copied int64) error {
 	}
 	need, keep := copied/10*imageHeadroom, int64(s.Blocks/10)*s.Bsize //nolint:gosec // a disk's size
 	if have := int64(min(free, 1<<62)); have < need+keep {            //nolint:gosec // bounded
-		return fmt.Errorf("%w: an image needs %s in %s, besides the %s that must stay free for nodeos; %s are free", errNoRoom, meter.FormatSize(need), r.data(), meter.FormatSize(keep), meter.FormatSize(have))
+		return fmt.Errorf("%w: a local copy needs %s in %s, besides the %s that must stay free for nodeos; %s are free",
+			errNoRoom, meter.FormatSize(need), r.data(), meter.FormatSize(keep), meter.FormatSize(have))
 	}
 	return nil
 }
@@ -106,7 +107,8 @@ func (r *Runner) grewOnly(j *journal) error {
 	}
 	for _, f := range files {
 		if _, linked := j.Sizes[f.Name]; linked && f.Kind == node.FileChanged {
-			return fmt.Errorf("%w: %s is pruned since the node was started again (hint: make another backup)", backup.ErrChanged, f.Name)
+			return fmt.Errorf("%w: the node has pruned %s since it restarted (hint: make another backup)",
+				backup.ErrChanged, f.Name)
 		}
 	}
 	return nil
@@ -118,7 +120,7 @@ func (r *Runner) dropImage(j *journal) error {
 		return nil
 	}
 	if err := os.RemoveAll(j.Image); err != nil {
-		return fmt.Errorf("an image: %w", err)
+		return fmt.Errorf("delete the local copy: %w", err)
 	}
 	_ = os.Remove(filepath.Dir(j.Image)) // only if empty
 	j.Image, j.Sizes = "", nil

@@ -80,7 +80,7 @@ func readJournal(path string) (*journal, error) {
 	}
 	j := new(journal)
 	if err := json.Unmarshal(text, j); err != nil {
-		return nil, fmt.Errorf("%s: %w (hint: remove it; the operation then begins anew)", path, err)
+		return nil, fmt.Errorf("%s: %w (hint: remove this file; the operation then starts over)", path, err)
 	}
 	return j, nil
 }

@@ -117,26 +117,26 @@ func (all oneOffs) obstacle(name string, s situation) string {
 	case optReplay, optHardReplay:
 		switch {
 		case s.replayed:
-			return "it has run once; remove it"
+			return "the replay has already run once; remove the option"
 		case !loads && !s.data.Replayable() && (name == optReplay || !s.data.Unindexed):
-			return "the blocks for a replay are not all there"
+			return "the block log lacks blocks that a replay needs"
 		}
 	case optTruncate:
 		if !all.has(optHardReplay) || all.obstacle(optHardReplay, s) != "" {
-			return "it belongs to a hard replay"
+			return "it applies only to a hard replay"
 		}
 	case optSnapshot:
 		replays := all.has(optReplay) && all.obstacle(optReplay, s) == "" ||
 			all.has(optHardReplay) && all.obstacle(optHardReplay, s) == ""
 		if s.data.Memory && (!replays || !loads) {
-			return "the node has a state; to replace that, name the file in [bootstrap]"
+			return "the node already has a state; to replace it, set bootstrap.snapshot"
 		}
 	case optGenesis, optTimestamp: // an unchanged genesis stays, so that nodeos refuses another chain's data
 		switch {
 		case all.has(optSnapshot) && all.obstacle(optSnapshot, s) == "":
 			return "the chain snapshot contains the genesis"
 		case (s.data.Last > 0 || s.data.Clean()) && (s.genesisMissing || all.has(optTimestamp)):
-			return "the chain has begun"
+			return "the node already has chain data"
 		}
 	case optNoHistory:
 		return "no backup holds the state history; delete its folder yourself"
@@ -201,7 +201,7 @@ func (r *Runner) replaysPath() string { return r.dir("replays.json") }
 
 func (r *Runner) readReplays() (done []string, err error) {
 	if err := readJSON(r.replaysPath(), &done); err != nil {
-		return nil, fmt.Errorf("%w (hint: remove it and the replay option in node.args)", err)
+		return nil, fmt.Errorf("%w (hint: remove this file, and the replay option in node.args)", err)
 	}
 	return done, nil
 }

@@ -65,11 +65,11 @@ func TestWhatGoesWrong(t *testing.T) {
 	}
 
 	restore := task(4, fsm.KindRestore, "", dataID)
-	untouched("before it is fetched", v.Replace(ctx, restore, quiet), "not there yet")
+	untouched("before it is fetched", v.Replace(ctx, restore, quiet), "not been downloaded")
 	other := restore
 	other.ChainID = strings.Repeat("ab", 32)
 	err := v.Fetch(ctx, other, quiet)
-	untouched("another chain", err, "is of chain "+made.ChainID, "hint: ")
+	untouched("another chain", err, "has chain id "+made.ChainID, "hint: ")
 	if !errors.Is(err, backup.ErrChain) {
 		t.Error(err)
 	}
@@ -83,7 +83,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	untouched("another repository", v.Fetch(ctx, elsewhere, quiet), `"elsewhere" is not configured`, "main")
 	v.free = func(string) (uint64, error) { return 1 << 20, nil }
 	err = v.Fetch(ctx, restore, quiet)
-	untouched("no room", err, "too little room", "are missing", "aside")
+	untouched("no room", err, "not enough disk space", "are missing", "aside")
 	if !errors.Is(err, errNoRoom) {
 		t.Error(err)
 	}
@@ -106,7 +106,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	if err := os.Chmod(loose, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for url, want := range map[string]string{"file:///nowhere/at/all": "not there", "s3://u:secret@h/x": "credentials do not belong"} {
+	for url, want := range map[string]string{"file:///nowhere/at/all": "does not exist", "s3://u:secret@h/x": "credentials do not belong"} {
 		next := right
 		next.Backup.Repositories = map[string]config.Repository{"main": {URL: url, EncryptionKeyFile: right.Backup.Repositories["main"].EncryptionKeyFile}}
 		r.updater.Configure(&next)
@@ -153,7 +153,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	}
 	verify.Operation, verify.Trial = 6, true
 	what, err := v.Check(ctx, verify, quiet)
-	if untouched("a trial", nil); err != nil || !strings.Contains(what, "came up on it at block #") {
+	if untouched("a trial", nil); err != nil || !strings.Contains(what, "started from the backup at block #") {
 		t.Errorf("%q, %v", what, err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(v.cfg().Backup.Scratch, "*")); len(left) > 0 {
@@ -168,7 +168,7 @@ func TestWhatGoesWrong(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.File("aside", "in the way", r.Cfg.Node.DataDir, "/")
-	if err := v.Replace(ctx, restore, quiet); err == nil || !strings.Contains(err.Error(), "keeps its data") {
+	if err := v.Replace(ctx, restore, quiet); err == nil || !strings.Contains(err.Error(), "was not replaced") {
 		t.Errorf("%v", err)
 	}
 	starts++
@@ -232,7 +232,7 @@ func TestADirtyNodeIsNotCopied(t *testing.T) {
 	if !errors.Is(err, node.ErrNotClean) {
 		t.Errorf("%v", err)
 	}
-	if _, err := r.runner.Store(t.Context(), task(1, fsm.KindBackup, fsm.CopiesData, dataID), quiet); err == nil || !strings.Contains(err.Error(), "nothing to store") {
+	if _, err := r.runner.Store(t.Context(), task(1, fsm.KindBackup, fsm.CopiesData, dataID), quiet); err == nil || !strings.Contains(err.Error(), "no data to upload") {
 		t.Errorf("%v", err)
 	}
 }

@@ -127,7 +127,8 @@ func (r *Runner) nextRescue(exit node.Exit) (again bool, err error) {
 		return false, r.putBackLocked()
 	}
 	next.Snapshot = left[0].Path
-	r.log.Warn("a chain snapshot does not restore the node: the next one is tried", "failed", r.swap.Snapshot, "next", next.Snapshot, logkey.Reason, exit.String())
+	r.log.Warn("the node does not start from a chain snapshot: trying the next one", "failed", r.swap.Snapshot,
+		"next", next.Snapshot, logkey.Reason, exit.String())
 	return true, r.writeSwap(&next, "another snapshot")
 }
 
@@ -145,7 +146,8 @@ func (r *Runner) withoutLog(exit node.Exit, tried []string) (again bool, err err
 		return false, nil
 	}
 	r.log.Error("the node's block log cannot be used", "from", shots[0].Path, logkey.Reason, exit.String())
-	text := fmt.Sprintf("the node's block log cannot be used (%s): it begins anew with %s, and its former data is kept in %s", exit.String(), shots[0].Path, r.data(asideFolder))
+	text := fmt.Sprintf("the node's block log cannot be used (%s): the node restarts from %s, "+
+		"and its former data is kept in %s", exit.String(), shots[0].Path, r.data(asideFolder))
 	r.alarm("blocks", "", text)
 	next := swap{Rescue: true, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}
 	return true, r.exchange(next, suffixBlocks)
@@ -175,7 +177,7 @@ func (r *Runner) remakeState() error {
 	if len(shots) == 0 {
 		return nil
 	}
-	r.log.Warn("the node has blocks but no state: it is made anew", "from", shots[0].Path)
+	r.log.Warn("the node has blocks but no state: rebuilding the state", "from", shots[0].Path)
 	return r.exchange(swap{Rescue: true, Only: []string{"state"}, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}, suffixDirty)
 }
 
@@ -238,6 +240,7 @@ func (r *Runner) stateRoom() string {
 	if err != nil || ferr != nil || uint64(allocated(info)) <= free { //nolint:gosec // a file's size
 		return ""
 	}
-	return fmt.Sprintf("nodeos cannot load its state, and there is too little room for a new one: %s of %s are free in %s (hint: free some room, or remove that state: it is of no use any more)",
+	return fmt.Sprintf("nodeos cannot load its state, and there is not enough space for a new one: "+
+		"%s of the %s needed are free in %s (hint: free some space, or delete the unusable state)",
 		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(allocated(info)), dir) //nolint:gosec // bounded
 }

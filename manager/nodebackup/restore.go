@@ -51,13 +51,15 @@ func (r *Runner) Fetch(ctx context.Context, t operations.BackupTask, say func(pe
 
 // fetch restores a backup into a folder next to the node's data; chain "" accepts any chain.
 func (r *Runner) fetch(ctx context.Context, repository, id, chain, side string, say func(percent int, text string)) (backup.Info, error) {
-	say(0, "looking it up")
+	say(0, "looking up the backup")
 	info, err := r.info(ctx, repository, id)
 	if err != nil {
 		return info, err
 	}
 	if chain != "" && info.Meta.ChainID != chain {
-		return info, fmt.Errorf("%w: backup %s is of chain %s, here it is %s (hint: `roundtable backup list` shows those of this chain)", backup.ErrChain, id, info.Meta.ChainID, chain)
+		return info, fmt.Errorf("%w: backup %s has chain id %s, but this cluster has %s "+
+			"(hint: `roundtable backup list` shows the backups of this chain)",
+			backup.ErrChain, id, info.Meta.ChainID, chain)
 	}
 	if err := durable.MkdirAll(r.cfg().Node.DataDir); err != nil {
 		return info, err
@@ -67,8 +69,9 @@ func (r *Runner) fetch(ctx context.Context, repository, id, chain, side string, 
 	}
 	text := fmt.Sprintf("%s of block #%d", info.Meta.Kind, info.Meta.Head)
 	if view, _ := r.node.Monitor.View(); view.Version != "" && info.Meta.NodeVersion != "" && view.Version != info.Meta.NodeVersion {
-		text += fmt.Sprintf(", made by nodeos %s, here it is %s", info.Meta.NodeVersion, view.Version)
-		r.log.Warn("a backup of another version of nodeos is restored", "backup", id, "made_by", info.Meta.NodeVersion, "here", view.Version)
+		text += fmt.Sprintf(", made by nodeos %s (this node runs %s)", info.Meta.NodeVersion, view.Version)
+		r.log.Warn("restoring a backup made by another version of nodeos", "backup", id,
+			"made_by", info.Meta.NodeVersion, "here", view.Version)
 	}
 	say(1, text)
 	if err := os.MkdirAll(side, 0o755); err != nil { // the mode nodeos gives its own folders
@@ -120,7 +123,8 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 	s, ok := r.unsettled()
 	switch { // an earlier process may have begun or even completed it
 	case j.Stage == stageReturned:
-		return errors.Join(fmt.Errorf("the node does not run with backup %s: its former data comes back", t.Backup), r.startOnFormer(ctx, t))
+		return errors.Join(fmt.Errorf("the node does not run with backup %s: putting its former data back", t.Backup),
+			r.startOnFormer(ctx, t))
 	case ok && s.Operation == t.Operation, j.Stage == stageKept:
 		return r.startSwapped(ctx, say)
 	}
@@ -136,7 +140,7 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 	}
 	side := r.data(sideFolder, t.Backup)
 	if id, done, _ := backup.Restored(side); j.Stage != stageFetched || !done || id != t.Backup {
-		return fmt.Errorf("backup %s is not there yet (hint: start the restore again)", t.Backup)
+		return fmt.Errorf("backup %s has not been downloaded completely (hint: start the restore again)", t.Backup)
 	}
 	snapshot, err := fetchedSnapshot(side, j.Meta.Kind)
 	if err != nil {
@@ -156,7 +160,7 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 		err = r.swapData(t.Operation, t.Backup, side, snapshot, "")
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("the node keeps its data: %w", err), r.start(ctx))
+		return errors.Join(fmt.Errorf("the node's data was not replaced: %w", err), r.start(ctx))
 	}
 	r.log.Info("the node's data was replaced", "backup", t.Backup, "head", j.Meta.Head)
 	return r.startSwapped(ctx, say)
@@ -187,7 +191,7 @@ func (r *Runner) startSwapped(ctx context.Context, say func(percent int, text st
 	say(20, "starting the node")
 	err := r.start(ctx)
 	if s, ok := r.unsettled(); err != nil && ctx.Err() == nil && ok && len(s.Only) > 0 && !s.Up {
-		r.log.Warn("the backup does not start with the node's block log: it is tried alone", logkey.Err, err)
+		r.log.Warn("the node does not start from the backup with its block log: retrying without the log", logkey.Err, err)
 		err = r.startWithoutLog(ctx, s)
 	}
 	if err != nil {
@@ -237,7 +241,7 @@ func (r *Runner) stopFor(ctx context.Context) error {
 		return fmt.Errorf("the node was not stopped: %w", err)
 	}
 	if err := r.node.Supervisor.StoppedCleanly(); errors.Is(err, node.ErrInUse) {
-		return fmt.Errorf("the node keeps its data: %w", err)
+		return fmt.Errorf("the node's data was not replaced: %w", err)
 	}
 	return nil
 }
@@ -248,13 +252,13 @@ func fetchedSnapshot(side, kind string) (string, error) {
 		if c, err := node.Holds(side); err != nil {
 			return "", err
 		} else if c.Empty() {
-			return "", errors.New("there is no chain in the backup")
+			return "", errors.New("the backup contains no chain data")
 		}
 		return "", nil
 	}
 	found, err := filepath.Glob(filepath.Join(side, "*", "*.bin"))
 	if err != nil || len(found) != 1 {
-		return "", fmt.Errorf("%d chain snapshots in the backup, not one", len(found))
+		return "", fmt.Errorf("the backup contains %d chain snapshots instead of one", len(found))
 	}
 	return found[0], nil
 }

@@ -23,7 +23,7 @@ func (r *Runner) Run(ctx context.Context) {
 	all.Go(func() { r.makeSnapshots(ctx) })
 	if !r.startBlocked() { // the download of a bootstrap that is not wanted any more
 		if err := os.RemoveAll(r.data(sideFolder, fetchFolder)); err != nil {
-			r.log.Warn("a download is still there", logkey.Err, err)
+			r.log.Warn("cannot delete an unused download", logkey.Err, err)
 		}
 	}
 	all.Go(func() { r.serveBootstraps(ctx) })
@@ -109,7 +109,7 @@ func (r *Runner) settleBoot(ctx context.Context) {
 	}
 	if s.Snapshot != "" && r.cfg().Node.SnapshotEvery > 0 {
 		if err := r.keepSnapshot(ctx, s.Snapshot); err != nil {
-			r.log.Warn("the chain snapshot that the node began with is not kept", "file", s.Snapshot, logkey.Err, err)
+			r.log.Warn("cannot keep the chain snapshot that the node started from", "file", s.Snapshot, logkey.Err, err)
 		}
 	}
 	err := r.wasUp()
@@ -207,7 +207,7 @@ func (r *Runner) replay() {
 		return
 	}
 	defer r.node.Changing.Unlock()
-	r.log.Warn("no restore has come for the node's dirty database: its blocks are replayed", logkey.Reason, d.reason)
+	r.log.Warn("the node's dirty database was not restored: replaying its blocks", logkey.Reason, d.reason)
 	r.node.OrderStart("--replay-blockchain")
 }
 

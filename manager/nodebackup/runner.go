@@ -157,7 +157,8 @@ func (r *Runner) start(ctx context.Context) error {
 }
 
 // The hint for an operator whose node keeps its files in places a backup does not support.
-const layoutHint = "take blocks-dir, state-dir and blocks-retained-dir out of the node's configuration: backups of the node's data want blocks and state in its data folder"
+const layoutHint = "remove blocks-dir, state-dir and blocks-retained-dir from the node's configuration: " +
+	"backups need blocks and state in the node's data folder"
 
 // layout is the location of the node's files; they must be in its data folder, where a rename can replace them.
 func (r *Runner) layout() (node.Layout, error) {
@@ -197,13 +198,14 @@ func (r *Runner) room(dir string, bytes, have int64) error {
 	}
 	need := max(bytes/10*headroom+bytes%10*headroom/10, bytes+r.reserve(dir))
 	if missing := need - have - int64(min(free, 1<<62)); missing > 0 { //nolint:gosec // bounded
-		return fmt.Errorf("%w: %s of data need %s of space in %s, %s are free: %s are missing (hint: free some room there; data that an earlier restore moved aside is in %s)",
+		return fmt.Errorf("%w: %s of data need %s of space in %s, but only %s are free: %s are missing "+
+			"(hint: free some space there; data that an earlier restore moved aside is in %s)",
 			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)), meter.FormatSize(missing), r.data(asideFolder)) //nolint:gosec // the same
 	}
 	return nil
 }
 
-var errNoRoom = errors.New("too little room")
+var errNoRoom = errors.New("not enough disk space")
 
 // damaged marks damage in a backup for the controllers.
 func damaged(err error) error {

@@ -212,7 +212,7 @@ func TestSweepAndScan(t *testing.T) {
 	}
 	// Unknown backups stay; failed ones are removed although no list shows them.
 	fates["one"], fates["half"], sweep.Drops = operations.FateKeep, operations.FateDrop, []string{"never", "half"}
-	if what := swept(); !slices.Equal(gone, []string{"half", "never"}) || !strings.Contains(what, "2 backups are gone") {
+	if what := swept(); !slices.Equal(gone, []string{"half", "never"}) || !strings.Contains(what, "removed 2 backups") {
 		t.Errorf("%s: %q", what, gone)
 	}
 	// An unreadable manifest does not hide other backups. The data it needs is unknown, so nothing is removed until that backup is given up.
@@ -297,7 +297,7 @@ func TestVolumes(t *testing.T) {
 		t.Fatal(err)
 	}
 	linked := task(4, fsm.KindBackup, fsm.CopiesData, "20260101-000004-link")
-	if err := r.runner.Copy(ctx, linked, quiet); err == nil || !strings.Contains(err.Error(), "leads out of it, to "+elsewhere) {
+	if err := r.runner.Copy(ctx, linked, quiet); err == nil || !strings.Contains(err.Error(), "links to "+elsewhere) {
 		t.Errorf("%v", err)
 	}
 	if err := r.runner.Forget(ctx, nobody); err != nil || len(names(images)) != 0 {
@@ -339,7 +339,7 @@ func TestVolumes(t *testing.T) {
 			t.Errorf("left: %q, %v", names(images), err)
 		}
 	}
-	if said := strings.Count(r.Said(), "no driver that could release it"); said != 1 {
+	if said := strings.Count(r.Said(), "no driver is configured"); said != 1 {
 		t.Errorf("it was said %d times", said)
 	}
 	r.updater.Configure(r.Cfg)

@@ -22,7 +22,7 @@ const (
 	maxLayers     = 4   // of compression and tar around a snapshot
 )
 
-var errNoSnapshot = errors.New("there is no .bin in it, and no other chain snapshot")
+var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
 
 // opened is a file without its compression.
 type opened struct {
@@ -48,18 +48,19 @@ func decompress(r io.Reader) (opened, error) {
 func misfit(head []byte) error {
 	if format := inflate.Foreign(head); format != "" {
 		return fmt.Errorf("it is packed with %s, which is not supported "+
-			"(hint: unpack it and name the result; zstd, gzip, xz, bzip2 and tar are read directly)", format)
+			"(hint: unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly)", format)
 	}
 	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
 	binary := bytes.ContainsFunc(text, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
 	switch {
 	case binary:
 	case len(text) == 0 || text[0] == '<':
-		return errors.New("it is a web page (HTML or XML), or empty (hint: name the file itself)")
+		return errors.New("it is a web page (HTML or XML), or empty (hint: use the file's direct download link)")
 	case bytes.HasPrefix(text, []byte("version https://git-lfs")):
-		return errors.New("it is a Git LFS pointer (hint: name the file itself)")
+		return errors.New("it is a Git LFS pointer (hint: use the file's direct download link)")
 	case len(head) < headSize:
-		return errors.New("it is a short text, such as a server's error message (hint: look at it, and name the file itself)")
+		return errors.New("it is a short text, such as a server's error message " +
+			"(hint: read it, and use the file's direct download link)")
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func (f opened) unwrap(layers int, use func(io.Reader) error) error {
 		}
 		return use(f)
 	case layers == 0:
-		return errors.New("it is packed too many times (hint: unpack it and name the result)")
+		return errors.New("it is packed too many times (hint: unpack it, and use the resulting file)")
 	case format == inflate.Tar:
 		return onlySnapshot(f, func(entry opened) error { return entry.unwrap(layers-1, use) })
 	}
@@ -101,14 +102,14 @@ func onlySnapshot(r io.Reader, use func(opened) error) error {
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
 			return fmt.Errorf("it cannot be read: %w", err)
 		case path.Base(h.Name) == "shared_memory.bin":
-			return errors.New("it is a copy of a node's data folder (hint: name it in bootstrap.archive)")
+			return errors.New("it is a copy of a node's data folder (hint: use bootstrap.archive instead)")
 		case !regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
 			continue
 		}
 		looksLike := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
 		entry, err := decompress(t)
 		if err != nil {
-			return fmt.Errorf("%.200q in it: %w", h.Name, err)
+			return fmt.Errorf("entry %.200q: %w", h.Name, err)
 		}
 		switch {
 		case bytes.HasPrefix(entry.head, []byte(snapshotMagic)):
@@ -131,7 +132,7 @@ func onlySnapshot(r io.Reader, use func(opened) error) error {
 }
 
 func severalSnapshots(names []string) error {
-	return fmt.Errorf("there is more than one chain snapshot in it: %.200q and %.200q", names[0], names[1])
+	return fmt.Errorf("it contains more than one chain snapshot: %.200q and %.200q", names[0], names[1])
 }
 
 // regular reports whether an entry of a .tar is a file with content.

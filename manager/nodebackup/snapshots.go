@@ -175,7 +175,7 @@ func (r *Runner) makeSnapshot(ctx context.Context) error {
 	defer cancel()
 	scheduled, err := r.node.Client.SnapshotRequests(ctx)
 	if err != nil {
-		return fmt.Errorf("nodeos' own snapshots: %w", err)
+		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
 	}
 	begun := time.Now()
 	s, err := r.node.Client.CreateSnapshot(ctx)
@@ -243,7 +243,7 @@ func (r *Runner) snapshotRoom() error {
 func (r *Runner) expireSnapshots(keep int) {
 	for _, f := range r.surplusSnapshots(keep) {
 		if err := os.Remove(f.Path); err != nil {
-			r.log.Warn("an old chain snapshot is still there", "file", f.Path, logkey.Err, err)
+			r.log.Warn("cannot delete an old chain snapshot", "file", f.Path, logkey.Err, err)
 		}
 	}
 }

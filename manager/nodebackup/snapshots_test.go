@@ -127,7 +127,7 @@ func TestLocalSnapshots(t *testing.T) {
 	}
 	// If space runs short, older snapshots are removed, and then no new one is made.
 	full.Store(true)
-	if err := r.runner.makeSnapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "too little room") || len(r.runner.localSnapshots()) != 1 {
+	if err := r.runner.makeSnapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "not enough disk space") || len(r.runner.localSnapshots()) != 1 {
 		t.Errorf("%v, %d are left", err, len(r.runner.localSnapshots()))
 	}
 }

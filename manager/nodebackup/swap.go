@@ -88,7 +88,7 @@ func (r *Runner) readSwap() error {
 		err = json.Unmarshal(text, s)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w (hint: it says which data the node has; do not remove it)", r.swapPath(), err)
+		return fmt.Errorf("%s: %w (hint: do not remove this file; it records which data the node has)", r.swapPath(), err)
 	}
 	r.swap = s
 	return nil
@@ -109,7 +109,7 @@ func (r *Runner) writeSwap(s *swap, op string) error {
 		err = durable.Write(r.swapPath(), append(text, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("journal of the node's data: %w", err)
+		return fmt.Errorf("record the replacement of the node's data: %w", err)
 	}
 	r.swap = s
 	r.step(op)
@@ -167,7 +167,7 @@ func (r *Runner) swapData(operation uint64, id, side, snapshot, genesis string) 
 // exchange begins a swap and moves all of it. The folder aside is named after the time and a suffix. The caller holds r.mu.
 func (r *Runner) exchange(next swap, suffix string) (err error) {
 	if r.swap != nil {
-		return fmt.Errorf("the node's data was replaced by %s, which is not settled yet", r.swap.Backup)
+		return fmt.Errorf("an earlier replacement of the node's data, by %s, is not finished yet", r.swap.Backup)
 	}
 	s := &next
 	s.State, s.Aside = swapMoving, r.data(asideFolder, r.asideName(suffix))
@@ -290,7 +290,8 @@ func (r *Runner) finishSwapLocked() error {
 	}
 	s := *r.swap
 	if err := r.moveBack(); err != nil {
-		return fmt.Errorf("the node's former data is not all back: %w (hint: it is in %s; the node is not started before it is in its place)", err, s.Aside)
+		return fmt.Errorf("cannot put all of the node's former data back: %w "+
+			"(hint: the data is in %s; the node stays stopped until it is back)", err, s.Aside)
 	}
 	r.log.Warn("the node's former data was put back: its replacement was not finished", "backup", s.Backup)
 	return nil

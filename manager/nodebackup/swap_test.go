@@ -88,7 +88,7 @@ func TestARenameThatFails(t *testing.T) {
 		}
 		return os.Rename(from, to)
 	}
-	if err := v.Replace(ctx, restore, quiet); err == nil || !strings.Contains(err.Error(), "keeps its data") {
+	if err := v.Replace(ctx, restore, quiet); err == nil || !strings.Contains(err.Error(), "was not replaced") {
 		t.Fatalf("%v", err)
 	}
 	if s, ok := v.unsettled(); !ok || s.State != swapMoving {

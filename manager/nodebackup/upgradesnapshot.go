@@ -120,7 +120,7 @@ func (r *Runner) linkForUpgrade(path string, order operations.UpgradeSnapshot) (
 	})
 	for _, old := range append(stale, others[min(len(others), r.cfg().Upgrade.Keep):]...) {
 		if err := os.RemoveAll(old); err != nil {
-			r.log.Warn("an old chain snapshot is still there", "file", old, logkey.Err, err)
+			r.log.Warn("cannot delete an old chain snapshot", "file", old, logkey.Err, err)
 		}
 	}
 	return link, nil

@@ -19,7 +19,7 @@ func (r *Runner) takeVolume(ctx context.Context, driver, dir string, j *journal)
 	volume := node.Volume{Path: driver}
 	if j.Volume != "" {
 		if err := volume.Release(ctx, j.Volume); err != nil {
-			return fmt.Errorf("an image of an earlier try: %w", err)
+			return fmt.Errorf("release the volume snapshot of an earlier attempt: %w", err)
 		}
 	}
 	j.Volume = j.Backup
@@ -48,11 +48,12 @@ func (r *Runner) inImage(folder string) error {
 		}
 		var real string
 		if real, err = filepath.EvalSymlinks(filepath.Join(folder, f)); err == nil && !strings.HasPrefix(real, top+"/") {
-			err = fmt.Errorf("%s leads out of it, to %s", f, real)
+			err = fmt.Errorf("%s links to %s, outside the snapshot", f, real)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("the image in %s does not have all of the node's data: %w (hint: the driver must take each volume that blocks or state are on)", folder, err)
+		return fmt.Errorf("the volume snapshot in %s does not have all of the node's data: %w "+
+			"(hint: the driver must snapshot every volume that holds blocks or state)", folder, err)
 	}
 	return nil
 }
@@ -60,7 +61,7 @@ func (r *Runner) inImage(folder string) error {
 // release releases an image; Forget retries. If the configuration no longer names a driver, the image stays in the journal.
 func (r *Runner) release(ctx context.Context, j *journal) {
 	if err := r.dropImage(j); err != nil {
-		r.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
+		r.log.Warn("cannot delete the local copy of a backup", "folder", j.Image, logkey.Err, err)
 	}
 	driver := r.cfg().Backup.VolumeDriver
 	switch {
@@ -68,8 +69,9 @@ func (r *Runner) release(ctx context.Context, j *journal) {
 		return
 	case driver == "":
 		if r.orphaned(j.Volume) {
-			r.log.Warn("the image of a volume is still there, and no driver that could release it", "image", j.Volume,
-				"hint", "name the driver in backup.volume_driver again; or remove the image by hand, and then "+r.journalPath(j.Backup, j.Kind))
+			r.log.Warn("cannot release a volume snapshot: no driver is configured", "image", j.Volume,
+				"hint", "set backup.volume_driver again, or remove the snapshot yourself and then delete "+
+					r.journalPath(j.Backup, j.Kind))
 		}
 		return
 	}
@@ -78,7 +80,7 @@ func (r *Runner) release(ctx context.Context, j *journal) {
 		err = node.Volume{Path: driver}.Release(ctx, j.Volume)
 	}
 	if err != nil {
-		r.log.Warn("the image of a volume is still there", "image", j.Volume, logkey.Err, err)
+		r.log.Warn("cannot release a volume snapshot", "image", j.Volume, logkey.Err, err)
 		return
 	}
 	j.Volume = ""

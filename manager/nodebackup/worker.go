@@ -67,7 +67,9 @@ func (r *Runner) job(repository, do, id string) (worker.Job, error) {
 	b := r.cfg().Backup
 	conf, ok := b.Repositories[repository]
 	if !ok {
-		return worker.Job{}, fmt.Errorf("repository %q is not configured on this member (hint: known here are: %s)", repository, strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
+		return worker.Job{}, fmt.Errorf("repository %q is not configured on this member "+
+			"(hint: add it to config.toml; configured here: %s)",
+			repository, strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
 	}
 	j := worker.Job{Do: do, ID: id, Parallel: b.Parallel, Outage: outage, Cache: r.dir("cache", repository), Repository: worker.Repository{
 		URL: conf.URL, Recipients: conf.Recipients, Upload: int64(conf.UploadLimit), Download: int64(conf.DownloadLimit),
@@ -89,7 +91,8 @@ func (r *Runner) job(repository, do, id string) (worker.Job, error) {
 	if conf.EncryptionKeyFile != "" {
 		text, err := config.ReadKey(conf.EncryptionKeyFile)
 		if _, ok := errors.AsType[*fs.PathError](err); ok {
-			err = fmt.Errorf("%w (hint: the user that runs roundtable must be able to read it; without it no backup there can be read)", err)
+			err = fmt.Errorf("%w (hint: the user that runs roundtable must be able to read this file; "+
+				"no backup can be read without it)", err)
 		}
 		if err != nil {
 			return j, fmt.Errorf("repository %q: encryption_key_file: %w", repository, err)
@@ -133,7 +136,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 			again := *j.Source
 			again.Fresh, j.Source = false, &again
 		}
-		r.log.Warn("a worker was killed, and goes on", "job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
+		r.log.Warn("a worker was killed: restarting it", "job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
 		err = r.runJob(ctx, j, line)
 	}
 	if f, ok := errors.AsType[*worker.Failure](err); ok && errors.Is(err, backup.ErrNoRepository) {
@@ -147,13 +150,23 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 }
 
 // The hint for an operator if a repository is missing: no new one is ever created in its place.
-const lostHint = "this repository existed before: is its disk mounted, and is the URL the same on all members? For one that is lost for good: `roundtable backup rm` its backups, then the next one makes it anew"
+const lostHint = "this repository existed before: is its disk mounted, and is the URL the same on all members? " +
+	"If it is lost for good, remove its backups with `roundtable backup rm`; " +
+	"the next backup then creates a new repository"
 
 // jobWords describe completed jobs.
 var jobWords = map[string]string{
-	worker.DoBackup: "store", worker.DoReadback: "read back what was stored", worker.DoCommit: "commit", worker.DoRestore: "fetch",
-	worker.DoVerify: "read", worker.DoSweep: "sweep", worker.DoList: "list the repository", worker.DoInfo: "look the backup up",
-	worker.DoImage: "make an image", worker.DoReady: "try the repository", worker.DoProve: "look into it",
+	worker.DoBackup:   "upload the backup",
+	worker.DoReadback: "read the backup back",
+	worker.DoCommit:   "commit the backup",
+	worker.DoRestore:  "download the backup",
+	worker.DoVerify:   "verify the backup",
+	worker.DoSweep:    "sweep",
+	worker.DoList:     "list the repository",
+	worker.DoInfo:     "look up the backup",
+	worker.DoImage:    "make a local copy",
+	worker.DoReady:    "test the repository",
+	worker.DoProve:    "check new backups",
 }
 
 func progressText(p backup.Progress) string {
