@@ -304,7 +304,7 @@ func TestUntarRefuses(t *testing.T) {
 		`"/x" points outside`: archiveOf(t, file("/x")),
 		"neither a file":      archiveOf(t, tar.Header{Name: "blocks", Typeflag: tar.TypeSymlink, Linkname: ".."}, file("blocks/x")),
 		"neither":             archiveOf(t, tar.Header{Name: "x", Typeflag: tar.TypeLink, Linkname: "/etc/passwd"}),
-		`"pipe" in it`:        archiveOf(t, tar.Header{Name: "pipe", Typeflag: tar.TypeFifo}),
+		`entry "pipe"`:        archiveOf(t, tar.Header{Name: "pipe", Typeflag: tar.TypeFifo}),
 		"twice":               archiveOf(t, file("x"), file("./x")),
 		"EOF":                 {1},
 		"cannot be read":      archiveOf(t, file("x"))[:513],
