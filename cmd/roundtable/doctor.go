@@ -42,7 +42,8 @@ Run it on every host. Under root it checks as the owner of the home. It is safe 
 starts nodeos for a trial only while this member's node is down. Until the node is in sync, keys
 and permissions can only be checked through --chain-api.
 
-The exit code is 1 if a check failed, and with --strict also after a warning.`,
+The exit code is 1 if a check failed, and with --strict also after a warning or a check that could
+not be made.`,
 		Example: "roundtable doctor\nroundtable doctor --chain-api https://api.example.org\n" +
 			"roundtable doctor --home /var/lib/roundtable --strict --output json",
 	}, func(cmd *cobra.Command, _ []string, con *console) (err error) {
@@ -70,16 +71,24 @@ The exit code is 1 if a check failed, and with --strict also after a warning.`,
 	})
 	f := cmd.Flags()
 	f.StringVar(&chainAPI, "chain-api", "", "`URL` of an API of the chain, to check keys while the node is not in sync")
-	f.BoolVar(&strict, "strict", false, "exit with 1 after a warning, too")
-	f.BoolVarP(&quiet, "quiet", "q", false, "print only warnings and failures")
+	f.BoolVar(&strict, "strict", false, "exit with 1 unless every check was made and passed")
+	f.BoolVarP(&quiet, "quiet", "q", false,
+		"print only warnings and failures, and with --strict what was not checked")
 	return cmd
 }
 
 func showReport(con *console, r doctor.Report, strict, quiet bool) error {
-	if err := con.showValue(r, func(w *term.Printer) { r.Print(w, quiet) }); err != nil {
+	err := con.showValue(r, func(w *term.Printer) {
+		if quiet {
+			r.PrintProblems(w, strict)
+		} else {
+			r.Print(w)
+		}
+	})
+	if err != nil {
 		return err
 	}
-	if r.Failed > 0 || strict && r.Warnings > 0 {
+	if r.Failed > 0 || strict && r.Warnings+r.Unknown > 0 {
 		return exit.New(exit.Failed, "", "")
 	}
 	return nil

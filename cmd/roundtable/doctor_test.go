@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -27,7 +26,11 @@ import (
 
 func printed(r doctor.Report, quiet bool) string {
 	var b strings.Builder
-	r.Print(&term.Printer{Writer: &b}, quiet)
+	if quiet {
+		r.PrintProblems(&term.Printer{Writer: &b}, false)
+	} else {
+		r.Print(&term.Printer{Writer: &b})
+	}
 	return b.String()
 }
 
@@ -210,10 +213,21 @@ func TestDoctorExitCode(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != exit.Failed || r.Failed != 1 || r.Unknown != 1 {
 		t.Errorf("exit %d, %v: %s", code, err, out)
 	}
-	con := &console{format: "table", out: &term.Printer{Writer: io.Discard}}
-	for _, strict := range []bool{false, true} {
-		if err := showReport(con, doctor.Report{Warnings: 1, Unknown: 1}, strict, false); (err != nil) != strict {
-			t.Errorf("a warning, strict %t: %v", strict, err)
+	warned := doctor.Report{Warnings: 1, Checks: []doctor.Check{{Name: "fsync", Status: doctor.Warning}}}
+	unchecked := doctor.Report{Unknown: 1, Checks: []doctor.Check{{Name: "fsync", Status: doctor.Unknown}}}
+	for _, tc := range []struct {
+		report                doctor.Report
+		strict, fails, prints bool
+	}{
+		{report: warned, prints: true},
+		{report: warned, strict: true, fails: true, prints: true},
+		{report: unchecked},
+		{report: unchecked, strict: true, fails: true, prints: true},
+	} {
+		var quiet strings.Builder
+		err := showReport(&console{format: "table", out: &term.Printer{Writer: &quiet}}, tc.report, tc.strict, true)
+		if (err != nil) != tc.fails || strings.Contains(quiet.String(), "fsync") != tc.prints {
+			t.Errorf("%+v: %v, and it printed %q", tc, err, quiet.String())
 		}
 	}
 }

@@ -43,7 +43,7 @@ func supportCommand() *cobra.Command {
 		Use: "support", Short: "Collect the status, configuration and logs of all members for a bug report", Args: cobra.NoArgs,
 		Long: `Writes one archive with each member's status, history, metrics, configuration and recent log. It has
 addresses and account names, but no secrets. What cannot be collected is named in the output and in
-the archive. It works without a quorum, and on the host of a stopped manager. It needs the role operate.`,
+the archive. It works without a quorum, and on the host of a stopped manager. Needs the operate role.`,
 		Example: "roundtable support\nroundtable support --file /tmp/report.tar.gz",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		now := con.now().UTC()
@@ -78,12 +78,13 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	if invalid != nil {
 		r.files["config-problems.txt"] = config.Words(invalid, 100) + "\n"
 	}
-	_ = cl.Discover(ctx) // the given servers may be enough
+	_ = cl.Discover(ctx) // a member that the given servers cannot reach is reported below
 	ids := []string{overview.Member}
 	for _, m := range overview.Members {
 		ids = append(ids, m.ID)
 	}
-	raft, _ := cl.Raft(ctx) // a manager that started without a quorum may know the members only from there
+	raft, raftErr := cl.Raft(ctx) // a manager that started without a quorum may know the members only from there
+	r.miss("the members of the raft group", raftErr)
 	for _, p := range raft.Peers {
 		ids = append(ids, p.ID)
 	}

@@ -25,7 +25,10 @@ func TestSupportNamesWhatIsMissing(t *testing.T) {
 	must(t, err)
 	archive, err := io.ReadAll(unpacked)
 	must(t, err)
-	for _, want := range []string{"missing: a: y: unreadable", "down: everything: a cannot reach down", "too old to serve the log of old"} {
+	for _, want := range []string{
+		"missing: a: y: unreadable", "down: everything: a cannot reach down", "too old to serve the log of old",
+		"missing: the members of the raft group",
+	} {
 		if !strings.Contains(out, want) || !strings.Contains(string(archive), want) {
 			t.Errorf("%q must be in the archive and in:\n%s", want, out)
 		}

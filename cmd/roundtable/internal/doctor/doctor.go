@@ -148,9 +148,9 @@ func (e *exam) checkRepositories(ctx context.Context) {
 		e.about("repository", name).add(c.Status, c.Fix, "%s", c.Detail)
 	}
 	if len(e.cfg.Backup.Repositories) == 0 {
-		e.about("repository", "").unknown("none is configured, so this member can neither make nor restore a backup")
+		e.about("repository", "").ok("none is configured, so this member can neither make nor restore a backup")
 	}
-	if e.cfg.Manager.Reader {
-		e.about("reader store", "").unknown("test it with: roundtable reader check")
+	if e.cfg.Manager.Reader && !e.running { // the failed uploads of a running reader are among the alerts
+		e.about("reader store", "").unknown("after the first start, see: roundtable reader status")
 	}
 }

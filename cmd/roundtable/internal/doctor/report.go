@@ -63,28 +63,35 @@ var labels = map[Status]term.Styled{
 	Unknown: term.Plain.Paint("unknown"),
 }
 
-// Print writes one line per check, and a summary. If quiet, it writes only warnings and failures.
-func (r Report) Print(w *term.Printer, quiet bool) {
+// Print writes one line per check, and a summary.
+func (r Report) Print(w *term.Printer) {
 	for _, c := range r.Checks {
-		if quiet && (c.Status == OK || c.Status == Unknown) {
-			continue
-		}
-		text := c.Detail
-		if c.Status == Unknown {
-			text = "not checked: " + text
-		}
-		if c.Subject != "" {
-			text = c.Subject + ": " + text
-		}
-		if c.Fix != "" {
-			text = strings.TrimSuffix(text, ".") + ". Fix: " + c.Fix
-		}
-		w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
+		c.print(w)
 	}
-	if !quiet {
-		w.Line("\n%d passed, %s, %d failed, %d not checked",
-			r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
+	w.Line("\n%d passed, %s, %d failed, %d not checked", r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
+}
+
+// PrintProblems writes the warnings and failures. If strict, a check that could not be made is a problem too.
+func (r Report) PrintProblems(w *term.Printer, strict bool) {
+	for _, c := range r.Checks {
+		if c.Status != OK && (strict || c.Status != Unknown) {
+			c.print(w)
+		}
 	}
+}
+
+func (c Check) print(w *term.Printer) {
+	text := c.Detail
+	if c.Status == Unknown {
+		text = "not checked: " + text
+	}
+	if c.Subject != "" {
+		text = c.Subject + ": " + text
+	}
+	if c.Fix != "" {
+		text = strings.TrimSuffix(text, ".") + ". Fix: " + c.Fix
+	}
+	w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
 }
 
 // line adds the results of one check to an exam.
