@@ -134,7 +134,7 @@ type Info struct {
 // Progress is how far an operation is.
 type Progress struct {
 	Percent int    `json:"percent"` // 0 to 100, never falling
-	Done    int64  `json:"done"`    // bytes read, or read back
+	Done    int64  `json:"done"`    // bytes read, or read back; in a sweep, objects
 	Total   int64  `json:"total"`
 	Stored  int64  `json:"stored"` // bytes written into the repository so far
 	Text    string `json:"text,omitempty"`

@@ -319,7 +319,7 @@ func (h *checker) segment(body []byte, e entry, n int64) ([]byte, error) {
 		return nil, err
 	}
 	if s := sumOf(segment); !bytes.Equal(s[:], e.sum[:]) {
-		return nil, fmt.Errorf("a segment has the sum %s, it was %s", s, e.sum)
+		return nil, fmt.Errorf("a segment has the checksum %s instead of %s", s, e.sum)
 	}
 	return segment, nil
 }

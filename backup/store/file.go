@@ -74,7 +74,7 @@ func openFile(u *url.URL, o Options) (driver, error) {
 // folderOf returns the folder in a URL.
 func folderOf(u *url.URL) (string, error) {
 	if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) || filepath.Clean(u.Path) == "/" {
-		return "", errors.New("write file:///folder, with three slashes")
+		return "", errors.New("use file:///folder, with three slashes")
 	}
 	return filepath.Clean(u.Path), nil
 }
@@ -188,7 +188,7 @@ func (f *folder) mkdir(dir string) error {
 }
 
 // errNoRoot means that the store's folder is missing. It is not created automatically, because it may be an unmounted disk.
-var errNoRoot = errors.New("the folder is not there")
+var errNoRoot = errors.New("the folder does not exist")
 
 func (f *folder) present() error {
 	info, err := os.Stat(f.root)
@@ -341,7 +341,7 @@ func (f *folder) diagnose(err error) verdict {
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
 		return verdict{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + f.root + ", or create_dir=true in the URL"}
 	case errors.Is(err, durable.ErrForeign):
-		return verdict{code: Permission, hint: "root must not write to another user's folder: run it as its owner, or give it a folder of root's"}
+		return verdict{code: Permission, hint: "root must not write to another user's folder: run the command as the folder's owner"}
 	case errors.Is(err, errTooBig):
 		return verdict{code: TooBig}
 	case errors.Is(err, Unreadable):
@@ -359,7 +359,7 @@ func (f *folder) diagnose(err error) verdict {
 	case is(syscall.ESTALE, syscall.ETIMEDOUT, syscall.EAGAIN, syscall.EINTR, syscall.EHOSTDOWN, syscall.ENOTCONN):
 		return verdict{code: Lost, temporary: true} // a network file system
 	case errors.Is(err, io.ErrUnexpectedEOF), is(syscall.EIO):
-		return verdict{code: Server, hint: "the disk or its file system has a fault: dmesg, smartctl"}
+		return verdict{code: Server, hint: "the disk or its file system is faulty: check dmesg and smartctl"}
 	}
 	return verdict{code: Refused}
 }

@@ -45,7 +45,7 @@ func (r *Runner) awaitChain(l node.Layout) *node.HeldError {
 			l.Blocks, l.State, filepath.Join(l.Blocks, "blocks.log"), filepath.Join(l.State, "shared_memory.bin"),
 		} {
 			if exists(path) && unix.Access(path, unix.R_OK|unix.W_OK) != nil {
-				return "it may not write " + path + ": make the user that runs roundtable the owner of the data (chown -R)"
+				return "it may not write " + path + ": make the manager's user the owner of the data (chown -R)"
 			}
 		}
 		return ""

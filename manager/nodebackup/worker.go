@@ -113,7 +113,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 		switch {
 		case l.Progress != nil && say != nil:
 			percent = from + l.Progress.Percent*(to-from)/100
-			say(percent, progressText(*l.Progress))
+			say(percent, progressText(j.Do, *l.Progress))
 		case l.Say != "":
 			r.log.Warn("retrying repository", "job", j.Do, "backup", j.ID, "text", l.Say)
 			if say != nil {
@@ -169,9 +169,12 @@ var jobWords = map[string]string{
 	worker.DoProve:    "check new backups",
 }
 
-func progressText(p backup.Progress) string {
+func progressText(task string, p backup.Progress) string {
 	text := p.Text
-	if p.Total > 0 {
+	switch {
+	case p.Total > 0 && task == worker.DoSweep:
+		text = fmt.Sprintf("%s %d of %d objects", text, p.Done, p.Total)
+	case p.Total > 0:
 		text = strings.TrimSpace(text + " " + meter.FormatSize(p.Done) + " of " + meter.FormatSize(p.Total))
 	}
 	if p.Stored > 0 {

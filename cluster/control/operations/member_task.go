@@ -12,6 +12,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/meter"
 	"roundtable/logkey"
 )
 
@@ -121,7 +122,7 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	case fsm.StepStore:
 		stored, err := c.backups.Store(ctx, t, j.say)
 		j.holds(stored)
-		return fmt.Sprintf("block %d, %d bytes stored", stored.Head, stored.Stored), err
+		return fmt.Sprintf("block %d, %s stored", stored.Head, meter.FormatSize(stored.Stored)), err
 	case fsm.StepFetch:
 		return "", c.backups.Fetch(ctx, t, j.say)
 	case fsm.StepReplace:
