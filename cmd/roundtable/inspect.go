@@ -94,7 +94,7 @@ func raftCommand() *cobra.Command {
 }
 
 func healthcheckCommand() *cobra.Command {
-	roles, role := []string{"live", "ready", "synced", "holder", "standby", "leader"}, ""
+	roles, role := []string{"live", "ready", "synced", "holder", "standby", "leader", "public", "yielded"}, ""
 	cmd := remote(&cobra.Command{
 		Use: "healthcheck", Aliases: []string{"health"}, Short: "Report one manager's health as an exit code", Args: cobra.NoArgs,
 		Example: "roundtable healthcheck --role ready --home /var/lib/roundtable",
@@ -107,7 +107,8 @@ the first --server is asked. The checks are:
   holder   the member holds the lease for the current slot
   standby  the member does not hold the lease, but is fit to take over
   leader   the member leads the raft group
-  public   the member's own node serves the public API`,
+  public   the member's own node serves the public API
+  yielded  production was yielded to a node outside the cluster`,
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		ok, reason, err := cl.Health(cmd.Context(), role)
 		switch {

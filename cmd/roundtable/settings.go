@@ -110,7 +110,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 		Example: "roundtable config set slots=6\nroundtable config set fixed_lease=true\n" +
 			"roundtable config set producers=alice,bob\n" +
 			"roundtable config set --overlay overlay.ini --wait\nroundtable config set --take-over=false",
-		ValidArgs: []string{"producers=", "slots=", "fixed_lease="},
+		ValidArgs: []string{"producers=", "slots=", "fixed_lease=", "chain_id="},
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		patch, keys, err := parseSettings(args)
 		if err != nil {
