@@ -243,7 +243,7 @@ func TestBadInput(t *testing.T) {
 		{name: "a URL that is a list", text: "[backup.repositories.main]\nurl = [\"s4://u:secret@h/x\"]", key: "backup.repositories.main.url", message: "must be a string", hint: "documentation"},
 		{name: "half a path", text: "[backup.repositories.main]\nurl = \"file://x/y\"", key: "backup.repositories.main.url", message: "names no folder", hint: "full path"},
 		{name: "no bucket", text: "[backup.repositories.main]\nurl = \"s3:///y?x=secret\"", key: "backup.repositories.main.url", message: "names no bucket", hint: "bucket"},
-		{name: "credentials in a URL", text: "[backup.repositories.main]\nurl = \"s3://u:secret@bucket/x?region=y\"", key: "backup.repositories.main.url", message: "the store's URL is not valid", hint: "file of credentials"},
+		{name: "credentials in a URL", text: "[backup.repositories.main]\nurl = \"s3://u:secret@bucket/x?region=y\"", key: "backup.repositories.main.url", message: "the store's URL is not valid", hint: "credentials file"},
 		{name: "a mistyped parameter", text: "[backup.repositories.main]\nurl = \"s3://bucket/x?regoin=secret\"", key: "backup.repositories.main.url", message: "no parameter", hint: "s3://bucket"},
 		{name: "a parameter of another store", text: "[backup.repositories.main]\nurl = \"gs://bucket/x?region=y\"", key: "backup.repositories.main.url", message: "no parameter", hint: "gs://bucket"},
 		{name: "a folder with a region", text: "[backup.repositories.main]\nurl = \"file:///x?region=y\"", key: "backup.repositories.main.url", message: "no parameter", hint: "file:///folder"},

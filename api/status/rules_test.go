@@ -226,7 +226,7 @@ func TestElectionAlerts(t *testing.T) {
 			f.State.Cluster.FixedLease, f.Elections = true, 3
 			f.want()
 			f.Elections++
-			f.want(flapping + ": look for one")
+			f.want(flapping + ": look for a member")
 			rtt(f, 0, "b", "c", "w")
 			f.want(flapping + ", and the other voters answer no ping in time")
 		},

@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Signing on {{ $labels.instance }} is slow'
-          description: 'The p99 signing time is {{ $value | humanizeDuration }}. At 0.4 s the slot is lost and the holder gives up the lease. Check the signer''s load, network and hardware.'
+          description: 'The p99 signing time is {{ $value | humanizeDuration }}. At signer.timeout or 0.4 s, the slot is lost and the holder gives up the lease. Check the signer''s load, network and hardware.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-gateslow
       - alert: GateRefusals
         expr: sum by (cluster, instance) (increase(roundtable_gate_refused_total{reason!="client_gone"}[5m])) > 10.5
