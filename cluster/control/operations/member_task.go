@@ -12,8 +12,8 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/meter"
 	"roundtable/logkey"
+	"roundtable/meter"
 )
 
 // taskMember does this member's steps of backup operations. They can take hours, so they run in parallel with rolling
