@@ -93,6 +93,9 @@ func (b *bench) report(w io.Writer, tools []*tool) {
 	line("after a change: ours / rsync's time", 1, true, func(t string) (float64, bool) { return b.ratio(again, t, again, "rsync") })
 	line("after a change: stored / zstd -1 of the new bytes", 1.3, true, func(t string) (float64, bool) { return b.ratio(grown, t, grown, "the new bytes") })
 	line("after a scattered change: stored / new bytes (no target)", 1.3, true, func(t string) (float64, bool) { return b.ratio(grown2, t, grown2, "the new bytes") })
+	line("restore: ours / restic's time", 1, true, func(t string) (float64, bool) {
+		return b.ratio(restored, t, restored, "restic")
+	})
 	line("disk of the restored state / original", 1, true, func(t string) (float64, bool) {
 		v, ok := b.most(blocks, t)
 		return v * mebi / float64(max(original, 1)), ok
