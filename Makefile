@@ -171,7 +171,7 @@ FUZZ ?= 10m
 fuzz-reader:
 	ROUNDTABLE_FUZZ=$(FUZZ) go test -run Mutations -count 1 -timeout 0 -v ./node/reader/internal/deepmind
 
-# The long set of drills (docs/measurements.md), about four hours; reports in bin/drills. RUNS, SEED and LOAD change it.
+# The long set of drills (docs/measurements.md), several hours; reports in bin/drills. RUNS, SEED and LOAD change it.
 # NODEOS=PATH adds the failovers on a real nodeos.
 RUNS   ?= 50
 SEED   ?= 42
