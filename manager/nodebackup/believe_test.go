@@ -76,7 +76,7 @@ func TestAnExchangedBackup(t *testing.T) {
 		"restore":   func() error { return v.Fetch(ctx, restore, quiet) },
 		"bootstrap": func() error { _, _, err := v.bootBackup(ctx, dataID, false); return damaged(err) },
 	} {
-		if err := use(); !errors.Is(err, backup.ErrExchanged) || !errors.Is(err, operations.ErrDamaged) || !strings.Contains(err.Error(), "hint: somebody else can write") {
+		if err := use(); !errors.Is(err, backup.ErrExchanged) || !errors.Is(err, operations.ErrDamaged) || !strings.Contains(err.Error(), "hint: somebody else has write access") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -92,7 +92,7 @@ func TestWithoutAnImage(t *testing.T) {
 		why   string
 		spoil func()
 	}{
-		{"too little room", func() { r.runner.free = func(string) (uint64, error) { return 1 << 20, nil } }},
+		{"not enough disk space", func() { r.runner.free = func(string) (uint64, error) { return 1 << 20, nil } }},
 		{"cross-device link", func() {
 			r.runner.free = freeBytes
 			r.runner.runJob = func(ctx context.Context, j worker.Job, on func(worker.Line)) error {

@@ -226,7 +226,7 @@ func TestSweepAndScan(t *testing.T) {
 	if what, err := r.runner.Sweep(ctx, sweep, func(id string) operations.Fate { return fates[id] }, func(_ context.Context, id string) error {
 		t.Errorf("%s is gone", id)
 		return nil
-	}, quiet); err == nil || !strings.Contains(err.Error(), "give backup one up") {
+	}, quiet); err == nil || !strings.Contains(err.Error(), "remove backup one") {
 		t.Errorf("%q, %v", what, err)
 	}
 	if !strings.Contains(r.Said(), "a manifest in a repository cannot be read") {
@@ -339,7 +339,7 @@ func TestVolumes(t *testing.T) {
 			t.Errorf("left: %q, %v", names(images), err)
 		}
 	}
-	if said := strings.Count(r.Said(), "no driver is configured"); said != 1 {
+	if said := strings.Count(r.Said(), "no driver that could release it"); said != 1 {
 		t.Errorf("it was said %d times", said)
 	}
 	r.updater.Configure(r.Cfg)

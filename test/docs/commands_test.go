@@ -19,7 +19,7 @@ type command struct {
 
 var (
 	helpChild = regexp.MustCompile(`^  ([a-z][a-z-]*)\s`)
-	helpFlag  = regexp.MustCompile(`^\s+(?:-\w, )?(--[a-z][a-z-]*)`)
+	helpFlag  = regexp.MustCompile(`^\s+(?:-\w, )?(--[a-z][a-z0-9-]*)`)
 )
 
 // tree reads all commands from the program's help.
