@@ -235,9 +235,9 @@ func (r *Runner) dropAside(ctx context.Context) (next time.Duration) {
 func (r *Runner) drop(dir string) {
 	before := len(filesIn(dir))
 	if err := r.prune(dir, false); err != nil {
-		r.log.Warn("cannot delete the node's former data", "folder", dir, logkey.Err, err)
+		r.log.Warn("the node's former data is still there", "folder", dir, logkey.Err, err)
 	} else if left := len(filesIn(dir)); left < before {
-		r.log.Info("the node's former data was deleted", "folder", dir, "files_kept", left)
+		r.log.Info("the node's former data is dropped", "folder", dir, "files_kept", left)
 	}
 }
 

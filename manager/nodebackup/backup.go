@@ -42,7 +42,7 @@ func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, say func(
 	job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true}
 	err = r.do(ctx, job, say, 0, 100, nil)
 	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) { // nodeos began a new stride, or there is too little to store in advance
-		r.log.Info("not all files could be uploaded before the node stops", logkey.Reason, err)
+		r.log.Info("not all could be stored ahead", logkey.Reason, err)
 		return nil
 	}
 	return err
@@ -145,7 +145,7 @@ func (r *Runner) copyStopped(ctx context.Context, t operations.BackupTask, j *jo
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
 	}
 	if _, err := r.node.Supervisor.Layout().DropLeftovers(); err != nil {
-		r.log.Warn("cannot delete the leftovers of a chain snapshot", logkey.Err, err)
+		r.log.Warn("what a chain snapshot left is still there", logkey.Err, err)
 	}
 	files, dir, err := r.files(func(node.DataFile) bool { return true })
 	if err != nil {
@@ -356,11 +356,11 @@ func (r *Runner) dropFile(j *journal) {
 		return
 	}
 	if err := os.Remove(j.File); err != nil && !errors.Is(err, os.ErrNotExist) {
-		r.log.Warn("cannot delete the chain snapshot of a backup", "file", j.File, logkey.Err, err)
+		r.log.Warn("the chain snapshot of a backup is still there", "file", j.File, logkey.Err, err)
 		return
 	}
 	j.File = ""
 	if err := r.save(j, "drop the chain snapshot"); err != nil {
-		r.log.Warn("cannot record the leftovers of a backup", logkey.Err, err)
+		r.log.Warn("what a backup left is not noted", logkey.Err, err)
 	}
 }

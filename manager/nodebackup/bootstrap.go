@@ -151,7 +151,7 @@ func (r *Runner) bootstrap(ctx context.Context) {
 		}
 		text := err.Error()
 		r.blockStart("its initial data could not be installed: %s", text)
-		r.log.Error("the node is not started: its initial data could not be installed", logkey.Err, err, "again", pause)
+		r.log.Error("the node is not started: what it is to begin with could not be put in place", logkey.Err, err, "again", pause)
 		if text != said && (!errors.Is(err, errNoChain) || r.now().Sub(began) > time.Minute) { // a manager that has just started does not know it yet
 			said = text
 			r.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
@@ -246,7 +246,7 @@ func (r *Runner) boot(ctx context.Context) error {
 		}
 		return begin("bootstrap.genesis is set, and no other source applies", "", "", b.Genesis)
 	}
-	r.log.Info("the node has no data, and no source in [bootstrap] applies")
+	r.log.Info("the node begins without data: nothing of what the configuration says applies")
 	return nil
 }
 

@@ -259,7 +259,7 @@ func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) er
 		for _, path := range kinds {
 			j, err := readJournal(path)
 			if err != nil {
-				r.log.Warn("cannot read an operation's journal to clean up after it", logkey.Err, err)
+				r.log.Warn("what an operation left here is not known", logkey.Err, err)
 				continue
 			}
 			r.release(ctx, j)
@@ -295,7 +295,7 @@ func (r *Runner) settleLeft(ctx context.Context, s swap) error {
 		r.node.OrderStart()
 		return err
 	default:
-		r.log.Info("the node is not up yet: the decision to keep its new data is postponed", "backup", s.Backup,
+		r.log.Info("the node is not up with its new data yet: whether that is kept is seen later", "backup", s.Backup,
 			"state", st.State)
 		return nil
 	}

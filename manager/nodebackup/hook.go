@@ -25,7 +25,7 @@ func (r *Runner) before(ctx context.Context, j *journal) error {
 	if err != nil {
 		return fmt.Errorf("nothing was stopped, because the hook failed: %w", err)
 	}
-	r.log.Info("backup.pre_hook has run", "hook", hook, "said", strings.Join(lines, " | "))
+	r.log.Info("the hook before an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
 	j.Hooked = true
 	return r.save(j, "note the hook")
 }
@@ -39,16 +39,16 @@ func (r *Runner) after(ctx context.Context, j *journal, outcome string) {
 	}
 	j.Over = true
 	if err := r.save(j, "note the last hook"); err != nil {
-		r.log.Warn("backup.post_hook was skipped", logkey.Err, err)
+		r.log.Warn("a hook is not run", logkey.Err, err)
 		return
 	}
 	lines, err := r.runHook(context.WithoutCancel(ctx), hook, j, outcome)
 	if err != nil {
-		r.log.Error("backup.post_hook failed", logkey.Err, err)
+		r.log.Error("the hook after an operation on a backup failed", logkey.Err, err)
 		r.alarm("backup", "", fmt.Sprintf("backup.post_hook failed after %s %d: %v", j.Kind, j.Operation, err))
 		return
 	}
-	r.log.Info("backup.post_hook has run", "hook", hook, "said", strings.Join(lines, " | "))
+	r.log.Info("the hook after an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
 }
 
 func (r *Runner) runHook(ctx context.Context, hook string, j *journal, outcome string) ([]string, error) {

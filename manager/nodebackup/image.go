@@ -43,9 +43,9 @@ func (r *Runner) takeImage(ctx context.Context, dir string, j *journal, say func
 	if ctx.Err() != nil {
 		return false, err // Forget or the next attempt removes it
 	}
-	r.log.Warn("cannot make a local copy of the data: the node stays stopped until the upload is done", logkey.Reason, err)
+	r.log.Warn("no image of the node's data: it is stopped until all is stored", logkey.Reason, err)
 	if err := r.dropImage(j); err != nil {
-		r.log.Warn("cannot delete the local copy of a backup", "folder", j.Image, logkey.Err, err)
+		r.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
 	}
 	return false, nil
 }

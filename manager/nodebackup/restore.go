@@ -70,7 +70,7 @@ func (r *Runner) fetch(ctx context.Context, repository, id, chain, side string, 
 	text := fmt.Sprintf("%s of block #%d", info.Meta.Kind, info.Meta.Head)
 	if view, _ := r.node.Monitor.View(); view.Version != "" && info.Meta.NodeVersion != "" && view.Version != info.Meta.NodeVersion {
 		text += fmt.Sprintf(", made by nodeos %s (this node runs %s)", info.Meta.NodeVersion, view.Version)
-		r.log.Warn("restoring a backup made by another version of nodeos", "backup", id,
+		r.log.Warn("a backup of another version of nodeos is restored", "backup", id,
 			"made_by", info.Meta.NodeVersion, "here", view.Version)
 	}
 	say(1, text)

@@ -123,11 +123,11 @@ func (r *Runner) settleBoot(ctx context.Context) {
 		if s.Rescue {
 			r.log.Info("the node is up with a new state", "from", s.Backup)
 		} else {
-			r.log.Info("the node is up with its initial data", "from", s.Backup)
+			r.log.Info("the node is up with what it was to begin with", "from", s.Backup)
 		}
 	}
 	if err != nil {
-		r.log.Warn("cannot record that the node is up with its new data", logkey.Err, err)
+		r.log.Warn("that the node is up with its new data is not noted", logkey.Err, err)
 	}
 }
 
@@ -207,7 +207,7 @@ func (r *Runner) replay() {
 		return
 	}
 	defer r.node.Changing.Unlock()
-	r.log.Warn("the node's dirty database was not restored: replaying its blocks", logkey.Reason, d.reason)
+	r.log.Warn("no restore has come for the node's dirty database: its blocks are replayed", logkey.Reason, d.reason)
 	r.node.OrderStart("--replay-blockchain")
 }
 

@@ -268,7 +268,7 @@ func (r *Runner) moveBack() error {
 	}
 	for _, name := range names(discard) {
 		if err := r.prune(filepath.Join(discard, name), s.reproducible(name)); err != nil {
-			r.log.Warn("cannot delete discarded data", "folder", s.Aside, logkey.Err, err)
+			r.log.Warn("what was thrown away is still there", "folder", s.Aside, logkey.Err, err)
 		}
 	}
 	_, _ = os.Remove(discard), os.Remove(s.Aside) // only if empty
@@ -341,7 +341,7 @@ func (r *Runner) settleLocked() error {
 	}
 	if s.Operation == 0 && s.Side != "" && within(s.Side, r.data(sideFolder)) { // Forget removes an operation's folder: the next operation may have fetched the same backup into it
 		if err := os.RemoveAll(s.Side); err != nil {
-			r.log.Warn("cannot delete the download folder of a backup", "folder", s.Side, logkey.Err, err)
+			r.log.Warn("what a backup was fetched to is still there", "folder", s.Side, logkey.Err, err)
 		}
 	}
 	r.poke()

@@ -61,7 +61,7 @@ func (r *Runner) inImage(folder string) error {
 // release releases an image; Forget retries. If the configuration no longer names a driver, the image stays in the journal.
 func (r *Runner) release(ctx context.Context, j *journal) {
 	if err := r.dropImage(j); err != nil {
-		r.log.Warn("cannot delete the local copy of a backup", "folder", j.Image, logkey.Err, err)
+		r.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
 	}
 	driver := r.cfg().Backup.VolumeDriver
 	switch {
@@ -69,7 +69,7 @@ func (r *Runner) release(ctx context.Context, j *journal) {
 		return
 	case driver == "":
 		if r.orphaned(j.Volume) {
-			r.log.Warn("cannot release a volume snapshot: no driver is configured", "image", j.Volume,
+			r.log.Warn("the image of a volume is still there, and no driver that could release it", "image", j.Volume,
 				"hint", "set backup.volume_driver again, or remove the snapshot yourself and then delete "+
 					r.journalPath(j.Backup, j.Kind))
 		}
@@ -80,12 +80,12 @@ func (r *Runner) release(ctx context.Context, j *journal) {
 		err = node.Volume{Path: driver}.Release(ctx, j.Volume)
 	}
 	if err != nil {
-		r.log.Warn("cannot release a volume snapshot", "image", j.Volume, logkey.Err, err)
+		r.log.Warn("the image of a volume is still there", "image", j.Volume, logkey.Err, err)
 		return
 	}
 	j.Volume = ""
 	if err := r.save(j, "release the image"); err != nil {
-		r.log.Warn("cannot record the leftovers of a backup", logkey.Err, err)
+		r.log.Warn("what a backup left is not noted", logkey.Err, err)
 	}
 }
 

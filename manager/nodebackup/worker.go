@@ -115,7 +115,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 			percent = from + l.Progress.Percent*(to-from)/100
 			say(percent, progressText(j.Do, *l.Progress))
 		case l.Say != "":
-			r.log.Warn("retrying repository", "job", j.Do, "backup", j.ID, "text", l.Say)
+			r.log.Warn("a repository is tried again", "job", j.Do, "backup", j.ID, "text", l.Say)
 			if say != nil {
 				say(percent, l.Say)
 			}
@@ -136,7 +136,7 @@ func (r *Runner) do(ctx context.Context, j worker.Job, say func(percent int, tex
 			again := *j.Source
 			again.Fresh, j.Source = false, &again
 		}
-		r.log.Warn("a worker was killed: restarting it", "job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
+		r.log.Warn("a worker was killed, and goes on", "job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
 		err = r.runJob(ctx, j, line)
 	}
 	if f, ok := errors.AsType[*worker.Failure](err); ok && errors.Is(err, backup.ErrNoRepository) {
