@@ -150,29 +150,13 @@ timeout --preserve-status 3 nodeos --config-dir /tmp --data-dir /path/of/the/cop
 rm -rf /path/of/the/copy/finalizers`)
 }
 
-// newest is what status says of a block by a node elsewhere.
-var newest = regexp.MustCompile(`its newest block is \d+ of [0-9:]+`)
-
 // produce follows the sections 8 to 10.
 func (c *cluster) produce(guide *chapter) {
 	bp1 := c.hosts[0]
 	c.everywhere("sed -i '/^nofailover = true/d' /var/lib/roundtable/config.toml") // instead of an editor
 	bp1.until("the old node is noticed", "roundtable status", "another node produces for mybp")
-	// The time in that line stands still for two seconds.
-	line, since := "", time.Now()
-	box.Eventually(c.t, time.Minute, "the old node's window ends", func(context.Context) error {
-		out, err := bp1.try("roundtable status", "")
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		if now := newest.FindString(out); now != line {
-			line, since = now, time.Now()
-		}
-		if line == "" || time.Since(since) < 2*time.Second {
-			return errors.New(out)
-		}
-		return nil
-	})
+	// The gap lasts 18 seconds. At least 13 of them must be left for the takeover.
+	bp1.until("the old node's window has just ended", "roundtable status", `next window in 0:1[4-7] `)
 	if out, err := c.chain.old.try(guide.take("8.", 0), ""); err == nil {
 		c.t.Errorf("pgrep still finds a nodeos: %s", out)
 	}
