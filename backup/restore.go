@@ -9,8 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"roundtable/durable"
 )
@@ -224,43 +225,24 @@ const concurrentSyncs = 32
 
 // settle gives files and folders their modes and times, and makes all of it durable.
 func (s *restorer) settle(ctx context.Context) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	jobs := make(chan *file)
-	var all sync.WaitGroup
-	for range concurrentSyncs {
-		all.Go(func() {
-			for f := range jobs {
-				if ctx.Err() != nil {
-					continue
-				}
-				if err := s.last(f); err != nil {
-					cancel(err)
-				}
-			}
-		})
-	}
+	syncs, running := errgroup.WithContext(ctx)
+	syncs.SetLimit(concurrentSyncs)
 	for i := range s.m.Files {
-		if f := &s.m.Files[i]; !f.Dir && ctx.Err() == nil {
-			select {
-			case jobs <- f:
-			case <-ctx.Done():
-			}
+		if f := &s.m.Files[i]; !f.Dir && running.Err() == nil {
+			syncs.Go(func() error { return s.last(f) })
 		}
 	}
-	close(jobs)
-	all.Wait()
+	if err := syncs.Wait(); err != nil {
+		return err
+	}
 	for i := len(s.m.Files) - 1; i >= 0 && ctx.Err() == nil; i-- { // what is in a folder comes after it
 		if f := &s.m.Files[i]; f.Dir {
 			if err := s.last(f); err != nil {
-				cancel(err)
+				return err
 			}
 		}
 	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return nil
+	return context.Cause(ctx)
 }
 
 // last gives a file or folder its mode and times, and syncs it.
