@@ -97,6 +97,9 @@ func Examine(ctx context.Context, o Options) Report {
 	e.checkJobs(ctx)
 	e.checkLastResort(ctx)
 	e.checkRepositories(ctx)
+	if e.cfg.Manager.Reader {
+		e.checkReaderStore(ctx)
+	}
 	e.checkAlerts()
 	return e.report()
 }
@@ -149,8 +152,5 @@ func (e *exam) checkRepositories(ctx context.Context) {
 	}
 	if len(e.cfg.Backup.Repositories) == 0 {
 		e.about("repository", "").ok("none is configured, so this member can neither make nor restore a backup")
-	}
-	if e.cfg.Manager.Reader && !e.running { // the failed uploads of a running reader are among the alerts
-		e.about("reader store", "").unknown("after the first start, see: roundtable reader status")
 	}
 }

@@ -24,6 +24,9 @@ func (e *exam) writes() []string {
 	if c.HasNode() {
 		dirs = append(dirs, c.Node.ConfigDir, c.Node.DataDir)
 	}
+	if dir := localPath(c.Reader.Store, "file"); c.Manager.Reader && dir != "" {
+		dirs = append(dirs, dir)
+	}
 	if e.start != nil {
 		l := e.start.Layout()
 		dirs = append(dirs, l.Blocks, l.State, l.Snapshots, l.Finalizers)
@@ -37,6 +40,7 @@ func (e *exam) reads() []string {
 	files := []string{
 		c.TLS.CA, c.TLS.Cert, c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Jobs.Dir,
 		c.Notify.OnEvent, c.Notify.WebhookFile, c.Upgrade.Hook, c.Node.ConfigTemplate, e.origin.File,
+		c.Reader.EnvFile, c.Reader.Cert, c.Reader.Key,
 	}
 	if c.MaySign() && c.Signer.Kind == "keosd" {
 		files = append(files, localPath(c.Signer.URL, "unix"))

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"errors"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/doctor"
+)
+
+func newReaderPatient(t *testing.T) *patient {
+	p := newPatient(t)
+	p.edit("\n[manager]\n", "\n[manager]\nreader = true\n")
+	return p
+}
+
+func TestDoctorChecksAReadersFolder(t *testing.T) {
+	p := newReaderPatient(t)
+	p.expect(doctor.OK, "reader store", "will be created")
+	if _, err := os.Stat(filepath.Join(p.home, "reader")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("doctor created the reader's folder: %v", err)
+	}
+
+	dir := filepath.Join(t.TempDir(), "blocks")
+	p.add("[reader]\nstore = \"file://" + dir + "\"")
+	p.expect(doctor.Failed, "reader store", dir)
+	must(t, os.Mkdir(dir, 0o700))
+	p.expect(doctor.OK, "reader store", "can be listed")
+	p.host.Access = func(path string, _ uint32) error { return map[string]error{dir: syscall.EACCES}[path] }
+	p.expect(doctor.Failed, "permissions", dir)
+}
+
+func TestDoctorChecksTheBucketOfARunningReader(t *testing.T) {
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			t.Errorf("doctor sent %s %s", r.Method, r.URL)
+		}
+		http.Error(w, "<Error><Code>InvalidAccessKeyId</Code></Error>", http.StatusForbidden)
+	}))
+	defer s3.Close()
+	p := newReaderPatient(t)
+	p.write("store.env", "AWS_ACCESS_KEY_ID=revoked\nAWS_SECRET_ACCESS_KEY=not-a-secret\n")
+	p.add("[reader]\nenv_file = \"store.env\"\nstore = \"s3://blocks?region=test&endpoint=" + s3.URL + "\"")
+	p.run(func(*wire.Overview) {})
+	p.expect(doctor.Failed, "reader store", "InvalidAccessKeyId")
+}

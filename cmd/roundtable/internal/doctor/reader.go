@@ -1,0 +1,68 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/url"
+	"os"
+	"strconv"
+	"time"
+
+	"roundtable/backup"
+	"roundtable/backup/store"
+	"roundtable/config"
+)
+
+// storeTimeout limits the check of a reader's store, including the search for credentials.
+const storeTimeout = 30 * time.Second
+
+// checkReaderStore only reads: a reader needs no right to delete, so a test file might stay in the store forever.
+func (e *exam) checkReaderStore(ctx context.Context) {
+	l, r := e.about("reader store", ""), e.cfg.Reader
+	if e.blocked(l, "reader.store", "reader.env_file") {
+		return
+	}
+	if createdAtStart(r.Store) {
+		l.ok("%s will be created at the first start", localPath(r.Store, "file"))
+		return
+	}
+	if err := listStore(ctx, r); err != nil {
+		l.fail(store.Hint(err), "%v", err)
+		return
+	}
+	l.ok("%s can be listed", store.Mask(r.Store))
+}
+
+// createdAtStart reports whether a store is a missing folder that opening it would create.
+func createdAtStart(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme != "file" {
+		return false
+	}
+	create, _ := strconv.ParseBool(u.Query().Get("create_dir"))
+	_, err = os.Stat(u.Path)
+	return create && errors.Is(err, fs.ErrNotExist)
+}
+
+func listStore(ctx context.Context, r config.Reader) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	options := store.Options{Patience: -1}
+	if r.EnvFile != "" {
+		if options.Env, err = store.ReadEnv(r.EnvFile); err != nil {
+			return err
+		}
+	}
+	bucket, err := store.Open(ctx, r.Store, options)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = bucket.Close() }()
+	for _, err := range bucket.List(ctx, backup.CheckAt) { // a prefix without blocks, of which there may be millions
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
