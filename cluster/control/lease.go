@@ -40,6 +40,7 @@ type leaseInput struct {
 	// takeOver is set if an operator wants a grant although another node produced recently.
 	takeOver bool
 	awaited  bool   // the range is over, but its extension may still come: see overdue
+	patient  bool   // the leader may still wait for newer blocks: see newerBlocks
 	leader   string // raft's; "" if it does not matter
 }
 
@@ -50,6 +51,8 @@ type leaseDecision struct {
 	cause  LeaseCause
 	// handoff is the operation that the grant belongs to; 0 for none.
 	handoff uint64
+	// coldStart is set while the grant waits for newer blocks.
+	coldStart bool
 }
 
 // LeaseCause classifies the leader's reason for not granting the lease.
@@ -140,6 +143,9 @@ func planLease(in leaseInput) leaseDecision {
 		if why := unsureOf(in, c.ID); why != "" && !in.takeOver {
 			unsure = cmp.Or(unsure, why)
 			continue
+		}
+		if why := newerBlocks(in, c.ID); why != "" {
+			return leaseDecision{reason: why, coldStart: true}
 		}
 		grant := newGrant(in, c.ID)
 		return leaseDecision{grant: grant, reason: grant.Reason}
@@ -309,6 +315,8 @@ type leaseController struct {
 	logged  string
 	lease   fsm.Lease // at the previous run
 	changed time.Time // when it last changed; zero: not in this leadership
+	// waitEnds is the slot in which the wait for newer blocks ends; 0: none has begun since the lease last changed.
+	waitEnds chain.Slot
 }
 
 func (*leaseController) Name() string { return "lease" }
@@ -319,8 +327,15 @@ func (c *leaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if c.lease.Epoch != 0 && c.lease != s.Lease {
 		c.changed = in.at
 	}
+	if c.lease != s.Lease {
+		c.waitEnds = 0
+	}
 	c.lease, in.awaited, in.leader = s.Lease, !overdue(in, c.changed), c.id
+	in.patient = c.waitEnds == 0 || in.now < c.waitEnds
 	d := planLease(in)
+	if d.coldStart && c.waitEnds == 0 {
+		c.waitEnds = in.now + coldStartSlots
+	}
 	c.noteReason(d)
 	if c.oldGroupResumed(in) {
 		return 0, Propose(ctx, c.cluster, fsm.Yield{Reason: "the lost members, or another node, signed after the recovery"}, "")

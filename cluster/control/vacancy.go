@@ -53,6 +53,9 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		if why := unsureOf(in, to); why != "" {
 			return leaseDecision{reason: why}, true
 		}
+		if why := newerBlocks(in, to); why != "" {
+			return leaseDecision{reason: why, coldStart: true}, true
+		}
 		g := newGrant(in, to)
 		g.Reason, g.Details = "a handoff by an operator, while no member could sign", fsm.Details{} // not a failover
 		return leaseDecision{grant: g, handoff: o.ID, reason: g.Reason}, true

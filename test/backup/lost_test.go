@@ -25,11 +25,6 @@ func TestLostCatalogue(t *testing.T) {
 		one := b.backup(kind)
 		had[one.ID] = one
 	}
-	// Production ends first. Blocks signed after the standbys have stopped would be final on this chain of one producer,
-	// and the new cluster, which knows nothing of them, could continue the chain from a standby's older head.
-	_, err := b.API().SetMaintenance(t.Context(), wire.MaintenanceRequest{On: new(true)})
-	box.Must(t, err)
-	b.Stop(b.Get(b.View().Holder()))
 	stop, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	box.Must(t, b.Close(stop))

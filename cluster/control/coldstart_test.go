@@ -1,0 +1,89 @@
+package control
+
+import (
+	"strings"
+	"testing"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// coldStart returns a single producer's cluster in slot 130. All managers were restarted after the last lease, and all
+// nodes have the block of slot 100.
+func coldStart() (*fsm.State, map[string]health.Peer) {
+	s, peers := world()
+	s.Cluster.Producers, s.Round.Schedule, s.Lease.Released = []string{"us"}, []string{"us"}, true
+	for id, m := range s.Members {
+		m.Started = chain.Slot(120).UnixMilli()
+		s.Members[id] = m
+		changePeer(peers, id, func(p *health.Peer) { p.Report.Head, p.Seen = blockOf(100), timeOf(1000) })
+	}
+	return s, peers
+}
+
+func changePeer(peers map[string]health.Peer, id string, change func(*health.Peer)) {
+	p := peers[id]
+	change(&p)
+	peers[id] = p
+}
+
+func nodeIs(state string) func(*health.Peer) {
+	return func(p *health.Peer) { p.Report.Node, p.Report.Fit, p.Report.Head = state, false, chain.Block{} }
+}
+
+func TestColdStartWaitsForNewerBlocks(t *testing.T) {
+	const starts, receives = "the node of a to start", "b to receive the newest blocks of a"
+	for _, c := range []struct {
+		name  string
+		a     func(*health.Peer) // the last holder
+		state func(*fsm.State)
+		waits string // "" for a grant
+	}{
+		{name: "all nodes have the same head"},
+		{name: "a node is starting", a: nodeIs("starting"), waits: starts},
+		{name: "a node has not reported its head", a: nodeIs("running"), waits: starts},
+		{name: "a node has one more block", a: func(p *health.Peer) { p.Report.Head = blockOf(101) }, waits: receives},
+		{name: "a node has failed", a: nodeIs("failed")},
+		{name: "a member is down", a: func(p *health.Peer) { *p = health.Peer{} }},
+		{name: "a new cluster", a: nodeIs("starting"), waits: starts, state: func(s *fsm.State) {
+			s.Lease, s.Round.Schedule = fsm.Lease{}, nil
+		}},
+		{name: "other producers have the blocks", a: nodeIs("starting"), state: func(s *fsm.State) {
+			s.Round.Schedule = threeProducers
+		}},
+		{name: "a standby was never stopped", a: nodeIs("starting"), state: func(s *fsm.State) {
+			m := s.Members["c"]
+			m.Started = chain.Slot(50).UnixMilli()
+			s.Members["c"] = m
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, peers := coldStart()
+			if c.a != nil {
+				changePeer(peers, "a", c.a)
+			}
+			if c.state != nil {
+				c.state(s)
+			}
+			d := planLease(leaseInput{state: s, peers: peers, now: 130, at: timeOf(130), patient: true})
+			if (d.grant == nil) != (c.waits != "") || !strings.Contains(d.reason, c.waits) {
+				t.Errorf("granted %+v: %s", d.grant, d.reason)
+			}
+		})
+	}
+}
+
+func TestColdStartDoesNotWaitForever(t *testing.T) {
+	s, peers := coldStart()
+	changePeer(peers, "a", nodeIs("starting"))
+	m := newMachine(t, newGroup(s, peers), "b", incB)
+	leader := &leaseController{Manager: m.Manager}
+	for m.slot = 130; m.slot <= 130+coldStartSlots; m.slot++ {
+		m.reconcile(t, leader)
+		now, _ := m.group.View()
+		if granted := now.Lease.Epoch > s.Lease.Epoch; granted != (m.slot == 130+coldStartSlots) {
+			t.Fatalf("in slot %d the lease is %+v: %s", m.slot, now.Lease, m.LeaseReason())
+		}
+	}
+}
