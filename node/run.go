@@ -57,10 +57,10 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if err := s.lock.SetChild(0); err != nil {
 		s.log.Warn("lock file", "err", err)
 	}
+	lines := s.cfg.Pipeline.since(mark) // before Ended: late lines from stdout must not displace the error on stderr
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}
-	lines := s.cfg.Pipeline.since(mark)
 	exit := Exit{Code: c.code, Signal: c.signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
 	exit.Cause, exit.Detail, exit.Suspect = classify(c.code, c.signal, lines)
 	if forced != "" { // a nodeos that still handled SIGTERM has left its data intact

@@ -162,7 +162,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	}
 	n.Supervisor, err = node.New(node.Config{
 		ConfigDir: c.Node.ConfigDir, DataDir: c.Node.DataDir, Program: s.Program, Pipeline: n.Pipeline, Client: n.Client, Prepare: n.prepare,
-		Ended: s.Ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down,
+		Ended: n.ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down,
 		Log: log, Now: n.now, Statfs: statfs(disk),
 		StopDelay: func() time.Duration {
 			if n.StopDelay == nil {

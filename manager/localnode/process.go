@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/logkey"
 	"roundtable/node"
 )
 
@@ -78,6 +79,25 @@ func (n *Node) LockSnapshots(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// flushLimit is how long the gate may take to pass on the last lines of a nodeos that has exited. It is only reached if
+// another process keeps nodeos' stdout open.
+const flushLimit = 2 * time.Second
+
+// ended runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
+func (n *Node) ended() {
+	if n.start.Ended != nil {
+		n.start.Ended()
+	}
+	if n.Gate == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), flushLimit)
+	defer cancel()
+	if err := n.Gate.Flush(ctx); err != nil {
+		n.log.Warn("reading the node's output", logkey.Part, "node", "err", err)
+	}
 }
 
 // lastLines is how many of a node's last lines are shown to an operator, and lineBytes the length of each.

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -22,8 +23,8 @@ const (
 	busyFor     = time.Second
 )
 
-// run is one process of nodeos: its stdout and the block it announced there. The gate's lock protects its fields, except lines, and room,
-// which does not change.
+// run is one process of nodeos: its stdout and the block it announced there. The gate's lock protects its fields, except
+// the channels and room, which do not change.
 type run struct {
 	id    uint64
 	fd    int // the reading end; valid until ended
@@ -38,6 +39,9 @@ type run struct {
 	leap  leapLog
 	watch clockWatch // valid until ended
 	lines chan []byte
+
+	wake      chan struct{} // makes the reader poll at once
+	delivered chan struct{} // closed when OnLine has received the last line
 }
 
 // Open creates a packet pipe for a new run of nodeos. The caller passes child to nodeos as stdout and closes its own copy; the gate reads
@@ -56,7 +60,10 @@ func (g *Gate) Open() (child *os.File, err error) {
 			break
 		}
 	}
-	r := &run{fd: fds[0], block: &announced{}, lines: make(chan []byte, lineQueue), watch: watchClock()}
+	r := &run{
+		fd: fds[0], block: &announced{}, lines: make(chan []byte, lineQueue), watch: watchClock(),
+		wake: make(chan struct{}, 1), delivered: make(chan struct{}),
+	}
 	r.leap.clockSet = r.watch.wasSet
 	if size, err := unix.FcntlInt(uintptr(fds[0]), unix.F_GETPIPE_SZ, 0); err == nil {
 		r.room = size / os.Getpagesize()
@@ -71,6 +78,27 @@ func (g *Gate) Open() (child *os.File, err error) {
 	return os.NewFile(uintptr(fds[1]), "nodeos-stdout"), nil
 }
 
+// Flush returns when OnLine has received all lines of a nodeos that has exited, or when ctx ends. The pipe is polled, so
+// without Flush those lines may arrive after the first ones of the next run.
+func (g *Gate) Flush(ctx context.Context) error {
+	g.mu.Lock()
+	r := g.run
+	g.mu.Unlock()
+	if r == nil {
+		return nil
+	}
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+	select {
+	case <-r.delivered:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // read keeps the pipe empty so that nodeos never blocks on it (fact 12). It polls instead of sleeping in the runtime's poller, which each of
 // some thirty packets per block would wake; signature requests drain the pipe themselves. A block's packets fill a tenth of the pipe, a burst
 // of a whole window of full blocks two thirds. Once a quarter has arrived between two polls, it polls often enough that no flood can fill the
@@ -80,7 +108,11 @@ func (g *Gate) read(r *run) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	before, most, until := 0, drainAtOnce, time.Now() // packets taken by then, the number of further ones that is not a flood, and the time of the next decision
-	for range timer.C {
+	for {
+		select {
+		case <-timer.C:
+		case <-r.wake:
+		}
 		empty, ended, taken := g.look(r)
 		for !empty {
 			empty, ended, taken = g.look(r)
@@ -115,6 +147,7 @@ func (g *Gate) look(r *run) (empty, ended bool, taken int) {
 }
 
 func (g *Gate) deliver(r *run) {
+	defer close(r.delivered)
 	for line := range r.lines {
 		if g.cfg.OnLine != nil {
 			g.cfg.OnLine(line)

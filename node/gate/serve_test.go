@@ -234,6 +234,23 @@ func TestSlowOnLineNeverBlocksTheNode(t *testing.T) {
 	close(stuck)
 }
 
+func TestFlushWaitsForTheLastLines(t *testing.T) {
+	var lines []string
+	g := newGate(t, func(c *Config) { c.OnLine = func(line []byte) { lines = append(lines, string(line)) } })
+	n := openNode(t, g)
+	n.say("one", "two")
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := g.Flush(ended); err == nil {
+		t.Error("Flush succeeded although the pipe still has a writer")
+	}
+	n.say("three")
+	_ = n.out.Close()
+	if err := g.Flush(t.Context()); err != nil || !slices.Equal(lines, []string{"one", "two", "three"}) {
+		t.Errorf("OnLine has received %q: %v", lines, err)
+	}
+}
+
 // TestAFloodIsReadWithoutPauses: a node that writes more than the pipe holds waits for one poll at most, and not again.
 func TestAFloodIsReadWithoutPauses(t *testing.T) {
 	n := openNode(t, newGate(t, nil))
