@@ -113,7 +113,15 @@ func found(t *testing.T, whole *backuptest.Memory, name string, bad []byte, o ba
 func TestDamageIsToldWhole(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true, PackBytes: 1 << 20})
-	done(t, r, "one", backup.Source{Dir: node(t, 1), Meta: meta("a")})
+	// Which segments share a pack depends on the scheduler. With files this small, any two packs hold several files.
+	smallFiles := func() string {
+		dir := t.TempDir()
+		for i := range uint64(40) {
+			write(t, filepath.Join(dir, fmt.Sprint("file", i)), noise(i, 100<<10))
+		}
+		return dir
+	}
+	done(t, r, "one", backup.Source{Dir: smallFiles(), Meta: meta("a")})
 	names := slices.DeleteFunc(s.Names(), func(n string) bool { return !strings.HasPrefix(n, "packs/") })
 	if len(names) < 4 {
 		t.Fatal(names)
@@ -132,7 +140,7 @@ func TestDamageIsToldWhole(t *testing.T) {
 		t.Error(err)
 	}
 	// A new backup does not refer to what is not there, or not as large as it was.
-	done(t, r, "two", backup.Source{Dir: node(t, 1), Meta: meta("a"), Bases: []string{"one"}})
+	done(t, r, "two", backup.Source{Dir: smallFiles(), Meta: meta("a"), Bases: []string{"one"}})
 	if err := r.Verify(t.Context(), "two", nil); err != nil {
 		t.Error(err)
 	}
