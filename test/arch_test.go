@@ -16,11 +16,11 @@ import (
 // module is the name in go.mod.
 const module = "roundtable"
 
-// folders is the top level. It gains no folder: new packages go below these, under internal unless they are for users.
-const folders = "api attach backup chain clock cluster cmd config deploy docs download drill durable fsm inflate kube " +
-	"logkey manager meter node notify observe packaging publicapi pulse security test textfile watch web"
+// folders is the top level. It gains no folder: shared code goes into internal, other new packages below their user.
+const folders = "api attach backup chain clock cluster cmd config deploy docs download drill durable fsm inflate " +
+	"internal kube logkey manager meter node notify observe packaging publicapi pulse security test textfile watch web"
 
-// basics are leaves that every package may import, except those in bare.
+// basics are leaves that every package may import, except those in bare. The same holds for all of internal.
 const basics = "clock clock/due logkey meter notify"
 
 var bare = []string{"fsm", "api/wire", "test/baseline"}
@@ -33,6 +33,7 @@ var siblings = map[string]string{
 	"notify": "", "publicapi": "", "pulse": "", "textfile": "", "watch": "",
 	"test/baseline": "", // its results must not depend on the product's code
 
+	"internal":     "chain textfile node/k1",
 	"download":     "durable",
 	"security":     "durable watch",
 	"web":          "docs",
@@ -81,7 +82,7 @@ var only = []struct {
 	inTests  bool // whether the rule also applies to test files
 }{
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
-	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging",
+	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging", "internal/child",
 		"manager/internal/jobs/command"}, false},
 	{"github.com/labstack/echo", []string{"api", "cmd"}, false},
 	{"github.com/spf13/cobra", []string{"cmd"}, false},
@@ -180,7 +181,7 @@ func TestWhoMayImportWhom(t *testing.T) {
 				continue
 			}
 			allowed := within(imported, rule) || slices.Contains(strings.Fields(siblings[rule]), imported) ||
-				!slices.Contains(bare, rule) && slices.Contains(strings.Fields(basics), imported)
+				!slices.Contains(bare, rule) && (slices.Contains(strings.Fields(basics), imported) || within(imported, "internal"))
 			if rule == "cluster" && within(imported, "cluster/control") || rule == "cluster/control" && imported == "cluster/control/operations" {
 				allowed = false // the upper package acts through a small interface, not the other way round
 			}
