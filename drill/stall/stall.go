@@ -16,9 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/chain"
 	"roundtable/clock"
-	"roundtable/meter"
+	"roundtable/internal/excuse"
 )
 
 const (
@@ -29,13 +28,6 @@ const (
 	probeTime = 250 * time.Millisecond // one round on an idle machine
 	minStall  = probeTime + maxDelay   // a round this long was stalled
 	maxCPUs   = 4                      // probed
-
-	// A holder that is about 250 ms late is replaced, which may cost shortSlots. After a long stall its reserve may be
-	// as long as the fixed lease, and a failover cost longSlots.
-	shortStall = probeTime + 200*time.Millisecond
-	shortSlots = 2
-	longStall  = time.Second
-	longSlots  = 7
 )
 
 // Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
@@ -46,23 +38,12 @@ type Stall struct {
 }
 
 // String describes the stall in one line.
-func (s Stall) String() string {
-	return fmt.Sprintf("%s stalled for %s at %s", s.Cause, meter.FormatDuration(s.To.Sub(s.From)),
-		s.From.UTC().Format("15:04:05.000"))
-}
+func (s Stall) String() string { return excuse.Stall(s).String() }
 
 // Covers reports whether the stall can have cost a slot. A block is built during the slot before its time and is
 // useless a slot after it. After a stall, nodeos first finishes the block that it had begun, which takes up to one more
 // slot. A stall that outlasts the lease also costs a failover.
-func (s Stall) Covers(slot uint64) bool {
-	last := uint64(chain.SlotAt(s.To.UnixMilli())) + 2
-	if length := s.To.Sub(s.From); length >= longStall {
-		last += longSlots
-	} else if length >= shortStall {
-		last += shortSlots
-	}
-	return uint64(chain.SlotAt(s.From.UnixMilli())) <= slot && slot <= last
-}
+func (s Stall) Covers(slot uint64) bool { return excuse.Stall(s).Covers(slot) }
 
 // Monitor runs the probes. It is safe for concurrent use.
 type Monitor struct {

@@ -1,0 +1,133 @@
+// Package excuse decides what a stall of the machine excuses. It is the one rule for the drills, the demo and the tests
+// of real processes, and does no I/O: drill/stall measures the stalls.
+//
+// A stall excuses only the missed slots and the events that it overlaps, or that fall into its short aftermath. If a
+// result needs an excuse although stalls covered more than half of what was watched, almost any result would have been
+// excused. It is then NotJudged, which is not a pass. A safety violation, such as a double signature, is never excused
+// and must not be passed to this package.
+package excuse
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/meter"
+)
+
+// LogPrefix marks the line on which a test logs an excuse. CI's summary counts these lines.
+const LogPrefix = "excused: "
+
+const (
+	slotTime = chain.SlotMillis * time.Millisecond
+
+	// A block is useless one slot after its time. After a stall, nodeos first finishes the block that it had begun,
+	// which takes up to one more slot.
+	recoverySlots = 2
+
+	// A stall includes the 250 ms that a round of the probe takes anyway. A holder that is about 200 ms late is
+	// replaced, which may cost shortSlots. After a long stall its reserve may be as long as the fixed lease, and a
+	// failover cost longSlots.
+	shortStall = 450 * time.Millisecond
+	shortSlots = 2
+	longStall  = time.Second
+	longSlots  = 7
+)
+
+// Stall is a period in which the machine did not run processes or complete writes in time.
+type Stall struct {
+	Cause    string // such as "CPU 1" or "the disk"
+	From, To time.Time
+}
+
+// Stalls converts the stalls that drill/stall has measured.
+func Stalls[S ~struct {
+	Cause    string
+	From, To time.Time
+}](measured []S) []Stall {
+	stalls := make([]Stall, len(measured))
+	for i, s := range measured {
+		stalls[i] = Stall(s)
+	}
+	return stalls
+}
+
+// String describes the stall in one line.
+func (s Stall) String() string {
+	return fmt.Sprintf("%s stalled for %s at %s", s.Cause, meter.FormatDuration(s.To.Sub(s.From)),
+		s.From.UTC().Format("15:04:05.000"))
+}
+
+// aftermath returns the number of slots after its end that the stall can still cost.
+func (s Stall) aftermath() uint64 {
+	switch length := s.To.Sub(s.From); {
+	case length >= longStall:
+		return recoverySlots + longSlots
+	case length >= shortStall:
+		return recoverySlots + shortSlots
+	}
+	return recoverySlots
+}
+
+// Covers reports whether the stall can have cost the slot.
+func (s Stall) Covers(slot uint64) bool {
+	return slotAt(s.From) <= slot && slot <= slotAt(s.To)+s.aftermath()
+}
+
+// reach returns the stall together with its aftermath.
+func (s Stall) reach() Period {
+	return Period{s.From, s.To.Add(time.Duration(s.aftermath()) * slotTime)}
+}
+
+func slotAt(t time.Time) uint64 { return uint64(chain.SlotAt(t.UnixMilli())) }
+
+// Covered reports whether any of the stalls can have cost the slot.
+func Covered(slot uint64, stalls []Stall) bool {
+	return slices.ContainsFunc(stalls, func(s Stall) bool { return s.Covers(slot) })
+}
+
+// CountCovered returns how many of the slots the stalls cover.
+func CountCovered(slots []uint64, stalls []Stall) (n int) {
+	for _, slot := range slots {
+		if Covered(slot, stalls) {
+			n++
+		}
+	}
+	return n
+}
+
+// Range returns the slots from first to last.
+func Range(first, last uint64) (slots []uint64) {
+	for slot := first; slot <= last; slot++ {
+		slots = append(slots, slot)
+	}
+	return slots
+}
+
+// Period is a span of wall-clock time. It includes both ends.
+type Period struct{ From, To time.Time }
+
+// At returns the period of a single instant.
+func At(t time.Time) Period { return Period{t, t} }
+
+func (p Period) overlaps(q Period) bool { return !p.To.Before(q.From) && !q.To.Before(p.From) }
+
+// CoveredTime returns how much of the period lies in a stall or its aftermath.
+func CoveredTime(p Period, stalls []Stall) (covered time.Duration) {
+	next := p.From // what lies before it has been counted
+	for _, s := range slices.SortedFunc(slices.Values(stalls), func(a, b Stall) int { return a.From.Compare(b.From) }) {
+		r := s.reach()
+		if r.From.Before(next) {
+			r.From = next
+		}
+		if r.To.After(p.To) {
+			r.To = p.To
+		}
+		if r.To.After(r.From) {
+			covered += r.To.Sub(r.From)
+			next = r.To
+		}
+	}
+	return covered
+}
