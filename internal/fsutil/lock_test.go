@@ -1,0 +1,123 @@
+package fsutil
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func openFile(t *testing.T, path string) *os.File {
+	t.Helper()
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	return f
+}
+
+func mustLock(t *testing.T, path string, mode Mode) *os.File {
+	t.Helper()
+	f, err := TryLockPath(path, mode)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	return f
+}
+
+func TestOnlySharedLocksCoexist(t *testing.T) {
+	for _, held := range []Mode{Exclusive, Shared} {
+		for _, wanted := range []Mode{Exclusive, Shared} {
+			dir := t.TempDir()
+			first := mustLock(t, dir, held)
+			want := ErrLocked
+			if held == Shared && wanted == Shared {
+				want = nil
+			}
+			if _, err := TryLockPath(dir, wanted); !errors.Is(err, want) {
+				t.Errorf("mode %d, then %d: got %v, want %v", held, wanted, err, want)
+			}
+			first.Close()
+			mustLock(t, dir, wanted)
+		}
+	}
+}
+
+func TestOtherFailuresAreNotErrLocked(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "lock")
+	if _, err := TryLockPath(path, Exclusive); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrLocked) {
+		t.Errorf("missing file: %v", err)
+	}
+	f := openFile(t, path)
+	f.Close()
+	if err := TryLock(f, Exclusive); err == nil || errors.Is(err, ErrLocked) {
+		t.Errorf("closed file: %v", err)
+	}
+}
+
+func TestLockWaitsForTheHolder(t *testing.T) {
+	for _, ctx := range []context.Context{context.Background(), t.Context()} {
+		dir := t.TempDir()
+		holder := mustLock(t, dir, Exclusive)
+		done := make(chan error, 1)
+		go func() {
+			f, err := LockPath(ctx, dir, Exclusive)
+			if err == nil {
+				f.Close()
+			}
+			done <- err
+		}()
+		short, cancel := context.WithTimeout(t.Context(), 2*lockPoll)
+		_, err := LockPath(short, dir, Exclusive)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || len(done) > 0 {
+			t.Fatalf("while the lock is held: error %v, %d waiters returned", err, len(done))
+		}
+		holder.Close()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestRecordLock(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state")
+	expect := func(when string, want bool) {
+		t.Helper()
+		if _, held, err := RecordLockHolder(path); err != nil || held != want {
+			t.Errorf("%s: held is %v, error %v", when, held, err)
+		}
+	}
+	expect("missing file", false)
+	f := openFile(t, path)
+	expect("before locking", false)
+	if err := TryRecordLock(f); err != nil {
+		t.Fatal(err)
+	}
+	expect("locked", true)
+	if err := TryRecordLock(openFile(t, path)); !errors.Is(err, ErrLocked) {
+		t.Errorf("second lock: %v", err)
+	}
+	f.Close()
+	expect("closed", false)
+	if _, _, err := RecordLockHolder(filepath.Join(path, "below")); err == nil {
+		t.Error("a path that cannot be opened was reported as unlocked")
+	}
+}
+
+func TestInterruptedCallsAreRepeated(t *testing.T) {
+	results := []error{unix.EINTR, unix.EINTR, unix.ENOLCK}
+	err := ignoringEINTR(func() (err error) {
+		err, results = results[0], results[1:]
+		return err
+	})
+	if !errors.Is(err, unix.ENOLCK) {
+		t.Errorf("got %v, want ENOLCK", err)
+	}
+}
