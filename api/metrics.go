@@ -14,6 +14,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/internal/metrics"
 )
 
 // collector reads the metrics at scrape time from what other components publish, so that nothing is counted in two
@@ -45,13 +46,13 @@ func (s *Server) getMetrics(w http.ResponseWriter, r *Request) error {
 	return nil
 }
 
-func (c *collector) Describe(ch chan<- *prometheus.Desc) { coreMetrics.describe(ch) }
+func (c *collector) Describe(ch chan<- *prometheus.Desc) { coreMetrics.Describe(ch) }
 
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	s, out := c.server, metricWriter(ch)
+	s, out := c.server, metrics.Writer(ch)
 	v := s.source.quickSnapshot()
-	out.value(metricBuild, 1, s.cfg.Version)
-	out.value(metricMember, 1, v.Self, v.State.Cluster.Name)
+	out.Value(metricBuild, 1, s.cfg.Version)
+	out.Value(metricMember, 1, v.Self, v.State.Cluster.Name)
 	c.alerts(out)
 	c.lease(v, out)
 	c.raft(v, out)
@@ -67,101 +68,101 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		p.collect(out)
 	}
 	if !v.CertificateEnds.IsZero() {
-		out.value(metricCertificate, v.CertificateEnds.Sub(v.Now).Seconds(), "member")
+		out.Value(metricCertificate, v.CertificateEnds.Sub(v.Now).Seconds(), "member")
 	}
 	problem, _ := s.health("ready")
-	out.flag(metricReady, problem == "")
-	out.counts(metricAPIRefused, s.Refused())
-	out.counts(metricNotified, s.cfg.Notified())
-	out.counts(metricHandshakes, s.cfg.Handshakes())
+	out.Flag(metricReady, problem == "")
+	out.Counts(metricAPIRefused, s.Refused())
+	out.Counts(metricNotified, s.cfg.Notified())
+	out.Counts(metricHandshakes, s.cfg.Handshakes())
 	c.totals.collect(v, out)
 }
 
 // alerts uses the last evaluation, which is at most a second old, because a new one could wait for the disk.
-func (c *collector) alerts(out metricWriter) {
+func (c *collector) alerts(out metrics.Writer) {
 	counts := map[[2]string]uint64{}
 	for _, a := range c.server.status.LatestAlerts() {
 		counts[[2]string{a.Code, a.Severity}]++
 	}
 	for labels, n := range counts {
-		out.count(metricAlerts, n, labels[:]...)
+		out.Count(metricAlerts, n, labels[:]...)
 	}
 }
 
-func (c *collector) lease(v *status.Snapshot, out metricWriter) {
+func (c *collector) lease(v *status.Snapshot, out metrics.Writer) {
 	l := v.Lease()
-	out.value(metricEpoch, float64(l.Epoch))
-	out.value(metricSlotsLeft, float64(l.SlotsLeft))
-	out.flag(metricHeld, v.Held())
-	out.flag(metricFixed, l.Reserve.Fixed)
+	out.Value(metricEpoch, float64(l.Epoch))
+	out.Value(metricSlotsLeft, float64(l.SlotsLeft))
+	out.Flag(metricHeld, v.Held())
+	out.Flag(metricFixed, l.Reserve.Fixed)
 	if ms := l.Reserve.Ms; ms != nil {
-		out.value(metricReserve, float64(*ms)/1000)
+		out.Value(metricReserve, float64(*ms)/1000)
 	}
 	e := c.server.cfg.Control.Extensions()
-	out.count(metricExtensions, e.Seconds.Count)
-	out.count(metricUnextended, e.Failed)
-	out.histogram(metricExtend, e.Seconds)
-	out.count(metricDoubled, v.Doubled)
+	out.Count(metricExtensions, e.Seconds.Count)
+	out.Count(metricUnextended, e.Failed)
+	out.Histogram(metricExtend, e.Seconds)
+	out.Count(metricDoubled, v.Doubled)
 }
 
-func (c *collector) raft(v *status.Snapshot, out metricWriter) {
+func (c *collector) raft(v *status.Snapshot, out metrics.Writer) {
 	r := c.server.cfg.Cluster.Metrics()
-	out.flag(metricLeader, v.Leading)
-	out.flag(metricKnowsLeader, v.Leader != "")
-	out.value(metricTerm, float64(r.Term))
-	out.value(metricCommit, float64(r.CommitIndex))
-	out.value(metricApplied, float64(r.AppliedIndex))
-	out.value(metricContact, r.LastContact.Seconds())
-	out.flag(metricStall, r.Stalled)
+	out.Flag(metricLeader, v.Leading)
+	out.Flag(metricKnowsLeader, v.Leader != "")
+	out.Value(metricTerm, float64(r.Term))
+	out.Value(metricCommit, float64(r.CommitIndex))
+	out.Value(metricApplied, float64(r.AppliedIndex))
+	out.Value(metricContact, r.LastContact.Seconds())
+	out.Flag(metricStall, r.Stalled)
 	down := func(id string) bool { return id != v.Self && !v.Peers[id].Alive }
 	alive := slices.DeleteFunc(slices.Clone(r.Voters), down)
-	out.value(metricVoters, float64(len(r.Voters)))
-	out.value(metricVotersAlive, float64(len(alive)))
-	out.count(metricCanary, r.CanaryErrors)
-	out.count(metricElections, r.Elections)
-	out.count(metricProposals, r.Proposals)
-	out.count(metricForwarded, r.ForwardedOut)
+	out.Value(metricVoters, float64(len(r.Voters)))
+	out.Value(metricVotersAlive, float64(len(alive)))
+	out.Count(metricCanary, r.CanaryErrors)
+	out.Count(metricElections, r.Elections)
+	out.Count(metricProposals, r.Proposals)
+	out.Count(metricForwarded, r.ForwardedOut)
 	refused := uint64(0)
 	for rule, n := range r.Refused {
 		refused += n
 		if strings.HasPrefix(rule, "lease.") {
-			out.count(metricLeaseRefuse, n, rule)
+			out.Count(metricLeaseRefuse, n, rule)
 		}
 	}
-	out.count(metricRaftRefused, refused)
-	out.histogram(metricApply, r.Apply)
+	out.Count(metricRaftRefused, refused)
+	out.Histogram(metricApply, r.Apply)
 }
 
 var (
-	metricFailoverOff = coreMetrics.gauge("failover_off",
+	metricFailoverOff = coreMetrics.Gauge("failover_off",
 		"1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded from failover.")
-	metricConfigOK = coreMetrics.gauge("member_config_ok",
+	metricConfigOK = coreMetrics.Gauge("member_config_ok",
 		"0 while a member's configuration is invalid; absent if unknown. Run roundtable config check on its host.", "id")
 )
 
-func (c *collector) members(v *status.Snapshot, out metricWriter) {
-	out.flag(metricMaintenance, v.State.Cluster.Maintenance)
-	out.flag(metricFailoverOff, v.FailoverOff())
+func (c *collector) members(v *status.Snapshot, out metrics.Writer) {
+	out.Flag(metricMaintenance, v.State.Cluster.Maintenance)
+	out.Flag(metricFailoverOff, v.FailoverOff())
 	members := v.Members()
 	collectFinality(v, members, out)
 	for _, m := range members {
-		out.flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
-		out.flag(metricUp, m.Alive, m.ID)
-		out.flag(metricMaintained, m.Maintenance, m.ID)
+		out.Flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
+		out.Flag(metricUp, m.Alive, m.ID)
+		out.Flag(metricMaintained, m.Maintenance, m.ID)
 		if v.State.Members[m.ID].MaySign() {
-			out.flag(metricFit, m.Fit, m.ID)
+			out.Flag(metricFit, m.Fit, m.ID)
 		}
 		if v.State.Members[m.ID].HasNode() {
-			out.flag(metricConfigWaits, m.Home != nil && m.Home.Offers != "", m.ID)
+			out.Flag(metricConfigWaits, m.Home != nil && m.Home.Offers != "", m.ID)
 		}
 		if m.NodeVersion != "" {
-			out.value(metricNodeInfo, 1, m.ID, m.NodeVersion)
+			out.Value(metricNodeInfo, 1, m.ID, m.NodeVersion)
 		}
 		if m.Alive {
-			out.value(metricOffset, float64(m.ClockOffsetMs)/1000, m.ID)
+			out.Value(metricOffset, float64(m.ClockOffsetMs)/1000, m.ID)
 		}
 		if ok, known := v.ConfigOK(m.ID); known {
-			out.flag(metricConfigOK, ok, m.ID)
+			out.Flag(metricConfigOK, ok, m.ID)
 		}
 	}
 }

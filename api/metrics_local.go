@@ -3,6 +3,7 @@ package api
 import (
 	"roundtable/api/status"
 	"roundtable/chain"
+	"roundtable/internal/metrics"
 	"roundtable/meter"
 )
 
@@ -48,53 +49,53 @@ type LocalGate struct {
 	WaitSeconds meter.Distribution // of requests that waited for an extension of the lease
 }
 
-func (n *LocalNode) collect(v *status.Snapshot, out metricWriter) {
+func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {
 	running := n.State == "running"
-	out.flag(metricNodeUp, running)
+	out.Flag(metricNodeUp, running)
 	for _, s := range NodeStates {
-		out.flag(metricNodeState, s == n.State, s)
+		out.Flag(metricNodeState, s == n.State, s)
 	}
 	if n.Head.Num > 0 { // omitted while unknown
-		out.value(metricNodeHead, float64(n.Head.Num))
-		out.value(metricNodeLIB, float64(n.LIB))
-		out.value(metricNodeLag, float64(v.Lag(n.Head)))
-		out.value(metricHeadNumber, float64(n.Head.Num))
-		out.value(metricHeadDrift, drift(v.Now, n.Head))
+		out.Value(metricNodeHead, float64(n.Head.Num))
+		out.Value(metricNodeLIB, float64(n.LIB))
+		out.Value(metricNodeLag, float64(v.Lag(n.Head)))
+		out.Value(metricHeadNumber, float64(n.Head.Num))
+		out.Value(metricHeadDrift, drift(v.Now, n.Head))
 	}
 	if running {
-		out.value(metricNodePeers, float64(n.Peers))
-		out.value(metricOldPeers, float64(n.Peers))
-		out.flag(metricNodePaused, n.Paused)
+		out.Value(metricNodePeers, float64(n.Peers))
+		out.Value(metricOldPeers, float64(n.Peers))
+		out.Flag(metricNodePaused, n.Paused)
 	}
-	out.count(metricNodeStarts, n.Starts)
-	out.count(metricNodeRestarts, n.Restarts)
-	out.counts(metricLogLines, n.Lines)
-	out.count(metricLogUnknown, n.Unknown)
-	out.count(metricLogDropped, n.Dropped)
+	out.Count(metricNodeStarts, n.Starts)
+	out.Count(metricNodeRestarts, n.Restarts)
+	out.Counts(metricLogLines, n.Lines)
+	out.Count(metricLogUnknown, n.Unknown)
+	out.Count(metricLogDropped, n.Dropped)
 
-	out.flag(metricProducing, running && !n.Paused)
+	out.Flag(metricProducing, running && !n.Paused)
 	if n.DB.Size > 0 {
 		collectDB(n.DB, out)
 	}
 	for _, d := range n.Disks {
-		out.value(metricNodeDisk, float64(d.Size), d.Dir, "size")
-		out.value(metricNodeDisk, float64(d.Left), d.Dir, "left")
+		out.Value(metricNodeDisk, float64(d.Size), d.Dir, "size")
+		out.Value(metricNodeDisk, float64(d.Left), d.Dir, "left")
 	}
 }
 
-func collectDB(d status.LocalDB, out metricWriter) {
-	out.value(metricDBSize, float64(d.Size), "size")
-	out.value(metricDBSize, float64(d.Used), "used")
-	out.value(metricDBSize, float64(d.Free), "free")
-	out.value(metricDBSize, float64(d.Reclaimable), "reclaimable")
+func collectDB(d status.LocalDB, out metrics.Writer) {
+	out.Value(metricDBSize, float64(d.Size), "size")
+	out.Value(metricDBSize, float64(d.Used), "used")
+	out.Value(metricDBSize, float64(d.Free), "free")
+	out.Value(metricDBSize, float64(d.Reclaimable), "reclaimable")
 }
 
-func (g *LocalGate) collect(v *status.Snapshot, out metricWriter) {
-	out.flag(metricGateOpen, g.Open)
-	out.flag(metricGateSealed, g.Sealed != "" || v.Peers[v.Self].Report.Sealed != "")
-	out.count(metricSignatures, g.Signatures)
-	out.counts(metricRefused, g.Refused)
-	out.count(metricMismatches, g.Mismatches)
-	out.histogram(metricSignSeconds, g.SignSeconds)
-	out.histogram(metricWaitSeconds, g.WaitSeconds)
+func (g *LocalGate) collect(v *status.Snapshot, out metrics.Writer) {
+	out.Flag(metricGateOpen, g.Open)
+	out.Flag(metricGateSealed, g.Sealed != "" || v.Peers[v.Self].Report.Sealed != "")
+	out.Count(metricSignatures, g.Signatures)
+	out.Counts(metricRefused, g.Refused)
+	out.Count(metricMismatches, g.Mismatches)
+	out.Histogram(metricSignSeconds, g.SignSeconds)
+	out.Histogram(metricWaitSeconds, g.WaitSeconds)
 }

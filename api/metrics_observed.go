@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api/status"
+	"roundtable/internal/metrics"
 )
 
 // ObservedMetrics returns a collector for a node that no manager runs. It uses the same names as a manager.
@@ -15,29 +16,29 @@ type observed func() status.ObservedNode
 func (observed) Describe(chan<- *prometheus.Desc) {}
 
 func (read observed) Collect(ch chan<- prometheus.Metric) {
-	n, out := read(), metricWriter(ch)
-	out.flag(metricNodeUp, n.Up)
+	n, out := read(), metrics.Writer(ch)
+	out.Flag(metricNodeUp, n.Up)
 	if a := n.Account; a != nil {
-		out.value(metricDue, float64(a.Due))
-		out.value(metricSigned, float64(a.Signed))
-		out.value(metricMissed, float64(a.Missed))
+		out.Value(metricDue, float64(a.Due))
+		out.Value(metricSigned, float64(a.Signed))
+		out.Value(metricMissed, float64(a.Missed))
 	}
 	if n.Head.Num > 0 {
-		out.value(metricNodeHead, float64(n.Head.Num))
-		out.value(metricNodeLIB, float64(n.LIB))
-		out.value(metricHeadNumber, float64(n.Head.Num))
-		out.value(metricHeadDrift, drift(n.Now, n.Head))
+		out.Value(metricNodeHead, float64(n.Head.Num))
+		out.Value(metricNodeLIB, float64(n.LIB))
+		out.Value(metricHeadNumber, float64(n.Head.Num))
+		out.Value(metricHeadDrift, drift(n.Now, n.Head))
 	}
 	if !n.Up {
 		return
 	}
 	if n.Peers != nil {
-		out.value(metricNodePeers, float64(*n.Peers))
-		out.value(metricOldPeers, float64(*n.Peers))
+		out.Value(metricNodePeers, float64(*n.Peers))
+		out.Value(metricOldPeers, float64(*n.Peers))
 	}
 	if n.Paused != nil {
-		out.flag(metricNodePaused, *n.Paused)
-		out.flag(metricProducing, !*n.Paused)
+		out.Flag(metricNodePaused, *n.Paused)
+		out.Flag(metricProducing, !*n.Paused)
 	}
 	if n.DB != nil {
 		collectDB(*n.DB, out)

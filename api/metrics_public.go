@@ -1,6 +1,9 @@
 package api
 
-import "roundtable/meter"
+import (
+	"roundtable/internal/metrics"
+	"roundtable/meter"
+)
 
 // PublicAPI is the state of this member's public API. Counts are since this manager started.
 type PublicAPI struct {
@@ -12,18 +15,18 @@ type PublicAPI struct {
 }
 
 var (
-	metricPublicOpen = coreMetrics.gauge("public_api_open",
+	metricPublicOpen = coreMetrics.Gauge("public_api_open",
 		"1 if this node serves the public API (synced, not stopping). If it stays 0, see GET /v1/health on the public port.")
-	metricPublicConnections = coreMetrics.gauge("public_api_connections", "Open public API connections.")
-	metricPublicRequests    = coreMetrics.counter("public_api_requests_total",
+	metricPublicConnections = coreMetrics.Gauge("public_api_connections", "Open public API connections.")
+	metricPublicRequests    = coreMetrics.Counter("public_api_requests_total",
 		"Public requests by who answered (node, or another member) or by why they failed. The outcome connections "+
 			"means closed or refused for exceeding public_api.max_connections.", "outcome")
-	metricPublicSeconds = coreMetrics.histogram("public_api_request_seconds", "Latency of public requests passed to a node.")
+	metricPublicSeconds = coreMetrics.Histogram("public_api_request_seconds", "Latency of public requests passed to a node.")
 )
 
-func (p *PublicAPI) collect(out metricWriter) {
-	out.flag(metricPublicOpen, p.Closed == "")
-	out.value(metricPublicConnections, float64(p.Connections))
-	out.counts(metricPublicRequests, p.Requests)
-	out.histogram(metricPublicSeconds, p.Seconds)
+func (p *PublicAPI) collect(out metrics.Writer) {
+	out.Flag(metricPublicOpen, p.Closed == "")
+	out.Value(metricPublicConnections, float64(p.Connections))
+	out.Counts(metricPublicRequests, p.Requests)
+	out.Histogram(metricPublicSeconds, p.Seconds)
 }

@@ -22,10 +22,10 @@ func newRequestCounters() requestCounters {
 	total, seconds, streams := metricRequests, metricAPISeconds, metricStreams
 	buckets := []float64{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5}
 	return requestCounters{
-		total: prometheus.NewCounterVec(prometheus.CounterOpts{Name: total.name, Help: total.help}, total.labels),
+		total: prometheus.NewCounterVec(prometheus.CounterOpts{Name: total.Name, Help: total.Help}, total.Labels),
 		seconds: prometheus.NewHistogramVec(
-			prometheus.HistogramOpts{Name: seconds.name, Help: seconds.help, Buckets: buckets}, seconds.labels),
-		streams: prometheus.NewGauge(prometheus.GaugeOpts{Name: streams.name, Help: streams.help}),
+			prometheus.HistogramOpts{Name: seconds.Name, Help: seconds.Help, Buckets: buckets}, seconds.Labels),
+		streams: prometheus.NewGauge(prometheus.GaugeOpts{Name: streams.Name, Help: streams.Help}),
 	}
 }
 

@@ -7,12 +7,13 @@ import (
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/metrics"
 )
 
 var (
-	metricRecovered = coreMetrics.counter("slots_recovered_total",
+	metricRecovered = coreMetrics.Counter("slots_recovered_total",
 		"Slots that were counted in slots_missed_total, but whose block was found when the window was counted again.")
-	metricUncounted = coreMetrics.gauge("slots_uncounted_seconds",
+	metricUncounted = coreMetrics.Gauge("slots_uncounted_seconds",
 		"How long your slots have gone uncounted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
 )
 
@@ -34,17 +35,17 @@ type addedWindow struct {
 	due, signed, missed, recovered int
 }
 
-func (c *slotCounters) collect(v *status.Snapshot, out metricWriter) {
+func (c *slotCounters) collect(v *status.Snapshot, out metrics.Writer) {
 	c.update(v)
-	out.value(metricDue, float64(c.due))
-	out.value(metricSigned, float64(c.signed))
-	out.value(metricMissed, float64(c.missed))
-	out.value(metricRecovered, float64(c.recovered))
+	out.Value(metricDue, float64(c.due))
+	out.Value(metricSigned, float64(c.signed))
+	out.Value(metricMissed, float64(c.missed))
+	out.Value(metricRecovered, float64(c.recovered))
 	behind := 0.0
 	if first, ok := v.UncountedSince(); ok {
 		behind = format.Seconds(first.UnixMilli(), v.Now.UnixMilli())
 	}
-	out.value(metricUncounted, behind)
+	out.Value(metricUncounted, behind)
 }
 
 func (c *slotCounters) update(v *status.Snapshot) {

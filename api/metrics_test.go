@@ -19,6 +19,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/metrics"
 )
 
 func scrape(t testing.TB, srv *httptest.Server) string {
@@ -237,12 +238,12 @@ func TestMetricsReference(t *testing.T) {
 	}
 	want := map[string]string{}
 	for _, f := range allMetrics() {
-		if want[f.name] != "" {
-			t.Errorf("%s is declared twice", f.name)
+		if want[f.Name] != "" {
+			t.Errorf("%s is declared twice", f.Name)
 		}
-		want[f.name] = f.kind + fmt.Sprint(slices.Sorted(slices.Values(f.labels)))
-		if !strings.HasSuffix(f.help, ".") && !strings.HasSuffix(f.help, ".)") {
-			t.Errorf("%s: its help is not a sentence: %s", f.name, f.help)
+		want[f.Name] = f.Kind + fmt.Sprint(slices.Sorted(slices.Values(f.Labels)))
+		if !strings.HasSuffix(f.Help, ".") && !strings.HasSuffix(f.Help, ".)") {
+			t.Errorf("%s: its help is not a sentence: %s", f.Name, f.Help)
 		}
 	}
 	if diff := gocmp.Diff(want, is); diff != "" {
@@ -267,7 +268,7 @@ func TestMetricsReference(t *testing.T) {
 	}
 }
 
-func allMetrics() metricSet { return slices.Concat(coreMetrics, backupMetrics, requestMetrics) }
+func allMetrics() metrics.Set { return slices.Concat(coreMetrics, backupMetrics, requestMetrics) }
 
 // referenceText is docs/reference/metrics.md.
 func referenceText() string {
@@ -288,7 +289,7 @@ A witness has no gate or node metrics, and a reader has no gate metrics.
 |---|---|---|---|
 `)
 	for _, f := range allMetrics() {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.name, f.kind, cmp.Or(strings.Join(f.labels, ", "), "-"), strings.ReplaceAll(f.help, "|", "\\|"))
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.Name, f.Kind, cmp.Or(strings.Join(f.Labels, ", "), "-"), strings.ReplaceAll(f.Help, "|", "\\|"))
 	}
 	return b.String()
 }

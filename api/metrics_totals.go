@@ -5,12 +5,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"roundtable/api/internal/format"
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/metrics"
 )
 
 // totals accumulates what the state keeps only for a while: finished windows, ended operations and history events. It
@@ -54,19 +53,19 @@ func newTotals(since time.Time) *totals {
 	return t
 }
 
-func (t *totals) collect(v *status.Snapshot, out metricWriter) {
+func (t *totals) collect(v *status.Snapshot, out metrics.Writer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.slots.collect(v, out)
 	t.history(v.State)
-	out.counts(metricChanges, t.changes)
-	out.count(metricAlarms, t.alarms)
+	out.Counts(metricChanges, t.changes)
+	out.Count(metricAlarms, t.alarms)
 	t.operations(v, out)
-	out.count(metricOldBackups, t.outcomes[[2]string{fsm.KindBackup, string(fsm.Done)}])
+	out.Count(metricOldBackups, t.outcomes[[2]string{fsm.KindBackup, string(fsm.Done)}])
 }
 
 // operations counts ended operations, and reports the progress of the oldest running one of each kind.
-func (t *totals) operations(v *status.Snapshot, out metricWriter) {
+func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
 	running, percent, age, seen := map[string]int{}, map[string]int{}, map[string]float64{}, map[uint64]bool{}
 	for _, o := range v.State.Operations {
 		switch {
@@ -88,14 +87,14 @@ func (t *totals) operations(v *status.Snapshot, out metricWriter) {
 	t.ended = seen
 	counts := map[string]uint64{}
 	for k, n := range t.outcomes {
-		out.count(metricOperations, n, k[0], k[1])
+		out.Count(metricOperations, n, k[0], k[1])
 		counts[k[0]] += n
 	}
 	for kind, n := range counts {
-		out.value(metricRunning, float64(running[kind]), kind)
-		out.value(metricOpPercent, float64(percent[kind]), kind)
-		out.value(metricOpAge, age[kind], kind)
-		out <- prometheus.MustNewConstSummary(metricOpSeconds.desc, n, t.seconds[kind], nil, kind)
+		out.Value(metricRunning, float64(running[kind]), kind)
+		out.Value(metricOpPercent, float64(percent[kind]), kind)
+		out.Value(metricOpAge, age[kind], kind)
+		out.Summary(metricOpSeconds, n, t.seconds[kind], kind)
 	}
 }
 

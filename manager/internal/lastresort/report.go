@@ -12,6 +12,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/internal/metrics"
 	"roundtable/logkey"
 )
 
@@ -63,7 +64,7 @@ func (s *Switch) publish(problem error) {
 
 // Extension returns the switch's alerts and metrics.
 func (s *Switch) Extension() api.Extension {
-	return api.Extension{Name: "last resort", Metrics: metrics{s}, Alerts: status.Rule{
+	return api.Extension{Name: "last resort", Metrics: collector{&declared, s}, Alerts: status.Rule{
 		Check: s.addAlerts,
 		Types: []status.AlertType{
 			{Code: alertSent, Severity: wire.Critical, Link: "jobs.md#last-resort", Hint: "roundtable status"},
@@ -93,35 +94,30 @@ func (s *Switch) addAlerts(snapshot *status.Snapshot, alerts *status.Alerts) {
 }
 
 var (
-	readyDesc = prometheus.NewDesc("roundtable_last_resort_ready",
-		"1 if this member sees the chain through an outside API and has a usable key for unregprod.", nil, nil)
-	missedDesc = prometheus.NewDesc("roundtable_last_resort_missed_rounds",
-		"Rounds in a row that the producer has missed according to outside APIs. Absent if none is usable.", nil, nil)
-	sentDesc = prometheus.NewDesc("roundtable_last_resort_sent_total",
-		"Transactions with unregprod that an outside API accepted from this member.", nil, nil)
+	declared metrics.Set
+
+	metricReady = declared.Gauge("last_resort_ready",
+		"1 if this member sees the chain through an outside API and has a usable key for unregprod.")
+	metricMissed = declared.Gauge("last_resort_missed_rounds",
+		"Rounds in a row that the producer has missed according to outside APIs. Absent if none is usable.")
+	metricSent = declared.Counter("last_resort_sent_total",
+		"Transactions with unregprod that an outside API accepted from this member.")
 )
 
-// metrics collects nothing while the switch is off.
-type metrics struct{ s *Switch }
-
-func (metrics) Describe(out chan<- *prometheus.Desc) {
-	out <- readyDesc
-	out <- missedDesc
-	out <- sentDesc
+// collector collects nothing while the switch is off.
+type collector struct {
+	*metrics.Set
+	s *Switch
 }
 
-func (m metrics) Collect(out chan<- prometheus.Metric) {
-	r := m.s.published.Load()
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	r, out := c.s.published.Load(), metrics.Writer(ch)
 	if r == nil {
 		return
 	}
-	ready := 0.0
-	if r.problem == "" {
-		ready = 1
-	}
-	out <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, ready)
-	out <- prometheus.MustNewConstMetric(sentDesc, prometheus.CounterValue, float64(r.sent))
+	out.Flag(metricReady, r.problem == "")
+	out.Value(metricSent, float64(r.sent))
 	if r.missed >= 0 {
-		out <- prometheus.MustNewConstMetric(missedDesc, prometheus.GaugeValue, float64(r.missed))
+		out.Value(metricMissed, float64(r.missed))
 	}
 }

@@ -8,8 +8,8 @@ import (
 
 	"roundtable/api"
 	"roundtable/fsm"
+	"roundtable/internal/metrics"
 	"roundtable/manager/internal/jobs/schedule"
-	"roundtable/manager/internal/metrics"
 	"roundtable/meter"
 )
 
@@ -26,31 +26,31 @@ var declared metrics.Set
 
 // A job's label is "name", because Prometheus sets "job" itself.
 var (
-	metricFirings = declared.Declare("counter", "job_firings_total",
+	metricFirings = declared.Counter("job_firings_total",
 		"Finished firings, cluster-wide, by outcome: done, failed (includes unknown outcomes) or skipped "+
 			"(includes canceled firings).",
 		"name", "outcome")
-	metricDropped = declared.Declare("counter", "job_events_dropped_total",
+	metricDropped = declared.Counter("job_events_dropped_total",
 		"Events that found the job's queue full and never fired, cluster-wide.", "name")
-	metricSuccess = declared.Declare("gauge", "job_last_success_timestamp_seconds",
+	metricSuccess = declared.Gauge("job_last_success_timestamp_seconds",
 		"Unix time the last successful firing ended; 0 if never.", "name")
-	metricEnabled = declared.Declare("gauge", "job_enabled", "1 unless the job is disabled.", "name", "kind")
-	metricRunning = declared.Declare("gauge", "job_running", "Running attempts.", "name")
-	metricFailing = declared.Declare("gauge", "job_failing",
+	metricEnabled = declared.Gauge("job_enabled", "1 unless the job is disabled.", "name", "kind")
+	metricRunning = declared.Gauge("job_running", "Running attempts.", "name")
+	metricFailing = declared.Gauge("job_failing",
 		"1 if an enabled job has not succeeded since a failed firing; see roundtable job show.", "name")
-	metricCursor = declared.Declare("gauge", "job_cursor",
+	metricCursor = declared.Gauge("job_cursor",
 		"Last block up to which the job's range is done; absent if the job has no range, or its first block is "+
 			"not known yet.", "name")
-	metricLag = declared.Declare("gauge", "job_lag_blocks",
+	metricLag = declared.Gauge("job_lag_blocks",
 		"Irreversible blocks in the job's range that are not done yet; absent if unknown.", "name")
-	metricItems = declared.Declare("gauge", "job_items",
+	metricItems = declared.Gauge("job_items",
 		"Items that the job has produced and the cluster still lists. The limit is 1,024 for all jobs together.", "name")
-	metricItemBytes = declared.Declare("gauge", "job_item_bytes", "Total size of the job's listed items.", "name")
-	metricWorkers   = declared.Declare("gauge", "job_workers",
+	metricItemBytes = declared.Gauge("job_item_bytes", "Total size of the job's listed items.", "name")
+	metricWorkers   = declared.Gauge("job_workers",
 		"Remote workers seen within 3 minutes, for each ability that a worker has or a job needs.", "ability")
-	metricRefused = declared.Declare("gauge", "job_files_refused",
+	metricRefused = declared.Gauge("job_files_refused",
 		"Files in jobs.d that a member refused, up to 8; see roundtable job list.", "id")
-	metricDelay = declared.Declare("histogram", "job_start_delay_seconds",
+	metricDelay = declared.Histogram("job_start_delay_seconds",
 		"Time from a firing's due time to the start of its first attempt on this member. Includes the job's jitter.")
 )
 

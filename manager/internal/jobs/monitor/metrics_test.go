@@ -12,7 +12,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/manager/internal/metrics/metricstest"
+	"roundtable/internal/metrics/metricstest"
 	"roundtable/meter"
 )
 

@@ -6,17 +6,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api/wire"
-	"roundtable/manager/internal/metrics"
+	"roundtable/internal/metrics"
 )
 
 var declared metrics.Set
 
 func gauge(name, help string, labels ...string) *metrics.Metric {
-	return declared.Declare("gauge", "reader_"+name, help, labels...)
+	return declared.Gauge("reader_"+name, help, labels...)
 }
 
 func counter(name, help string) *metrics.Metric {
-	return declared.Declare("counter", "reader_"+name+"_total", help)
+	return declared.Counter("reader_"+name+"_total", help)
 }
 
 var (
