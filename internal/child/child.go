@@ -1,0 +1,179 @@
+// Package child starts child processes, waits for them and signals them.
+//
+// Each child leads a process group of its own, so a ^C at the terminal does not reach it and whatever it starts can be
+// killed with it.
+package child
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"runtime"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Options say how a child is started.
+type Options struct {
+	// DeathSignal is sent to the child, but not to its group, when this process dies; 0 sends none. A signal that can
+	// be caught may arrive more than once. The kernel clears the setting when the child changes its user, or runs a
+	// program that is setuid or has file capabilities.
+	DeathSignal syscall.Signal
+	// User is the user and groups to run as; nil keeps ours. It does not clear DeathSignal.
+	User *syscall.Credential
+	// NewSession also detaches the child from the terminal.
+	NewSession bool
+	// SpareGroup leaves the rest of the group running when the child exits. By default it is killed.
+	SpareGroup bool
+	// Around, if set, must call start. It runs on the thread that forks, and so can enter a namespace first.
+	Around func(start func() error) error
+}
+
+func (o Options) start(cmd *exec.Cmd) error {
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{}
+	}
+	attr := cmd.SysProcAttr
+	attr.Setpgid, attr.Setsid, attr.Pdeathsig = !o.NewSession, o.NewSession, o.DeathSignal
+	if o.User != nil {
+		attr.Credential = o.User
+	}
+	if o.Around != nil {
+		return o.Around(cmd.Start)
+	}
+	return cmd.Start()
+}
+
+// Process is a child that Start has started. Its methods are safe for concurrent use.
+type Process struct {
+	cmd  *exec.Cmd
+	done chan struct{}
+	err  error // of cmd.Wait; valid after done
+
+	mu     sync.Mutex
+	exited bool // from then on, the group's ID may be reused
+}
+
+// Start starts cmd, and reaps it when it exits. The caller must not call cmd.Wait, nor use cmd.StdoutPipe or
+// cmd.StderrPipe, whose pipes would be closed before they are read to the end.
+func Start(cmd *exec.Cmd, o Options) (*Process, error) {
+	p := &Process{cmd: cmd, done: make(chan struct{})}
+	started := make(chan error)
+	go func() {
+		// The kernel sends the death signal when the thread that forked ends, not the process. While this goroutine
+		// holds the thread, no other one can lock it and end it [L10].
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := o.start(cmd)
+		if err != nil && cmd.Process != nil && o.Around != nil { // Around failed after the child had started
+			p.Kill()
+			p.reap(false)
+		}
+		started <- err
+		if err == nil {
+			p.reap(o.SpareGroup)
+		}
+	}()
+	if err := <-started; err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// Run starts cmd and waits for it.
+func Run(cmd *exec.Cmd, o Options) error {
+	p, err := Start(cmd, o)
+	if err != nil {
+		return err
+	}
+	return p.Wait()
+}
+
+// StartUnreaped starts cmd for a caller that reaps all its children itself, as a subreaper does; SpareGroup has no
+// effect. It locks the calling goroutine to its thread for good: the child gets DeathSignal when that goroutine ends.
+func StartUnreaped(cmd *exec.Cmd, o Options) error {
+	runtime.LockOSThread()
+	return o.start(cmd)
+}
+
+// reap first waits without reaping. A zombie keeps its pid and its group's ID from being reused, so the rest of the
+// group can be killed without hitting an unrelated process.
+func (p *Process) reap(spareGroup bool) {
+	err := error(unix.EINTR)
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Waitid(unix.P_PID, p.PID(), new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil)
+	}
+	p.mu.Lock()
+	if err == nil && !spareGroup {
+		_ = unix.Kill(-p.PID(), unix.SIGKILL) // the group may be empty
+	}
+	p.exited = true
+	p.mu.Unlock()
+	p.err = p.cmd.Wait()
+	close(p.done)
+}
+
+// PID returns the child's pid, which is also the ID of its group.
+func (p *Process) PID() int { return p.cmd.Process.Pid }
+
+// Done is closed when the child has been reaped and its output has been copied.
+func (p *Process) Done() <-chan struct{} { return p.done }
+
+// Running reports whether Done is still open.
+func (p *Process) Running() bool {
+	select {
+	case <-p.done:
+		return false
+	default:
+		return true
+	}
+}
+
+// Wait waits for Done, and returns the result of exec.Cmd.Wait. It can be called repeatedly.
+func (p *Process) Wait() error {
+	<-p.done
+	return p.err
+}
+
+// Exit waits for Done. It returns the exit code and 0, or -1 and the signal that killed the child, or -1 and 0 if the
+// status is unknown.
+func (p *Process) Exit() (code int, signal syscall.Signal) {
+	<-p.done
+	state := p.cmd.ProcessState
+	if state == nil {
+		return -1, 0
+	}
+	if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		return -1, status.Signal()
+	}
+	return state.ExitCode(), 0
+}
+
+// Signal sends a signal to the child alone. A child that has exited is not an error.
+func (p *Process) Signal(sig syscall.Signal) error {
+	if err := p.cmd.Process.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
+		return err
+	}
+	return nil
+}
+
+// SignalGroup sends a signal to the child's group. It does nothing once the child has exited.
+func (p *Process) SignalGroup(sig syscall.Signal) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.exited {
+		return nil
+	}
+	if err := unix.Kill(-p.PID(), sig); !errors.Is(err, unix.ESRCH) {
+		return err
+	}
+	return nil
+}
+
+// Kill sends SIGKILL to the group, and to the child in case it has left the group. It does not wait.
+func (p *Process) Kill() {
+	_ = p.SignalGroup(syscall.SIGKILL)
+	_ = p.Signal(syscall.SIGKILL)
+}
