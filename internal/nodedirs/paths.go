@@ -1,0 +1,58 @@
+package nodedirs
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Under returns path if it is absolute, and otherwise joins it to dir.
+func Under(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(dir, path)
+}
+
+// Within reports whether a clean path is dir or lies below it. It compares names only: see [Resolve].
+func Within(path, dir string) bool {
+	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// Resolve follows the symbolic links in a path, as far as it exists.
+func Resolve(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(Resolve(parent), filepath.Base(path))
+	}
+	return path
+}
+
+// Linked returns the folders that the symbolic links in dir bring in: each link to a folder, and the folder of each
+// chain file that is a link, such as a blocks.log on another disk.
+func Linked(dir string) []string {
+	var all []string
+	entries, _ := os.ReadDir(dir) // it need not exist
+	for _, e := range entries {
+		if e.Type()&fs.ModeSymlink == 0 {
+			continue
+		}
+		path := filepath.Join(dir, e.Name())
+		switch info, err := os.Stat(path); {
+		case err == nil && info.IsDir():
+			all = append(all, path)
+		case err == nil && isChainFile(e.Name()):
+			all = append(all, filepath.Dir(Resolve(path)))
+		}
+	}
+	return all
+}
+
+func isChainFile(name string) bool {
+	isLog := strings.HasPrefix(name, "blocks") || strings.Contains(name, "_history")
+	return isLog || slices.Contains([]string{".bin", ".dat"}, filepath.Ext(name))
+}
