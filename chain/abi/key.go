@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
+	"roundtable/internal/base58"
 )
 
 // The schemes of keys and signatures, by their number in the binary form.
@@ -17,8 +17,6 @@ const (
 )
 
 var schemes = [...]string{"K1", "R1", "WA"}
-
-const checksumSize = 4
 
 var (
 	errScheme  = errors.New("a key or signature is not of the type K1, R1 or WA")
@@ -95,8 +93,8 @@ func (f *keyFormat) appendText(dst []byte, r *reader, maxSize int) []byte {
 		dst = append(append(append(dst, f.prefix...), suffix...), '_')
 	}
 	var buffer [80]byte
-	sum := checksum(content, suffix)
-	return appendBase58(dst, append(append(buffer[:0], content...), sum[:]...))
+	sum := base58.Checksum(content, suffix)
+	return base58.Append(dst, append(append(buffer[:0], content...), sum[:]...))
 }
 
 func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
@@ -104,12 +102,12 @@ func (f *keyFormat) pack(dst []byte, text string) ([]byte, error) {
 	if scheme < 0 || len(digits) > 2*maxKeySize {
 		return nil, fmt.Errorf("must be %s", f.expected)
 	}
-	b, ok := decodeBase58(digits)
-	if !ok || len(b) < checksumSize {
+	b, ok := base58.Decode(digits)
+	if !ok || len(b) < base58.ChecksumSize {
 		return nil, fmt.Errorf("must be %s", f.expected)
 	}
-	content := b[:len(b)-checksumSize]
-	if sum := checksum(content, suffix); !bytes.Equal(sum[:], b[len(content):]) {
+	content := b[:len(b)-base58.ChecksumSize]
+	if sum := base58.Checksum(content, suffix); !bytes.Equal(sum[:], b[len(content):]) {
 		return nil, errors.New("has a wrong checksum (hint: a character may be mistyped or missing)")
 	}
 	r := reader{data: content}
@@ -129,12 +127,4 @@ func (f *keyFormat) split(text string) (scheme int, suffix, digits string) {
 		return schemeK1, "", digits
 	}
 	return -1, "", ""
-}
-
-func checksum(content []byte, suffix string) [checksumSize]byte {
-	var sum [ripemd160.Size]byte
-	h := ripemd160.New()
-	h.Write(content)
-	h.Write([]byte(suffix))
-	return [checksumSize]byte(h.Sum(sum[:0]))
 }

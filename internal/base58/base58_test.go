@@ -1,0 +1,27 @@
+package base58
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestKnownTexts(t *testing.T) {
+	for data, text := range map[string]string{"": "", "\x00\x00": "11", "\x39": "z", "\x3a": "21", "\x00\x0d\x24": "1211"} {
+		if got := string(Append(nil, []byte(data))); got != text {
+			t.Errorf("%q is encoded as %q, want %q", data, got, text)
+		}
+	}
+	if _, ok := Decode("10"); ok {
+		t.Error("0 was accepted as a digit")
+	}
+}
+
+func TestRoundTripOfShortAndLongData(t *testing.T) {
+	var data []byte
+	for size := range maxShort + 10 {
+		if got, ok := Decode(string(Append(nil, data))); !ok || !bytes.Equal(got, data) {
+			t.Fatalf("%x came back as %x", data, got)
+		}
+		data = append(data, byte(size*37))
+	}
+}

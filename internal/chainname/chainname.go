@@ -1,0 +1,56 @@
+// Package chainname converts the chain's names, such as those of accounts and actions, between text and 64 bits.
+package chainname
+
+import "strings"
+
+const symbols = ".12345abcdefghijklmnopqrstuvwxyz"
+
+// Valid reports whether text is a name other than the empty one.
+func Valid(text string) bool {
+	_, ok := Parse(text)
+	return ok && text != ""
+}
+
+// Append appends a name's text: 5 bits for each of 12 characters, starting at the top, and 4 for the 13th.
+func Append(dst []byte, v uint64) []byte {
+	for i := 0; v != 0; i++ {
+		if i == 12 {
+			return append(dst, symbols[v>>60])
+		}
+		dst = append(dst, symbols[v>>59])
+		v <<= 5
+	}
+	return dst
+}
+
+// Parse returns the value of a name, and whether text is one.
+func Parse(text string) (uint64, bool) {
+	if len(text) > 13 || strings.HasSuffix(text, ".") {
+		return 0, false
+	}
+	var v uint64
+	for i := range len(text) {
+		switch digit := digitOf(text[i]); {
+		case digit < 0 || i == 12 && digit > 15:
+			return 0, false
+		case i == 12:
+			v |= uint64(digit)
+		default:
+			v |= uint64(digit) << (59 - 5*i)
+		}
+	}
+	return v, true
+}
+
+// digitOf returns the index of c in symbols, or -1.
+func digitOf(c byte) int {
+	switch {
+	case 'a' <= c && c <= 'z':
+		return int(c-'a') + 6
+	case '1' <= c && c <= '5':
+		return int(c - '0')
+	case c == '.':
+		return 0
+	}
+	return -1
+}
