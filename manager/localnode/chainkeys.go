@@ -22,14 +22,14 @@ const (
 // chainKeys are the signing keys that the chain wants for this member's producers.
 type chainKeys struct {
 	known       bool
-	authorities []authority // the active ones first
+	authorities []stagedKeys // the active ones first
 	// lingering has each key that was seen registered, and until when that may have consequences. Under Savanna nodeos shows
 	// a proposed schedule only when it becomes pending, up to a round later, and the registration may have changed by then.
 	lingering map[string]time.Time
 }
 
-// authority is a producer's keys at one stage.
-type authority struct {
+// stagedKeys are a producer's keys at one stage.
+type stagedKeys struct {
 	node.Producer
 	stage health.Stages
 	keys  []string // the K1 keys, EOS...
@@ -37,7 +37,7 @@ type authority struct {
 
 func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
 	for _, p := range producers {
-		a := authority{Producer: p, stage: stage}
+		a := stagedKeys{Producer: p, stage: stage}
 		for _, text := range p.Keys {
 			if key, err := k1.ParsePublic(text); err == nil {
 				a.keys = append(a.keys, key.String())

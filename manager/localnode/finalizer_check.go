@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"roundtable/cluster/control"
+	"roundtable/internal/authority"
 	"roundtable/node"
-	"roundtable/node/k1"
 )
 
-// Check verifies everything that Activate needs, without changing the chain.
+// Check verifies everything that Activate needs, without changing the chain. The only problem with which Activate still
+// succeeds is authority.FinalizerKeyControlsAccount.
 func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error) {
 	registered, err := f.registeredKeys(ctx)
 	if err != nil {
@@ -40,13 +41,14 @@ func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []st
 		case errors.Is(err, control.ErrActive): // refused before CPU and NET are billed
 			err = nil
 		case err == nil && registered != nil:
-			return unregistered, "", nil
+			candidates = nil // the table has answered for the others
 		}
 	}
-	if wrong, ok := errors.AsType[setupError](err); ok {
-		return unregistered, string(wrong), nil
+	if err == nil {
+		err = f.checkLeastPrivilege(ctx)
 	}
-	return unregistered, "", err
+	problem, err = splitProblem(err)
+	return unregistered, problem, err
 }
 
 // registeredKeys reads the account's keys from the table finkeys; nil if the contract's ABI has no such table.
@@ -103,52 +105,49 @@ func (f *finalizer) checkPermission(ctx context.Context) error {
 	if err := f.readKey(); err != nil {
 		return setupError(err.Error())
 	}
-	permissions, err := f.client.Permissions(ctx, f.cfg.Account)
+	account, err := authority.Get(ctx, f.client, f.cfg.Account)
 	if errors.Is(err, node.ErrNoTable) {
 		return f.problem(noAccount)
 	}
 	if err != nil {
 		return err
 	}
-	authority, ok := permissions[f.cfg.Permission]
+	permission, ok := account.Permission(f.cfg.Permission)
 	if !ok {
 		return f.problem(noPermission)
 	}
-	if ok, err = f.satisfies(ctx, authority, maxDelegation); err == nil && !ok {
+	if ok, err = permission.Authority.SatisfiedBy(ctx, f.client, f.key.Load().Public()); err == nil && !ok {
 		return f.problem(wrongKey)
 	}
 	return err
 }
 
-// maxDelegation is how deep permissions may refer to other ones: the usual max_authority_depth.
-const maxDelegation = 6
+// checkLeastPrivilege verifies that the key has no part in owner or active, and cannot satisfy them through another
+// account either. It comes last, because such a key works and must not hide a problem that makes Activate fail.
+func (f *finalizer) checkLeastPrivilege(ctx context.Context) error {
+	account, err := authority.Get(ctx, f.client, f.cfg.Account)
+	if err != nil {
+		return err
+	}
+	key := f.key.Load().Public()
+	controls := account.ControlledBy(key) != ""
+	for _, p := range account.Permissions {
+		if !controls && authority.ControlsAccount(p.Name) {
+			if controls, err = p.Authority.SatisfiedBy(ctx, f.client, key); err != nil {
+				return err
+			}
+		}
+	}
+	if controls {
+		return setupError(authority.FinalizerKeyControlsAccount)
+	}
+	return nil
+}
 
-// satisfies reports whether the key alone reaches an authority's threshold.
-func (f *finalizer) satisfies(ctx context.Context, a node.Authority, depth int) (bool, error) {
-	weight := 0
-	for _, k := range a.Keys {
-		if key, err := k1.ParsePublic(k.Key); err == nil && key == f.key.Load().Public() {
-			weight += k.Weight
-		}
+// splitProblem separates what an operator has to correct from an error that leaves the result unknown.
+func splitProblem(err error) (problem string, unknown error) {
+	if wrong, ok := errors.AsType[setupError](err); ok {
+		return string(wrong), nil
 	}
-	for _, other := range a.Accounts {
-		if weight >= a.Threshold || depth == 0 {
-			break
-		}
-		permissions, err := f.client.Permissions(ctx, other.Permission.Actor)
-		if err != nil {
-			return false, err
-		}
-		inner, ok := permissions[other.Permission.Name]
-		if !ok {
-			continue // such as eosio.code
-		}
-		if ok, err = f.satisfies(ctx, inner, depth-1); err != nil {
-			return false, err
-		}
-		if ok {
-			weight += other.Weight
-		}
-	}
-	return weight >= a.Threshold, nil
+	return "", err
 }

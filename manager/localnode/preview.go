@@ -2,7 +2,6 @@ package localnode
 
 import (
 	"context"
-	"errors"
 
 	"roundtable/config"
 	"roundtable/node"
@@ -27,9 +26,9 @@ func CheckFinalizerAt(ctx context.Context, api *node.Client, c config.Finalizer,
 			unregistered = append(unregistered, key)
 		}
 	}
-	err = f.checkPermission(ctx)
-	if wrong, ok := errors.AsType[setupError](err); ok {
-		return unregistered, string(wrong), nil
+	if err = f.checkPermission(ctx); err == nil {
+		err = f.checkLeastPrivilege(ctx)
 	}
-	return unregistered, "", err
+	problem, err = splitProblem(err)
+	return unregistered, problem, err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"roundtable/fsm"
+	"roundtable/internal/authority"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
@@ -14,24 +15,6 @@ import (
 )
 
 const ownKeyHint = "create a permission with a key of its own, and link it to the action"
-
-// account holds the used fields of get_account.
-type account struct {
-	Permissions []permission `json:"permissions"`
-	AnyLinks    []link       `json:"eosio_any_linked_actions"` // actions that every permission may send
-}
-
-type permission struct {
-	Name      string         `json:"perm_name"`
-	Parent    string         `json:"parent"`
-	Authority node.Authority `json:"required_auth"`
-	Links     []link         `json:"linked_actions"` // nil if nodeos is too old to list them
-}
-
-type link struct {
-	Account string `json:"account"`
-	Action  string `json:"action"` // "": all of the contract
-}
 
 // Authorize reads spec.KeyFile and returns the key that alone satisfies the permission, if that is linked to the
 // action. It refuses a file with a key of owner or active, of the chain's schedule, or of blockKeys. The error is a
@@ -49,19 +32,18 @@ func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys [
 		return nil, unchecked(err)
 	}
 	for _, text := range slices.Concat(blockKeys, scheduledKeys(schedules)) {
-		if keyAmong(keys, text) != nil {
+		if hasKey(keys, text) {
 			return nil, &Problem{fmt.Sprintf("%s has a key that signs blocks", spec.KeyFile), ownKeyHint}
 		}
 	}
-	var actor account
-	err = api.Call(ctx, "/v1/chain/get_account", map[string]string{"account_name": spec.Actor}, &actor)
+	actor, err := authority.Get(ctx, api, spec.Actor)
 	switch {
 	case errors.Is(err, node.ErrNoTable):
 		return nil, &Problem{fmt.Sprintf("the chain has no account %s", spec.Actor), "check the permission's account"}
 	case err != nil:
 		return nil, unchecked(err)
 	}
-	return actor.authorize(spec, keys)
+	return authorizingKey(actor, spec, keys)
 }
 
 func checkNames(spec fsm.ActionSpec) error {
@@ -70,7 +52,7 @@ func checkNames(spec fsm.ActionSpec) error {
 			return &Problem{err.Error(), "check the account, the name and the permission"}
 		}
 	}
-	if spec.Permission == "owner" || spec.Permission == "active" {
+	if authority.ControlsAccount(spec.Permission) {
 		return &Problem{fmt.Sprintf("%s@%s controls the whole account", spec.Actor, spec.Permission), ownKeyHint}
 	}
 	return nil
@@ -87,33 +69,21 @@ func scheduledKeys(s node.Schedules) (keys []string) {
 	return keys
 }
 
-// keyAmong returns the private key of a public key in either form; nil if it is not among keys.
-func keyAmong(keys []*k1.PrivateKey, public string) *k1.PrivateKey {
+// hasKey reports whether keys has the private key of a public key in either form.
+func hasKey(keys []*k1.PrivateKey, public string) bool {
 	parsed, err := k1.ParsePublic(public)
-	for _, key := range keys {
-		if err == nil && key.Public() == parsed {
-			return key
-		}
-	}
-	return nil
+	return err == nil && slices.ContainsFunc(keys, func(key *k1.PrivateKey) bool { return key.Public() == parsed })
 }
 
-func (a account) permission(name string) (permission, bool) {
-	i := slices.IndexFunc(a.Permissions, func(p permission) bool { return p.Name == name })
-	if i < 0 {
-		return permission{}, false
-	}
-	return a.Permissions[i], true
-}
-
-func (a account) authorize(spec fsm.ActionSpec, keys []*k1.PrivateKey) (*k1.PrivateKey, error) {
+// authorizingKey returns the one of keys that may send the action as the actor.
+func authorizingKey(actor authority.Account, spec fsm.ActionSpec, keys []*k1.PrivateKey) (*k1.PrivateKey, error) {
 	level := spec.Actor + "@" + spec.Permission
-	for _, name := range []string{"owner", "active"} {
-		if a.countsFor(spec.Actor, name, keys, map[string]bool{}) {
+	for _, key := range keys {
+		if name := actor.ControlledBy(key.Public()); name != "" {
 			return nil, &Problem{fmt.Sprintf("%s has a key of %s@%s", spec.KeyFile, spec.Actor, name), ownKeyHint}
 		}
 	}
-	p, ok := a.permission(spec.Permission)
+	p, ok := actor.Permission(spec.Permission)
 	if !ok {
 		return nil, &Problem{
 			fmt.Sprintf("the chain has no permission %s", level),
@@ -121,11 +91,11 @@ func (a account) authorize(spec fsm.ActionSpec, keys []*k1.PrivateKey) (*k1.Priv
 				spec.Actor, spec.Permission, keys[0].Public()),
 		}
 	}
-	if p.Links != nil && !a.linked(spec) {
+	if p.Links != nil && !actor.MaySend(spec.Permission, authority.Link{Account: spec.Account, Action: spec.Name}) {
 		return nil, unlinked(spec)
 	}
-	for _, k := range p.Authority.Keys {
-		if key := keyAmong(keys, k.Key); key != nil && k.Weight >= p.Authority.Threshold {
+	for _, key := range keys {
+		if weight := p.Authority.Weight(key.Public()); weight > 0 && weight >= p.Authority.Threshold {
 			return key, nil
 		}
 	}
@@ -133,49 +103,6 @@ func (a account) authorize(spec fsm.ActionSpec, keys []*k1.PrivateKey) (*k1.Priv
 		fmt.Sprintf("no key in %s satisfies %s alone", spec.KeyFile, level),
 		fmt.Sprintf("compare %s with: cleos get account %s", keys[0].Public(), spec.Actor),
 	}
-}
-
-// countsFor reports whether one of the keys has weight in a permission, directly or through others of the account.
-func (a account) countsFor(actor, name string, keys []*k1.PrivateKey, seen map[string]bool) bool {
-	if seen[name] {
-		return false
-	}
-	seen[name] = true
-	p, _ := a.permission(name)
-	for _, k := range p.Authority.Keys {
-		if keyAmong(keys, k.Key) != nil {
-			return true
-		}
-	}
-	for _, other := range p.Authority.Accounts {
-		if other.Permission.Actor == actor && a.countsFor(actor, other.Permission.Name, keys, seen) {
-			return true
-		}
-	}
-	return false
-}
-
-// linked applies the chain's rule: a link to the action precedes one to its whole contract, and the linked permission
-// or one of its ancestors may send it.
-func (a account) linked(spec fsm.ActionSpec) bool {
-	for _, want := range []link{{spec.Account, spec.Name}, {spec.Account, ""}} {
-		if slices.Contains(a.AnyLinks, want) {
-			return true
-		}
-		for _, p := range a.Permissions {
-			if !slices.Contains(p.Links, want) {
-				continue
-			}
-			for range a.Permissions { // no line of ancestors is longer
-				if p.Name == spec.Permission {
-					return true
-				}
-				p, _ = a.permission(p.Parent)
-			}
-			return false
-		}
-	}
-	return false
 }
 
 func unlinked(spec fsm.ActionSpec) *Problem {

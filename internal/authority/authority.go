@@ -1,0 +1,195 @@
+// Package authority reads an account's permissions from the chain, and decides what a key can do with them. Jobs, the
+// last resort and [finalizer] all check their keys here. It never sees a private key.
+package authority
+
+import (
+	"context"
+	"slices"
+
+	"roundtable/node/k1"
+)
+
+// FinalizerKeyControlsAccount is the result of a check of [finalizer] whose key works, but can do too much. Unlike the
+// other problems that the check reports, it does not keep the member from switching the finalizer key.
+const FinalizerKeyControlsAccount = "finalizer.key_file has a key of the account's owner or active permission"
+
+// Caller is the chain API of a nodeos.
+type Caller interface {
+	Call(ctx context.Context, path string, in, out any) error
+}
+
+// Account holds the used fields of get_account.
+type Account struct {
+	Name        string       `json:"account_name"`
+	Permissions []Permission `json:"permissions"`
+	AnyLinks    []Link       `json:"eosio_any_linked_actions"` // actions that every permission may send
+}
+
+// Permission is one of an account's permissions.
+type Permission struct {
+	Name      string    `json:"perm_name"`
+	Parent    string    `json:"parent"`
+	Authority Authority `json:"required_auth"`
+	Links     []Link    `json:"linked_actions"` // nil if nodeos is too old to list them
+}
+
+// Link is an action that a permission may send.
+type Link struct {
+	Account string `json:"account"`
+	Action  string `json:"action"` // "": all of the contract
+}
+
+// Authority is who may act for a permission: any of its keys and accounts whose weights reach the threshold together.
+// It converts to node.Authority, so its fields are frozen.
+type Authority struct {
+	Threshold int `json:"threshold"`
+	Keys      []struct {
+		Key    string `json:"key"`
+		Weight int    `json:"weight"`
+	} `json:"keys"`
+	Accounts []struct {
+		Permission struct {
+			Actor string `json:"actor"`
+			Name  string `json:"permission"`
+		} `json:"permission"`
+		Weight int `json:"weight"`
+	} `json:"accounts"`
+}
+
+// Get reads an account. It returns the API's error as it is.
+func Get(ctx context.Context, api Caller, name string) (Account, error) {
+	account := Account{Name: name}
+	request := struct {
+		Name string `json:"account_name"`
+	}{name}
+	err := api.Call(ctx, "/v1/chain/get_account", request, &account)
+	return account, err
+}
+
+// controlling are the permissions that may do anything with an account.
+var controlling = []string{"owner", "active"}
+
+// ControlsAccount reports whether a permission is owner or active.
+func ControlsAccount(permission string) bool { return slices.Contains(controlling, permission) }
+
+// Permission returns the permission with the given name.
+func (a Account) Permission(name string) (Permission, bool) {
+	i := slices.IndexFunc(a.Permissions, func(p Permission) bool { return p.Name == name })
+	if i < 0 {
+		return Permission{}, false
+	}
+	return a.Permissions[i], true
+}
+
+// ControlledBy returns "owner" or "active" if the key has any weight in that permission, directly or through other
+// permissions of the account. Otherwise it returns "".
+func (a Account) ControlledBy(key k1.PublicKey) string {
+	for _, name := range controlling {
+		if a.hasWeight(name, key, map[string]bool{}) {
+			return name
+		}
+	}
+	return ""
+}
+
+func (a Account) hasWeight(name string, key k1.PublicKey, seen map[string]bool) bool {
+	if seen[name] {
+		return false
+	}
+	seen[name] = true
+	p, _ := a.Permission(name)
+	if p.Authority.Weight(key) > 0 {
+		return true
+	}
+	for _, other := range p.Authority.Accounts {
+		if other.Permission.Actor == a.Name && a.hasWeight(other.Permission.Name, key, seen) {
+			return true
+		}
+	}
+	return false
+}
+
+// MaySend applies the chain's rule: a link to the action precedes one to its whole contract, and the linked permission
+// or one of its ancestors may send it. It returns false for an action without a link.
+func (a Account) MaySend(permission string, action Link) bool {
+	for _, want := range []Link{action, {Account: action.Account}} {
+		if slices.Contains(a.AnyLinks, want) {
+			return true
+		}
+		for _, p := range a.Permissions {
+			if !slices.Contains(p.Links, want) {
+				continue
+			}
+			for range a.Permissions { // no line of ancestors is longer
+				if p.Name == permission {
+					return true
+				}
+				p, _ = a.Permission(p.Parent)
+			}
+			return false
+		}
+	}
+	return false
+}
+
+// Weight returns the key's own weight; 0 if it is not listed.
+func (a Authority) Weight(key k1.PublicKey) int {
+	for _, k := range a.Keys {
+		if parsed, err := k1.ParsePublic(k.Key); err == nil && parsed == key {
+			return k.Weight
+		}
+	}
+	return 0
+}
+
+// DelegatesTo reports whether actor@permission is among the authority's accounts.
+func (a Authority) DelegatesTo(actor, permission string) bool {
+	for _, other := range a.Accounts {
+		if other.Permission.Actor == actor && other.Permission.Name == permission {
+			return true
+		}
+	}
+	return false
+}
+
+// maxDepth is how deep permissions may refer to other ones: the usual max_authority_depth.
+const maxDepth = 6
+
+// SatisfiedBy reports whether the key alone reaches the threshold, also through the permissions of other accounts.
+func (a Authority) SatisfiedBy(ctx context.Context, api Caller, key k1.PublicKey) (bool, error) {
+	return a.satisfiedBy(ctx, api, key, maxDepth, map[level]bool{})
+}
+
+// level is a permission at a depth. On a main net, owner and active may each name dozens of accounts that name each
+// other, so each level is looked up only once.
+type level struct {
+	actor, permission string
+	depth             int
+}
+
+func (a Authority) satisfiedBy(ctx context.Context, api Caller, key k1.PublicKey, depth int,
+	known map[level]bool) (bool, error) {
+	weight := a.Weight(key)
+	for _, other := range a.Accounts {
+		if weight >= a.Threshold || depth == 0 {
+			break
+		}
+		l := level{other.Permission.Actor, other.Permission.Name, depth - 1}
+		if _, ok := known[l]; !ok {
+			account, err := Get(ctx, api, l.actor)
+			if err != nil {
+				return false, err
+			}
+			known[l] = false
+			if p, ok := account.Permission(l.permission); ok { // eosio.code, for one, is not listed
+				if known[l], err = p.Authority.satisfiedBy(ctx, api, key, l.depth, known); err != nil {
+					return false, err
+				}
+			}
+		}
+		if known[l] {
+			weight += other.Weight
+		}
+	}
+	return weight > 0 && weight >= a.Threshold, nil
+}
