@@ -79,15 +79,16 @@ func (c PutToken) apply(s *State, e Entry) error {
 	t.Created, t.Actor = e.At, clip(e.Actor)
 	switch old, known := s.Tokens[t.ID]; {
 	case !named(t.ID) || !named(t.Name):
-		return ErrToken.with("id %q, name %q: 1 to %d bytes each, none of them a control character", t.ID, t.Name, maxNamed)
+		return ErrToken.with("ID %q and name %q must each have 1 to %d bytes and no control characters",
+			t.ID, t.Name, maxNamed)
 	case t.Role != RoleRead && t.Role != RoleOperate && t.Role != RoleAdmin && t.Role != RoleWorker:
-		return ErrToken.with("role %q is none of %s, %s, %s", t.Role, RoleRead, RoleOperate, RoleAdmin)
+		return ErrToken.with("role %q is not %s, %s or %s", t.Role, RoleRead, RoleOperate, RoleAdmin)
 	case !hashed(t.Hash):
-		return ErrToken.with("its hash is no SHA-256 in lowercase hex")
+		return ErrToken.with("its hash must be a SHA-256 in lowercase hex")
 	case t.Expires < 0:
-		return ErrToken.with("it expired before 1970")
+		return ErrToken.with("its expiry time is before 1970")
 	case known && (old.Hash != t.Hash || old.Role != t.Role):
-		return ErrToken.with("another token has the id %q", t.ID)
+		return ErrToken.with("token ID %q is already in use", t.ID)
 	case known:
 		return nil
 	}
@@ -96,7 +97,7 @@ func (c PutToken) apply(s *State, e Entry) error {
 		maps.DeleteFunc(tokens, func(_ string, t Token) bool { return t.Expires != 0 && t.Expires <= e.At })
 	}
 	if len(tokens) >= maxTokens {
-		return ErrToken.with("there are %d, the most there may be: remove those that nobody uses", len(tokens))
+		return ErrToken.with("the limit of %d tokens is reached: remove unused ones", len(tokens))
 	}
 	if tokens == nil {
 		tokens = map[string]Token{}
@@ -124,15 +125,16 @@ func (c PutInvite) apply(s *State, e Entry) error {
 	_, member := s.Members[n.Member]
 	switch {
 	case !named(n.ID) || !named(n.Member):
-		return ErrInviteBad.with("id %q, member %q: 1 to %d bytes each, none of them a control character", n.ID, n.Member, maxNamed)
+		return ErrInviteBad.with("ID %q and member %q must each have 1 to %d bytes and no control characters",
+			n.ID, n.Member, maxNamed)
 	case !hashed(n.Hash):
-		return ErrInviteBad.with("its hash is no SHA-256 in lowercase hex")
+		return ErrInviteBad.with("its hash must be a SHA-256 in lowercase hex")
 	case n.Expires <= e.At:
-		return ErrInviteBad.with("it expires before it is made")
+		return ErrInviteBad.with("its expiry time is in the past")
 	case known:
-		return ErrInviteBad.with("another invite has the id %q", n.ID)
+		return ErrInviteBad.with("invite ID %q is already in use", n.ID)
 	case member:
-		return ErrInviteBad.with("%q is a member already: remove it first if a new machine is to take its place", n.Member)
+		return ErrInviteBad.with("%q is already a member: to replace its machine, remove it first", n.Member)
 	}
 	s.Invites = putBounded(s.Invites, n.ID, n, maxInvites, func(n Invite) int64 {
 		if n.Used != 0 {
@@ -150,16 +152,16 @@ func (c UseInvite) apply(s *State, e Entry) error {
 	case !ok:
 		return ErrInvite.with("%q", c.ID)
 	case n.Hash != c.Hash: // checked first: without the secret nothing about the invite is revealed
-		return ErrInviteWrong.with("the secret is not that of invite %q", c.ID)
+		return ErrInviteWrong.with("wrong secret for invite %q", c.ID)
 	case n.Used != 0:
 		return ErrInviteUsed.with("%q", c.ID)
 	case e.At >= n.Expires:
-		return ErrInviteLate.with("%q, by %d s", c.ID, (e.At-n.Expires)/1000)
+		return ErrInviteLate.with("%q, %d s ago", c.ID, (e.At-n.Expires)/1000)
 	case n.Member != c.Member:
 		return ErrInviteWrong.with("%q is for member %q, not %q", c.ID, n.Member, c.Member)
 	}
 	if _, member := s.Members[n.Member]; member { // otherwise it could get a second certificate for, say, the holder
-		return ErrInviteBad.with("%q is a member already: remove it first if a new machine is to take its place", n.Member)
+		return ErrInviteBad.with("%q is already a member: to replace its machine, remove it first", n.Member)
 	}
 	n.Used = e.At
 	invites := maps.Clone(dropInvites(s.Invites, func(o Invite) bool { return o.Member == n.Member && o.ID != n.ID }))

@@ -67,15 +67,16 @@ type Stored struct {
 func (c Stored) check(chain string) error {
 	switch {
 	case !hashed(c.ChainID):
-		return ErrBackup.with("chain id %q", clip(c.ChainID))
+		return ErrBackup.with("malformed chain ID %q", clip(c.ChainID))
 	case chain != "" && c.ChainID != chain:
-		return ErrBackup.with("it is of chain %s, the cluster's is %s", c.ChainID, chain)
+		return ErrBackup.with("it belongs to chain %s, but the cluster is on chain %s", c.ChainID, chain)
 	case c.Head == 0 || c.First > c.Head || c.LIB > c.Head:
-		return ErrBackup.with("blocks %d to %d, the last irreversible one %d", c.First, c.Head, c.LIB)
+		return ErrBackup.with("inconsistent block numbers: first %d, head %d, last irreversible %d", c.First, c.Head, c.LIB)
 	case c.Files < 1 || c.Size < 0 || c.Data < 0 || c.Stored < 0 || c.HeadTime < 0:
-		return ErrBackup.with("%d files, %d bytes, a head at %d", c.Files, c.Size, c.HeadTime)
+		return ErrBackup.with("a count, size or time is out of range: %d files, %d bytes, head time %d",
+			c.Files, c.Size, c.HeadTime)
 	case !hashed(c.Manifest), c.HeadID != "" && !hashed(c.HeadID), len(c.Version) > maxNamed:
-		return ErrBackup.with("its manifest, head or version is not well named")
+		return ErrBackup.with("its manifest checksum, head block ID or version is malformed")
 	}
 	return nil
 }

@@ -54,21 +54,23 @@ func (c PutBackup) apply(s *State, e Entry) error {
 	_, known := s.Condemned(b.Repository, b.ID)
 	switch {
 	case !ok || part.Ended != 0 || step.Name != StepScan && (step.Name != StepSweep || !o.Task.Unknown):
-		return ErrStep.with("operation %d neither scans a repository nor sweeps what nobody knows", c.Operation)
+		return ErrStep.with("operation %d is not scanning a repository or sweeping unknown backups", c.Operation)
 	case c.Incarnation == "" || s.Members[part.Member].Incarnation != c.Incarnation:
-		return ErrIncarnation.with("%q has another incarnation now", part.Member)
+		return ErrIncarnation.with("%q now has a different incarnation", part.Member)
 	case b.Repository != o.Task.Repository:
-		return ErrBackup.with("%q is in %q, operation %d in %q", clip(b.ID), clip(b.Repository), o.ID, o.Task.Repository)
+		return ErrBackup.with("%q is in repository %q, but operation %d works on %q",
+			clip(b.ID), clip(b.Repository), o.ID, o.Task.Repository)
 	case known:
 		return nil
 	case !backupID(b.ID):
-		return ErrBackup.with("%q is no id of a backup", clip(b.ID))
+		return ErrBackup.with("%q is not a valid backup ID", clip(b.ID))
 	case s.BackupRoom() <= 0:
-		return ErrCatalogue.with("it holds %d backups already, and none of them failed or expired", len(s.Backups))
+		return ErrCatalogue.with("it already holds %d backups, and none has failed or expired", len(s.Backups))
 	}
 	if step.Name == StepScan {
 		if b.Copies != CopiesData && b.Copies != CopiesSnapshot || b.Member != "" && !named(b.Member) || b.Created < 0 || b.Ended < 0 {
-			return ErrBackup.with("%q of %q, made at %d by %q", b.ID, clip(b.Copies), b.Created, clip(b.Member))
+			return ErrBackup.with("%q has a malformed description: content %q, created at %d by %q",
+				b.ID, clip(b.Copies), b.Created, clip(b.Member))
 		}
 		if err := b.Of.check(s.Cluster.ChainID); err != nil {
 			return err
@@ -92,9 +94,9 @@ func (c SetBackup) apply(s *State, e Entry) error {
 	case b.State != BackupDone && b.State != BackupDamaged:
 		return ErrBackup.with("%q is %s", c.ID, b.State)
 	case c.Pinned == nil && c.Expires == nil:
-		return ErrAsked.with("nothing to change is named")
+		return ErrAsked.with("no change was specified")
 	case c.Expires != nil && *c.Expires < 0:
-		return ErrAsked.with("it expires at %d", *c.Expires)
+		return ErrAsked.with("the expiry time %d is negative", *c.Expires)
 	}
 	if c.Pinned != nil {
 		b.Pinned = *c.Pinned
@@ -115,13 +117,13 @@ func (c ExpireBackup) apply(s *State, e Entry) error {
 	case b.condemned():
 		return nil
 	case b.State == BackupRunning:
-		return ErrBackup.with("%q is being made: cancel operation %d", c.ID, b.Operation)
+		return ErrBackup.with("%q is still in progress: cancel operation %d", c.ID, b.Operation)
 	case b.Pinned:
 		return ErrBackup.with("%q is pinned", c.ID)
 	case c.Retention && b.Expires != c.Expires:
 		return ErrBackup.with("%q expires at %d, not at %d", c.ID, b.Expires, c.Expires)
 	case c.Retention && s.Newest(b):
-		return ErrBackup.with("%q is the newest one of the %s in %s", c.ID, b.Copies, b.Repository)
+		return ErrBackup.with("%q is the newest %s backup in %s", c.ID, b.Copies, b.Repository)
 	}
 	for _, o := range s.RunningOperations() {
 		if o.Task != nil && o.Task.Backup == c.ID {

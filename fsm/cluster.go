@@ -133,7 +133,7 @@ func (c PatchCluster) On(n Cluster) Cluster {
 
 func (c PatchCluster) apply(s *State, e Entry) error {
 	if c == (PatchCluster{}) {
-		return ErrConfig.with("nothing to change is named")
+		return ErrConfig.with("no change was specified")
 	}
 	if err := mayLastUntil(e, c.Maintenance, c.Until); err != nil {
 		return err
@@ -154,7 +154,7 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 // lease stays, because slots are times: those that were granted are never granted again.
 func (s *State) changeChain(e Entry, id string) error {
 	if !hashed(id) {
-		return ErrConfig.with("a chain id has 64 lower-case hex digits")
+		return ErrConfig.with("a chain ID must have 64 lowercase hex digits")
 	}
 	if old := s.Cluster.ChainID; old != "" && old != id {
 		s.Round, s.LastBlock, s.After = Round{}, chain.Block{}, chain.Block{}
@@ -166,7 +166,7 @@ func (s *State) changeChain(e Entry, id string) error {
 
 func (c SetCluster) apply(s *State, e Entry) error {
 	if c.beyond() {
-		return ErrConfig.with("overlay and take_over are changed by %s", PatchCluster{}.Kind())
+		return ErrConfig.with("overlay and take_over can only be changed with %s", PatchCluster{}.Kind())
 	}
 	n, old := c.Cluster, s.Cluster
 	n.Overlay, n.Overlaid, n.Proven, n.TakeOver = old.Overlay, old.Overlaid, old.Proven, old.TakeOver
@@ -184,15 +184,15 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 	case n.Name == "":
 		return ErrConfig.with("the cluster needs a name")
 	case n.Slots < 1 || n.Slots > MaxSlots:
-		return ErrConfig.with("lease slots %d, must be 1 to %d", n.Slots, MaxSlots)
+		return ErrConfig.with("the lease has %d slots, but must have 1 to %d", n.Slots, MaxSlots)
 	case len(n.Producers) == 0 || slices.Contains(n.Producers, ""):
-		return ErrConfig.with("no producer, or one without a name")
+		return ErrConfig.with("at least one producer is required, and each needs a name")
 	case s.Cluster.ChainID != "" && n.ChainID != s.Cluster.ChainID:
-		return ErrConfig.with("the chain id is %s and never changes", s.Cluster.ChainID)
+		return ErrConfig.with("the chain ID is %s and cannot be changed", s.Cluster.ChainID)
 	case len(n.Overlay) > MaxOverlay:
-		return ErrConfig.with("an overlay of %d bytes: at most %d are taken", len(n.Overlay), MaxOverlay)
+		return ErrConfig.with("the overlay has %d bytes; the limit is %d", len(n.Overlay), MaxOverlay)
 	case s.Cluster.Name != "" && n.Name != s.Cluster.Name:
-		return ErrConfig.with("the cluster's name is %q and never changes", s.Cluster.Name)
+		return ErrConfig.with("the cluster's name is %q and cannot be changed", s.Cluster.Name)
 	}
 	overlay := ""
 	if n.Overlay != s.Cluster.Overlay {

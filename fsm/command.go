@@ -172,11 +172,11 @@ func Encode(e Entry) ([]byte, error) {
 		return nil, fmt.Errorf("fsm: encode %s: %w", e.Command.Kind(), err)
 	}
 	if len(e.Key) > MaxKey {
-		return nil, fmt.Errorf("fsm: an idempotency key of %d bytes: at most %d are taken", len(e.Key), MaxKey)
+		return nil, fmt.Errorf("fsm: the idempotency key has %d bytes; the limit is %d", len(e.Key), MaxKey)
 	}
 	b, err := json.Marshal(wire{e.needs(), e.Command.Kind(), e.At, e.By, e.Key, e.Actor, body})
 	if err == nil && len(b) > MaxEntry {
-		return nil, fmt.Errorf("fsm: a %s of %d bytes: at most %d are taken", e.Command.Kind(), len(b), MaxEntry)
+		return nil, fmt.Errorf("fsm: the %s entry has %d bytes; the limit is %d", e.Command.Kind(), len(b), MaxEntry)
 	}
 	return b, err
 }
@@ -201,7 +201,7 @@ func Decode(b []byte) (Entry, error) {
 	}
 	e := Entry{At: w.At, By: w.By, Key: w.Key, Actor: w.Actor, Command: c}
 	if w.Version < e.needs() {
-		return Entry{}, fmt.Errorf("fsm: decode %s: it says what version %d does not know", w.Kind, w.Version)
+		return Entry{}, fmt.Errorf("fsm: decode %s: it has fields that version %d does not support", w.Kind, w.Version)
 	}
 	return e, nil
 }

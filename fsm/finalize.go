@@ -34,7 +34,7 @@ func (c FinalizeUpgrade) covers(s *State) error {
 	}
 	for _, id := range s.MemberIDs() {
 		if c.Members[id] != s.Members[id].Incarnation {
-			return ErrNotYet.with("%q was not seen to run a program that understands entry version %d", id, c.Version)
+			return ErrNotYet.with("%q is not known to run a program that supports entry version %d", id, c.Version)
 		}
 	}
 	return nil

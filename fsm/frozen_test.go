@@ -2,9 +2,12 @@ package fsm
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +19,7 @@ var freeze = flag.Bool("freeze", false, "write the log of the newest entry versi
 // TestEachVersionIsReadForEver reads the log and the raft snapshot of each entry version, as its program wrote them.
 // testdata/v1.log has every kind, accepted and refused, v1.answers the results, and v1.snapshot the final state. These
 // files are frozen: later programs must read them and get the same results and the same state. If this test fails, the
-// program is wrong, not the files.
+// program is wrong, not the files. Only the wording of refusals may change: see byRule.
 func TestEachVersionIsReadForEver(t *testing.T) {
 	for version := uint32(1); version <= EntryVersion; version++ {
 		t.Run(fmt.Sprint("v", version), func(t *testing.T) { readForEver(t, version) })
@@ -173,6 +176,28 @@ func testdata(t testing.TB, name string) []byte {
 	return b
 }
 
+var refusalText = regexp.MustCompile(`("refusal":\{"rule":"[^"]*")(?:,"(?:message|hint)":"(?:[^"\\]|\\.)*")+`)
+
+// byRule reduces the refusals in an encoded state to their rules. The text is only cached for repeated requests.
+func byRule(state []byte) []byte { return refusalText.ReplaceAll(state, []byte("$1")) }
+
+// TestARefusalInAnOlderWordingKeepsItsEffect repeats a request that an older program refused.
+func TestARefusalInAnOlderWordingKeepsItsEffect(t *testing.T) {
+	s, err := Unmarshal(testdata(t, "v3.snapshot"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(s.Requests, func(r Request) bool { return r.Refusal != nil && r.Refusal.Rule == ErrAsked.Rule })
+	if i < 0 || strings.HasPrefix(s.Requests[i].Refusal.Message, ErrAsked.Message) {
+		t.Fatalf("the snapshot has no refusal in an older wording: %+v", s.Requests)
+	}
+	cached := s.Requests[i]
+	next, r := s.Apply(Entry{Index: s.Index + 1, By: "a", Key: cached.Key, Command: PutMember{member("new", 0)}})
+	if _, added := next.Members["new"]; added || r.Index != cached.Index || !errors.Is(r.Err, ErrAsked) {
+		t.Errorf("result %+v, member added: %v", r, added)
+	}
+}
+
 func readForEver(t *testing.T, version uint32) {
 	name := fmt.Sprint("v", version)
 	log, answers, frozen := testdata(t, name+".log"), testdata(t, name+".answers"), testdata(t, name+".snapshot")
@@ -181,6 +206,7 @@ func readForEver(t *testing.T, version uint32) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	wantState := byRule(bytesOf(t, want))
 	met := map[string]bool{}
 	for cut := range lines { // and from a raft snapshot at any point
 		s, got := New(), strings.Builder{}
@@ -210,8 +236,8 @@ func readForEver(t *testing.T, version uint32) {
 		if got.String() != string(answers) {
 			t.Fatalf("the answers are\n%s", &got)
 		}
-		if !bytes.Equal(bytesOf(t, s), bytesOf(t, want)) {
-			t.Fatalf("the state is\n%s\nand was\n%s", bytesOf(t, s), bytesOf(t, want))
+		if state := byRule(bytesOf(t, s)); !bytes.Equal(state, wantState) {
+			t.Fatalf("the state is\n%s\nand was\n%s", state, wantState)
 		}
 	}
 	for kind, k := range kinds {

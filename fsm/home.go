@@ -38,7 +38,7 @@ func (c PutHome) apply(s *State, _ Entry) error {
 	}
 	for _, text := range []string{c.Runs.Tag, c.Runs.Config, c.Runs.Offers} {
 		if text != "" && !named(text) {
-			return ErrMemberBad.with("%q", clip(text))
+			return ErrMemberBad.with("%q is too long or contains invalid characters", clip(text))
 		}
 	}
 	h := s.Homes[c.Member]

@@ -61,17 +61,18 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 	open := c.Name == MemberLost || c.Name == ProductionWithheld
 	switch {
 	case about(c.Name) == nil:
-		return ErrConfig.with("%q is no incident", clip(c.Name))
+		return ErrConfig.with("unknown kind of incident %q", clip(c.Name))
 	case (c.Name == QuorumLost) != (c.Subject == ""), c.Subject != "" && !member:
 		return ErrMember.with("%q", clip(c.Subject))
 	case c.Since <= 0, c.Until == 0 && !open, c.Until != 0 && c.Until < c.Since, c.Until != 0 && c.Name == MemberLost, c.Times < 0:
-		return ErrConfig.with("an incident from %d to %d, %d times", c.Since, c.Until, c.Times)
+		return ErrConfig.with("an incident's times or count are out of range: from %d to %d, %d times",
+			c.Since, c.Until, c.Times)
 	case c.Joins != 0 && c.Joins != last.Index:
-		return ErrTold.with("the newest line about it is of entry %d, not %d", last.Index, c.Joins)
+		return ErrTold.with("its latest event is from entry %d, not %d", last.Index, c.Joins)
 	case c.Joins == 0 && last.Kind == c.Name && (last.Until == 0 || last.Since == c.Since):
-		return ErrTold.with("by entry %d", last.Index)
+		return ErrTold.with("in entry %d", last.Index)
 	case c.Name == MemberBack && last.Kind != MemberLost:
-		return ErrTold.with("%q was not missed", c.Subject)
+		return ErrTold.with("%q is not recorded as lost", c.Subject)
 	}
 	if c.Joins != 0 {
 		s.History = slices.DeleteFunc(slices.Clone(s.History), func(o Event) bool { return o.Index == last.Index && o.Kind == last.Kind && o.Subject == last.Subject })

@@ -160,7 +160,7 @@ func (c PutJob) check(s *State, e Entry) error {
 	_, member := s.Members[e.By]
 	switch old := s.Jobs[c.Spec.ID]; {
 	case c.File != nil && (!member || e.Actor != "" || c.File.Digest == "" || len(c.File.Digest) > maxJobDigest):
-		return ErrJob.with("only a member can offer its file, with a digest of up to %d bytes", maxJobDigest)
+		return ErrJob.with("only a member can offer a job file, and the digest can have at most %d bytes", maxJobDigest)
 	case c.File == nil && c.Spec.HasProgram:
 		return ErrJobProgram.with("%q", c.Spec.ID)
 	case c.File == nil && len(old.Files) > 0:
@@ -198,7 +198,7 @@ func (s *State) roomForJob(spec JobSpec) error {
 	case count > MaxJobs:
 		return ErrJobLimit.with("%d jobs", MaxJobs)
 	case size > maxJobSpecs:
-		return ErrJobLimit.with("all definitions together would take %d bytes of %d", size, maxJobSpecs)
+		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxJobSpecs)
 	case rate > MaxHourlyFirings:
 		return ErrJobLimit.with("all jobs together would fire %d times an hour; the limit is %d", rate, MaxHourlyFirings)
 	}
@@ -256,7 +256,7 @@ func (c RemoveJob) apply(s *State, e Entry) error {
 	case j.Firing != nil && j.Firing.Tx != nil:
 		return ErrJobInUse.with("transaction %s of %q may still take effect", j.Firing.Tx.ID, c.ID)
 	case len(j.Items) > 0:
-		return ErrJobInUse.with("%q has %d items, which nothing would remove", c.ID, len(j.Items))
+		return ErrJobInUse.with("%q has %d items that would never be cleaned up", c.ID, len(j.Items))
 	}
 	s.Jobs = without(s.Jobs, c.ID)
 	s.note(e, "job.removed", c.ID, "")

@@ -161,7 +161,7 @@ func (s *State) startAttempt(j *Job, e Entry, piece int, on Runner) error {
 	case j.Spec.Kind != JobWorker && (!isMember || on.Worker != "" || len(on.Incarnation) > maxRunner):
 		return ErrMember.with("%q", on.Member)
 	case s.workerBusy(on.Worker):
-		return ErrJobStale.with("the worker %q has an attempt already", on.Worker)
+		return ErrJobStale.with("worker %q is already running an attempt", on.Worker)
 	case s.RunningAttempts() >= MaxAttempts:
 		return ErrJobLimit.with("%d attempts are running", MaxAttempts)
 	case isWorker:

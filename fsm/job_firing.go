@@ -161,7 +161,7 @@ func (c QueueJob) apply(s *State, e Entry) error {
 	case j.Disabled:
 		return ErrJobDisabled.with("%q", c.ID)
 	case len(j.Queue) >= maxJobQueue:
-		return ErrJobBusy.with("%d firings of %q are waiting already", len(j.Queue), c.ID)
+		return ErrJobBusy.with("%d firings of %q are already waiting", len(j.Queue), c.ID)
 	case c.First == 0 && c.Last == 0:
 	case !j.Spec.HasRange():
 		return ErrJob.with("%q has no range to redo", c.ID)
@@ -238,7 +238,7 @@ func (c FireJob) take(j *Job, e Entry) (Trigger, error) {
 		return Trigger{Kind: TriggerRemoval, At: e.At, Subject: c.Item}, nil
 	case c.Queued != 0:
 		if len(j.Queue) == 0 || j.Queue[0].Index != c.Queued {
-			return Trigger{}, ErrJobStale.with("request %d is not the next of %q", c.Queued, c.ID)
+			return Trigger{}, ErrJobStale.with("request %d is not next in the queue of %q", c.Queued, c.ID)
 		}
 		t := j.Queue[0]
 		j.Queue = append([]Trigger(nil), j.Queue[1:]...)
@@ -249,7 +249,7 @@ func (c FireJob) take(j *Job, e Entry) (Trigger, error) {
 	case j.Due == 0 || c.Due != j.Due || !when.ByBlock() && e.At < j.Due:
 		return Trigger{}, ErrJobStale.with("%q is not due", c.ID)
 	case when.Periodic() && c.Next <= j.Due, !when.Periodic() && c.Next != 0:
-		return Trigger{}, ErrJob.with("%q is due at %d, and cannot be due next at %d", c.ID, j.Due, c.Next)
+		return Trigger{}, ErrJob.with("%q is due at %d, so its next due time cannot be %d", c.ID, j.Due, c.Next)
 	}
 	t := Trigger{Kind: TriggerSchedule, At: j.Due}
 	if when.ByBlock() {

@@ -53,7 +53,8 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 			item.Expires = e.At + j.Spec.Keep
 		}
 		if item.Place == "" || item.Last < item.First || item.Expires < 0 || encodedSize(item) > maxItemSize {
-			return ErrReport.with("an item needs a place, blocks in order, and at most %d bytes", maxItemSize)
+			return ErrReport.with("an item needs a location and an ascending block range, and can have at most %d bytes",
+				maxItemSize)
 		}
 		if i := j.itemIndex(item.Name()); i >= 0 {
 			j.Items = slices.Delete(j.Items, i, i+1)
@@ -67,7 +68,8 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 		}
 	}
 	if count > MaxItems || size > MaxItemsSize {
-		return ErrItemLimit.with("it would have %d items of %d, in %d bytes of %d", count, MaxItems, size, MaxItemsSize)
+		return ErrItemLimit.with("it would have %d items (limit %d) in %d bytes (limit %d)",
+			count, MaxItems, size, MaxItemsSize)
 	}
 	return nil
 }

@@ -34,25 +34,25 @@ const (
 
 // The rules of jobs.
 var (
-	ErrJob   = &Refusal{"job.invalid", "the job is not valid", ""}
+	ErrJob   = &Refusal{"job.invalid", "invalid job", ""}
 	ErrNoJob = &Refusal{"job.unknown", "no such job", "list them with: roundtable job list"}
 
 	ErrJobProgram = &Refusal{"job.program", "a job that runs a program cannot be added through the API",
 		"copy its file to jobs.d on each member that may run it"}
 	ErrJobFile = &Refusal{"job.file", "the job is defined by a file",
 		"change or delete the file in jobs.d on each member; roundtable job show lists them"}
-	ErrJobLimit = &Refusal{"job.limit", "a limit of the jobs is reached", "remove a job, or run jobs less often"}
+	ErrJobLimit = &Refusal{"job.limit", "a job limit is reached", "remove a job, or run jobs less often"}
 	ErrJobBusy  = &Refusal{"job.busy", "the job is busy", "wait until its firing has ended, or disable it first"}
 	ErrJobInUse = &Refusal{"job.in_use", "the job's record is still needed", "to remove it anyway, add --force"}
 
 	ErrJobDisabled = &Refusal{"job.disabled", "the job is disabled", "enable it with: roundtable job enable"}
-	ErrJobStale    = &Refusal{"job.stale", "the job has moved on", ""}
+	ErrJobStale    = &Refusal{"job.stale", "the job's state has changed", ""}
 	ErrAttempt     = &Refusal{"job.attempt", "the attempt has ended", "stop this work, and claim the next"}
 	ErrReportOrder = &Refusal{"job.order", "the report is out of order", "number an attempt's reports 1, 2, 3, ..."}
-	ErrReport      = &Refusal{"job.report", "the report is not valid", ""}
+	ErrReport      = &Refusal{"job.report", "invalid report", ""}
 	ErrGap         = &Refusal{"job.gap", "blocks were left out", "report the last finished block as the cursor"}
 	ErrTransaction = &Refusal{"job.transaction", "the transaction could take effect twice", ""}
-	ErrWorker      = &Refusal{"job.worker", "the name is used with another token", "give each worker its own name"}
+	ErrWorker      = &Refusal{"job.worker", "the worker name is in use with another token", "give each worker its own name"}
 	ErrItemLimit   = &Refusal{"job.items", "the list of items is full", "keep items for a shorter time"}
 )
 

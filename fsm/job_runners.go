@@ -96,7 +96,7 @@ func (c PutWorker) apply(s *State, e Entry) error {
 	}
 	w, known := s.Workers[c.Name]
 	if known && w.Actor != clip(e.Actor) && s.workerBusy(c.Name) {
-		return ErrWorker.with("%q is at work for %s", c.Name, w.Actor)
+		return ErrWorker.with("%q is registered by %s", c.Name, w.Actor)
 	}
 	if !known && len(s.Workers) >= MaxWorkers {
 		gone := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Workers)), func(name string) bool {

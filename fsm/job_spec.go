@@ -153,7 +153,7 @@ func (w JobSchedule) check() error {
 	case w.Zone != "" && w.Cron == "":
 		return ErrJob.with("a time zone needs a cron expression")
 	case strings.HasPrefix(w.On, "job."):
-		return ErrJob.with("an event of a job cannot fire a job")
+		return ErrJob.with("a job cannot be triggered by another job's event")
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (j JobSpec) checkKind() error {
 	case j.Kind != JobAction && j.Kind != JobCommand && j.Kind != JobWorker:
 		return ErrJob.with("the kind %q is not action, command or worker", j.Kind)
 	case (j.Kind == JobAction) != (a.Account != "" && a.Name != "" && a.Actor != "" && a.Permission != ""):
-		return ErrJob.with("an action job, and no other, needs an account, a name and a permission")
+		return ErrJob.with("an action job needs an account, a name and a permission; other kinds cannot have them")
 	case a.Permission == "owner" || a.Permission == "active":
 		return ErrJob.with("a job must not sign with the permission %s", a.Permission)
 	case j.Kind == JobAction && (j.HasProgram == (a.Data != "") || a.Data != "" && !json.Valid([]byte(a.Data))):
@@ -172,7 +172,8 @@ func (j JobSpec) checkKind() error {
 	case j.Kind == JobCommand && !j.HasProgram:
 		return ErrJob.with("a command job needs a program")
 	case (j.Kind == JobWorker) != JobName(j.Needs), j.Kind == JobWorker && (j.HasProgram || j.Member != ""):
-		return ErrJob.with("a worker job, and no other, needs an ability, and it has no program or member")
+		return ErrJob.with(
+			"a worker job needs an ability and cannot have a program or member; other kinds cannot have an ability")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 	case err != nil:
 		return err
 	case j.Spec.Kind != JobAction || !hashed(c.Tx.ID) || encodedSize(c.Tx.Signature) > maxSignature:
-		return ErrReport.with("%q is no action job, or the transaction is malformed", c.ID)
+		return ErrReport.with("%q is not an action job, or the transaction is malformed", c.ID)
 	case len(c.Tx.Packed) > MaxTransaction:
 		return ErrReport.with("the transaction has %d bytes; the limit is %d", len(c.Tx.Packed), MaxTransaction)
 	case j.Firing.Tx != nil:

@@ -89,13 +89,13 @@ func (c Grant) needs() uint32 { return c.Details.needs() }
 
 func (c Grant) apply(s *State, e Entry) error {
 	if c.Epoch != s.Lease.Epoch+1 {
-		return ErrEpoch.with("grant of epoch %d, the next is %d", c.Epoch, s.Lease.Epoch+1)
+		return ErrEpoch.with("the grant is for epoch %d, but the next epoch is %d", c.Epoch, s.Lease.Epoch+1)
 	}
 	if err := s.mayHold(c.Holder, c.Incarnation); err != nil {
 		return err
 	}
 	if c.First <= s.Lease.Last {
-		return ErrRange.with("first %d is not beyond the last granted slot %d", c.First, s.Lease.Last)
+		return ErrRange.with("first slot %d is not after the last granted slot %d", c.First, s.Lease.Last)
 	}
 	if err := s.mayGrant(c.First, c.Last); err != nil {
 		return err
@@ -120,7 +120,7 @@ func (c Extend) apply(s *State, _ Entry) error {
 		return err
 	}
 	if c.Last <= s.Lease.Last || c.Last-s.Lease.Last > MaxLease || c.Last > maxSlot {
-		return ErrRange.with("last %d is not 1 to %d beyond %d", c.Last, MaxLease, s.Lease.Last)
+		return ErrRange.with("last slot %d must be 1 to %d slots after %d", c.Last, MaxLease, s.Lease.Last)
 	}
 	if err := s.mayReach(c.Last); err != nil {
 		return err
@@ -182,7 +182,7 @@ func (s *State) mayHold(id, incarnation string) error {
 	case !m.MaySign():
 		return m.neverSigns()
 	case incarnation == "" || m.Incarnation != incarnation:
-		return ErrIncarnation.with("%q has another incarnation now", id)
+		return ErrIncarnation.with("%q now has a different incarnation", id)
 	}
 	return nil
 }
@@ -191,9 +191,9 @@ func (s *State) mayHold(id, incarnation string) error {
 func (s *State) mayChange(epoch uint64, incarnation string) error {
 	switch {
 	case epoch == 0 || epoch != s.Lease.Epoch:
-		return ErrEpoch.with("epoch %d, the lease is at %d", epoch, s.Lease.Epoch)
+		return ErrEpoch.with("got epoch %d, but the lease is at epoch %d", epoch, s.Lease.Epoch)
 	case incarnation != s.Lease.Incarnation:
-		return ErrIncarnation.with("epoch %d belongs to %q", epoch, s.Lease.Holder)
+		return ErrIncarnation.with("epoch %d was granted to another incarnation, of %q", epoch, s.Lease.Holder)
 	case s.Lease.Released:
 		return ErrReleased.with("epoch %d", epoch)
 	}
@@ -206,7 +206,7 @@ func (s *State) release(epoch uint64, incarnation string, signed chain.Slot, blo
 		return err
 	}
 	if signed+1 < s.Lease.First || signed > s.Lease.Last {
-		return ErrRange.with("signed %d is not in %d..%d", signed, s.Lease.First-1, s.Lease.Last)
+		return ErrRange.with("last signed slot %d is not in %d..%d", signed, s.Lease.First-1, s.Lease.Last)
 	}
 	s.Lease.Last, s.Lease.Released = signed, true
 	s.LastBlock = block

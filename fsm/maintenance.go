@@ -18,7 +18,7 @@ func (c EndMaintenance) apply(s *State, e Entry) error {
 	}
 	switch {
 	case c.Until == 0 || c.Until != until:
-		return ErrEnded.with("no maintenance lasts until %d", c.Until)
+		return ErrEnded.with("no maintenance is set to end at %d", c.Until)
 	case e.At < c.Until:
 		return ErrDeadline.with("the maintenance has %d ms left", c.Until-e.At)
 	}
@@ -33,15 +33,15 @@ func (c EndMaintenance) apply(s *State, e Entry) error {
 	return nil
 }
 
-// mayLastUntil refuses an end of a maintenance that does not begin, or that is over already.
+// mayLastUntil refuses an end time that is in the past, or that comes without turning maintenance on.
 func mayLastUntil(e Entry, on *bool, until int64) error {
 	switch {
 	case until == 0:
 		return nil
 	case on == nil || !*on:
-		return ErrConfig.with("an end is named for a maintenance that does not begin")
+		return ErrConfig.with("an end time requires turning maintenance on")
 	case until <= e.At:
-		return ErrConfig.with("the maintenance would have ended before it begins")
+		return ErrConfig.with("the end time of the maintenance is in the past")
 	}
 	return nil
 }

@@ -103,13 +103,14 @@ func (c PutMember) apply(s *State, e Entry) error {
 		return ErrRemoved.with("%q", m.ID)
 	}
 	if m.ID == "" || len(m.Incarnation) != 32 {
-		return ErrMemberBad.with("id %q, incarnation of %d digits", m.ID, len(m.Incarnation))
+		return ErrMemberBad.with("it needs an ID and an incarnation of 32 digits, but has ID %q and %d digits",
+			m.ID, len(m.Incarnation))
 	}
 	if m.Reader && (m.Witness || len(m.Finalizers) > 0) {
-		return ErrMemberBad.with("%q is a reader, which has a node and no finalizer key", m.ID)
+		return ErrMemberBad.with("%q is a reader, so it cannot be a witness or have a finalizer key", m.ID)
 	}
 	if version := max(m.EntryVersion, 1); version < s.Level { // it could not read the log, and its record would keep the others from using that version
-		return ErrTooOld.with("%q understands entry version %d, the log has %d", m.ID, version, s.Level)
+		return ErrTooOld.with("%q supports entry version %d, but the log has version %d", m.ID, version, s.Level)
 	}
 	for _, id := range s.MemberIDs() { // sorted: the refusal, which may be stored in the state, names the first conflict
 		other := s.Members[id]
@@ -117,10 +118,10 @@ func (c PutMember) apply(s *State, e Entry) error {
 			continue
 		}
 		if key, ok := common(other.Finalizers, m.Finalizers); ok {
-			return ErrFinalizer.with("%s, of %q and %q", key, id, m.ID)
+			return ErrFinalizer.with("%s is used by %q and %q", key, id, m.ID)
 		}
 		if other.Incarnation == m.Incarnation {
-			return ErrMemberBad.with("the incarnation of %q is another member's: was its process image copied?", m.ID)
+			return ErrMemberBad.with("%q has the same incarnation as another member: was its process image copied?", m.ID)
 		}
 	}
 	old, known := s.Members[m.ID]
@@ -128,7 +129,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 		m.Maintenance, m.Until, m.Paused, m.Nonvoter, m.Joined = old.Maintenance, old.Until, old.Paused, old.Nonvoter, old.Joined
 	} else {
 		if len(s.Members) >= maxMembers {
-			return ErrMemberBad.with("there are %d members, the most there may be: remove the dead ones", len(s.Members))
+			return ErrMemberBad.with("the limit of %d members is reached: remove the dead ones", len(s.Members))
 		}
 		m.Joined, m.Nonvoter, m.Until, m.Paused = e.At, false, 0, false
 	}
@@ -207,10 +208,10 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 		return ErrLastVoter.with("%q", c.ID)
 	}
 	if o, ok := s.HandoffOf(c.ID); ok && c.Ban { // version 1 did not check this and reads entries without a ban: its result must stay
-		return ErrBusy.with("%s %d from %q to %q names the member", o.Kind, o.ID, o.Handoff.From, o.Handoff.To)
+		return ErrBusy.with("%s %d from %q to %q involves this member", o.Kind, o.ID, o.Handoff.From, o.Handoff.To)
 	}
 	if o, ok := s.Working(c.ID); ok {
-		return ErrBusy.with("%s %d has the node of %q stopped", o.Kind, o.ID, c.ID)
+		return ErrBusy.with("%s %d has stopped the node of %q", o.Kind, o.ID, c.ID)
 	}
 	s.Invites = dropInvites(s.Invites, unused(c.ID))
 	if c.Ban {

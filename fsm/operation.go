@@ -182,7 +182,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	o := Operation{ID: e.Index, Kind: c.Name, Parent: c.Parent, By: e.By, Actor: clip(e.Actor), Started: e.At, Outcome: Running, Deadline: c.Deadline}
 	if taskTurns[c.Name] != nil && c.Task != nil && c.Roll == nil && c.Handoff == nil && c.Parent == 0 {
 		if c.Task.Plan != plan {
-			return ErrAsked.with("a %s of a plan is started by %s", c.Name, FirePlan{}.Kind())
+			return ErrAsked.with("a plan's %s can only be started with %s", c.Name, FirePlan{}.Kind())
 		}
 		if err := s.startTask(c, e, &o); err != nil {
 			return err
@@ -210,7 +210,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 			}
 		}
 		if waiting >= maxQueued && o.Current().Name == StepQueued {
-			return ErrBusy.with("%d of its kind wait already", waiting)
+			return ErrBusy.with("%d operations of this kind are already queued", waiting)
 		}
 		if err := s.lasts(e, o.Steps[0].Name, o.Deadline); err != nil {
 			return err
@@ -223,32 +223,32 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		return err
 	}
 	if c.Name != KindHandoff || c.Handoff == nil || c.Roll != nil || c.Task != nil || c.Queue {
-		return ErrOperation.with("kind %q is not known", c.Name)
+		return ErrOperation.with("unknown kind %q", c.Name)
 	}
 	if p, _ := s.Operation(c.Parent); c.Parent != 0 && (p.Handoff != nil || !p.Disruptive()) {
-		return ErrEnded.with("operation %d, which the handoff would belong to, stops no nodes", c.Parent)
+		return ErrEnded.with("the handoff's parent, operation %d, is not a running operation that stops nodes", c.Parent)
 	}
 	h := *c.Handoff
 	if _, stopped := s.Working(h.To); stopped {
 		return ErrHandoff.with("the node of %q is being restarted", h.To)
 	}
 	if other, ok := s.Halted(h.To); ok && other.Task != nil { // version 3 did not refuse it for other operations
-		return ErrHandoff.with("the node of %q writes a chain snapshot and stands still meanwhile: %s %d", h.To, other.Kind, other.ID)
+		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot: %s %d", h.To, other.Kind, other.ID)
 	}
 	target, ok := s.Members[h.To]
 	switch {
 	case h.When != "safe" && h.When != "now":
-		return ErrHandoff.with("when must be safe or now, not %q", h.When)
+		return ErrHandoff.with("\"when\" must be safe or now, not %q", h.When)
 	case !ok:
 		return ErrMember.with("%q", h.To)
 	case !target.MaySign():
 		return target.neverSigns()
 	case s.Yielded != nil:
-		return ErrYielded.with("from slot %d on", s.Yielded.From)
+		return ErrYielded.with("since slot %d", s.Yielded.From)
 	case !s.Lease.Open() && !c.Vacant:
-		return ErrHandoff.with("nobody holds the lease")
+		return ErrHandoff.with("no member holds the lease")
 	case s.Lease.Open() && s.Lease.Holder == h.To:
-		return ErrHandoff.with("%q holds the lease already", h.To)
+		return ErrHandoff.with("%q already holds the lease", h.To)
 	}
 	h.From, h.Epoch = s.Lease.Holder, s.Lease.Epoch
 	o.Handoff, o.Vacant = &h, c.Vacant
@@ -264,10 +264,10 @@ func (c AdvanceOperation) apply(s *State, e Entry) error {
 		return ErrOperation.with("%d", c.ID)
 	}
 	if next, ok := handoffSteps[c.From]; !ok || next != c.To || o.stepped() {
-		return ErrStep.with("%q does not follow %q", c.To, c.From)
+		return ErrStep.with("step %q cannot follow %q", c.To, c.From)
 	}
 	if o.Handoff != nil && c.From != StepStart && s.Lease.Epoch != o.Handoff.Epoch {
-		return ErrEpoch.with("the lease is at epoch %d, the handoff began at %d", s.Lease.Epoch, o.Handoff.Epoch)
+		return ErrEpoch.with("the lease is at epoch %d, but the handoff began at epoch %d", s.Lease.Epoch, o.Handoff.Epoch)
 	}
 	return s.moveOperation(e, c.ID, c.From, c.To, c.Assignee, c.Deadline)
 }
@@ -281,11 +281,11 @@ func (c FinishOperation) apply(s *State, e Entry) error {
 	switch c.Outcome {
 	case Done, Failed:
 		if c.Step == "" {
-			return ErrStep.with("an outcome needs the step it is for")
+			return ErrStep.with("an outcome must specify its step")
 		}
 	case Canceled:
 	default:
-		return ErrStep.with("%q is not an outcome", c.Outcome)
+		return ErrStep.with("unknown outcome %q", c.Outcome)
 	}
 	o, _ := s.Operation(c.ID)
 	switch {
@@ -298,7 +298,7 @@ func (c FinishOperation) apply(s *State, e Entry) error {
 			return err
 		}
 	case c.Outcome == Done && c.Step != StepVerify:
-		return ErrStep.with("a handoff is done at step %q, not at %q", StepVerify, c.Step)
+		return ErrStep.with("a handoff completes at step %q, not at %q", StepVerify, c.Step)
 	}
 	return s.endOperation(e, c.ID, c.Step, c.Outcome, c.Reason)
 }
@@ -309,7 +309,7 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 		return ErrOperation.with("%d", c.ID)
 	}
 	if c.Step == "" {
-		return ErrStep.with("an expiry needs the step it is for")
+		return ErrStep.with("an expiry must specify its step")
 	}
 	if o.stepped() && c.Number != o.Number() {
 		return ErrStep.with("operation %d is at step %d, not %d", c.ID, o.Number(), c.Number)
@@ -323,7 +323,7 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 // mayLast refuses a deadline that is too far away.
 func mayLast(e Entry, deadline int64) error {
 	if deadline-MaxStep > e.At {
-		return ErrDeadline.with("a step of more than %d ms", MaxStep)
+		return ErrDeadline.with("a step can last at most %d ms", MaxStep)
 	}
 	return nil
 }
@@ -372,7 +372,7 @@ func (s *State) changeOperation(id uint64, step string, change func(*Operation))
 			return ErrEnded.with("operation %d is %s", id, o.Outcome)
 		}
 		if step != "" && o.Current().Name != step {
-			return ErrStep.with("operation %d is at %q, not %q", id, o.Current().Name, step)
+			return ErrStep.with("operation %d is at step %q, not %q", id, o.Current().Name, step)
 		}
 		change(&o)
 		s.Operations = slices.Clone(s.Operations)

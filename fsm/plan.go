@@ -93,19 +93,21 @@ func (p Plan) check(s *State) error {
 	t := p.Task
 	switch {
 	case !backupID(p.ID):
-		return ErrPlan.with("%q: small letters, digits and '-', at most %d", clip(p.ID), maxBackupID)
+		return ErrPlan.with("the name %q must have 1 to %d lowercase letters, digits or '-', and cannot start with '-'",
+			clip(p.ID), maxBackupID)
 	case p.Name != KindBackup && p.Name != KindVerify && p.Name != KindSweep:
-		return ErrPlan.with("%q is not what a plan does: %s, %s or %s", clip(p.Name), KindBackup, KindVerify, KindSweep)
+		return ErrPlan.with("the kind %q is not %s, %s or %s", clip(p.Name), KindBackup, KindVerify, KindSweep)
 	case ways != 1:
-		return ErrPlan.with("it is due every so often, by a cron expression, or every so many blocks: one of them")
+		return ErrPlan.with("it needs exactly one schedule: an interval, a cron expression or a number of blocks")
 	case p.Every < 0 || p.Every > 0 && p.Every < 1000, p.Jitter < 0 || p.Jitter > maxJitter, p.Blackout < 0 || p.Blackout > MaxStep, p.Late < 0, p.Tries < 0 || p.Tries > 16:
-		return ErrPlan.with("every %d ms, jitter %d ms, blackout %d ms, late after %d ms, %d tries", p.Every, p.Jitter, p.Blackout, p.Late, p.Tries)
+		return ErrPlan.with("a value is out of range: every %d ms, jitter %d ms, blackout %d ms, late after %d ms, %d tries",
+			p.Every, p.Jitter, p.Blackout, p.Late, p.Tries)
 	case p.Cron != "" && !named(p.Cron):
-		return ErrPlan.with("cron %q", clip(p.Cron))
+		return ErrPlan.with("malformed cron expression %q", clip(p.Cron))
 	case (p.Blocks != 0) != (p.DueBlock != 0) || (p.Blocks == 0) != (p.Due != 0) || p.Due < 0:
-		return ErrPlan.with("when it is due first is not said, or not in the way that it comes")
+		return ErrPlan.with("its first due time or block is missing, or does not match its schedule")
 	case t.Backup != "" || len(t.Avoid) > 0 || t.Auto || t.Plan != "":
-		return ErrPlan.with("its task says what only a firing says")
+		return ErrPlan.with("its task sets fields that only a firing can set")
 	}
 	if t.Limit == 0 { // it is set when the plan fires
 		t.Limit = MaxTask
@@ -123,7 +125,7 @@ func (c PutPlan) apply(s *State, e Entry) error {
 	}
 	old, known := s.Plans[p.ID]
 	if !known && len(s.Plans) >= maxPlans {
-		return ErrPlan.with("there are %d already", len(s.Plans))
+		return ErrPlan.with("the limit of %d plans is reached", len(s.Plans))
 	}
 	if (p.Blocks != 0) != (old.Blocks != 0) { // changed from a time to a block, or back
 		old.FiredAt = 0
@@ -146,7 +148,7 @@ func (c SetPlan) apply(s *State, e Entry) error {
 	switch {
 	case c.Disabled:
 	case p.Blocks != 0 && (c.DueBlock == 0 || c.Due != 0), p.Blocks == 0 && (c.Due <= 0 || c.DueBlock != 0):
-		return ErrPlan.with("when it is due is not said, or not in the way that it comes")
+		return ErrPlan.with("its due time or block is missing, or does not match its schedule")
 	default:
 		if err := p.fired(c.ID, c.Due, c.DueBlock); err != nil {
 			return err
@@ -162,7 +164,7 @@ func (c SetPlan) apply(s *State, e Entry) error {
 // fired refuses a due time that is not after the last firing's: a plan must not fire twice for one due time.
 func (p Plan) fired(id string, due int64, block uint32) error {
 	if max(due, int64(block)) <= p.FiredAt {
-		return ErrPlan.with("%q was due at %d already, it cannot be due at %d again", id, p.FiredAt, max(due, int64(block)))
+		return ErrPlan.with("%q has already fired at %d, so it cannot be due at %d", id, p.FiredAt, max(due, int64(block)))
 	}
 	return nil
 }
@@ -184,21 +186,22 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	case !ok:
 		return ErrNoPlan.with("%q", clip(c.ID))
 	case (c.Start == nil) == (c.Skip == ""):
-		return ErrPlan.with("it starts something, or says why not")
+		return ErrPlan.with("a firing needs either an operation to start or a reason to skip it")
 	case (c.Now || c.Again) && c.Start == nil, c.Now && c.Again:
-		return ErrPlan.with("now is no try again, and both start something")
+		return ErrPlan.with("a firing cannot be both manual and a retry, and neither can be skipped")
 	case !c.Now && p.Disabled:
 		return ErrPlan.with("%q is disabled", c.ID)
 	case !c.Now && (c.Due != p.Due || c.DueBlock != p.DueBlock || c.Try != p.Try):
-		return ErrPlan.with("%q is due at %d, block %d, after %d tries", c.ID, p.Due, p.DueBlock, p.Try)
+		return ErrPlan.with("the firing is stale: %q is due at %d, block %d, after %d tries", c.ID, p.Due, p.DueBlock, p.Try)
 	case c.Again && (p.Try >= p.Tries || last.Outcome != Failed && last.Outcome != Expired):
-		return ErrPlan.with("%q is not to be tried again", c.ID)
+		return ErrPlan.with("%q has no failed run to retry, or no tries left", c.ID)
 	case c.Start != nil && last.Outcome == Running:
 		return last.inTheWay()
 	case !c.Now && !c.Again && e.At < p.Due:
-		return ErrPlan.with("%q is due in %d ms", c.ID, p.Due-e.At)
+		return ErrPlan.with("%q is not due for another %d ms", c.ID, p.Due-e.At)
 	case !c.Now && !c.Again && !p.later(c):
-		return ErrPlan.with("%q is due at %d, block %d, and next at %d, block %d", c.ID, p.Due, p.DueBlock, c.Next, c.NextBlock)
+		return ErrPlan.with("%q is due at %d, block %d, so it cannot next be due at %d, block %d",
+			c.ID, p.Due, p.DueBlock, c.Next, c.NextBlock)
 	}
 	if c.Start != nil {
 		if err := p.start(*c.Start, s, e); err != nil {
@@ -237,7 +240,7 @@ func (p Plan) later(c FirePlan) bool {
 // start starts the plan's operation; its id is this entry's index.
 func (p Plan) start(c StartOperation, s *State, e Entry) error {
 	if c.Name != p.Name || c.Task == nil || c.Handoff != nil || c.Roll != nil || c.Parent != 0 {
-		return ErrPlan.with("%q is for a %s", p.ID, p.Name)
+		return ErrPlan.with("%q can only start a %s", p.ID, p.Name)
 	}
 	asked := *c.Task
 	asked.Backup, asked.Avoid, asked.Plan = "", nil, ""
@@ -245,7 +248,7 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 		asked.Limit = 0
 	}
 	if !sameTask(asked, p.Task) || c.Task.Plan != p.ID {
-		return ErrPlan.with("%q is for something else", p.ID)
+		return ErrPlan.with("the task differs from the one in plan %q", p.ID)
 	}
 	return c.start(s, e, p.ID)
 }

@@ -55,15 +55,15 @@ func (c PlanHandoff) apply(s *State, e Entry) error {
 	_, taken := s.Plans[id]
 	switch {
 	case h.When != "safe" && h.When != "now":
-		return ErrHandoff.with("when must be safe or now, not %q", clip(h.When))
+		return ErrHandoff.with("\"when\" must be safe or now, not %q", clip(h.When))
 	case h.To != "" && !known:
 		return ErrMember.with("%q", clip(h.To))
 	case !target.MaySign():
 		return target.neverSigns()
 	case h.At <= e.At:
-		return ErrPlan.with("it would have begun %d ms ago", e.At-h.At)
+		return ErrPlan.with("its start time passed %d ms ago", e.At-h.At)
 	case taken, len(s.Handoffs) >= maxHandoffs:
-		return ErrPlan.with("there are %d planned handoffs already", len(s.Handoffs))
+		return ErrPlan.with("%d handoffs are already planned", len(s.Handoffs))
 	}
 	h.By, h.Actor = clip(e.By), clip(e.Actor)
 	s.Handoffs = withKey(s.Handoffs, id, h)
@@ -77,13 +77,13 @@ func (c FireHandoff) apply(s *State, e Entry) error {
 	case !ok:
 		return ErrNoPlan.with("%q", clip(c.ID))
 	case (c.Start == nil) == (c.Skip == ""):
-		return ErrPlan.with("it starts something, or says why not")
+		return ErrPlan.with("a firing needs either an operation to start or a reason to skip it")
 	case e.At < h.At:
-		return ErrPlan.with("%q is due in %d ms", c.ID, h.At-e.At)
+		return ErrPlan.with("%q is not due for another %d ms", c.ID, h.At-e.At)
 	}
 	if c.Start != nil {
 		if o := c.Start.Handoff; c.Start.Name != KindHandoff || o == nil || o.When != h.When || h.To != "" && o.To != h.To {
-			return ErrPlan.with("%q is for another handoff", c.ID)
+			return ErrPlan.with("the handoff differs from the one planned as %q", c.ID)
 		}
 		e.Actor = cmp.Or(h.Actor, e.Actor)
 		if err := c.Start.start(s, e, ""); err != nil {

@@ -46,7 +46,7 @@ func (c CancelOperation) clipped() Command {
 
 func (c ReportOperation) apply(s *State, e Entry) error {
 	if c.Number == 0 {
-		return ErrStep.with("which step it is for is not said")
+		return ErrStep.with("a report must specify its step")
 	}
 	o, err := s.stepped(c.ID, c.Number)
 	if err != nil {
@@ -55,20 +55,20 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	part, ok := o.Current().Part(c.Member)
 	switch {
 	case !ok:
-		return ErrStep.with("%q has no part in step %d of operation %d", c.Member, c.Number, c.ID)
+		return ErrStep.with("%q does not take part in step %d of operation %d", c.Member, c.Number, c.ID)
 	case part.Ended != 0:
-		return ErrStep.with("%q has ended its part of step %d of operation %d", c.Member, c.Number, c.ID)
+		return ErrStep.with("%q has already finished its part of step %d of operation %d", c.Member, c.Number, c.ID)
 	case c.Incarnation == "" || s.Members[c.Member].Incarnation != c.Incarnation:
-		return ErrIncarnation.with("%q has another incarnation now", c.Member)
+		return ErrIncarnation.with("%q now has a different incarnation", c.Member)
 	case c.Percent < 0 || c.Percent > 100 || c.Fault != "" && !c.Ended:
-		return ErrStep.with("a part is 0 to 100 %% done, and has no fault before it ends")
+		return ErrStep.with("progress must be 0 to 100 %%, and only the final report can have a fault")
 	}
 	if o.Task != nil {
 		if err := s.reportTask(o, c, e); err != nil {
 			return err
 		}
 	} else if c.Stored != nil || c.Damaged {
-		return ErrStep.with("operation %d is not on a backup", c.ID)
+		return ErrStep.with("operation %d is not a backup operation", c.ID)
 	}
 	part.Percent, part.Text, part.Cause = c.Percent, cut(c.Text, maxSaid), Cause(cut(string(c.Cause), maxSaid))
 	if c.Ended {
@@ -138,13 +138,13 @@ func (s *State) mayFinish(o Operation, c FinishOperation) error {
 	case c.Number != o.Number():
 		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
 	case c.Outcome == Canceled && (!o.Roll.Cancel || step.fails()):
-		return ErrStep.with("a rolling operation is canceled with %s", CancelOperation{}.Kind())
+		return ErrStep.with("a rolling operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome != Done, step.Name == StepValidate && s.Needless(o):
 		return nil
 	case o.Roll.Fault != "" || len(s.Left(o)) > 0:
-		return ErrStep.with("operation %d has members that are not through", o.ID)
+		return ErrStep.with("operation %d has unfinished members", o.ID)
 	case o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork && step.Name != StepResume:
-		return ErrStep.with("a hard fork is done at step %q, not at %q", StepResume, step.Name)
+		return ErrStep.with("a hard fork completes at step %q, not at %q", StepResume, step.Name)
 	}
 	return nil
 }
@@ -160,9 +160,9 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 	step := o.Current()
 	switch {
 	case o.Roll.Fault != "" || working(step.Name) && step.Faults() != "":
-		return ErrStep.with("operation %d is being rolled back, or ends automatically", c.ID)
+		return ErrStep.with("operation %d is being rolled back, or will end by itself", c.ID)
 	case step.Name == StepArm || step.Name == StepFork || step.Name == StepResume:
-		return ErrStep.with("operation %d is a hard fork, which begins at once", c.ID)
+		return ErrStep.with("operation %d is a hard fork that is already under way", c.ID)
 	case !working(step.Name) || step.Over():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Roll.Cancel:

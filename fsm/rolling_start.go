@@ -19,13 +19,13 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	}
 	switch {
 	case (c.Name == KindUpgrade) != (r.Upgrade != nil):
-		return ErrAsked.with("a %s that does not say which version", c.Name)
+		return ErrAsked.with("%s: an upgrade needs a version, and other kinds cannot have one", c.Name)
 	case (c.Name == KindRollout) != (len(r.Configs) > 0):
-		return ErrAsked.with("a %s that does not say which configuration", c.Name)
+		return ErrAsked.with("%s: a rollout needs a configuration, and other kinds cannot have one", c.Name)
 	case c.Name == KindUpgrade && r.TakeOver:
-		return ErrAsked.with("after an upgrade nobody takes over")
+		return ErrAsked.with("an upgrade cannot end with a takeover")
 	case r.Limit <= 0 || r.Limit > MaxStep:
-		return ErrAsked.with("%d ms for each member: 1 to %d", r.Limit, MaxStep)
+		return ErrAsked.with("the time limit per member is %d ms, but must be 1 to %d", r.Limit, MaxStep)
 	case len(r.Members) == 0:
 		return ErrAsked.with("no member has a node")
 	}
@@ -37,14 +37,14 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 		case !m.HasNode():
 			return ErrMember.with("%q is a witness: it has no node", id)
 		case slices.Contains(r.Members[:i], id):
-			return ErrAsked.with("%q is named twice", id)
+			return ErrAsked.with("%q is listed twice", id)
 		case c.Name == KindRollout && !named(r.Configs[id]):
 			return ErrAsked.with("no configuration for %q", id)
 		}
 	}
 	if c.Name == KindRollout {
 		if len(r.Configs) != len(r.Members) {
-			return ErrAsked.with("a configuration for somebody else")
+			return ErrAsked.with("a configuration is given for a member that does not take part")
 		}
 		if !slices.ContainsFunc(r.Members, func(id string) bool { return s.Homes[id].Runs.Overlaid != s.Cluster.Overlaid }) {
 			r.Overlaid = s.Cluster.Overlaid // otherwise the rollout is for an earlier overlay and proves nothing about this one
@@ -75,7 +75,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 // check refuses an invalid upgrade.
 func (u Upgrade) check() error {
 	if !tagged(u.Tag) {
-		return ErrAsked.with("%q is no version", clip(u.Tag))
+		return ErrAsked.with("%q is not a valid version", clip(u.Tag))
 	}
 	row := TableRow{Code: "-", Table: "-", Field: "-"}
 	if u.Row != nil {
@@ -83,20 +83,21 @@ func (u Upgrade) check() error {
 	}
 	for _, text := range []string{u.Feature, row.Code, row.Scope, row.Table, row.Key, row.Field} {
 		if text != "" && !named(text) {
-			return ErrAsked.with("%q: at most %d bytes, none of them a control character", clip(text), maxNamed)
+			return ErrAsked.with("%q must have at most %d bytes and no control characters", clip(text), maxNamed)
 		}
 	}
 	switch {
 	case u.SHA256 != "" && !hashed(u.SHA256):
-		return ErrAsked.with("sha256 is 64 hex digits")
+		return ErrAsked.with("sha256 must be 64 hex digits")
 	case u.HardFork && (u.AtBlock == 0 || u.Feature != "" || u.Row != nil || u.UndoAll || u.Snapshot):
-		return ErrAsked.with("a hard fork is at a block, and nothing but a block; make a chain snapshot before it")
+		return ErrAsked.with(
+			"a hard fork needs a block number and takes no other trigger or option; make a chain snapshot beforehand")
 	case row.Code == "" || row.Table == "" || row.Field == "":
-		return ErrAsked.with("a row is named by code, table and field")
+		return ErrAsked.with("a table row needs a code, a table and a field")
 	case len(row.Value) > maxText:
-		return ErrAsked.with("a value of %d bytes: at most %d are taken", len(row.Value), maxText)
+		return ErrAsked.with("the value has %d bytes; the limit is %d", len(row.Value), maxText)
 	case u.triggers() > 1:
-		return ErrAsked.with("at a block, at a feature or at a row: one of them")
+		return ErrAsked.with("only one trigger is allowed: a block, a feature or a table row")
 	}
 	return nil
 }

@@ -73,8 +73,8 @@ func (s *State) stepped(id uint64, number int) (Operation, error) {
 	switch {
 	case !ok:
 		return o, ErrOperation.with("%d", id)
-	case !o.stepped(): // version 3's text: refusals can be stored in the state
-		return o, ErrStep.with("%s %d is no rolling operation", o.Kind, id)
+	case !o.stepped():
+		return o, ErrStep.with("%s %d is not a rolling operation", o.Kind, id)
 	case o.Outcome != Running:
 		return o, ErrEnded.with("operation %d is %s", id, o.Outcome)
 	case number != 0 && number != o.Number():
@@ -85,7 +85,7 @@ func (s *State) stepped(id uint64, number int) (Operation, error) {
 
 func (c TurnOperation) apply(s *State, e Entry) error {
 	if c.Number == 0 {
-		return ErrStep.with("which step it ends is not said")
+		return ErrStep.with("the command must specify the step that it ends")
 	}
 	o, err := s.stepped(c.ID, c.Number)
 	if err != nil {
@@ -136,17 +136,17 @@ func (s *State) mayTurn(o Operation, c TurnOperation, e Entry) error {
 	other, waits := s.blocker(o)
 	switch {
 	case !slices.Contains(turns[o.Kind][now.Name], c.Step):
-		return ErrStep.with("%q does not follow %q", c.Step, now.Name)
+		return ErrStep.with("step %q cannot follow %q", c.Step, now.Name)
 	case !now.Over() && e.At <= o.Deadline:
-		return ErrStep.with("step %d, %q, is not over", c.Number, now.Name)
+		return ErrStep.with("step %d, %q, has not finished", c.Number, now.Name)
 	case now.Name == StepQueued && waits:
 		return ErrBusy.with("%s %d, at step %q", other.Kind, other.ID, other.Current().Name)
 	case r.Cancel && fault == "":
 		return ErrEnded.with("operation %d is being canceled", c.ID)
 	case fault == "" && now.fails() && c.Step != StepResume:
-		return ErrStep.with("step %d, %q, failed or was not done in time", c.Number, now.Name)
+		return ErrStep.with("step %d, %q, failed or timed out", c.Number, now.Name)
 	case fault == "" && c.Step == StepUndo, fault != "" && !back:
-		return ErrStep.with("step %q, and the fault is %q", c.Step, clip(fault))
+		return ErrStep.with("cannot go to step %q when the fault is %q", c.Step, clip(fault))
 	}
 	if err := s.lasts(e, c.Step, c.Deadline); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (s *State) mayTurn(o Operation, c TurnOperation, e Entry) error {
 		return err
 	}
 	if c.Step == StepTakeOver && (!r.TakeOver || len(s.Left(o)) > 0) {
-		return ErrStep.with("nobody was asked to take over, or somebody is not through")
+		return ErrStep.with("no takeover was requested, or there are unfinished members")
 	}
 	return s.mayDo(o, c)
 }
@@ -177,13 +177,13 @@ func (r Roll) order(now, step, fault string) error {
 	begins := staged && step != StepTrigger && step != StepSnapshot
 	switch {
 	case u.HardFork && (step == StepSwitch || step == StepHandOver), !u.HardFork && step == StepArm:
-		return ErrStep.with("%q is for a hard fork only, or for none", step)
+		return ErrStep.with("step %q does not apply to this kind of upgrade", step)
 	case step == StepTrigger && u.triggers() == 0, step == StepSnapshot && !u.Snapshot:
-		return ErrStep.with("%q was not asked for", step)
+		return ErrStep.with("step %q was not requested", step)
 	case now == StepStage && step != StepTrigger && u.triggers() > 0 && !u.HardFork:
-		return ErrStep.with("%q comes first", StepTrigger)
+		return ErrStep.with("step %q must come first", StepTrigger)
 	case begins && now != StepSnapshot && u.Snapshot:
-		return ErrStep.with("%q comes first", StepSnapshot)
+		return ErrStep.with("step %q must come first", StepSnapshot)
 	}
 	return nil
 }
@@ -194,7 +194,7 @@ func (s *State) lasts(e Entry, step string, deadline int64) error {
 		return mayLast(e, deadline)
 	}
 	if deadline-MaxWait > e.At {
-		return ErrDeadline.with("more than %d ms to wait", MaxWait)
+		return ErrDeadline.with("a wait can last at most %d ms", MaxWait)
 	}
 	return nil
 }
@@ -205,11 +205,11 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 	leads := c.Step == StepHandOver || c.Step == StepTakeOver || c.Step == StepResume || c.Step == StepValidate
 	switch {
 	case leads != (len(c.Members) == 0):
-		return ErrStep.with("%d members for step %q", len(c.Members), c.Step)
+		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)
 	case len(c.Members) > 1 && (c.Step == StepRestart || c.Step == StepSwitch || c.Step == StepUndo || c.Step == StepSnapshot):
-		return ErrStep.with("%q is for one member at a time", c.Step)
+		return ErrStep.with("step %q takes one member at a time", c.Step)
 	case c.Step == StepStage && len(c.Members) != len(s.Left(o)):
-		return ErrStep.with("%q is for all of them", c.Step)
+		return ErrStep.with("step %q must include all remaining members", c.Step)
 	}
 	for _, other := range s.RunningOperations() {
 		if other.Handoff != nil && working(c.Step) {
@@ -226,17 +226,17 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 		case !ok || !m.HasNode() || !slices.Contains(r.Members, id):
 			return ErrMember.with("%q", id)
 		case slices.Contains(c.Members[:i], id):
-			return ErrMember.with("%q is named twice", id)
+			return ErrMember.with("%q is listed twice", id)
 		case (working(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open() && s.Lease.Holder == id:
 			return ErrHolds.with("%q", id)
 		case working(c.Step) && o.Kind != KindRestart && known == "" && c.Step != StepSwitch: // another version may fix a node that cannot report what it runs
-			return ErrStep.with("what %q runs is not known: there would be no way back", id)
+			return ErrStep.with("it is unknown what %q runs, so it could not be rolled back", id)
 		case c.Step == StepUndo:
 			if err := o.mayUndo(id); err != nil {
 				return err
 			}
 		case working(c.Step) && slices.Contains(r.Done, id):
-			return ErrStep.with("%q is through", id)
+			return ErrStep.with("%q has already finished", id)
 		}
 	}
 	return nil
@@ -246,13 +246,13 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 func (o Operation) mayUndo(id string) error {
 	switch {
 	case !slices.Contains(o.begun(), id):
-		return ErrStep.with("%q was not begun", id)
+		return ErrStep.with("work on %q never started", id)
 	case o.Kind == KindUpgrade && first(o.Roll.Before[id].Tag, o.Roll.Before[id].Runs.Tag) == "":
-		return ErrStep.with("what %q ran is not known: there is no way back", id)
+		return ErrStep.with("the previous version of %q is unknown, so it cannot be rolled back", id)
 	case slices.Contains(o.Roll.Undone, id):
-		return ErrStep.with("%q was rolled back", id)
+		return ErrStep.with("%q was already rolled back", id)
 	case o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork && len(o.Roll.Done) > 0:
-		return ErrStep.with("%s came through the hard fork: there is no way back for %q", o.Roll.Done[0], id)
+		return ErrStep.with("%s has completed the hard fork, so %q cannot be rolled back", o.Roll.Done[0], id)
 	}
 	return nil
 }

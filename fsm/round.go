@@ -91,14 +91,14 @@ func (c PutRound) apply(s *State, e Entry) error {
 		switch state := c.Producers[p].State; state {
 		case Unknown, ProducingNow, ProducingNext, JustProduced, NotProducing:
 		default:
-			return ErrRound.with("state %q of %q is none of the known ones", state, p)
+			return ErrRound.with("unknown state %q for producer %q", state, p)
 		}
 		if !s.Cluster.Ours(p) {
-			return ErrRound.with("producer %q is not ours", p)
+			return ErrRound.with("%q is not one of the cluster's producers", p)
 		}
 	}
 	if c.Window < s.Round.Window && s.Round.Window-c.Window <= lateWindows {
-		return ErrRound.with("window %d is before %d", c.Window, s.Round.Window)
+		return ErrRound.with("window %d is older than the current one, %d", c.Window, s.Round.Window)
 	}
 	if c.Version != s.Round.Version || len(s.Round.Schedule) == 0 {
 		s.note(e, "round.schedule", "", "version %d, %d producers", c.Version, len(c.Schedule))
@@ -119,10 +119,12 @@ func (c PutWindow) apply(s *State, e Entry) error {
 
 func (s *State) putWindow(e Entry, w Window) error {
 	if w.First%chain.WindowSlots != 0 || w.Due < 0 || w.Due > chain.WindowSlots || w.Signed < 0 || w.Missed < 0 || w.Signed+w.Missed != w.Due || !s.Cluster.Ours(w.Producer) {
-		return ErrRound.with("window at %d of %q: due %d, signed %d, missed %d", w.First, w.Producer, w.Due, w.Signed, w.Missed)
+		return ErrRound.with("inconsistent window at slot %d for %q: due %d, signed %d, missed %d",
+			w.First, w.Producer, w.Due, w.Signed, w.Missed)
 	}
 	if w.Slots != "" && !w.marked() {
-		return ErrRound.with("the slots %q of the window at %d: signed %d, missed %d", clip(w.Slots), w.First, w.Signed, w.Missed)
+		return ErrRound.with("the slots %q of the window at %d do not match its counts: signed %d, missed %d",
+			clip(w.Slots), w.First, w.Signed, w.Missed)
 	}
 	for i, o := range s.Round.Windows {
 		if o.First == w.First {
@@ -139,7 +141,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 		}
 	}
 	if n := len(s.Round.Windows); n >= maxWindows && w.First < s.Round.Windows[0].First {
-		return ErrRound.with("the window from slot %d is older than those that are remembered", w.First)
+		return ErrRound.with("the window from slot %d is older than all stored windows", w.First)
 	}
 	s.Round.Windows = appendBounded(s.Round.Windows, w, maxWindows)
 	slices.SortFunc(s.Round.Windows, func(a, b Window) int { return cmp.Compare(a.First, b.First) })

@@ -54,7 +54,7 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 	case !ok:
 		return ErrRound.with("the window from slot %d is not stored", w.First)
 	case s.Round.IsFinal(w.First) && before == w:
-		return ErrRound.with("the window from slot %d is final already", w.First)
+		return ErrRound.with("the window from slot %d is already final", w.First)
 	}
 	if err := s.putWindow(e, w); err != nil {
 		return err
@@ -72,7 +72,8 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 func (c NoteGap) apply(s *State, e Entry) error {
 	g := c.Gap
 	if !g.whole() || g.First < s.Round.next() {
-		return ErrRound.with("a gap from slot %d to %d, while slot %d is the next to count", g.First, g.Last, s.Round.next())
+		return ErrRound.with("cannot record a gap from slot %d to %d when the next slot to count is %d",
+			g.First, g.Last, s.Round.next())
 	}
 	s.Round.Skipped = g.Last
 	if n := len(s.Round.Gaps); n > 0 && s.Round.Gaps[n-1].Last+1 == g.First {
@@ -95,7 +96,7 @@ func (c FillGap) apply(s *State, e Entry) error {
 	for _, h := range c.Hours {
 		inside := h.At%hour == 0 && h.At > g.First.UnixMilli()-hour && h.At <= g.Last.UnixMilli()
 		if !inside || h.Signed < 0 || h.Missed < 0 || h.Signed+h.Missed != h.Due {
-			return ErrRound.with("the hour at %d: due %d, signed %d, missed %d", h.At, h.Due, h.Signed, h.Missed)
+			return ErrRound.with("inconsistent hour at %d: due %d, signed %d, missed %d", h.At, h.Due, h.Signed, h.Missed)
 		}
 		s.addToHour(h)
 		sum.Due, sum.Missed = sum.Due+h.Due, sum.Missed+h.Missed

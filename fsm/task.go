@@ -144,7 +144,7 @@ func mayLastTask(e Entry, step string, deadline int64) error {
 		most = MaxStep
 	}
 	if deadline-most > e.At {
-		return ErrDeadline.with("step %q of more than %d ms", step, most)
+		return ErrDeadline.with("step %q can last at most %d ms", step, most)
 	}
 	return nil
 }

@@ -7,9 +7,9 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	good := c.Ended && c.Fault == ""
 	switch {
 	case (c.Stored != nil) != (good && step.Name == StepStore):
-		return ErrStep.with("what was stored is told at the end of step %q, and only there", StepStore)
+		return ErrStep.with("the stored backup must be reported at the end of step %q, and only then", StepStore)
 	case c.Damaged && (c.Fault == "" || step.Name != StepCheck && step.Name != StepFetch):
-		return ErrStep.with("that a backup is damaged is a fault of step %q or %q", StepCheck, StepFetch)
+		return ErrStep.with("damage can only be reported as a fault of step %q or %q", StepCheck, StepFetch)
 	}
 	b, known := s.Backups[t.Backup]
 	readable := known && (b.State == BackupDone || b.State == BackupDamaged)
@@ -17,7 +17,7 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	switch {
 	case c.Stored != nil:
 		if !known || b.State != BackupRunning || b.Operation != o.ID {
-			return ErrBackup.with("%q is not being made by operation %d", t.Backup, o.ID)
+			return ErrBackup.with("%q is not being created by operation %d", t.Backup, o.ID)
 		}
 		if err := c.Stored.check(s.Cluster.ChainID); err != nil {
 			return err
@@ -66,9 +66,9 @@ func (s *State) mayFinishTask(o Operation, c FinishOperation) error {
 	case c.Number != o.Number():
 		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
 	case c.Outcome == Canceled && (!o.Task.Cancel || !step.Over()):
-		return ErrStep.with("an operation on a backup is canceled with %s", CancelOperation{}.Kind())
+		return ErrStep.with("a backup operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome == Done && (o.NextStep() != "" || step.fails()):
-		return ErrStep.with("step %d, %q, is not the last one, or not done", o.Number(), step.Name)
+		return ErrStep.with("step %d, %q, is not the last step, or has not succeeded", o.Number(), step.Name)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {
 	case step.Name == StepReplace:
-		return ErrStep.with("operation %d replaces a node's data, and ends automatically", c.ID)
+		return ErrStep.with("operation %d is replacing a node's data, and will end by itself", c.ID)
 	case !working(step.Name) || step.Over():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Task.Cancel:

@@ -16,7 +16,7 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 			continue
 		}
 		if c.Name == KindBackup && r.Kind == KindBackup && r.Task.Backup == t.Backup {
-			return ErrAsked.with("operation %d makes a backup %q", r.ID, t.Backup)
+			return ErrAsked.with("operation %d is already creating backup %q", r.ID, t.Backup)
 		}
 		running++
 	}
@@ -54,7 +54,7 @@ func (s *State) mayTask(kind string, t Task, e Entry) error {
 		return s.mayRead(kind, t, e)
 	}
 	if t.Backup != "" {
-		return ErrAsked.with("a %s of one backup", kind)
+		return ErrAsked.with("a %s works on a whole repository and takes no backup ID", kind)
 	}
 	return nil
 }
@@ -64,11 +64,11 @@ func (s *State) mayMake(t Task) error {
 	_, known := s.Backups[t.Backup]
 	switch {
 	case !backupID(t.Backup):
-		return ErrAsked.with("%q is no id of a backup", clip(t.Backup))
+		return ErrAsked.with("%q is not a valid backup ID", clip(t.Backup))
 	case known || s.wasDropped(t.Backup):
-		return ErrAsked.with("there is a backup %q, or there was", t.Backup)
+		return ErrAsked.with("backup ID %q was already used", t.Backup)
 	case s.BackupRoom() <= 0:
-		return ErrCatalogue.with("it holds %d backups already, and none of them failed or expired", len(s.Backups))
+		return ErrCatalogue.with("it already holds %d backups, and none has failed or expired", len(s.Backups))
 	}
 	return nil
 }
@@ -80,17 +80,18 @@ func (s *State) mayRead(kind string, t Task, e Entry) error {
 	case !known:
 		return ErrNoBackup.with("%q", clip(t.Backup))
 	case b.Repository != t.Repository || b.State != BackupDone && (b.State != BackupDamaged || kind == KindRestore):
-		return ErrBackup.with("%q, in repository %q, is %s", t.Backup, b.Repository, b.State)
+		return ErrBackup.with("%q is in repository %q and is %s", t.Backup, b.Repository, b.State)
 	case kind == KindVerify:
 		return nil
 	case t.Member == "":
-		return ErrAsked.with("a restore that does not say whose node it is for")
+		return ErrAsked.with("a restore needs a member")
 	case s.Cluster.ChainID != "" && b.Of.ChainID != s.Cluster.ChainID:
-		return ErrBackup.with("%q is of chain %s, the cluster's is %s", t.Backup, b.Of.ChainID, s.Cluster.ChainID)
+		return ErrBackup.with("%q belongs to chain %s, but the cluster is on chain %s",
+			t.Backup, b.Of.ChainID, s.Cluster.ChainID)
 	case t.Auto && e.By != t.Member:
-		return ErrAsked.with("only a member itself asks for such a restore of its node")
+		return ErrAsked.with("a member can request an automatic restore only for its own node")
 	case t.Auto && s.restoredLately(t.Member, e.At):
-		return ErrBackup.with("the node of %q was restored, or that was tried, less than an hour ago", t.Member)
+		return ErrBackup.with("a restore of the node of %q was already attempted in the last hour", t.Member)
 	}
 	return nil
 }
@@ -111,20 +112,21 @@ func (s *State) shaped(kind string, t Task) error {
 	m, member := s.Members[t.Member]
 	for _, text := range []string{t.Repository, t.Plan} {
 		if text != "" && !named(text) {
-			return ErrAsked.with("%q is no name", clip(text))
+			return ErrAsked.with("%q is not a valid name", clip(text))
 		}
 	}
 	switch {
 	case t.Limit <= 0 || t.Limit > MaxTask:
-		return ErrAsked.with("%d ms for each step: 1 to %d", t.Limit, MaxTask)
+		return ErrAsked.with("the time limit per step is %d ms, but must be 1 to %d", t.Limit, MaxTask)
 	case t.Keep < 0 || t.Keep > maxKeep || t.Keep > 0 && kind != KindBackup:
-		return ErrAsked.with("it is to be kept for %d ms", t.Keep)
+		return ErrAsked.with("a retention of %d ms is out of range, or the operation is not a backup", t.Keep)
 	case t.Repository == "":
-		return ErrAsked.with("a %s that does not say in which repository", kind)
+		return ErrAsked.with("a %s needs a repository", kind)
 	case kind == KindBackup && t.Copies != CopiesSnapshot && t.Copies != CopiesData:
-		return ErrAsked.with("a backup of %q: it is of the node's %s or a %s", clip(t.Copies), CopiesData, CopiesSnapshot)
+		return ErrAsked.with("the content of a backup cannot be %q: choose %s or %s",
+			clip(t.Copies), CopiesData, CopiesSnapshot)
 	case kind != KindBackup && t.Copies != "", t.Trial && kind != KindVerify, t.Unknown && kind != KindSweep, t.Auto && kind != KindRestore:
-		return ErrAsked.with("a %s of which something is said that is for another kind", kind)
+		return ErrAsked.with("a %s cannot have options of another kind of operation", kind)
 	case t.Member != "" && !member:
 		return ErrMember.with("%q", clip(t.Member))
 	case t.Member != "" && !m.HasNode():

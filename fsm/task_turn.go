@@ -9,15 +9,15 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 	other, waits := s.taskBlocker(o)
 	switch {
 	case c.Step != o.NextStep() || c.Step == "" || c.Fault != "":
-		return ErrStep.with("%q does not follow %q", c.Step, now.Name)
+		return ErrStep.with("step %q cannot follow %q", c.Step, now.Name)
 	case now.Name == StepQueued && waits:
 		return other.inTheWay()
 	case t.Cancel:
 		return ErrEnded.with("operation %d is being canceled", c.ID)
 	case now.fails():
-		return ErrStep.with("step %d, %q, failed or was not done in time", c.Number, now.Name)
+		return ErrStep.with("step %d, %q, failed or timed out", c.Number, now.Name)
 	case (c.Step == StepValidate) != (len(c.Members) == 0), len(c.Members) > 1:
-		return ErrStep.with("%d members for step %q", len(c.Members), c.Step)
+		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)
 	}
 	if err := mayLastTask(e, c.Step, c.Deadline); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (s *State) mayWork(o Operation, step, id string) error {
 	case !ok || !m.HasNode():
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
-		return ErrStep.with("it is %q who does it", o.Task.Member)
+		return ErrStep.with("this operation must run on %q", o.Task.Member)
 	// The lease of a process that is gone cannot be used, and the node to restore may be the only one. Copied data may be
 	// stored by a member that is now the holder; that step waits until it no longer holds (package operations).
 	case (o.onNode() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation):

@@ -7,7 +7,8 @@ func (n Invite) ByToken() bool { return strings.HasPrefix(n.Actor, "token:") }
 
 // ErrUnconfirmed refuses a vote to a member that was invited with a token, and what could bring it one. It is no result of an entry: whoever passes
 // one on checks it.
-var ErrUnconfirmed = &Refusal{"member.unconfirmed", "the member was invited with a token, and nobody on a host has confirmed it", "on the host of a member that votes, as root: roundtable members promote ID"}
+var ErrUnconfirmed = &Refusal{"member.unconfirmed", "the member was invited with a token and has not been confirmed from a member's host",
+	"run as root on a voting member's host: roundtable members promote ID"}
 
 // InvitedByToken reports whether the newest invite that a member used was made with a token. Only somebody on a host may give it a vote, so that
 // a stolen token is not enough for one.
@@ -50,5 +51,5 @@ func (s *State) MayPropose(from string, c Command) error {
 	if own {
 		return nil
 	}
-	return ErrUnconfirmed.with("%q may change nothing but its own record", from)
+	return ErrUnconfirmed.with("%q may only change its own record", from)
 }

@@ -14,7 +14,8 @@ func (s *State) EntryVersion() uint32 {
 
 // ErrNotYet refuses a command that not every member understands. It is no result of an entry: the entry would end the
 // members that cannot read it, so it is never appended.
-var ErrNotYet = &Refusal{"cluster.entry_version", "not every member knows this yet", "upgrade Roundtable on every member, then run: roundtable cluster-version finalize"}
+var ErrNotYet = &Refusal{"cluster.entry_version", "not all members support this change yet",
+	"upgrade Roundtable on every member, then run: roundtable cluster-version finalize"}
 
 // Understood returns nil if every member can read a command, or else the reason to refuse it before it is appended.
 func (s *State) Understood(c Command) error {
@@ -27,7 +28,7 @@ func (s *State) Understood(c Command) error {
 	}
 	for _, id := range s.MemberIDs() {
 		if has := max(s.Members[id].EntryVersion, 1); has < needs {
-			return ErrNotYet.with("%q is held at entry version %d, this takes %d", id, has, needs)
+			return ErrNotYet.with("%q is held at entry version %d, but this change needs version %d", id, has, needs)
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func (c Yield) apply(s *State, e Entry) error {
 	}
 	from := max(c.From, s.Lease.Last+1)
 	if from > maxSlot {
-		return ErrRange.with("slot %d", from)
+		return ErrRange.with("slot %d is too large", from)
 	}
 	s.Yielded = &Yielded{From: from, Index: e.Index, At: e.At, By: clip(e.By), Actor: clip(e.Actor), Reason: clip(c.Reason)}
 	s.note(e, ProductionYielded, s.Cluster.Name, "to a node outside of this cluster, from slot %d (%s) on%s", from, chain.UTC(from.UnixMilli()), because(c.Reason))
@@ -63,9 +63,9 @@ func (c Yield) apply(s *State, e Entry) error {
 func (c Reclaim) apply(s *State, e Entry) error {
 	switch {
 	case s.Yielded == nil || c.Yield != s.Yielded.Index:
-		return ErrReclaimed.with("entry %d gave it away no longer", c.Yield)
+		return ErrReclaimed.with("the yield of entry %d is no longer in effect", c.Yield)
 	case c.Grant == nil && !s.Lease.Open():
-		return ErrReleased.with("production is taken back by a grant")
+		return ErrReleased.with("taking production back requires a grant")
 	}
 	s.Yielded = nil
 	s.note(e, ProductionReclaimed, s.Cluster.Name, "from the node outside of this cluster")
@@ -78,7 +78,7 @@ func (c Reclaim) apply(s *State, e Entry) error {
 // mayReach refuses a range with a slot that a node outside of the cluster may sign [S11].
 func (s *State) mayReach(last chain.Slot) error {
 	if y := s.Yielded; y != nil && last >= y.From {
-		return ErrYielded.with("from slot %d on, not up to %d", y.From, last)
+		return ErrYielded.with("since slot %d, so the lease cannot reach slot %d", y.From, last)
 	}
 	return nil
 }
