@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/drill/internal/checker"
 	"roundtable/drill/replay"
 )
 
@@ -66,7 +67,7 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 	if r.Doubled = len(r.Doubles); unread != nil {
 		return unread
 	}
-	identify(ledger, e.chain)
+	checker.Identify(ledger, e.chain)
 	if d.traffic != nil && d.traffic.accepted.Load() == 0 {
 		r.Failures = append(r.Failures, "no node accepted a transaction: on an idle chain double production does not show")
 	}

@@ -68,3 +68,30 @@ func TestFirstBlockOfAnEventThatFailedToBegin(t *testing.T) {
 		t.Errorf("%d ms", got)
 	}
 }
+
+func TestDistribute(t *testing.T) {
+	sample := make([]int, 200)
+	for i := range sample {
+		sample[i] = 199 - i
+	}
+	if d := distribute(sample); d.P50 != 99 || d.P99 != 197 || d.Max != 199 {
+		t.Errorf("%+v", d)
+	}
+	if d := distribute([]int{4}); d.P50 != 4 || d.P99 != 4 || d.Max != 4 {
+		t.Errorf("%+v", d)
+	}
+	if d := distribute(nil); d != (Distribution{}) {
+		t.Errorf("%+v", d)
+	}
+}
+
+func TestSlotsAreCountedAsTheChainDoes(t *testing.T) {
+	// Recorded: block #2 @ 2026-11-21T00:33:02.000; the formula in docs/design/lease.md gives its slot.
+	at := time.Date(2026, 11, 21, 0, 33, 2, 0, time.UTC)
+	if got := slotAt(at); got != (1795221182000-946684800000)/500 {
+		t.Errorf("slot %d", got)
+	}
+	if !slotTime(slotAt(at)).Equal(at) {
+		t.Error("slot and time do not agree")
+	}
+}

@@ -4,67 +4,55 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/drill/internal/checker"
 	"roundtable/drill/replay"
 )
 
-// Overlapping lists the pairs of epochs whose slots overlap: two incarnations could sign for one slot. There must be none.
-// An epoch whose last slot is before its first never signed.
+// Overlapping lists the pairs of epochs whose slots overlap, so that two incarnations could have signed the same slot.
+// There must be none. An epoch whose last slot precedes its first never signed.
 func Overlapping(epochs []replay.Epoch) [][2]replay.Epoch {
 	var pairs [][2]replay.Epoch
-	for i, a := range epochs {
-		for _, b := range epochs[i+1:] {
-			if max(a.First, b.First) <= min(a.Last, b.Last) {
-				pairs = append(pairs, [2]replay.Epoch{a, b})
-			}
-		}
+	for _, p := range checker.Overlapping(checkerEpochs(epochs)) {
+		pairs = append(pairs, [2]replay.Epoch{epochs[p[0]], epochs[p[1]]})
 	}
 	return pairs
 }
 
-// Outside lists the signatures of members for slots that no epoch of that member covers: signed without the lease. Nodes
-// that are no members (other producers of the chain) are not looked at. Slots before the first epoch that is known count
-// only where the replay began at the beginning.
+// Outside lists the signatures that members made without the lease for the slot. Other producers' nodes are ignored.
+// Slots before the first known epoch count only if the whole log was replayed.
 func Outside(ledger []Signature, members []string, r replay.Result) []Signature {
-	var list []Signature
-	for _, s := range ledger {
-		if !slices.Contains(members, s.Node) || r.Base > 0 && (len(r.Epochs) == 0 || s.Slot < r.Epochs[0].First) {
-			continue
-		}
-		if !slices.ContainsFunc(r.Epochs, func(e replay.Epoch) bool { return e.Holder == s.Node && e.First <= s.Slot && s.Slot <= e.Last }) {
-			list = append(list, s)
-		}
-	}
-	return list
+	return checker.WithoutLease(ledger, members, checkerEpochs(r.Epochs), r.Base == 0)
 }
 
-// Interval is a stretch of time in which a change of the holder is expected: from a fault to the recovery from it, or a
-// planned operation. A zero To has no end.
-type Interval struct{ From, To time.Time }
+// Interval is a period in which the holder is expected to change: a planned operation, or a fault and its recovery. It
+// has no end if To is zero.
+type Interval = checker.Interval
 
-// FalseFailovers lists the epochs that moved production to another member at a time when nothing was done to the cluster.
-// Epochs granted before since (the cluster was starting) and those that only a snapshot knows are left out, and so is a
-// new epoch of the same holder: no production moved.
+// FalseFailovers lists the epochs that moved production to another member while nothing was being done to the cluster.
+// It skips epochs granted before since, epochs known only from a snapshot, and new epochs of the same holder.
 func FalseFailovers(epochs []replay.Epoch, since time.Time, busy []Interval) []replay.Epoch {
 	var list []replay.Epoch
-	for i := 1; i < len(epochs); i++ {
-		e := epochs[i]
-		if e.Holder == epochs[i-1].Holder || e.At.IsZero() || e.At.Before(since) {
-			continue
-		}
-		if !slices.ContainsFunc(busy, func(b Interval) bool {
-			return !e.At.Before(b.From) && (b.To.IsZero() || !e.At.After(b.To))
-		}) {
-			list = append(list, e)
-		}
+	for _, i := range checker.FalseFailovers(checkerEpochs(epochs), since, busy) {
+		list = append(list, epochs[i])
 	}
 	return list
 }
 
-// costly returns the failovers that cost a slot: one was missed among the last of the former holder, or among the first
-// two of the next.
+// costly returns the failovers that cost a slot.
 func costly(failovers []replay.Epoch, missed []uint64) []replay.Epoch {
-	const before = 12 // with full blocks, the former holder may have had a whole window
 	return slices.DeleteFunc(slices.Clone(failovers), func(e replay.Epoch) bool {
-		return !slices.ContainsFunc(missed, func(slot uint64) bool { return e.First <= slot+before && slot <= e.First+1 })
+		return !checker.CostASlot(checkerEpoch(e), missed)
 	})
+}
+
+func checkerEpoch(e replay.Epoch) checker.Epoch {
+	return checker.Epoch{Holder: e.Holder, First: e.First, Last: e.Last, GrantedAt: e.At}
+}
+
+func checkerEpochs(epochs []replay.Epoch) []checker.Epoch {
+	list := make([]checker.Epoch, len(epochs))
+	for i, e := range epochs {
+		list[i] = checkerEpoch(e)
+	}
+	return list
 }

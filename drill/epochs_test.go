@@ -61,8 +61,8 @@ func TestFalseFailovers(t *testing.T) {
 		want []uint64
 	}{
 		{"nothing was done", nil, []uint64{3, 5}},
-		{"a fault each", []Interval{{at(20), at(30)}, {at(50), at(60)}}, nil},
-		{"one of them", []Interval{{at(21), at(30)}, {at(50), time.Time{}}}, []uint64{3}},
+		{"a fault each", []Interval{{From: at(20), To: at(30)}, {From: at(50), To: at(60)}}, nil},
+		{"one of them", []Interval{{From: at(21), To: at(30)}, {From: at(50), To: time.Time{}}}, []uint64{3}},
 	} {
 		got := FalseFailovers(epochs, at(10), c.busy)
 		ok := len(got) == len(c.want)

@@ -1,4 +1,4 @@
-package drill
+package checker
 
 import (
 	"os"
@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestDoubles(t *testing.T) {
@@ -16,7 +15,7 @@ func TestDoubles(t *testing.T) {
 		want   []uint64
 	}{
 		{"none", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 2, Node: "b", Digest: "y"}}, nil},
-		{"the same block asked for again", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "a", Digest: "x"}}, nil},
+		{"the same block requested again", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "a", Digest: "x"}}, nil},
 		{"one node, two blocks", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "a", Digest: "y"}}, []uint64{1}},
 		{"two nodes, two blocks", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "b", Digest: "y"}}, []uint64{1}},
 		{"two nodes, byte-identical blocks", []Signature{{Slot: 9, Node: "a", Digest: "x"}, {Slot: 9, Node: "b", Digest: "x"}, {Slot: 3, Node: "a", Digest: "x"}, {Slot: 3, Node: "b", Digest: "z"}}, []uint64{3, 9}},
@@ -66,7 +65,7 @@ func TestReadLedgers(t *testing.T) {
 		}
 	}
 	line := `{"slot":7,"num":2,"id":"x","digest":"y","node":"m1","signed_at":"2026-11-21T00:00:00.5Z"}` + "\n"
-	write("a.jsonl", line+line[:20]) // killed while it wrote
+	write("a.jsonl", line+line[:20]) // truncated by a kill
 	got, err := ReadLedgers(filepath.Join(dir, "*.jsonl"))
 	if err != nil || len(got) != 1 || got[0].Slot != 7 {
 		t.Errorf("%v, %v", got, err)
@@ -77,32 +76,5 @@ func TestReadLedgers(t *testing.T) {
 	}
 	if _, err := ReadLedgers(filepath.Join(dir, "none*")); err == nil {
 		t.Error("no ledger at all passed")
-	}
-}
-
-func TestDistribute(t *testing.T) {
-	sample := make([]int, 200)
-	for i := range sample {
-		sample[i] = 199 - i
-	}
-	if d := distribute(sample); d.P50 != 99 || d.P99 != 197 || d.Max != 199 {
-		t.Errorf("%+v", d)
-	}
-	if d := distribute([]int{4}); d.P50 != 4 || d.P99 != 4 || d.Max != 4 {
-		t.Errorf("%+v", d)
-	}
-	if d := distribute(nil); d != (Distribution{}) {
-		t.Errorf("%+v", d)
-	}
-}
-
-func TestSlotsAreCountedAsTheChainDoes(t *testing.T) {
-	// Recorded: block #2 @ 2026-11-21T00:33:02.000; the formula in docs/design/lease.md gives its slot.
-	at := time.Date(2026, 11, 21, 0, 33, 2, 0, time.UTC)
-	if got := slotAt(at); got != (1795221182000-946684800000)/500 {
-		t.Errorf("slot %d", got)
-	}
-	if !slotTime(slotAt(at)).Equal(at) {
-		t.Error("slot and time do not agree")
 	}
 }
