@@ -36,7 +36,7 @@ type strideRule struct {
 }
 
 func (o *options) strides() strideRule {
-	r := strideRule{stride: uint32(max(o.num("blocks-log-stride"), 0)), keep: math.MaxInt} //nolint:gosec // a block number
+	r := strideRule{stride: uint32(max(o.num("blocks-log-stride"), 0)), keep: math.MaxInt}
 	if o.get("max-retained-block-files") != "" {
 		r.keep = int(o.num("max-retained-block-files"))
 	}
@@ -158,11 +158,11 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		var tail [8]byte
 		_, err := file.ReadAt(tail[:], l.end-8)
 		at, want := binary.LittleEndian.Uint64(tail[:]), binary.LittleEndian.Uint64(idx[len(idx)-8:])
-		if err != nil || at > uint64(l.end) { //nolint:gosec // a file's length
+		if err != nil || at > uint64(l.end) {
 			return l, h.Genesis, newError(3190000, "block_log_exception", "Block log exception",
 				fmt.Sprintf("Read outside of file: position %d, blknum_offset 14, file size %d", at, l.end), "", site{"block_log.cpp", 261, "block_num_at"})
 		}
-		last, err := l.readAt(int64(want)) //nolint:gosec // checked by the read
+		last, err := l.readAt(int64(want)) // checked by the read
 		if at != want || err != nil || last.Num() != l.last {
 			return l, h.Genesis, logError(fmt.Sprintf("The last block position from %s is at %d which does not match the last block position %d from %s, "+
 				"please use spring-util to fix the inconsistency.", path, at, want, indexPath(path)), "", 756)
@@ -214,11 +214,11 @@ func (l *logFile) append(b *Block) error {
 	}
 	buf := binary.LittleEndian.AppendUint32(nil, uint32(len(data)))
 	buf = append(buf, data...)
-	buf = binary.LittleEndian.AppendUint64(buf, uint64(l.end)) //nolint:gosec // a file's length
+	buf = binary.LittleEndian.AppendUint64(buf, uint64(l.end))
 	if _, err := l.file.WriteAt(buf, l.end); err != nil {
 		return err
 	}
-	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil { //nolint:gosec // the same
+	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil {
 		return err
 	}
 	l.end += int64(len(buf))
@@ -282,7 +282,7 @@ func (l *blockLog) read(num uint32) (*Block, error) {
 			if _, err := f.index.ReadAt(pos[:], int64(num-f.first)*8); err != nil {
 				return nil, err
 			}
-			return f.readAt(int64(binary.LittleEndian.Uint64(pos[:]))) //nolint:gosec // checked by the read
+			return f.readAt(int64(binary.LittleEndian.Uint64(pos[:]))) // checked by the read
 		}
 	}
 	return nil, nil

@@ -104,7 +104,7 @@ func (a action) arguments() (args arguments) {
 		args.caller = r.name()
 	}
 	if a.name == "transfer" {
-		args.to, args.amount, args.symbol = r.name(), int64(r.uint64()), r.uint64() //nolint:gosec // an asset is signed
+		args.to, args.amount, args.symbol = r.name(), int64(r.uint64()), r.uint64() // an asset is signed
 		r.take(r.length())
 	}
 	args.err = r.err

@@ -53,7 +53,7 @@ func (a *dmlogAppender) write(line []byte) {
 				rest = rest[written:]
 			case errors.Is(err, unix.EINTR):
 			case errors.Is(err, unix.EAGAIN):
-				_, _ = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, -1) //nolint:gosec // a descriptor
+				_, _ = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, -1)
 			default:
 				const text = "DMLOG FPRINTF_FAILED failed written=0 remaining=%d 1 %v\nDMLOG FPRINTF_FAILURE_TERMINATED\n"
 				_, _ = unix.Write(unix.Stderr, fmt.Appendf(nil, text, len(rest), err))

@@ -248,8 +248,8 @@ func packFinalityData(n *node, parent *Block) []byte {
 func (t chainTracer) packProposerPolicy(slot uint32) []byte {
 	var p tx.Packer
 	names, version := t.chain.sched.at(slot)
-	p.Uint32(0)               // when it was proposed
-	p.Uint32(uint32(version)) //nolint:gosec // a line's number
+	p.Uint32(0) // when it was proposed
+	p.Uint32(uint32(version))
 	p.Len(len(names))
 	for _, name := range names {
 		keys := t.chain.sched.authAt(slot, name).keys

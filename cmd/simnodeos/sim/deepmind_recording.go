@@ -199,7 +199,7 @@ func (r *unpacker) actionTrace() (run execution) {
 // skipPlace reads what blockTrace.packPlace packs, and returns the block number.
 func (r *unpacker) skipPlace() uint32 {
 	r.take(32)
-	num := uint32(r.uint64()) //nolint:gosec // the upper half is the block's time
+	num := uint32(r.uint64()) // the upper half is the block's time
 	if r.present() {
 		r.take(32)
 	}

@@ -246,7 +246,7 @@ func (n *Node) repairLog() error {
 // startChain is controller::startup: it ends with a head, a fork database and the block log in place.
 func (n *Node) startChain() error {
 	c := n.chain
-	rule := finality{c.sched.names, c.savanna, c.finalizers != nil, uint32(n.opts.num("sim-lib-lag"))} //nolint:gosec // a small number
+	rule := finality{c.sched.names, c.savanna, c.finalizers != nil, uint32(n.opts.num("sim-lib-lag"))}
 	ctl := func(line int, fn, format string, args ...any) {
 		n.logInfo(site{"controller.cpp", line, cut(fn, 20)}, format, args...)
 	}

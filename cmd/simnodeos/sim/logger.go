@@ -151,9 +151,9 @@ func parseLogging(data []byte) (map[string]sink, error) {
 		}
 		switch a.Args.Stream {
 		case "std_out":
-			streams[a.Name] = 1
+			streams[a.Name] = unix.Stdout
 		case "std_error", "":
-			streams[a.Name] = 2
+			streams[a.Name] = unix.Stderr
 		default:
 			return nil, fmt.Errorf("logging.json: unknown stream %q", a.Args.Stream)
 		}
@@ -217,7 +217,7 @@ func (l *logger) logFrom(thread, name string, lv level, at site, format string, 
 func (l *logger) raw(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.write(2, text)
+	l.write(unix.Stderr, text)
 }
 
 // write is fprintf and fflush through a stdio buffer of 4096 bytes. The text is written with bare system calls:
@@ -233,7 +233,7 @@ func (l *logger) write(fd int, text string) {
 		case errors.Is(err, unix.EAGAIN):
 			_, _ = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, -1)
 		default:
-			if fd == 2 && errors.Is(err, unix.EPIPE) {
+			if fd == unix.Stderr && errors.Is(err, unix.EPIPE) {
 				l.broken = true
 			}
 			return

@@ -70,7 +70,7 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 
 // refers reports whether the transaction's reference block is on this chain, as far as the node still has the block.
 func (c *controller) refers(t transaction) bool {
-	back := uint32(uint16(c.head.num) - t.refNum) //nolint:gosec // the reference has only the lower bits
+	back := uint32(uint16(c.head.num) - t.refNum) // the reference has only the lower bits
 	if back >= c.head.num {
 		return false
 	}

@@ -312,7 +312,7 @@ func (p *producer) produce() error {
 	b := &Block{Header: Header{Slot: pb.slot, Producer: pb.owner, Previous: parent.id, ActionRoot: actionRoot(parent.id, pb.slot)}, Trxs: p.madeUpTrxs(),
 		Certificate: p.chain.finalizers.certify(parent)}
 	_, version := p.chain.sched.at(pb.slot)
-	if b.ScheduleVersion = uint32(version); p.chain.savanna { //nolint:gosec // a line's number
+	if b.ScheduleVersion = uint32(version); p.chain.savanna {
 		b.ScheduleVersion = 1 << 31 // recorded: the version stands elsewhere
 	}
 	if p.fill > 0 {

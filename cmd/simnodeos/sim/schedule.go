@@ -164,7 +164,7 @@ func (s *schedule) authAt(slot uint32, name string) authority {
 // pendingJSON is the pending schedule of get_producer_schedule: one that takes effect within a round.
 func (s *schedule) pendingJSON(slot uint32) string {
 	names, version := s.at(slot)
-	later := slot + 12*uint32(len(names)) //nolint:gosec // at most 21
+	later := slot + 12*uint32(len(names))
 	if _, next := s.at(later); next == version {
 		return `{"version":0,"producers":[]}`
 	}

@@ -213,7 +213,7 @@ func (s *stateFile) touch(id Hash) error {
 	for range s.churn {
 		seed = next(seed)
 		page(buf, seed)
-		p := int64(seed % pages) //nolint:gosec // less than pages
+		p := int64(seed % pages)
 		if err := s.write(buf, s.run(p*pageSize/runSize)+p*pageSize%runSize); err != nil {
 			return err
 		}
@@ -230,7 +230,7 @@ func page(b []byte, seed uint64) {
 	}
 	for i := len(b) / 2; i < len(b); i += 16 {
 		binary.LittleEndian.PutUint64(b[i:], seed)
-		binary.LittleEndian.PutUint64(b[i+8:], uint64(i)) //nolint:gosec // an offset
+		binary.LittleEndian.PutUint64(b[i+8:], uint64(i))
 	}
 }
 
@@ -277,9 +277,11 @@ func (s *stateFile) close(head Hash) error {
 func dieOf(sig syscall.Signal) {
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	var standard struct { // kernel_sigaction: SIG_DFL, no flags
-		handler, flags, restorer, mask uintptr
+		handler, flags, restorer uintptr
+		mask                     uint64
 	}
-	_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&standard)), 0, 8, 0, 0)
+	_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&standard)), 0,
+		unsafe.Sizeof(standard.mask), 0, 0)
 	_ = unix.Kill(os.Getpid(), sig)
 	select {}
 }

@@ -86,7 +86,7 @@ const snapshotMagic = "SIMSNAP1"
 func snapshotHead(line []byte, chain Hash, data int64) []byte {
 	le := binary.LittleEndian
 	section := func(b []byte, name string, row []byte, more int64) []byte {
-		b = le.AppendUint64(b, uint64(int64(8+len(name)+1+len(row))+more)) //nolint:gosec // a length
+		b = le.AppendUint64(b, uint64(int64(8+len(name)+1+len(row))+more))
 		return append(append(append(le.AppendUint64(b, 1), name...), 0), row...)
 	}
 	b := le.AppendUint32(le.AppendUint32(nil, snapshotTotem), 1)

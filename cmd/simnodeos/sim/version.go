@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"crypto/sha1" //nolint:gosec // a name for a build, nothing rests on it
+	"crypto/sha1"
 	"encoding/hex"
 	"strings"
 )
@@ -26,7 +26,7 @@ func commit() string {
 	if Version == recordedVersion {
 		return recordedCommit
 	}
-	sum := sha1.Sum([]byte(Version)) //nolint:gosec // as above
+	sum := sha1.Sum([]byte(Version))
 	return hex.EncodeToString(sum[:])
 }
 
