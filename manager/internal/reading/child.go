@@ -13,13 +13,12 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/backoff"
+	"roundtable/internal/proc"
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/reader"
 )
-
-// ownProgram is the program that this process runs, also after its file was replaced by another version.
-const ownProgram = "/proc/self/exe"
 
 const (
 	firstPause   = 250 * time.Millisecond // before a restart; it doubles while the child keeps ending
@@ -50,7 +49,8 @@ func (c childState) current(now time.Time) bool {
 // supervise keeps a child running until ctx ends. There is no crash budget: the limit of the backlog bounds what a
 // child that keeps ending can cost.
 func (r *Reading) supervise(ctx context.Context) {
-	for pause := firstPause; ; {
+	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
+	for {
 		began := time.Now()
 		err := r.runChild(ctx)
 		if ctx.Err() != nil {
@@ -66,13 +66,13 @@ func (r *Reading) supervise(ctx context.Context) {
 		c.ended, c.restarts = err.Error(), c.restarts+1
 		r.child.Store(c)
 		if time.Since(began) >= steadyRun {
-			pause = firstPause
+			pauses.Reset()
 		}
+		pause := pauses.Next()
 		r.cfg.Log.Warn("the reader has ended and will be started again", "in", pause, logkey.Err, err)
 		if clock.Sleep(ctx, pause) != nil {
 			return
 		}
-		pause = min(2*pause, longestPause)
 	}
 }
 
@@ -89,7 +89,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 	wg.Go(func() { r.watchChild(ctx, end, job) })
 	log := relay{log: r.cfg.Log}
 	err = r.runWorker(ctx, node.WorkerConfig{
-		Path: ownProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.hear, Said: log.line,
+		Path: proc.OwnProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.hear, Said: log.line,
 	})
 	end(log.explain(err))
 	_, _ = stdin.Close(), jobs.Close() // also ends a write that the child never read

@@ -132,4 +132,4 @@ func (r *Reading) Needs() (blocks []uint32, known bool) {
 	return append(blocks, max(s.LastUploaded+1, s.First)), true
 }
 
-func blockNumber(n int) uint32 { return uint32(n) } //nolint:gosec // package config has checked the range
+func blockNumber(n int) uint32 { return uint32(n) } // package config has checked the range

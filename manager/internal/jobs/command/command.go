@@ -162,7 +162,7 @@ func removeTree(dir string) {
 	}
 	_ = filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 		if err == nil && d.IsDir() {
-			_ = os.Chmod(path, 0o700) //nolint:gosec // G302, G122: a folder, and nothing runs in it any more
+			_ = os.Chmod(path, 0o700)
 		}
 		return nil
 	})

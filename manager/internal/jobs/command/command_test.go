@@ -11,7 +11,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/runner"
+	"roundtable/test/poll"
 )
 
 // testKey is the well-known key of development chains.
@@ -66,7 +68,7 @@ mkdir "$TMPDIR/d" && touch "$TMPDIR/d/f" && chmod 500 "$TMPDIR/d" && echo '{"pro
 `)
 	expect(t, r.run(t.Context(), script, "$HOME;*"), fsm.EndFinal, "")
 	want := `request {"job":"j","firing":1,"attempt":7,"trigger":"","due":"","timeout_ms":0}` + "\n" +
-		"argument $HOME;*, own a b, inherited none, in " + resolve(r.work) + ", nice 19\n" +
+		"argument $HOME;*, own a b, inherited none, in " + nodedirs.Resolve(r.work) + ", nice 19\n" +
 		"score 1000, leads its group 1\n" + `{"progress":4}` + "\n"
 	if got := r.log.String(); got != want || len(r.reports) != 1 || r.reports[0].Progress != 4 {
 		t.Errorf("reported %v, and printed\n%s\nwant\n%s", r.reports, got, want)
@@ -144,7 +146,7 @@ func TestNoProcessOutlivesItsAttempt(t *testing.T) {
 	t.Run("the program ends", func(t *testing.T) {
 		r := newRig(t)
 		expect(t, r.shell(t.Context(), `(setsid sleep 3600 & echo $! >pids)`), fsm.EndFinal, "")
-		if !dead(r.pids(t)) {
+		if allEnded(r.pids(t)) != nil {
 			t.Error("the daemon still runs")
 		}
 	})
@@ -157,7 +159,7 @@ func TestNoProcessOutlivesItsAttempt(t *testing.T) {
 			go func() { done <- r.shell(ctx, trap+daemonScript) }()
 			pids := r.pids(t)
 			stop()
-			if expect(t, <-done, fsm.EndError, "stopped"); !dead(pids) {
+			if expect(t, <-done, fsm.EndError, "stopped"); allEnded(pids) != nil {
 				t.Error("a process still runs")
 			}
 		})
@@ -169,7 +171,7 @@ func TestNoProcessOutlivesItsAttempt(t *testing.T) {
 		pids := r.pids(t)
 		must(t, syscall.Kill(pids[0], syscall.SIGKILL))
 		expect(t, <-done, fsm.EndError, "launcher ended early")
-		eventually(t, "the group is dead", func() bool { return dead(pids) })
+		poll.Until(t, waitLimit, "the group is dead", func() error { return allEnded(pids) })
 	})
 	for signal, patience := range map[syscall.Signal]string{syscall.SIGKILL: "1h", syscall.SIGSTOP: "10s"} {
 		t.Run("the manager is "+signal.String(), func(t *testing.T) {
@@ -179,7 +181,7 @@ func TestNoProcessOutlivesItsAttempt(t *testing.T) {
 			t.Cleanup(func() { _ = manager.Wait() })
 			pids := r.pids(t)
 			must(t, manager.Process.Signal(signal))
-			eventually(t, "the processes are dead", func() bool { return dead(pids) })
+			poll.Until(t, waitLimit, "the processes are dead", func() error { return allEnded(pids) })
 		})
 	}
 }

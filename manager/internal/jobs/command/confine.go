@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/proc"
 	"roundtable/node"
 )
 
@@ -38,7 +39,7 @@ func become(p plan) error {
 		return fmt.Errorf("cannot keep the command from gaining privileges: %w", err)
 	}
 	if version, err := landlockVersion(); err == nil {
-		own := rule{fmt.Sprintf("/proc/%d", os.Getpid()), accessRead}
+		own := rule{proc.Default.Path(os.Getpid(), ""), accessRead}
 		if err := restrictFiles(version, append(p.Rules, own)); err != nil {
 			return fmt.Errorf("cannot confine the command with Landlock: %w", err)
 		}
@@ -82,9 +83,9 @@ func dropCapabilities() error {
 
 // lowerPriority gives the calling thread nice 19 and the idle I/O class.
 func lowerPriority() error {
-	const whoProcess, classIdle = 1, 3 << 13
-	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, whoProcess, 0, classIdle) // not every kernel has I/O classes
-	return unix.Setpriority(unix.PRIO_PROCESS, 0, 19)
+	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
+	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, 0, idle) // not every kernel has I/O classes
+	return unix.Setpriority(unix.PRIO_PROCESS, 0, nice)
 }
 
 // execute limits the memory and replaces this process. It allocates nothing in between, as syscall.Exec would: this
@@ -105,7 +106,6 @@ func execute(p plan) error {
 	if err := unix.Setrlimit(unix.RLIMIT_DATA, &limit); err != nil {
 		return fmt.Errorf("cannot limit its memory: %w", err)
 	}
-	//nolint:gosec // G103: the kernel reads the strings during the call
 	_, _, errno := unix.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(program)), uintptr(unsafe.Pointer(&args[0])),
 		uintptr(unsafe.Pointer(&env[0])))
 	return errno

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/node"
 )
@@ -38,32 +39,32 @@ var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
 
 // rules returns what a program may access. It refuses a job that asks for a secret.
 func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
-	jobs := resolve(g.Jobs)
+	jobs := nodedirs.Resolve(g.Jobs)
 	r := &ruleList{jobs: jobs, shared: []string{jobs}, secrets: []string{"/proc"}}
 	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs)) {
 		if path != "" {
-			r.secrets = append(r.secrets, resolve(path))
+			r.secrets = append(r.secrets, nodedirs.Resolve(path))
 		}
 	}
 	for _, path := range g.Shared {
-		r.shared = append(r.shared, resolve(path))
+		r.shared = append(r.shared, nodedirs.Resolve(path))
 	}
 	for _, path := range procFiles {
 		r.rules = append(r.rules, rule{path, accessRead})
 	}
 	for _, path := range append([]string{p.Dir, temp}, devices...) {
-		r.rules = append(r.rules, rule{resolve(path), accessWrite})
+		r.rules = append(r.rules, rule{nodedirs.Resolve(path), accessWrite})
 	}
 	for _, pattern := range systemFiles {
 		paths, _ := filepath.Glob(pattern) // the patterns are valid
 		for _, path := range paths {
-			r.read(resolve(path))
+			r.read(nodedirs.Resolve(path))
 		}
 	}
 	for _, arg := range p.Args[1:] {
 		info, err := os.Stat(arg)
-		if err == nil && info.Mode().IsRegular() && (within(arg, g.Jobs) || within(arg, jobs)) {
-			r.read(resolve(arg))
+		if err == nil && info.Mode().IsRegular() && (nodedirs.Within(arg, g.Jobs) || nodedirs.Within(arg, jobs)) {
+			r.read(nodedirs.Resolve(arg))
 		}
 	}
 	err := r.addRequested(p, c)
@@ -79,10 +80,10 @@ type ruleList struct {
 
 // addRequested grants what the job's file asks for.
 func (r *ruleList) addRequested(p plan, c spec.Command) error {
-	own := resolve(p.Dir)
+	own := nodedirs.Resolve(p.Dir)
 	for _, path := range append([]string{p.Program}, c.Read...) {
-		switch target := resolve(path); {
-		case within(target, own):
+		switch target := nodedirs.Resolve(path); {
+		case nodedirs.Within(target, own):
 		case r.secret(target):
 			return fmt.Errorf("a command may not read %s, which is among the manager's own files and keys; "+
 				"put what it needs into the jobs folder", path)
@@ -91,9 +92,9 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 		}
 	}
 	for _, path := range c.Write {
-		target := resolve(path)
-		overlaps := func(other string) bool { return within(other, target) || within(target, other) }
-		if within(target, own) {
+		target := nodedirs.Resolve(path)
+		overlaps := func(other string) bool { return nodedirs.Within(other, target) || nodedirs.Within(target, other) }
+		if nodedirs.Within(target, own) {
 			continue
 		}
 		if slices.ContainsFunc(r.secrets, overlaps) || slices.ContainsFunc(r.shared, overlaps) {
@@ -111,8 +112,8 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 // secret reports whether a path lies in a secret, and not in a shared folder below that.
 func (r *ruleList) secret(path string) bool {
 	return slices.ContainsFunc(r.secrets, func(secret string) bool {
-		return within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {
-			return shared != secret && within(shared, secret) && within(path, shared)
+		return nodedirs.Within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {
+			return shared != secret && nodedirs.Within(shared, secret) && nodedirs.Within(path, shared)
 		})
 	})
 }
@@ -123,9 +124,9 @@ func (r *ruleList) read(path string) {
 	if r.secret(path) {
 		return
 	}
-	split, listable := within(r.jobs, path), true
+	split, listable := nodedirs.Within(r.jobs, path), true
 	for _, secret := range r.secrets {
-		if within(secret, path) {
+		if nodedirs.Within(secret, path) {
 			info, err := os.Stat(secret)
 			split, listable = true, listable && (err != nil || !info.IsDir())
 		}
@@ -163,21 +164,4 @@ func keyFiles(dir string) (found []string) {
 		}
 	}
 	return found
-}
-
-// resolve follows the links in a path, as far as it exists.
-func resolve(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolve(parent), filepath.Base(path))
-	}
-	return path
-}
-
-// within reports whether a path is a folder or lies below it.
-func within(path, folder string) bool {
-	rest, ok := strings.CutPrefix(path, folder)
-	return ok && (rest == "" || rest[0] == '/' || folder == "/")
 }

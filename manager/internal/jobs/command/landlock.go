@@ -35,7 +35,7 @@ func landlockVersion() (int, error) {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	switch errno {
 	case 0:
-		return int(version), nil //nolint:gosec // G115: a small number
+		return int(version), nil
 	case unix.ENOSYS:
 		return 0, errors.New("the kernel has no Landlock, which needs Linux 5.13")
 	case unix.EOPNOTSUPP:
@@ -66,13 +66,12 @@ func handled(version int) unix.LandlockRulesetAttr {
 // restrictFiles forbids the calling thread all access to files that the rules do not grant.
 func restrictFiles(version int, rules []rule) error {
 	attr := handled(version)
-	//nolint:gosec // G103: the kernel reads the struct during the call
 	ruleset, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)),
 		unsafe.Sizeof(attr), 0)
 	if errno != 0 {
 		return errno
 	}
-	defer func() { _ = unix.Close(int(ruleset)) }() //nolint:gosec // G115: a file descriptor
+	defer func() { _ = unix.Close(int(ruleset)) }()
 	for _, r := range rules {
 		if err := addRule(ruleset, r.Path, r.Access&access(attr.Handled_access_fs)); err != nil {
 			return fmt.Errorf("%s: %w", r.Path, err)
@@ -105,8 +104,7 @@ func addRule(ruleset uintptr, path string, rights access) error {
 	if info.Mode&unix.S_IFMT != unix.S_IFDIR {
 		rights &= accessOfFiles
 	}
-	attr := unix.LandlockPathBeneathAttr{Allowed_access: uint64(rights), Parent_fd: int32(fd)} //nolint:gosec // G115
-	//nolint:gosec // G103: the kernel reads the struct during the call
+	attr := unix.LandlockPathBeneathAttr{Allowed_access: uint64(rights), Parent_fd: int32(fd)}
 	_, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, ruleset, unix.LANDLOCK_RULE_PATH_BENEATH,
 		uintptr(unsafe.Pointer(&attr)), 0, 0, 0)
 	if errno != 0 {

@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/child"
+	"roundtable/internal/proc"
 )
 
 const (
-	ownProgram = "/proc/self/exe" // also after an upgrade has replaced the file
-	keepAlive  = 500 * time.Millisecond
+	keepAlive = 500 * time.Millisecond
 	// pipeWait is how long output is still read after the launcher has ended. Only a process that outlived a killed
 	// launcher makes it matter.
 	pipeWait = 5 * time.Second
@@ -43,12 +45,16 @@ type notice struct {
 
 // launch runs a plan through a launcher, and returns when all its processes are gone.
 func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
-	cmd := exec.Command(ownProgram, launcherArg) //nolint:noctx // it is ended by SIGTERM
+	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // it is ended by SIGTERM
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", helperEnv, "/"
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(request), &out.stdout, &out.stderr, pipeWait
 	// Not a new session: the kernel may give each session an equal share of the CPU, whatever its priority.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	orders, notices, err := startWithPipes(cmd)
+	// No death signal: the launcher must outlive the manager to kill the command.
+	var launcher *child.Process
+	orders, notices, err := startWithPipes(cmd, func() (err error) {
+		launcher, err = child.Start(cmd, child.Options{})
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("cannot start the command's launcher: %w", err)
 	}
@@ -56,7 +62,7 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 	defer notices.Close()
 
 	ended := make(chan notice, 1)
-	go func() { ended <- await(cmd, notices) }()
+	go func() { ended <- await(cmd, launcher, notices) }()
 	// A write fails only if the launcher has ended, which await reports.
 	_ = json.NewEncoder(orders).Encode(p)
 	tick := time.NewTicker(keepAlive)
@@ -73,12 +79,12 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 		case <-failed:
 		}
 		canceled, failed = nil, nil
-		_ = cmd.Process.Signal(syscall.SIGTERM)
+		_ = launcher.Signal(syscall.SIGTERM)
 	}
 }
 
-// startWithPipes starts a process with a pipe from this one as ordersFD, and a pipe to this one as noticesFD.
-func startWithPipes(cmd *exec.Cmd) (orders, notices *os.File, err error) {
+// startWithPipes gives cmd a pipe from this process as ordersFD and one to it as noticesFD, and calls start.
+func startWithPipes(cmd *exec.Cmd, start func() error) (orders, notices *os.File, err error) {
 	theirOrders, orders, err := os.Pipe()
 	if err != nil {
 		return nil, nil, err
@@ -90,14 +96,14 @@ func startWithPipes(cmd *exec.Cmd) (orders, notices *os.File, err error) {
 	}
 	defer theirNotices.Close()
 	cmd.ExtraFiles = []*os.File{theirOrders, theirNotices}
-	if err := cmd.Start(); err != nil {
+	if err := start(); err != nil {
 		return nil, nil, errors.Join(err, orders.Close(), notices.Close())
 	}
 	return orders, notices, nil
 }
 
 // await waits for the launcher's end, and returns its last notice.
-func await(cmd *exec.Cmd, notices io.Reader) notice {
+func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 	var n notice
 	for decoder := json.NewDecoder(notices); !n.Ended; {
 		if decoder.Decode(&n) != nil {
@@ -107,7 +113,7 @@ func await(cmd *exec.Cmd, notices io.Reader) notice {
 	if !n.Ended && n.Group > 1 {
 		_ = unix.Kill(-n.Group, unix.SIGKILL) // the launcher was killed before it could do so
 	}
-	switch err := cmd.Wait(); {
+	switch err := launcher.Wait(); {
 	case !n.Ended:
 		n.Problem = fmt.Sprintf("the command's launcher ended early (%v)", cmd.ProcessState)
 	case n.Problem == "" && errors.Is(err, exec.ErrWaitDelay):

@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/child"
+	"roundtable/internal/proc"
 )
 
 // The hidden subcommands, and the pipes that each gets from its parent.
@@ -47,7 +50,7 @@ func Main() {
 		}
 		unix.CloseOnExec(fd)
 	}
-	// The confinement applies to one thread, and a child's Pdeathsig to the thread that started it.
+	// The confinement applies to one thread.
 	runtime.LockOSThread()
 	orders, notices := bufio.NewReader(os.NewFile(ordersFD, "orders")), os.NewFile(noticesFD, "notices")
 	line, err := orders.ReadBytes('\n')
@@ -82,10 +85,11 @@ func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 		return errSilent
 	}
 
-	cmd := exec.Command(ownProgram, confineArg) //nolint:noctx // the tree ends it
+	cmd := exec.Command(proc.OwnProgram, confineArg) //nolint:noctx // the tree ends it
 	cmd.Args[0], cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = "roundtable", helperEnv, os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	toChild, fromChild, err := startWithPipes(cmd)
+	toChild, fromChild, err := startWithPipes(cmd, func() error {
+		return child.StartUnreaped(cmd, child.Options{DeathSignal: syscall.SIGKILL})
+	})
 	if err != nil {
 		return fmt.Errorf("cannot start the command: %w", err)
 	}

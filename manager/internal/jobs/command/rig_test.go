@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/proc"
 	"roundtable/manager/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/test/poll"
 )
 
 // TestMain lets the test program be the launcher, a job's program, or a manager.
@@ -146,7 +146,7 @@ func (r *rig) file(t *testing.T, name, text string) string {
 // pids waits for the file pids in the job's folder, and returns the numbers in it.
 func (r *rig) pids(t *testing.T) (pids []int) {
 	t.Helper()
-	eventually(t, "the program has started", func() bool {
+	poll.True(t, waitLimit, "the program has started", func() bool {
 		text, _ := os.ReadFile(filepath.Join(r.work, "pids"))
 		for field := range strings.FieldsSeq(string(text)) {
 			pid, _ := strconv.Atoi(field)
@@ -157,25 +157,20 @@ func (r *rig) pids(t *testing.T) (pids []int) {
 	return pids
 }
 
-// dead reports whether the processes have ended, even if nothing has collected them yet.
-func dead(pids []int) bool {
+// allEnded returns an error unless the processes have ended, even if nothing has collected them yet.
+func allEnded(pids []int) error {
 	for _, pid := range pids {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if unix.Kill(pid, 0) == nil && !strings.Contains(string(stat), ") Z ") {
-			return false
+		if alive, err := proc.Default.Alive(pid); err != nil {
+			return err
+		} else if alive {
+			return fmt.Errorf("pid %d is alive", pid)
 		}
 	}
-	return true
+	return nil
 }
 
-func eventually(t *testing.T, what string, met func() bool) {
-	t.Helper()
-	for limit := time.Now().Add(3 * time.Minute); !met(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatal("waited in vain until", what)
-		}
-	}
-}
+// waitLimit bounds every wait for a process.
+const waitLimit = 3 * time.Minute
 
 func self(t *testing.T) string {
 	t.Helper()

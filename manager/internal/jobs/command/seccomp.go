@@ -12,6 +12,18 @@ import (
 // auditArch names the system call conventions for which the filter is right.
 var auditArch = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
 
+// x32SyscallBit is __X32_SYSCALL_BIT, which package unix lacks. On amd64 it selects a second table of system calls
+// under the same auditArch. No call of arm64 has so high a number.
+const x32SyscallBit = 1 << 30
+
+// seccompData is the kernel's struct seccomp_data, the input of a filter. Package unix lacks it.
+type seccompData struct {
+	number int32
+	arch   uint32
+	_      uint64 // the instruction pointer
+	args   [6]uint64
+}
+
 // seccompAvailable returns why restrictSockets cannot work on this host, or nil.
 func seccompAvailable() error {
 	const consequence = "commands can open the manager's local socket"
@@ -34,15 +46,16 @@ func restrictSockets() error {
 		atLeast = unix.BPF_JMP | unix.BPF_JGE
 		verdict = unix.BPF_RET | unix.BPF_K
 
-		number, arch, firstArgument = 0, 4, 16 // offsets in struct seccomp_data
-		x32Calls                    = 0x40000000
+		number        = uint32(unsafe.Offsetof(seccompData{}.number))
+		arch          = uint32(unsafe.Offsetof(seccompData{}.arch))
+		firstArgument = uint32(unsafe.Offsetof(seccompData{}.args)) // its low half: both architectures are little-endian
 	)
 	// Jt and Jf are how many instructions to skip if the comparison is true or false.
 	filter := []unix.SockFilter{
 		{Code: load, K: arch},
 		{Code: equal, K: auditArch, Jf: 8}, // other conventions have other numbers
 		{Code: load, K: number},
-		{Code: atLeast, K: x32Calls, Jt: 6},
+		{Code: atLeast, K: x32SyscallBit, Jt: 6},
 		{Code: equal, K: unix.SYS_IO_URING_SETUP, Jt: 5}, // a ring can create sockets, too
 		{Code: equal, K: unix.SYS_SOCKET, Jf: 2},
 		{Code: load, K: firstArgument},
@@ -51,8 +64,7 @@ func restrictSockets() error {
 		{Code: verdict, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)},
 		{Code: verdict, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)},
 	}
-	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]} //nolint:gosec // G115: 11
-	//nolint:gosec // G103: the kernel reads the program during the call
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	_, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
 		uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {

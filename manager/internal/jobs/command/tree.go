@@ -1,14 +1,15 @@
 package command
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/backoff"
+	"roundtable/internal/proc"
 )
 
 // tree is the launcher's view of a program and its descendants. The launcher adopts orphans, so none can leave it.
@@ -45,33 +46,17 @@ func (t *tree) kill() {
 	if !t.ended { // afterwards, the number may be another group's
 		_ = unix.Kill(-t.first, unix.SIGKILL)
 	}
-	for pause := time.Millisecond; t.reap(); pause = min(2*pause, time.Second) {
+	pause := backoff.Backoff{First: time.Millisecond, Max: time.Second}
+	for t.reap() {
 		t.signal(unix.SIGKILL)
-		<-time.After(pause)
+		<-time.After(pause.Next())
 	}
 }
 
 // descendants returns the processes below this one.
 func descendants() []int {
-	entries, _ := os.ReadDir("/proc") // this program was started through it
-	children := map[int][]int{}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
-		stat, _ := os.ReadFile("/proc/" + e.Name() + "/stat") // "pid (name) state parent ..."; empty if it has ended
-		if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > 1 {
-			parent, _ := strconv.Atoi(string(fields[1]))
-			children[parent] = append(children[parent], pid)
-		}
-	}
-	found := []int{os.Getpid()}
-	for i := 0; i < len(found); i++ {
-		found = append(found, children[found[i]]...)
-		delete(children, found[i])
-	}
-	return found[1:]
+	all, _ := proc.Default.All() // this program was started through /proc
+	return all.Descendants(os.Getpid())
 }
 
 // checkUsage refuses processes that are too many, or that together use too much memory. The kernel limits each one.
@@ -79,9 +64,9 @@ func checkUsage(pids []int, memory uint64) error {
 	if len(pids) > maxProcesses {
 		return fmt.Errorf("the command was killed, because it had more than %d processes", maxProcesses)
 	}
-	used := sumMemory(pids, "status", "RssAnon:", "RssShmem:")
+	used := sumMemory(pids, "status", "RssAnon", "RssShmem")
 	if used > memory { // that counts shared pages once for each process; the exact figure is slow to get
-		used = sumMemory(pids, "smaps_rollup", "Pss_Anon:", "Pss_Shmem:")
+		used = sumMemory(pids, "smaps_rollup", "Pss_Anon", "Pss_Shmem")
 	}
 	if used > memory {
 		return fmt.Errorf("the command was killed, because it used %d MiB of memory and may use %d MiB; "+
@@ -93,12 +78,10 @@ func checkUsage(pids []int, memory uint64) error {
 // sumMemory adds up lines such as "RssAnon: 12 kB" in a file of each process, and returns bytes.
 func sumMemory(pids []int, file string, names ...string) (sum uint64) {
 	for _, pid := range pids {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file)) // empty if it has ended
+		fields, _ := proc.Default.Fields(pid, file) // empty if it has ended
 		for _, name := range names {
-			_, rest, _ := bytes.Cut(text, []byte("\n"+name))
-			number, _, _ := bytes.Cut(rest, []byte("kB"))
-			kib, _ := strconv.ParseUint(string(bytes.TrimSpace(number)), 10, 64)
-			sum += kib << 10
+			size, _ := fields.Bytes(name)
+			sum += size
 		}
 	}
 	return sum
