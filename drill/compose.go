@@ -15,8 +15,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
+
+	"roundtable/internal/child"
 )
 
 // Compose is a cluster of real containers, as docker-compose.yml describes it: the managers m1, m2, m3 on a network of their
@@ -62,10 +63,9 @@ func (c *Compose) open(ctx context.Context) error {
 func run1(ctx context.Context, env []string, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a ^C is the drill's, which then cleans up
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
+	if err := child.Run(cmd, child.Options{}); err != nil { // a ^C reaches only the drill, which then cleans up
 		return "", fmt.Errorf("drill: %s %s: %w: %s", name, strings.Join(args, " "), err, strings.TrimSpace(errs.String()))
 	}
 	return strings.TrimSpace(out.String()), nil

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/proc"
 )
 
 // ErrNoTarget is of a fault that found nothing to fall on: an earlier one had ended it, or froze it.
@@ -60,7 +60,7 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 	}
 	var pids []int
 	if what&Manager != 0 {
-		pids = append(pids, m.process.cmd.Process.Pid)
+		pids = append(pids, m.process.child.PID())
 	}
 	if what&Node != 0 {
 		pid, err := s.NodePID(m)
@@ -81,7 +81,7 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 	if err := m.freeze(ctx, pids...); err != nil || what&Manager == 0 {
 		return err
 	}
-	return s.freezeKeepalived(ctx, m, m.process.cmd.Process.Pid)
+	return s.freezeKeepalived(ctx, m, m.process.child.PID())
 }
 
 // freeze stops processes of the member, notes them for Thaw, and waits until they have stopped.
@@ -104,14 +104,15 @@ func (m *Member) freeze(ctx context.Context, pids ...int) error {
 	return nil
 }
 
-// stopped is nil when the process is stopped by a signal, or gone.
+// stopped returns nil if the process has been stopped by a signal, or has ended.
 func stopped(pid int) error {
-	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-	if err != nil {
-		return nil //nolint:nilerr // it has ended: the fault came too late, as a fault may
-	}
-	if state := processState(stat); state != 'T' && state != 'Z' {
-		return fmt.Errorf("drill: pid %d does not stop, its state is %c", pid, state)
+	switch stat, err := proc.Default.Stat(pid); {
+	case errors.Is(err, proc.ErrGone): // the fault came too late, which is allowed
+		return nil
+	case err != nil:
+		return fmt.Errorf("drill: %w", err)
+	case stat.State != proc.Stopped && !stat.Exited():
+		return fmt.Errorf("drill: pid %d does not stop, its state is %c", pid, stat.State)
 	}
 	return nil
 }
@@ -123,7 +124,7 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	var all error
 	var still []int
 	for _, pid := range m.frozen {
-		manager := m.process != nil && pid == m.process.cmd.Process.Pid || s.ofKeepalived(pid)
+		manager := m.process != nil && pid == m.process.child.PID() || s.ofKeepalived(pid)
 		if manager && what&Manager == 0 || !manager && what&Node == 0 {
 			still = append(still, pid)
 			continue

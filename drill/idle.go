@@ -4,14 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/proc"
 )
 
 // MeasureIdle prints what each manager costs while nothing happens but a live lease: share of one core, and resident
@@ -21,19 +17,18 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 		if err := clock.Sleep(ctx, 10*time.Second); err != nil { // starting costs more
 			return err
 		}
-		type cost struct{ ticks, rss int }
-		look := func() ([]cost, error) {
-			var list []cost
+		measure := func() ([]proc.Stat, error) {
+			var list []proc.Stat
 			for _, m := range s.Managers() {
-				ticks, rss, err := usage(m.process.cmd.Process.Pid)
+				stat, err := proc.Default.Stat(m.PID())
 				if err != nil {
-					return nil, err
+					return nil, fmt.Errorf("drill: %w", err)
 				}
-				list = append(list, cost{ticks, rss})
+				list = append(list, stat)
 			}
 			return list, nil
 		}
-		before, err := look()
+		before, err := measure()
 		if err != nil {
 			return err
 		}
@@ -41,7 +36,7 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 		if err := clock.Sleep(ctx, length); err != nil {
 			return err
 		}
-		now, err := look()
+		now, err := measure()
 		if err != nil {
 			return err
 		}
@@ -64,31 +59,9 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 			if m.ID == o.Leader {
 				role += ", leader"
 			}
-			share := 100 * float64(now[i].ticks-before[i].ticks) / ticksPerSecond / time.Since(since).Seconds()
-			fmt.Fprintf(w, "  %s  %5.2f %% of a core  %5.1f MiB resident  (%s)\n", m.ID, share, float64(now[i].rss)/(1<<20), role)
+			share := 100 * (now[i].CPU - before[i].CPU).Seconds() / time.Since(since).Seconds()
+			fmt.Fprintf(w, "  %s  %5.2f %% of a core  %5.1f MiB resident  (%s)\n", m.ID, share, float64(now[i].Resident)/(1<<20), role)
 		}
 		return nil
 	})
-}
-
-// ticksPerSecond is USER_HZ, which Linux fixes at 100 for /proc on every architecture that matters here.
-const ticksPerSecond = 100
-
-// usage reads a process's CPU time in ticks and its resident memory in bytes.
-func usage(pid int) (ticks, rss int, err error) {
-	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-	if err != nil {
-		return 0, 0, fmt.Errorf("drill: %w", err)
-	}
-	fields := strings.Fields(string(stat[slices.Index(stat, ')')+1:]))
-	if len(fields) < 22 {
-		return 0, 0, fmt.Errorf("drill: /proc/%d/stat has %d fields", pid, len(fields))
-	}
-	user, err1 := strconv.Atoi(fields[11])
-	system, err2 := strconv.Atoi(fields[12])
-	pages, err3 := strconv.Atoi(fields[21])
-	if err1 != nil || err2 != nil || err3 != nil {
-		return 0, 0, fmt.Errorf("drill: /proc/%d/stat is not as expected", pid)
-	}
-	return user + system, pages * os.Getpagesize(), nil
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"roundtable/internal/proc"
 )
 
 // keepalivedTools are the programs that the keepalived baseline runs, with their Debian packages.
@@ -81,8 +83,8 @@ func (s *Sandbox) ofKeepalived(pid int) bool {
 	if s.opts.Baseline != Keepalived {
 		return false
 	}
-	own, _ := os.Readlink("/proc/self/ns/pid")
-	its, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", pid))
+	own, _ := proc.Default.Link(os.Getpid(), "ns/pid")
+	its, err := proc.Default.Link(pid, "ns/pid")
 	return err == nil && its != own
 }
 

@@ -7,14 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
+
+	"roundtable/internal/proc"
 )
 
 // KillMember kills a manager and its node with SIGKILL.
 func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
-	nodes, err := children(m.process.cmd.Process.Pid)
+	nodes, err := children(m.process.child.PID())
 	if err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func (s *Sandbox) StopManager(ctx context.Context, m *Member) error {
 	if err := m.process.stop(ctx); err != nil {
 		return err
 	}
-	return m.process.err
+	return m.process.child.Wait()
 }
 
 // KillNode kills a manager's node with SIGKILL; its manager starts it again.
@@ -78,7 +79,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	if m.process == nil {
 		return nil, nil, fmt.Errorf("drill: %w: %s was not started", ErrNoTarget, m.ID)
 	}
-	list, err := children(m.process.cmd.Process.Pid)
+	list, err := children(m.process.child.PID())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -91,7 +92,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 		return nil, nil, fmt.Errorf("drill: %w", err)
 	}
 	for _, pid := range list { // a child may also be a check's script, or not be nodeos yet
-		is, err := os.Stat(filepath.Join("/proc", strconv.Itoa(pid), "exe"))
+		is, err := os.Stat(proc.Default.Path(pid, "exe"))
 		if err == nil && slices.ContainsFunc(programs, func(p os.FileInfo) bool { return os.SameFile(p, is) }) && (!os.SameFile(manager, is) || isStandIn(pid)) {
 			nodes = append(nodes, pid)
 		} else {
@@ -160,12 +161,11 @@ func (m *Member) crashed() bool {
 	if m.process == nil || m.process.running() {
 		return false
 	}
-	state := m.process.cmd.ProcessState
-	status, _ := state.Sys().(syscall.WaitStatus)
-	if (!status.Signaled() || m.process.ordered) && status.ExitStatus() != 2 {
+	const panicked = 2
+	if code, signal := m.process.child.Exit(); (signal == 0 || m.process.ordered) && code != panicked {
 		return false
 	}
-	m.crashes = append(m.crashes, fmt.Sprintf("the manager of %s crashed: %s (see %s)", m.ID, state, filepath.Join(m.Home, "manager.log")))
+	m.crashes = append(m.crashes, fmt.Sprintf("the manager of %s crashed: %s (see %s)", m.ID, m.process.cmd.ProcessState, filepath.Join(m.Home, "manager.log")))
 	return true
 }
 

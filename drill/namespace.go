@@ -11,9 +11,11 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/child"
+	"roundtable/internal/proc"
 )
 
 // namespace is a network namespace that has no name: it is there as long as a process in it, a socket made in it, or our
@@ -95,18 +97,20 @@ func setNamespace(file *os.File) error {
 }
 
 // path is a name of the namespace for other programs.
-func (n *namespace) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), n.file.Fd()) }
+func (n *namespace) path() string {
+	return proc.Default.Path(os.Getpid(), fmt.Sprintf("fd/%d", n.file.Fd()))
+}
 
 // tool runs a program in the namespace, with a script for its standard input.
 func (n *namespace) tool(script, name string, args ...string) error {
 	var out bytes.Buffer
 	cmd := exec.Command(name, args...) //nolint:noctx // it takes milliseconds, and half of it is useless
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(script), &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // ^C is not for it
-	if err := n.run(cmd.Start); err != nil {
+	p, err := child.Start(cmd, child.Options{Around: n.run})
+	if err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	if err := cmd.Wait(); err != nil {
+	if err := p.Wait(); err != nil {
 		return fmt.Errorf("drill: %s: %w: %s", name, err, strings.TrimSpace(out.String()))
 	}
 	return nil

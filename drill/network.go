@@ -9,10 +9,11 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
+
+	"roundtable/internal/proc"
 )
 
 var errNoWire = errors.New("drill: the sandbox has no wire (Options.Wire)")
@@ -193,19 +194,10 @@ func (s *Sandbox) caller(c net.Conn) *Member {
 	return nil
 }
 
-// holds reports whether a process has a file of this name open.
+// holds reports whether a process is known to have a file with this name open.
 func holds(pid int, name string) bool {
-	dir := filepath.Join("/proc", strconv.Itoa(pid), "fd")
-	list, err := os.ReadDir(dir)
-	if err != nil {
-		return false
-	}
-	for _, fd := range list {
-		if target, err := os.Readlink(filepath.Join(dir, fd.Name())); err == nil && target == name {
-			return true
-		}
-	}
-	return false
+	files, _ := proc.Default.Files(pid)
+	return slices.ContainsFunc(files, func(f proc.File) bool { return f.Target == name })
 }
 
 // socketInode finds the inode of the IPv4 socket with these addresses.

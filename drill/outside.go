@@ -3,6 +3,7 @@ package drill
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -18,6 +19,8 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/proc"
 	"roundtable/manager/localnode"
 )
 
@@ -85,21 +88,13 @@ func (s *Sandbox) writeOutside() error {
 	}
 	args := (&Member{Home: o.dir}).nodeArgs(s)
 	if s.simulated() { // the stand-in's own options
-		var rest []string
-		for i := 0; i < len(args); i++ {
-			switch name, isOption := strings.CutPrefix(args[i], "--sim-"); {
-			case !isOption:
-				rest = append(rest, args[i])
-			case name == "ledger": // its log tells, as a real one's does
-				i++
-			case i+1 < len(args) && !strings.HasPrefix(args[i+1], "--"):
-				set("sim-"+name, args[i+1])
-				i++
-			default:
-				set("sim-"+name, "true")
+		own, others := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool { return strings.HasPrefix(o.Name, "sim-") })
+		for _, option := range own {
+			if !option.Is("sim-ledger") { // its signatures are read from its log, like those of a real nodeos
+				set(option.Name, cmp.Or(option.Value(), "true"))
 			}
 		}
-		args = rest
+		args = others.Args()
 	}
 	o.plain = []byte(b.String())
 	if err := os.MkdirAll(filepath.Join(o.dir, "config"), 0o700); err != nil {
@@ -113,7 +108,7 @@ func (s *Sandbox) writeOutside() error {
 		stopManager:                           stopScript("manager"),
 	}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(o.dir, name), text, 0o700); err != nil { //nolint:gosec // G306: scripts
+		if err := os.WriteFile(filepath.Join(o.dir, name), text, 0o700); err != nil {
 			return fmt.Errorf("drill: %w", err)
 		}
 	}
@@ -129,12 +124,12 @@ func script(name, env string, command []string) []byte {
 	return fmt.Appendf(nil, "#!/bin/sh\ncd \"$(dirname \"$0\")\" || exit 1\n%s nohup %s >>%s.log 2>&1 &\necho $! >%s.pid\n", env, strings.Join(words, " "), name, name)
 }
 
-// stopScript ends it, and waits until it is gone or a zombie.
+// stopScript ends it, and waits until all its threads have ended.
 func stopScript(name string) []byte {
 	return fmt.Appendf(nil, `#!/bin/sh
 cd "$(dirname "$0")" || exit 1
 pid=$(cat %s.pid) && kill "$pid" || exit 1
-while grep -qs '^State:.[^ZX]' "/proc/$pid/status"; do sleep 0.05; done
+while grep -qs '^State:.[^ZX]' "/proc/$pid"/task/*/status; do sleep 0.05; done
 `, name)
 }
 
@@ -154,8 +149,7 @@ func (o *outsider) pid(name string) int {
 	if err != nil || bad != nil {
 		return 0
 	}
-	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-	if err != nil || processState(stat) == 'Z' {
+	if alive, err := proc.Default.Alive(pid); err == nil && !alive {
 		return 0
 	}
 	return pid
@@ -190,7 +184,7 @@ func (s *Sandbox) accepted(ctx context.Context) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	chain, err := readChain(ctx, s.http, s.rest.NodeHTTP(), max(2, t.Head-min(uint32(s.round()), t.Head)), t.Head) //nolint:gosec // a round is short
+	chain, err := readChain(ctx, s.http, s.rest.NodeHTTP(), max(2, t.Head-min(uint32(s.round()), t.Head)), t.Head)
 	if err != nil {
 		return 0, err
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	apiwire "roundtable/api/wire"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/k1"
 )
@@ -184,9 +185,9 @@ func (s *Sandbox) chooseChain() error {
 	case !leap:
 		s.opts.Savanna = s.opts.Savanna || s.gapped() || s.opts.Wire
 	case s.opts.Savanna || s.opts.Contracts != "":
-		return errors.New("drill: Leap has no instant finality (hint: leave --savanna out, or use Spring)")
+		return hint.New("drill: Leap has no instant finality", "leave --savanna out, or use Spring")
 	case s.opts.Wire && !s.gapped():
-		return errors.New("drill: on Leap, network faults need several producers (hint: add --producers 3)")
+		return hint.New("drill: on Leap, network faults need several producers", "add --producers 3")
 	}
 	if !s.opts.Savanna && !s.gapped() {
 		s.Producer = systemAccount // a chain from a genesis has no other
@@ -326,7 +327,7 @@ func (m *Member) start(program string, args []string, log string, env []string) 
 		return err
 	}
 	m.process = p
-	m.pid.Store(int64(p.cmd.Process.Pid))
+	m.pid.Store(int64(p.child.PID()))
 	return nil
 }
 

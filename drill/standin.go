@@ -1,14 +1,14 @@
 package drill
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
+
+	"roundtable/internal/proc"
 )
 
 // StandIn is the name of the program that stands in for nodeos and keeps a ledger. It is part of roundtable, which is it when it is started
@@ -51,7 +51,6 @@ func linkStandIn(dir, roundtable string) (string, error) {
 
 // isStandIn reports whether a process was started as the stand-in: its file may also be that of a manager's worker.
 func isStandIn(pid int) bool {
-	args, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "cmdline"))
-	name, _, _ := bytes.Cut(args, []byte{0})
-	return err == nil && filepath.Base(string(name)) == StandIn
+	args, _ := proc.Default.Args(pid)
+	return len(args) > 0 && filepath.Base(args[0]) == StandIn
 }

@@ -69,7 +69,7 @@ func (m *Member) layVersion(v version, binary, script string) error {
 		return fmt.Errorf("drill: %w", err)
 	}
 	if script != "" {
-		if err := os.WriteFile(filepath.Join(dir, binary), []byte(script), 0o700); err != nil { //nolint:gosec // a program
+		if err := os.WriteFile(filepath.Join(dir, binary), []byte(script), 0o700); err != nil {
 			return fmt.Errorf("drill: %w", err)
 		}
 	}

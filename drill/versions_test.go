@@ -15,7 +15,7 @@ func program(t *testing.T, name, says string) string {
 		t.Fatal(err)
 	}
 	script := "#!/bin/sh\nsays=" + says + "\n[ \"$1\" = --sim-version ] && says=$2 && shift 2\n[ \"$1\" = --version ] && echo $says\n"
-	if err := os.WriteFile(file, []byte(script), 0o700); err != nil { //nolint:gosec // a program
+	if err := os.WriteFile(file, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	return file

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/internal/hint"
 	"roundtable/node"
 )
 
@@ -54,7 +55,7 @@ func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err
 	}
 	w, ok := d.network.(*wire)
 	if !ok {
-		return nil, errors.New("drill: only the proxies can silence the peers of a real nodeos (hint: leave --netns out)")
+		return nil, hint.New("drill: only the proxies can silence the peers of a real nodeos", "leave --netns out")
 	}
 	if !all {
 		w.mute(m, time.Now())

@@ -105,7 +105,7 @@ func (w *wire) due(l link, now time.Time) (at time.Time, lost bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss //nolint:gosec // weather, not a secret
+	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
 // arrive waits until a time has come and the link is whole; false if the wire was closed, or gone before.
