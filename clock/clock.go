@@ -116,7 +116,7 @@ func open(path string) (*page, error) {
 	if err != nil {
 		return nil, fmt.Errorf("clock: map %s: %w", path, err)
 	}
-	return (*page)(unsafe.Pointer(&b[0])), nil //nolint:gosec // the map is a page, aligned and long enough
+	return (*page)(unsafe.Pointer(&b[0])), nil
 }
 
 var errFile = errors.New("not a clock's file")

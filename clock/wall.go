@@ -19,11 +19,11 @@ var year1885 = time.Date(1885, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 
 // moveWall shifts the wall clock reading but not the monotonic one.
 func moveWall(t time.Time, by time.Duration) time.Time {
-	p := (*parts)(unsafe.Pointer(&t)) //nolint:gosec // see parts
+	p := (*parts)(unsafe.Pointer(&t))
 	if p.wall&hasMonotonic == 0 {
 		return t.Add(by)
 	}
 	moved := t.Round(0).Add(by)
-	p.wall = hasMonotonic | uint64(moved.Unix()-year1885)<<30 | uint64(moved.Nanosecond()) //nolint:gosec // since 1885
+	p.wall = hasMonotonic | uint64(moved.Unix()-year1885)<<30 | uint64(moved.Nanosecond())
 	return t
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"roundtable/internal/hint"
 )
 
 // encoder turns JSON into binary data.
@@ -92,7 +94,7 @@ func (e *encoder) structure(n *node, v *value, depth int, last bool) error {
 		case member != nil:
 			err = e.value(f.typ, member, depth+1, last && i == len(fields)-1)
 		case f.extension:
-			err = errors.New("is missing (hint: a binary extension can be left out only if nothing follows it)")
+			err = hint.New("is missing", "a binary extension can be left out only if nothing follows it")
 		case f.typ.kind == kindOptional:
 			e.out = append(e.out, 0)
 		default:
@@ -116,7 +118,7 @@ func (e *encoder) checkKeys(fields []field, v *value) error {
 	}
 	for _, key := range v.keys {
 		if !known[key] {
-			return inField(key, fmt.Errorf("there is no such field (hint: the ABI has %s)", listNames(fields)))
+			return inField(key, hint.New("there is no such field", "the ABI has "+listNames(fields)))
 		}
 	}
 	return nil
@@ -124,7 +126,7 @@ func (e *encoder) checkKeys(fields []field, v *value) error {
 
 func (e *encoder) variant(n *node, v *value, depth int, last bool) error {
 	if len(v.elements) != 2 || v.elements[0].form != formString {
-		return fmt.Errorf(`must be ["type", value] (hint: the types are %s)`, listNames(n.fields))
+		return hint.New(`must be ["type", value]`, "the types are "+listNames(n.fields))
 	}
 	name := v.elements[0].text
 	if err := e.spend(len(n.fields) * (1 + len(name)/16)); err != nil {
@@ -132,7 +134,7 @@ func (e *encoder) variant(n *node, v *value, depth int, last bool) error {
 	}
 	i := slices.IndexFunc(n.fields, func(f field) bool { return f.name == name })
 	if i < 0 {
-		return inElement(0, fmt.Errorf("the variant has no such type (hint: it has %s)", listNames(n.fields)))
+		return inElement(0, hint.New("the variant has no such type", "it has "+listNames(n.fields)))
 	}
 	e.out = binary.AppendUvarint(e.out, uint64(i))
 	if err := e.value(n.fields[i].typ, v.elements[1], depth+1, last); err != nil {

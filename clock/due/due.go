@@ -27,7 +27,7 @@ func Jitter(name string, due, most int64) int64 {
 		return 0
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", name, due))
-	return int64(binary.BigEndian.Uint64(sum[:8]) % uint64(most+1)) //nolint:gosec // G115: at most most
+	return int64(binary.BigEndian.Uint64(sum[:8]) % uint64(most+1))
 }
 
 // cronYears is how far ahead an expression may be due: two 29ths of February are at most eight years apart.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // harmless matches values that are no secret, whatever the option.
@@ -17,25 +17,14 @@ func (n *Node) Command() string {
 	if p == nil {
 		return ""
 	}
-	words := []string{p.Path, "--config-dir", n.cfg.Node.ConfigDir, "--data-dir", n.cfg.Node.DataDir, "-e", "--pause-on-startup"}
-	key := ""
-	for _, arg := range p.Args {
-		name, long := strings.CutPrefix(arg, "--")
-		name, value, joined := strings.Cut(name, "=")
-		switch {
-		case !long:
-			words, key = append(words, shown(key, arg)), ""
-		case joined:
-			words, key = append(words, "--"+name+"="+shown(name, value)), ""
-		default:
-			words, key = append(words, arg), name
-		}
-	}
+	words := []string{p.Path}
+	words = append(words, nodeargs.Managed(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir)...)
+	words = append(words, nodeargs.Parse(p.Args).MapValues(shown).Args()...)
 	return strings.Join(words, " ")
 }
 
 func shown(key, value string) string {
-	if options.IsPath(key) || harmless.MatchString(value) {
+	if nodeargs.IsPath(key) || harmless.MatchString(value) {
 		return value
 	}
 	return "***"

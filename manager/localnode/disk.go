@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/fsutil"
 )
 
 // EnvDisk is an environment variable for sandboxes only: the path of a file with a line "disk SIZE FREE", in MiB. While it has one, the
@@ -18,7 +20,7 @@ func statfs(file string) func(string, *unix.Statfs_t) error {
 		return nil
 	}
 	return func(dir string, st *unix.Statfs_t) error {
-		if err := unix.Statfs(dir, st); err != nil {
+		if err := fsutil.Statfs(dir, st); err != nil {
 			return err
 		}
 		text, _ := os.ReadFile(file)

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/config"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
@@ -44,8 +45,8 @@ func (f *finalizer) readKey() error {
 		return fmt.Errorf("finalizer.key_file: %w", err)
 	}
 	if len(keys) != 1 {
-		return fmt.Errorf("finalizer.key_file: %s has %d keys (hint: put only the key of %s there)",
-			f.cfg.KeyFile, len(keys), f.permission())
+		return hint.Withf(fmt.Errorf("finalizer.key_file: %s has %d keys", f.cfg.KeyFile, len(keys)),
+			"put only the key of %s there", f.permission())
 	}
 	f.key.Store(keys[0])
 	return nil

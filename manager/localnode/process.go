@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -120,9 +121,7 @@ func lastWords(exit *node.Exit) (lines []string) {
 func exited(text string, exit *node.Exit, err error) error {
 	text += ": " + exit.String()
 	summary := text
-	if hint := exit.Hint(); hint != "" {
-		text += " (hint: " + hint + ")"
-	}
+	text = hint.Format(text, exit.Hint())
 	if lines := lastWords(exit); len(lines) > 0 {
 		text += "; its last lines: " + strings.Join(lines, " | ")
 	}

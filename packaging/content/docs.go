@@ -58,10 +58,10 @@ func copyDocs(root, into string) error {
 				text = []byte(relink(string(text), filepath.ToSlash(rel)))
 			}
 			to := filepath.Join(into, place(filepath.ToSlash(rel)))
-			if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil { //nolint:gosec // documentation: for everybody
+			if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 				return err
 			}
-			return os.WriteFile(to, text, 0o644|info.Mode().Perm()&0o111) //nolint:gosec // as above
+			return os.WriteFile(to, text, 0o644|info.Mode().Perm()&0o111)
 		}); err != nil {
 			return err
 		}

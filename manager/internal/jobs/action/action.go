@@ -87,4 +87,9 @@ var ErrUnchecked = errors.New("cannot check the action against the chain")
 // Problem is a fault of a job's definition, of its key or of its account.
 type Problem struct{ Text, Hint string }
 
-func (p *Problem) Error() string { return p.Text + "; " + p.Hint }
+func (p *Problem) Error() string {
+	if p.Hint == "" {
+		return p.Text
+	}
+	return p.Text + "; " + p.Hint
+}

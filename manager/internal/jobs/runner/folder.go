@@ -7,9 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 )
 
 // prepareFolder creates the job's folder if the attempt needs it, and checks the free space there.
@@ -23,11 +22,11 @@ func (a *attempt) prepareFolder() error {
 	if a.work.Space == 0 {
 		return nil
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(a.dir, &disk); err != nil {
+	free, err := fsutil.Available(a.dir)
+	if err != nil {
 		return fmt.Errorf("the free space in %s is unknown: %w", a.dir, err)
 	}
-	if free := disk.Bavail * uint64(disk.Bsize); free < a.work.Space { //nolint:gosec // G115: a block size is positive
+	if free < a.work.Space {
 		const mib = 1 << 20
 		return fmt.Errorf("not enough disk space: the job needs %d MiB, and %s has %d MiB free",
 			(a.work.Space-1)/mib+1, a.dir, free/mib)
@@ -67,7 +66,7 @@ func observeFile(dir string, item *fsm.Item) error {
 	if !info.Mode().IsRegular() {
 		return errors.New("it is a folder, a link or a special file")
 	}
-	item.Place, item.Size = path, uint64(info.Size()) //nolint:gosec // G115: a size is not negative
+	item.Place, item.Size = path, uint64(info.Size())
 	return nil
 }
 

@@ -154,7 +154,7 @@ func (l *look) fireAfterLast(j fsm.Job) decision {
 // upcoming returns the time or block at which a job with a Due fires.
 func upcoming(j fsm.Job) decision {
 	if j.Spec.When.ByBlock() {
-		return decision{block: uint32(min(firesAt(j), math.MaxUint32))} //nolint:gosec // G115: it fits
+		return decision{block: uint32(min(firesAt(j), math.MaxUint32))}
 	}
 	return decision{at: firesAt(j)}
 }

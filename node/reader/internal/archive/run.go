@@ -8,6 +8,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/clock"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 	"roundtable/notify"
 )
@@ -59,13 +60,13 @@ func (a *Archive) Run(ctx context.Context) error {
 }
 
 func (a *Archive) repeat(ctx context.Context, t task, work func(context.Context) error) {
-	for pause := firstRetry; ctx.Err() == nil; {
+	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
+	for ctx.Err() == nil {
 		if err := a.attempt(ctx, t, work); err != nil {
-			_ = clock.Sleep(ctx, pause)
-			pause = min(2*pause, lastRetry)
+			_ = clock.Sleep(ctx, retry.Next())
 			continue
 		}
-		pause = firstRetry
+		retry.Reset()
 		select {
 		case <-t.woken:
 		case <-time.After(searchInterval):
@@ -153,11 +154,12 @@ func (a *Archive) setFinishing(finishing bool) {
 
 // insist repeats a task's work until it succeeds.
 func (a *Archive) insist(ctx context.Context, t task, work func(context.Context) error) error {
-	for pause := firstRetry; a.attempt(ctx, t, work) != nil; pause = min(2*pause, lastRetry) {
+	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
+	for a.attempt(ctx, t, work) != nil {
 		if err := a.hopeless(t); err != nil {
 			return err
 		}
-		if clock.Sleep(ctx, pause) != nil {
+		if clock.Sleep(ctx, retry.Next()) != nil {
 			return errors.Join(context.Cause(ctx), t.lastError())
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/block"
@@ -24,13 +25,14 @@ const (
 
 // fillGaps fetches missing blocks from other readers until ctx ends.
 func (c *child) fillGaps(ctx context.Context) {
-	for pause := firstFillPause; clock.Sleep(ctx, pause) == nil; {
+	pause := backoff.Backoff{First: firstFillPause, Max: lastFillPause}
+	for clock.Sleep(ctx, pause.Next()) == nil {
 		problem := strings.Join(c.fillFromAll(ctx), "; ")
 		if ctx.Err() != nil {
 			return
 		}
-		if pause = min(2*pause, lastFillPause); problem == "" {
-			pause = firstFillPause
+		if problem == "" {
+			pause.Reset()
 		}
 		if c.update(func(s *wire.Reader) { s.FillError = problem }) && problem != "" {
 			c.log.Warn("cannot fill a gap from other readers", logkey.Err, problem)

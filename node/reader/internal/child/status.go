@@ -9,6 +9,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/backup/store"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/firehose"
 )
@@ -66,18 +67,11 @@ func (c *child) addArchive(s *wire.Reader) {
 	s.Counters.Uploads, s.Counters.UploadFailures = a.Uploads, a.UploadFailures
 	s.Spool = wire.ReaderSpool{Files: a.SpooledFiles, Bytes: a.SpooledBytes, AgeSeconds: a.Lag.Seconds()}
 	if err := cmp.Or(a.DiskError, a.StoreError); err != nil {
-		s.StoreError = withHint(err)
+		s.StoreError = hint.Format(err.Error(), store.Hint(err))
 	}
 	for _, gap := range a.Gaps {
 		s.Gaps = append(s.Gaps, wire.BlockRange{From: gap.First, To: gap.Last})
 	}
-}
-
-func withHint(err error) string {
-	if hint := store.Hint(err); hint != "" {
-		return err.Error() + " (hint: " + hint + ")"
-	}
-	return err.Error()
 }
 
 // update changes the child's own part of the status, and reports whether an error in it has changed.
@@ -99,10 +93,10 @@ func (c *child) setState(state string) {
 	c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = state, "", "" })
 }
 
-// fail records a failure. The hint applies unless the error has its own.
-func (c *child) fail(err error, hint string) {
-	hint = cmp.Or(store.Hint(err), hint)
-	if c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = wire.ReaderFailed, err.Error(), hint }) {
-		c.log.Error("the reader has failed", logkey.Err, err, "hint", hint)
+// fail records a failure. The remedy applies unless the error has its own.
+func (c *child) fail(err error, remedy string) {
+	remedy = cmp.Or(store.Hint(err), remedy)
+	if c.update(func(s *wire.Reader) { s.State, s.Error, s.Hint = wire.ReaderFailed, err.Error(), remedy }) {
+		c.log.Error("the reader has failed", logkey.Err, err, "hint", remedy)
 	}
 }

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-
-	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 )
 
 // ErrLocked means that another process has the lock.
@@ -20,15 +18,11 @@ func Lock(dir string) (io.Closer, error) {
 	if err := durable.MkdirAll(dir); err != nil {
 		return nil, err
 	}
-	file, err := os.Open(dir)
-	if err != nil {
-		return nil, err
+	file, err := fsutil.TryLockPath(dir, fsutil.Exclusive)
+	if errors.Is(err, fsutil.ErrLocked) {
+		err = ErrLocked
 	}
-	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		file.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			err = ErrLocked
-		}
+	if err != nil {
 		return nil, fmt.Errorf("cannot lock %s: %w", dir, err)
 	}
 	return file, nil

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/durable"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/block"
 )
@@ -91,7 +92,8 @@ func (f *Follower) Status() Status {
 func (f *Follower) Run(ctx context.Context) {
 	changes := watchFolder(f.cfg.Folder, f.cfg.Log)
 	defer changes.close()
-	for pause := firstRetry; ctx.Err() == nil; pause = min(2*pause, lastRetry) {
+	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
+	for ctx.Err() == nil {
 		s := &session{Follower: f, changes: changes}
 		err := s.run(ctx)
 		if err == nil {
@@ -103,11 +105,11 @@ func (f *Follower) Run(ctx context.Context) {
 		}
 		culprit, statErr := os.Stat(failure.file)
 		if before := f.failure.Swap(failure); before == nil || before.Text != failure.Text {
-			pause = firstRetry
+			retry.Reset()
 			f.cfg.Log.Error("reading has stopped", logkey.Err, failure.Text, "hint", failure.Hint)
 			f.cfg.Folder.saveFailure(failure)
 		}
-		_ = clock.Sleep(ctx, pause)
+		_ = clock.Sleep(ctx, retry.Next())
 		for statErr == nil && stillThere(failure.file, culprit) && ctx.Err() == nil {
 			_ = clock.Sleep(ctx, firstRetry)
 		}

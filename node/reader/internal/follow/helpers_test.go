@@ -12,6 +12,7 @@ import (
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dmlogtest"
 	"roundtable/node/reader/internal/readertest"
+	"roundtable/test/poll"
 )
 
 // sink is a Sink that can fail, and lose what was not synced.
@@ -113,11 +114,7 @@ func (f *fixture) piece(lines ...[]byte) {
 
 func (f *fixture) await(what string, done func() bool) {
 	f.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			f.t.Fatalf("still waiting for %s: %+v", what, f.Status())
-		}
-	}
+	poll.Value(f.t, time.Minute, what, f.Status, func(Status) bool { return done() })
 }
 
 func (f *fixture) awaitBlock(number uint32) {
