@@ -21,6 +21,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/wiring"
 	"roundtable/logkey"
 	"roundtable/manager/announce"
 	"roundtable/manager/internal/reading"
@@ -244,7 +245,9 @@ func (m *manager) open(ctx context.Context) error {
 	}
 	conf.Record = record
 	conf.Jumped = func() bool { return check() != 0 }
-	m.control = control.NewManager(conf)
+	if m.control, err = wiring.NewControl(conf); err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
 	m.background("clocks", time.Second, func(ctx context.Context) error { return watchClocks(ctx, check) })
 	features := m.features()
 	if m.local != nil {
@@ -257,7 +260,9 @@ func (m *manager) open(ctx context.Context) error {
 	if err := m.openCluster(ctx); err != nil {
 		return err
 	}
-	m.operations = operations.New(m.operationsConfig(conf))
+	if m.operations, err = wiring.NewOperations(m.operationsConfig(conf)); err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
 	m.background("config.toml", time.Second, m.reload.run)
 	if m.local != nil {
 		m.background("configuration", time.Second, func(ctx context.Context) error { return m.local.update.Run(ctx, m.cluster) })
@@ -359,7 +364,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		conf.Hold = stallFile(os.Getenv(EnvStall))
 	}
 	var err error
-	if m.cluster, err = cluster.Open(ctx, conf); err != nil {
+	if m.cluster, err = wiring.OpenCluster(ctx, conf); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
 	m.stack.push("cluster", closeGroup, m.cluster.Close)
@@ -371,7 +376,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		m.background("certificates", time.Second, m.keeper.Run)
 	}
 	m.background("alarms", time.Second, m.ring)
-	m.control.SetCluster(m.cluster)
+	wiring.SetCluster(m.control, m.cluster)
 	m.cluster.Signs(m.control.ReportedBlocks)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 )
 
 // What a holder may sign is lost with it, so it asks for each slot as late as it can afford. Nothing in this file bears on
@@ -127,17 +128,11 @@ func (c *extendController) sleep(at time.Time, reserve time.Duration) time.Durat
 	return wait
 }
 
-// insister is a Cluster that follows a change of the leader at once, and has a leader replaced that commits nothing
-// within patience.
-type insister interface {
-	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
-}
-
 // extend makes one attempt.
 func (c *extendController) extend(ctx context.Context, s *fsm.State, gate GateView, reach chain.Slot) error {
 	l := s.Lease
 	extension := fsm.Extend{Epoch: l.Epoch, Incarnation: c.incarnation, Last: reach}
-	cluster, ok := c.cluster.(insister)
+	cluster, ok := c.cluster.(capability.Insister)
 	if !ok || s.FixedLease() {
 		ctx, cancel := context.WithTimeout(ctx, slotTime)
 		defer cancel()

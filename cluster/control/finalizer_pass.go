@@ -10,6 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 	"roundtable/logkey"
 )
 
@@ -27,11 +28,6 @@ const (
 	// passStands is how long finality must have stood still for waiting to be pointless: more than one missed window.
 	passStands = 8 * time.Second
 )
-
-// voteReader is a Node that can read the votes on demand; those in its view may be some seconds old.
-type voteReader interface {
-	ReadVotes(context.Context) (Votes, error)
-}
 
 // Why a key is not passed on.
 var (
@@ -145,7 +141,7 @@ func (p *keyPass) proposed(ctx context.Context) bool {
 
 // votes returns the newest votes that can be had.
 func (p *keyPass) votes(ctx context.Context) Votes {
-	if reader, ok := p.node.(voteReader); ok {
+	if reader, ok := p.node.(capability.VoteReader[Votes]); ok {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		if v, err := reader.ReadVotes(ctx); err == nil {

@@ -11,6 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 	"roundtable/meter"
 )
 
@@ -140,7 +141,8 @@ func NewManager(c Config) *Manager {
 	return m
 }
 
-// SetCluster sets the manager's cluster. It must be called before Run.
+// SetCluster sets the manager's cluster. It must be called before Run. A wrapper around a *cluster.Cluster should pass
+// on its Insist method, too [L15].
 func (m *Manager) SetCluster(c Cluster) { m.cluster = c }
 
 func (m *Manager) slotNow() chain.Slot { return chain.SlotAt(m.now().UnixMilli()) }
@@ -207,6 +209,9 @@ func (m *Manager) Candidates() []Candidate {
 
 // Run runs the controllers of every member until ctx ends, and waits for them.
 func (m *Manager) Run(ctx context.Context) {
+	if !capability.Has[capability.Insister](m.cluster) {
+		m.log.Warn("the cluster has no Insist method: a change of the leader or its hanging disk will cost more slots")
+	}
 	var wg sync.WaitGroup
 	start := func(c Controller, wakes ...func() <-chan struct{}) {
 		wg.Go(func() { m.Loop(ctx, c, wakes...) })

@@ -166,7 +166,7 @@ var controlMutants = []mutant{
 	},
 	{
 		name: "manager: the leader's bound is not connected", guard: reachBound, file: "manager/manager.go",
-		edits: []string{"Admit: m.control.Admit, OnFatal", "OnFatal"},
+		edits: []string{"Admit: m.control.Admit,", "Admit: func(c fsm.Command) (fsm.Command, error) { return c, nil },"},
 		pkg:   "test/wiring", by: []string{"TestTheLeaderBoundsTheReach"},
 		world: "as above, for every kind of entry",
 	},

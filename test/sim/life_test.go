@@ -11,7 +11,9 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
+	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/wiring"
 )
 
 // life is one run of a member's processes: the manager's, and its node's (PR_SET_PDEATHSIG).
@@ -32,6 +34,7 @@ func (w *world) start(m *member) error {
 		c.Stores = m.process.on(c.Stores)
 	}
 	c.Incarnation = m.incarnation
+	c.Founded = func() error { return nil } // a simulated member never loses its log
 	c.Now, c.Log = m.clock.Now, logger
 	m.gate = newGate(m.id, m.frozen, m.clock.Shift, w.history, w.sched.Bug)
 	g, now := m.gate, life{m, m.process}
@@ -39,6 +42,7 @@ func (w *world) start(m *member) error {
 	conf := control.Config{
 		Record: fsm.Member{ID: m.id, Incarnation: c.Incarnation, Raft: c.RaftBind, API: "http://" + m.id, P2P: m.id + ":9876", EntryVersion: fsm.EntryVersion, Fence: "gate", Started: m.clock.Now().UnixMilli()},
 		Node:   m.node, Gate: m.gate, Now: m.clock.Now, Log: logger, Jumped: func() bool { return g.checkClocks() != 0 },
+		OnFatal: c.OnFatal, MinSlots: uint64(config.Default().Raft.MinSlots()),
 	}
 	m.homeNow = newHome(m)
 	ops := operations.Config{ID: m.id, Incarnation: c.Incarnation, Node: m.node, Gate: m.gate, Updater: m.homeNow, Now: m.clock.Now, Log: logger}
@@ -50,7 +54,10 @@ func (w *world) start(m *member) error {
 	if m == w.members[0] {
 		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, Slots: fsm.DefaultSlots, FixedLease: w.sched.Fixed}
 	}
-	m.manager = control.NewManager(conf)
+	var err error
+	if m.manager, err = wiring.NewControl(conf); err != nil {
+		return err
+	}
 	frozen, admit := m.frozen, m.manager.Admit
 	c.Admit = func(before fsm.Command) (fsm.Command, error) {
 		frozen.wait()
@@ -61,13 +68,16 @@ func (w *world) start(m *member) error {
 		return after, err
 	}
 	m.homeNow.boot()
-	var err error
-	if m.cluster, err = cluster.Open(context.Background(), c); err != nil {
+	if m.cluster, err = wiring.OpenCluster(context.Background(), c); err != nil {
 		return err
 	}
-	ops.Cluster, ops.Lease, ops.Hold = group{m.cluster, m.process, m.id, w.history}, m.manager, conf.Hold
-	m.manager.SetCluster(ops.Cluster)
-	m.operations = operations.New(ops)
+	replicated := group{m.cluster, m.process, m.id, w.history}
+	wiring.SetCluster(m.manager, replicated)
+	ops.Cluster, ops.Lease, ops.Hold = replicated, m.manager, conf.Hold
+	ops.BeforeStop = func(context.Context) {} // the simulated nodes have no finalizer keys
+	if m.operations, err = wiring.NewOperations(ops); err != nil {
+		return err
+	}
 	m.config.Join = nil // from the second start on it knows the others, as from the file in a real folder
 	for _, o := range w.others(m) {
 		m.config.Join = append(m.config.Join, o.config.GossipBind)

@@ -9,16 +9,9 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 	"roundtable/logkey"
 )
-
-// snapshotter is a NodeUpdater that can prepare a change of versions with a chain snapshot.
-type snapshotter interface {
-	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
-	SnapshotReason(ctx context.Context, tag string) string
-	// SnapshotBefore makes that snapshot and keeps it for the way back. what is for the operator.
-	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
-}
 
 // UpgradeSnapshot requests the chain snapshot that is kept when a node changes its version.
 type UpgradeSnapshot struct {
@@ -60,7 +53,7 @@ func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 
 // snapshotReason returns why this member needs a chain snapshot before it switches to a version, or "".
 func (c *rollingMember) snapshotReason(ctx context.Context, j *stepRun, tag string) string {
-	s, ok := c.updater.(snapshotter)
+	s, ok := c.updater.(capability.Snapshotter)
 	if !ok || tag == "" || c.updater.View().Runs == tag {
 		return ""
 	}
@@ -73,7 +66,7 @@ func (c *rollingMember) snapshotReason(ctx context.Context, j *stepRun, tag stri
 
 // snapshot makes the chain snapshot for which snapshotReason gave a reason.
 func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (string, error) {
-	s, ok := c.updater.(snapshotter)
+	s, ok := c.updater.(capability.Snapshotter)
 	if !ok {
 		return "", errors.ErrUnsupported
 	}

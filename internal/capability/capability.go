@@ -1,0 +1,56 @@
+// Package capability declares the methods that released interfaces lack and cannot gain. The controllers look for them
+// at run time, and do without a rule if they are missing, so that older implementations keep working. A manager must
+// never do without: package wiring requires these same interfaces.
+package capability
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// Insister is a control.Cluster that follows a change of the leader at once, and has a leader replaced that commits
+// nothing within patience [L15].
+type Insister interface {
+	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
+}
+
+// VoteReader is a control.Node that can read the votes on demand; those in its view may be some seconds old. V is
+// control.Votes, which this package cannot import.
+type VoteReader[V any] interface {
+	ReadVotes(context.Context) (V, error)
+}
+
+// Snapshotter is an operations.NodeUpdater that can prepare a change of versions with a chain snapshot.
+type Snapshotter interface {
+	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
+	SnapshotReason(ctx context.Context, tag string) string
+	// SnapshotBefore makes that snapshot and keeps it for the way back. what is for the operator.
+	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
+}
+
+// Has reports whether v implements the interface T.
+func Has[T any](v any) bool {
+	_, ok := v.(T)
+	return ok
+}
+
+// Require returns an error that names the options of a configuration that are not present, or nil if all are. Use it
+// for options whose zero value turns a rule off.
+func Require(config string, present map[string]bool) error {
+	var missing []string
+	for name, ok := range present {
+		if !ok {
+			missing = append(missing, name)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	return fmt.Errorf("this program is wired incorrectly: %s lacks %s", config, strings.Join(missing, ", "))
+}
