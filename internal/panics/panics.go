@@ -1,0 +1,31 @@
+// Package panics passes the panic of a goroutine to whoever started the work, by way of its context.
+package panics
+
+import (
+	"context"
+	"runtime/debug"
+)
+
+// Handler receives the value and the stack of a panic, on the goroutine that panicked.
+type Handler func(value any, stack []byte)
+
+type handlerKey struct{}
+
+// WithHandler returns a context for which Recover calls h. h should end that context, since the other goroutines of the
+// work may be waiting for the one that panicked.
+func WithHandler(ctx context.Context, h Handler) context.Context {
+	return context.WithValue(ctx, handlerKey{}, h)
+}
+
+// Recover stops a panic and passes it to ctx's handler. Without a handler the panic goes on. It must be deferred
+// directly: at the start of a goroutine, and after a deferred wait for other goroutines, which would otherwise block the
+// panic until ctx ends.
+func Recover(ctx context.Context) {
+	h, ok := ctx.Value(handlerKey{}).(Handler)
+	if !ok {
+		return
+	}
+	if value := recover(); value != nil {
+		h(value, debug.Stack())
+	}
+}
