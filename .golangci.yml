@@ -53,10 +53,14 @@ linters:
           msg: write to an io.Writer that was given
         - pattern: ^time\.Sleep$
           msg: no sleeps as synchronisation; wait for the event, or for a timer and the context
+        - pattern: ^(unix|syscall)\.(Flock|Statfs|Fstatfs)$
+          msg: use internal/fsutil
+        - pattern: (^|\.)Pdeathsig$
+          msg: use internal/child
   exclusions:
     rules:
       # Lines have 120 columns in new packages, and at most 160 in those that were rewrapped.
-      - path-except: /internal/|^api/(client|status|wire)/|^drill/stall/
+      - path-except: (^|/)internal/|^api/(client|status|wire)/|^drill/stall/|^test/(ci|files|poll|seed)/
         linters: [lll]
       - path-except: ^(api|attach|cmd/roundtable|manager/announce|publicapi|web)/
         text: line-length-limit
@@ -64,6 +68,9 @@ linters:
         linters: [noctx, bodyclose, usestdlibvars]
       - path: (_test\.go|test/|clustertest/)
         text: time\.Sleep
+      # The stand-in, the baseline and tests stay independent of the code that they check.
+      - path: _test\.go|^test/|^cmd/simnodeos/|^internal/(fsutil|child)/
+        text: use internal/(fsutil|child)
       - path: node/helper_test\.go # a fake nodeos: it prints
         linters: [forbidigo]
       - text: exported method \w+\.Kind should have comment # of fsm.Command: the interface describes it

@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
+.PHONY: all build bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
 
 all: build
 
@@ -46,13 +46,17 @@ compose-down:
 compose-drill: image
 	bin/roundtable drill compose --image $(IMAGE) --json bin/compose-drill.json
 
-# Programs written against a release still compile. test/compat/compat.go says how to freeze a release.
-compat: $(LINT)
-	cd test/compat && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./... && go test -count=1 ./...
+# Programs written against a release still compile, and every new export has a reason: see test/compat/compat.go.
+compat: $(LINT) bin/ci
+	cd test/compat && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./...
+	bin/ci compat
 
 # deploy/kubernetes held to Kubernetes' own types and checks: a module of its own, which follows this one's versions.
-kubernetes: $(LINT)
-	cd test/kubernetes && go vet -mod=mod ./... && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./... && go test -mod=mod -count=1 ./...
+kubernetes: lint-kubernetes
+	cd test/kubernetes && go test -mod=mod -count=1 ./...
+
+lint-kubernetes: $(LINT)
+	cd test/kubernetes && go vet -mod=mod ./... && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./...
 
 # The same against a real API server, which is built first: ten minutes on two cores, then seconds.
 K8S := $(CURDIR)/.tools/k8s
@@ -67,18 +71,20 @@ demo: PROGRAMS = ./cmd/roundtable
 demo: build
 	bin/roundtable sandbox --demo $(if $(NODEOS),--nodeos '$(NODEOS)') $(DEMO)
 
-# The product's logic, with nothing but Go: no cluster of real processes, no other program. Without vet, which lint has, and without
-# tables for a debugger: half the time to link. Some packages mostly wait, hence -p. Results are cached; TEST=-count=1 runs all again.
-LONG = /test/(backup|baseline|drills|operations)
-test:
-	test/summary.sh go test -short -p $$((2 * $$(nproc))) -trimpath -vet=off -ldflags '-s -w' $(TEST) $$(go list ./... | grep -vE '$(LONG)')
+# The program that runs a suite of tests: see test/ci/suites.go. The go command knows whether it is up to date.
+bin/ci:
+	@go build -trimpath -ldflags '-s -w' -o $@ ./test/ci
 
-# All of it: also clusters of real processes, kills at every step, the race detector, the Go API, Prometheus, Kubernetes,
-# and containers where a Docker engine answers. What lacks its tool is skipped and says so, but fails with CI=true.
-test-all: test build
-	test/summary.sh test/all.sh
+# The unit tests, which need nothing but Go. Results are cached; TEST=-count=1 runs all again.
+test: bin/ci
+	GOFLAGS="$$(go env GOFLAGS) $(TEST)" bin/ci short
 
-# Alerts, dashboard and logs against a real Prometheus (Debian's package prometheus; .ci/run installs it). Part of test-all.
+# Both tiers of CI. As root on Debian, they install the packages that they need.
+test-all:
+	.ci/run
+	.ci/full
+
+# Alerts, dashboard and logs against a real Prometheus (Debian's package prometheus). Part of .ci/full clusters.
 test-observe:
 	CI=true go test -count=1 -v ./test/observe
 

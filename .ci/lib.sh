@@ -1,0 +1,58 @@
+# shellcheck shell=bash
+# Shared by .ci/run and .ci/full, which call it from the module's root.
+
+command -v go >/dev/null || { echo "Go is missing: https://go.dev/dl, version $(awk '/^go /{print $2}' go.mod) or newer"; exit 1; }
+
+# An unlisted skip fails, and no result comes from the cache.
+export CI=true
+# All phases compile in the same way, so that nothing is compiled twice, even in a copy of this tree.
+GOFLAGS="$(go env GOFLAGS) -trimpath"
+export GOFLAGS CGO_ENABLED=0
+
+# need PROGRAM PACKAGE... notes the Debian packages of a missing program, for install_missing.
+missing=()
+need() { command -v "$1" >/dev/null || missing+=("${@:2}"); }
+
+install_missing() {
+	[ -r /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
+	[ ${#missing[@]} -gt 0 ] || return 0
+	if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then
+		echo "Only root on Debian can install the missing packages. Install these first: ${missing[*]}"
+		return 1
+	fi
+	# RUNLEVEL=1 keeps the packages' services from starting.
+	apt-get update -qq &&
+		RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+}
+
+# need_basics names what the race detector and the short tests use.
+need_basics() {
+	need cc gcc libc6-dev
+	need promtool prometheus
+	need systemd-analyze systemd
+	need ip iproute2
+	need nft nftables
+	need keepalived keepalived
+	need ping iputils-ping
+	need pgrep procps
+	need curl curl
+	need python3 python3
+	need zstd zstd
+	need b3sum b3sum
+	need age age
+	need shellcheck shellcheck
+	need wat2wasm wabt
+}
+
+# phase NAME COMMAND... runs a command. The table of all phases is printed on exit.
+phases=()
+phase() {
+	local began=$SECONDS status=0 verdict=ok
+	printf '\n== %s (%s)\n' "$1" "$(date -u +%H:%M:%S)"
+	"${@:2}" || { status=$? verdict=FAILED; }
+	phases+=("$(printf '%-12s %s  %s' "$1" "$(minutes $((SECONDS - began)))" "$verdict")")
+	return $status
+}
+minutes() { printf '%3d:%02d' $(($1 / 60)) $(($1 % 60)); }
+print_phases() { printf '%s\n' "" "== minutes" "${phases[@]}" "total        $(minutes $SECONDS)"; }
+trap print_phases EXIT

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestEveryTestHasOnePlace(t *testing.T) {
+	tests, err := findTests("../..")
+	if err != nil || len(tests) < 1000 {
+		t.Fatalf("found %d tests: %v", len(tests), err)
+	}
+	places := map[test]int{}
+	for _, p := range plan(slices.Concat(fastTier, fullTier), tests) {
+		if p.clusters > 0 && p.flags != "" || !p.extra && strings.Contains(p.flags, "-short") {
+			t.Errorf("suite %s: the flags %q do not suit their step", p.suite, p.flags)
+		}
+		for i, sel := range p.tests {
+			if len(p.selected[i]) == 0 {
+				t.Errorf("suite %s: %+v selects nothing", p.suite, sel)
+			}
+			for _, name := range strings.Fields(sel.names) {
+				if (selection{packages: sel.packages, names: name}).among(p.selected[i]) == nil {
+					t.Errorf("suite %s: %s has no test %s, or an earlier suite has taken it", p.suite, sel.packages, name)
+				}
+			}
+		}
+		for _, test := range p.all() {
+			if !p.extra {
+				places[test]++
+			}
+		}
+	}
+	for _, test := range tests {
+		if places[test] != 1 {
+			t.Errorf("%s belongs to %d suites: see suites.go", test, places[test])
+		}
+	}
+}
+
+func TestCIRunsEverySuiteOfTheFastTier(t *testing.T) {
+	var text string
+	for _, file := range []string{"../../.ci/run", "../../Makefile"} {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text += string(b)
+	}
+	for _, name := range names(fastTier) {
+		if !strings.Contains(text, "bin/ci "+name+"\n") {
+			t.Errorf("nothing runs the suite %s", name)
+		}
+	}
+}
+
+func TestVerdicts(t *testing.T) {
+	end := func(action, name string) string {
+		return `{"Action":"` + action + `","Package":"roundtable/a","Test":"` + name + `"}` + "\n"
+	}
+	log := func(text string) string {
+		return `{"Action":"output","Package":"roundtable/a","Test":"TestA","Output":"    a_test.go:1: ` + text + `\n"}` + "\n"
+	}
+	other := end(passed, "TestB")
+	for _, c := range []struct {
+		name, events, exit string
+		short, fails       bool
+		want               string
+	}{
+		{name: "passed", events: end(passed, "TestA") + other, want: "2 passed, 0 failed, 0 skipped"},
+		{name: "failed", events: log("the cause") + end(failed, "TestA") + other, fails: true, want: "the cause"},
+		{name: "never ran", events: other, fails: true, want: "it did not run"},
+		{name: "never ended", events: log("begun") + other, exit: "2", fails: true, want: "FAIL  a TestA"},
+		{name: "exit code alone", events: end(passed, "TestA") + other, exit: "2", fails: true, want: "exit status 2"},
+		{name: "does not compile", events: `{"Action":"build-output","Output":"a.go:1: undefined\n"}` + "\n" +
+			end(failed, ""), exit: "1", fails: true, want: "a.go:1: undefined"},
+		{name: "unlisted skip", events: log("later") + end(skipped, "TestA") + other, fails: true, want: "skips.txt"},
+		{name: "listed skip", events: log("runs a node") + end(skipped, "TestA") + other, short: true, want: "1 skipped"},
+		{name: "listed only for -short", events: log("runs a node") + end(skipped, "TestA") + other, fails: true},
+		{name: "excuses", events: log("excused: one") + log("excused: two") + end(passed, "TestA") + other,
+			want: "machine: 2, in 1 tests"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Setenv("TMPDIR", t.TempDir())
+			file := filepath.Join(t.TempDir(), "events")
+			if err := os.WriteFile(file, []byte(c.events), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var out strings.Builder
+			r := &runner{out: &out, summary: newSummary(true)}
+			r.collect(exec.Command("sh", "-c", `cat "$0"; exit `+c.exit, file), []test{{"a", "TestA"}, {"a", "TestB"}}, c.short)
+			if err := r.summary.write(&out); (err != nil) != c.fails || !strings.Contains(out.String(), c.want) {
+				t.Errorf("error %v, want failure %v and %q:\n%s", err, c.fails, c.want, &out)
+			}
+		})
+	}
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const modulePrefix = "roundtable/"
+
+// event is a line of `go doc test2json`.
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+// The actions that end a test or a package.
+const (
+	passed  = "pass"
+	failed  = "fail"
+	skipped = "skip"
+)
+
+// result is the outcome of a test or a subtest. With an empty name, it is that of a package or a command.
+type result struct {
+	test
+	outcome string // "" while it runs
+	seconds float64
+	short   bool // whether it ran with -short
+	output  []string
+}
+
+// results collects the events of one command.
+type results struct {
+	expected []test
+	short    bool
+	byTest   map[test]*result
+	ordered  []*result
+}
+
+func newResults(expected []test, short bool) *results {
+	return &results{expected: expected, short: short, byTest: map[test]*result{}}
+}
+
+func (rs *results) of(t test) *result {
+	if rs.byTest[t] == nil {
+		rs.byTest[t] = &result{test: t, short: rs.short}
+		rs.ordered = append(rs.ordered, rs.byTest[t])
+	}
+	return rs.byTest[t]
+}
+
+// add records an event. At the end of a package it returns a line of progress.
+func (rs *results) add(e event) (progress string) {
+	r := rs.of(test{strings.TrimPrefix(e.Package, modulePrefix), e.Test})
+	switch e.Action {
+	case "output", "build-output": // a compiler's messages have no package
+		if !strings.HasPrefix(e.Output, "=== ") {
+			r.output = append(r.output, e.Output)
+		}
+	case passed, failed, skipped:
+		r.outcome, r.seconds = e.Action, e.Elapsed
+		if e.Test == "" {
+			what := r.test
+			if len(rs.expected) == 1 {
+				what = rs.expected[0]
+			}
+			return fmt.Sprintf("%-4s  %6.1f s  %s", strings.Replace(e.Action, failed, "FAIL", 1), e.Elapsed, what)
+		}
+	}
+	return ""
+}
+
+// finish returns the results after the command has ended with err. Whatever did not report a result has failed.
+func (rs *results) finish(err error, stderr string) (all []result) {
+	for _, t := range rs.expected {
+		// A package that fails to compile or panics explains why its other tests did not start.
+		if rs.byTest[t] == nil && rs.of(test{pkg: t.pkg}).outcome != failed && err == nil {
+			rs.of(t).output = []string{"it did not run\n"}
+		}
+	}
+	stray := append(rs.of(test{}).output, stderr)
+	for _, r := range rs.ordered {
+		if r.name != "" {
+			r.outcome = cmp.Or(r.outcome, failed)
+			all = append(all, *r)
+		}
+	}
+	for _, r := range rs.ordered {
+		if r.name == "" && r.outcome == failed {
+			r.output, stray = append(r.output, stray...), nil
+			all = append(all, *r)
+		}
+	}
+	if err != nil && !slices.ContainsFunc(all, func(r result) bool { return r.outcome == failed }) {
+		all = append(all, result{test: test{pkg: "go test"}, outcome: failed, output: append(stray, err.Error()+"\n")})
+	}
+	return all
+}

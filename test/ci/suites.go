@@ -1,0 +1,101 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"roundtable/test/seed"
+)
+
+// unitPackages leaves out the packages in which every test starts a cluster, to save linking them.
+const unitPackages = "... -test/backup -test/drills -test/operations"
+
+// clusterPackages have the tests that start clusters of real processes.
+const clusterPackages = "test test/backup test/balance test/baseline test/drills test/jobs test/lastresort " +
+	"test/observe test/operations test/public test/reader"
+
+// exhaustivePackages repeat a scenario at every byte, step or seed, which takes too long with the race detector.
+const exhaustivePackages = "attach backup chain/abi manager/internal/jobs/schedule node/reader/internal/child " +
+	"node/reader/internal/deepmind"
+
+// A cluster takes about a seventh of a CPU, so two CPUs carry this many with room to spare.
+const clustersAtOnce = 7
+
+var (
+	withRace    = []string{"CGO_ENABLED=1"}
+	everyMoment = []string{"ROUNDTABLE_FULL=1"}
+	freshSeeds  = []string{fmt.Sprint("RAPID_SEED=", freshSeed), fmt.Sprint(seed.Variable, "=", freshSeed)}
+)
+
+// freshSeed comes from the clock, unless the environment names the seed of a run to repeat.
+var freshSeed = func() int64 {
+	if given, err := strconv.ParseInt(os.Getenv(seed.Variable), 10, 64); err == nil {
+		return given
+	}
+	return time.Now().Unix()
+}()
+
+// fastTier has the suites of .ci/run.
+var fastTier = []suite{
+	{"short", []step{{extra: true, flags: "-short -p=4", tests: []selection{{packages: unitPackages}}}}},
+	{"core", []step{
+		{tests: []selection{{packages: "fsm/... test/sim test/wiring"}}},
+		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
+	}},
+	{"compat", []step{{tests: []selection{{packages: "test/compat"}}}}},
+	{"safety", []step{
+		{clusters: clustersAtOnce, tests: []selection{ // the longest first
+			{packages: "test", names: "Recover"},
+			{packages: "test", names: "KillAtEveryStep", clusters: 3},
+			{packages: "test/drills", names: "Short", clusters: 3},
+			{packages: "test/operations", names: "PowerCycle OneFinalizerKeyOnTwoNodes"},
+			{packages: "test/jobs", names: "TransfersTakeEffectOnceThroughKills"},
+			{packages: "test/backup", names: "PowerLoss"},
+			{packages: "test/drills", names: "TheUsualWayDoubleSigns"},
+			{packages: "test", names: "TakeOverFromTheOldNode NoSecretIsTold ColdStartKeepsTheNewestBlocks " +
+				"FounderThatLostItsDisk ForgedLine RogueSigner NodeDiesWithItsManager SIGTERMIsAHandoff WrongKey " +
+				"WhoIsRefused ANodeWhoseLogTheGateCannotRead NoCoreDump"},
+		}},
+	}},
+}
+
+// fullTier has the suites of .ci/full. Each runs alone in at most about 20 minutes on two cores.
+var fullTier = []suite{
+	{"clusters", []step{{clusters: clustersAtOnce, tests: []selection{{packages: clusterPackages}}}}},
+	{"kill-points", []step{{clusters: clustersAtOnce, env: everyMoment, tests: []selection{
+		{packages: "test/operations", names: "KillAtEveryStep", clusters: 5},
+		{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
+	}}}},
+	{"stores", []step{
+		{command: "make -s versitygw fake-gcs-server"},
+		{flags: "-race", env: withRace, tests: []selection{{packages: "backup/store"}}},
+		{tests: []selection{{packages: "node/reader/internal/archive"}}},
+	}},
+	{"browser", []step{{tests: []selection{{packages: "test/page"}}}}},
+	{"releases", []step{{flags: "-parallel=3", tests: []selection{{packages: "test", names: "Rolls.*"}}}}},
+	{"ansible", []step{{tests: []selection{{packages: "test/install", names: "Ansible.*"}}}}},
+	{"containers", []step{
+		{tests: []selection{{packages: "test/install"}}},
+		{tests: []selection{{packages: "test/docs"}}},
+		{command: "make compose-drill"},
+	}},
+	{"packaging", []step{{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}}}},
+	{"exhaustive", []step{{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}}}},
+	{"mutants", []step{{tests: []selection{{packages: "test/mutation"}}, env: []string{"ROUNDTABLE_MUTANTS=1"}}}},
+	{"race", []step{
+		{command: "make -s grpcurl"},
+		{flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},
+	}},
+	{"seeds", []step{
+		{extra: true, command: `echo "To repeat: ` + seed.Variable + `=$RAPID_SEED .ci/full seeds"`, env: freshSeeds,
+			flags: "-short -p=4", tests: []selection{{packages: unitPackages}}},
+		{extra: true, env: freshSeeds, tests: []selection{{packages: "backup/worker", names: "AnyRepository.*"}}},
+		{extra: true, env: append(freshSeeds, fmt.Sprintf("ROUNDTABLE_SEEDS=%d-%d", freshSeed, freshSeed+199)),
+			tests: []selection{{packages: "test/sim", names: "Seeds"}}},
+		{extra: true, env: freshSeeds, clusters: clustersAtOnce, tests: []selection{
+			{packages: "test", names: "KillAtEveryStep", clusters: 3},
+		}},
+	}},
+}

@@ -1,0 +1,163 @@
+package main
+
+import (
+	"cmp"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+)
+
+//go:embed skips.txt
+var listedSkips string
+
+// excuseMark is how a test logs a missed slot or a delay that a stall of the machine explains.
+const excuseMark = "excused: "
+
+const (
+	slowestShown = 8
+	linesShown   = 40 // from each end of a failed test's output
+	lineWidth    = 400
+)
+
+// summary judges and counts the results of a suite. It is safe for concurrent use.
+type summary struct {
+	strict bool // whether an unlisted skip fails
+
+	mu      sync.Mutex
+	results []result
+}
+
+func newSummary(strict bool) *summary { return &summary{strict: strict} }
+
+func (s *summary) add(results ...result) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range results {
+		if r.outcome == skipped && s.strict && !isListed(r) {
+			r.outcome, r.output = failed, append(r.output, "test/ci/skips.txt does not list this reason to skip\n")
+		}
+		s.results = append(s.results, r)
+	}
+}
+
+func (s *summary) addCommand(command string, err error) {
+	r := result{test: test{pkg: command}, outcome: passed}
+	if err != nil {
+		r.outcome, r.output = failed, []string{err.Error() + "\n"}
+	}
+	s.add(r)
+}
+
+// isListed reports whether skips.txt allows a skip.
+func isListed(r result) bool {
+	for line := range strings.Lines(listedSkips) {
+		when, reason, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if (when == "always" || when == "short" && r.short) && strings.Contains(skipReason(r), reason) {
+			return true
+		}
+	}
+	return false
+}
+
+// skipReason returns the last line that a skipped test logged.
+func skipReason(r result) string {
+	for _, line := range slices.Backward(r.output) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "--- SKIP") {
+			return line
+		}
+	}
+	return ""
+}
+
+// write prints the slowest tests, the skips, the excuses and the failures, and ends with the counts. It returns an
+// error unless the suite has passed.
+func (s *summary) write(w io.Writer) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	by := map[string][]result{}
+	for _, r := range s.results {
+		by[r.outcome] = append(by[r.outcome], r)
+	}
+	s.writeSlowest(w)
+	for _, r := range by[skipped] {
+		if !r.short || !isListed(r) {
+			fmt.Fprintf(w, "skipped: %s: %s\n", r.test, skipReason(r))
+		}
+	}
+	s.writeExcuses(w)
+	writeFailures(w, by[failed])
+	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", len(by[passed]), len(by[failed]), len(by[skipped]))
+	switch {
+	case len(by[failed]) > 0:
+		return errors.New("the suite has failed")
+	case len(by[passed]) == 0:
+		return errors.New("no test has run")
+	}
+	return nil
+}
+
+func (s *summary) writeSlowest(w io.Writer) {
+	tests := slices.DeleteFunc(slices.Clone(s.results), func(r result) bool { return r.name == "" || r.seconds < 1 })
+	slices.SortFunc(tests, func(a, b result) int { return cmp.Compare(b.seconds, a.seconds) })
+	fmt.Fprintln(w)
+	for _, r := range tests[:min(len(tests), slowestShown)] {
+		fmt.Fprintf(w, "slowest: %6.1f s  %s\n", r.seconds, r.test)
+	}
+}
+
+func (s *summary) writeExcuses(w io.Writer) {
+	excuses, tests := 0, map[test]bool{}
+	for _, r := range s.results {
+		for _, line := range r.output {
+			if _, text, ok := strings.Cut(line, excuseMark); ok {
+				excuses, tests[r.test] = excuses+1, true
+				fmt.Fprintf(w, "%s%s: %s\n", excuseMark, r.test, shorten(strings.TrimSpace(text)))
+			}
+		}
+	}
+	fmt.Fprintf(w, "excuses for stalls of this machine: %d, in %d tests\n", excuses, len(tests))
+}
+
+// writeFailures prints both ends of each output, saves all of it, and lists the names last.
+func writeFailures(w io.Writer, failures []result) {
+	if len(failures) == 0 {
+		return
+	}
+	var whole strings.Builder
+	for _, r := range failures {
+		text := strings.Join(r.output, "")
+		fmt.Fprintf(&whole, "\n== %s\n%s", r.test, text)
+		lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+		if extra := len(lines) - 2*linesShown; extra > 0 {
+			lines = slices.Replace(lines, linesShown, linesShown+extra, fmt.Sprintf("[%d more lines]", extra))
+		}
+		fmt.Fprintf(w, "\n== %s\n", r.test)
+		for _, line := range lines {
+			fmt.Fprintln(w, shorten(line))
+		}
+	}
+	if file, err := save(whole.String()); err != nil {
+		fmt.Fprintln(w, "\ncannot save the whole output:", err)
+	} else {
+		fmt.Fprintln(w, "\nthe whole output of the failures is in", file)
+	}
+	for _, r := range failures {
+		fmt.Fprintln(w, "FAIL ", r.test)
+	}
+}
+
+func save(text string) (name string, err error) {
+	file, err := os.CreateTemp("", "roundtable-failures-*.log")
+	if err != nil {
+		return "", err
+	}
+	_, err = file.WriteString(text)
+	return file.Name(), errors.Join(err, file.Close())
+}
+
+func shorten(line string) string { return strings.ToValidUTF8(line[:min(len(line), lineWidth)], "") }
