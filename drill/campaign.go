@@ -11,17 +11,29 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"roundtable/drill/stall"
 )
 
 // campaign is all runs of a plan on one system.
 type campaign struct {
 	Plan
 	scenario scenario
-	baseline string // kind; "" for ours
+	baseline string         // its kind; "" for Roundtable
+	machine  *stall.Monitor // set by run
 }
 
 // run spreads the runs over lanes and puts their reports together.
 func (c campaign) run(ctx context.Context) (Report, error) {
+	if err := os.MkdirAll(c.Sandbox.Dir, 0o700); err != nil {
+		return Report{}, fmt.Errorf("drill: %w", err)
+	}
+	began := time.Now()
+	var err error
+	if c.machine, err = stall.Watch(c.Sandbox.Dir); err != nil {
+		return Report{}, err
+	}
+	defer c.machine.Close()
 	reports, errs := make([]Report, c.Parallel), make([]error, c.Parallel)
 	var wg sync.WaitGroup
 	for lane := range c.Parallel {
@@ -46,7 +58,7 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	if c.Sandbox.FullBlocks && len(r.Events) > 0 {
 		r.requireAhead()
 	}
-	err := errors.Join(errs...)
+	err = noteOverload(errors.Join(errs...), c.machine, began)
 	planned := c.Runs
 	if c.Only > 0 {
 		planned = 1
@@ -162,7 +174,8 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 		return 0, Report{}, err
 	}
 	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // with it a promise that was not kept is known, and the logs stay
-	d := &drill{Sandbox: s, length: c.length, inWindow: c.InWindow, faultsInWindow: c.InWindow && !c.scenario.planned}
+	d := &drill{Sandbox: s, machine: c.machine, length: c.length, inWindow: c.InWindow,
+		faultsInWindow: c.InWindow && !c.scenario.planned}
 	closed := false
 	finish := func() error {
 		if closed {
@@ -191,7 +204,7 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 	var former Event
 	for _, run := range runs {
 		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run))) //nolint:gosec // a seed to repeat a run with
-		e, failed := Event{What: "the rest before it"}, d.rested(ctx, c.scenario, former)
+		e, failed := Event{What: "preparation"}, d.clearTraces(ctx, c.scenario, former)
 		if failed == nil {
 			e, failed = d.once(ctx, c.scenario)
 		}
@@ -217,6 +230,11 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 	}
 	last := slotAt(time.Now()) - 1
 	err = d.check(context.WithoutCancel(ctx), &r, first, last, finish)
+	stalls := d.stalls()
+	if c.scenario.loadsMachine {
+		stalls = withoutOwnLoad(stalls, r.Events)
+	}
+	r.recordStalls(stalls)
 	if err != nil && c.baseline != "" { // it may well end with no chain that anybody could read; what was signed twice was counted
 		r.Failures = append(r.Failures, err.Error())
 		err = nil

@@ -87,7 +87,7 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 	}
 	r.Forks = len(Forks(e.chains))
 	due, missed := Missed(e.chain, d.Schedule(), mine, e.first, e.last)
-	r.SlotsDue = due
+	r.SlotsDue, r.due = due, checker.Due(d.Schedule(), mine, e.first, e.last)
 	r.observeAhead(ledger, e.first, e.last)
 	r.tally(missed, Lost(e.chain, ledger), ledger)
 	if e.judged {

@@ -21,13 +21,6 @@ import (
 	"roundtable/drill/stall"
 )
 
-// The slots that things done to the containers may cost, other than the loss of the holder.
-const (
-	composeHandoffMisses = 0
-	composeRestartMisses = 0
-	uncounted            = -1 // everything is down meanwhile
-)
-
 const (
 	composeUp    = 2 * time.Minute
 	composeDown  = time.Minute
@@ -40,7 +33,6 @@ const (
 type composed struct {
 	*drill
 	compose *Compose
-	limits  []int // of missed slots, by event
 	report  Report
 	printf  func(format string, args ...any)
 }
@@ -85,18 +77,20 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 		return r, err
 	}
 	defer machine.Close()
-	if err := d.run(ctx); err != nil {
-		return d.report, err
+	if err = d.run(ctx, machine); err == nil {
+		d.report.recordStalls(d.stalls())
+		err = d.report.conclude(w, "The Compose drill")
 	}
-	return d.report, d.report.conclude(w, "The drill of the containers", d.limits, machine.Since(begun))
+	return d.report, noteOverload(err, machine, begun)
 }
 
 // run does everything and counts.
-func (d *composed) run(ctx context.Context) error {
+func (d *composed) run(ctx context.Context, machine *stall.Monitor) error {
 	d.printf("docker compose up: project %s, three managers, each with its node, one producer account on every slot", d.compose.Project)
 	if err := d.begin(ctx); err != nil {
 		return err
 	}
+	d.machine = machine
 	v, err := d.look(ctx)
 	if err != nil {
 		return err
@@ -104,25 +98,30 @@ func (d *composed) run(ctx context.Context) error {
 	d.printf("the cluster is up; %s holds the lease, %s leads the raft group", v.Holder, v.Leader)
 	first := slotAt(time.Now()) + 1
 
+	planned := &limits{} // a planned operation misses nothing
 	steps := []composeStep{
-		{"handoff", "POST /cluster/handoff, over TLS with a token", composeHandoffMisses, d.handOver},
-		{"kill", "docker kill the holder", holderLost.adaptive, d.killContainer},
-		{"disconnect", "docker network disconnect the holder", holderLost.adaptive, d.disconnect},
+		{"handoff", "POST /cluster/handoff, over TLS with a token", planned, d.handOver},
+		{"kill", "docker kill the holder", holderLost, d.killContainer},
+		{"disconnect", "docker network disconnect the holder", holderLost, d.disconnect},
 	}
 	for _, m := range d.Members {
-		steps = append(steps, composeStep{"restart", "compose restart " + m.ID, composeRestartMisses, func(ctx context.Context) (Event, error) { return d.restart(ctx, m) }})
+		restart := func(ctx context.Context) (Event, error) { return d.restart(ctx, m) }
+		steps = append(steps, composeStep{"restart", "compose restart " + m.ID, planned, restart})
 	}
-	steps = append(steps, composeStep{"move", "every container is recreated with a new address", uncounted, d.move})
-	for i, s := range steps {
+	steps = append(steps, composeStep{"move", "every container is recreated with a new address", nil, d.move})
+	for _, s := range steps {
 		d.printf("%s", s.text)
 		act := func(_ *drill, ctx context.Context) (Event, error) { return s.act(ctx) }
-		e, err := d.once(ctx, scenario{name: s.name, act: act, planned: true})
+		e, err := d.once(ctx, scenario{name: s.name, act: act, limits: s.limits, planned: true})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.text, err)
 		}
-		e.Run = i + 1
 		d.printf("  %s -> %s, settled after %.1f s", e.From, e.To, e.RecoveredAt.Sub(e.At).Seconds())
-		d.report.Events, d.limits = append(d.report.Events, e), append(d.limits, e.allowed(s.limit))
+		limit := noLimit
+		if s.limits != nil {
+			limit = s.limits.in(d.opts)
+		}
+		d.report.addEvent(e, limit)
 	}
 	return d.finish(ctx, first)
 }
@@ -130,7 +129,7 @@ func (d *composed) run(ctx context.Context) error {
 // composeStep is one thing that is done to the containers.
 type composeStep struct {
 	name, text string
-	limit      int // of missed slots
+	limits     *limits // nil if it may miss any number of slots
 	act        func(context.Context) (Event, error)
 }
 

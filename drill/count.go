@@ -99,6 +99,7 @@ func (r *Report) add(part Report) {
 	r.Revived += part.Revived
 	r.FalseFailovers += part.FalseFailovers
 	r.CostlyFailovers += part.CostlyFailovers
+	r.stalls.add(part.stalls)
 	r.ahead = append(r.ahead, part.ahead...)
 	r.Failures = append(r.Failures, part.Failures...)
 	r.Doubles = append(r.Doubles, part.Doubles...)

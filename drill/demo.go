@@ -91,7 +91,8 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	defer machine.Close()
-	return s.up(ctx, func(d *drill) error {
+	err = s.up(ctx, func(d *drill) error {
+		d.machine = machine
 		o, err := d.Overview(ctx)
 		if err != nil {
 			return err
@@ -110,7 +111,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 				return err
 			}
 			printf("  done in %d ms: %s -> %s", e.Took.Milliseconds(), e.From, e.To)
-			r.Events = append(r.Events, e)
+			r.addEvent(e, demoHandoffMisses)
 			if err := d.settle(ctx); err != nil { // after a stall of the machine, the next step would find no holder
 				return err
 			}
@@ -118,11 +119,20 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err := d.apart(ctx); err != nil {
 			return err
 		}
+		if unrest := d.checkRest(ctx); unrest != nil && holderLost.needRest(s.opts) {
+			printf("wait for the cluster to come to rest: %v", unrest)
+		}
 		if d.gapped() {
 			printf("wait for our turn")
-			if err := d.turnOfOurs(ctx); err != nil {
-				return err
+		}
+		restless, err := d.awaitFault(ctx, holderLost, func(ctx context.Context) error {
+			if !d.gapped() {
+				return nil
 			}
+			return d.turnOfOurs(ctx)
+		})
+		if err != nil {
+			return err
 		}
 		printf("kill the holder, manager and node, with SIGKILL")
 		e, err := d.killAndTake(ctx)
@@ -130,7 +140,8 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		printf("  %s is dead; %s is the holder now", e.From, e.To)
-		r.Events = append(r.Events, e)
+		e.restless = restless
+		r.addEvent(e, holderLost.in(s.opts))
 		killed, err := s.Member(e.From)
 		if err != nil {
 			return err
@@ -146,8 +157,10 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err := d.check(ctx, &r, first, slotAt(time.Now())-1, nil); err != nil {
 			return err
 		}
-		return s.verdict(w, r, machine.Since(begun))
+		r.recordStalls(d.stalls())
+		return r.conclude(w, "The demo")
 	})
+	return noteOverload(err, machine, begun)
 }
 
 func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, back string) (Event, error) {
@@ -160,17 +173,4 @@ func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, back strin
 		to = d.other(back).ID
 	}
 	return d.handTo(ctx, s.Members[run%len(s.Members)], o.Holder(), to)
-}
-
-// verdict prints what was found in the ledgers and the chain, and decides.
-func (s *Sandbox) verdict(w io.Writer, r Report, stalls []stall.Stall) error {
-	var limits []int
-	for _, e := range r.Events {
-		if e.What == "kill" {
-			limits = append(limits, e.allowed(holderLost.in(s.opts)))
-		} else {
-			limits = append(limits, demoHandoffMisses)
-		}
-	}
-	return r.conclude(w, "The demo", limits, stalls)
 }

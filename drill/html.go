@@ -90,12 +90,11 @@ func (p *page) summary(i int, r Report) {
 
 // heading begins a scenario's section with what holds for all of its runs.
 func (p *page) heading(i int, r Report) {
-	passed := `<span class="bad">failed</span>`
+	class := "bad"
 	if r.Passed() {
-		passed = `<span class="good">passed</span>`
+		class = "good"
 	}
-	p.add("<section>\n<h2 id=\"s%d\">%s ", i, r.Scenario)
-	p.WriteString(passed + "</h2>\n")
+	p.add("<section>\n<h2 id=\"s%d\">%s <span class=\"%s\">%s</span></h2>\n", i, r.Scenario, class, r.verdictText())
 	p.add(`<p class="soft">%d runs, seed %d, fence %s, %s`, r.Runs, r.Seed, r.Fence, r.Nodeos)
 	if r.LatencyMs != 0 {
 		p.add(`, %v ms between the nodes`, r.LatencyMs)
@@ -109,6 +108,12 @@ func (p *page) heading(i int, r Report) {
 	}
 	for _, f := range r.Failures {
 		p.add("<p class=\"bad\">%s</p>\n", f)
+	}
+	for _, text := range r.Broken() {
+		p.add("<p class=\"bad\">promise not kept: %s</p>\n", text)
+	}
+	for _, line := range r.stallNotes() {
+		p.add("<p>%s</p>\n", line)
 	}
 	for _, s := range r.Outside {
 		p.add("<p class=\"bad\">%s signed block %d in slot %d without the lease for it</p>\n", s.Node, s.Num, s.Slot)

@@ -1,13 +1,9 @@
 package drill
 
-import (
-	"context"
-	"time"
+import "time"
 
-	"roundtable/chain"
-)
-
-// limits are the most slots that one fault may cost in a settled cluster.
+// limits are the most slots that one fault may cost. Which of them applies depends only on the drill's options, never
+// on the reserve or the roles that the cluster chose: a bug in that choice must not raise its own limit.
 type limits struct {
 	adaptive, fixed         int
 	adaptiveFull, fixedFull int // with full blocks
@@ -15,7 +11,7 @@ type limits struct {
 
 var (
 	holderLost     = &limits{adaptive: 2, fixed: 7, adaptiveFull: 3, fixedFull: 12}
-	holderCannot   = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer
+	holderCannot   = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer fails
 	holderDiskHung = &limits{adaptive: 3, fixed: 4, adaptiveFull: 3, fixedFull: 12}
 	leaderDiskHung = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
 )
@@ -31,34 +27,21 @@ func (l *limits) in(o Options) int {
 		return l.fixedFull
 	case fixed:
 		return l.fixed
+	case l.adaptive > 0 && o.tooSmall():
+		return holderLost.fixed
 	case o.FullBlocks:
 		return l.adaptiveFull
 	}
 	return l.adaptive
 }
 
-// noteLease adds to an event what decides the cost of losing the holder. It returns the holder; "" if that is unknown.
-func (d *drill) noteLease(ctx context.Context, e *Event) string {
-	v, err := d.look(ctx)
-	if err != nil {
-		return ""
-	}
-	e.HolderLed, e.ReserveMs = v.Leader == v.Holder && d.system == (ours{}), v.reserve.Ms
-	return v.Holder
+// needRest reports whether the limit in a sandbox assumes a short reserve and a holder that does not lead.
+func (l *limits) needRest(o Options) bool {
+	return l != nil && l.adaptive > 0 && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
 }
 
-// allowed returns how many slots an event may miss, given its limit in a quiet cluster. On a busy machine the holder has
-// rightly taken a longer reserve, and a holder that leads needs an election first. Neither costs more than the fixed
-// lease does, and what must cost nothing stays free.
-func (e Event) allowed(limit int) int {
-	more := 0
-	switch {
-	case limit <= 0:
-		return limit
-	case e.HolderLed:
-		more = holderLost.fixed
-	case e.ReserveMs != nil:
-		more = int(*e.ReserveMs / chain.SlotMillis)
-	}
-	return max(limit, min(limit+more, holderLost.fixed))
+// tooSmall reports whether the topology rules out a quick failover. A holder without a standby takes the longest
+// reserve [L12], and one of fewer than three voters keeps the leadership [L14].
+func (o Options) tooSmall() bool {
+	return o.Managers == 1 || o.Managers == 2 && o.Witnesses == 0
 }

@@ -18,6 +18,9 @@ func TestAFaultMayCostItsLimitAndNoMore(t *testing.T) {
 		{"partition", Options{FixedLease: true}, 7},
 		{"freeze-holder", Options{FullBlocks: true}, 3},
 		{"freeze-holder", Options{FullBlocks: true, FixedLease: true}, 12},
+		{"kill-holder", Options{Managers: 2, Witnesses: 1}, 2},
+		{"freeze-node", Options{Managers: 2}, 7},
+		{"disk-stall-leader", Options{Managers: 2}, 0},
 		{"signer-dead", Options{}, 3},
 		{"disk-stall-leader", Options{}, 0},
 	} {
@@ -47,14 +50,11 @@ func TestAFalseFailoverFailsADrillOnlyIfItCostsASlot(t *testing.T) {
 	}
 }
 
-func TestALongReserveAllowsMoreMissedSlots(t *testing.T) {
-	for _, c := range []struct {
-		reserveMs   int64
-		led         bool
-		limit, want int
-	}{{499, false, 2, 2}, {1000, false, 2, 4}, {90, true, 2, 7}, {2000, true, 0, 0}, {2000, false, 7, 7}, {2000, false, 12, 12}} {
-		if got := (Event{ReserveMs: &c.reserveMs, HolderLed: c.led}).allowed(c.limit); got != c.want {
-			t.Errorf("%+v: %d", c, got)
+func TestALimitDoesNotGrowWithTheReserveOrTheRoles(t *testing.T) {
+	for _, e := range []Event{{ReserveMs: new(int64(2000))}, {HolderLed: true}} {
+		e.Missed = 3
+		if r := (Report{Limit: new(2), Events: []Event{e}}); r.verdict() != verdictFailed {
+			t.Errorf("%+v: %s", e, r.verdict())
 		}
 	}
 }

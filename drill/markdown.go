@@ -1,37 +1,12 @@
 package drill
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
-)
 
-// ReadJSON reads what WriteJSON wrote: one report or an array of them. Timelines are not in it.
-func ReadJSON(r io.Reader) ([]Report, error) {
-	var raw json.RawMessage
-	if err := json.NewDecoder(r).Decode(&raw); err != nil {
-		return nil, fmt.Errorf("drill: report: %w", err)
-	}
-	var list []Report
-	if strings.HasPrefix(string(raw), "[") {
-		if err := json.Unmarshal(raw, &list); err != nil {
-			return nil, fmt.Errorf("drill: report: %w", err)
-		}
-	} else {
-		list = make([]Report, 1)
-		if err := json.Unmarshal(raw, &list[0]); err != nil {
-			return nil, fmt.Errorf("drill: report: %w", err)
-		}
-	}
-	for _, r := range list {
-		if r.Scenario == "" || r.Runs == 0 {
-			return nil, errors.New("drill: report: no scenario or no runs: is it the file of a --json?")
-		}
-	}
-	return list, nil
-}
+	"roundtable/internal/excuse"
+)
 
 // WriteMarkdown writes the table for a page: a row per report, and per baseline beneath it.
 func WriteMarkdown(w io.Writer, reports []Report) error {
@@ -58,6 +33,9 @@ func WriteMarkdown(w io.Writer, reports []Report) error {
 		if r.Note != "" {
 			fmt.Fprintf(&b, "\n%s: %s\n", r.Scenario, r.Note)
 		}
+		if r.verdict() == verdictNotJudged {
+			fmt.Fprintf(&b, "\n%s: %v\n", r.Scenario, excuse.ErrNotJudged)
+		}
 	}
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("drill: report: %w", err)
@@ -70,5 +48,5 @@ func (r Report) findings() string {
 	if n := len(r.Failures) + len(r.Outside) + len(r.Broken()); n > 0 {
 		return fmt.Sprintf("%d findings", n)
 	}
-	return r.verdict()
+	return r.verdictText()
 }

@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -49,7 +48,7 @@ type Report struct {
 	Baselines      []Baseline     `json:"baselines,omitempty"`
 	Note           string         `json:"note,omitempty"`
 	Revived        int            `json:"revived"` // managers that ended themselves and were started again
-	Verdict        string         `json:"verdict"` // as WriteJSON writes it
+	Verdict        string         `json:"verdict"` // set by WriteJSON: "passed", "not judged" or "failed"
 	Failures       []string       `json:"failures,omitempty"`
 	Doubles        []Double       `json:"doubles,omitempty"`
 	Outside        []Signature    `json:"outside,omitempty"` // by a node that did not hold the lease for that slot
@@ -59,13 +58,16 @@ type Report struct {
 	Dir            string         `json:"-"`                // of the sandbox
 
 	Setup           string      `json:"setup,omitempty"`            // how the cluster differed from the default, in words
-	Limit           *int        `json:"limit,omitempty"`            // of the slots that one event may miss on a quiet machine; nil for none
+	Limit           *int        `json:"limit,omitempty"`            // slots that one event may miss; nil for no limit
 	CostlyFailovers int         `json:"costly_failovers,omitempty"` // false failovers that cost a slot
 	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how long before their time the blocks were signed
 	Soak            *SoakCounts `json:"soak,omitempty"`
 
-	unprovoked []replay.Epoch // the false failovers, in one sandbox
-	ahead      []int          // the sample of AheadMs
+	stalls      stallRecord
+	eventLimits []int          // for each event of the demo and the Compose drill; nil for other drills
+	due         []uint64       // the slots that were due, in one sandbox
+	unprovoked  []replay.Epoch // the false failovers, in one sandbox
+	ahead       []int          // the sample of AheadMs
 }
 
 // Baseline is what the same runs cost one of the usual ways of doing the job.
@@ -107,6 +109,8 @@ type Event struct {
 	FirstBlockMs int           `json:"first_block_ms"` // 0: no other node signed in this event
 	Members      []string      `json:"-"`              // rows of the timeline; those that held or signed are added
 	Timeline     *Timeline     `json:"-"`              // for the HTML page
+
+	restless bool // stalls of the machine kept the cluster from coming to rest before the fault
 }
 
 // distribute sums up a sample but for its total. Percentiles are of the nearest rank: a value that was really seen.
@@ -117,38 +121,6 @@ func distribute(sample []int) Distribution {
 	sorted := slices.Sorted(slices.Values(sample))
 	rank := func(p int) int { return sorted[(len(sorted)*p+99)/100-1] }
 	return Distribution{P50: rank(50), P99: rank(99), Max: sorted[len(sorted)-1]}
-}
-
-// OK reports whether nothing was signed twice or without the lease, every run recovered, and the nodes ended with one chain.
-func (r Report) OK() bool {
-	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
-}
-
-// Broken lists the promises that were not kept although nothing was signed twice: a planned operation or a false
-// failover that cost a slot, a fault that cost more than its limit. A soak promises nothing of the kind.
-func (r Report) Broken() (list []string) {
-	if s, err := scenarioOf(r.Scenario); err == nil && s.free && r.Missed.Total > r.Elsewhere {
-		list = append(list, fmt.Sprintf("it must miss nothing, and missed %d slots", r.Missed.Total-r.Elsewhere))
-	}
-	for _, e := range r.Events {
-		if r.Limit != nil && e.Missed > e.allowed(*r.Limit) {
-			list = append(list, fmt.Sprintf("run %d missed %d slots, more than %d", e.Run, e.Missed, e.allowed(*r.Limit)))
-		}
-	}
-	if r.CostlyFailovers > 0 && r.Soak == nil {
-		list = append(list, fmt.Sprintf("production moved %d times without need, and lost slots", r.CostlyFailovers))
-	}
-	return list
-}
-
-// Passed reports whether it is OK and all that was promised was kept.
-func (r Report) Passed() bool { return r.OK() && len(r.Broken()) == 0 }
-
-func (r Report) verdict() string {
-	if r.Passed() {
-		return "passed"
-	}
-	return "failed"
 }
 
 // Write prints the report for people.
@@ -244,6 +216,9 @@ func (r Report) writeFindings(w io.Writer) {
 	for _, b := range r.Broken() {
 		fmt.Fprintf(w, "%s: promise not kept: %s\n", r.Scenario, b)
 	}
+	for _, line := range r.stallNotes() {
+		fmt.Fprintf(w, "%s: %s\n", r.Scenario, line)
+	}
 	if r.Revived > 0 {
 		fmt.Fprintf(w, "%s: managers that ended themselves, as they should, and were started again: %d\n", r.Scenario, r.Revived)
 	}
@@ -255,25 +230,4 @@ func (r Report) writeFindings(w io.Writer) {
 			fmt.Fprintf(w, "%s: %s: %s\n", r.Scenario, b.Name, f)
 		}
 	}
-}
-
-// WriteJSON writes the report for programs.
-func (r Report) WriteJSON(w io.Writer) error { return WriteJSON(w, []Report{r}) }
-
-// WriteJSON writes reports for programs: one object for one scenario, an array for several.
-func WriteJSON(w io.Writer, reports []Report) error {
-	list := slices.Clone(reports)
-	for i := range list {
-		list[i].Verdict = list[i].verdict()
-	}
-	var v any = list
-	if len(list) == 1 {
-		v = list[0]
-	}
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	if err := e.Encode(v); err != nil {
-		return fmt.Errorf("drill: report: %w", err)
-	}
-	return nil
 }

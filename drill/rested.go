@@ -4,20 +4,142 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/excuse"
 )
 
-// A manager remembers its longest recent delay and keeps that much more of the lease [L12], for a minute at most. A fault
-// is measured without the traces of the one before it.
+// The limits hold for a cluster at rest: its holder does not lead [L14], and has a reserve of less than one slot [L12].
+// A healthy cluster on a quiet machine gets there by itself, so the drill waits for that before a fault, and fails if
+// it does not happen.
 
 const (
-	restedReserve = 150 * time.Millisecond // beyond the two round trips of an extension
-	restTime      = 10 * time.Second       // the longest wait for it: on a busy machine the reserve stays long
+	// restReserve is the reserve from which a fault costs one more slot.
+	restReserve = 500 * time.Millisecond
+	// restTime is enough for the longest reserve, 2 s, to decay below restReserve, which takes 34 s.
+	restTime = 45 * time.Second
+	// restAttempts is how often a fault is put off because the cluster is no longer at rest when the fault is due.
+	restAttempts = 3
+
+	// To measure a fault without the traces of the previous one, the drill waits up to idleTime for idleReserve. That
+	// does not include the two round trips of an extension.
+	idleReserve = 150 * time.Millisecond
+	idleTime    = 10 * time.Second
 )
 
-// rested prepares the next run of a scenario with limits. It restarts the manager that the former run held up, which is
-// quicker than waiting until it forgets, and waits for a short reserve. former is zero before the first run.
-func (d *drill) rested(ctx context.Context, s scenario, former Event) error {
+// atRest returns an error unless the cluster is known to be at rest.
+func (v View) atRest() error {
+	switch {
+	case v.Holder == "" || v.Leader == "":
+		return errors.New("the holder or the leader is unknown")
+	case v.Holder == v.Leader:
+		return fmt.Errorf("the holder %s is also the raft leader", v.Holder)
+	case v.reserve.Ms == nil:
+		return errors.New("the holder's reserve is unknown")
+	case *v.reserve.Ms >= restReserve.Milliseconds():
+		return fmt.Errorf("the holder's reserve is %d ms", *v.reserve.Ms)
+	}
+	return nil
+}
+
+func (d *drill) checkRest(ctx context.Context) error {
+	v, err := d.look(ctx)
+	if err != nil {
+		return err
+	}
+	return v.atRest()
+}
+
+// awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
+// cluster at rest, it also waits for that. It returns restless if stalls of the machine prevented it: the fault then
+// goes ahead, but cannot be held to its limit.
+func (d *drill) awaitFault(
+	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
+) (restless bool, err error) {
+	if d.system != (ours{}) || !l.needRest(d.opts) {
+		return false, awaitMoment(ctx)
+	}
+	return d.awaitMomentAtRest(ctx, awaitMoment)
+}
+
+func (d *drill) awaitMomentAtRest(
+	ctx context.Context, awaitMoment func(context.Context) error,
+) (restless bool, err error) {
+	began := time.Now()
+	var unrest error
+	for range restAttempts {
+		if unrest = d.awaitRest(ctx); unrest != nil {
+			break
+		}
+		if err := awaitMoment(ctx); err != nil {
+			return false, err
+		}
+		if unrest = d.checkRest(ctx); unrest == nil {
+			return false, nil
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
+	if waited := (excuse.Period{From: began, To: time.Now()}); !preventsRest(d.stalls(), waited) {
+		return false, fmt.Errorf("the cluster did not come to rest in %s, although this machine was quiet: %w",
+			waited.To.Sub(began).Round(time.Second), unrest)
+	}
+	return true, awaitMoment(ctx)
+}
+
+// awaitRest waits up to restTime until the cluster is at rest. On an overloaded machine it gives up after idleTime.
+func (d *drill) awaitRest(ctx context.Context) error {
+	for began := time.Now(); ; {
+		unrest := d.checkRest(ctx)
+		waited := excuse.Period{From: began, To: time.Now()}
+		length := waited.To.Sub(began)
+		if unrest == nil || length >= restTime || length >= idleTime && overloaded(d.stalls(), waited) {
+			return unrest
+		}
+		if err := clock.Sleep(ctx, settlePoll); err != nil {
+			return err
+		}
+	}
+}
+
+// preventsRest reports whether stalls explain why a cluster did not come to rest: the machine was overloaded during the
+// wait, or one stall was long enough to renew the reserve.
+func preventsRest(stalls []excuse.Stall, waited excuse.Period) bool {
+	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s excuse.Stall) bool {
+		return s.To.After(waited.From) && s.To.Sub(s.From) >= restReserve
+	})
+}
+
+func overloaded(stalls []excuse.Stall, p excuse.Period) bool {
+	return excuse.TimeCoverage(p, stalls).Overloaded()
+}
+
+// stalls returns the machine's stalls so far.
+func (d *drill) stalls() []excuse.Stall {
+	if d.machine == nil {
+		return nil
+	}
+	return excuse.Stalls(d.machine.Since(time.Time{}))
+}
+
+// noteLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that is
+// unknown.
+func (d *drill) noteLease(ctx context.Context, e *Event) string {
+	v, err := d.look(ctx)
+	if err != nil {
+		return ""
+	}
+	e.HolderLed, e.ReserveMs = v.Leader == v.Holder && d.system == (ours{}), v.reserve.Ms
+	return v.Holder
+}
+
+// clearTraces prepares the next run of a scenario with limits. It restarts the manager that the previous run delayed,
+// which is quicker than waiting for its reserve to decay, and then waits briefly for the reserve of an idle cluster.
+// previous is zero before the first run.
+func (d *drill) clearTraces(ctx context.Context, s scenario, previous Event) error {
 	if s.limits == nil || d.system != (ours{}) || d.opts.FixedLease || d.opts.windowSoon {
 		return nil
 	}
@@ -25,17 +147,18 @@ func (d *drill) rested(ctx context.Context, s scenario, former Event) error {
 	if err != nil {
 		return err
 	}
-	heldUp := s.limits == holderLost || s.limits == holderDiskHung
-	if m, err := d.Member(former.From); err == nil && heldUp && m.ID != v.Holder && m.process.started.Before(former.At) {
+	delayed := s.limits == holderLost || s.limits == holderDiskHung
+	m, err := d.Member(previous.From)
+	if err == nil && delayed && m.ID != v.Holder && m.process.started.Before(previous.At) {
 		if err := d.restartManager(ctx, m); err != nil {
 			return err
 		}
 	}
-	wait, cancel := context.WithTimeout(ctx, restTime)
+	wait, cancel := context.WithTimeout(ctx, idleTime)
 	defer cancel()
-	_ = Poll(wait, settlePoll, func(ctx context.Context) error { // the report has the reserve that each fault met
+	_ = Poll(wait, settlePoll, func(ctx context.Context) error { // awaitFault checks what the limits need
 		v, err := d.look(ctx)
-		if err == nil && (v.reserve.Ms == nil || *v.reserve.Ms > (restedReserve+4*d.opts.Latency).Milliseconds()) {
+		if err == nil && (v.reserve.Ms == nil || *v.reserve.Ms > (idleReserve+4*d.opts.Latency).Milliseconds()) {
 			err = errors.New("the reserve is long")
 		}
 		return err
@@ -43,7 +166,7 @@ func (d *drill) rested(ctx context.Context, s scenario, former Event) error {
 	return ctx.Err()
 }
 
-// restartManager stops a member in order, starts it again, and waits until the cluster is whole.
+// restartManager stops a member gracefully, starts it again, and waits until the cluster has settled.
 func (d *drill) restartManager(ctx context.Context, m *Member) error {
 	stop, cancel := context.WithTimeout(ctx, closeTime)
 	defer cancel()
@@ -54,7 +177,7 @@ func (d *drill) restartManager(ctx context.Context, m *Member) error {
 		return err
 	}
 	if err := d.settle(ctx); err != nil {
-		return fmt.Errorf("%s is back: %w", m.ID, err)
+		return fmt.Errorf("after the restart of %s: %w", m.ID, err)
 	}
 	return nil
 }

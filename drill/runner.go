@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/drill/stall"
 )
 
 // Plan is a drill's order.
@@ -71,7 +72,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 			}
 		}
 	}
-	r, err := campaign{p, act, ""}.run(ctx)
+	r, err := campaign{Plan: p, scenario: act}.run(ctx)
 	if err != nil || !p.Baselines {
 		return r, err
 	}
@@ -98,6 +99,7 @@ func (s *serial) Write(b []byte) (int, error) {
 // drill is a scenario under way on one sandbox.
 type drill struct {
 	*Sandbox
+	machine *stall.Monitor // nil where missed slots are not judged
 	rand    *rand.Rand
 	load    []*process
 	revived int                                     // managers that ended themselves and were started again, in this run
@@ -118,13 +120,20 @@ func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
 			return Event{What: s.name}, err
 		}
 	}
-	if err := clock.Sleep(ctx, time.Until(d.moment(time.Now(), s.planned))); err != nil {
-		return Event{}, err
+	at := d.moment(time.Now(), s.planned)
+	restless, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
+		for at.Before(time.Now()) { // the same place in a later round, so that the seed still decides it
+			at = at.Add(d.roundTime())
+		}
+		return clock.Sleep(ctx, time.Until(at))
+	})
+	if err != nil {
+		return Event{What: s.name}, err
 	}
 	prepared := time.Now()
 	d.revived = 0
 	e, err := s.act(d, ctx)
-	e.PreparedAt, e.Harmless = prepared, s.harmless
+	e.PreparedAt, e.Harmless, e.restless = prepared, s.harmless, restless
 	if err == nil {
 		err = d.settle(ctx)
 	}

@@ -22,12 +22,13 @@ type scenario struct {
 	who    victim  // of its one fault; nil for other scenarios
 	limits *limits // nil where what it costs is not judged
 	// harmless is what must not move production: where it does, that is a false failover.
-	harmless bool
-	planned  bool   // it may come at any moment
-	free     bool   // it must cost nothing
-	fresh    bool   // each run has a cluster of its own
-	standIn  bool   // it works only with the stand-in
-	ours     string // why the usual ways of doing the job are not hit by it; "" where they are
+	harmless     bool
+	planned      bool   // it may come at any moment
+	free         bool   // it must cost nothing
+	fresh        bool   // each run has a cluster of its own
+	standIn      bool   // it works only with the stand-in
+	loadsMachine bool   // it causes stalls itself
+	ours         string // why the usual ways of doing the job are not hit by it; "" where they are
 }
 
 var scenarios = append([]scenario{
@@ -57,7 +58,7 @@ var scenarios = append([]scenario{
 	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, free: true, ours: noOperations},
 	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, free: true, ours: noOperations},
 	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, free: true, fresh: true, ours: noOperations},
-	harmless(on("load", "keep every core busy; see --length", busy, (*drill).holder)),
+	loading(harmless(on("load", "keep every core busy; see --length", busy, (*drill).holder))),
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: needsOf(faults), act: (*drill).mix},
 }, watchdogs...)
 
@@ -99,6 +100,11 @@ func scenarioOf(name string) (scenario, error) {
 
 func harmless(s scenario) scenario {
 	s.harmless = true
+	return s
+}
+
+func loading(s scenario) scenario {
+	s.loadsMachine = true
 	return s
 }
 

@@ -1,87 +1,204 @@
 package drill
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 
-	"roundtable/drill/stall"
+	"roundtable/internal/excuse"
 )
 
-// conclude prints what was found in the ledgers and the chain, and decides: each event may miss as many slots as its
-// limit, and no other slot may be missed. Missed slots that coincide with a measured stall of the machine are reported
-// but not judged, and so are false failovers. Safety is judged regardless.
-func (r Report) conclude(w io.Writer, what string, limits []int, stalls []stall.Stall) error {
-	fmt.Fprintf(w, "\nFrom the nodes' own ledgers and the chain:\n")
-	fmt.Fprintf(w, "  slots due      %d\n", r.SlotsDue)
-	explained := func(slots []uint64) int { return len(slots) - len(stall.Unexplained(slots, stalls)) }
-	var all error
-	excused := false // it would have failed without the stalls
-	exceeds := func(count, stalled, limit int) bool {
-		excused = excused || count > limit && count-stalled <= limit
-		return count-stalled > limit
-	}
-	stalledElsewhere := explained(r.MissedSlots)
-	for i, e := range r.Events {
-		done := e.What
-		if e.To != e.From {
-			done += fmt.Sprintf(" (%s -> %s)", e.From, e.To)
-		}
-		limit := fmt.Sprintf("at most %d", limits[i])
-		if limits[i] == uncounted {
-			limit = "which is not judged"
-		}
-		stalled := explained(e.MissedSlots)
-		stalledElsewhere -= stalled
-		fmt.Fprintf(w, "  missed         %d by the %s, %s%s", e.Missed, done, limit, duringStall(stalled))
-		if e.FirstBlockMs > 0 {
-			fmt.Fprintf(w, "; the next holder's first block came %d ms after it began", e.FirstBlockMs)
-		}
-		fmt.Fprintln(w)
-		if limits[i] != uncounted && exceeds(e.Missed, stalled, limits[i]) {
-			all = errors.Join(all, fmt.Errorf("drill: the %s missed %d slots, more than %d", done, e.Missed, limits[i]))
-		}
-	}
-	fmt.Fprintf(w, "  missed besides %d%s\n", r.Elsewhere, duringStall(stalledElsewhere))
-	fmt.Fprintf(w, "  signed twice   %d\n", r.Doubled)
-	if exceeds(r.Elsewhere, stalledElsewhere, 0) {
-		all = errors.Join(all, fmt.Errorf("drill: %d slots were missed although nothing was done to the cluster", r.Elsewhere))
-	}
-	var grants []uint64
-	for _, e := range r.unprovoked {
-		grants = append(grants, slotAt(e.At))
-	}
-	if r.FalseFailovers > 0 {
-		fmt.Fprintf(w, "  false failovers %d%s\n", r.FalseFailovers, duringStall(explained(grants)))
-	}
-	r.CostlyFailovers = 0 // in this copy only: their slots were judged above
-	if r.Doubled > 0 {
-		all = errors.Join(all, fmt.Errorf("drill: %d slots were signed twice", r.Doubled))
-	}
-	for _, s := range stalls {
-		if slices.ContainsFunc(slices.Concat(r.MissedSlots, grants), s.Covers) {
-			fmt.Fprintf(w, "  this machine   %s\n", s)
-		}
-	}
-	if !r.Passed() {
-		r.Write(w)
-		all = errors.Join(all, errors.New("drill: it did not pass"))
-	}
-	switch {
-	case all != nil:
-	case excused:
-		fmt.Fprintf(w, "\nNo slot was signed twice. %s passed, but this machine stalled, and what that cost is not judged.\n"+
-			"Run it on an idle machine for exact counts.\n", what)
-	default:
-		fmt.Fprintf(w, "\nNo slot was signed twice, none was lost by what was planned. %s passed.\n", what)
-	}
-	return all
+// The values of Report.Verdict.
+const (
+	verdictPassed    = "passed"
+	verdictNotJudged = "not judged"
+	verdictFailed    = "failed"
+)
+
+// noLimit is the limit of an event that may miss any number of slots.
+const noLimit = -1
+
+// stallRecord is what the machine's stalls covered during a drill.
+type stallRecord struct {
+	SlotsDue        int      `json:"slots_due"`
+	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
+	CostlyFailovers int      `json:"costly_failovers,omitempty"`
+	RestlessRuns    []int    `json:"restless_runs,omitempty"` // stalls kept the cluster from resting before the fault
+	Causes          []string `json:"causes,omitempty"`        // the stalls that cover a missed slot
 }
 
-func duringStall(n int) string {
-	if n == 0 {
-		return ""
+func (s *stallRecord) add(part stallRecord) {
+	s.SlotsDue += part.SlotsDue
+	s.MissedSlots = append(s.MissedSlots, part.MissedSlots...)
+	s.CostlyFailovers += part.CostlyFailovers
+	s.RestlessRuns = append(s.RestlessRuns, part.RestlessRuns...)
+	for _, cause := range part.Causes {
+		if !slices.Contains(s.Causes, cause) {
+			s.Causes = append(s.Causes, cause)
+		}
 	}
-	return fmt.Sprintf(" (%d while this machine stalled)", n)
+}
+
+// covered returns how many of the missed slots the stalls cover.
+func (s stallRecord) covered(missed []uint64) (n int) {
+	for _, slot := range missed {
+		if slices.Contains(s.MissedSlots, slot) {
+			n++
+		}
+	}
+	return n
+}
+
+// recordStalls compares the stalls with what was counted in one sandbox.
+func (r *Report) recordStalls(stalls []excuse.Stall) {
+	result := excuse.Slots(r.MissedSlots, 0, r.due, stalls)
+	r.stalls = stallRecord{SlotsDue: int(result.Coverage.Covered)}
+	for _, slot := range r.MissedSlots {
+		if !slices.Contains(result.Unexcused, slot) {
+			r.stalls.MissedSlots = append(r.stalls.MissedSlots, slot)
+		}
+	}
+	for _, s := range result.Stalls {
+		r.stalls.Causes = append(r.stalls.Causes, s.String())
+	}
+	for _, e := range costly(r.unprovoked, r.MissedSlots) {
+		if excuse.Covered(slotAt(e.At), stalls) {
+			r.stalls.CostlyFailovers++
+		}
+	}
+	for _, e := range r.Events {
+		if e.restless {
+			r.stalls.RestlessRuns = append(r.stalls.RestlessRuns, e.Run)
+		}
+	}
+}
+
+// withoutOwnLoad removes the stalls that began while the drill itself kept the cores busy: a fault cannot excuse itself.
+func withoutOwnLoad(stalls []excuse.Stall, events []Event) []excuse.Stall {
+	return slices.DeleteFunc(slices.Clone(stalls), func(s excuse.Stall) bool {
+		return slices.ContainsFunc(events, func(e Event) bool { return !s.From.Before(e.At) && s.From.Before(e.HealedAt) })
+	})
+}
+
+func (r Report) coverage() excuse.Coverage {
+	return excuse.Coverage{Covered: int64(r.stalls.SlotsDue), Watched: int64(r.SlotsDue)}
+}
+
+// overrun is a count of missed slots or failovers that exceeds its limit.
+type overrun struct {
+	text    string
+	verdict excuse.Verdict
+}
+
+// overruns judges every promise about missed slots. Safety is not judged here, so no stall can excuse a violation.
+func (r Report) overruns() (list []overrun) {
+	check := func(count, covered, limit int, restless bool, format string, args ...any) {
+		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
+		if o.verdict == excuse.Met {
+			return
+		}
+		if covered > 0 {
+			o.text += fmt.Sprintf("; %d of them during stalls of this machine", covered)
+		}
+		if restless && o.verdict == excuse.Failed {
+			o.verdict = excuse.NotJudged
+			o.text += "; stalls kept the cluster from coming to rest before the fault"
+		}
+		list = append(list, o)
+	}
+	coveredInEvents := 0
+	for i, e := range r.Events {
+		covered, restless := r.stalls.covered(e.MissedSlots), slices.Contains(r.stalls.RestlessRuns, e.Run)
+		coveredInEvents += covered
+		const format = "%s missed %d slots, more than %d"
+		switch {
+		case r.Limit != nil:
+			check(e.Missed, covered, *r.Limit, restless, format, fmt.Sprint("run ", e.Run), e.Missed, *r.Limit)
+		case i < len(r.eventLimits) && r.eventLimits[i] != noLimit:
+			check(e.Missed, covered, r.eventLimits[i], restless, format, "the "+e.title(), e.Missed, r.eventLimits[i])
+		}
+	}
+	if s, err := scenarioOf(r.Scenario); err == nil && s.free {
+		missed := r.Missed.Total - r.Elsewhere
+		check(missed, coveredInEvents, 0, false, "it must miss nothing, and missed %d slots", missed)
+	}
+	switch {
+	case r.eventLimits != nil: // every slot is judged, also those that a false failover cost
+		check(r.Elsewhere, len(r.stalls.MissedSlots)-coveredInEvents, 0, false,
+			"%d slots were missed although nothing was done to the cluster", r.Elsewhere)
+	case r.Soak == nil:
+		check(r.CostlyFailovers, r.stalls.CostlyFailovers, 0, false,
+			"production moved %d times without need, and lost slots", r.CostlyFailovers)
+	}
+	return list
+}
+
+// overrunsWith describes the overruns that have the given verdict.
+func (r Report) overrunsWith(v excuse.Verdict) (list []string) {
+	for _, o := range r.overruns() {
+		if o.verdict == v {
+			list = append(list, o.text)
+		}
+	}
+	return list
+}
+
+// OK reports whether nothing was signed twice or without the lease, every run recovered, and the nodes ended with the
+// same chain.
+func (r Report) OK() bool {
+	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
+}
+
+// Broken lists the promises about missed slots that were not kept, even allowing for stalls of the machine: a planned
+// operation or a false failover that cost a slot, or a fault that cost more than its limit. A soak makes no such
+// promises.
+func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
+
+// Excuses lists the limits that were exceeded only by slots missed during stalls of the machine. They do not fail the
+// drill.
+func (r Report) Excuses() []string { return r.overrunsWith(excuse.Excused) }
+
+// Passed reports whether the drill is OK and every promise was kept or excused. A drill that is OK, has nothing Broken
+// and still did not pass could not be judged, because the machine was overloaded.
+func (r Report) Passed() bool { return r.verdict() == verdictPassed }
+
+func (r Report) verdict() string {
+	switch {
+	case !r.OK() || len(r.Broken()) > 0:
+		return verdictFailed
+	case len(r.overrunsWith(excuse.NotJudged)) > 0:
+		return verdictNotJudged
+	}
+	return verdictPassed
+}
+
+// verdictText is the verdict with the number of excuses, if there are any.
+func (r Report) verdictText() string {
+	if n := len(r.Excuses()); n > 0 {
+		return fmt.Sprintf("%s, %d excused", r.verdict(), n)
+	}
+	return r.verdict()
+}
+
+// stallNotes describes what the machine's stalls did to the verdict, one line at a time.
+func (r Report) stallNotes() (lines []string) {
+	const shownCauses = 3
+	for _, text := range r.Excuses() {
+		lines = append(lines, excuse.LogPrefix+text)
+	}
+	for _, text := range r.overrunsWith(excuse.NotJudged) {
+		lines = append(lines, "not judged: "+text)
+	}
+	if c := r.coverage(); c.Overloaded() {
+		lines = append(lines, fmt.Sprintf("this machine was overloaded: its stalls covered %d of the %d slots due",
+			c.Covered, c.Watched))
+	}
+	causes := r.stalls.Causes
+	lines = append(lines, causes[:min(shownCauses, len(causes))]...)
+	if more := len(causes) - shownCauses; more > 0 {
+		lines = append(lines, fmt.Sprintf("%d more stalls coincided with missed slots", more))
+	}
+	if r.verdict() == verdictNotJudged {
+		lines = append(lines, excuse.ErrNotJudged.Error())
+	}
+	return lines
 }

@@ -2,17 +2,19 @@ package drill
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"strings"
 	"testing"
 
 	"roundtable/drill/replay"
-	"roundtable/drill/stall"
+	"roundtable/internal/excuse"
 )
 
-// TestVerdict: what may be missed is each event's own; nothing else is forgiven.
+// Each event may miss up to its own limit, and no other slot may be missed.
 func TestVerdict(t *testing.T) {
 	good := Report{SlotsDue: 100, Events: []Event{{What: "handoff", From: "m1", To: "m2"}, {What: "kill", From: "m2", To: "m1", Missed: 4, FirstBlockMs: 2100}, {What: "move", Missed: 30}}}
-	limits := []int{0, 7, uncounted}
+	good.eventLimits = []int{0, 7, noLimit}
 	for name, c := range map[string]struct {
 		change func(*Report)
 		want   string // in the error; "" for none
@@ -34,9 +36,9 @@ func TestVerdict(t *testing.T) {
 			r.Events = append([]Event{}, good.Events...)
 			c.change(&r)
 			var out bytes.Buffer
-			err := r.conclude(&out, "It", limits, nil)
+			err := r.conclude(&out, "It")
 			if c.want == "" {
-				if err != nil || !strings.Contains(out.String(), "It passed.") || !strings.Contains(out.String(), "30 by the move, which is not judged") {
+				if err != nil || !strings.Contains(out.String(), "It passed.") || !strings.Contains(out.String(), "30 by the move, which has no limit") {
 					t.Errorf("%v\n%s", err, &out)
 				}
 				return
@@ -50,7 +52,7 @@ func TestVerdict(t *testing.T) {
 
 // A stall excuses only the slots that it covers, and never a violation of safety.
 func TestVerdictWithAStall(t *testing.T) {
-	stalls := []stall.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 105
+	stalls := []excuse.Stall{{Cause: "the disk", From: slotTime(100), To: slotTime(101)}} // covers 100 to 105
 	for name, c := range map[string]struct {
 		missed  []uint64 // the handoff lasts from 90 to 101
 		report  Report
@@ -72,8 +74,10 @@ func TestVerdictWithAStall(t *testing.T) {
 			if c.moved != 0 {
 				r.FalseFailovers, r.CostlyFailovers, r.unprovoked = 1, 1, []replay.Epoch{{At: slotTime(c.moved)}}
 			}
+			r.eventLimits, r.SlotsDue, r.due = []int{0}, 41, excuse.Range(80, 120)
+			r.recordStalls(stalls)
 			var out bytes.Buffer
-			err := r.conclude(&out, "It", []int{0}, stalls)
+			err := r.conclude(&out, "It")
 			text := out.String()
 			switch {
 			case c.wantErr != "":
@@ -84,5 +88,108 @@ func TestVerdictWithAStall(t *testing.T) {
 				t.Errorf("%v\n%s", err, text)
 			}
 		})
+	}
+}
+
+// stalledReport returns the report of a kill that began in slot 100 and may miss 2 slots. The stall covers the slots 100
+// to 105, and the slots from 100 to last were due.
+func stalledReport(last uint64, missed ...uint64) Report {
+	r := Report{Scenario: "kill-holder", Runs: 1, Limit: new(2), due: excuse.Range(100, last)}
+	r.SlotsDue, r.Events = len(r.due), []Event{{Run: 1, What: "kill", FirstSlot: 100, LastSlot: last}}
+	r.tally(missed, nil, nil)
+	r.recordStalls([]excuse.Stall{{Cause: "CPU 0", From: slotTime(100), To: slotTime(101)}})
+	return r
+}
+
+func TestEveryFormatHasTheVerdict(t *testing.T) {
+	restless := stalledReport(140, 120, 121, 122)
+	restless.stalls.RestlessRuns = []int{1}
+	doubled := stalledReport(108, 100, 101, 102)
+	doubled.Doubled = 1
+	handoff := stalledReport(140, 101)
+	handoff.Scenario, handoff.Limit = "handoff", nil
+	for name, c := range map[string]struct {
+		part    Report
+		verdict string
+		excuses int
+	}{
+		"within the limit":            {stalledReport(108, 100, 101), verdictPassed, 0},
+		"excused":                     {stalledReport(140, 100, 101, 102), verdictPassed, 1},
+		"an excused handoff":          {handoff, verdictPassed, 1},
+		"beside the stall":            {stalledReport(140, 105, 106, 107, 108), verdictFailed, 0},
+		"overloaded":                  {stalledReport(108, 100, 101, 102), verdictNotJudged, 0},
+		"not at rest":                 {restless, verdictNotJudged, 0},
+		"overloaded and signed twice": {doubled, verdictFailed, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whole := Report{Scenario: c.part.Scenario, Runs: 1, Limit: c.part.Limit}
+			whole.add(c.part)
+			var file bytes.Buffer
+			if err := whole.WriteJSON(&file); err != nil {
+				t.Fatal(err)
+			}
+			read, err := ReadJSON(&file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := read[0]
+			if r.Verdict != c.verdict || r.Passed() != (c.verdict == verdictPassed) || len(r.Excuses()) != c.excuses {
+				t.Fatalf("%q, passed %v, excuses %q", r.Verdict, r.Passed(), r.Excuses())
+			}
+			for format, write := range map[string]func(io.Writer, []Report) error{
+				"text":     func(w io.Writer, list []Report) error { WriteTable(w, list); return nil },
+				"HTML":     WriteHTML,
+				"Markdown": WriteMarkdown,
+			} {
+				var out strings.Builder
+				if err := write(&out, read); err != nil {
+					t.Fatal(err)
+				}
+				has := func(text string) bool { return strings.Contains(out.String(), text) }
+				if has("could not be judged") != (c.verdict == verdictNotJudged) || has("excused") != (c.excuses > 0) ||
+					has("passed") && c.verdict != verdictPassed {
+					t.Errorf("%s:\n%s", format, &out)
+				}
+			}
+		})
+	}
+}
+
+func TestAnOverloadedDemoIsNotJudged(t *testing.T) {
+	r := stalledReport(108, 100, 101, 102)
+	r.Scenario, r.Limit, r.eventLimits = "demo", nil, []int{2}
+	var out strings.Builder
+	err := r.conclude(&out, "It")
+	if text := out.String(); !errors.Is(err, excuse.ErrNotJudged) || strings.Contains(text, "passed") ||
+		!strings.Contains(text, "could not judge the missed slots") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}
+
+func TestAStallExcusesOnlyTheFailoverThatItOverlaps(t *testing.T) {
+	for granted, want := range map[uint64]string{102: verdictPassed, 110: verdictFailed} {
+		r := Report{SlotsDue: 41, due: excuse.Range(80, 120), MissedSlots: []uint64{granted}, CostlyFailovers: 1}
+		r.unprovoked = []replay.Epoch{{First: granted + 1, At: slotTime(granted)}}
+		r.recordStalls([]excuse.Stall{{From: slotTime(100), To: slotTime(101)}})
+		if r.verdict() != want {
+			t.Errorf("granted in slot %d: %s, want %s", granted, r.verdict(), want)
+		}
+	}
+}
+
+func TestTheDrillsOwnLoadExcusesNothing(t *testing.T) {
+	before := excuse.Stall{From: slotTime(99), To: slotTime(102)}
+	during := excuse.Stall{From: slotTime(103), To: slotTime(111)}
+	got := withoutOwnLoad([]excuse.Stall{before, during}, []Event{{At: slotTime(100), HealedAt: slotTime(110)}})
+	if len(got) != 1 || got[0] != before {
+		t.Errorf("got %v, want %v", got, before)
+	}
+}
+
+func TestAReportWithoutStallsLoads(t *testing.T) {
+	read, err := ReadJSON(strings.NewReader(
+		`{"scenario":"kill-holder","runs":1,"slots_due":20,"limit":2,"verdict":"passed","events":[{"run":1,"missed":2}]}`))
+	if err != nil || len(read) != 1 || !read[0].Passed() || read[0].Events[0].Missed != 2 {
+		t.Errorf("%+v, %v", read, err)
 	}
 }

@@ -13,10 +13,19 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 )
 
 // errDrill is returned by a drill that ran and found a problem.
 var errDrill = errors.New("the drill did not pass")
+
+// exitNotJudged is the exit code of a drill or demo that found no failure, but could not judge the missed slots.
+const exitNotJudged = 5
+
+// stallHelp explains the verdicts on a machine that stalls.
+const stallHelp = `Slots missed during a measured stall of this machine are excused, and the excuses are counted. If one
+is needed although stalls covered more than half of the slots, the missed slots cannot be judged, and
+the exit code is 5. A slot that was signed twice is never excused.`
 
 func drillCommand() *cobra.Command {
 	var p drill.Plan
@@ -48,8 +57,12 @@ These are the limits. Those in parentheses apply with --fixed-lease, or with --l
   any of the above with --full-blocks               3 (12)
   the leader's disk hangs                           0 (4, or 12 with --full-blocks)
 
-A limit other than 0 rises by the holder's reserve in slots, up to 7. It is at least 7 if the holder
-was also the leader. Slots missed because of other faults are reported, but do not fail the drill.`,
+Before a fault whose limit is 2 or 3, the drill waits up to 45 s for a holder that is not the leader
+and has a reserve of less than one slot. It fails if that does not happen on a quiet machine. Without
+a standby or a third voter, those limits are 7. Slots missed because of other faults are reported,
+but do not fail the drill.
+
+` + stallHelp,
 		Args:      cobra.MinimumNArgs(1),
 		Example:   "roundtable drill handoff --runs 50",
 		ValidArgs: append(drill.Scenarios(), "all"),
@@ -93,14 +106,12 @@ was also the leader. Slots missed because of other faults are reported, but do n
 					writeReport(file, func(w io.Writer) error { return drill.WriteJSON(w, reports) }),
 					writeReport(page, func(w io.Writer) error { return drill.WriteHTML(w, reports) }))
 			}
-			if anyFailed(reports) {
-				failed = errors.Join(failed, errDrill)
-			}
 			if len(reports) > 0 {
 				fmt.Fprintln(cmd.OutOrStdout(), drillVerdict(reports, failed))
 			}
+			failed = drillError(reports, failed)
 			if !keep && os.Remove(p.Sandbox.Dir) != nil { // not empty: runs that pass remove their files
-				fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers of failed runs are left in %s\n", p.Sandbox.Dir)
+				fmt.Fprintf(cmd.ErrOrStderr(), "logs and ledgers of runs that did not pass are left in %s\n", p.Sandbox.Dir)
 			}
 			return failed
 		},
@@ -124,21 +135,52 @@ was also the leader. Slots missed because of other faults are reported, but do n
 	return c
 }
 
-// drillVerdict returns the last line of a drill. err is what the command returns.
+// drillVerdict returns the last line of a drill. err is the error that ended it early, if any.
 func drillVerdict(reports []drill.Report, err error) string {
-	var failed []string
+	var failed, notJudged []string
+	excuses := 0
 	for _, r := range reports {
-		if !r.Passed() {
+		excuses += len(r.Excuses())
+		if drillFailed(r) {
 			failed = append(failed, r.Scenario)
+		} else if !r.Passed() {
+			notJudged = append(notJudged, r.Scenario)
 		}
 	}
 	switch {
 	case len(failed) > 0:
 		return "FAILED: " + strings.Join(failed, ", ")
+	case len(notJudged) > 0:
+		return fmt.Sprintf("NOT JUDGED: %s: no slot was signed twice, but %v",
+			strings.Join(notJudged, ", "), excuse.ErrNotJudged)
 	case err != nil:
 		return "INCOMPLETE: the runs above passed, but the drill ended with an error"
+	case excuses > 0:
+		return fmt.Sprintf("PASSED, %d excused: no slot was signed twice, and limits were exceeded only during stalls "+
+			"of this machine", excuses)
 	}
 	return "PASSED: no slot was signed twice, and no run exceeded its limit of missed slots"
+}
+
+// drillError returns the error with which a drill exits. err is the error that ended it early, if any.
+func drillError(reports []drill.Report, err error) error {
+	switch {
+	case slices.ContainsFunc(reports, drillFailed):
+		return errors.Join(err, errDrill)
+	case err == nil && slices.ContainsFunc(reports, func(r drill.Report) bool { return !r.Passed() }):
+		return markNotJudged(excuse.ErrNotJudged)
+	}
+	return err
+}
+
+func drillFailed(r drill.Report) bool { return !r.OK() || len(r.Broken()) > 0 }
+
+// markNotJudged gives excuse.ErrNotJudged its exit code, and returns other errors unchanged.
+func markNotJudged(err error) error {
+	if !errors.Is(err, excuse.ErrNotJudged) {
+		return err
+	}
+	return exit.New(exitNotJudged, err.Error(), "run it again on an idle machine")
 }
 
 // checkDrill validates the flags before anything is started.
@@ -218,10 +260,7 @@ func drillReportCommand() *cobra.Command {
 			} else if err := drill.WriteMarkdown(cmd.OutOrStdout(), reports); err != nil {
 				return err
 			}
-			if anyFailed(reports) {
-				return errDrill
-			}
-			return nil
+			return drillError(reports, nil)
 		},
 	}
 	c.Flags().BoolVar(&markdown, "markdown", false, "print Markdown")
@@ -235,8 +274,4 @@ func readReports(file string) ([]drill.Report, error) {
 	}
 	defer f.Close()
 	return drill.ReadJSON(f)
-}
-
-func anyFailed(reports []drill.Report) bool {
-	return slices.ContainsFunc(reports, func(r drill.Report) bool { return !r.Passed() })
 }

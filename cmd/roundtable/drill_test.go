@@ -1,9 +1,12 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
 )
 
@@ -16,6 +19,32 @@ func TestDrillVerdict(t *testing.T) {
 	} {
 		if !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %s", got, want)
+		}
+	}
+}
+
+// Each report has one handoff that missed a slot, in a drill of 20 slots.
+func TestDrillExitCodes(t *testing.T) {
+	for stalls, want := range map[string]struct {
+		code    int
+		verdict string
+	}{
+		`{"slots_due":0}`:                     {exit.Failed, "FAILED: handoff"},
+		`{"slots_due":10,"missed_slots":[7]}`: {exit.OK, "PASSED, 1 excused"},
+		`{"slots_due":11,"missed_slots":[7]}`: {exitNotJudged, "NOT JUDGED: handoff"},
+	} {
+		text := `{"scenario":"handoff","runs":1,"slots_due":20,"missed":{"total":1},` +
+			`"events":[{"run":1,"missed":1,"missed_slots":[7]}],"stalls":` + stalls + `}`
+		file := filepath.Join(t.TempDir(), "report.json")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if code, out, errs := command("drill", "report", file); code != want.code {
+			t.Errorf("%s: exit %d, want %d: %s%s", stalls, code, want.code, out, errs)
+		}
+		reports, err := readReports(file)
+		if got := drillVerdict(reports, err); !strings.HasPrefix(got, want.verdict) {
+			t.Errorf("%s: %q, want %s", stalls, got, want.verdict)
 		}
 	}
 }

@@ -24,8 +24,9 @@ project.
 Requires the image from "make image", a Docker engine, and docker compose or docker-compose.
 
 The exit code is 0 if no slot was signed twice, the handoff and the restarts missed no slot, and the
-kill and the disconnect missed at most 7 each. Slots missed while this machine stalls are shown, but
-do not fail the drill.`,
+kill and the disconnect missed at most 2 each.
+
+` + stallHelp,
 		Args: cobra.NoArgs, Example: "roundtable drill compose --json compose.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd)
@@ -36,7 +37,7 @@ do not fail the drill.`,
 					return failed
 				}
 			}
-			return err
+			return markNotJudged(err)
 		},
 	}
 	f := c.Flags()

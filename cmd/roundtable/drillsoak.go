@@ -46,9 +46,7 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 				drill.WriteTable(cmd.OutOrStdout(), reports)
 				err = errors.Join(err, writeReport(file, func(w io.Writer) error { return drill.WriteJSON(w, reports) }))
 			}
-			if anyFailed(reports) {
-				err = errors.Join(err, errDrill)
-			}
+			err = drillError(reports, err)
 			eventful := func(r drill.Report) bool { return r.Missed.Total+r.FalseFailovers > 0 }
 			if !keep && err == nil && !slices.ContainsFunc(reports, eventful) {
 				return os.RemoveAll(p.Sandbox.Dir)

@@ -26,8 +26,9 @@ the worst case for a handoff. The sandbox stops on Ctrl-C or after --for.
 
 --demo runs two handoffs, kills the holder's manager and node with SIGKILL, checks the nodes'
 ledgers and exits. The exit code is 0 only if no slot was signed twice, the handoffs missed no slot,
-and the kill cost at most 2 slots (7 with --fixed-lease). Slots missed while this machine stalls are
-shown, but do not fail the demo.`,
+and the kill cost at most 2 slots (7 with --fixed-lease).
+
+` + stallHelp,
 		Args:    cobra.NoArgs,
 		Example: "roundtable sandbox --for 1m\nroundtable sandbox --demo\nroundtable sandbox --readers 1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,7 +47,7 @@ shown, but do not fail the demo.`,
 			}
 			switch {
 			case demo:
-				err = s.Demo(ctx, cmd.OutOrStdout())
+				err = markNotJudged(s.Demo(ctx, cmd.OutOrStdout()))
 			case idle > 0:
 				err = s.MeasureIdle(ctx, cmd.OutOrStdout(), idle)
 			default:

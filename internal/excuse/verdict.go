@@ -1,6 +1,7 @@
 package excuse
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,6 +44,9 @@ type Coverage struct{ Covered, Watched int64 }
 // Overloaded reports whether stalls covered more than half.
 func (c Coverage) Overloaded() bool { return 2*c.Covered > c.Watched }
 
+// Percent returns the covered share, rounded down.
+func (c Coverage) Percent() int64 { return 100 * c.Covered / max(1, c.Watched) }
+
 // Decide judges a count of missed slots or unwanted events, of which stalls cover some, against its limit.
 func Decide(count, covered, limit int, c Coverage) Verdict {
 	switch {
@@ -79,7 +83,7 @@ func (r Result) String() string {
 		return LogPrefix + strings.Join(causes, ", ")
 	case NotJudged:
 		return fmt.Sprintf("not judged: this machine was overloaded for %d%% of the time (%s)",
-			100*r.Coverage.Covered/max(1, r.Coverage.Watched), strings.Join(causes, ", "))
+			r.Coverage.Percent(), strings.Join(causes, ", "))
 	case Failed:
 		return "failed: no stall of this machine explains it"
 	}
@@ -104,7 +108,7 @@ func Slots(missed []uint64, limit int, watched []uint64, stalls []Stall) Result 
 // period in which it would have been a failure.
 func Event(event, watched Period, stalls []Stall) Result {
 	r := Result{
-		Coverage: timeCoverage(watched, stalls),
+		Coverage: TimeCoverage(watched, stalls),
 		Stalls:   slices.DeleteFunc(slices.Clone(stalls), func(s Stall) bool { return !s.reach().overlaps(event) }),
 	}
 	r.Verdict = Decide(1, min(1, len(r.Stalls)), 0, r.Coverage)
@@ -120,6 +124,10 @@ func Delay(took Period, limit time.Duration, watched Period, stalls []Stall) Res
 	return r
 }
 
-func timeCoverage(watched Period, stalls []Stall) Coverage {
+// TimeCoverage returns how many of the watched milliseconds lie in a stall or its aftermath.
+func TimeCoverage(watched Period, stalls []Stall) Coverage {
 	return Coverage{CoveredTime(watched, stalls).Milliseconds(), watched.To.Sub(watched.From).Milliseconds()}
 }
+
+// ErrNotJudged is returned by a drill or demo that found no failure, but whose missed slots could not be judged.
+var ErrNotJudged = errors.New("the missed slots could not be judged, because this machine was overloaded")
