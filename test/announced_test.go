@@ -1,6 +1,7 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/manager/announce"
 	"roundtable/test/box"
 )
@@ -48,6 +50,29 @@ func (c *chat) messages() []announce.Message {
 	return slices.Clone(c.list)
 }
 
+// onsets returns when the events of a message began. That of missed slots is only known to a window.
+func onsets(t *testing.T, m announce.Message) (periods []excuse.Period) {
+	t.Helper()
+	for _, e := range m.Events {
+		p := excuse.At(box.ParseTime(t, cmp.Or(e.Since, m.At)))
+		if e.Code == wire.AlertSlotsMissed {
+			p.To = p.To.Add(box.WindowTime)
+		}
+		periods = append(periods, p)
+	}
+	return periods
+}
+
+// causeOf returns when a stall may have caused a message: at the start of one of its events, or else when it was sent.
+func causeOf(t *testing.T, m announce.Message) excuse.Period {
+	t.Helper()
+	periods := onsets(t, m)
+	if i := slices.IndexFunc(periods, box.Stalled); i >= 0 {
+		return periods[i]
+	}
+	return excuse.At(box.ParseTime(t, m.At))
+}
+
 // TestPeopleAreTold: the holder, which is also the member that tells, is killed. Exactly one message tells of the failover and names it; a second one says
 // that it is back. The URL of the chat stands in its file alone.
 func TestPeopleAreTold(t *testing.T) {
@@ -62,11 +87,14 @@ func TestPeopleAreTold(t *testing.T) {
 	b.Up()
 	m1 := b.Get("m1")
 	b.holds(m1)
-	began := time.Now()
 	count := func(want int) {
 		t.Helper()
 		if got := c.messages(); len(got) != want {
-			box.ErrorUnlessStalled(t, began, "%d messages, want %d: %+v", len(got), want, got)
+			var events []excuse.Period
+			for _, m := range got {
+				events = append(events, causeOf(t, m))
+			}
+			box.ErrorUnlessSurplusStalled(t, events, want, "%d messages, want %d: %+v", len(got), want, got)
 		}
 	}
 	arrives := func(within time.Duration, what string, is func(announce.Message) bool) (m announce.Message) {
@@ -91,7 +119,7 @@ func TestPeopleAreTold(t *testing.T) {
 		return slices.ContainsFunc(m.Events, func(e announce.Event) bool { return e.Code == "failover" && e.Member == "m1" })
 	})
 	if len(failover.Events) != 1 || !strings.Contains(failover.Title, "m1") {
-		box.ErrorUnlessStalled(t, began, "%+v", failover)
+		box.ErrorUnlessSurplusStalled(t, onsets(t, failover), 1, "%+v", failover)
 	}
 	time.Sleep(30 * time.Second) // no other member may repeat it, although alerts get worse with time
 	count(1)

@@ -21,6 +21,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/security"
 	"roundtable/test/box"
 )
@@ -38,6 +39,7 @@ type bad struct {
 	want   []int // statuses; empty: HTTP itself is broken, and any 4xx or a closed connection is acceptable
 	hold   bool  // the connection stays open afterwards: the server must time out
 	answer string
+	period excuse.Period // from the request to the end of its answer
 }
 
 // TestBadRequests sends 1,000 bad requests to real managers with TLS and tokens: each is refused with a 4xx, nothing changes, no secret is
@@ -46,7 +48,7 @@ func TestBadRequests(t *testing.T) {
 	t.Parallel()
 	s := layOutSecured(t, drill.Options{})
 	s.start()
-	before, began := s.standing(), time.Now()
+	before := s.standing()
 	g := &generator{rand: rand.New(rand.NewPCG(badSeed, 0)), s: s}
 	list := make([]*bad, badRequests)
 	for i := range list {
@@ -85,7 +87,7 @@ func TestBadRequests(t *testing.T) {
 			broken[status]++
 			continue // refused by net/http before it became a request; it answers other transfer encodings and versions with 501 and 505
 		case status == http.StatusServiceUnavailable: // an election
-			box.ErrorUnlessStalled(t, began, "request %d (%s): %s", i, b.kind, b.answer)
+			box.ErrorUnlessStalledAt(t, []excuse.Period{b.period}, "request %d (%s): %s", i, b.kind, b.answer)
 			continue
 		case !slices.Contains(b.want, status):
 			t.Errorf("request %d (%s): status %d, want %v\n%.300q\n%s", i, b.kind, status, b.want, b.text, b.answer)
@@ -120,7 +122,7 @@ func TestBadRequests(t *testing.T) {
 	if d := cmp.Diff(before, after, cmpopts.IgnoreFields(standing{}, "Failover")); d != "" {
 		t.Errorf("something was changed (-before +after):\n%s", d)
 	} else if d := cmp.Diff(before, after); d != "" {
-		box.ErrorUnlessStalled(t, began, "the cluster was disturbed (-before +after):\n%s", d)
+		box.ErrorUnlessStalledAt(t, newEvents(t, before, after), "the cluster was disturbed (-before +after):\n%s", d)
 	}
 	s.Judge(false)
 	for _, m := range s.Members {
@@ -183,6 +185,26 @@ func (s *secured) standing() map[string]standing {
 	return all
 }
 
+// newEvents returns when the events happened that were added to the members' histories.
+func newEvents(t *testing.T, before, after map[string]standing) (events []excuse.Period) {
+	t.Helper()
+	for id, now := range after {
+		for _, e := range now.Failover.History {
+			if slices.Contains(before[id].Failover.History, e) {
+				continue
+			}
+			p := excuse.At(box.ParseTime(t, e.At))
+			if e.Since != "" {
+				p.From = box.ParseTime(t, e.Since)
+			} else if strings.HasPrefix(e.Kind, "round.") { // recorded after the window
+				p.From = p.From.Add(-box.WindowTime)
+			}
+			events = append(events, p)
+		}
+	}
+	return events
+}
+
 // sendBad sends the i-th request to a member from its own address.
 func (s *secured) sendBad(b *bad, i int) (status int) {
 	c, err := s.dial(s.Members[i%len(s.Members)], net.IPv4(127, 0, byte(1+i%7), byte(1+i%200)))
@@ -196,14 +218,14 @@ func (s *secured) sendBad(b *bad, i int) (status int) {
 func exchange(c net.Conn, b *bad) (status int) {
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(30 * time.Second))
-	sent := make(chan struct{})
+	began, sent := time.Now(), make(chan struct{})
 	go func() { // the response may arrive before everything was sent
 		defer close(sent)
 		_, _ = io.WriteString(c, b.text)
 	}()
 	text, err := io.ReadAll(c)
 	<-sent
-	b.answer = string(text)
+	b.answer, b.period = string(text), box.Since(began)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		b.answer = "no answer and no end in 30 s: " + b.answer
 		return -1

@@ -18,6 +18,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -71,7 +72,6 @@ func (c cli) want(code int, line, says string) string {
 // by a context.
 func TestEveryCommand(t *testing.T) {
 	t.Parallel()
-	began := time.Now()
 	b := start(t, drill.Options{})
 	c := cli{t, t.TempDir()}
 	o := b.View()
@@ -91,7 +91,11 @@ func TestEveryCommand(t *testing.T) {
 		c.want(0, line+" --output yaml --server "+third.API, "")
 	}
 	box.Eventually(t, 20*time.Second, "everybody to vote", func(context.Context) error {
-		return box.Healthy(t, began, c.want(0, "status", ""))
+		return box.CheckNoAlerts(t, c.want(0, "status", ""), func() []excuse.Period {
+			round, err := holder.APIClient().Round(t.Context())
+			box.Must(t, err)
+			return box.MissedSlots(round)
+		})
 	})
 	for _, role := range []string{"live", "ready", "synced", "holder"} {
 		c.want(0, "healthcheck --role "+role+" --home "+holder.Home, role+": ok")

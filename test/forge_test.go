@@ -2,13 +2,15 @@ package test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 	"roundtable/test/stranger"
 )
@@ -34,12 +36,24 @@ func forgery(num uint32, slot chain.Slot, id string) string {
 func TestForgedLine(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{LogLevel: "debug"})
-	o := b.View()
+	began, o := time.Now(), b.View()
 	holder := b.Get(o.Holder())
 	standby := b.Other(holder.ID)
 	refused, err := box.Metric(t.Context(), holder, "roundtable_gate_refused_total")
 	box.Must(t, err)
-	attacks, began := 0, time.Now()
+	checked := time.Now()
+	checkRefusals := func() { // often, so that the time of a refusal is known
+		t.Helper()
+		asked := time.Now()
+		now, err := box.Metric(t.Context(), holder, "roundtable_gate_refused_total")
+		if err != nil || now != refused {
+			box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(checked)}, "refused %v before and %v after, %v", refused, now, err)
+		}
+		if err == nil {
+			refused, checked = now, asked
+		}
+	}
+	attacks := 0
 	until := drill.SlotNow() + 16 // longer than a window
 	for drill.SlotNow() < until {
 		now := chain.Slot(drill.SlotNow())
@@ -50,6 +64,7 @@ func TestForgedLine(t *testing.T) {
 				attacks++
 			}
 		}
+		checkRefusals()
 		v := b.View()
 		if v.Lease.SlotsLeft > 6 { // L plus one: the lease's reach follows the real block
 			t.Errorf("the lease reaches %d slots ahead: a forged slot moved it", v.Lease.SlotsLeft)
@@ -66,19 +81,33 @@ func TestForgedLine(t *testing.T) {
 			t.Errorf("nothing of the forgeries came into the log of %s: the attack tried nothing", m.ID)
 		}
 	}
-	now, err := box.Metric(t.Context(), holder, "roundtable_gate_refused_total")
-	if err != nil || now != refused {
-		box.ErrorUnlessStalled(t, began, "refused %v before and %v after, %v", refused, now, err)
-	}
+	checkRefusals()
 	b.Judge(false)
-	if lease := b.View().Lease; lease.Epoch != o.Lease.Epoch { // then the standby may have signed
-		box.ErrorUnlessStalled(t, began, "the lease moved from epoch %d: %+v", o.Lease.Epoch, lease)
-		return
+	if lease := b.View().Lease; lease.Epoch != o.Lease.Epoch {
+		box.ErrorUnlessStalledAt(t, b.Failovers(began), "the lease moved from epoch %d: %+v", o.Lease.Epoch, lease)
 	}
-	if given, err := box.Metric(t.Context(), standby, "roundtable_gate_signatures_total"); err != nil || given != 0 {
-		t.Errorf("the standby's gate gave %v signatures, %v", given, err)
+	b.signedOnlyWithALease(standby, o.Lease.Epoch)
+}
+
+// signedOnlyWithALease fails if a member that was a standby in an epoch has signed anything but the slots of its later
+// leases. No stall excuses that.
+func (b *sandbox) signedOnlyWithALease(m *drill.Member, epoch uint64) {
+	b.T.Helper()
+	given, err := box.Metric(b.T.Context(), m, "roundtable_gate_signatures_total")
+	box.Must(b.T, err)
+	ledger, err := drill.ReadLedgers(filepath.Join(m.Home, "ledger.jsonl"))
+	box.Must(b.T, err)
+	current, err := m.APIClient().Lease(b.T.Context()) // last, so that it covers everything signed so far
+	box.Must(b.T, err)
+	leases := append(current.Past, wire.PastLease{Epoch: current.Epoch, Holder: current.Holder, First: current.First, Last: current.Last})
+	leases = slices.DeleteFunc(leases, func(l wire.PastLease) bool { return l.Holder != m.ID || l.Epoch <= epoch })
+	if given != 0 && len(leases) == 0 {
+		b.T.Errorf("the gate of %s gave %v signatures without a lease", m.ID, given)
 	}
-	if ledger, err := os.ReadFile(filepath.Join(standby.Home, "ledger.jsonl")); err == nil && len(ledger) > 0 {
-		t.Errorf("the standby signed: %s", ledger)
+	for _, s := range ledger {
+		slot := chain.Slot(s.Slot)
+		if !slices.ContainsFunc(leases, func(l wire.PastLease) bool { return l.First <= slot && slot <= l.Last }) {
+			b.T.Errorf("%s signed slot %d outside of its leases %+v", m.ID, slot, leases)
+		}
 	}
 }

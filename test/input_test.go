@@ -171,9 +171,10 @@ func TestRefusedRequests(t *testing.T) {
 	third := b.Other(holder.ID, standby.ID)
 	refuse := func(t *testing.T, code int, want []string, args ...string) {
 		t.Helper()
+		began := time.Now()
 		o, err := b.Overview(t.Context())
 		box.Must(t, err)
-		before, began := o.Lease.Epoch, time.Now()
+		before := o.Lease.Epoch
 		got, out := command(t, args...)
 		if got != code {
 			t.Errorf("exit code %d, not %d", got, code)
@@ -187,7 +188,7 @@ func TestRefusedRequests(t *testing.T) {
 		if err != nil || len(o.Operations) > 0 {
 			t.Errorf("operations %v, %v", o.Operations, err)
 		} else if o.Lease.Epoch != before {
-			box.ErrorUnlessStalled(t, began, "epoch %d before, %d after", before, o.Lease.Epoch)
+			box.ErrorUnlessStalledAt(t, b.In(t).Failovers(began), "epoch %d before, %d after", before, o.Lease.Epoch)
 		}
 		if t.Failed() {
 			t.Logf("it printed:\n%s", out)

@@ -60,8 +60,6 @@ func TestManagerWaitsForItsData(t *testing.T) {
 	})
 	took := box.Ran(gone)
 	t.Logf("its node was started %s after the end of the other one", took.Round(time.Millisecond))
-	if took > time.Second { // 200 ms on a machine that has nothing else to do
-		t.Errorf("its node was started only %s after the end of the other one", took)
-	}
+	box.ErrorIfSlow(t, box.Since(gone), time.Second, "the start of its node") // 200 ms on an idle machine
 	b.Whole()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/node/k1"
 	"roundtable/test/box"
 	"roundtable/test/keosd"
@@ -55,9 +56,10 @@ func TestKeysInKeosd(t *testing.T) {
 	stopped := time.Now()
 	signers[holder.ID].Stop()
 	b.Replaced(holder.ID)
+	failover := box.Since(stopped)
 	fit(holder, "start it, or correct signer.url")
 	if log := box.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
-		box.ErrorUnlessStalled(t, stopped, "%s kept the lease after its signer had refused", holder.ID)
+		box.ErrorUnlessStalledAt(t, []excuse.Period{failover}, "%s kept the lease after its signer had refused", holder.ID)
 	}
 	signers[holder.ID].Start()
 	signers[holder.ID].Unlock("bp")

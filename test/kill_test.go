@@ -141,11 +141,10 @@ func (b *sandbox) kill(c cell) time.Duration {
 	restarted := b.killAndRestart(c, victim)
 	_, err := box.Await(ctx, 4*recoverTime, b.One)
 	took := box.Ran(restarted) // the time until its process was back does not count
-	switch {
-	case err != nil:
+	if err != nil {
 		b.T.Errorf("%v: after %v: %v", c, took, err)
-	case took > recoverTime:
-		b.T.Errorf("%v: one holder and no operation only after %v", c, took)
+	} else {
+		box.ErrorIfSlow(b.T, box.Since(restarted), recoverTime, c.String()+": reaching one holder and no operation")
 	}
 	o := box.Call(b.T, b.Get(source).APIClient().Operation, started.Operation)
 	b.T.Logf("%v: %s -> %s, %s leads: well after %v, the handoff is %s %s", c, source, target, leader, took.Round(time.Millisecond), o.Outcome, o.Reason)

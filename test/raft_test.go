@@ -19,9 +19,7 @@ func (b *sandbox) group(ctx context.Context, m *drill.Member) (map[string]wire.R
 	if err != nil {
 		return nil, err
 	}
-	if took := box.Ran(since); took > 3*time.Second {
-		b.T.Errorf("%s took %v to ask everybody", m.ID, took)
-	}
+	box.ErrorIfSlow(b.T, box.Since(since), 3*time.Second, "asking all members through "+m.ID)
 	all, leaders := map[string]wire.RaftAll{}, map[uint64]string{}
 	for _, r := range list {
 		if (r.Error == "") != (r.Raft != nil) {

@@ -51,7 +51,7 @@ func TestRecover(t *testing.T) {
 		b.HandOver(m3, "m1")
 		b.Whole()
 	}
-	epoch, began := b.View().Lease.Epoch, time.Now()
+	began, epoch := time.Now(), b.View().Lease.Epoch
 	refuses := func(what string, code int, text string, args ...string) {
 		t.Helper()
 		if got, out := b.recovers(m3, args...); got != code || !strings.Contains(out, text) {
@@ -117,7 +117,7 @@ func TestRecover(t *testing.T) {
 	}
 	box.Eventually(t, 2*time.Second, "m3 goes on undisturbed", alone)
 	if now := b.overviewFrom(m3).Lease.Epoch; now != epoch+2 {
-		box.ErrorUnlessStalled(t, began, "epoch %d after %d", now, epoch)
+		box.ErrorUnlessSurplusStalled(t, b.Failovers(began), 1, "epoch %d after %d", now, epoch) // one is the recovery
 	}
 
 	for _, m := range []*drill.Member{m1, m2} {

@@ -77,18 +77,17 @@ func (b *sandbox) awaitNewSnapshot(m *drill.Member) {
 func (b *sandbox) leaseIsFixed(ask *drill.Member) {
 	b.T.Helper()
 	b.Whole()
-	began, shortest := time.Now(), int64(1<<62)
 	for range 6 {
+		began := time.Now()
 		l, err := ask.APIClient().Lease(b.T.Context())
 		box.Must(b.T, err)
 		if l.Reserve == nil || !l.Reserve.Fixed || l.Reserve.Cause != wire.ReserveOlderMember {
 			b.T.Fatalf("with an older member, %s reports the reserve %+v", ask.ID, l.Reserve)
 		}
-		shortest = min(shortest, l.SlotsLeft)
+		if l.SlotsLeft < 3 {
+			box.ErrorUnlessStalled(b.T, began, "the fixed lease had only %d slots left", l.SlotsLeft)
+		}
 		box.AwaitSlot(drill.SlotNow() + 1)
-	}
-	if shortest < 3 {
-		box.ErrorUnlessStalled(b.T, began, "the fixed lease had only %d slots left", shortest)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -98,9 +99,12 @@ func TestRollsFromTheRelease(t *testing.T) {
 	t.Logf("%d slots due, %d missed, %d signed twice, entries refused: %v", r.SlotsDue, r.Missed.Total, r.Doubled, refused)
 	// Older programs, just started, repeat actions that their log contains for an epoch that is over.
 	delete(refused, fsm.ErrEpoch.Rule)
+	// The replay has no times, but a late extension shows in the log: as a timeout, or as the failover that overtook it.
+	late := b.Logged(began, `msg="reconcile failed" .*controller=extend|msg="lease (released|granted)"`)
+	late = slices.DeleteFunc(late, func(event excuse.Period) bool { return !box.Stalled(event) })
 	for rule, n := range refused {
 		if strings.HasPrefix(rule, "lease.") { // for example an extension that came too late
-			box.ErrorUnlessStalled(t, began, "%d entries refused: %s", n, rule)
+			box.ErrorUnlessStalledAt(t, late, "%d entries refused: %s", n, rule)
 		} else {
 			t.Errorf("%d entries refused: %s", n, rule)
 		}

@@ -15,7 +15,7 @@ import (
 func TestTheScheduleChanges(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{Producers: 3})
-	before, began := b.View(), time.Now()
+	began, before := time.Now(), b.View()
 	p := b.Schedule()
 	orders := [][]string{{p[1], p[0], p[2]}, {p[1], p[2], p[0]}, {p[0], p[1], p[2]}, {p[1], p[0]}, {p[0], p[1], p[2]}}
 	const notice = 8 // slots: a node may already be building the next block under the old schedule
@@ -28,7 +28,7 @@ func TestTheScheduleChanges(t *testing.T) {
 	box.AwaitSlot(at + 24)
 	after, excused := b.View(), b.noGaps()
 	if after.Lease.Epoch != before.Lease.Epoch {
-		box.ErrorUnlessStalled(t, began, "the lease moved: epoch %d, then %d", before.Lease.Epoch, after.Lease.Epoch)
+		box.ErrorUnlessStalledAt(t, b.Failovers(began), "the lease moved: epoch %d, then %d", before.Lease.Epoch, after.Lease.Epoch)
 	}
 	if after.Round.Missed > excused || int(after.Round.Version) != len(orders) {
 		t.Errorf("the round: %+v", after.Round)

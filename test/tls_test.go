@@ -33,7 +33,7 @@ func TestUnderTLS(t *testing.T) {
 	b.Replaced(to.ID)
 	box.Must(t, b.StartMember(to))
 	b.Whole()
-	if r := b.Judge(true); len(box.Unexcused(t, r.MissedSlots)) > killCosts {
+	if r := b.Judge(true); len(r.MissedSlots) > killCosts && len(box.Unexcused(t, r.MissedSlots)) > killCosts {
 		t.Errorf("the kill missed %d of %d slots", r.Missed.Total, r.SlotsDue)
 	}
 }
@@ -101,7 +101,7 @@ func handshake(ctx context.Context, address string, conf *tls.Config, wait time.
 func TestCertificatesAreReplaced(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{Secure: true})
-	before, began := b.View(), time.Now()
+	began, before := time.Now(), b.View()
 	founder := b.Members[0]
 	pids := b.pids()
 	renew := func(m *drill.Member) string {
@@ -165,7 +165,12 @@ func TestCertificatesAreReplaced(t *testing.T) {
 
 	after := b.View()
 	if after.Lease.Epoch != before.Lease.Epoch || after.Holder() != before.Holder() || after.Term != before.Term {
-		box.ErrorUnlessStalled(t, began, "the lease or the leadership moved: epoch %d, %s, term %d; before %d, %s, %d",
+		// Only the first election counts: a leader that holds the lease passes the leadership on.
+		events, elections := b.Failovers(began), b.Logged(began, `msg="(no|new) leader"`)
+		if len(elections) > 0 && (len(events) == 0 || elections[0].From.Before(events[0].From)) {
+			events = append(events, elections[0])
+		}
+		box.ErrorUnlessStalledAt(t, events, "the lease or the leadership moved: epoch %d, %s, term %d; before %d, %s, %d",
 			after.Lease.Epoch, after.Holder(), after.Term, before.Lease.Epoch, before.Holder(), before.Term)
 	}
 	to := b.Other(before.Holder())

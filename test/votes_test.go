@@ -111,14 +111,14 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 	b.startMember(b.Get("m1"))
 	b.Whole()
 	b.votesFrom(m2)
-	holder, epoch, began := b.View().Holder(), b.View().Lease.Epoch, time.Now()
+	began, holder, epoch := time.Now(), b.View().Holder(), b.View().Lease.Epoch
 	for _, m := range b.Members {
 		box.Must(t, errors.Join(b.CutP2P(m, b.Rest()), b.CutP2P(b.Rest(), m)))
 	}
 	b.alarmed(m2, time.Minute, "has paused itself: nodeos reports: no recent votes")
 	b.alarmed(m2, time.Minute, "no block has become final for")
 	if o := b.View(); o.Holder() != holder || o.Lease.Epoch != epoch {
-		box.ErrorUnlessStalled(t, began, "the lease went from %s, epoch %d, to %s, epoch %d, though nobody could do better",
+		box.ErrorUnlessStalledAt(t, b.Failovers(began), "the lease went from %s, epoch %d, to %s, epoch %d, though nobody could do better",
 			holder, epoch, o.Holder(), o.Lease.Epoch)
 	}
 	box.Must(t, b.Heal())

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -22,8 +23,8 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	t.Parallel()
-	box.WatchStalls()
-	dir, began := t.TempDir(), time.Now()
+	box.WatchStalls(t)
+	dir := t.TempDir()
 	web, listen := box.Address(t), box.Address(t)
 	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.Address(t) +
 		"\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n"
@@ -39,12 +40,13 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- node.Wait() }()
 	box.Eventually(t, time.Minute, "a node that is in order", func(context.Context) error {
+		began := time.Now() // the command counts missed slots from its start
 		code, out, _ := c.run(line + " --once")
 		if !strings.Contains(out, "its producer_api_plugin is off") || !strings.Contains(out, "next window in") ||
 			(code == 0) != strings.Contains(out, "ok: nothing is wrong") {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
-		return box.Healthy(t, began, out)
+		return box.CheckNoAlerts(t, out, func() []excuse.Period { return []excuse.Period{box.Since(began)} })
 	})
 
 	long := c.prepare(strings.Fields(line + " --listen " + listen)...)

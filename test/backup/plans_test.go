@@ -11,6 +11,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -71,7 +72,7 @@ func TestPlans(t *testing.T) {
 		t.Errorf("the plan by blocks fired more than %d times", most)
 	}
 	t.Run("missed", func(t *testing.T) {
-		b, began := b.in(t), time.Now()
+		b := b.in(t)
 		for id, policy := range map[string]string{"made-up": wire.CatchUp, "left-out": wire.SkipLate} {
 			b.plan(wire.PlanRequest{ID: id, Action: "sweep", Every: "10s", Late: "1s", Missed: policy, Limit: limit})
 		}
@@ -101,8 +102,9 @@ func TestPlans(t *testing.T) {
 			t.Errorf("what is to be made up for fired %d times, and was skipped %d times: %s", up.Count, up.Skipped, up.Why)
 		}
 		if out := b.planned("left-out"); out.Skipped != 1 || !strings.Contains(out.Why, "due at") {
-			box.ErrorUnlessStalled(t, began, "what is to be left out fired %d times, and was skipped %d times: %s",
-				out.Count, out.Skipped, out.Why)
+			// Too slow a restart misses the next due time too.
+			box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(due)},
+				"what is to be left out fired %d times, and was skipped %d times: %s", out.Count, out.Skipped, out.Why)
 		}
 	})
 	b.Judge(true)

@@ -138,10 +138,11 @@ func (b *sandbox) missed(n int, first uint64, hits []hit) int {
 	chain, err := b.Chain(b.T.Context(), 2)
 	box.Must(b.T, err)
 	_, missed := drill.Missed(chain, b.Schedule(), []string{b.Producer}, first, last)
-	for _, slot := range box.Unexcused(b.T, missed) {
-		if !slices.ContainsFunc(hits, func(h hit) bool { return h.from <= slot+1 && slot <= h.to+recovery }) {
-			b.T.Errorf("run %d: slot %d was missed, %d after the run's first one, and the holder was not hit before: %v", n, slot, slot-first, hits)
-		}
+	unprovoked := slices.DeleteFunc(slices.Clone(missed), func(slot uint64) bool {
+		return slices.ContainsFunc(hits, func(h hit) bool { return h.from <= slot+1 && slot <= h.to+recovery })
+	})
+	for _, slot := range box.Unexcused(b.T, unprovoked) {
+		b.T.Errorf("run %d: slot %d was missed, %d after the run's first one, and the holder was not hit before: %v", n, slot, slot-first, hits)
 	}
 	return len(missed)
 }

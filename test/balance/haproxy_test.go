@@ -20,6 +20,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -96,7 +97,7 @@ type balancer struct {
 	mu     sync.Mutex
 	up     map[string][]string      // by section: the servers that are up
 	double map[string]time.Time     // since when there are two of them
-	worst  map[string]time.Duration // the longest such time
+	worst  map[string]excuse.Period // the longest such time, not counting stalls
 	err    error
 }
 
@@ -109,7 +110,7 @@ func haproxy(t *testing.T, config, socket string) *balancer {
 	cmd := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", file)
 	cmd.Stdout, cmd.Stderr = &said, &said
 	box.Must(t, cmd.Start())
-	h := &balancer{socket: socket, double: map[string]time.Time{}, worst: map[string]time.Duration{}}
+	h := &balancer{socket: socket, double: map[string]time.Time{}, worst: map[string]excuse.Period{}}
 	ctx, stop := context.WithCancel(t.Context())
 	watched := make(chan struct{})
 	t.Cleanup(func() {
@@ -147,8 +148,8 @@ func (h *balancer) look() {
 			delete(h.double, section)
 		case !was:
 			h.double[section] = time.Now()
-		default:
-			h.worst[section] = max(h.worst[section], box.Ran(since))
+		case box.Ran(since) >= box.RanDuring(h.worst[section]):
+			h.worst[section] = box.Since(since)
 		}
 	}
 }
@@ -281,16 +282,17 @@ func TestHAProxy(t *testing.T) {
 			b.Judge(true)
 			h.mu.Lock()
 			defer h.mu.Unlock()
+			var longest time.Duration
 			for section, worst := range h.worst {
-				if worst > 2*interval { // a check begins up to an interval after the change, and takes a moment
-					t.Errorf("%s had two servers up for %v", section, worst)
-				}
+				// A check begins up to an interval after the change, and takes a moment.
+				box.ErrorIfSlow(t, worst, 2*interval, "the time with two servers up in "+section)
+				longest = max(longest, box.RanDuring(worst))
 			}
 			slices.Sort(handed)
 			slices.Sort(killed)
 			t.Logf("%d handoffs: HAProxy follows after %v (median), %v (worst) from the request on; %d kills: %v, %v; two servers up at most for %v",
 				handoffs, handed[len(handed)/2].Round(time.Millisecond), handed[len(handed)-1].Round(time.Millisecond), kills,
-				killed[len(killed)/2].Round(time.Millisecond), killed[len(killed)-1].Round(time.Millisecond), h.worst)
+				killed[len(killed)/2].Round(time.Millisecond), killed[len(killed)-1].Round(time.Millisecond), longest)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -51,7 +52,8 @@ func TestPublic(t *testing.T) {
 	}
 	b.Eventually(30*time.Second, "HAProxy has every member up", allUp)
 
-	drained := map[string]bool{} // section and server
+	drained := map[string]bool{}   // section and server
+	left := map[string]time.Time{} // when each server was first seen in another state than UP
 	ctx, stop := context.WithCancel(t.Context())
 	looked := make(chan struct{})
 	go func() {
@@ -60,6 +62,9 @@ func TestPublic(t *testing.T) {
 			all, _ := h.statuses() // the next look may succeed
 			for section, servers := range all {
 				for server, status := range servers {
+					if !strings.HasPrefix(status, "UP") && left[server].IsZero() {
+						left[server] = time.Now()
+					}
 					if strings.HasPrefix(status, "DRAIN") {
 						drained[section+" "+server] = true
 					}
@@ -74,7 +79,11 @@ func TestPublic(t *testing.T) {
 	<-looked
 	for _, m := range b.Members {
 		if !drained["haproxy "+m.ID] {
-			box.ErrorUnlessStalled(t, began, "%s was not drained before its node stopped: %v", m.ID, drained)
+			stopped := box.Since(began)
+			if at, ok := left[m.ID]; ok {
+				stopped = excuse.Period{From: at.Add(-2 * time.Second), To: at} // with the stop_delay
+			}
+			box.ErrorUnlessStalledAt(t, []excuse.Period{stopped}, "%s was not drained before its node stopped: %v", m.ID, drained)
 		}
 		if drained["others "+m.ID] {
 			t.Errorf("%s was drained in the section that knows only up and down", m.ID)

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/drill/stall"
+	"roundtable/internal/excuse"
 )
 
 // cluster is a sandbox of real processes.
@@ -19,6 +20,7 @@ type cluster struct {
 	*drill.Sandbox
 	t       *testing.T
 	first   uint64
+	began   time.Time
 	machine *stall.Monitor
 }
 
@@ -46,7 +48,7 @@ func start(t *testing.T, kind string) *cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(machine.Close)
-	c := &cluster{Sandbox: s, t: t, machine: machine}
+	c := &cluster{Sandbox: s, t: t, began: time.Now(), machine: machine}
 	t.Cleanup(func() {
 		if err := s.Kill(); err != nil {
 			t.Error(err)
@@ -163,11 +165,21 @@ func (c *cluster) signed(since uint64) (nodes map[string]int, doubles []drill.Do
 // errorUnlessStalled reports a change of producer, unless the machine has stalled since then, which can cause one.
 func (c *cluster) errorUnlessStalled(since time.Time, format string, args ...any) {
 	c.t.Helper()
-	if stalls := c.machine.Since(since); len(stalls) > 0 {
-		c.t.Logf("not judged because %v: %s", stalls, fmt.Sprintf(format, args...))
-		return
+	now := time.Now()
+	r := excuse.Event(excuse.Period{From: since, To: now}, excuse.Period{From: c.began, To: now}, c.stalls())
+	c.report(r, format, args...)
+}
+
+func (c *cluster) stalls() []excuse.Stall { return excuse.Stalls(c.machine.Since(time.Time{})) }
+
+// report logs an excused result, and fails the test on one that has not passed.
+func (c *cluster) report(r excuse.Result, format string, args ...any) {
+	c.t.Helper()
+	if !r.Verdict.Passed() {
+		c.t.Errorf("%v: %s", r, fmt.Sprintf(format, args...))
+	} else if r.Verdict == excuse.Excused {
+		c.t.Logf("%v: %s", r, fmt.Sprintf(format, args...))
 	}
-	c.t.Errorf(format, args...)
 }
 
 func kinds(t *testing.T, f func(t *testing.T, kind string)) {
@@ -201,17 +213,16 @@ func TestProducesHandsOverAndSurvives(t *testing.T) {
 		c.blocks(to, 4)
 		_, doubles := c.signed(c.first)
 		for _, d := range doubles { // a baseline has no fence, so a stall makes it sign twice
-			if len(stall.Unexplained([]uint64{d.Slot}, c.machine.Since(time.Time{}))) > 0 {
-				t.Errorf("the handoff signed twice: %v", d)
-			}
+			r := excuse.Slots([]uint64{d.Slot}, 0, excuse.Range(c.first, drill.SlotNow()), c.stalls())
+			c.report(r, "the handoff signed twice: %v", d)
 		}
 
 		if err := c.KillMember(t.Context(), to); err != nil {
 			t.Fatal(err)
 		}
-		begun = time.Now()
 		next := c.holder(to.ID)
 		c.blocks(next, 4)
+		begun = time.Now()
 		if err := c.StartMember(to); err != nil {
 			t.Fatal(err)
 		}
@@ -224,10 +235,11 @@ func TestProducesHandsOverAndSurvives(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
-		missed := len(stall.Unexplained(r.MissedSlots, c.machine.Since(time.Time{})))
-		if r.SlotsDue < 10 || missed > r.SlotsDue/2 {
-			t.Errorf("%d of %d slots were missed while the machine was running", missed, r.SlotsDue)
+		if r.SlotsDue < 10 {
+			t.Errorf("only %d slots were due", r.SlotsDue)
 		}
+		missed := excuse.Slots(r.MissedSlots, r.SlotsDue/2, excuse.Range(c.first, drill.SlotNow()), c.stalls())
+		c.report(missed, "%d of %d slots were missed", len(r.MissedSlots), r.SlotsDue)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()

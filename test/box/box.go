@@ -37,7 +37,7 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 	s, err := drill.NewSandbox(o)
 	Must(t, err)
 	b, began := &Box{Sandbox: s, T: t}, time.Now()
-	WatchStalls()
+	WatchStalls(t)
 	key := strings.TrimSpace(Read(t, b.KeyFile()))
 	t.Cleanup(func() {
 		if err := b.Kill(); err != nil {

@@ -40,17 +40,16 @@ func Bind[A, T any](method func(context.Context, string, A, ...client.Option) (T
 // repeat sends a request until it succeeds. It fails the test on an error that is neither expected nor follows a stall.
 func repeat(t *testing.T, expected func(error) bool, send func(ctx context.Context, key client.Option) error) {
 	t.Helper()
-	const aftermath = 5 * time.Second // of a stall: an election, a failover, new health reports
 	key := rand.Text()
 	Eventually(t, 30*time.Second, "a request", func(ctx context.Context) error {
 		began := time.Now()
 		err := send(ctx, client.IdempotencyKey(key))
 		if err != nil && !expected(err) {
-			stalls := stallsSince(began.Add(-aftermath))
+			stalls := causes(Since(began))
 			if len(stalls) == 0 {
 				t.Fatal(err)
 			}
-			t.Logf("excused: %v, because %v", err, stalls)
+			logExcuse(t, began, err.Error(), stalls)
 		}
 		if Refused(err, http.StatusConflict, "") { // the same key would return the same refusal
 			key = rand.Text()

@@ -1,15 +1,27 @@
 package box
 
 import (
-	"errors"
 	"fmt"
-	"regexp"
-	"strings"
+	"path"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"roundtable/drill/stall"
+	"roundtable/internal/excuse"
+)
+
+const (
+	// reactionTime is how long a cluster may take to show that it was disturbed, by an election for example.
+	reactionTime = 2 * time.Second
+
+	// maxLookBack is how long before it was noticed a failure is assumed to have happened, if its time is unknown.
+	maxLookBack = 2 * time.Second
+
+	// maxExtension limits how much stalls can extend a time limit.
+	maxExtension = time.Minute
 )
 
 // monitor runs from its first use until the process ends.
@@ -24,53 +36,159 @@ var monitor = sync.OnceValue(func() *stall.Monitor {
 // stallsSince is a variable for this package's tests.
 var stallsSince = func(t time.Time) []stall.Stall { return monitor().Since(t) }
 
-// WatchStalls starts to measure the machine's stalls, which excuse missed slots and delays but never a safety violation.
-// New calls it; a test without a Box must call it before the time that it judges.
-func WatchStalls() { monitor() }
+// allStalls includes the stalls that ended before a period of interest, because their aftermath may reach into it.
+func allStalls() []excuse.Stall { return excuse.Stalls(stallsSince(time.Time{})) }
 
-// Ran returns the time since an instant, without the machine's stalls.
-func Ran(since time.Time) time.Duration {
-	ran := time.Since(since)
-	for _, s := range stallsSince(since) {
-		ran -= min(s.To.Sub(s.From), s.To.Sub(since))
-	}
-	return max(0, ran)
+// excuseCounts maps the name of each watched test to its number of excuses, an *atomic.Int64.
+var excuseCounts sync.Map
+
+// WatchStalls measures the machine's stalls until the test ends. They excuse missed slots, delays and failovers, but
+// never a safety violation. A test that needed an excuse fails if stalls covered more than half of its time, because
+// almost any failure would have been excused.
+//
+// New calls it. A test without a Box must call it, after t.Parallel.
+func WatchStalls(t testing.TB) {
+	monitor()
+	watch(t, time.Now())
 }
 
-// Unexcused returns the missed slots that no stall explains, and logs the others.
-func Unexcused(t testing.TB, missed []uint64) []uint64 {
-	t.Helper()
-	for _, s := range stallsSince(time.Time{}) {
-		left := stall.Unexplained(missed, []stall.Stall{s})
-		if n := len(missed) - len(left); n > 0 {
-			t.Logf("excused: %d of the missed slots %v, because %v", n, missed, s)
+// watch returns the test's count of excuses, and judges it when the test ends.
+func watch(t testing.TB, began time.Time) *atomic.Int64 {
+	entry, loaded := excuseCounts.LoadOrStore(t.Name(), new(atomic.Int64))
+	count := entry.(*atomic.Int64)
+	if loaded {
+		return count
+	}
+	t.Cleanup(func() {
+		excuseCounts.Delete(t.Name())
+		if count.Load() == 0 {
+			return
 		}
-		missed = left
-	}
-	return missed
+		watched := excuse.Period{From: began, To: time.Now()}
+		covered, total := excuse.CoveredTime(watched, allStalls()), watched.To.Sub(began)
+		if (excuse.Coverage{Covered: int64(covered), Watched: int64(total)}).Overloaded() {
+			t.Errorf("not judged: the machine was too busy to judge this test: stalls covered %v of its %v, and explain %d failures",
+				covered.Round(time.Second), total.Round(time.Second), count.Load())
+		}
+	})
+	return count
 }
 
-// ErrorUnlessStalled reports a failure that a stall can also cause, such as a failover, an election or an alert that
-// the test did not ask for. If the machine has stalled since the given time, it is only logged.
-func ErrorUnlessStalled(t testing.TB, since time.Time, format string, args ...any) {
+// logExcuse logs an excuse, and counts it for the test or its nearest watched parent. If none is watched, the test is
+// judged from the given time on.
+func logExcuse(t testing.TB, since time.Time, failure string, stalls []excuse.Stall) {
 	t.Helper()
-	if stalls := stallsSince(since); len(stalls) > 0 {
-		t.Logf("excused: %s, because %v", fmt.Sprintf(format, args...), stalls)
+	t.Logf("%v: %s", excuse.Result{Verdict: excuse.Excused, Stalls: stalls}, failure)
+	for name := t.Name(); name != "."; name = path.Dir(name) {
+		if count, ok := excuseCounts.Load(name); ok {
+			count.(*atomic.Int64).Add(1)
+			return
+		}
+	}
+	watch(t, since).Add(1)
+}
+
+// Since returns the period from t until now.
+func Since(t time.Time) excuse.Period { return excuse.Period{From: t, To: time.Now()} }
+
+// Ran returns the time since an instant, less the machine's stalls. At most maxExtension is subtracted, so every limit
+// is reached in the end. To check a limit, use ErrorIfSlow, which logs the excuse.
+func Ran(since time.Time) time.Duration { return RanDuring(Since(since)) }
+
+// RanDuring is Ran for any period.
+func RanDuring(p excuse.Period) time.Duration {
+	ran, _ := runningTime(p)
+	return ran
+}
+
+// runningTime is RanDuring that also returns the stalls in the period.
+func runningTime(p excuse.Period) (ran time.Duration, stalls []excuse.Stall) {
+	var stalled time.Duration
+	for _, s := range excuse.Stalls(stallsSince(p.From)) {
+		if overlap := min(s.To.Sub(s.From), s.To.Sub(p.From), p.To.Sub(s.From), p.To.Sub(p.From)); overlap > 0 {
+			stalled, stalls = stalled+overlap, append(stalls, s)
+		}
+	}
+	return max(0, p.To.Sub(p.From)-min(stalled, maxExtension)), stalls
+}
+
+// ErrorIfSlow fails the test if something took longer than its limit, not counting the stalls in that period.
+func ErrorIfSlow(t testing.TB, took excuse.Period, limit time.Duration, what string) {
+	t.Helper()
+	elapsed := took.To.Sub(took.From)
+	if elapsed <= limit {
 		return
 	}
-	t.Errorf(format, args...)
+	failure := fmt.Sprintf("%s took %v, want at most %v", what, elapsed.Round(time.Millisecond), limit)
+	if ran, stalls := runningTime(took); ran > limit {
+		t.Errorf("%s", failure)
+	} else {
+		logExcuse(t, took.From, failure, stalls)
+	}
 }
 
-var onlyMissed = regexp.MustCompile(`^! +\d+ of the last \d+ slots were missed.*\n\n`)
-
-// Healthy returns an error while the output of `roundtable status` has an alert. The one for missed slots lasts longer
-// than a test, so it is judged at once.
-func Healthy(t testing.TB, since time.Time, status string) error {
+// Unexcused returns the missed slots that no stall explains, and logs an excuse for the others. Pass only slots that
+// would otherwise fail the test.
+func Unexcused(t testing.TB, missed []uint64) []uint64 {
 	t.Helper()
-	if alert := onlyMissed.FindString(status); alert != "" {
-		ErrorUnlessStalled(t, since, "status shows %q", alert)
-	} else if !strings.Contains(status, "ok: nothing is wrong\n") {
-		return errors.New(status)
+	r := excuse.Slots(missed, 0, missed, allStalls())
+	if n := len(missed) - len(r.Unexcused); n > 0 {
+		logExcuse(t, slotTime(slices.Min(missed)), fmt.Sprintf("%d of the missed slots %v", n, missed), r.Stalls)
 	}
-	return nil
+	return r.Unexcused
+}
+
+// causes returns the stalls that can have caused an event.
+func causes(event excuse.Period) []excuse.Stall {
+	event.From = event.From.Add(-reactionTime)
+	return excuse.Event(event, event, allStalls()).Stalls
+}
+
+// Stalled reports whether a stall can have caused an event. It excuses nothing.
+func Stalled(event excuse.Period) bool { return len(causes(event)) > 0 }
+
+// ErrorUnlessStalled reports a failure that has just happened, and that a stall can also cause, such as a timeout.
+// began is the start of the action that failed; however long ago that is, only a stall in the last seconds excuses.
+// If the failure may be older, find out its time and use ErrorUnlessStalledAt.
+func ErrorUnlessStalled(t testing.TB, began time.Time, format string, args ...any) {
+	t.Helper()
+	event := Since(began)
+	if earliest := event.To.Add(-maxLookBack); began.Before(earliest) {
+		event.From = earliest
+	}
+	ErrorUnlessStalledAt(t, []excuse.Period{event}, format, args...)
+}
+
+// ErrorUnlessStalledAt reports a failure that consists of unwanted events, such as failovers or alerts. It is excused
+// if a stall explains each of them. A failure without events is never excused.
+func ErrorUnlessStalledAt(t testing.TB, events []excuse.Period, format string, args ...any) {
+	t.Helper()
+	ErrorUnlessSurplusStalled(t, events, 0, format, args...)
+}
+
+// ErrorUnlessSurplusStalled is ErrorUnlessStalledAt for events of which some are expected: it reports that there were
+// more. That is excused if stalls explain all but the expected number.
+func ErrorUnlessSurplusStalled(t testing.TB, events []excuse.Period, expected int, format string, args ...any) {
+	t.Helper()
+	var stalls []excuse.Stall
+	var unexplained []string
+	for _, event := range events {
+		found := causes(event)
+		if len(found) == 0 {
+			unexplained = append(unexplained, event.To.UTC().Format("15:04:05.000"))
+		}
+		for _, s := range found {
+			if !slices.Contains(stalls, s) {
+				stalls = append(stalls, s)
+			}
+		}
+	}
+	switch failure := fmt.Sprintf(format, args...); {
+	case len(events) <= expected:
+		t.Errorf("%s", failure)
+	case len(unexplained) > expected:
+		t.Errorf("%s (no stall explains what happened at %v)", failure, unexplained)
+	default:
+		logExcuse(t, events[0].From, failure, stalls)
+	}
 }

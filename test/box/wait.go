@@ -2,15 +2,13 @@ package box
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
-	"roundtable/chain"
 	"roundtable/clock"
+	"roundtable/test/poll"
 )
-
-// maxExtension limits how much stalls can prolong a wait, so that a test on a hopeless machine still ends.
-const maxExtension = 2 * time.Minute
 
 // Must ends the test if there is an error.
 func Must(t testing.TB, err error) {
@@ -23,18 +21,22 @@ func Must(t testing.TB, err error) {
 // Eventually is Await that fails the test, and returns the elapsed time.
 func Eventually(t *testing.T, d time.Duration, what string, f func(context.Context) error) time.Duration {
 	t.Helper()
+	began := time.Now()
 	took, err := Await(t.Context(), d, f)
 	if err != nil {
 		t.Fatalf("%s: not within %v: %v", what, d, err)
 	}
+	if _, stalls := runningTime(Since(began)); took > d && len(stalls) > 0 {
+		logExcuse(t, began, fmt.Sprintf("%s took %v, want at most %v", what, took.Round(time.Millisecond), d), stalls)
+	}
 	return took
 }
 
-// Await polls until f returns no error, or the machine has run for d: its stalls do not count. Polling slows down over
-// time, because it takes more CPU than an idle cluster.
+// Await polls until f returns no error, or the machine has run for d (see Ran). Polling slows down over time, because
+// it takes more CPU than an idle cluster.
 func Await(ctx context.Context, d time.Duration, f func(context.Context) error) (time.Duration, error) {
 	since := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, d+maxExtension)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		defer cancel()
@@ -45,19 +47,14 @@ func Await(ctx context.Context, d time.Duration, f func(context.Context) error) 
 		}
 	}()
 	var last error
-	for {
-		err := f(ctx)
-		if err == nil {
-			return time.Since(since), nil
-		}
-		if ctx.Err() == nil || last == nil { // the timeout's own error would hide the cause
+	err := poll.Loop(ctx, 100*time.Millisecond, 500*time.Millisecond, func() error {
+		if err := f(ctx); err == nil || ctx.Err() == nil || last == nil { // the timeout's own error would hide the cause
 			last = err
 		}
-		if clock.Sleep(ctx, min(max(time.Since(since)/10, 100*time.Millisecond), 500*time.Millisecond)) != nil {
-			return time.Since(since), last
-		}
-	}
+		return last
+	})
+	return time.Since(since), err
 }
 
 // AwaitSlot lets the chain run until a slot.
-func AwaitSlot(slot uint64) { time.Sleep(time.Until(time.UnixMilli(chain.Slot(slot).UnixMilli()))) }
+func AwaitSlot(slot uint64) { time.Sleep(time.Until(slotTime(slot))) }

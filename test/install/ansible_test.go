@@ -1,6 +1,7 @@
 package install
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/test/box"
 )
 
@@ -118,14 +120,16 @@ func (d *deployment) upgrade(to release) {
 	bp1.run("roundtable maintenance off")
 	d.everywhere("roundtable version --client | grep v0.0.1")
 
-	holder, _ := d.sort()
 	began := time.Now()
+	holder, _ := d.sort()
 	order := restartedHost.FindAllStringSubmatch(a.run(play), -1)
 	if len(order) != 3 {
 		d.t.Fatalf("it restarted %q", order)
 	}
 	if last := order[2][1]; !strings.HasSuffix(holder.name, last) {
-		box.ErrorUnlessStalled(d.t, began, "it restarted %s last, and the holder was %s", last, holder.name)
+		var history []wire.Event
+		box.Must(d.t, json.Unmarshal([]byte(bp1.run("roundtable history --kind lease --limit 500 --output json")), &history))
+		box.ErrorUnlessStalledAt(d.t, box.FailoversIn(d.t, history, began), "it restarted %s last, and the holder was %s", last, holder.name)
 	}
 	for _, m := range d.hosts {
 		m.expect("roundtable version", to.version+`(?s).*`+to.version)

@@ -2,6 +2,7 @@ package install
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/api/wire"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -176,7 +179,11 @@ func (c *cluster) healthy(m *machine) {
 	c.t.Helper()
 	box.Eventually(c.t, 90*time.Second, "a status without alerts", func(context.Context) error {
 		out, err := m.try("roundtable status", "")
-		return errors.Join(err, box.Healthy(c.t, c.chain.steps[0].from, out))
+		return errors.Join(err, box.CheckNoAlerts(c.t, out, func() []excuse.Period {
+			var round wire.Round
+			box.Must(c.t, json.Unmarshal([]byte(m.run("roundtable round --output json")), &round))
+			return box.MissedSlots(round)
+		}))
 	})
 }
 

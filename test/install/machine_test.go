@@ -37,9 +37,9 @@ func needDebian(t *testing.T) {
 	if out, err := command(t, time.Minute, "docker", "info"); err != nil {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)
 	}
-	box.WatchStalls()
 	makeImage(t)
 	t.Parallel()
+	box.WatchStalls(t)
 }
 
 func makeImage(t *testing.T) {

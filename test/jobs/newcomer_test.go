@@ -24,7 +24,7 @@ func TestNewcomer(t *testing.T) {
 	}
 	t.Parallel()
 	needPrograms(t, "pgrep")
-	box.WatchStalls()
+	box.WatchStalls(t)
 	home, err := os.MkdirTemp("", "rtj-") // a short path, because it contains sockets
 	box.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(home) })

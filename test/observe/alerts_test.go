@@ -281,8 +281,10 @@ func TestMachinesOfOneMember(t *testing.T) {
 		stranger.Rogue(t, b.Sandbox, filepath.Join(built, "simnodeos"))
 		p.fires(t, 40*time.Second, keyStolen...)
 		for _, other := range oneDown { // two signers may cause other alerts, but no member is down
-			if fired, err := p.fired(t.Context()); err != nil || fired[other] {
-				box.ErrorUnlessStalled(t, p.since, "%s fired: %v", other, err)
+			fired, err := p.fired(t.Context())
+			box.Must(t, err)
+			if fired[other] {
+				box.ErrorUnlessStalledAt(t, p.onsets(t, other), "%s fired", other)
 			}
 		}
 	})

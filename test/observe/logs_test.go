@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/logkey"
 	"roundtable/test/box"
 )
@@ -29,6 +30,13 @@ type logged struct {
 }
 
 func (l logged) has(key string, value any) bool { return l.attrs[key] == value }
+
+// period returns the time of the line, extended into the past by how late the line may follow its cause.
+func (l logged) period(t *testing.T, delay time.Duration) excuse.Period {
+	t.Helper()
+	at := box.ParseTime(t, fmt.Sprint(l.attrs["time"]))
+	return excuse.Period{From: at.Add(-delay), To: at}
+}
 
 // parseJSON parses a line and refuses repeated keys, because the second one would hide the first.
 func parseJSON(line []byte) (logged, error) {
@@ -82,13 +90,12 @@ func (b *sandbox) logs(from map[string]int) map[string][]logged {
 
 // mark is a position in the logs.
 type mark struct {
-	at    time.Time
 	lines map[string]int
 }
 
 // mark returns the current ends of the logs.
 func (b *sandbox) mark() mark {
-	m := mark{time.Now(), map[string]int{}}
+	m := mark{map[string]int{}}
 	for id, list := range b.logs(nil) {
 		m.lines[id] = len(list)
 	}
@@ -112,22 +119,23 @@ const some = -1
 func (b *sandbox) said(t *testing.T, since mark, wants ...want) {
 	t.Helper()
 	var logs map[string][]logged
-	count := func(w want) (n int, lines string) {
+	count := func(w want) (events []excuse.Period, lines string) {
 		for _, l := range logs[w.member] {
 			if l.msg == w.msg {
 				lines += "\n" + l.text
 			}
 			if l.msg == w.msg && l.level == w.level && (w.key == "" || l.has(w.key, w.value)) {
-				n++
+				events = append(events, l.period(t, 0))
 			}
 		}
-		return n, lines
+		return events, lines
 	}
 	// Gossip suspects a silent manager for 8 s (four probes) before it declares it dead, after one or two initial probes.
 	box.Eventually(t, 30*time.Second, "the lines of the log", func(context.Context) error {
 		logs = b.logs(since.lines)
 		for _, w := range wants {
-			if n, lines := count(w); n < w.times || w.times == some && n == 0 {
+			events, lines := count(w)
+			if n := len(events); n < w.times || w.times == some && n == 0 {
 				return fmt.Errorf("%s: %d of %d lines %s %q (%s=%v), but%s", w.member, n, w.times, w.level, w.msg, w.key, w.value, lines)
 			}
 		}
@@ -137,9 +145,9 @@ func (b *sandbox) said(t *testing.T, since mark, wants ...want) {
 		if !bytes.Contains(logReference(t), []byte("`"+w.msg+"`")) {
 			t.Errorf("docs/reference/log.md does not tell of %q", w.msg)
 		}
-		if n, lines := count(w); n != w.times && w.times != some {
-			box.ErrorUnlessStalled(t, since.at, "%s: %d lines %s %q (%s=%v), not %d:%s",
-				w.member, n, w.level, w.msg, w.key, w.value, w.times, lines)
+		if events, lines := count(w); len(events) != w.times && w.times != some {
+			box.ErrorUnlessSurplusStalled(t, events, w.times, "%s: %d lines %s %q (%s=%v), not %d:%s",
+				w.member, len(events), w.level, w.msg, w.key, w.value, w.times, lines)
 		}
 	}
 }
@@ -176,7 +184,7 @@ const (
 func TestLog(t *testing.T) {
 	short(t)
 	t.Parallel()
-	at := mark{at: time.Now()}
+	at := mark{}
 	b := start(t, drill.Options{Env: []string{"ROUNDTABLE_MANAGER_LOG_FORMAT=json"}})
 	for _, m := range b.Members {
 		b.said(t, at, want{m.ID, info, "node started, paused", "", nil, 1}, want{m.ID, info, "member joined", logkey.Subject, m.ID, 1})
@@ -262,18 +270,18 @@ func (b *sandbox) quiet(t *testing.T, slots uint64) {
 	at := b.mark()
 	box.AwaitSlot(drill.SlotNow() + slots)
 	for id, list := range b.logs(at.lines) {
-		troubles := 0
+		var troubles []excuse.Period
 		for _, l := range list {
 			switch {
 			case l.level == "DEBUG":
 			case l.part == "raft" || l.part == "cluster" || l.part == "gossip":
-				troubles++
+				troubles = append(troubles, l.period(t, 0))
 			default:
-				box.ErrorUnlessStalled(t, at.at, "%s says in plain production: %s", id, l.text)
+				box.ErrorUnlessStalledAt(t, []excuse.Period{l.period(t, box.WindowTime)}, "%s says in plain production: %s", id, l.text)
 			}
 		}
-		if troubles > int(slots)/4 {
-			box.ErrorUnlessStalled(t, at.at, "%s has %d lines about the raft group in %d slots", id, troubles, slots)
+		if limit := int(slots) / 4; len(troubles) > limit {
+			box.ErrorUnlessSurplusStalled(t, troubles, limit, "%s has %d lines about the raft group in %d slots", id, len(troubles), slots)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -82,9 +83,8 @@ const (
 
 // prometheus is an instance that scrapes a sandbox.
 type prometheus struct {
-	t     *testing.T
-	url   string
-	since time.Time
+	t   *testing.T
+	url string
 }
 
 // watch starts a Prometheus with the deployed configuration, except that it scrapes and evaluates every second, targets the sandbox, and
@@ -137,7 +137,7 @@ func startPrometheus(t *testing.T, targets, expected []string, change func(dir s
 			t.Logf("Prometheus said:\n%s", text[max(0, len(text)-2000):])
 		}
 	})
-	p := &prometheus{t, "http://" + address, time.Now()}
+	p := &prometheus{t, "http://" + address}
 	box.Eventually(t, 20*time.Second, "a Prometheus that is ready", func(ctx context.Context) error {
 		_, err := p.get(ctx, "/-/ready", nil)
 		return err
@@ -270,7 +270,7 @@ func (p *prometheus) fires(t *testing.T, within time.Duration, names ...string) 
 	p.readable(t)
 }
 
-// onlyFired fails if any other alert has ever fired. A stall excuses any but those of double signing.
+// onlyFired fails if any other alert has ever fired. A stall at its onset excuses any but those of double signing.
 func (p *prometheus) onlyFired(t *testing.T, names ...string) {
 	t.Helper()
 	fired, err := p.fired(t.Context())
@@ -283,9 +283,28 @@ func (p *prometheus) onlyFired(t *testing.T, names ...string) {
 		if slices.Contains(keyStolen, name) {
 			t.Errorf("%s fired: %v %v", name, why, err)
 		} else {
-			box.ErrorUnlessStalled(t, p.since, "%s fired: %v %v", name, why, err)
+			box.ErrorUnlessStalledAt(t, p.onsets(t, name), "%s fired: %v %v", name, why, err)
 		}
 	}
+}
+
+// onsets returns, for each series of an alert that has fired, the period in which its cause began.
+func (p *prometheus) onsets(t *testing.T, name string) (periods []excuse.Period) {
+	t.Helper()
+	data, err := p.get(t.Context(), "/api/v1/query", url.Values{"query": {`ALERTS{alertstate="firing",alertname="` + name + `"}[1h]`}})
+	box.Must(t, err)
+	var answer struct {
+		Result []struct{ Values [][2]json.Number } // seconds since 1970 and the value, oldest first
+	}
+	box.Must(t, json.Unmarshal(data, &answer))
+	for _, series := range answer.Result {
+		seconds, err := series.Values[0][0].Float64()
+		box.Must(t, err)
+		fired := time.UnixMilli(int64(1000 * seconds))
+		const lag = 2 * time.Second // one scrape and one evaluation
+		periods = append(periods, excuse.Period{From: fired.Add(-longFor - lag), To: fired})
+	}
+	return periods
 }
 
 // readable requires complete texts for the alerts that are firing.

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/fsm"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 )
@@ -67,7 +68,15 @@ func (b *sandbox) baseline() baseline {
 func (b *sandbox) holds(id string, since baseline) {
 	b.T.Helper()
 	if now := b.View().Holder(); now != id {
-		box.ErrorUnlessStalled(b.T, since.at, "%s holds the lease, not %s", now, id)
+		events := b.Failovers(since.at)
+		if len(events) == 0 { // a stall can also make a handoff fail
+			for _, o := range b.Listed(fsm.KindHandoff) {
+				if started := box.ParseTime(b.T, o.Started); started.After(since.at) && o.Outcome != "done" {
+					events = append(events, box.PeriodOf(b.T, o))
+				}
+			}
+		}
+		box.ErrorUnlessStalledAt(b.T, events, "%s holds the lease, not %s", now, id)
 	}
 }
 

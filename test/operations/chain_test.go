@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/chain"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 )
 
@@ -138,12 +138,12 @@ func TestHardFork(t *testing.T) {
 	if left := box.Unexcused(t, elsewhere); len(left) > 0 {
 		t.Errorf("slots %v were missed, and the fork was in slot %d", left, last)
 	}
-	lost, forked := int(next-last-1), time.UnixMilli(chain.Slot(last).UnixMilli())
+	lost := int(next - last - 1)
 	t.Logf("the hard fork at block %d took %d slots", at, lost)
 	if counted := r.Missed.Total - len(elsewhere); lost == 0 || lost != counted {
 		t.Errorf("the chain lacks %d slots at the fork, the checker counts %d", lost, counted)
 	}
-	if lost > 40 {
-		box.ErrorUnlessStalled(t, forked, "%d slots were lost", lost)
+	if lost > 40 && len(box.Unexcused(t, excuse.Range(last+1, next-1))) > 40 {
+		t.Errorf("%d slots were lost", lost)
 	}
 }

@@ -30,13 +30,12 @@ func TestOneAtATime(t *testing.T) {
 	if !box.Refused(err, http.StatusConflict, at.ID) {
 		t.Errorf("a handoff to the one that is being restarted: %v", err)
 	}
-	queued := time.Now()
 	impatient := b.Begin(box.Restart(wire.RestartRequest{Member: standby, Queue: "1s", Limit: limit}))
 	patient := b.Begin(box.Restart(wire.RestartRequest{Member: standby, Queue: "5m", Limit: limit}))
 	if o := b.End(impatient, endTime); o.Outcome == "done" || o.Reason == "" {
 		t.Errorf("what was to wait for a second is %s after %.1f s: %s", o.Outcome, o.Seconds, o.Reason)
-	} else if o.Seconds > 5 {
-		box.ErrorUnlessStalled(t, queued, "what was to wait for a second waited %.1f s", o.Seconds)
+	} else {
+		box.ErrorIfSlow(t, box.PeriodOf(t, o), 5*time.Second, "a wait of one second in the queue")
 	}
 	if got := box.Changed(nodes, b.Nodes()); len(got) > 0 {
 		t.Errorf("%v were restarted while the first one was held", got)

@@ -79,7 +79,7 @@ func (b *sandbox) allOf(o wire.Operation, before baseline, line string) {
 		b.T.Fatalf("the rollout is %s, through: %v: %s", o.Outcome, o.Done, box.Told(o))
 	}
 	if last := o.Done[len(o.Done)-1]; last != before.holder {
-		box.ErrorUnlessStalled(b.T, before.at, "%s held, and %s was the last one", before.holder, last)
+		box.ErrorUnlessStalledAt(b.T, b.Failovers(before.at), "%s held, and %s was the last one", before.holder, last)
 	}
 	b.Whole()
 	if got := box.Changed(before.nodes, b.Nodes()); len(got) != len(b.Members) {
@@ -166,7 +166,7 @@ func (b *sandbox) stopsAtTheFirst(o wire.Operation, before baseline) {
 		b.T.Fatalf("the rollout is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, box.Told(o))
 	}
 	if o.Undone[0] == before.holder {
-		box.ErrorUnlessStalled(b.T, before.at, "it began with the lease holder, %s", before.holder)
+		box.ErrorUnlessStalledAt(b.T, b.Failovers(before.at), "it began with the lease holder, %s", before.holder)
 	}
 	if text := box.Told(o); !strings.Contains(text, "254") || !strings.Contains(text, "option") {
 		b.T.Errorf("it does not say why nodeos ended: %s", text)
