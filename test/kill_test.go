@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/seed"
 )
 
 // recoverTime is the limit after a process's restart for having exactly one lease holder and no running operation.
@@ -84,8 +85,7 @@ func TestKillAtEveryStep(t *testing.T) {
 	t.Parallel()
 	full := os.Getenv("ROUNDTABLE_FULL") != ""
 	cells := matrix(full)
-	seed := uint64(time.Now().UnixNano())
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(seed.Get(t), 0))
 	n := 6
 	if full {
 		n = 60
@@ -98,7 +98,7 @@ func TestKillAtEveryStep(t *testing.T) {
 		}
 		cells = append(cells, c)
 	}
-	t.Logf("%d kills, seed %d", len(cells), seed)
+	t.Logf("%d kills", len(cells))
 	const boxes = 3
 	for i := range boxes {
 		t.Run(fmt.Sprintf("sandbox%d", i+1), func(t *testing.T) {

@@ -62,6 +62,7 @@ func skewed(t *testing.T, s *servers.Server, by time.Duration) string {
 // server with another clock, a full disk, a read-only disk, a repository of another chain, a folder with other contents.
 // Each operation fails with a specific reason and a hint, no node is stopped for long, nothing is lost, and the next backup succeeds.
 func TestClearErrors(t *testing.T) {
+	servers.InstallS3()
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("small disks are mounted by root")

@@ -17,6 +17,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/servers"
 )
 
 // TestSeededKills makes backups of both kinds under a load of transactions and kills or freezes a process at a random moment of each: the
@@ -27,6 +28,7 @@ import (
 //
 // A run depends only on (seed, number). ROUNDTABLE_FULL=1 does 50 runs, ROUNDTABLE_RUNS sets the number, ROUNDTABLE_RUN selects a single one.
 func TestSeededKills(t *testing.T) {
+	servers.InstallS3()
 	t.Parallel()
 	const seed = 6
 	count, lanes := 6, 2

@@ -18,7 +18,7 @@ const plantedSecret = "planted-secret-of-a-file"
 // TestAnsible follows the chapter "Ansible" of docs/install.md with the example inventory, on hosts without nodeos.
 func TestAnsible(t *testing.T) {
 	needAnsible(t)
-	needDebian(t)
+	needDebian(t, "v0.0.1", "v0.0.2")
 	first, second := build(t, "v0.0.1"), build(t, "v0.0.2")
 	d := newDeployment(t, first)
 	d.install()

@@ -8,7 +8,7 @@ import (
 
 // TestAttach brings a nodeos that systemd runs into a cluster, with its data in a user's home, and gives it back.
 func TestAttach(t *testing.T) {
-	needDebian(t)
+	needDebian(t, "v0.0.1")
 	r := build(t, "v0.0.1")
 	docker := fmt.Sprintf("rt-attach-%d", time.Now().UnixNano())
 	must(t, "docker", "network", "create", docker)

@@ -28,8 +28,9 @@ type machine struct {
 	name string // of the container, and its host name
 }
 
-// needDebian makes the image if the engine does not have it, and continues in parallel with the other tests.
-func needDebian(t *testing.T) {
+// needDebian makes the image if the engine does not have it, and the releases. Only then does it continue in
+// parallel with the other tests, so that no compiler runs beside their clusters.
+func needDebian(t *testing.T, versions ...string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("installs a Debian: minutes")
@@ -38,6 +39,9 @@ func needDebian(t *testing.T) {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)
 	}
 	makeImage(t)
+	for _, version := range versions {
+		build(t, version)
+	}
 	t.Parallel()
 	box.WatchStalls(t)
 }

@@ -4,7 +4,7 @@ import "testing"
 
 // TestPackage installs the package on a bare Debian without a network, and runs the demo there.
 func TestPackage(t *testing.T) {
-	needDebian(t)
+	needDebian(t, "v0.0.1")
 	r := build(t, "v0.0.1")
 	m := boot(t, "none", "bare").up()
 	m.put(r.deb, "/root/")

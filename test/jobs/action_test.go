@@ -54,6 +54,7 @@ type transfers struct {
 }
 
 func TestTransfersTakeEffectOnceThroughKills(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, drill.Options{})
 	c.Up()
 	x := startTransfers(c)

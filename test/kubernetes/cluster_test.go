@@ -68,10 +68,14 @@ func run(m *testing.M) (code int, err error) {
 // build creates the homes as described in the README, and the objects with kustomize.
 func (b *built) build(dir string) error {
 	b.program = filepath.Join(dir, "roundtable")
-	build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", b.program, "./cmd/roundtable")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+	if given := os.Getenv("ROUNDTABLE_PROGRAMS"); given != "" {
+		b.program = filepath.Join(given, "roundtable")
+	} else {
+		build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", b.program, "./cmd/roundtable")
+		build.Dir = root
+		if out, err := build.CombinedOutput(); err != nil {
+			return fmt.Errorf("go build: %w\n%s", err, out)
+		}
 	}
 	work := filepath.Join(dir, "kubernetes")
 	if err := os.CopyFS(work, os.DirFS(manifests)); err != nil {

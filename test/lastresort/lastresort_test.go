@@ -51,6 +51,7 @@ key_file = "unreg.key"
 // One member has the last resort, and is cut off from all others. It must stay quiet while they produce, and send
 // unregprod when they are gone, although it was started without a quorum.
 func TestOnlyTheChainDecides(t *testing.T) {
+	t.Parallel()
 	b := box.New(t, built, drill.Options{Producers: producers, Savanna: true, Wire: true})
 	b.Up()
 	lonely := b.Other(b.View().Holder(), b.View().Leader)

@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/fsutil"
 )
 
 // The root user of an S3 server.
@@ -197,6 +199,14 @@ func Path(t testing.TB, name string) string {
 	return ""
 }
 
+// InstallS3 compiles the S3 server if necessary. A test with a cluster calls it before t.Parallel, so that the compiler
+// does not run beside the clusters of other tests.
+func InstallS3() {
+	if !testing.Short() {
+		_, _ = install("versitygw") // Path reports the error, to the tests that need the server
+	}
+}
+
 // install installs it in one process at a time.
 func install(name string) (string, error) {
 	root, err := moduleRoot()
@@ -212,7 +222,7 @@ func install(name string) (string, error) {
 		return "", err
 	}
 	defer lock.Close()
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+	if err := fsutil.Lock(context.Background(), lock, fsutil.Exclusive); err != nil {
 		return "", err
 	}
 	make := exec.Command("make", "-s", "-C", root, name) //nolint:noctx // the go command bounds the test
