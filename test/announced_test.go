@@ -19,6 +19,7 @@ import (
 	"roundtable/internal/excuse"
 	"roundtable/manager/announce"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // chat is a service that messages are posted to.
@@ -81,7 +82,7 @@ func TestPeopleAreTold(t *testing.T) {
 	c := newChat(t)
 	const secret = "hook/s3cr3t-t0k3n"
 	b.Configure(nil, func(m *drill.Member) string {
-		box.Write(t, filepath.Join(m.Home, "webhook"), c.URL+"/"+secret+"\n")
+		files.Write(t, filepath.Join(m.Home, "webhook"), c.URL+"/"+secret+"\n")
 		return "[notify]\nwebhook_file = \"webhook\"\n"
 	})
 	b.Up()

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node/k1"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // command runs the binary to completion and returns its exit code and complete output.
@@ -38,28 +38,10 @@ func command(t *testing.T, args ...string) (code int, output string) {
 	return c.ProcessState.ExitCode(), string(out)
 }
 
-// tree returns every file below a folder with its content, except what a late refusal may leave: empty folders, raft's empty log, locks and
-// sockets. The operator's files must not change.
-func tree(t *testing.T, dir string) map[string]string {
-	t.Helper()
-	files := map[string]string{}
-	if err := filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
-			return err
-		}
-		text, err := os.ReadFile(file)
-		files[file] = string(text)
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
-	return files
-}
-
 // configured returns the value of a key in a member's config.toml.
 func configured(t *testing.T, m *drill.Member, key string) string {
 	t.Helper()
-	text := box.Read(t, filepath.Join(m.Home, "config.toml"))
+	text := files.Read(t, filepath.Join(m.Home, "config.toml"))
 	found := regexp.MustCompile(`(?m)^` + key + ` = "(.*)"$`).FindStringSubmatch(text)
 	if found == nil {
 		t.Fatalf("no %s in %s", key, text)
@@ -101,9 +83,9 @@ func TestRefusedStart(t *testing.T) {
 		{"loose permissions", func(t *testing.T, b *sandbox, _ *drill.Member) {
 			box.Must(t, os.Chmod(b.KeyFile(), 0o644))
 		}, []string{"signer.key_file", "chmod 600"}},
-		{"not a key", func(t *testing.T, b *sandbox, _ *drill.Member) { box.Write(t, b.KeyFile(), secret[:40]+"\n") }, []string{"producer.key", "line 1"}},
-		{"a public key", func(t *testing.T, b *sandbox, _ *drill.Member) { box.Write(t, b.KeyFile(), public+"\n") }, []string{"producer.key", "only public keys"}},
-		{"an empty key file", func(t *testing.T, b *sandbox, _ *drill.Member) { box.Write(t, b.KeyFile(), "# none\n") }, []string{"producer.key", "no key in it"}},
+		{"not a key", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), secret[:40]+"\n") }, []string{"producer.key", "line 1"}},
+		{"a public key", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), public+"\n") }, []string{"producer.key", "only public keys"}},
+		{"an empty key file", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), "# none\n") }, []string{"producer.key", "no key in it"}},
 		{"no key file", func(t *testing.T, _ *sandbox, m *drill.Member) {
 			box.Edit(t, m, map[string]string{`key_file = .*`: `key_file = "nowhere"`})
 		}, []string{"signer.key_file", "nowhere"}},
@@ -111,7 +93,7 @@ func TestRefusedStart(t *testing.T) {
 		{"raft port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "raft")) }, []string{"raft", "in use"}},
 		{"gossip port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "gossip")) }, []string{"gossip", "in use"}},
 		{"a key in the template", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			box.Write(t, filepath.Join(m.Home, "template.ini"), "signature-provider = "+public+"=KEY:"+secret+"\n")
+			files.Write(t, filepath.Join(m.Home, "template.ini"), "signature-provider = "+public+"=KEY:"+secret+"\n")
 			box.Edit(t, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"template.ini\""})
 		}, []string{"signature-provider", "signs blocks past the gate", "[signer]"}},
 		{"a key in the arguments", func(t *testing.T, _ *sandbox, m *drill.Member) {
@@ -126,7 +108,7 @@ func TestRefusedStart(t *testing.T) {
 			b := layOut(t, drill.Options{Managers: 1})
 			m := b.Members[0]
 			c.spoil(t, b, m)
-			before := tree(t, b.Dir)
+			before := files.Tree(t, b.Dir)
 			code, out := command(t, "run", "--home", m.Home)
 			if code != 1 {
 				t.Errorf("exit code %d", code)
@@ -139,9 +121,9 @@ func TestRefusedStart(t *testing.T) {
 			if strings.Contains(out, secret[:40]) {
 				t.Error("the private key was printed")
 			}
-			after := tree(t, b.Dir)
+			after := files.Tree(t, b.Dir)
 			for file, text := range before {
-				if file == filepath.Join(m.Home, "found") && c.name == "gossip port in use" {
+				if filepath.Join(b.Dir, file) == filepath.Join(m.Home, "found") && c.name == "gossip port in use" {
 					continue // the group was founded before the refusal and exists at the next start: the permission is used up
 				}
 				if after[file] != text {
@@ -202,7 +184,7 @@ func TestRefusedRequests(t *testing.T) {
 		refuse(t, 1, []string{"nobody"}, "handoff", "--to", "nobody", "--server", standby.API)
 	})
 	t.Run("the holder itself", func(t *testing.T) {
-		refuse(t, 1, []string{"holds the lease already"}, "handoff", "--to", holder.ID, "--server", standby.API)
+		refuse(t, 1, []string{"already holds the lease"}, "handoff", "--to", holder.ID, "--server", standby.API)
 	})
 	t.Run("usage", func(t *testing.T) {
 		refuse(t, 2, []string{"--when"}, "handoff", "--when", "never", "--server", standby.API)
@@ -261,7 +243,7 @@ func TestWrongKey(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	wrong := b.Members[0]
 	secret, _ := newKey(t)
-	box.Write(t, filepath.Join(wrong.Home, "wrong.key"), secret+"\n")
+	files.Write(t, filepath.Join(wrong.Home, "wrong.key"), secret+"\n")
 	box.Edit(t, wrong, map[string]string{`key_file = .*`: `key_file = "wrong.key"`})
 	box.Must(t, b.Start())
 	var o drill.Overview

@@ -3,7 +3,6 @@ package test
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/internal/proc"
 	"roundtable/test/box"
 )
 
@@ -29,13 +29,16 @@ func TestManagerWaitsForItsData(t *testing.T) {
 	go func() { ended <- other.Wait() }()
 	t.Cleanup(func() { _ = other.Process.Kill() })
 	box.Eventually(t, 20*time.Second, "a nodeos that has opened its files", func(context.Context) error {
-		fds, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", other.Process.Pid))
-		for _, fd := range fds {
-			if file, _ := os.Readlink(fd); filepath.Base(file) == "blocks.log" {
+		open, err := proc.Default.Files(other.Process.Pid)
+		if err != nil {
+			return err
+		}
+		for _, file := range open {
+			if filepath.Base(file.Target) == "blocks.log" {
 				return nil
 			}
 		}
-		return fmt.Errorf("%d open files", len(fds))
+		return fmt.Errorf("its open files are %v", open)
 	})
 	box.Must(t, b.StartMember(m))
 	want := fmt.Sprintf("the node is waiting to be started again: its data is in use by nodeos, pid %d", other.Process.Pid)

@@ -13,6 +13,7 @@ import (
 	"roundtable/internal/excuse"
 	"roundtable/node/k1"
 	"roundtable/test/box"
+	"roundtable/test/files"
 	"roundtable/test/keosd"
 	"roundtable/test/loopback"
 )
@@ -22,7 +23,7 @@ import (
 func TestKeysInKeosd(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{})
-	key, err := k1.ParsePrivate(strings.TrimSpace(box.Read(t, b.KeyFile())))
+	key, err := k1.ParsePrivate(strings.TrimSpace(files.Read(t, b.KeyFile())))
 	box.Must(t, err)
 	signers := map[string]*keosd.Server{}
 	for _, m := range b.Members {
@@ -58,7 +59,7 @@ func TestKeysInKeosd(t *testing.T) {
 	b.Replaced(holder.ID)
 	failover := box.Since(stopped)
 	fit(holder, "start it, or correct signer.url")
-	if log := box.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
+	if log := files.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
 		box.ErrorUnlessStalledAt(t, []excuse.Period{failover}, "%s kept the lease after its signer had refused", holder.ID)
 	}
 	signers[holder.ID].Start()

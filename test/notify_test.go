@@ -14,6 +14,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // notices are a manager's messages to the service manager, unchanged.
@@ -93,7 +94,7 @@ func TestServiceManager(t *testing.T) {
 
 	node, err := b.NodePID(m)
 	box.Must(t, err)
-	s := box.Read(t, filepath.Join("/proc", strconv.Itoa(node), "environ"))
+	s := files.Read(t, filepath.Join("/proc", strconv.Itoa(node), "environ"))
 	if !strings.Contains(s, "PATH=") || strings.Contains(s, "NOTIFY_SOCKET") || strings.Contains(s, "WATCHDOG_") {
 		t.Errorf("the node's environment is %q", s)
 	}

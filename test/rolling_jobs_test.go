@@ -13,6 +13,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // beforeJobs is a commit whose program cannot read the log entries of jobs, and has only the fixed lease.
@@ -34,7 +35,7 @@ func TestRollsWithJobFiles(t *testing.T) {
 	for _, m := range b.Members {
 		m.Program = old
 		box.Must(t, os.MkdirAll(filepath.Join(m.Home, "jobs.d"), 0o700))
-		box.Write(t, filepath.Join(m.Home, "jobs.d", "tick.toml"), job)
+		files.Write(t, filepath.Join(m.Home, "jobs.d", "tick.toml"), job)
 	}
 	b.Up()
 
@@ -68,6 +69,6 @@ func TestRollsWithJobFiles(t *testing.T) {
 		}
 		return err
 	})
-	runs, r := strings.Count(box.Read(t, mark), "\n"), b.Judge(false)
+	runs, r := strings.Count(files.Read(t, mark), "\n"), b.Judge(false)
 	t.Logf("%d slots due, %d missed, %d signed twice; the job ran %d times", r.SlotsDue, r.Missed.Total, r.Doubled, runs)
 }

@@ -19,6 +19,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/excuse"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // released is the oldest program from which a cluster may be upgraded, member by member.
@@ -76,7 +77,7 @@ func TestRollsFromTheRelease(t *testing.T) {
 			t.Errorf("%s was stored, and is read as %s", stored, now)
 		}
 		for _, m := range b.Members {
-			if !strings.Contains(box.Read(t, filepath.Join(m.Home, "node", "config", "config.ini")), overlay) {
+			if !strings.Contains(files.Read(t, filepath.Join(m.Home, "node", "config", "config.ini")), overlay) {
 				t.Errorf("the node of %s lost the overlay", m.ID)
 			}
 		}
@@ -147,7 +148,7 @@ func kept(before, now any) bool {
 func (b *sandbox) nodeosByName(m *drill.Member) {
 	b.T.Helper()
 	program := filepath.Join(m.Home, "nodeos")
-	box.Program(b.T, program, box.Read(b.T, filepath.Join(built, "simnodeos")))
+	files.WriteMode(b.T, program, files.Read(b.T, filepath.Join(built, "simnodeos")), 0o755)
 	box.Edit(b.T, m, map[string]string{`(?m)^path = .*$`: fmt.Sprintf("path = %q", program)})
 }
 

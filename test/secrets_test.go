@@ -23,6 +23,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/security"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // secret is a text that may occur only in certain files.
@@ -125,7 +126,7 @@ func private(t *testing.T, file string) bool {
 // plant adds secrets to the configuration.
 func (b *sandbox) plant() {
 	m1, m2 := b.Members[0], b.Members[1]
-	box.Write(b.T, filepath.Join(b.Readers[0].Home, "store.env"), "AWS_SECRET_ACCESS_KEY="+plantedStoreKey+"\n")
+	files.Write(b.T, filepath.Join(b.Readers[0].Home, "store.env"), "AWS_SECRET_ACCESS_KEY="+plantedStoreKey+"\n")
 	box.Edit(b.T, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nenv_file = \"store.env\""})
 	box.Edit(b.T, m1, map[string]string{`(?m)^url = "http://`: `url = "http://signer:` + plantedPassword + `@`})
 	box.Edit(b.T, m2, map[string]string{`(?ms)^kind = "keosd".*`: fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", b.KeyFile())})
@@ -138,7 +139,7 @@ func (b *sandbox) plant() {
 // secrets returns those that exist at the start.
 func (b *sandbox) secrets() []secret {
 	b.T.Helper()
-	read := func(file string) string { return strings.TrimSpace(box.Read(b.T, file)) }
+	read := func(file string) string { return strings.TrimSpace(files.Read(b.T, file)) }
 	founder := b.Members[0].Files()
 	gossip, err := base64.StdEncoding.DecodeString(read(founder.GossipKey))
 	box.Must(b.T, err)
@@ -330,7 +331,7 @@ func (b *sandbox) commands() map[string][]byte {
 	file := filepath.Join(b.T.TempDir(), "report.tar.gz")
 	out, err := b.command("support", "--home", home, "--file", file)
 	box.Must(b.T, err)
-	unpacked, err := gzip.NewReader(strings.NewReader(box.Read(b.T, file)))
+	unpacked, err := gzip.NewReader(strings.NewReader(files.Read(b.T, file)))
 	box.Must(b.T, err)
 	archive, err := io.ReadAll(unpacked)
 	box.Must(b.T, err)
@@ -361,7 +362,7 @@ func (b *sandbox) mistakes() map[string][]byte {
 	fails("a token as an argument too many", "status", token)
 	home := filepath.Join(b.Dir, "broken")
 	box.Must(b.T, os.MkdirAll(home, 0o700))
-	whole := box.Read(b.T, filepath.Join(b.Members[0].Home, "config.toml"))
+	whole := files.Read(b.T, filepath.Join(b.Members[0].Home, "config.toml"))
 	for what, spoil := range map[string]func(string) string{
 		"a signer in the open":      func(s string) string { return strings.Replace(s, "@127.0.0.1", "@10.1.2.3", 1) },
 		"a signer of no kind":       func(s string) string { return strings.Replace(s, `url = "http://`, `url = "ftp://`, 1) },
@@ -373,7 +374,7 @@ func (b *sandbox) mistakes() map[string][]byte {
 			return strings.Replace(s, "args = [", `args = ["--signature-provider=EOS1=KEY:`+plantedArg+`", `, 1)
 		},
 	} {
-		box.Write(b.T, filepath.Join(home, "config.toml"), spoil(whole))
+		files.Write(b.T, filepath.Join(home, "config.toml"), spoil(whole))
 		fails(what, "run", "--home", home)
 	}
 	box.Must(b.T, os.RemoveAll(home))

@@ -20,6 +20,7 @@ import (
 	"roundtable/manager"
 	"roundtable/security"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // secured is a cluster like an operator's: TLS, certificates of one CA, tokens. It only uses a sandbox to create the files.
@@ -92,14 +93,14 @@ func (s *secured) dial(m *drill.Member, from net.IP) (*tls.Conn, error) {
 func (s *secured) secrets() map[string]string {
 	s.T.Helper()
 	found := map[string]string{"read token": s.tokens[wire.Read], "operate token": s.tokens[wire.Operate], "admin token": s.tokens[wire.Admin], "ended token": s.ended}
-	files := map[string]string{"producer's key": s.KeyFile()}
+	paths := map[string]string{"producer's key": s.KeyFile()}
 	for _, m := range s.Members {
 		f := security.InHome(m.Home)
-		files[m.ID+"'s key"], files["gossip key"] = f.Key, f.GossipKey
+		paths[m.ID+"'s key"], paths["gossip key"] = f.Key, f.GossipKey
 	}
-	files["CA's key"] = security.InHome(s.Members[0].Home).CAKey
-	for name, file := range files {
-		for line := range strings.Lines(box.Read(s.T, file)) {
+	paths["CA's key"] = security.InHome(s.Members[0].Home).CAKey
+	for name, file := range paths {
+		for line := range strings.Lines(files.Read(s.T, file)) {
 			if line = strings.TrimSpace(line); len(line) > 20 && !strings.HasPrefix(line, "-----") {
 				found[name+" "+line[:4]] = line
 			}

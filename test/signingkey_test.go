@@ -13,6 +13,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node/k1"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // keyChange is an operator who changes the producer's signing key, and sees only what `roundtable status` prints.
@@ -23,7 +24,7 @@ type keyChange struct {
 
 func newKeyChange(b *sandbox) keyChange {
 	b.T.Helper()
-	old, err := k1.ParsePrivate(strings.TrimSpace(box.Read(b.T, b.KeyFile())))
+	old, err := k1.ParsePrivate(strings.TrimSpace(files.Read(b.T, b.KeyFile())))
 	box.Must(b.T, err)
 	next, err := k1.Generate(rand.Reader)
 	box.Must(b.T, err)
@@ -42,14 +43,14 @@ func simulatedKeyChange(t *testing.T, o drill.Options) keyChange {
 
 // register writes the producer's row of the stand-in's system contract.
 func (c keyChange) register(key k1.PublicKey) {
-	box.Write(c.T, filepath.Join(c.Dir, "tables"), fmt.Sprintf(`{"code":"eosio","scope":"eosio","table":"producers","key":%q,`+
+	files.Write(c.T, filepath.Join(c.Dir, "tables"), fmt.Sprintf(`{"code":"eosio","scope":"eosio","table":"producers","key":%q,`+
 		`"row":{"owner":%[1]q,"is_active":1,"producer_key":%q}}`+"\n", c.Producer, key))
 }
 
 // activate makes the stand-in want the new key after some slots.
 func (c keyChange) activate(slots uint64) {
 	schedule := strings.Replace(strings.Join(c.Schedule(), ","), c.Producer, c.Producer+"="+c.next.Public().String(), 1)
-	box.Write(c.T, c.ScheduleFile(), fmt.Sprintf("%d %s\n", drill.SlotNow()+slots, schedule))
+	files.Write(c.T, c.ScheduleFile(), fmt.Sprintf("%d %s\n", drill.SlotNow()+slots, schedule))
 }
 
 // keep writes the key file, which the members of a sandbox share.
@@ -58,7 +59,7 @@ func (c keyChange) keep(keys ...*k1.PrivateKey) {
 	for _, key := range keys {
 		text += key.Export() + "\n"
 	}
-	box.Write(c.T, c.KeyFile(), text)
+	files.Write(c.T, c.KeyFile(), text)
 }
 
 // shows waits until the output of status, with its white space collapsed, matches one pattern and not the other.

@@ -15,6 +15,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // TestNodeDiesWithItsManager kills only the lease holder's manager: the kernel kills its node by the parent-death signal, because without the
@@ -52,7 +53,7 @@ func TestSIGTERMIsAHandoff(t *testing.T) {
 		b.Stop(holder)
 		took := box.Eventually(t, 20*time.Second, "another holder", b.One)
 		t.Logf("%s stopped in %v, another one holds %v later", holder.ID, (time.Since(since) - took).Round(time.Millisecond), took.Round(time.Millisecond))
-		if !strings.Contains(box.Read(t, filepath.Join(holder.Home, "manager.log")), "nodeos successfully exiting") {
+		if !strings.Contains(files.Read(t, filepath.Join(holder.Home, "manager.log")), "nodeos successfully exiting") {
 			t.Errorf("the node of %s was not ended in order", holder.ID)
 		}
 		box.Must(t, b.StartMember(holder))

@@ -13,6 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // finalityWatch measures how long the last irreversible block stands still on another producer's node.
@@ -91,11 +92,11 @@ func TestPlannedStopsKeepFinality(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Producers: 3, Savanna: true})
 	file := filepath.Join(b.Dir, "finalizers")
-	contract := box.Read(t, file) + "+threshold 3\n+delay 3\n"
-	box.Write(t, file, contract+"+unlinked "+b.Producer+"\n")
+	contract := files.Read(t, file) + "+threshold 3\n+delay 3\n"
+	files.Write(t, file, contract+"+unlinked "+b.Producer+"\n")
 	b.Up()
 	b.alarmed(b.Get("m2"), time.Minute, "cannot switch the finalizer key", "is not linked to eosio::actfinkey", "m1, m2, m3")
-	box.Write(t, file, contract)
+	files.Write(t, file, contract)
 	b.noAlert(b.Get("m2"), "finalizer")
 
 	for _, holder := range []bool{true, false} {

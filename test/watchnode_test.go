@@ -15,6 +15,7 @@ import (
 
 	"roundtable/internal/excuse"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // TestWatchANodeOfSomebodyElse watches a node that no manager runs, from its start to its end.
@@ -28,7 +29,7 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	web, listen := box.Address(t), box.Address(t)
 	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.Address(t) +
 		"\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n"
-	box.Write(t, filepath.Join(dir, "config.ini"), config)
+	files.Write(t, filepath.Join(dir, "config.ini"), config)
 	c := cli{t, t.TempDir()}
 	line := "watch --node http://" + web
 	if code, out, _ := c.run(line + " --once"); code != 2 || !strings.Contains(out, "nodeos does not answer") {

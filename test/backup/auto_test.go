@@ -13,6 +13,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // TestAutoRestore: after a SIGKILL the state of a standby's node is dirty and cannot be replayed, because blocks are missing. The cluster
@@ -53,13 +54,13 @@ func TestAutoRestore(t *testing.T) {
 		b := b.in(t)
 		m := b.standby(m.ID)
 		file := filepath.Join(m.Home, "config.toml")
-		good := box.Read(t, file)
+		good := files.Read(t, file)
 		b.Stop(m)
-		box.Write(t, file, strings.Replace(good, "\nargs = [", "\nargs = [\"--no-such-option-at-all\", ", 1))
+		files.Write(t, file, strings.Replace(good, "\nargs = [", "\nargs = [\"--no-such-option-at-all\", ", 1))
 		_ = b.StartMember(m) // its node does not start
 		b.staysDown(m, 2)
 		box.Must(t, b.KillMember(t.Context(), m))
-		box.Write(t, file, good)
+		files.Write(t, file, good)
 		box.Must(t, b.StartMember(m))
 		b.Whole()
 	})

@@ -15,6 +15,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 var built string
@@ -67,7 +68,7 @@ func (b *sandbox) repository(name, lines string) {
 	b.T.Helper()
 	for _, m := range b.Members {
 		file := filepath.Join(m.Home, "config.toml")
-		text := box.Read(b.T, file)
+		text := files.Read(b.T, file)
 		said := fmt.Sprintf("[backup.repositories.%s]\n%s\n", name, lines)
 		if name == "default" { // the sandbox already has one
 			if !section.MatchString(text) {
@@ -77,7 +78,7 @@ func (b *sandbox) repository(name, lines string) {
 		} else {
 			text += "\n" + said
 		}
-		box.Write(b.T, file, text)
+		files.Write(b.T, file, text)
 	}
 }
 

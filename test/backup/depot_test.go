@@ -17,6 +17,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/files"
 	"roundtable/test/servers"
 )
 
@@ -42,7 +43,7 @@ func onServer(t *testing.T) *depot {
 	dir := filepath.Join(s.Dir, "backups")
 	box.Must(t, os.Mkdir(dir, 0o700))
 	d := &depot{url: at(s, "backups"), env: credentials(servers.RootKey, servers.RootSecret), file: filepath.Join(t.TempDir(), "s3.env"), dir: dir, server: s}
-	box.Write(t, d.file, strings.Join(d.env, "\n")+"\n")
+	files.Write(t, d.file, strings.Join(d.env, "\n")+"\n")
 	return d
 }
 

@@ -22,6 +22,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/files"
 	"roundtable/test/servers"
 )
 
@@ -31,7 +32,7 @@ func key(t *testing.T) string {
 	id, err := age.GenerateX25519Identity()
 	box.Must(t, err)
 	file := filepath.Join(t.TempDir(), "key")
-	box.Write(t, file, id.String()+"\n")
+	files.Write(t, file, id.String()+"\n")
 	return file
 }
 
@@ -73,7 +74,7 @@ func TestClearErrors(t *testing.T) {
 	section := func(lines ...string) string { return strings.Join(lines, "\n") + "\n" }
 	env := func(key, secret string) string {
 		file := filepath.Join(t.TempDir(), "env")
-		box.Write(t, file, strings.Join(credentials(key, secret), "\n")+"\n")
+		files.Write(t, file, strings.Join(credentials(key, secret), "\n")+"\n")
 		return fmt.Sprintf("env_file = %q", file)
 	}
 	reader := servers.User{Key: "reader", Secret: "reader-secret"}
@@ -84,8 +85,8 @@ func TestClearErrors(t *testing.T) {
 	box.Mount(t, frozen, 1<<20)
 	foreign := foreignRepository(t, filepath.Join(dir, "foreign"))
 	box.Must(t, os.MkdirAll(other, 0o700))
-	box.Write(t, filepath.Join(other, "diary.txt"), "Dear diary")
-	secret := fmt.Sprintf("url = %q", "file://"+mkdir(t, dir, "secret"))
+	files.Write(t, filepath.Join(other, "diary.txt"), "Dear diary")
+	secret := fmt.Sprintf("url = %q", "file://"+files.Mkdir(t, dir, "secret"))
 	for name, lines := range map[string]string{
 		"secret":      section(secret, fmt.Sprintf("encryption_key_file = %q", right)),
 		"wrong-key":   section(secret, fmt.Sprintf("encryption_key_file = %q", wrong)),
@@ -167,19 +168,12 @@ func TestClearErrors(t *testing.T) {
 	b.Judge(false)
 }
 
-func mkdir(t *testing.T, dir, name string) string {
-	t.Helper()
-	path := filepath.Join(dir, name)
-	box.Must(t, os.MkdirAll(path, 0o700))
-	return path
-}
-
 // foreignRepository creates a repository with a backup of another chain.
 func foreignRepository(t *testing.T, dir string) string {
 	t.Helper()
-	source := mkdir(t, dir, "source")
-	box.Write(t, filepath.Join(source, "snapshot.bin"), "of another chain")
-	at := mkdir(t, dir, "repository")
+	source := files.Mkdir(t, dir, "source")
+	files.Write(t, filepath.Join(source, "snapshot.bin"), "of another chain")
+	at := files.Mkdir(t, dir, "repository")
 	s, err := store.Open(t.Context(), "file://"+at, store.Options{})
 	box.Must(t, err)
 	defer func() { _ = s.Close() }()

@@ -15,6 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
+	"roundtable/internal/child"
 	"roundtable/test/box"
 )
 
@@ -49,15 +50,11 @@ func (b *sandbox) comesUp(r wire.Backup) {
 	var log strings.Builder
 	c := exec.Command(filepath.Join(built, "simnodeos"), args...)
 	c.Stderr = &log
-	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	box.Must(b.T, c.Start())
-	ended := make(chan struct{})
-	go func() {
-		_ = c.Wait()
-		close(ended)
-	}()
+	process, err := child.Start(c, child.Options{DeathSignal: syscall.SIGKILL})
+	box.Must(b.T, err)
+	ended := process.Done()
 	defer func() {
-		_ = c.Process.Kill()
+		process.Kill()
 		<-ended
 	}()
 	b.Eventually(30*time.Second, "the node on "+r.ID+" ("+r.Kind+") has the head", func(ctx context.Context) error {

@@ -76,7 +76,7 @@ const recovery = 10
 // run performs one run and returns the number of missed slots.
 func (b *sandbox) run(seed, n int) (lost int) {
 	b.T.Helper()
-	r := rand.New(rand.NewPCG(uint64(seed), uint64(n))) //nolint:gosec // a seed to repeat a run with
+	r := rand.New(rand.NewPCG(uint64(seed), uint64(n)))
 	begun, first := time.Now(), drill.SlotNow()+1
 	var hits []hit
 	var made []wire.Backup

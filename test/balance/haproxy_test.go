@@ -22,6 +22,7 @@ import (
 	"roundtable/drill"
 	"roundtable/internal/excuse"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // interval is the time between two checks in docs/monitoring.md.
@@ -30,7 +31,7 @@ const interval = 500 * time.Millisecond
 // blocks are the examples for HAProxy in the documentation.
 func blocks(t *testing.T) (all []string) {
 	t.Helper()
-	for _, b := range regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindAllStringSubmatch(box.Read(t, "../../docs/monitoring.md"), -1) {
+	for _, b := range regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindAllStringSubmatch(files.Read(t, "../../docs/monitoring.md"), -1) {
 		all = append(all, b[1])
 	}
 	if len(all) != 2 {
@@ -105,7 +106,7 @@ type balancer struct {
 func haproxy(t *testing.T, config, socket string) *balancer {
 	t.Helper()
 	file := filepath.Join(filepath.Dir(socket), "haproxy.cfg")
-	box.Write(t, file, config)
+	files.Write(t, file, config)
 	var said bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", file)
 	cmd.Stdout, cmd.Stderr = &said, &said

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/test/files"
 )
 
 // Box is the sandbox of one test. Its methods must be called from the test's goroutine.
@@ -38,7 +39,7 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 	Must(t, err)
 	b, began := &Box{Sandbox: s, T: t}, time.Now()
 	WatchStalls(t)
-	key := strings.TrimSpace(Read(t, b.KeyFile()))
+	key := strings.TrimSpace(files.Read(t, b.KeyFile()))
 	t.Cleanup(func() {
 		if err := b.Kill(); err != nil {
 			t.Error(err)
@@ -101,14 +102,14 @@ func (b *Box) Configure(node, sections func(m *drill.Member) string) {
 	b.T.Helper()
 	for _, m := range b.Managers() {
 		file := filepath.Join(m.Home, "config.toml")
-		text := Read(b.T, file)
+		text := files.Read(b.T, file)
 		if node != nil {
 			text = strings.Replace(text, "[node]\n", "[node]\n"+node(m), 1)
 		}
 		if sections != nil {
 			text += "\n" + sections(m)
 		}
-		Write(b.T, file, text)
+		files.Write(b.T, file, text)
 	}
 }
 
@@ -116,7 +117,7 @@ func (b *Box) Configure(node, sections func(m *drill.Member) string) {
 func Edit(t *testing.T, m *drill.Member, changes map[string]string) {
 	t.Helper()
 	file := filepath.Join(m.Home, "config.toml")
-	text := Read(t, file)
+	text := files.Read(t, file)
 	for pattern, to := range changes {
 		p := regexp.MustCompile(pattern)
 		if !p.MatchString(text) {
@@ -124,7 +125,7 @@ func Edit(t *testing.T, m *drill.Member, changes map[string]string) {
 		}
 		text = p.ReplaceAllString(text, to)
 	}
-	Write(t, file, text)
+	files.Write(t, file, text)
 }
 
 // Argue adds arguments to every node.
@@ -136,11 +137,11 @@ func (b *Box) Argue(args func(m *drill.Member) []string) {
 		for _, a := range args(m) {
 			quoted += fmt.Sprintf("%q, ", a)
 		}
-		text := Read(b.T, file)
+		text := files.Read(b.T, file)
 		if !strings.Contains(text, "\nargs = [") {
 			b.T.Fatal("the configuration has no arguments to add to")
 		}
-		Write(b.T, file, strings.Replace(text, "\nargs = [", "\nargs = ["+quoted, 1))
+		files.Write(b.T, file, strings.Replace(text, "\nargs = [", "\nargs = ["+quoted, 1))
 	}
 }
 

@@ -7,36 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
 	"roundtable/drill"
 )
-
-// Read returns a file's text.
-func Read(t *testing.T, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	Must(t, err)
-	return string(text)
-}
-
-// Write writes a file.
-func Write(t *testing.T, file, text string) {
-	t.Helper()
-	Must(t, os.WriteFile(file, []byte(text), 0o600))
-}
-
-// Program writes an executable file. No process is started meanwhile: the child would hold the file open until its
-// exec, and running the program would fail with ETXTBSY.
-func Program(t *testing.T, file, text string) {
-	t.Helper()
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	Must(t, os.WriteFile(file, []byte(text), 0o755)) //nolint:gosec // a program
-}
 
 // Address returns a free address on 127.0.0.1 that is reserved for this process.
 func Address(t *testing.T) string {

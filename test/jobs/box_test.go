@@ -13,6 +13,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // patience limits every wait for a job. Stalls of the machine do not count.
@@ -34,7 +35,7 @@ func (c cluster) in(t *testing.T) cluster { return cluster{c.In(t)} }
 func (c cluster) put(name, text string) string {
 	c.T.Helper()
 	draft, file := filepath.Join(c.Dir, "draft"), filepath.Join(c.JobsDir(), name)
-	box.Write(c.T, draft, text)
+	files.Write(c.T, draft, text)
 	box.Must(c.T, os.Rename(draft, file))
 	return file
 }
@@ -51,7 +52,7 @@ func (c cluster) env() []string {
 		return env
 	}
 	token := filepath.Join(c.Dir, "admin.token")
-	box.Write(c.T, token, c.Token(fsm.RoleAdmin))
+	files.Write(c.T, token, c.Token(fsm.RoleAdmin))
 	return append(env, "ROUNDTABLE_CA="+c.Members[0].Files().CA, "ROUNDTABLE_TOKEN_FILE="+token)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 func excerpt(t *testing.T, name string, places ...string) string {
 	t.Helper()
 	block := regexp.MustCompile("(?s)<!-- tested: " + regexp.QuoteMeta(name) + " -->\n```\\w*\n(.*?\n)```\n")
-	found := block.FindAllStringSubmatch(box.Read(t, manual), -1)
+	found := block.FindAllStringSubmatch(files.Read(t, manual), -1)
 	if len(found) != 1 {
 		t.Fatalf("%s has %d blocks named %q", manual, len(found), name)
 	}
@@ -88,7 +89,7 @@ func (s terminal) leave(commands string) string {
 		defer timer.Stop()
 		_ = cmd.Wait() // it was stopped
 		if s.t.Failed() {
-			s.t.Logf("%s%s", commands, box.Read(s.t, out.Name()))
+			s.t.Logf("%s%s", commands, files.Read(s.t, out.Name()))
 		}
 	})
 	return out.Name()

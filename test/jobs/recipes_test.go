@@ -21,6 +21,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // TestRecipes runs the manual's recipes on one cluster with TLS and tokens. Only addresses and paths are replaced.
@@ -74,7 +75,7 @@ func (c cluster) install(id string, places ...string) {
 // installScript puts a script of the manual into the jobs folder.
 func (c cluster) installScript(name string, places ...string) {
 	c.T.Helper()
-	box.Program(c.T, filepath.Join(c.JobsDir(), name), excerpt(c.T, name, places...))
+	files.WriteMode(c.T, filepath.Join(c.JobsDir(), name), excerpt(c.T, name, places...), 0o755)
 }
 
 // expectOnChain checks that the block of an action's result has its transaction.
@@ -110,7 +111,7 @@ func (c cluster) block(ctx context.Context, num uint32) (string, error) {
 
 func (c cluster) claimRewards() {
 	shell := c.terminal()
-	box.Write(c.T, filepath.Join(shell.dir, "claim.toml"), excerpt(c.T, "claim.toml"))
+	files.Write(c.T, filepath.Join(shell.dir, "claim.toml"), excerpt(c.T, "claim.toml"))
 	shell.enter(excerpt(c.T, "add claim"))
 	c.expectOnChain("claim")
 
@@ -125,7 +126,7 @@ func (c cluster) claimRewards() {
 
 func (c cluster) refreshVote() {
 	shell := c.terminal()
-	box.Write(c.T, filepath.Join(shell.dir, "vote.toml"), excerpt(c.T, "vote.toml"))
+	files.Write(c.T, filepath.Join(shell.dir, "vote.toml"), excerpt(c.T, "vote.toml"))
 	shell.enter(excerpt(c.T, "add vote"))
 	c.expectOnChain("vote")
 }
@@ -157,7 +158,7 @@ func (c cluster) feedOracle() {
 // buildWorker builds the manual's worker in Go, and returns its folder.
 func (c cluster) buildWorker() string {
 	shell := c.terminal()
-	box.Write(c.T, filepath.Join(shell.dir, "worker.go"), excerpt(c.T, "worker.go"))
+	files.Write(c.T, filepath.Join(shell.dir, "worker.go"), excerpt(c.T, "worker.go"))
 	checkout, err := filepath.Abs(root)
 	box.Must(c.T, err)
 	shell.enter(excerpt(c.T, "build worker.go", "~/roundtable", checkout))
@@ -168,9 +169,9 @@ func (c cluster) followChain(dir string) {
 	t := c.T
 	needPrograms(t, "curl", "jq", "sqlite3")
 	shell := terminal{t, dir, c.env()}
-	box.Write(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
-	box.Program(t, filepath.Join(shell.dir, "worker.sh"), excerpt(t, "worker.sh"))
-	box.Write(t, filepath.Join(shell.dir, "ca.pem"), box.Read(t, c.Members[0].Files().CA))
+	files.Write(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
+	files.WriteMode(t, filepath.Join(shell.dir, "worker.sh"), excerpt(t, "worker.sh"), 0o755)
+	files.Write(t, filepath.Join(shell.dir, "ca.pem"), files.Read(t, c.Members[0].Files().CA))
 	shell.enter(excerpt(t, "add blocks"))
 	settings := excerpt(t, "settings of a worker", "https://bp1.example.org:9080", c.Members[0].API,
 		"https://bp2.example.org:9080", c.Members[1].API, "https://bp3.example.org:9080", c.Members[2].API,
@@ -218,7 +219,7 @@ func (c cluster) publishSnapshot() {
 	t := c.T
 	needPrograms(t, "jq", "gzip")
 	public, key := t.TempDir(), filepath.Join(t.TempDir(), "backup.key")
-	box.Write(t, key, box.Read(t, c.backupKey()))
+	files.Write(t, key, files.Read(t, c.backupKey()))
 	program := filepath.Join(built, "roundtable")
 	c.installScript("publish.sh", "/usr/bin/roundtable", program)
 	c.installScript("unpublish.sh")
@@ -233,7 +234,7 @@ func (c cluster) publishSnapshot() {
 	var backups []wire.Backup
 	box.Must(t, json.Unmarshal([]byte(c.run("backup", "list", "--output", "json")), &backups))
 	file := filepath.Join(public, fmt.Sprintf("snapshot-%d.bin.gz", backups[0].Head))
-	packed := box.Read(t, file)
+	packed := files.Read(t, file)
 	unpacked, err := gzip.NewReader(strings.NewReader(packed))
 	box.Must(t, err)
 	if size, err := io.Copy(io.Discard, unpacked); err != nil || size != backups[0].Size {

@@ -77,7 +77,7 @@ func startAPIServer(t *testing.T) *apiServer {
 		t: t, url: "https://" + api, token: apiToken, ca: filepath.Join(dir, "certs", "apiserver.crt"), etcd: "http://" + etcd,
 		client: &http.Client{
 			Timeout:   30 * time.Second,
-			Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, //nolint:gosec // its certificate is of a moment ago
+			Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, // its certificate is of a moment ago
 		},
 		run: func() func() {
 			return process(t, filepath.Join(bin, "kube-apiserver"), "--etcd-servers", "http://"+etcd, "--bind-address", "127.0.0.1", "--secure-port", port,

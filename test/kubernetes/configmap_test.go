@@ -227,7 +227,7 @@ func (s *apiServer) compact() {
 	s.t.Helper()
 	ask := func(path, body string) (answer struct{ Header struct{ Revision string } }) {
 		s.t.Helper()
-		resp, err := http.Post(s.etcd+path, "application/json", strings.NewReader(body)) //nolint:gosec // on this machine
+		resp, err := http.Post(s.etcd+path, "application/json", strings.NewReader(body))
 		if err != nil {
 			s.t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"io/fs"
 	"net"
 	"os"
 	"os/exec"
@@ -18,6 +17,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/manager"
+	"roundtable/test/files"
 )
 
 // environ returns the plain variables of a container's environment.
@@ -107,7 +107,7 @@ func TestHomes(t *testing.T) {
 // sameHome requires exactly the files that init created for a member in its pod, except the configuration.
 func sameHome(t *testing.T, seed, there string) {
 	t.Helper()
-	laidOut, moved := filesOf(t, seed), filesOf(t, there)
+	laidOut, moved := files.Tree(t, seed), files.Tree(t, there)
 	delete(laidOut, "config.toml")               // it is mounted
 	delete(laidOut, "versions/genesis/run.toml") // the manager creates it if missing, with the link to it
 	for name, text := range laidOut {
@@ -120,27 +120,6 @@ func sameHome(t *testing.T, seed, there string) {
 			t.Errorf("%s is in the pod, and in no home", name)
 		}
 	}
-}
-
-// filesOf reads all files below a folder except links.
-func filesOf(t *testing.T, dir string) map[string]string {
-	t.Helper()
-	files := map[string]string{}
-	err := filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Type() == fs.ModeSymlink {
-			return err
-		}
-		text, err := os.ReadFile(file)
-		if err == nil {
-			file, err = filepath.Rel(dir, file)
-		}
-		files[file] = string(text)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files
 }
 
 // configMap returns the files mounted as config.toml, by name.

@@ -14,6 +14,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node/k1"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 const (
@@ -36,9 +37,9 @@ func awaitMetric(b *box.Box, m *drill.Member, name string, want float64, labels 
 // configure turns the last resort on from a member's next start.
 func configure(b *box.Box, m *drill.Member, api, chainID string, key *k1.PrivateKey) {
 	b.T.Helper()
-	box.Write(b.T, filepath.Join(m.Home, "unreg.key"), key.Export())
+	files.Write(b.T, filepath.Join(m.Home, "unreg.key"), key.Export())
 	file := filepath.Join(m.Home, "config.toml")
-	box.Write(b.T, file, box.Read(b.T, file)+fmt.Sprintf(`
+	files.Write(b.T, file, files.Read(b.T, file)+fmt.Sprintf(`
 [last_resort]
 missed_rounds = %d
 apis = [%q]
@@ -87,7 +88,7 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	if !api.unregistered.Load() {
 		t.Error("the producer is still registered")
 	}
-	log := box.Read(t, filepath.Join(lonely.Home, "manager.log"))
+	log := files.Read(t, filepath.Join(lonely.Home, "manager.log"))
 	if !strings.Contains(log, "sent unregprod") || strings.Contains(log, key.Export()) {
 		t.Error("the log must tell of unregprod, and must not have the key")
 	}

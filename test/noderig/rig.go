@@ -21,10 +21,12 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/manager/localnode"
+	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
 	"roundtable/test/binaries"
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // Must fails the test if there is an error.
@@ -241,33 +243,14 @@ const Patience = 2 * time.Minute
 // Until waits for a condition of the node's process.
 func (r *Rig) Until(what string, is func() bool) {
 	r.T.Helper()
-	deadline := time.After(Patience)
-	for {
-		_, changed := r.Supervisor.Watch()
-		if is() {
-			return
-		}
-		select {
-		case <-changed:
-		case <-deadline:
-			r.T.Fatalf("%s: %s", what, r.Supervisor.Status())
-		}
-	}
+	poll.Watch(r.T, Patience, what, r.Supervisor.Watch, func(node.Status) bool { return is() })
 }
 
 // Await waits for a condition of a node's version and configuration.
 func Await(t *testing.T, h operations.NodeUpdater, what string, is func(v operations.UpdaterView) bool) operations.UpdaterView {
 	t.Helper()
-	deadline := time.After(Patience)
-	for {
-		changed := h.Changed()
-		if v := h.View(); is(v) {
-			return v
-		}
-		select {
-		case <-changed:
-		case <-deadline:
-			t.Fatalf("%s: %+v", what, h.View())
-		}
-	}
+	return poll.Watch(t, Patience, what, func() (operations.UpdaterView, <-chan struct{}) {
+		changed := h.Changed() // first, so that no change is lost
+		return h.View(), changed
+	}, is)
 }

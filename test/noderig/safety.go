@@ -22,9 +22,9 @@ func SafetyFile(votes map[string]chain.Slot) string {
 	for _, key := range slices.Sorted(maps.Keys(votes)) {
 		point, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(key, "PUB_BLS_"))
 		b = append(append(b, 96), point[:96]...)
-		b = append(b, make([]byte, 32)...)                          // the block's id
-		b = binary.LittleEndian.AppendUint32(b, uint32(votes[key])) //nolint:gosec // a slot of this century
-		b = append(b, make([]byte, 32+32+4+32+4)...)                // its digest, the lock, the time of another branch
+		b = append(b, make([]byte, 32)...) // the block's id
+		b = binary.LittleEndian.AppendUint32(b, uint32(votes[key]))
+		b = append(b, make([]byte, 32+32+4+32+4)...) // its digest, the lock, the time of another branch
 	}
 	return string(binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }

@@ -14,6 +14,7 @@ import (
 	"roundtable/drill"
 	"roundtable/internal/excuse"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // stageBlocks is enough time to stage a version on a busy machine: each member starts nodeos four times for its trials.
@@ -47,7 +48,7 @@ func TestTheChainSaysWhen(t *testing.T) {
 	features, table := filepath.Join(b.Dir, "features"), filepath.Join(b.Dir, "table")
 	b.Argue(func(*drill.Member) []string { return []string{"--sim-feature-file", features, "--sim-table", table} })
 	const row = `{"code":"vote","scope":"vote","table":"version","key":"1","row":{"id":1,"tag":"%s"}}` + "\n"
-	box.Write(t, table, fmt.Sprintf(row, "none"))
+	files.Write(t, table, fmt.Sprintf(row, "none"))
 	b.up()
 	for _, c := range []struct {
 		name    string
@@ -56,10 +57,10 @@ func TestTheChainSaysWhen(t *testing.T) {
 		says    string
 	}{
 		{name: "a protocol feature", trigger: wire.UpgradeRequest{Feature: "BLS_PRIMITIVES2"},
-			pull: func(t *testing.T) { box.Write(t, features, "BLS_PRIMITIVES2\n") }, says: "BLS_PRIMITIVES2"},
+			pull: func(t *testing.T) { files.Write(t, features, "BLS_PRIMITIVES2\n") }, says: "BLS_PRIMITIVES2"},
 		{name: "a row", trigger: wire.UpgradeRequest{
 			Row: &wire.TableRow{Code: "vote", Scope: "vote", Table: "version", Key: "1", Field: "tag", Value: "next"}},
-			pull: func(t *testing.T) { box.Write(t, table, fmt.Sprintf(row, "next")) }, says: "tag"},
+			pull: func(t *testing.T) { files.Write(t, table, fmt.Sprintf(row, "next")) }, says: "tag"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := b.in(t)

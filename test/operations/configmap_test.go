@@ -13,6 +13,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/child"
 	"roundtable/test/box"
 	"roundtable/test/kubeapi"
 )
@@ -35,9 +36,11 @@ func TestConfigMap(t *testing.T) {
 		box.Must(t, err)
 		pod := exec.CommandContext(t.Context(), self, "-test.run=^TestConfigMap$", "-test.v")
 		pod.Env = append(os.Environ(), inPod+"=1", "ROUNDTABLE_PROGRAMS="+built)
-		pod.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-		out, err := pod.CombinedOutput()
-		if t.Log(string(out)); err != nil || !strings.Contains(string(out), "--- PASS") {
+		var out strings.Builder
+		pod.Stdout, pod.Stderr = &out, &out
+		pod.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+		err = child.Run(pod, child.Options{DeathSignal: syscall.SIGKILL})
+		if t.Log(&out); err != nil || !strings.Contains(out.String(), "--- PASS") {
 			t.Error(err)
 		}
 		return

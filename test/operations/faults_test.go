@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // upgrades is a section of config.toml.
@@ -27,7 +28,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 	dir := t.TempDir()
 	allowed := filepath.Join(dir, "allowed")
 	hook := filepath.Join(dir, "hook")
-	box.Program(t, hook, "#!/bin/sh\ntest -e "+allowed+" && exit 0\necho the backup was refused\nexit 3\n")
+	files.WriteMode(t, hook, "#!/bin/sh\ntest -e "+allowed+" && exit 0\necho the backup was refused\nexit 3\n", 0o755)
 	b.Configure(nil, func(*drill.Member) string {
 		return upgrades("auto_install = true", fmt.Sprintf("source = %q", s.source()), fmt.Sprintf("hook = %q", hook))
 	})
@@ -95,7 +96,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 		t.Errorf("the archive left its folder: %v %v", found, err)
 	}
 	// Without an error it succeeds, with a download from the same server.
-	box.Write(t, allowed, "")
+	files.Write(t, allowed, "")
 	o := b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: "v2.0.1"}), 2*endTime)
 	if text := box.Told(o); !strings.Contains(text, sum(plain("v2.0.1"))) {
 		t.Errorf("the checksum is not shown: %s", text)

@@ -13,6 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // rolloutTime is the limit for a rollout to three members, including the time until the change is noticed.
@@ -28,7 +29,7 @@ func withTemplates(t *testing.T, setting string) *sandbox {
 	b := layOut(t, drill.Options{})
 	for _, m := range b.Members {
 		box.Must(t, os.Mkdir(filepath.Dir(template(m)), 0o700))
-		box.Write(t, template(m), "# nothing yet\n")
+		files.Write(t, template(m), "# nothing yet\n")
 	}
 	b.Configure(func(m *drill.Member) string { return fmt.Sprintf("config_template = %q\n", template(m)) },
 		func(*drill.Member) string { return upgrades(setting) })
@@ -65,7 +66,7 @@ func (b *sandbox) patch(p wire.ConfigPatch) {
 func (b *sandbox) has(line string) (ids []string) {
 	b.T.Helper()
 	for _, m := range b.Members {
-		if strings.Contains(box.Read(b.T, filepath.Join(m.Home, "node", "config", "config.ini")), line) {
+		if strings.Contains(files.Read(b.T, filepath.Join(m.Home, "node", "config", "config.ini")), line) {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -93,7 +94,7 @@ func (b *sandbox) allOf(o wire.Operation, before baseline, line string) {
 // rename replaces a file like an editor: by renaming another one.
 func rename(t *testing.T, file, text string) {
 	t.Helper()
-	box.Write(t, file+".swp", text)
+	files.Write(t, file+".swp", text)
 	box.Must(t, os.Rename(file+".swp", file))
 }
 
@@ -188,7 +189,7 @@ func TestMountedConfig(t *testing.T) {
 		t.Helper()
 		dir := filepath.Join(folder(m), version)
 		box.Must(t, os.MkdirAll(dir, 0o700))
-		box.Write(t, filepath.Join(dir, "config.ini"), text)
+		files.Write(t, filepath.Join(dir, "config.ini"), text)
 		box.Must(t, os.Symlink(version, filepath.Join(folder(m), "..data_tmp")))
 		box.Must(t, os.Rename(filepath.Join(folder(m), "..data_tmp"), filepath.Join(folder(m), "..data")))
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/test/poll"
 )
 
 // browser is a headless Chromium, driven over the WebDriver protocol.
@@ -182,14 +183,12 @@ func scriptCall(script string, args []any) any {
 // await polls until check returns "".
 func (b *browser) await(what string, check func() string) {
 	b.t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
-		expired := time.Now().After(deadline) // before the check, so that a stall cannot use up the last one
-		if wrong := check(); wrong == "" {
-			return
-		} else if expired {
-			b.t.Fatalf("%s, after %s: %s", what, timeout, wrong)
+	poll.Until(b.t, timeout, what, func() error {
+		if wrong := check(); wrong != "" {
+			return errors.New(wrong)
 		}
-	}
+		return nil
+	})
 }
 
 // awaitScript polls a script until it returns "". An error counts as "not yet": the page may be loading.

@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 func TestAGapIsFilledByAReplay(t *testing.T) {
@@ -34,7 +35,7 @@ func TestAGapIsFilledByAReplay(t *testing.T) {
 	box.Edit(t, r.reader, map[string]string{`max_replay = 0\n`: ""})
 	r.await("the gap is filled", func(s wire.Reader) bool { return len(s.Gaps) == 0 && !s.Replaying })
 	r.awaitAlert(wire.AlertReaderGap, false)
-	if log := box.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
+	if log := files.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
 		t.Error("the replay did not begin at the snapshot")
 	}
 	r.servesAll(2)

@@ -12,13 +12,14 @@ import (
 	"testing"
 
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // excerpt returns the commands that follow the comment <!-- tested: NAME --> in the manual.
 func excerpt(t *testing.T, name string) string {
 	t.Helper()
 	block := regexp.MustCompile("(?s)<!-- tested: " + name + " -->\n```sh\n(.*?\n)```\n")
-	found := block.FindStringSubmatch(box.Read(t, "../../docs/reader.md"))
+	found := block.FindStringSubmatch(files.Read(t, "../../docs/reader.md"))
 	if found == nil {
 		t.Fatalf("the manual has no block named %q", name)
 	}
@@ -48,8 +49,8 @@ func TestTheManualWithoutACluster(t *testing.T) {
 	}
 	t.Parallel()
 	dir := t.TempDir()
-	recording := box.Read(t, "../../node/reader/internal/readertest/testdata/history.dmlog.gz")
-	box.Write(t, filepath.Join(dir, "deep-mind.log.gz"), recording)
+	recording := files.Read(t, "../../node/reader/internal/readertest/testdata/history.dmlog.gz")
+	files.Write(t, filepath.Join(dir, "deep-mind.log.gz"), recording)
 	const standIns = "nodeos() { zcat deep-mind.log.gz; }; jq() { cut -d, -f2; }\n"
 	enter(t, dir, standIns+excerpt(t, "convert"), "reach block 99", `"number":117`, "FIRE BLOCK 117 ")
 

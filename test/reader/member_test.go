@@ -16,6 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 func TestAReaderAmongProducers(t *testing.T) {
@@ -31,7 +32,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 		if !box.Refused(err, http.StatusConflict, "is a reader") {
 			r.T.Errorf("a handoff to the reader: %v", err)
 		}
-		ini := box.Read(r.T, filepath.Join(r.reader.Home, "node", "config", "config.ini"))
+		ini := files.Read(r.T, filepath.Join(r.reader.Home, "node", "config", "config.ini"))
 		if strings.Contains(ini, "producer-name") || strings.Contains(ini, "signature-provider") {
 			r.T.Errorf("its config.ini:\n%s", ini)
 		}

@@ -21,6 +21,7 @@ import (
 	"roundtable/node/k1"
 	"roundtable/node/tx"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // The key of the only finalizer: the number 1, and so the curve's generator.
@@ -47,12 +48,12 @@ func newRealChain(t *testing.T, sections ...string) *realChain {
 	t.Helper()
 	nodeos, contracts := realNodeos(t)
 	b := box.New(t, built, drill.Options{Managers: 1, Readers: len(sections), Nodeos: nodeos})
-	key, err := k1.ParsePrivate(strings.TrimSpace(box.Read(t, b.KeyFile())))
+	key, err := k1.ParsePrivate(strings.TrimSpace(files.Read(t, b.KeyFile())))
 	box.Must(t, err)
 	c := &realChain{Box: b, nodeos: nodeos, producer: nodeClient(t, b.Members[0]), key: key}
 
 	template := filepath.Join(b.Members[0].Home, "template.ini")
-	box.Write(t, template, "signature-provider = PUB_BLS_"+finalizerPublic+"=KEY:PVT_BLS_"+finalizerSecret+"\n")
+	files.Write(t, template, "signature-provider = PUB_BLS_"+finalizerPublic+"=KEY:PVT_BLS_"+finalizerSecret+"\n")
 	box.Edit(t, b.Members[0], map[string]string{`\[node\]\n`: fmt.Sprintf("[node]\nconfig_template = %q\n", template)})
 	for _, m := range b.Managers() {
 		box.Edit(t, m, map[string]string{`producers = .*`: `producers = ["alice", "eosio"]`})
@@ -152,7 +153,7 @@ func action(account, name tx.Name, pack func(*tx.Packer)) tx.Action {
 
 // setCode gives the system account one of the drill's contracts.
 func (c *realChain) setCode(name string) tx.Action {
-	code := box.Read(c.T, filepath.Join("..", "..", "drill", "contract", name+".wasm"))
+	code := files.Read(c.T, filepath.Join("..", "..", "drill", "contract", name+".wasm"))
 	return action("eosio", "setcode", func(p *tx.Packer) {
 		p.Name("eosio")
 		p.Uint16(0) // type and version of the virtual machine

@@ -7,16 +7,16 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"roundtable/internal/proc"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // TestDelayOnARealChain logs how long a head block takes from nodeos' last write to a gRPC client, and the memory of
@@ -64,7 +64,7 @@ func TestDelayOnARealChain(t *testing.T) {
 		n, samples, transactions[n/2], sizes[n/2])
 	t.Logf("delay: median %s, 90th percentile %s, longest %s", delays[n/2], delays[n*9/10], delays[n-1])
 	t.Logf("busy: the manager has %s, the reader %s", resident(t, r.reader.PID()), resident(t, r.childPID()))
-	t.Logf("load: %s", box.Read(t, "/proc/loadavg"))
+	t.Logf("load: %s", files.Read(t, "/proc/loadavg"))
 }
 
 // lastPrinted returns the time of the node's last write and the number of transactions in its last block, if that write
@@ -113,16 +113,15 @@ func nextMessage(t *testing.T, stream io.Reader) []byte {
 	return message
 }
 
-var residentLine = regexp.MustCompile(`(?m)^(VmRSS|RssAnon):\s*(\d+) kB`)
-
 // resident describes the memory of a process.
 func resident(t *testing.T, pid int) string {
 	t.Helper()
-	mib := map[string]float64{}
-	for _, m := range residentLine.FindAllStringSubmatch(box.Read(t, fmt.Sprintf("/proc/%d/status", pid)), -1) {
-		kib, err := strconv.Atoi(m[2])
-		box.Must(t, err)
-		mib[m[1]] = float64(kib) / 1024
+	status, err := proc.Default.Fields(pid, "status")
+	box.Must(t, err)
+	all, hasAll := status.Bytes("VmRSS")
+	anonymous, hasAnonymous := status.Bytes("RssAnon")
+	if !hasAll || !hasAnonymous {
+		t.Fatalf("the status of process %d does not show its memory: %v", pid, status)
 	}
-	return fmt.Sprintf("%.1f MiB resident (%.1f anonymous)", mib["VmRSS"], mib["RssAnon"])
+	return fmt.Sprintf("%.1f MiB resident (%.1f anonymous)", float64(all)/(1<<20), float64(anonymous)/(1<<20))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"roundtable/node"
 	"roundtable/node/reader"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 const bundleSize = 100
@@ -71,7 +73,7 @@ func (c *realChain) convert(t *testing.T, blocks string, last uint32, args ...st
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("nodeos: %v\n%s", err, log.Bytes()[max(0, log.Len()-2000):])
 	}
-	_, err = lines.Seek(0, 0)
+	_, err = lines.Seek(0, io.SeekStart)
 	box.Must(t, err)
 	store = filepath.Join(dir, "store")
 	box.Must(t, os.Mkdir(store, 0o700))
@@ -108,7 +110,7 @@ func bundleFile(store string, number uint32) string {
 
 func uncompressed(t *testing.T, file string) []byte {
 	t.Helper()
-	data, err := zstd.DecodeTo(nil, []byte(box.Read(t, file)))
+	data, err := zstd.DecodeTo(nil, []byte(files.Read(t, file)))
 	box.Must(t, err)
 	return data
 }
@@ -116,7 +118,7 @@ func uncompressed(t *testing.T, file string) []byte {
 func printed(t *testing.T, file string) string {
 	t.Helper()
 	var text strings.Builder
-	box.Must(t, reader.Print(&text, strings.NewReader(box.Read(t, file))))
+	box.Must(t, reader.Print(&text, strings.NewReader(files.Read(t, file))))
 	return text.String()
 }
 

@@ -12,6 +12,7 @@ import (
 	"roundtable/drill"
 	"roundtable/node"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // finalityLag is more blocks than it takes for one to become final.
@@ -196,4 +197,4 @@ func listens(s wire.Reader) bool { return s.State == wire.ReaderRunning && s.Lis
 
 func (r *rig) store() string { return filepath.Join(r.reader.Home, "reader", "store") }
 
-func (r *rig) log() string { return box.Read(r.T, filepath.Join(r.reader.Home, "manager.log")) }
+func (r *rig) log() string { return files.Read(r.T, filepath.Join(r.reader.Home, "manager.log")) }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/proc"
 	"roundtable/node/reader"
 	"roundtable/test/box"
 )
@@ -139,16 +139,12 @@ func (r *rig) signalChild(sig syscall.Signal) {
 // childPID returns the reader's process, which is a child of its manager.
 func (r *rig) childPID() int {
 	r.T.Helper()
-	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.reader.PID()))
+	all, err := proc.Default.All()
 	box.Must(r.T, err)
-	for _, list := range lists {
-		pids, _ := os.ReadFile(list) // a thread may have ended
-		for pid := range strings.FieldsSeq(string(pids)) {
-			if args, _ := os.ReadFile("/proc/" + pid + "/cmdline"); strings.Contains(string(args), reader.Subcommand) {
-				n, err := strconv.Atoi(pid)
-				box.Must(r.T, err)
-				return n
-			}
+	for _, pid := range all.Children(r.reader.PID()) {
+		args, _ := proc.Default.Args(pid) // another child may have ended
+		if strings.Contains(strings.Join(args, " "), reader.Subcommand) {
+			return pid
 		}
 	}
 	r.T.Fatal("the reader has no process")

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"roundtable/internal/child"
 )
 
 // usage is the resources used by one run of a program.
@@ -31,9 +33,8 @@ type measured struct {
 func measure(file string, args []string) {
 	c := exec.Command(args[0], args[1:]...) //nolint:noctx // whoever started us ends us with it
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, os.Stdout, os.Stderr
-	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	start := time.Now()
-	err := c.Run()
+	err := child.Run(c, child.Options{DeathSignal: syscall.SIGKILL})
 	m := measured{Seconds: time.Since(start).Seconds()}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -1,17 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/drill"
+	"roundtable/internal/proc"
 )
 
 // result is what one phase measured.
@@ -89,25 +85,6 @@ func (b *bench) read(ctx context.Context) (sum wire.JobCounts, costs []cost, err
 }
 
 func costOf(pid int) (cost, error) {
-	// The fields of proc_pid_stat(5), counted from 1. The first two end with the program's name in brackets.
-	const afterName, utime, stime, cutime, cstime, rss = 3, 14, 15, 16, 17, 24
-	const tick = 10 * time.Millisecond
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return cost{}, err
-	}
-	fields, values := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])), map[int]int64{}
-	if len(fields) <= rss-afterName {
-		return cost{}, fmt.Errorf("/proc/%d/stat has too few fields", pid)
-	}
-	for _, n := range []int{utime, stime, cutime, cstime, rss} {
-		if values[n], err = strconv.ParseInt(fields[n-afterName], 10, 64); err != nil {
-			return cost{}, fmt.Errorf("/proc/%d/stat: %w", pid, err)
-		}
-	}
-	return cost{
-		manager:  time.Duration(values[utime]+values[stime]) * tick,
-		programs: time.Duration(values[cutime]+values[cstime]) * tick,
-		resident: values[rss] * int64(os.Getpagesize()),
-	}, nil
+	stat, err := proc.Default.Stat(pid)
+	return cost{manager: stat.CPU, programs: stat.ChildrenCPU, resident: stat.Resident}, err
 }

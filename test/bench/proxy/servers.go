@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/internal/proc"
 	roundtable "roundtable/node"
 	"roundtable/publicapi"
 )
@@ -47,28 +48,14 @@ type server struct {
 }
 
 // cpu is the processor time that it and its children have used.
-func (s server) cpu() time.Duration {
-	var ticks int
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue // it has ended
-		}
-		var state string
-		var pid, parent, skip, user, system int
-		after := text[bytes.LastIndexByte(text, ')')+1:] // the name may have spaces
-		if _, err := fmt.Sscan(string(text), &pid); err != nil {
-			continue
-		}
-		if _, err := fmt.Sscan(string(after), &state, &parent, &skip, &skip, &skip, &skip, &skip, &skip, &skip, &skip, &skip, &user, &system); err != nil {
-			continue
-		}
-		if pid == s.pid || parent == s.pid {
-			ticks += user + system
+func (s server) cpu() (used time.Duration) {
+	all, _ := proc.Default.All() // the report then shows no processor time
+	for _, p := range all {
+		if p.PID == s.pid || p.Parent == s.pid {
+			used += p.CPU
 		}
 	}
-	return time.Duration(ticks) * time.Second / 100
+	return used
 }
 
 // serve starts the node and what stands before it, and waits until all answer. end stops them.
