@@ -124,7 +124,7 @@ func TestBadRequests(t *testing.T) {
 	} else if d := cmp.Diff(before, after); d != "" {
 		box.ErrorUnlessStalledAt(t, newEvents(t, before, after), "the cluster was disturbed (-before +after):\n%s", d)
 	}
-	s.Judge(false)
+	s.CheckSlots(false)
 	for _, m := range s.Members {
 		if !m.Running() {
 			t.Errorf("the manager of %s ended", m.ID)

@@ -24,7 +24,7 @@ func TestColdStartKeepsTheNewestBlocks(t *testing.T) {
 			b.Up()
 			early := b.Members[0]
 			b.Stop(early)
-			b.Replaced(early.ID)
+			b.AwaitOtherHolder(early.ID)
 			box.AwaitSlot(drill.SlotNow() + chain.WindowSlots)
 			stop, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
@@ -36,7 +36,7 @@ func TestColdStartKeepsTheNewestBlocks(t *testing.T) {
 				}
 				box.Must(t, manager.PermitFounding(early.Home))
 			}
-			b.Argue(func(m *drill.Member) []string {
+			b.AddNodeArgs(func(m *drill.Member) []string {
 				if m == early {
 					return nil
 				}
@@ -44,7 +44,7 @@ func TestColdStartKeepsTheNewestBlocks(t *testing.T) {
 			})
 			b.Up()
 			box.AwaitSlot(b.First + 4)
-			b.Judge(true)
+			b.CheckSlots(true)
 		})
 	}
 }

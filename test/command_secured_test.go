@@ -77,7 +77,7 @@ func (s *secured) invite(c cli) {
 	home := filepath.Join(s.Dir, "m4")
 	args := []string{"init", "--home", home, "--join", join, "--advertise", "127.0.0.1", "--witness"}
 	for _, flag := range []string{"--api", "--raft", "--gossip"} {
-		args = append(args, flag, box.Address(t))
+		args = append(args, flag, box.FreeAddress(t))
 	}
 	if out, err := c.prepare(args...).CombinedOutput(); err != nil {
 		t.Fatalf("init --join: %v: %s", err, out)

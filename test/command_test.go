@@ -107,7 +107,7 @@ func TestEveryCommand(t *testing.T) {
 	c.want(0, "operations "+id, "verify")
 	c.want(1, "operations cancel "+id, "hint: ")
 	c.want(0, "handoff --to "+holder.ID+" --when now", "follow it with")
-	b.Whole()
+	b.AwaitHealthy()
 
 	id = strings.Fields(c.want(0, "restart "+standby.ID+" --wait", "done: "+standby.ID))[1]
 	c.want(0, "operations "+id, "done: "+standby.ID)
@@ -150,9 +150,9 @@ func TestEveryCommand(t *testing.T) {
 		t.Errorf("completion: %v, %s", err, out)
 	}
 
-	b.Judge(true) // while it still has three members
+	b.CheckSlots(true) // while it still has three members
 	c.want(0, "members remove "+third.ID+" --yes --wait --timeout 30s", third.ID+" is out of the raft group")
-	b.Seen(third.ID+" is still a member", func(o drill.Overview) bool { return len(o.Members) == 2 })
+	b.AwaitOverview("the removal of "+third.ID, func(o drill.Overview) bool { return len(o.Members) == 2 })
 	c.want(0, "context remove box", "removed")
 }
 
@@ -209,7 +209,7 @@ func TestEventsSurviveLoss(t *testing.T) {
 	handoff := func() {
 		t.Helper()
 		b.Eventually(30*time.Second, "a handoff", func(context.Context) error {
-			if o := b.End(b.Begin(box.Handoff(wire.HandoffRequest{When: "now"})), 20*time.Second); o.Outcome != "done" {
+			if o := b.AwaitOperation(b.StartOperation(box.Handoff(wire.HandoffRequest{When: "now"})), 20*time.Second); o.Outcome != "done" {
 				return errors.New(o.Reason) // the holder may be the member that was killed
 			}
 			return nil
@@ -257,6 +257,6 @@ func TestEventsSurviveLoss(t *testing.T) {
 		t.Errorf("the history has %v, shown was %v", want, have)
 	}
 	box.Must(t, b.StartMember(named))
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 }

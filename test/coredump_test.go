@@ -82,7 +82,7 @@ func (u user) cores() []string {
 func (u user) witness(before string) (manager *exec.Cmd, out *bytes.Buffer, tokens string) {
 	u.t.Helper()
 	tokens = u.must("./roundtable init --home home --id w1 --cluster c --producers bp --witness --advertise 127.0.0.1" +
-		" --api " + box.Address(u.t) + " --raft " + box.Address(u.t) + " --gossip " + box.Address(u.t))
+		" --api " + box.FreeAddress(u.t) + " --raft " + box.FreeAddress(u.t) + " --gossip " + box.FreeAddress(u.t))
 	manager, out = u.start(before + "exec ./roundtable run --home home")
 	box.Eventually(u.t, 20*time.Second, "a manager that serves", func(ctx context.Context) error {
 		said, err := u.command(ctx, "./roundtable healthcheck --home home").CombinedOutput()

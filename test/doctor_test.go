@@ -43,5 +43,5 @@ func TestDoctorBesideRunningManagers(t *testing.T) {
 			return nil
 		})
 	}
-	b.Judge(false)
+	b.CheckSlots(false)
 }

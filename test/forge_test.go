@@ -82,7 +82,7 @@ func TestForgedLine(t *testing.T) {
 		}
 	}
 	checkRefusals()
-	b.Judge(false)
+	b.CheckSlots(false)
 	if lease := b.View().Lease; lease.Epoch != o.Lease.Epoch {
 		box.ErrorUnlessStalledAt(t, b.Failovers(began), "the lease moved from epoch %d: %+v", o.Lease.Epoch, lease)
 	}

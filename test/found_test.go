@@ -33,18 +33,18 @@ func TestFounderThatLostItsDisk(t *testing.T) {
 				b.HandOver(m1, "m1")
 			}
 			box.Must(t, b.KillMember(t.Context(), m1))
-			b.Replaced(m1.ID)
+			b.AwaitOtherHolder(m1.ID)
 			for _, name := range lost {
 				box.Must(t, os.RemoveAll(filepath.Join(m1.Home, name)))
 			}
 			box.Must(t, b.StartMember(m1))
 			b.ended(m1, "name the other members' gossip addresses in manager.join")
-			b.Replaced(m1.ID)
+			b.AwaitOtherHolder(m1.ID)
 
 			b.joinsAt(m1, b.others("m1")...)
 			box.Must(t, manager.PermitFounding(m1.Home))
 			box.Must(t, b.StartMember(m1))
-			b.Whole()
+			b.AwaitHealthy()
 			box.Eventually(t, 10*time.Second, "the permission is gone", func(context.Context) error {
 				if _, err := os.Stat(filepath.Join(m1.Home, "found")); !os.IsNotExist(err) {
 					return errors.New("it is there")
@@ -52,7 +52,7 @@ func TestFounderThatLostItsDisk(t *testing.T) {
 				return nil
 			})
 			b.HandOver(b.Get("m2"), "m1")
-			b.Judge(true)
+			b.CheckSlots(true)
 		})
 	}
 }

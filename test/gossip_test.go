@@ -100,6 +100,6 @@ func TestStrangerInGossip(t *testing.T) {
 		if now := drill.SlotNow(); now < until {
 			return fmt.Errorf("slot %d of %d", now, until)
 		}
-		return b.Flows(ctx, b.Members[0])
+		return b.CheckHead(ctx, b.Members[0])
 	})
 }

@@ -75,10 +75,10 @@ func TestRefusedStart(t *testing.T) {
 		want  []string // texts in the output
 	}{
 		{"unknown key", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			box.Edit(t, m, map[string]string{`(?m)^id =`: "idd = \"x\"\nid ="})
+			box.EditConfig(t, m, map[string]string{`(?m)^id =`: "idd = \"x\"\nid ="})
 		}, []string{"manager.idd", "unknown key", "did you mean manager.id?"}},
 		{"unknown section", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			box.Edit(t, m, map[string]string{`\[signer\]`: "[leese]\nslots = 4\n[signer]"})
+			box.EditConfig(t, m, map[string]string{`\[signer\]`: "[leese]\nslots = 4\n[signer]"})
 		}, []string{"leese", "unknown key", "did you mean [lease]?"}},
 		{"loose permissions", func(t *testing.T, b *sandbox, _ *drill.Member) {
 			box.Must(t, os.Chmod(b.KeyFile(), 0o644))
@@ -87,20 +87,20 @@ func TestRefusedStart(t *testing.T) {
 		{"a public key", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), public+"\n") }, []string{"producer.key", "only public keys"}},
 		{"an empty key file", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), "# none\n") }, []string{"producer.key", "no key in it"}},
 		{"no key file", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			box.Edit(t, m, map[string]string{`key_file = .*`: `key_file = "nowhere"`})
+			box.EditConfig(t, m, map[string]string{`key_file = .*`: `key_file = "nowhere"`})
 		}, []string{"signer.key_file", "nowhere"}},
 		{"API port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "api")) }, []string{"manager.api", "in use"}},
 		{"raft port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "raft")) }, []string{"raft", "in use"}},
 		{"gossip port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "gossip")) }, []string{"gossip", "in use"}},
 		{"a key in the template", func(t *testing.T, _ *sandbox, m *drill.Member) {
 			files.Write(t, filepath.Join(m.Home, "template.ini"), "signature-provider = "+public+"=KEY:"+secret+"\n")
-			box.Edit(t, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"template.ini\""})
+			box.EditConfig(t, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"template.ini\""})
 		}, []string{"signature-provider", "signs blocks past the gate", "[signer]"}},
 		{"a key in the arguments", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			box.Edit(t, m, map[string]string{`args = \[`: `args = ["--signature-provider", "` + public + "=KEY:" + secret + `", `})
+			box.EditConfig(t, m, map[string]string{`args = \[`: `args = ["--signature-provider", "` + public + "=KEY:" + secret + `", `})
 		}, []string{"node.args", "signature-provider"}},
 		{"no nodeos", func(t *testing.T, _ *sandbox, m *drill.Member) {
-			box.Edit(t, m, map[string]string{`path = .*`: `path = "/nowhere/nodeos"`})
+			box.EditConfig(t, m, map[string]string{`path = .*`: `path = "/nowhere/nodeos"`})
 		}, []string{"node.path", "/nowhere/nodeos"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -170,7 +170,7 @@ func TestRefusedRequests(t *testing.T) {
 		if err != nil || len(o.Operations) > 0 {
 			t.Errorf("operations %v, %v", o.Operations, err)
 		} else if o.Lease.Epoch != before {
-			box.ErrorUnlessStalledAt(t, b.In(t).Failovers(began), "epoch %d before, %d after", before, o.Lease.Epoch)
+			box.ErrorUnlessStalledAt(t, b.ForSubtest(t).Failovers(began), "epoch %d before, %d after", before, o.Lease.Epoch)
 		}
 		if t.Failed() {
 			t.Logf("it printed:\n%s", out)
@@ -178,7 +178,7 @@ func TestRefusedRequests(t *testing.T) {
 	}
 	t.Run("home in use", func(t *testing.T) {
 		refuse(t, 1, []string{"in use by another manager"}, "run", "--home", standby.Home)
-		box.Eventually(t, 10*time.Second, "one holder", b.One)
+		box.Eventually(t, 10*time.Second, "one holder", b.CheckOneHolder)
 	})
 	t.Run("unknown member", func(t *testing.T) {
 		refuse(t, 1, []string{"nobody"}, "handoff", "--to", "nobody", "--server", standby.API)
@@ -197,7 +197,7 @@ func TestRefusedRequests(t *testing.T) {
 		}
 	})
 	t.Run("nobody there", func(t *testing.T) {
-		refuse(t, 3, []string{"no manager answered"}, "status", "--server", "http://"+box.Address(t))
+		refuse(t, 3, []string{"no manager answered"}, "status", "--server", "http://"+box.FreeAddress(t))
 	})
 	t.Run("unfit target", func(t *testing.T) {
 		box.Must(t, b.KillMember(t.Context(), third))
@@ -211,7 +211,7 @@ func TestRefusedRequests(t *testing.T) {
 					return fmt.Errorf("%s is fit", v.ID)
 				}
 			}
-			return b.One(ctx)
+			return b.CheckOneHolder(ctx)
 		})
 		refuse(t, 1, []string{third.ID, "handoff.unfit"}, "handoff", "--to", third.ID, "--server", holder.API)
 	})
@@ -232,8 +232,8 @@ func TestRefusedRequests(t *testing.T) {
 	for _, m := range []*drill.Member{standby, third} {
 		box.Must(t, b.StartMember(m))
 	}
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 }
 
 // TestWrongKey configures a manager with a valid key that is not the producer's: its node cannot sign, production never moves to it, and the
@@ -244,7 +244,7 @@ func TestWrongKey(t *testing.T) {
 	wrong := b.Members[0]
 	secret, _ := newKey(t)
 	files.Write(t, filepath.Join(wrong.Home, "wrong.key"), secret+"\n")
-	box.Edit(t, wrong, map[string]string{`key_file = .*`: `key_file = "wrong.key"`})
+	box.EditConfig(t, wrong, map[string]string{`key_file = .*`: `key_file = "wrong.key"`})
 	box.Must(t, b.Start())
 	var o drill.Overview
 	took := box.Eventually(t, 40*time.Second, "a holder with the right key, and a reason for the other", func(ctx context.Context) (err error) {
@@ -258,7 +258,7 @@ func TestWrongKey(t *testing.T) {
 		if i < 0 || o.Members[i].Fit || !strings.Contains(o.Members[i].Reason, "key") { // preceded by "the node is starting"
 			return fmt.Errorf("what is wrong with %s is not said: %+v", wrong.ID, o.Members)
 		}
-		return b.Flows(ctx, b.Get(o.Holder()))
+		return b.CheckHead(ctx, b.Get(o.Holder()))
 	})
 	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == wrong.ID })
 	t.Logf("after %v: %s", took.Round(time.Millisecond), o.Members[i].Reason)

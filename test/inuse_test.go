@@ -64,5 +64,5 @@ func TestManagerWaitsForItsData(t *testing.T) {
 	took := box.Ran(gone)
 	t.Logf("its node was started %s after the end of the other one", took.Round(time.Millisecond))
 	box.ErrorIfSlow(t, box.Since(gone), time.Second, "the start of its node") // 200 ms on an idle machine
-	b.Whole()
+	b.AwaitHealthy()
 }

@@ -31,7 +31,7 @@ func TestKeysInKeosd(t *testing.T) {
 		k.Import("bp", key)
 		k.Start()
 		signers[m.ID] = k
-		box.Edit(t, m, map[string]string{`kind = "file"\nkey_file = .*`: fmt.Sprintf("kind = \"keosd\"\nurl = %q", k.URL)})
+		box.EditConfig(t, m, map[string]string{`kind = "file"\nkey_file = .*`: fmt.Sprintf("kind = \"keosd\"\nurl = %q", k.URL)})
 	}
 	fit := func(m *drill.Member, want string) { // "": fit
 		t.Helper()
@@ -50,13 +50,13 @@ func TestKeysInKeosd(t *testing.T) {
 	box.Must(t, b.Start())
 	fit(late, "cleos wallet unlock")
 	signers[late.ID].Unlock("bp")
-	b.Whole()
+	b.AwaitHealthy()
 	b.First = drill.SlotNow() + 1
 
 	holder := b.Get(b.View().Holder())
 	stopped := time.Now()
 	signers[holder.ID].Stop()
-	b.Replaced(holder.ID)
+	b.AwaitOtherHolder(holder.ID)
 	failover := box.Since(stopped)
 	fit(holder, "start it, or correct signer.url")
 	if log := files.Read(t, filepath.Join(holder.Home, "manager.log")); strings.Contains(log, "went by unsigned") {
@@ -64,8 +64,8 @@ func TestKeysInKeosd(t *testing.T) {
 	}
 	signers[holder.ID].Start()
 	signers[holder.ID].Unlock("bp")
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 	for _, m := range b.Members {
 		text, err := os.ReadFile(filepath.Join(m.Home, "node", "config", "config.ini"))
 		if err != nil || !strings.Contains(string(text), key.Public().String()+"=KEOSD:unix://") || strings.Contains(string(text), "=KEY:") {

@@ -108,7 +108,7 @@ func TestKillAtEveryStep(t *testing.T) {
 			for j := i; j < len(cells); j += boxes {
 				times = append(times, b.kill(cells[j]))
 			}
-			r := b.Judge(true)
+			r := b.CheckSlots(true)
 			slices.Sort(times)
 			t.Logf("%d kills; one holder and no operation after p50 %v, max %v; %d of %d slots missed, %d signed twice", len(times),
 				times[len(times)/2].Round(time.Millisecond), times[len(times)-1].Round(time.Millisecond), r.Missed.Total, r.SlotsDue, r.Doubled)
@@ -133,13 +133,13 @@ func (b *sandbox) kill(c cell) time.Duration {
 		return err
 	})
 	if c.moment != "" {
-		b.Reach(20*time.Second, c.String()+": reaching the step", started.Operation, c.moment)
+		b.AwaitHeld(20*time.Second, c.String()+": reaching the step", started.Operation, c.moment)
 	} else {
 		time.Sleep(c.after) // the moment itself is being tested
 	}
 	victim := b.Get(map[string]string{sourceManager: source, sourceNode: source, targetManager: target, targetNode: target, leaderManager: leader}[c.victim])
 	restarted := b.killAndRestart(c, victim)
-	_, err := box.Await(ctx, 4*recoverTime, b.One)
+	_, err := box.Await(ctx, 4*recoverTime, b.CheckOneHolder)
 	took := box.Ran(restarted) // the time until its process was back does not count
 	if err != nil {
 		b.T.Errorf("%v: after %v: %v", c, took, err)
@@ -148,7 +148,7 @@ func (b *sandbox) kill(c cell) time.Duration {
 	}
 	o := box.Call(b.T, b.Get(source).APIClient().Operation, started.Operation)
 	b.T.Logf("%v: %s -> %s, %s leads: well after %v, the handoff is %s %s", c, source, target, leader, took.Round(time.Millisecond), o.Outcome, o.Reason)
-	b.Whole()
+	b.AwaitHealthy()
 	return took
 }
 
@@ -157,12 +157,12 @@ func (b *sandbox) killAndRestart(c cell, victim *drill.Member) time.Time {
 	b.T.Helper()
 	ctx := b.T.Context()
 	if c.victim == sourceNode || c.victim == targetNode {
-		return b.Fell(10*time.Second, victim, true, func() *drill.Member { return victim })
+		return b.KillAndRestart(10*time.Second, victim, true, func() *drill.Member { return victim })
 	}
 	box.Must(b.T, b.KillManager(victim))
 	b.HoldAll("")
 	if c.late {
-		took, err := box.Await(ctx, 4*recoverTime, b.One)
+		took, err := box.Await(ctx, 4*recoverTime, b.CheckOneHolder)
 		if err != nil {
 			b.T.Errorf("%v: without %s the others did not find one holder in %v: %v", c, victim.ID, took, err)
 		}

@@ -33,16 +33,16 @@ func TestMembersMove(t *testing.T) {
 		b.Stop(m)
 		changes := map[string]string{}
 		for _, key := range []string{"raft", "gossip", "api"} {
-			address := box.Address(t)
+			address := box.FreeAddress(t)
 			changes[`(?m)^`+key+` = ".*"$`] = fmt.Sprintf("%s = %q", key, address)
 			if key == "api" {
 				m.API = "http://" + address
 			}
 		}
-		box.Edit(b.T, m, changes)
+		box.EditConfig(b.T, m, changes)
 		since := time.Now()
 		b.startMember(m)
-		b.Whole()
+		b.AwaitHealthy()
 		took := time.Since(since)
 		for _, asked := range b.Members {
 			began := time.Now()
@@ -59,9 +59,9 @@ func TestMembersMove(t *testing.T) {
 		}
 		t.Logf("%s, %s, moved; all well again %v after its start", who, m.ID, took.Round(time.Millisecond))
 		b.HandOver(m, b.Other(b.View().Holder()).ID)
-		b.Whole()
+		b.AwaitHealthy()
 	}
-	b.Judge(false)
+	b.CheckSlots(false)
 }
 
 // TestVotes grants and revokes votes and removes a member permanently: changes that would lose the quorum are refused, and a removed member
@@ -90,7 +90,7 @@ func TestVotes(t *testing.T) {
 			return nil
 		})
 	}
-	b.Lead(m1, "m3")
+	b.TransferLeadership(m1, "m3")
 	b.patch(m2, "m3", wire.MemberPatch{Voter: new(false)}) // a leader transfers leadership first
 	suffrage("nonvoter")
 	if leader := b.View().Leader; leader == "m3" {
@@ -103,17 +103,17 @@ func TestVotes(t *testing.T) {
 		_, demoted := m1.APIClient().UpdateMember(ctx, "m3", wire.MemberPatch{Voter: new(false)})
 		_, removed := m1.APIClient().RemoveMember(ctx, "m3")
 		for _, err := range []error{demoted, removed} {
-			if box.Refused(err, http.StatusServiceUnavailable, "") { // m2 was the leader
+			if box.IsRefusal(err, http.StatusServiceUnavailable, "") { // m2 was the leader
 				return err
 			}
-			if !box.Refused(err, http.StatusConflict, "") {
+			if !box.IsRefusal(err, http.StatusConflict, "") {
 				t.Errorf("taking a vote that is needed: %v", err)
 			}
 		}
 		return nil
 	})
 	b.startMember(m2)
-	b.Whole()
+	b.AwaitHealthy()
 	box.Call(t, m1.APIClient().RemoveMember, "m3")
 	suffrage("out")
 	b.Stop(m3)
@@ -134,5 +134,5 @@ func TestVotes(t *testing.T) {
 		}
 	}
 	b.Stop(m3)
-	b.Judge(true)
+	b.CheckSlots(true)
 }

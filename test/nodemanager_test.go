@@ -75,7 +75,7 @@ func TestNodeManagerScript(t *testing.T) {
 	b.order(source, "maintenance") // of the holder
 	b.order(source, "resume")
 	b.answers(source, "/healthz", "ready\n")
-	r := b.Judge(false)
+	r := b.CheckSlots(false)
 	slices.Sort(took)
 	t.Logf("%d moves: median %s, longest %s; %d slots due, %d missed, %d signed twice", moves, took[len(took)/2].Round(time.Millisecond), took[len(took)-1].Round(time.Millisecond), r.SlotsDue, r.Missed.Total, r.Doubled)
 }
@@ -133,5 +133,5 @@ func TestOldRunbook(t *testing.T) {
 	b.order(target, "maintenance") // and back with the commands of its other variant
 	b.order(source, "safely_resume_production")
 	produces(source)
-	b.Judge(false)
+	b.CheckSlots(false)
 }

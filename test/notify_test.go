@@ -107,7 +107,7 @@ func TestServiceManager(t *testing.T) {
 	}
 	box.Must(t, b.UnstallDisk(m))
 	told("WATCHDOG=1", n.count())
-	b.Whole()
+	b.AwaitHealthy()
 
 	b.Stop(m)
 	from = told("STOPPING=1\n", 0)

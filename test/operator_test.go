@@ -51,7 +51,7 @@ func (b *sandbox) allBack() {
 				}
 			}
 		}
-		return b.One(ctx)
+		return b.CheckOneHolder(ctx)
 	})
 }
 
@@ -83,10 +83,10 @@ func TestWitness(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{})
 	m1, m2, w := b.Get("m1"), b.Get("m2"), b.Get("m3")
-	box.Edit(b.T, w, map[string]string{`(?m)^\[manager\]$`: "[manager]\nwitness = true", `(?ms)^\[node\]$.*?^\[raft\]$`: "[raft]", `(?ms)^\[signer\]$.*`: ""})
-	box.Edit(b.T, w, map[string]string{`(?m)^\[backup\.repositories\.default\]\nurl = .*\n`: ""})
+	box.EditConfig(b.T, w, map[string]string{`(?m)^\[manager\]$`: "[manager]\nwitness = true", `(?ms)^\[node\]$.*?^\[raft\]$`: "[raft]", `(?ms)^\[signer\]$.*`: ""})
+	box.EditConfig(b.T, w, map[string]string{`(?m)^\[backup\.repositories\.default\]\nurl = .*\n`: ""})
 	for _, m := range []*drill.Member{m1, m2} { // a peer that does not match a member's node counts as missing
-		box.Edit(b.T, m, map[string]string{`(?m)^(peers = .*?)(, )?"` + w.P2P() + `"`: "$1"})
+		box.EditConfig(b.T, m, map[string]string{`(?m)^(peers = .*?)(, )?"` + w.P2P() + `"`: "$1"})
 	}
 	box.Must(t, os.WriteFile(filepath.Join(w.Home, "ledger.jsonl"), nil, 0o600)) // a witness has no node to write one
 	box.Must(t, b.Start())
@@ -127,7 +127,7 @@ func TestWitness(t *testing.T) {
 			}
 			for _, h := range holders {
 				if o.Holder() == h.ID {
-					return b.Flows(ctx, h)
+					return b.CheckHead(ctx, h)
 				}
 			}
 			return fmt.Errorf("%q holds: %s", o.Holder(), o.Lease.Reason)
@@ -137,7 +137,7 @@ func TestWitness(t *testing.T) {
 	b.First = drill.SlotNow() + 1
 
 	for round, lead := range []*drill.Member{m1, w} {
-		b.Lead(w, lead.ID)
+		b.TransferLeadership(w, lead.ID)
 		holder, other := m1, m2
 		if b.View().Holder() == "m2" {
 			holder, other = m2, m1
@@ -149,14 +149,14 @@ func TestWitness(t *testing.T) {
 		box.Eventually(t, 30*time.Second, "all well again", well(other))
 		if round == 0 {
 			_, err := w.APIClient().Handoff(t.Context(), wire.HandoffRequest{To: w.ID})
-			if !box.Refused(err, http.StatusConflict, "witness") {
+			if !box.IsRefusal(err, http.StatusConflict, "witness") {
 				t.Errorf("a handoff to the witness: %v", err)
 			}
 		}
 	}
 
 	// As leader it grants leases by its clock, so a clock jump ends its process.
-	b.Lead(m1, w.ID)
+	b.TransferLeadership(m1, w.ID)
 	box.Must(t, b.StepClock(w, 10*time.Second))
 	b.ended(w, "the wall clock jumped")
 	box.Eventually(t, 10*time.Second, "production without the witness", func(ctx context.Context) error {
@@ -167,12 +167,12 @@ func TestWitness(t *testing.T) {
 		if o.Holder() == "" || o.Leader == "m3" {
 			return fmt.Errorf("%q holds, %q leads", o.Holder(), o.Leader)
 		}
-		return b.Flows(ctx, b.Get(o.Holder()))
+		return b.CheckHead(ctx, b.Get(o.Holder()))
 	})
 	box.Must(t, b.ResetClock(w))
 	b.startMember(w)
 	box.Eventually(t, 30*time.Second, "all well at last", well(m1, m2))
-	b.Judge(true)
+	b.CheckSlots(true)
 }
 
 // TestMaintenance enables the cluster's maintenance: a planned handoff works, a dead lease holder is not replaced and the reason is shown,
@@ -182,8 +182,8 @@ func TestMaintenance(t *testing.T) {
 	b := start(t, drill.Options{})
 	box.Call(t, b.Members[0].APIClient().SetMaintenance, wire.MaintenanceRequest{On: new(true)})
 	holder := b.Get("m2")
-	b.holds(holder) // planned
-	b.Judge(false)  // a handoff and maintenance cost nothing
+	b.holds(holder)     // planned
+	b.CheckSlots(false) // a handoff and maintenance cost nothing
 	epoch := b.View().Lease.Epoch
 	box.Must(t, b.KillMember(t.Context(), holder))
 	asked := b.Other(holder.ID)
@@ -200,7 +200,7 @@ func TestMaintenance(t *testing.T) {
 		t.Fatalf("the lease moved to %s in maintenance, epoch %d", o.Lease.Holder, o.Lease.Epoch)
 	}
 	b.startMember(holder)
-	b.Whole()
+	b.AwaitHealthy()
 	if got := b.View().Holder(); got != holder.ID {
 		t.Errorf("%s holds, not %s, which is back", got, holder.ID)
 	}
@@ -212,7 +212,7 @@ func TestMaintenance(t *testing.T) {
 		return nil
 	})
 	b.startMember(holder)
-	b.Whole()
+	b.AwaitHealthy()
 	if got := b.View().Holder(); got != holder.ID {
 		t.Errorf("%s holds, not %s, which was restarted", got, holder.ID)
 	}
@@ -220,8 +220,8 @@ func TestMaintenance(t *testing.T) {
 	box.Must(t, b.KillMember(t.Context(), holder))
 	b.taken(holder.ID, 30*time.Second)
 	b.startMember(holder)
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 }
 
 // TestPreferences sets priority, nofailover and a member's maintenance: a failover respects them, they survive restarts, and a planned
@@ -245,7 +245,7 @@ func TestPreferences(t *testing.T) {
 	fails(m1, m3, "priority")
 	b.Stop(m3) // a restart does not undo an operator's setting
 	b.startMember(m3)
-	b.Whole()
+	b.AwaitHealthy()
 	if got := b.record(m1, "m3").Priority; got != 5 {
 		t.Errorf("m3 has priority %d after its restart", got)
 	}
@@ -258,5 +258,5 @@ func TestPreferences(t *testing.T) {
 	if r := b.record(m1, "m3"); !r.Maintenance || r.Priority != 5 {
 		t.Errorf("%+v", r)
 	}
-	b.Judge(true)
+	b.CheckSlots(true)
 }

@@ -30,9 +30,9 @@ func TestPowerLossOnARealNode(t *testing.T) {
 				if took > 30*time.Second {
 					t.Errorf("production resumed only after %s", took)
 				}
-				b.Whole()
+				b.AwaitHealthy()
 			}
-			b.Judge(true)
+			b.CheckSlots(true)
 		})
 	}
 }
@@ -46,10 +46,10 @@ func (b *sandbox) fromSnapshot() {
 	box.Must(b.T, os.Link(s.Path, file))
 	box.Must(b.T, b.Remember(b.T.Context()))
 	for _, m := range b.Members {
-		box.Edit(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})
+		box.EditConfig(b.T, m, map[string]string{`\z`: fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\n", file)})
 		b.Stop(m)
 		b.startMember(m)
-		b.Whole()
+		b.AwaitHealthy()
 		if info, err := box.NodeInfo(b.T.Context(), m.NodeHTTP()); err != nil || info.Earliest <= 2 {
 			b.T.Fatalf("the node of %s did not start from the snapshot: first block %d, %v", m.ID, info.Earliest, err)
 		}

@@ -86,7 +86,7 @@ func TestRaftTellsTheTruth(t *testing.T) {
 	b := start(t, drill.Options{Wire: true})
 
 	t.Run("partition", func(t *testing.T) {
-		b := &sandbox{b.In(t)}
+		b := &sandbox{b.ForSubtest(t)}
 		old, term := b.agreed()
 		alone := b.Get(old)
 		for _, m := range b.Members {
@@ -120,7 +120,7 @@ func TestRaftTellsTheTruth(t *testing.T) {
 	})
 
 	t.Run("election", func(t *testing.T) {
-		b := &sandbox{b.In(t)}
+		b := &sandbox{b.ForSubtest(t)}
 		old, term := b.agreed()
 		dead, other := b.Get(old), b.Other(old)
 		box.Must(t, b.KillManager(dead))
@@ -154,7 +154,7 @@ func TestRaftTellsTheTruth(t *testing.T) {
 	})
 
 	t.Run("stalled disk", func(t *testing.T) {
-		b := &sandbox{b.In(t)}
+		b := &sandbox{b.ForSubtest(t)}
 		leader, _ := b.agreed()
 		slow := b.Other(leader)
 		box.Must(t, b.StallDisk(slow))
@@ -174,6 +174,6 @@ func TestRaftTellsTheTruth(t *testing.T) {
 		box.Must(t, b.UnstallDisk(slow))
 		b.agreed()
 	})
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 }

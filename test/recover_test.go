@@ -25,7 +25,7 @@ func (b *sandbox) recovers(m *drill.Member, args ...string) (int, string) {
 // ended waits until a manager that must not continue has exited, and expects a text in the last lines of its log.
 func (b *sandbox) ended(m *drill.Member, text string) {
 	b.T.Helper()
-	b.Exited(m)
+	b.AwaitExit(m)
 	log := files.Read(b.T, filepath.Join(m.Home, "manager.log"))
 	if tail := log[max(0, len(log)-4000):]; !strings.Contains(tail, text) {
 		b.T.Errorf("%s does not say %q at its end:\n%s", m.ID, text, tail)
@@ -39,7 +39,7 @@ func (b *sandbox) joinsAt(m *drill.Member, others ...*drill.Member) {
 	for _, o := range others {
 		addresses = append(addresses, strconv.Quote(configured(b.T, o, "gossip")))
 	}
-	box.Edit(b.T, m, map[string]string{`(?m)^join = \[.*\]$`: "join = [" + strings.Join(addresses, ", ") + "]"})
+	box.EditConfig(b.T, m, map[string]string{`(?m)^join = \[.*\]$`: "join = [" + strings.Join(addresses, ", ") + "]"})
 }
 
 // TestRecover permanently loses the lease holder and another one of three members, continues with the third, brings the lost ones back
@@ -50,7 +50,7 @@ func TestRecover(t *testing.T) {
 	m1, m2, m3 := b.Get("m1"), b.Get("m2"), b.Get("m3")
 	if b.View().Holder() == "m3" {
 		b.HandOver(m3, "m1")
-		b.Whole()
+		b.AwaitHealthy()
 	}
 	began, epoch := time.Now(), b.View().Lease.Epoch
 	refuses := func(what string, code int, text string, args ...string) {
@@ -105,7 +105,7 @@ func TestRecover(t *testing.T) {
 		if o.Holder() != "m3" || len(o.Members) != 1 || o.Lease.Epoch < epoch+2 {
 			return fmt.Errorf("%d members, held by %q, epoch %d after %d: %s", len(o.Members), o.Holder(), o.Lease.Epoch, epoch, o.Lease.Reason)
 		}
-		return b.Flows(ctx, m3)
+		return b.CheckHead(ctx, m3)
 	}
 	took := box.Eventually(t, 90*time.Second, "m3 produces alone", alone) // it waits a minute for the old group
 	t.Logf("m3 produces alone %v after its start", took.Round(time.Millisecond))
@@ -130,8 +130,8 @@ func TestRecover(t *testing.T) {
 		b.joinsAt(m, m3)
 		box.Must(t, b.StartMember(m))
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	b.HandOver(m3, "m1")
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 }

@@ -110,7 +110,7 @@ func TestWhoIsRefused(t *testing.T) {
 	a, err := b.direct(client.Config{Servers: []string{b.Members[0].API}, TLS: trusting(member, stray)}).
 		Do(t.Context(), http.MethodPost, "/cluster/certificate", wire.CertificateRequest{CSR: csr(t, "stray")})
 	box.Must(t, err)
-	if err := a.Err(); !box.Refused(err, http.StatusNotFound, fsm.ErrMember.Rule) {
+	if err := a.Err(); !box.IsRefusal(err, http.StatusNotFound, fsm.ErrMember.Rule) {
 		t.Errorf("a stray's new certificate: %v", err)
 	}
 
@@ -138,7 +138,7 @@ func TestWhoIsRefused(t *testing.T) {
 		}
 	}
 	b.joins(m)
-	b.Judge(false)
+	b.CheckSlots(false)
 }
 
 // joins invites a member through m, which has no CA, adds it with the real command, and replays the join.

@@ -43,7 +43,7 @@ func TestRollsWithJobFiles(t *testing.T) {
 	upgraded := b.others(last.ID)
 	b.roll(current, upgraded)
 	if b.View().Leader == last.ID {
-		b.LeadElsewhere(last)
+		b.MoveLeadershipFrom(last)
 	}
 	box.AwaitSlot(drill.SlotNow() + 10) // time for several firings
 	for _, m := range upgraded {
@@ -55,12 +55,12 @@ func TestRollsWithJobFiles(t *testing.T) {
 	if _, err := os.Stat(mark); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the job ran before %s was upgraded: %v", last.ID, err)
 	}
-	b.Whole() // an entry that it cannot read would have ended the last member
+	b.AwaitHealthy() // an entry that it cannot read would have ended the last member
 
 	b.Stop(last)
 	last.Program = current
 	box.Must(t, b.StartMember(last))
-	b.Whole()
+	b.AwaitHealthy()
 	b.finalize()
 	b.Eventually(time.Minute, "three firings, and the file on all members", func(ctx context.Context) error {
 		j, err := last.APIClient().Job(ctx, "tick")
@@ -69,6 +69,6 @@ func TestRollsWithJobFiles(t *testing.T) {
 		}
 		return err
 	})
-	runs, r := strings.Count(files.Read(t, mark), "\n"), b.Judge(false)
+	runs, r := strings.Count(files.Read(t, mark), "\n"), b.CheckSlots(false)
 	t.Logf("%d slots due, %d missed, %d signed twice; the job ran %d times", r.SlotsDue, r.Missed.Total, r.Doubled, runs)
 }

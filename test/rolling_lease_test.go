@@ -28,7 +28,7 @@ func TestRollsToTheAdaptiveLease(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	for _, m := range b.Members {
 		m.Program = old
-		box.Edit(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
+		box.EditConfig(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
 	}
 	b.Up()
 
@@ -41,7 +41,7 @@ func TestRollsToTheAdaptiveLease(t *testing.T) {
 	b.roll(current, []*drill.Member{last})
 	b.leaseIsFixed(upgraded[0])
 	b.alarmed(last, time.Minute, "the upgrade of Roundtable is not finalized", "cluster-version finalize")
-	b.LeadElsewhere(b.Get(b.View().Leader))
+	b.MoveLeadershipFrom(b.Get(b.View().Leader))
 	b.awaitNewSnapshot(last)
 
 	b.roll(old, []*drill.Member{last})
@@ -54,7 +54,7 @@ func TestRollsToTheAdaptiveLease(t *testing.T) {
 	b.finalize()
 	b.leaseIsShort(last)
 
-	r := b.Judge(false)
+	r := b.CheckSlots(false)
 	t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
 }
 
@@ -76,7 +76,7 @@ func (b *sandbox) awaitNewSnapshot(m *drill.Member) {
 // leaseIsFixed checks that an upgraded member reports the fixed lease, and that the range does reach that far.
 func (b *sandbox) leaseIsFixed(ask *drill.Member) {
 	b.T.Helper()
-	b.Whole()
+	b.AwaitHealthy()
 	for range 6 {
 		began := time.Now()
 		l, err := ask.APIClient().Lease(b.T.Context())

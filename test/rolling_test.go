@@ -40,20 +40,20 @@ func TestRollsFromTheRelease(t *testing.T) {
 	for _, m := range b.Members {
 		m.Program = old
 		b.nodeosByName(m)
-		box.Edit(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
+		box.EditConfig(t, m, map[string]string{`(?m)^\[raft\]$`: "[raft]\nsnapshot_threshold = 64"})
 	}
 	b.Up()
 	const overlay = "max-clients = 31"
 	box.Call(t, b.API().UpdateSettings, wire.ConfigPatch{Overlay: new(overlay + "\n")})
 	b.Eventually(time.Minute, "a rollout", func(context.Context) error {
-		if list := b.Listed("rollout"); len(list) != 1 || list[0].Outcome != "done" {
+		if list := b.Operations("rollout"); len(list) != 1 || list[0].Outcome != "done" {
 			return fmt.Errorf("%+v", list)
 		}
 		return nil
 	})
 	box.Call(t, b.API().CreateToken, wire.TokenRequest{Name: "night", Role: "read"})
 	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: "weekly", Action: "backup", Kind: "data", Every: "168h"})
-	backup := b.Complete(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
+	backup := b.RunOperation(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
 	stored := b.stored(backup)
 	for _, m := range b.Members {
 		b.Eventually(time.Minute, "a raft snapshot of "+m.ID, func(context.Context) error {
@@ -83,10 +83,10 @@ func TestRollsFromTheRelease(t *testing.T) {
 		}
 		if turn == 2 {
 			b.finalize()
-			b.Complete(box.Verify(backup, wire.VerifyRequest{}), time.Minute)
+			b.RunOperation(box.Verify(backup, wire.VerifyRequest{}), time.Minute)
 			box.Must(t, b.Remember(t.Context()))
-			b.Complete(box.Restore(backup, wire.RestoreRequest{Member: b.Other(b.View().Holder()).ID}), time.Minute)
-			b.Whole()
+			b.RunOperation(box.Restore(backup, wire.RestoreRequest{Member: b.Other(b.View().Holder()).ID}), time.Minute)
+			b.AwaitHealthy()
 			stored = b.stored(backup) // with the time of the verification
 		}
 	}
@@ -96,7 +96,7 @@ func TestRollsFromTheRelease(t *testing.T) {
 		}
 		return nil
 	})
-	r, refused := b.Judge(false), b.refused()
+	r, refused := b.CheckSlots(false), b.refused()
 	t.Logf("%d slots due, %d missed, %d signed twice, entries refused: %v", r.SlotsDue, r.Missed.Total, r.Doubled, refused)
 	// Older programs, just started, repeat actions that their log contains for an epoch that is over.
 	delete(refused, fsm.ErrEpoch.Rule)
@@ -149,7 +149,7 @@ func (b *sandbox) nodeosByName(m *drill.Member) {
 	b.T.Helper()
 	program := filepath.Join(m.Home, "nodeos")
 	files.WriteMode(b.T, program, files.Read(b.T, filepath.Join(built, "simnodeos")), 0o755)
-	box.Edit(b.T, m, map[string]string{`(?m)^path = .*$`: fmt.Sprintf("path = %q", program)})
+	box.EditConfig(b.T, m, map[string]string{`(?m)^path = .*$`: fmt.Sprintf("path = %q", program)})
 }
 
 // roll switches members to a program, one after another.
@@ -160,12 +160,12 @@ func (b *sandbox) roll(program string, members []*drill.Member) {
 		b.Stop(m)
 		m.Program = program
 		box.Must(b.T, b.StartMember(m))
-		b.Whole()
+		b.AwaitHealthy()
 		if i == 0 { // with both programs running: production moves to the other one and back, requested from each
 			for _, to := range []string{m.ID, holder} {
 				b.HandOver(b.Get(to), to)
 			}
-			b.Whole()
+			b.AwaitHealthy()
 		}
 		b.T.Logf("%s runs %s, %s holds", m.ID, filepath.Base(filepath.Dir(program)), b.View().Holder())
 	}

@@ -62,8 +62,8 @@ func TestNoSecretIsTold(t *testing.T) {
 	// Everything that passes secrets to the managers: valid and invalid tokens, an invite, a join, a handoff.
 	holder := b.View().Holder()
 	b.HandOver(b.Other(holder), b.Other(holder).ID)
-	b.Whole()
-	b.Complete(box.Backup(wire.BackupRequest{Kind: "snapshot"}), time.Minute)
+	b.AwaitHealthy()
+	b.RunOperation(box.Backup(wire.BackupRequest{Kind: "snapshot"}), time.Minute)
 	box.Call(t, b.API().CreatePlan, wire.PlanRequest{ID: aPlan, Kind: "data", Every: "7d"})
 	box.Call(t, b.API().AddJob, wire.JobRequest{ID: aJob, TOML: "[worker]\n"})
 	secrets = append(secrets, b.handedOut()...)
@@ -109,7 +109,7 @@ func TestNoSecretIsTold(t *testing.T) {
 			}
 		}
 	}
-	b.Judge(true)
+	b.CheckSlots(true)
 }
 
 // keptConfigs are the configurations that a member keeps for a rollback, which include the node's settings from config.toml.
@@ -127,12 +127,12 @@ func private(t *testing.T, file string) bool {
 func (b *sandbox) plant() {
 	m1, m2 := b.Members[0], b.Members[1]
 	files.Write(b.T, filepath.Join(b.Readers[0].Home, "store.env"), "AWS_SECRET_ACCESS_KEY="+plantedStoreKey+"\n")
-	box.Edit(b.T, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nenv_file = \"store.env\""})
-	box.Edit(b.T, m1, map[string]string{`(?m)^url = "http://`: `url = "http://signer:` + plantedPassword + `@`})
-	box.Edit(b.T, m2, map[string]string{`(?ms)^kind = "keosd".*`: fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", b.KeyFile())})
+	box.EditConfig(b.T, b.Readers[0], map[string]string{`(?m)^\[reader\]`: "[reader]\nenv_file = \"store.env\""})
+	box.EditConfig(b.T, m1, map[string]string{`(?m)^url = "http://`: `url = "http://signer:` + plantedPassword + `@`})
+	box.EditConfig(b.T, m2, map[string]string{`(?ms)^kind = "keosd".*`: fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", b.KeyFile())})
 	for _, m := range b.Members {
-		box.Edit(b.T, m, map[string]string{`(?m)^stop_timeout`: fmt.Sprintf("env = { PLANTED = %q }\nstop_timeout", plantedEnv)})
-		box.Edit(b.T, m, map[string]string{`(?m)^args = \[`: fmt.Sprintf(`args = ["--http-alias", %q, `, plantedArg)})
+		box.EditConfig(b.T, m, map[string]string{`(?m)^stop_timeout`: fmt.Sprintf("env = { PLANTED = %q }\nstop_timeout", plantedEnv)})
+		box.EditConfig(b.T, m, map[string]string{`(?m)^args = \[`: fmt.Sprintf(`args = ["--http-alias", %q, `, plantedArg)})
 	}
 }
 
@@ -263,7 +263,7 @@ func (b *sandbox) paths(m *drill.Member) (list []string) {
 	b.T.Helper()
 	a, err := m.APIClient().Do(b.T.Context(), http.MethodGet, "/openapi.yaml", nil)
 	box.Must(b.T, err)
-	backup := b.Listed(fsm.KindBackup)[0]
+	backup := b.Operations(fsm.KindBackup)[0]
 	path := ""
 	for line := range strings.Lines(string(a.Body)) {
 		switch {

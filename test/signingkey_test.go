@@ -35,7 +35,7 @@ func newKeyChange(b *sandbox) keyChange {
 func simulatedKeyChange(t *testing.T, o drill.Options) keyChange {
 	t.Helper()
 	c := newKeyChange(layOut(t, o))
-	c.Argue(func(*drill.Member) []string { return []string{"--sim-table", filepath.Join(c.Dir, "tables")} })
+	c.AddNodeArgs(func(*drill.Member) []string { return []string{"--sim-table", filepath.Join(c.Dir, "tables")} })
 	c.register(c.old.Public())
 	c.Up()
 	return c
@@ -83,16 +83,16 @@ func (c keyChange) followTheManual(regproducer func()) {
 	old, next := c.old.Public().String(), c.next.Public().String()
 	c.keep(c.old, c.next)
 	c.shows(next+": unused; ready on all members", `running \w+ \d+,`)
-	nodes := c.Nodes()
+	nodes := c.NodePIDs()
 	regproducer()
 	c.shows(next+": active.* "+old+": unused;", "")
 	c.keep(c.next)
 	c.shows(next+": active, registered; ready on all members", old)
 	time.Sleep(time.Duration(len(c.Schedule())) * 6 * time.Second) // a round, and so a window with the new key alone
-	if restarted := box.Changed(nodes, c.Nodes()); len(restarted) > 0 {
+	if restarted := box.RestartedNodes(nodes, c.NodePIDs()); len(restarted) > 0 {
 		c.T.Errorf("nodes restarted after the first step: %v", restarted)
 	}
-	r := c.Judge(false)
+	r := c.CheckSlots(false)
 	c.T.Logf("%d of %d slots missed", len(r.MissedSlots), r.SlotsDue)
 }
 
@@ -131,7 +131,7 @@ func TestAKeyThatIsRemovedTooEarly(t *testing.T) {
 	if left := box.Grep(t, c.Dir, c.old.Export()); len(left) > 0 {
 		t.Errorf("the old key is still in %v", left)
 	}
-	c.Judge(false)
+	c.CheckSlots(false)
 }
 
 // TestAKeyThatIsAddedTooLate: status warns before the chain wants a key that no member has. Production stops, so no rollout
@@ -146,8 +146,8 @@ func TestAKeyThatIsAddedTooLate(t *testing.T) {
 	c.shows("no member may sign.*its signer holds no key that the chain has", "")
 	c.keep(c.old, c.next)
 	c.shows(next+": active, registered; ready on all members", "no member may sign")
-	c.Whole()
-	c.Judge(true)
+	c.AwaitHealthy()
+	c.CheckSlots(true)
 }
 
 // TestANodeWhoseLogTheGateCannotRead is unfit before it is ever asked to produce, and no slot is lost.
@@ -159,7 +159,7 @@ func TestANodeWhoseLogTheGateCannotRead(t *testing.T) {
 	silent := b.Other(holder, leap.ID)
 	for m, form := range map[*drill.Member]string{leap: "leap5", silent: "none"} {
 		b.Stop(m)
-		box.Edit(t, m, map[string]string{`\nargs = \[`: "\nargs = [\"--sim-start-line\", \"" + form + "\", "})
+		box.EditConfig(t, m, map[string]string{`\nargs = \[`: "\nargs = [\"--sim-start-line\", \"" + form + "\", "})
 		b.startMember(m)
 		b.Eventually(time.Minute, m.ID+" is unfit", func(context.Context) error {
 			if reason := b.record(b.Get(holder), m.ID).Reason; !strings.HasPrefix(reason, "the gate cannot read its nodeos' log") {
@@ -169,5 +169,5 @@ func TestANodeWhoseLogTheGateCannotRead(t *testing.T) {
 		})
 	}
 	b.shows(`unknown line "Starting block #\d+ at `, "")
-	b.Judge(false)
+	b.CheckSlots(false)
 }

@@ -36,11 +36,11 @@ func TestNodeDiesWithItsManager(t *testing.T) {
 		return fmt.Errorf("node %d lives: %w", node, err)
 	})
 	t.Logf("the node died within %v", took.Round(time.Millisecond))
-	took = box.Eventually(t, 10*time.Second, "another holder", b.One)
+	took = box.Eventually(t, 10*time.Second, "another holder", b.CheckOneHolder)
 	t.Logf("another one holds and signs after %v", took.Round(time.Millisecond))
 	box.Must(t, b.StartMember(holder))
-	b.Whole()
-	b.Judge(true)
+	b.AwaitHealthy()
+	b.CheckSlots(true)
 }
 
 // TestSIGTERMIsAHandoff stops each lease holder in turn: no slot is missed, the process exits with 0, and its node stops in order.
@@ -51,15 +51,15 @@ func TestSIGTERMIsAHandoff(t *testing.T) {
 		holder := b.Get(b.View().Holder())
 		since := time.Now()
 		b.Stop(holder)
-		took := box.Eventually(t, 20*time.Second, "another holder", b.One)
+		took := box.Eventually(t, 20*time.Second, "another holder", b.CheckOneHolder)
 		t.Logf("%s stopped in %v, another one holds %v later", holder.ID, (time.Since(since) - took).Round(time.Millisecond), took.Round(time.Millisecond))
 		if !strings.Contains(files.Read(t, filepath.Join(holder.Home, "manager.log")), "nodeos successfully exiting") {
 			t.Errorf("the node of %s was not ended in order", holder.ID)
 		}
 		box.Must(t, b.StartMember(holder))
-		b.Whole()
+		b.AwaitHealthy()
 	}
-	b.Judge(false)
+	b.CheckSlots(false)
 }
 
 // TestNotReadyBeforeTheStop: a stopping manager reports that it is not ready first, then hands production over with its API still up, and
@@ -92,8 +92,8 @@ func TestNotReadyBeforeTheStop(t *testing.T) {
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}
-	box.Eventually(t, 10*time.Second, "another holder", b.One)
+	box.Eventually(t, 10*time.Second, "another holder", b.CheckOneHolder)
 	box.Must(t, b.StartMember(holder))
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }

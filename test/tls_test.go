@@ -27,13 +27,13 @@ func TestUnderTLS(t *testing.T) {
 	holder := b.View().Holder()
 	to := b.Other(holder)
 	b.HandOver(b.Other(holder, to.ID), to.ID)
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 	box.Must(t, b.KillMember(t.Context(), to))
-	b.Replaced(to.ID)
+	b.AwaitOtherHolder(to.ID)
 	box.Must(t, b.StartMember(to))
-	b.Whole()
-	if r := b.Judge(true); len(r.MissedSlots) > killCosts && len(box.Unexcused(t, r.MissedSlots)) > killCosts {
+	b.AwaitHealthy()
+	if r := b.CheckSlots(true); len(r.MissedSlots) > killCosts && len(box.Unexcused(t, r.MissedSlots)) > killCosts {
 		t.Errorf("the kill missed %d of %d slots", r.Missed.Total, r.SlotsDue)
 	}
 }
@@ -175,11 +175,11 @@ func TestCertificatesAreReplaced(t *testing.T) {
 	}
 	to := b.Other(before.Holder())
 	b.HandOver(b.Other(before.Holder(), to.ID), to.ID)
-	b.Whole()
+	b.AwaitHealthy()
 	if got := b.pids(); got != pids {
 		t.Errorf("a manager was started again: %s, before %s", got, pids)
 	}
-	r := b.Judge(false)
+	r := b.CheckSlots(false)
 	t.Logf("%d slots due, %d missed", r.SlotsDue, r.Missed.Total)
 }
 

@@ -27,24 +27,24 @@ func TestVotesOnARealNode(t *testing.T) {
 			b := layOut(t, drill.Options{Nodeos: nodeos, Producers: 3})
 			for _, m := range b.Members {
 				if !permitted { // the sandbox grants the permission
-					box.Edit(b.T, m, map[string]string{`(?m)^\[finalizer\]\n([a-z].*\n)*`: ""})
+					box.EditConfig(b.T, m, map[string]string{`(?m)^\[finalizer\]\n([a-z].*\n)*`: ""})
 				}
 			}
 			box.Must(t, b.Start())
-			b.Whole()
+			b.AwaitHealthy()
 			m1, m2 := b.Get("m1"), b.Get("m2")
 			b.holds(m2)
 			b.First = drill.SlotNow() + 1
 			b.Stop(m1)
 			time.Sleep(45 * time.Second)
-			r := b.Judge(true)
+			r := b.CheckSlots(true)
 			t.Logf("a standby with the active key was stopped: %d of %d slots missed; active now: %s", r.Missed.Total, r.SlotsDue, b.activeKey(m2))
 			if r.Missed.Total != 0 {
 				t.Errorf("stopped in order it cost %d of %d slots", r.Missed.Total, r.SlotsDue)
 			}
 
 			b.startMember(m1)
-			b.Whole()
+			b.AwaitHealthy()
 			victim, other := m1, m2
 			if permitted {
 				victim, other = m2, m1 // its key is now the active one
@@ -53,7 +53,7 @@ func TestVotesOnARealNode(t *testing.T) {
 			b.First = drill.SlotNow() + 1
 			box.Must(t, b.KillMember(t.Context(), victim))
 			time.Sleep(away)
-			r = b.Judge(true)
+			r = b.CheckSlots(true)
 			t.Logf("the holder with the active key was killed, and away for %s: %d of %d slots missed; active now: %s", away, r.Missed.Total, r.SlotsDue, b.activeKey(other))
 			if r.Missed.Total > 5 {
 				t.Errorf("killed as the holder it cost %d of %d slots", r.Missed.Total, r.SlotsDue)

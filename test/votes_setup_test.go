@@ -59,7 +59,7 @@ func TestFinalizerSetupOnTheSystemContract(t *testing.T) {
 		t.Fatal("a check changed the active key")
 	}
 
-	b.Whole()
+	b.AwaitHealthy()
 	b.holds(m2)
 	b.Stop(m1)
 	if got := b.voter(); got != m3 {

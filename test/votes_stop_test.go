@@ -103,7 +103,7 @@ func TestPlannedStopsKeepFinality(t *testing.T) {
 		m := b.stopVoter(holder, func() {})
 		b.finalAgain()
 		b.startMember(m)
-		b.Whole()
+		b.AwaitHealthy()
 	}
 	b.restartVoter()
 	b.finalAgain()
@@ -137,7 +137,7 @@ func (b *sandbox) finalAgain() {
 func (b *sandbox) restartVoter() {
 	b.T.Helper()
 	m := b.voter()
-	b.Complete(box.Restart(wire.RestartRequest{Member: m.ID}), 2*time.Minute)
+	b.RunOperation(box.Restart(wire.RestartRequest{Member: m.ID}), 2*time.Minute)
 	if b.voter() == m {
 		b.T.Errorf("the node of %s was restarted, and its key is still the active one", m.ID)
 	}
@@ -165,7 +165,7 @@ func systemChain(t *testing.T) *sandbox {
 		}
 		return nil
 	})
-	b.Whole()
+	b.AwaitHealthy()
 	b.final(5 * time.Second)
 	b.First = drill.SlotNow() + 1
 	return b
@@ -194,11 +194,11 @@ func TestOrderlyStopsOnTheSystemContract(t *testing.T) {
 		time.Sleep(away)
 		judge(fmt.Sprintf("stop %d, %s, holder %v, took %s", i+1, m.ID, i%2 == 0, took))
 		b.startMember(m)
-		b.Whole()
+		b.AwaitHealthy()
 	}
 	w.take()
-	b.Complete(box.Restart(wire.RestartRequest{Rolling: true}), 5*time.Minute)
+	b.RunOperation(box.Restart(wire.RestartRequest{Rolling: true}), 5*time.Minute)
 	judge("a rolling restart")
-	r := b.Judge(true)
+	r := b.CheckSlots(true)
 	t.Logf("%d of %d slots missed", r.Missed.Total, r.SlotsDue)
 }

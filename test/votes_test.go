@@ -41,7 +41,7 @@ func savanna(t *testing.T, o drill.Options, config string) (b *sandbox, active f
 	b = layOut(t, o)
 	for _, m := range b.Members {
 		files.Write(t, filepath.Join(m.Home, "nodeos.ini"), "signature-provider = "+provider(m.ID)+"\n")
-		box.Edit(b.T, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"nodeos.ini\"", `\z`: config})
+		box.EditConfig(b.T, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"nodeos.ini\"", `\z`: config})
 	}
 	b.Up()
 	return b, active
@@ -104,13 +104,13 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 	m2 := b.Get("m2")
 	b.alarmed(m2, time.Minute, "the active key PUB_BLS_m1m1", "belongs to member m1, which is not alive", "cleos push action eosio actfinkey '[\"mybp\", \"PUB_BLS_m")
 	box.AwaitSlot(b.First + 3*36)
-	if r := b.Judge(false); r.SlotsDue < 30 {
+	if r := b.CheckSlots(false); r.SlotsDue < 30 {
 		t.Errorf("only %d slots were due", r.SlotsDue)
 	}
 
 	active("m2")
 	b.startMember(b.Get("m1"))
-	b.Whole()
+	b.AwaitHealthy()
 	b.votesFrom(m2)
 	began, holder, epoch := time.Now(), b.View().Holder(), b.View().Lease.Epoch
 	for _, m := range b.Members {
@@ -123,11 +123,11 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 			holder, epoch, o.Holder(), o.Lease.Epoch)
 	}
 	box.Must(t, b.Heal())
-	b.Whole()
+	b.AwaitHealthy()
 	b.final(10 * time.Second)
 	b.First = drill.SlotNow() + 36
 	box.AwaitSlot(b.First + 36 + 8) // a round without a loss after the cut
-	b.Judge(false)
+	b.CheckSlots(false)
 }
 
 // final waits until blocks have become final without a pause for so long. When two sides of a chain meet again, nodeos drops peers whose blocks
@@ -185,10 +185,10 @@ func TestClusterActivatesAnotherKey(t *testing.T) {
 		return err
 	})
 	b.startMember(m1)
-	b.Whole()
+	b.AwaitHealthy()
 	b.holds(m1) // both vote: nothing to do
 	if key, err := active(t.Context()); err != nil || !strings.HasPrefix(key, "PUB_BLS_m2") {
 		t.Error(key, err)
 	}
-	b.Judge(false)
+	b.CheckSlots(false)
 }

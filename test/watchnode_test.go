@@ -26,8 +26,8 @@ func TestWatchANodeOfSomebodyElse(t *testing.T) {
 	t.Parallel()
 	box.WatchStalls(t)
 	dir := t.TempDir()
-	web, listen := box.Address(t), box.Address(t)
-	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.Address(t) +
+	web, listen := box.FreeAddress(t), box.FreeAddress(t)
+	config := "http-server-address = " + web + "\np2p-listen-endpoint = " + box.FreeAddress(t) +
 		"\nproducer-name = eosio\nplugin = eosio::producer_plugin\nplugin = eosio::chain_api_plugin\n"
 	files.Write(t, filepath.Join(dir, "config.ini"), config)
 	c := cli{t, t.TempDir()}

@@ -40,5 +40,5 @@ func TestTheHistoryTellsThatNodeosRefused(t *testing.T) {
 	b.alarmed(b.Get(b.View().Holder()), time.Minute, "has paused itself: nodeos reports: no recent votes")
 	box.Must(t, b.Heal())
 	b.Eventually(time.Minute, "its end", line(true))
-	b.Whole()
+	b.AwaitHealthy()
 }

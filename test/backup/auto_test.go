@@ -30,25 +30,25 @@ func TestAutoRestore(t *testing.T) {
 	b.spoil(m)
 	var o wire.Operation
 	b.Eventually(endTime, "a restore that nobody asked for", func(context.Context) error {
-		list := b.Listed(fsm.KindRestore)
+		list := b.Operations(fsm.KindRestore)
 		if len(list) == 0 {
 			return errors.New("there is none")
 		}
 		if o = list[0]; o.Ended == "" {
-			return box.At(o)
+			return box.ProgressError(o)
 		}
 		return nil
 	})
 	if !o.Auto || o.Member != m.ID || o.Outcome != "done" {
-		t.Fatalf("the restore of %s is %s (automatic: %v): %s", o.Member, o.Outcome, o.Auto, box.Told(o))
+		t.Fatalf("the restore of %s is %s (automatic: %v): %s", o.Member, o.Outcome, o.Auto, box.OperationText(o))
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	t.Run("not twice within an hour", func(t *testing.T) {
 		b := b.in(t)
 		b.spoil(m)
 		b.staysDown(m, 1)
 		b.restore(whole.ID, m.ID) // an operator may
-		b.Whole()
+		b.AwaitHealthy()
 	})
 	t.Run("not for a mistake in the configuration", func(t *testing.T) {
 		b := b.in(t)
@@ -62,9 +62,9 @@ func TestAutoRestore(t *testing.T) {
 		box.Must(t, b.KillMember(t.Context(), m))
 		files.Write(t, file, good)
 		box.Must(t, b.StartMember(m))
-		b.Whole()
+		b.AwaitHealthy()
 	})
-	b.Judge(false)
+	b.CheckSlots(false)
 }
 
 // spoil starts a member's node from a chain snapshot, so that it has no old blocks, and kills it: its state is then dirty, and nodeos cannot
@@ -82,7 +82,7 @@ func (b *sandbox) fromSnapshot(m *drill.Member) {
 	b.Stop(m)
 	box.Must(b.T, os.RemoveAll(data(m)))
 	box.Must(b.T, b.StartMember(m))
-	b.Whole()
+	b.AwaitHealthy()
 	if first := firstOf(b.T, m); first <= 2 {
 		b.T.Fatalf("its node began with block %d, and not with a snapshot", first)
 	}
@@ -91,7 +91,7 @@ func (b *sandbox) fromSnapshot(m *drill.Member) {
 // staysDown fails if a member's node comes up within a few seconds, or if a restore begins; restores is the number of earlier ones.
 func (b *sandbox) staysDown(m *drill.Member, restores int) {
 	b.T.Helper()
-	b.Seen(m.ID+" is fit", func(o drill.Overview) bool {
+	b.AwaitOverview(m.ID+" is not fit", func(o drill.Overview) bool {
 		for _, one := range o.Members {
 			if one.ID == m.ID {
 				return !one.Fit
@@ -100,8 +100,8 @@ func (b *sandbox) staysDown(m *drill.Member, restores int) {
 		return false
 	})
 	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
-		if list := b.Listed(fsm.KindRestore); len(list) != restores {
-			b.T.Fatalf("there are %d restores, and not %d: %s", len(list), restores, box.Told(list[len(list)-1]))
+		if list := b.Operations(fsm.KindRestore); len(list) != restores {
+			b.T.Fatalf("there are %d restores, and not %d: %s", len(list), restores, box.OperationText(list[len(list)-1]))
 		}
 		if info, err := box.NodeInfo(b.T.Context(), m.NodeHTTP()); err == nil {
 			b.T.Fatalf("its node runs, at block %d", info.HeadNum)

@@ -46,7 +46,7 @@ func layOut(t *testing.T, o drill.Options, d *depot) *sandbox {
 	t.Helper()
 	o.Versions = true
 	b := &sandbox{box.New(t, built, o), d}
-	b.Argue(func(*drill.Member) []string { return []string{"--sim-block-bytes", "100000", "--sim-state-mb", "4"} }) // 200 KB of blocks.log a second
+	b.AddNodeArgs(func(*drill.Member) []string { return []string{"--sim-block-bytes", "100000", "--sim-state-mb", "4"} }) // 200 KB of blocks.log a second
 	b.repository("default", d.section())
 	return b
 }
@@ -59,7 +59,7 @@ func (b *sandbox) up() *sandbox {
 }
 
 // in returns the sandbox for a subtest.
-func (b *sandbox) in(t *testing.T) *sandbox { return &sandbox{b.In(t), b.depot} }
+func (b *sandbox) in(t *testing.T) *sandbox { return &sandbox{b.ForSubtest(t), b.depot} }
 
 var section = regexp.MustCompile(`(?s)\[backup\.repositories\.default\]\n.*?\n\n`)
 
@@ -85,7 +85,7 @@ func (b *sandbox) repository(name, lines string) {
 // backup makes a backup, which must succeed.
 func (b *sandbox) backup(kind string) wire.Backup {
 	b.T.Helper()
-	return b.record(b.Complete(backupOf(kind, ""), endTime).Backup)
+	return b.record(b.RunOperation(backupOf(kind, ""), endTime).Backup)
 }
 
 // backupOf is the request for a backup into a repository; "" is the default one.
@@ -97,19 +97,19 @@ func backupOf(kind, repository string) box.Request {
 func (b *sandbox) restore(id, member string) wire.Operation {
 	b.T.Helper()
 	box.Must(b.T, b.Remember(b.T.Context()))
-	return b.Complete(box.Restore(id, wire.RestoreRequest{Member: member, Limit: limit, Queue: queue}), endTime)
+	return b.RunOperation(box.Restore(id, wire.RestoreRequest{Member: member, Limit: limit, Queue: queue}), endTime)
 }
 
 // verify reads all of a backup, which must succeed.
 func (b *sandbox) verify(id string) wire.Operation {
 	b.T.Helper()
-	return b.Complete(box.Verify(id, wire.VerifyRequest{Limit: limit}), endTime)
+	return b.RunOperation(box.Verify(id, wire.VerifyRequest{Limit: limit}), endTime)
 }
 
 // sweep sweeps the repository, which must succeed.
 func (b *sandbox) sweep() wire.Operation {
 	b.T.Helper()
-	return b.Complete(box.Sweep(wire.SweepRequest{Limit: limit, Queue: queue}), endTime)
+	return b.RunOperation(box.Sweep(wire.SweepRequest{Limit: limit, Queue: queue}), endTime)
 }
 
 // record is a backup's entry in the catalogue.

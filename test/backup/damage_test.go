@@ -50,8 +50,8 @@ func TestDamage(t *testing.T) {
 		b.finds(one, m, fsm.BackupDamaged, func() { rename(t, file, file+".gone") }, func() { rename(t, file+".gone", file) })
 	})
 	b.restore(one.ID, m.ID)
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 func half(size int64) int64 { return size / 2 }
@@ -60,13 +60,13 @@ func last(size int64) int64 { return size - 1 }
 // finds applies damage, checks that a restore and the command detect it and that the catalogue has the given state, and reverts it.
 func (b *sandbox) finds(one wire.Backup, m *drill.Member, state fsm.BackupState, damage, undo func()) {
 	b.T.Helper()
-	nodes, files := b.Nodes(), b.contents(data(m))
+	nodes, files := b.NodePIDs(), b.contents(data(m))
 	damage()
-	o := b.End(b.Begin(box.Restore(one.ID, wire.RestoreRequest{Member: m.ID, Limit: limit})), endTime)
+	o := b.AwaitOperation(b.StartOperation(box.Restore(one.ID, wire.RestoreRequest{Member: m.ID, Limit: limit})), endTime)
 	if step := o.Steps[len(o.Steps)-1].Name; o.Outcome != "failed" || step != fsm.StepFetch || o.Reason == "" {
-		b.T.Errorf("the restore is %s at step %q: %s", o.Outcome, step, box.Told(o))
+		b.T.Errorf("the restore is %s at step %q: %s", o.Outcome, step, box.OperationText(o))
 	}
-	b.T.Logf("restore: %s", box.Told(o))
+	b.T.Logf("restore: %s", box.OperationText(o))
 	b.untouched(m, nodes, files)
 	out, err := b.command("backup", "verify", one.ID, "--wait")
 	if err == nil {
@@ -86,7 +86,7 @@ func (b *sandbox) finds(one wire.Backup, m *drill.Member, state fsm.BackupState,
 // untouched fails if a member's node has another process or other data files than before.
 func (b *sandbox) untouched(m *drill.Member, nodes map[string]int, files map[string]uint64) {
 	b.T.Helper()
-	if now := b.Nodes(); !maps.Equal(nodes, now) {
+	if now := b.NodePIDs(); !maps.Equal(nodes, now) {
 		b.T.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 	}
 	now := b.contents(data(m))

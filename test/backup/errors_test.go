@@ -106,7 +106,7 @@ func TestClearErrors(t *testing.T) {
 	b.Configure(nil, func(*drill.Member) string { return "[backup]\nrepository = \"default\"\n" }) // the size of the disk
 	box.Must(t, unix.Mount("", frozen, "", unix.MS_REMOUNT|unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV, ""))
 	b.up()
-	kept := b.Complete(backupOf(fsm.CopiesSnapshot, "secret"), endTime).Backup
+	kept := b.RunOperation(backupOf(fsm.CopiesSnapshot, "secret"), endTime).Backup
 	if one := b.backup(fsm.CopiesSnapshot); one.Repository != "default" {
 		t.Errorf("where none was named it went to %s", one.Repository)
 	}
@@ -131,13 +131,13 @@ func TestClearErrors(t *testing.T) {
 	} {
 		t.Run(c.repository, func(t *testing.T) {
 			b := b.in(t)
-			nodes := b.Nodes()
+			nodes := b.NodePIDs()
 			request := backupOf(fsm.CopiesSnapshot, c.repository)
 			if c.scan {
 				request = box.Scan(wire.ScanRequest{Repository: c.repository, Limit: limit, Queue: queue})
 			}
-			o := b.End(b.Begin(request), endTime)
-			text := box.Told(o)
+			o := b.AwaitOperation(b.StartOperation(request), endTime)
+			text := box.OperationText(o)
 			if o.Outcome != "failed" {
 				t.Errorf("it is %s: %s", o.Outcome, text)
 			}
@@ -151,7 +151,7 @@ func TestClearErrors(t *testing.T) {
 					t.Errorf("the reason has a secret: %s", text)
 				}
 			}
-			if now := b.Nodes(); !maps.Equal(nodes, now) {
+			if now := b.NodePIDs(); !maps.Equal(nodes, now) {
 				t.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 			}
 			if o.Backup != "" {
@@ -164,8 +164,8 @@ func TestClearErrors(t *testing.T) {
 	}
 	b.backup(fsm.CopiesData)
 	b.restore(kept, b.standby().ID)
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 // foreignRepository creates a repository with a backup of another chain.

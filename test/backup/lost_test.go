@@ -39,8 +39,8 @@ func TestLostCatalogue(t *testing.T) {
 		t.Fatalf("the new cluster knows %d backups", len(list))
 	}
 	b.sweep() // unknown backups stay
-	o := b.Complete(box.Scan(wire.ScanRequest{Limit: limit}), endTime)
-	t.Log(box.Told(o))
+	o := b.RunOperation(box.Scan(wire.ScanRequest{Limit: limit}), endTime)
+	t.Log(box.OperationText(o))
 	list := b.catalogue("")
 	for _, one := range list {
 		was, ok := had[one.ID]
@@ -55,7 +55,7 @@ func TestLostCatalogue(t *testing.T) {
 	b.proved(true)
 	for _, one := range list {
 		b.restore(one.ID, b.standby().ID)
-		b.Whole()
+		b.AwaitHealthy()
 	}
 	b.backup(fsm.CopiesData)
 }
@@ -73,13 +73,13 @@ func TestBootstrap(t *testing.T) {
 	newest := b.backup(fsm.CopiesSnapshot)
 	b.Members = append(b.Members, m)
 	box.Must(t, b.StartMember(m))
-	b.Whole()
+	b.AwaitHealthy()
 	if first := firstOf(t, m); first <= 2 || first > newest.Head+1 {
 		t.Errorf("its node's blocks begin with %d; the newest snapshot is of block %d", first, newest.Head)
 	}
 	b.HandOver(b.Members[0], m.ID)
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 // firstOf is the first block of a member's node.

@@ -40,8 +40,8 @@ func (b *sandbox) comesUp(r wire.Backup) {
 	if _, err := os.Stat(filepath.Join(dir, "finalizers")); err == nil {
 		b.T.Errorf("finalizers/ is in backup %s", r.ID)
 	}
-	url := box.Address(b.T)
-	args = append(args, "--config-dir", filepath.Join(b.T.TempDir(), "config"), "--http-server-address", url, "--p2p-listen-endpoint", box.Address(b.T),
+	url := box.FreeAddress(b.T)
+	args = append(args, "--config-dir", filepath.Join(b.T.TempDir(), "config"), "--http-server-address", url, "--p2p-listen-endpoint", box.FreeAddress(b.T),
 		"--p2p-max-nodes-per-host", "50", "--agent-name", "scratch", "--sim-schedule", strings.Join(b.Schedule(), ","), "--sim-state-mb", "4",
 		"--plugin", "eosio::chain_api_plugin", "--plugin", "eosio::net_plugin")
 	for _, m := range b.Members {

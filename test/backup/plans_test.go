@@ -47,7 +47,7 @@ func TestPlans(t *testing.T) {
 	for _, id := range []string{"often", "blocks"} {
 		box.Call(t, box.Bind(b.API().UpdatePlan, id), wire.PlanPatch{Disabled: new(true)})
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	now := b.planned("often")
 	due, err := time.Parse(time.RFC3339, often.Due)
 	box.Must(t, err)
@@ -91,7 +91,7 @@ func TestPlans(t *testing.T) {
 		}
 		time.Sleep(time.Until(due) + 3*time.Second) // no leader exists when it is due
 		box.Must(t, b.Start())
-		b.Whole()
+		b.AwaitHealthy()
 		b.Eventually(endTime, "what was missed", func(context.Context) error {
 			if up, out := b.planned("made-up"), b.planned("left-out"); up.Count+up.Skipped == 0 || out.Count+out.Skipped == 0 {
 				return errors.New("nothing became of it")
@@ -107,7 +107,7 @@ func TestPlans(t *testing.T) {
 				"what is to be left out fired %d times, and was skipped %d times: %s", out.Count, out.Skipped, out.Why)
 		}
 	})
-	b.Judge(true)
+	b.CheckSlots(true)
 }
 
 // fit waits until all members are fit, even during other operations.
@@ -143,7 +143,7 @@ func (b *sandbox) planned(id string) wire.Plan {
 func (b *sandbox) once(p wire.Plan, kind string, due func(wire.Operation) string) {
 	b.T.Helper()
 	n, seen := uint64(0), map[string]string{}
-	for _, o := range b.Listed(kind) {
+	for _, o := range b.Operations(kind) {
 		if o.Plan != p.ID {
 			continue
 		}

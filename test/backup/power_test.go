@@ -37,6 +37,6 @@ func TestPowerLoss(t *testing.T) {
 		return nil
 	})
 	t.Logf("production went on %s after the managers' start", time.Since(begun).Round(100*time.Millisecond))
-	b.Whole()
-	b.Judge(true) // slots that nobody could sign meanwhile
+	b.AwaitHealthy()
+	b.CheckSlots(true) // slots that nobody could sign meanwhile
 }

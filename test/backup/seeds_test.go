@@ -54,7 +54,7 @@ func TestSeededKills(t *testing.T) {
 			for i := lane; i < len(runs) && !t.Failed(); i += lanes {
 				slots += b.run(seed, runs[i])
 			}
-			r := b.Judge(true)
+			r := b.CheckSlots(true)
 			t.Logf("%d of %d slots missed, all of them after a hit on the holder: %v; %d signed twice", r.Missed.Total, r.SlotsDue, r.Missed.Total == slots, r.Doubled)
 		})
 	}
@@ -84,10 +84,10 @@ func (b *sandbox) run(seed, n int) (lost int) {
 	order := slices.Clone(kinds)
 	r.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	for _, kind := range order {
-		id := b.Begin(backupOf(kind, ""))
+		id := b.StartOperation(backupOf(kind, ""))
 		what, hit := b.blow(r, id, map[string]time.Duration{fsm.CopiesSnapshot: 1500 * time.Millisecond, fsm.CopiesData: 4 * time.Second}[kind])
-		o := b.End(id, endTime)
-		b.Whole()
+		o := b.AwaitOperation(id, endTime)
+		b.AwaitHealthy()
 		story += fmt.Sprintf("; %s, %s: %s %s", kind, what, o.Outcome, o.Reason)
 		if hit != nil {
 			hit.to = max(hit.to, drill.SlotNow())
@@ -111,7 +111,7 @@ func (b *sandbox) run(seed, n int) (lost int) {
 	for _, one := range made {
 		b.known(one.ID)
 		b.restore(one.ID, m.ID)
-		b.Whole()
+		b.AwaitHealthy()
 	}
 	b.verify(made[r.IntN(len(made))].ID)
 	b.comesUp(made[r.IntN(len(made))])
@@ -170,13 +170,13 @@ func (b *sandbox) blow(r *rand.Rand, id string, within time.Duration) (what stri
 	length := time.Duration(float64(200*time.Millisecond) * math.Pow(40, r.Float64())) // up to 8 s, log-uniform
 	what = fmt.Sprintf("%s after %v for %v", what, moment.Round(time.Millisecond), length.Round(time.Millisecond))
 	for end := time.Now().Add(moment); time.Now().Before(end); { // until the moment, or until the operation is over
-		o, err := b.Stands(ctx, id)
+		o, err := b.OperationState(ctx, id)
 		if err == nil && o.Ended != "" {
 			return what + ", which came too late", nil
 		}
 		time.Sleep(min(time.Until(end), 50*time.Millisecond))
 	}
-	o, err := b.Stands(ctx, id)
+	o, err := b.OperationState(ctx, id)
 	box.Must(b.T, err)
 	v := b.View()
 	m := b.standby()

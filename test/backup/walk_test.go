@@ -84,7 +84,7 @@ func matrix(full bool) (cells []cell) {
 func TestKillAtEveryStep(t *testing.T) {
 	servers.InstallS3()
 	t.Parallel()
-	box.Walk(t, 2, matrix, func(t *testing.T, i int) *sandbox {
+	box.RunKillMatrix(t, 2, matrix, func(t *testing.T, i int) *sandbox {
 		d := inFolder(t)
 		if i == 0 {
 			d = onServer(t)
@@ -101,16 +101,16 @@ func (b *sandbox) kill(c cell) time.Duration {
 	b.T.Helper()
 	request := c.request(b) // may make a backup, so before all members are held
 	b.HoldAll(c.moment)
-	id := b.Begin(request)
-	m := b.Reach(endTime, fmt.Sprintf("%v: reaching it", c), id, c.moment)
+	id := b.StartOperation(request)
+	m := b.AwaitHeld(endTime, fmt.Sprintf("%v: reaching it", c), id, c.moment)
 	victim := b.victim(c, id, m)
-	back := b.Fell(endTime, victim, c.victim == box.ItsNode, func() *drill.Member { return b.standby(victim.ID) })
-	o := b.End(id, endTime)
+	back := b.KillAndRestart(endTime, victim, c.victim == box.VictimNode, func() *drill.Member { return b.standby(victim.ID) })
+	o := b.AwaitOperation(id, endTime)
 	took := time.Since(back)
 	if o.Outcome != "done" && o.Reason == "" {
 		b.T.Errorf("%v: the operation is %s, and does not say why", c, o.Outcome)
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	if c.name == "backup of data" || c.name == "backup of a snapshot" {
 		if state := b.stateOf(o.Backup); (state == fsm.BackupDone) != (o.Outcome == "done") || state == fsm.BackupRunning {
 			b.T.Errorf("%v: the operation is %s, and the backup %q in the catalogue", c, o.Outcome, state)
@@ -127,14 +127,14 @@ func (b *sandbox) victim(c cell, id string, m *drill.Member) *drill.Member {
 	b.T.Helper()
 	view := b.View()
 	switch {
-	case c.victim == box.TheLeader && box.Leads(c.moment):
+	case c.victim == box.VictimLeader && box.HoldsLeader(c.moment):
 		return m
-	case c.victim == box.TheLeader && view.Leader == m.ID:
-		return b.LeadElsewhere(m)
-	case c.victim == box.TheLeader:
+	case c.victim == box.VictimLeader && view.Leader == m.ID:
+		return b.MoveLeadershipFrom(m)
+	case c.victim == box.VictimLeader:
 		return b.Get(view.Leader)
-	case box.Leads(c.moment): // the member that has performed the step or will perform the next one
-		if o, err := b.Stands(b.T.Context(), id); err == nil && o.Member != "" {
+	case box.HoldsLeader(c.moment): // the member that has performed the step or will perform the next one
+		if o, err := b.OperationState(b.T.Context(), id); err == nil && o.Member != "" {
 			return b.Get(o.Member)
 		}
 		return b.standby(m.ID)

@@ -65,7 +65,7 @@ func written(t *testing.T, b *box.Box, agents map[string]string, secure bool, so
 		_, port, _ = strings.Cut(agents[m.ID], ":")
 		agent = replace(t, agent, name, "server "+m.ID+" "+m.P2P()+" port "+port+" agent-port "+port)
 	}
-	agent = replace(t, agent, ":9878", box.Address(t), "check port 9081", "check", "agent-port 9081 ", "")
+	agent = replace(t, agent, ":9878", box.FreeAddress(t), "check port 9081", "check", "agent-port 9081 ", "")
 	if secure {
 		check = replace(t, check, "/etc/haproxy/roundtable-ca.pem", b.Members[0].Files().CA)
 	} else {
@@ -75,9 +75,9 @@ func written(t *testing.T, b *box.Box, agents map[string]string, secure bool, so
 	section := strings.TrimPrefix(check, defaults)
 	const style, expect = "option httpchk OPTIONS /health/holder\n", "    http-check expect status 200\n"
 	return "global\n    stats socket " + socket + " level admin\n" + defaults +
-		replace(t, section, ":9877", box.Address(t)) +
-		replace(t, section, ":9877", box.Address(t), "listen signing", "listen options_alone", expect, "") +
-		replace(t, section, ":9877", box.Address(t), "listen signing", "listen get", style, "option httpchk GET /health/holder\n", expect, "") +
+		replace(t, section, ":9877", box.FreeAddress(t)) +
+		replace(t, section, ":9877", box.FreeAddress(t), "listen signing", "listen options_alone", expect, "") +
+		replace(t, section, ":9877", box.FreeAddress(t), "listen signing", "listen get", style, "option httpchk GET /health/holder\n", expect, "") +
 		agent
 }
 
@@ -251,8 +251,8 @@ func TestHAProxy(t *testing.T) {
 			b := box.New(t, built, drill.Options{Secure: secure})
 			agents := map[string]string{}
 			for _, m := range b.Members {
-				agents[m.ID] = box.Address(t)
-				box.Edit(t, m, map[string]string{`(?m)^\[manager\]$`: fmt.Sprintf("[manager]\nagent_check = %q", agents[m.ID])})
+				agents[m.ID] = box.FreeAddress(t)
+				box.EditConfig(t, m, map[string]string{`(?m)^\[manager\]$`: fmt.Sprintf("[manager]\nagent_check = %q", agents[m.ID])})
 			}
 			b.Up()
 			socket := filepath.Join(b.Dir, "haproxy.sock")
@@ -265,7 +265,7 @@ func TestHAProxy(t *testing.T) {
 			var handed, killed []time.Duration
 			for range handoffs {
 				begun := time.Now()
-				b.Complete(box.Handoff(wire.HandoffRequest{When: "now"}), 30*time.Second)
+				b.RunOperation(box.Handoff(wire.HandoffRequest{When: "now"}), 30*time.Second)
 				next, took := h.only(t, b, begun, holder)
 				holder, handed = next, append(handed, took)
 			}
@@ -275,12 +275,12 @@ func TestHAProxy(t *testing.T) {
 				next, took := h.only(t, b, begun, victim.ID)
 				killed = append(killed, took)
 				box.Must(t, b.StartMember(victim))
-				b.Whole()
+				b.AwaitHealthy()
 				if holder, _ = h.only(t, b, begun, ""); holder != next {
 					t.Logf("%s holds again", holder)
 				}
 			}
-			b.Judge(true)
+			b.CheckSlots(true)
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			var longest time.Duration

@@ -22,13 +22,13 @@ func TestPublic(t *testing.T) {
 	b := box.New(t, built, drill.Options{})
 	socket := filepath.Join(b.Dir, "haproxy.sock")
 	config := "global\n    stats socket " + socket + " level admin\ndefaults\n    mode http\n    timeout connect 2s\n    timeout client 30s\n    timeout server 30s\n"
-	haproxys := "listen haproxy\n    bind " + box.Address(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms\n"
-	others := "listen others\n    bind " + box.Address(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms agent-send \"v1|http://10.0.0.1:8888|10\\n\"\n"
+	haproxys := "listen haproxy\n    bind " + box.FreeAddress(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms\n"
+	others := "listen others\n    bind " + box.FreeAddress(t) + "\n    default-server check inter 200ms agent-check agent-inter 500ms agent-send \"v1|http://10.0.0.1:8888|10\\n\"\n"
 	public := map[string]string{}
 	for _, m := range b.Members {
-		agent := box.Address(t)
-		public[m.ID] = box.Address(t)
-		box.Edit(t, m, map[string]string{`(?m)^\[manager\]$`: fmt.Sprintf("[manager]\nagent_check = %q\nagent_check_role = \"public\"\nstop_delay = \"2s\"", agent)})
+		agent := box.FreeAddress(t)
+		public[m.ID] = box.FreeAddress(t)
+		box.EditConfig(t, m, map[string]string{`(?m)^\[manager\]$`: fmt.Sprintf("[manager]\nagent_check = %q\nagent_check_role = \"public\"\nstop_delay = \"2s\"", agent)})
 		_, port, _ := strings.Cut(agent, ":")
 		line := fmt.Sprintf("    server %s %s agent-port %s\n", m.ID, public[m.ID], port)
 		haproxys, others = haproxys+line, others+line
@@ -73,7 +73,7 @@ func TestPublic(t *testing.T) {
 		}
 	}()
 	began := time.Now()
-	b.Complete(box.Restart(wire.RestartRequest{Rolling: true}), time.Minute)
+	b.RunOperation(box.Restart(wire.RestartRequest{Rolling: true}), time.Minute)
 	b.Eventually(30*time.Second, "HAProxy has every member up again", allUp)
 	stop()
 	<-looked

@@ -22,11 +22,11 @@ import (
 type Box struct {
 	*drill.Sandbox
 	T     *testing.T
-	First uint64 // the checker counts from this slot on
+	First uint64 // the first slot that CheckSlots looks at
 }
 
-// New creates a sandbox with the programs in a folder (test/binaries) without starting it. Its processes are killed at the end of the test;
-// its folder is kept if the test failed.
+// New creates a sandbox without starting it. programs is the folder with the binaries (see test/binaries). The
+// sandbox's processes are killed at the end of the test, and its folder is kept if the test failed.
 func New(t *testing.T, programs string, o drill.Options) *Box {
 	t.Helper()
 	if testing.Short() {
@@ -45,12 +45,12 @@ func New(t *testing.T, programs string, o drill.Options) *Box {
 			t.Error(err)
 		}
 		if found := Grep(t, dir, key); len(found) > 1 {
-			t.Errorf("the private key stands in %v", found)
+			t.Errorf("the private key was copied: it is in %v", found)
 		}
 		b.checkLedgers()
 		if t.Failed() {
 			t.Logf("stalls of the machine: %v", stallsSince(began))
-			t.Logf("logs and ledgers are left in %s; the last lines of the managers:\n%s", dir, b.lastLines())
+			t.Logf("logs and ledgers are left in %s; the last lines of the managers:\n%s", dir, b.logTails())
 			return
 		}
 		if err := os.RemoveAll(dir); err != nil {
@@ -71,8 +71,8 @@ func (b *Box) checkLedgers() {
 	}
 }
 
-// lastLines returns the ends of the managers' logs, without nodeos' lines, for readers who only have the test's output.
-func (b *Box) lastLines() string {
+// logTails returns the last lines of the managers' logs, without those of nodeos. CI keeps only the test's output.
+func (b *Box) logTails() string {
 	var text strings.Builder
 	for _, m := range b.Managers() {
 		log, err := os.ReadFile(filepath.Join(m.Home, "manager.log"))
@@ -90,14 +90,15 @@ func (b *Box) lastLines() string {
 // KeyFile is the file with the producer's private key.
 func (b *Box) KeyFile() string { return filepath.Join(b.Dir, "producer.key") }
 
-// In returns the box for a subtest.
-func (b *Box) In(t *testing.T) *Box {
+// ForSubtest returns the box for a subtest.
+func (b *Box) ForSubtest(t *testing.T) *Box {
 	sub := *b
 	sub.T = t
 	return &sub
 }
 
-// Configure extends every member's config.toml: keys of [node], and complete sections.
+// Configure extends every member's config.toml. node returns keys for the [node] section, and sections returns whole
+// sections. Either may be nil.
 func (b *Box) Configure(node, sections func(m *drill.Member) string) {
 	b.T.Helper()
 	for _, m := range b.Managers() {
@@ -113,8 +114,8 @@ func (b *Box) Configure(node, sections func(m *drill.Member) string) {
 	}
 }
 
-// Edit changes a member's config.toml; each pattern must exist.
-func Edit(t *testing.T, m *drill.Member, changes map[string]string) {
+// EditConfig replaces regular expressions in a member's config.toml. Each of them must match.
+func EditConfig(t *testing.T, m *drill.Member, changes map[string]string) {
 	t.Helper()
 	file := filepath.Join(m.Home, "config.toml")
 	text := files.Read(t, file)
@@ -128,8 +129,8 @@ func Edit(t *testing.T, m *drill.Member, changes map[string]string) {
 	files.Write(t, file, text)
 }
 
-// Argue adds arguments to every node.
-func (b *Box) Argue(args func(m *drill.Member) []string) {
+// AddNodeArgs adds command-line arguments to every member's nodeos.
+func (b *Box) AddNodeArgs(args func(m *drill.Member) []string) {
 	b.T.Helper()
 	for _, m := range b.Managers() {
 		file := filepath.Join(m.Home, "config.toml")
@@ -149,7 +150,7 @@ func (b *Box) Argue(args func(m *drill.Member) []string) {
 func (b *Box) Up() {
 	b.T.Helper()
 	Must(b.T, b.Start())
-	b.Whole()
+	b.AwaitHealthy()
 	b.First = drill.SlotNow() + 1
 }
 
@@ -161,8 +162,8 @@ func (b *Box) Stop(m *drill.Member) {
 	Must(b.T, b.StopManager(ctx, m))
 }
 
-// Exited waits until a manager has exited on its own.
-func (b *Box) Exited(m *drill.Member) {
+// AwaitExit waits until a manager has exited on its own.
+func (b *Box) AwaitExit(m *drill.Member) {
 	b.T.Helper()
 	b.Eventually(30*time.Second, "the exit of "+m.ID, func(context.Context) error {
 		if m.Running() {
@@ -172,20 +173,21 @@ func (b *Box) Exited(m *drill.Member) {
 	})
 }
 
-// Replaced waits until another member holds the lease.
-func (b *Box) Replaced(id string) {
+// AwaitOtherHolder waits until another member holds the lease.
+func (b *Box) AwaitOtherHolder(id string) {
 	b.T.Helper()
-	b.Seen("no other member than "+id+" holds", func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != id })
+	b.AwaitOverview("a lease holder other than "+id, func(o drill.Overview) bool { return o.Holder() != "" && o.Holder() != id })
 }
 
-// Whole waits until the cluster is healthy: all nodes run, all members agree on one lease holder, and no operation is running.
-func (b *Box) Whole() {
+// AwaitHealthy waits until all nodes run, all members agree on one lease holder, and no operation is running.
+func (b *Box) AwaitHealthy() {
 	b.T.Helper()
 	Must(b.T, b.Settle(b.T.Context()))
 }
 
-// One reports whether all running members agree: one open lease, only its holder's gate open, no operation running, and new blocks arriving.
-func (b *Box) One(ctx context.Context) error {
+// CheckOneHolder returns an error unless all running members agree on the lease holder, only its gate is open, no
+// operation is running, and new blocks arrive.
+func (b *Box) CheckOneHolder(ctx context.Context) error {
 	var holder string
 	var epoch uint64
 	running := slices.DeleteFunc(slices.Clone(b.Members), func(m *drill.Member) bool { return !m.Running() })
@@ -196,11 +198,11 @@ func (b *Box) One(ctx context.Context) error {
 		}
 		switch {
 		case o.Holder() == "":
-			return fmt.Errorf("%s knows no holder: %s", m.ID, o.Lease.Reason)
+			return fmt.Errorf("%s reports no lease holder: %s", m.ID, o.Lease.Reason)
 		case len(o.Operations) > 0:
 			return fmt.Errorf("%s shows operation %s running at step %q", m.ID, o.Operations[0].ID, o.Operations[0].Step)
 		case holder != "" && (holder != o.Holder() || epoch != o.Lease.Epoch):
-			return fmt.Errorf("%s shows %s as the holder of epoch %d, another one %s of %d", m.ID, o.Holder(), o.Lease.Epoch, holder, epoch)
+			return fmt.Errorf("%s reports holder %s in epoch %d, but another member reports %s in epoch %d", m.ID, o.Holder(), o.Lease.Epoch, holder, epoch)
 		}
 		holder, epoch = o.Holder(), o.Lease.Epoch
 	}
@@ -215,13 +217,13 @@ func (b *Box) One(ctx context.Context) error {
 		}
 	}
 	if open != holder {
-		return fmt.Errorf("%s holds, the gates of %q are open", holder, open)
+		return fmt.Errorf("%s holds the lease, but the open gates are those of %q", holder, open)
 	}
-	return b.Flows(ctx, b.Get(holder))
+	return b.CheckHead(ctx, b.Get(holder))
 }
 
-// Flows reports whether the head of a member's node is recent.
-func (b *Box) Flows(ctx context.Context, m *drill.Member) error {
+// CheckHead returns an error unless the head block of a member's node is recent.
+func (b *Box) CheckHead(ctx context.Context, m *drill.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	info, err := NodeInfo(ctx, m.NodeHTTP())
@@ -234,8 +236,9 @@ func (b *Box) Flows(ctx context.Context, m *drill.Member) error {
 	return nil
 }
 
-// Judge runs the checker, and fails if any slot was signed twice or, unless missed is set, if one was missed although the machine ran.
-func (b *Box) Judge(missed bool) drill.Report {
+// CheckSlots runs the drills' checker. It fails the test if a slot was signed twice and, unless allowMissed is set, if
+// one was missed that no stall explains.
+func (b *Box) CheckSlots(allowMissed bool) drill.Report {
 	b.T.Helper()
 	r, err := b.Check(b.T.Context(), b.First, drill.SlotNow()-1)
 	Must(b.T, err)
@@ -244,7 +247,7 @@ func (b *Box) Judge(missed bool) drill.Report {
 		r.Write(&text)
 		b.T.Errorf("the checker found:%s", &text)
 	}
-	if missed {
+	if allowMissed {
 		return r
 	}
 	if left := Unexcused(b.T, r.MissedSlots); len(left) > 0 {
@@ -256,23 +259,23 @@ func (b *Box) Judge(missed bool) drill.Report {
 // View returns the cluster's state once there is a leader and a lease holder.
 func (b *Box) View() drill.Overview {
 	b.T.Helper()
-	return b.Seen("nobody leads or holds", func(o drill.Overview) bool { return o.Leader != "" && o.Holder() != "" })
+	return b.AwaitOverview("a leader and a lease holder", func(o drill.Overview) bool { return o.Leader != "" && o.Holder() != "" })
 }
 
-// Seen returns the cluster's state once so is true for it.
-func (b *Box) Seen(otherwise string, so func(drill.Overview) bool) drill.Overview {
+// AwaitOverview returns the cluster's state once ok accepts it. what describes the awaited state.
+func (b *Box) AwaitOverview(what string, ok func(drill.Overview) bool) drill.Overview {
 	b.T.Helper()
 	var o drill.Overview
-	b.Eventually(30*time.Second, "how the cluster is", func(ctx context.Context) (err error) {
-		if o, err = b.Overview(ctx); err == nil && !so(o) {
-			err = errors.New(otherwise)
+	b.Eventually(30*time.Second, what, func(ctx context.Context) (err error) {
+		if o, err = b.Overview(ctx); err == nil && !ok(o) {
+			err = fmt.Errorf("the leader is %q, the holder %q in epoch %d, the alerts are %q", o.Leader, o.Holder(), o.Lease.Epoch, o.Alarms)
 		}
 		return err
 	})
 	return o
 }
 
-// Head is the highest block.
+// Head returns the highest head block number of all members.
 func (b *Box) Head() (head uint32) {
 	b.T.Helper()
 	for _, m := range b.View().Members {
@@ -281,7 +284,7 @@ func (b *Box) Head() (head uint32) {
 	return head
 }
 
-// Get finds a member.
+// Get returns the member with this id.
 func (b *Box) Get(id string) *drill.Member {
 	b.T.Helper()
 	m, err := b.Member(id)
@@ -289,12 +292,12 @@ func (b *Box) Get(id string) *drill.Member {
 	return m
 }
 
-// Other returns a member that is none of these.
+// Other returns the first member whose id is not listed.
 func (b *Box) Other(ids ...string) *drill.Member {
 	b.T.Helper()
 	i := slices.IndexFunc(b.Members, func(m *drill.Member) bool { return !slices.Contains(ids, m.ID) })
 	if i < 0 {
-		b.T.Fatalf("there is no member but %v", ids)
+		b.T.Fatalf("there is no member other than %v", ids)
 	}
 	return b.Members[i]
 }
@@ -304,13 +307,13 @@ func (b *Box) Running() *drill.Member {
 	b.T.Helper()
 	i := slices.IndexFunc(b.Members, (*drill.Member).Running)
 	if i < 0 {
-		b.T.Fatal("no manager runs")
+		b.T.Fatal("no manager is running")
 	}
 	return b.Members[i]
 }
 
-// Nodes returns the nodes' process ids.
-func (b *Box) Nodes() map[string]int {
+// NodePIDs returns the nodes' process ids.
+func (b *Box) NodePIDs() map[string]int {
 	b.T.Helper()
 	pids := map[string]int{}
 	for _, m := range b.Members {
@@ -321,8 +324,8 @@ func (b *Box) Nodes() map[string]int {
 	return pids
 }
 
-// Changed returns the members whose node has a new process.
-func Changed(before, now map[string]int) (ids []string) {
+// RestartedNodes compares two results of NodePIDs, and returns the members whose node has a new process.
+func RestartedNodes(before, now map[string]int) (ids []string) {
 	for id, pid := range now {
 		if before[id] != pid {
 			ids = append(ids, id)
@@ -338,8 +341,8 @@ func (b *Box) HoldAt(m *drill.Member, step string) {
 	Must(b.T, b.Hold(m, step))
 }
 
-// LetGo releases it.
-func (b *Box) LetGo(m *drill.Member) {
+// ReleaseHold lets a held manager continue.
+func (b *Box) ReleaseHold(m *drill.Member) {
 	b.T.Helper()
 	Must(b.T, b.Release(m))
 }
@@ -349,14 +352,14 @@ func (b *Box) HoldAll(step string) {
 	b.T.Helper()
 	for _, m := range b.Members {
 		if step == "" {
-			b.LetGo(m)
+			b.ReleaseHold(m)
 		} else {
 			b.HoldAt(m, step)
 		}
 	}
 }
 
-// Eventually calls the function of that name.
+// Eventually is the package's Eventually for the box's test.
 func (b *Box) Eventually(d time.Duration, what string, f func(context.Context) error) time.Duration {
 	b.T.Helper()
 	return Eventually(b.T, d, what, f)

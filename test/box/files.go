@@ -14,15 +14,15 @@ import (
 	"roundtable/drill"
 )
 
-// Address returns a free address on 127.0.0.1 that is reserved for this process.
-func Address(t *testing.T) string {
+// FreeAddress returns a free address on 127.0.0.1 that is reserved for this process.
+func FreeAddress(t *testing.T) string {
 	t.Helper()
 	port, err := drill.FreePort()
 	Must(t, err)
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
-// Grep finds the files below a folder that contain the text, except the node's sparse databases.
+// Grep finds the files below a folder that contain the text, ignoring the nodes' sparse database files.
 func Grep(t *testing.T, dir, text string) (found []string) {
 	t.Helper()
 	if err := filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {

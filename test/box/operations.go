@@ -12,7 +12,7 @@ import (
 	"roundtable/api/wire"
 )
 
-// Request starts an operation.
+// Request is an API call that starts an operation.
 type Request func(context.Context, *client.Client, client.Option) (wire.Started, error)
 
 // The requests for each kind of operation.
@@ -48,8 +48,8 @@ func Verify(id string, r wire.VerifyRequest) Request {
 	}
 }
 
-// Begin starts an operation through any running member and returns its id. It waits while the cluster cannot take it.
-func (b *Box) Begin(r Request) string {
+// StartOperation starts an operation through any running member and returns its id. It waits while the cluster cannot accept it.
+func (b *Box) StartOperation(r Request) string {
 	b.T.Helper()
 	var started wire.Started
 	repeat(b.T, temporary, func(ctx context.Context, key client.Option) (err error) {
@@ -59,55 +59,56 @@ func (b *Box) Begin(r Request) string {
 	return started.Operation
 }
 
-// Stands returns an operation's state from the member that has the latest one, or knows why it does not continue.
-func (b *Box) Stands(ctx context.Context, id string) (o wire.Operation, err error) {
+// OperationState returns an operation's state as seen by the most up-to-date member, preferring one that knows why
+// it is blocked.
+func (b *Box) OperationState(ctx context.Context, id string) (o wire.Operation, err error) {
 	err = errors.New("no member knows operation " + id)
 	for _, m := range b.Members {
 		if !m.Running() {
 			continue
 		}
-		one, failed := m.APIClient().Operation(ctx, id)
-		later := one.Ended != "" || len(one.Steps) > len(o.Steps) || len(one.Steps) == len(o.Steps) && one.Reason != ""
-		if failed == nil && (err != nil || later) {
-			o, err = one, nil
+		state, failed := m.APIClient().Operation(ctx, id)
+		newer := state.Ended != "" || len(state.Steps) > len(o.Steps) || len(state.Steps) == len(o.Steps) && state.Reason != ""
+		if failed == nil && (err != nil || newer) {
+			o, err = state, nil
 		}
 	}
 	return o, err
 }
 
-// End waits for an operation to end.
-func (b *Box) End(id string, limit time.Duration) wire.Operation {
+// AwaitOperation waits for an operation to end.
+func (b *Box) AwaitOperation(id string, limit time.Duration) wire.Operation {
 	b.T.Helper()
 	var o wire.Operation
 	b.Eventually(limit, "the end of operation "+id, func(ctx context.Context) (err error) {
-		if o, err = b.Stands(ctx, id); err == nil && o.Ended == "" {
-			err = At(o)
+		if o, err = b.OperationState(ctx, id); err == nil && o.Ended == "" {
+			err = ProgressError(o)
 		}
 		return err
 	})
 	return o
 }
 
-// Complete runs an operation, which must succeed.
-func (b *Box) Complete(r Request, limit time.Duration) wire.Operation {
+// RunOperation runs an operation, which must succeed.
+func (b *Box) RunOperation(r Request, limit time.Duration) wire.Operation {
 	b.T.Helper()
-	o := b.End(b.Begin(r), limit)
+	o := b.AwaitOperation(b.StartOperation(r), limit)
 	if o.Outcome != "done" {
-		b.T.Fatalf("%s %s is %s: %s", o.Kind, o.ID, o.Outcome, Told(o))
+		b.T.Fatalf("%s %s is %s: %s", o.Kind, o.ID, o.Outcome, OperationText(o))
 	}
 	return o
 }
 
-// At describes the progress of a running operation as an error.
-func At(o wire.Operation) error {
+// ProgressError describes the progress of a running operation as an error.
+func ProgressError(o wire.Operation) error {
 	if o.Reason != "" {
-		return fmt.Errorf("it is at: %s; %s", o.Message, o.Reason)
+		return fmt.Errorf("still running: %s; %s", o.Message, o.Reason)
 	}
-	return errors.New("it is at: " + o.Message)
+	return errors.New("still running: " + o.Message)
 }
 
-// Listed are the cluster's operations of a kind, oldest first.
-func (b *Box) Listed(kind string) (list []wire.Operation) {
+// Operations returns the cluster's operations of a kind, oldest first.
+func (b *Box) Operations(kind string) (list []wire.Operation) {
 	b.T.Helper()
 	b.Eventually(10*time.Second, "the list of operations", func(ctx context.Context) (err error) {
 		list, err = b.API().Operations(ctx)
@@ -118,8 +119,8 @@ func (b *Box) Listed(kind string) (list []wire.Operation) {
 	return list
 }
 
-// Told is all text of an operation about its problems and results.
-func Told(o wire.Operation) string {
+// OperationText joins all that an operation reports about its problems and results.
+func OperationText(o wire.Operation) string {
 	list := []string{o.Reason, o.Fault}
 	for _, s := range o.Steps {
 		for _, p := range s.Parts {

@@ -29,7 +29,7 @@ func Call[A, T any](t *testing.T, method func(context.Context, A, ...client.Opti
 	return result
 }
 
-// Bind fixes the id of a client's method, for Call.
+// Bind binds the id argument of a client's method, for Call.
 func Bind[A, T any](method func(context.Context, string, A, ...client.Option) (T, error), id string,
 ) func(context.Context, A, ...client.Option) (T, error) {
 	return func(ctx context.Context, arg A, opts ...client.Option) (T, error) {
@@ -51,7 +51,7 @@ func repeat(t *testing.T, expected func(error) bool, send func(ctx context.Conte
 			}
 			logExcuse(t, began, err.Error(), stalls)
 		}
-		if Refused(err, http.StatusConflict, "") { // the same key would return the same refusal
+		if IsRefusal(err, http.StatusConflict, "") { // the same key would return the same refusal
 			key = rand.Text()
 		}
 		return err
@@ -66,8 +66,8 @@ func temporary(err error) bool {
 		strings.HasSuffix(e.Code, ".refused") || e.Code == "handoff.unfit"
 }
 
-// Refused reports whether err is an API error with this status whose body contains the text.
-func Refused(err error, status int, text string) bool {
+// IsRefusal reports whether err is an API error with this status whose body contains the text.
+func IsRefusal(err error, status int, text string) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && e.Status == status && strings.Contains(string(e.Body), text)
 }
@@ -109,7 +109,7 @@ func Metric(ctx context.Context, m *drill.Member, name string, labels ...string)
 	return sum, nil
 }
 
-// HandOver moves production to a member, by a request to via.
+// HandOver moves production to a member. The request is sent to via.
 func (b *Box) HandOver(via *drill.Member, to string) {
 	b.T.Helper()
 	first := true
@@ -122,9 +122,9 @@ func (b *Box) HandOver(via *drill.Member, to string) {
 	})
 }
 
-// Lead transfers leadership to a member, or with "" to any other, by a request to via. Raft allows little time for a
-// transfer, so one may fail.
-func (b *Box) Lead(via *drill.Member, to string) {
+// TransferLeadership transfers leadership to a member, or to any other if to is "". The request is sent to via, and
+// repeated if it fails, because raft allows little time for a transfer.
+func (b *Box) TransferLeadership(via *drill.Member, to string) {
 	b.T.Helper()
 	b.Eventually(time.Minute, "a leadership transfer", func(ctx context.Context) error {
 		_, err := via.APIClient().TransferLeadership(ctx, wire.TransferRequest{To: to})
@@ -132,12 +132,12 @@ func (b *Box) Lead(via *drill.Member, to string) {
 	})
 }
 
-// LeadElsewhere transfers leadership to another member than m, and returns the new leader.
-func (b *Box) LeadElsewhere(m *drill.Member) *drill.Member {
+// MoveLeadershipFrom transfers leadership to a member other than m, and returns the new leader.
+func (b *Box) MoveLeadershipFrom(m *drill.Member) *drill.Member {
 	b.T.Helper()
-	b.Lead(b.Running(), b.Other(m.ID).ID)
+	b.TransferLeadership(b.Running(), b.Other(m.ID).ID)
 	moved := func(o drill.Overview) bool { return o.Leader != "" && o.Leader != m.ID }
-	return b.Get(b.Seen(m.ID+" still leads", moved).Leader)
+	return b.Get(b.AwaitOverview("a leader other than "+m.ID, moved).Leader)
 }
 
 // NodeInfo returns get_info of the node at an address or URL.

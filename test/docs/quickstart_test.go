@@ -56,7 +56,7 @@ func TestQuickstartContainers(t *testing.T) {
 	head := "PATH=$PATH:$PWD/bin\n"
 	script := commandsOf(t, "## 2. ")
 	for i := 1; i <= 3; i++ {
-		_, port, _ := strings.Cut(box.Address(t), ":")
+		_, port, _ := strings.Cut(box.FreeAddress(t), ":")
 		head += fmt.Sprintf("export ROUNDTABLE_PORT_%d=%s\n", i, port)
 		script = strings.ReplaceAll(script, "127.0.0.1:908"+strconv.Itoa(i), "127.0.0.1:"+port)
 	}

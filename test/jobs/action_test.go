@@ -166,7 +166,7 @@ func (x *transfers) interrupt(step string, who victims) {
 	sender := x.holdNext(step)
 	leader := x.Get(x.View().Leader)
 	for leader == sender && who != theSender {
-		x.Lead(sender, "")
+		x.TransferLeadership(sender, "")
 		leader = x.Get(x.View().Leader)
 	}
 	killed := map[victims][]*drill.Member{

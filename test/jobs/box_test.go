@@ -29,7 +29,7 @@ func newCluster(t *testing.T, o drill.Options) cluster {
 }
 
 // in returns the cluster for a subtest.
-func (c cluster) in(t *testing.T) cluster { return cluster{c.In(t)} }
+func (c cluster) in(t *testing.T) cluster { return cluster{c.ForSubtest(t)} }
 
 // put writes a file into the jobs folder, so that no member sees half of it, and returns its path.
 func (c cluster) put(name, text string) string {

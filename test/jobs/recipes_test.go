@@ -31,7 +31,7 @@ func TestRecipes(t *testing.T) {
 	c.run("backup", "keygen", c.backupKey())
 	for _, m := range c.Members {
 		const section = "[backup.repositories.default]\n"
-		box.Edit(t, m, map[string]string{
+		box.EditConfig(t, m, map[string]string{
 			`\[backup\.repositories\.default\]\n`: fmt.Sprintf("%sencryption_key_file = %q\n", section, c.backupKey()),
 		})
 	}
@@ -44,7 +44,7 @@ func TestRecipes(t *testing.T) {
 	t.Run("refresh a vote", func(t *testing.T) { c.in(t).refreshVote() })
 	t.Run("feed an oracle", func(t *testing.T) { c.in(t).feedOracle() })
 	t.Run("publish a snapshot", func(t *testing.T) { c.in(t).publishSnapshot() })
-	c.Judge(false)
+	c.CheckSlots(false)
 }
 
 func (c cluster) backupKey() string { return filepath.Join(c.Dir, "backup.key") }

@@ -124,7 +124,7 @@ func TestHealthyAndNuisances(t *testing.T) {
 		b.handoff()
 	}
 	for range 8 + 8 { // each handoff explains one election
-		b.Lead(holder, "")
+		b.TransferLeadership(holder, "")
 	}
 	p.fires(t, 40*time.Second, nuisances...)
 	p.onlyFired(t, nuisances...)
@@ -134,8 +134,8 @@ func TestHealthyAndNuisances(t *testing.T) {
 func (b *sandbox) backedUp() (id string) {
 	b.T.Helper()
 	box.Call(b.T, b.API().CreatePlan, wire.PlanRequest{ID: "hourly", Kind: "data", Every: "1h"})
-	id = b.Complete(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
-	b.Complete(box.Verify(id, wire.VerifyRequest{}), time.Minute)
+	id = b.RunOperation(box.Backup(wire.BackupRequest{Kind: "data"}), time.Minute).Backup
+	b.RunOperation(box.Verify(id, wire.VerifyRequest{}), time.Minute)
 	return id
 }
 
@@ -150,7 +150,7 @@ func (b *sandbox) spoil(backup string) {
 	box.Must(b.T, err)
 	text[len(text)/2] ^= 1
 	box.Must(b.T, errors.Join(os.Chmod(files[0], 0o600), os.WriteFile(files[0], text, 0o600)))
-	b.Begin(box.Verify(backup, wire.VerifyRequest{}))
+	b.StartOperation(box.Verify(backup, wire.VerifyRequest{}))
 }
 
 // knock sends a request to a member's gate that nodeos would never send.
@@ -207,7 +207,7 @@ func TestMembersDown(t *testing.T) {
 	for _, m := range []*drill.Member{standby, holder} {
 		box.Must(t, b.StartMember(m))
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	p.fires(t, 60*time.Second, twoBack...)
 	p.onlyFired(t, slices.Concat(oneDown, noStandby, twoDown, twoBack)...)
 	b.plainText(t)
@@ -237,7 +237,7 @@ func TestMachinesOfOneMember(t *testing.T) {
 	tool(t, "prometheus")
 	b := &sandbox{box.New(t, built, drill.Options{})}
 	for _, m := range b.Members {
-		box.Edit(t, m, map[string]string{"crash_budget = 1000": "crash_budget = 5"})
+		box.EditConfig(t, m, map[string]string{"crash_budget = 1000": "crash_budget = 5"})
 	}
 	b.Up()
 	m := b.bystander()
@@ -246,15 +246,15 @@ func TestMachinesOfOneMember(t *testing.T) {
 		box.Must(t, b.HangNode(t.Context(), m, 9*time.Second))
 		p.fires(t, 30*time.Second, nodeStuck...)
 		p.onlyFired(t, nodeStuck...)
-		b.Whole()
+		b.AwaitHealthy()
 		b.crash(t, m, 3, "roundtable_node_restarts_total")
 		p.fires(t, 30*time.Second, "NodeCrashLoop")
 		b.crash(t, m, 1, "roundtable_node_state", `state="failed"`) // the pause before a restart can be too short for NodeDown
 		p.fires(t, 30*time.Second, nodeOff...)
 		p.onlyFired(t, slices.Concat(nodeStuck, nodeOff)...)
 	})
-	b.Complete(box.Restart(wire.RestartRequest{Member: m.ID}), time.Minute)
-	b.Whole()
+	b.RunOperation(box.Restart(wire.RestartRequest{Member: m.ID}), time.Minute)
+	b.AwaitHealthy()
 	t.Run("clock", func(t *testing.T) {
 		p := b.watch(t, clockOff...)
 		box.Must(t, b.StepClock(m, 2*time.Second))
@@ -264,7 +264,7 @@ func TestMachinesOfOneMember(t *testing.T) {
 		box.Must(t, b.ResetClock(m))
 		b.again(m)
 	})
-	b.Whole()
+	b.AwaitHealthy()
 	t.Run("disk", func(t *testing.T) {
 		if m = b.bystander(); m == nil { // a leader whose disk hangs exits
 			t.Fatal("nobody stands by")
@@ -275,7 +275,7 @@ func TestMachinesOfOneMember(t *testing.T) {
 		p.onlyFired(t, diskOff...)
 		box.Must(t, b.UnstallDisk(m))
 	})
-	b.Whole()
+	b.AwaitHealthy()
 	t.Run("key", func(t *testing.T) {
 		p := b.watch(t, keyStolen...)
 		stranger.Rogue(t, b.Sandbox, filepath.Join(built, "simnodeos"))
@@ -306,7 +306,7 @@ func (b *sandbox) crash(t *testing.T, m *drill.Member, want float64, metric stri
 // again restarts a manager that has exited on its own.
 func (b *sandbox) again(m *drill.Member) {
 	b.T.Helper()
-	b.Exited(m)
+	b.AwaitExit(m)
 	box.Must(b.T, b.StartMember(m))
 }
 

@@ -204,7 +204,7 @@ func TestLog(t *testing.T) {
 		want{from, info, "node paused", "", nil, 1}, want{to.ID, info, "node resumed", "", nil, 1})
 
 	at = b.mark()
-	b.Lead(third, to.ID)
+	b.TransferLeadership(third, to.ID)
 	for _, m := range b.Members {
 		b.said(t, at, want{m.ID, info, "new leader", logkey.Leader, to.ID, some})
 	}
@@ -224,7 +224,7 @@ func TestLog(t *testing.T) {
 
 	at = b.mark()
 	box.Must(t, b.NodeExit(t.Context(), third))
-	b.Whole()
+	b.AwaitHealthy()
 	b.said(t, at, // it left a dirty database, so it starts twice
 		want{third.ID, warn, "node ended", "cause", "killed", 1}, want{third.ID, warn, "node ended", "cause", "dirty", 1}, want{third.ID, warn, "node ended", "", nil, 2},
 		want{third.ID, info, "node started, paused", "", nil, 2}, want{third.ID, info, "node is up", "", nil, 1},
@@ -234,7 +234,7 @@ func TestLog(t *testing.T) {
 	holder := b.holder() // also the leader, unless load has moved leadership
 	at = b.mark()
 	box.Must(t, b.KillMember(t.Context(), holder))
-	b.Replaced(holder.ID)
+	b.AwaitOtherHolder(holder.ID)
 	after := b.View()
 	for _, m := range b.Members {
 		if m == holder {
@@ -253,7 +253,7 @@ func TestLog(t *testing.T) {
 	}
 	at = b.mark()
 	box.Must(t, b.StartMember(holder))
-	b.Whole()
+	b.AwaitHealthy()
 	b.said(t, at, want{holder.ID, info, "member started", logkey.Subject, holder.ID, 1}, want{holder.ID, info, "lease granted", "", nil, 0}) // from its previous run
 
 	b.wellFormed(t)

@@ -52,8 +52,8 @@ func (b *sandbox) maintenance(via *drill.Member, on bool, member string) {
 func (b *sandbox) handoff() {
 	b.T.Helper()
 	from := b.holder()
-	b.Complete(box.Handoff(wire.HandoffRequest{When: "now"}), 30*time.Second)
-	b.Seen("nobody but "+from.ID+" holds", func(o drill.Overview) bool {
+	b.RunOperation(box.Handoff(wire.HandoffRequest{When: "now"}), 30*time.Second)
+	b.AwaitOverview("a lease holder other than "+from.ID, func(o drill.Overview) bool {
 		return o.Holder() != "" && o.Holder() != from.ID && len(o.Operations) == 0
 	})
 }

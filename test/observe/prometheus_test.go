@@ -121,7 +121,7 @@ func startPrometheus(t *testing.T, targets, expected []string, change func(dir s
 	program := tool(t, "prometheus")
 	dir := t.TempDir()
 	writeConfig(t, dir, targets, expected, change)
-	address := box.Address(t)
+	address := box.FreeAddress(t)
 	log, err := os.Create(filepath.Join(dir, "log"))
 	box.Must(t, err)
 	c := exec.Command(program, "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"),

@@ -38,7 +38,7 @@ func (b *sandbox) up() *sandbox {
 }
 
 // in returns the sandbox for a subtest.
-func (b *sandbox) in(t *testing.T) *sandbox { return &sandbox{b.In(t)} }
+func (b *sandbox) in(t *testing.T) *sandbox { return &sandbox{b.ForSubtest(t)} }
 
 // tags returns the version of each member's link.
 func (b *sandbox) tags() map[string]string {
@@ -61,7 +61,7 @@ type baseline struct {
 
 func (b *sandbox) baseline() baseline {
 	b.T.Helper()
-	return baseline{time.Now(), b.Nodes(), b.View().Holder()}
+	return baseline{time.Now(), b.NodePIDs(), b.View().Holder()}
 }
 
 // holds fails if another member holds the lease.
@@ -70,7 +70,7 @@ func (b *sandbox) holds(id string, since baseline) {
 	if now := b.View().Holder(); now != id {
 		events := b.Failovers(since.at)
 		if len(events) == 0 { // a stall can also make a handoff fail
-			for _, o := range b.Listed(fsm.KindHandoff) {
+			for _, o := range b.Operations(fsm.KindHandoff) {
 				if started := box.ParseTime(b.T, o.Started); started.After(since.at) && o.Outcome != "done" {
 					events = append(events, box.PeriodOf(b.T, o))
 				}
@@ -84,6 +84,6 @@ func (b *sandbox) holds(id string, since baseline) {
 func (b *sandbox) restart() (member string) {
 	b.T.Helper()
 	member = b.Other(b.View().Holder()).ID
-	b.Complete(box.Restart(wire.RestartRequest{Member: member, Limit: limit}), endTime)
+	b.RunOperation(box.Restart(wire.RestartRequest{Member: member, Limit: limit}), endTime)
 	return member
 }

@@ -24,7 +24,7 @@ const stageBlocks = 50
 func (b *sandbox) waits(id string, nodes map[string]int) {
 	b.T.Helper()
 	b.Eventually(endTime, "the upgrade waiting for the chain", func(ctx context.Context) error {
-		o, err := b.Stands(ctx, id)
+		o, err := b.OperationState(ctx, id)
 		switch {
 		case err != nil:
 			return err
@@ -35,7 +35,7 @@ func (b *sandbox) waits(id string, nodes map[string]int) {
 		}
 		return nil
 	})
-	if got := box.Changed(nodes, b.Nodes()); len(got) > 0 {
+	if got := box.RestartedNodes(nodes, b.NodePIDs()); len(got) > 0 {
 		b.T.Errorf("%v were restarted before", got)
 	}
 }
@@ -46,7 +46,7 @@ func TestTheChainSaysWhen(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{})
 	features, table := filepath.Join(b.Dir, "features"), filepath.Join(b.Dir, "table")
-	b.Argue(func(*drill.Member) []string { return []string{"--sim-feature-file", features, "--sim-table", table} })
+	b.AddNodeArgs(func(*drill.Member) []string { return []string{"--sim-feature-file", features, "--sim-table", table} })
 	const row = `{"code":"vote","scope":"vote","table":"version","key":"1","row":{"id":1,"tag":"%s"}}` + "\n"
 	files.Write(t, table, fmt.Sprintf(row, "none"))
 	b.up()
@@ -64,26 +64,26 @@ func TestTheChainSaysWhen(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := b.in(t)
-			nodes, tag := b.Nodes(), b.otherVersion()
+			nodes, tag := b.NodePIDs(), b.otherVersion()
 			c.trigger.Tag, c.trigger.Limit = tag, limit
-			id := b.Begin(box.Upgrade(c.trigger))
+			id := b.StartOperation(box.Upgrade(c.trigger))
 			b.waits(id, nodes)
 			standby := b.restart()
-			if got := box.Changed(nodes, b.Nodes()); !slices.Equal(got, []string{standby}) {
+			if got := box.RestartedNodes(nodes, b.NodePIDs()); !slices.Equal(got, []string{standby}) {
 				t.Errorf("%v were restarted", got)
 			}
 			c.pull(t)
-			o := b.End(id, 2*endTime)
-			if o.Outcome != "done" || !strings.Contains(box.Told(o), c.says) {
-				t.Errorf("it is %s: %s", o.Outcome, box.Told(o))
+			o := b.AwaitOperation(id, 2*endTime)
+			if o.Outcome != "done" || !strings.Contains(box.OperationText(o), c.says) {
+				t.Errorf("it is %s: %s", o.Outcome, box.OperationText(o))
 			}
 			b.all(tag)
 		})
 	}
 	t.Run("a block", func(t *testing.T) {
 		b := b.in(t)
-		nodes, tag, at := b.Nodes(), b.otherVersion(), b.Head()+stageBlocks+20
-		id := b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, Limit: limit}))
+		nodes, tag, at := b.NodePIDs(), b.otherVersion(), b.Head()+stageBlocks+20
+		id := b.StartOperation(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, Limit: limit}))
 		b.waits(id, nodes)
 		for head := b.Head(); head < at-2; time.Sleep(250 * time.Millisecond) {
 			stopped := slices.ContainsFunc(b.Members, func(m *drill.Member) bool {
@@ -94,13 +94,13 @@ func TestTheChainSaysWhen(t *testing.T) {
 				t.Fatalf("a node was stopped at block %d, before block %d", head, at)
 			}
 		}
-		if o := b.End(id, 2*endTime); o.Outcome != "done" {
-			t.Errorf("it is %s: %s", o.Outcome, box.Told(o))
+		if o := b.AwaitOperation(id, 2*endTime); o.Outcome != "done" {
+			t.Errorf("it is %s: %s", o.Outcome, box.OperationText(o))
 		}
 		b.all(tag)
 	})
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 // all fails if a node runs another version.
@@ -119,15 +119,15 @@ func TestHardFork(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{}).up()
 	tag := b.otherVersion()
-	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{b.Other(b.View().Holder()).ID}}), endTime)
+	b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{b.Other(b.View().Holder()).ID}}), endTime)
 	at := b.Head() + stageBlocks + 20 // later than that it is too late for a hard fork
-	o := b.End(b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, HardFork: true, Limit: limit})), 2*endTime)
+	o := b.AwaitOperation(b.StartOperation(box.Upgrade(wire.UpgradeRequest{Tag: tag, AtBlock: at, HardFork: true, Limit: limit})), 2*endTime)
 	if o.Outcome != "done" || len(o.Done) != len(b.Members) {
-		t.Fatalf("it is %s, through: %v: %s", o.Outcome, o.Done, box.Told(o))
+		t.Fatalf("it is %s, through: %v: %s", o.Outcome, o.Done, box.OperationText(o))
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	b.all(tag)
-	r := b.Judge(true)
+	r := b.CheckSlots(true)
 	blocks, err := b.Chain(t.Context(), at-4)
 	box.Must(t, err)
 	i := slices.IndexFunc(blocks, func(c drill.ChainBlock) bool { return c.Num == at })

@@ -67,11 +67,11 @@ func TestConfigMap(t *testing.T) {
 	t.Logf("the rollout began %s after the change (%v)", begun.Sub(before.at).Round(time.Millisecond), err)
 	b.allOf(o, before, "net-threads = 5")
 	b.holds(o.Done[len(o.Done)-1], before)
-	b.Judge(false)
+	b.CheckSlots(false)
 
 	s.Stop()
 	b.powerCycle()
-	b.Whole()
+	b.AwaitHealthy()
 	if got := b.has("net-threads = 5"); len(got) != len(b.Members) {
 		t.Errorf("only %v started with the last known text", got)
 	}

@@ -72,9 +72,9 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 				t.Skip("a small disk is mounted by root")
 			}
 			b := b.in(t)
-			nodes, tags := b.Nodes(), b.tags()
-			o := b.End(b.Begin(box.Upgrade(c.body)), endTime)
-			text := box.Told(o)
+			nodes, tags := b.NodePIDs(), b.tags()
+			o := b.AwaitOperation(b.StartOperation(box.Upgrade(c.body)), endTime)
+			text := box.OperationText(o)
 			if o.Outcome != "failed" {
 				t.Errorf("it is %s: %s", o.Outcome, text)
 			}
@@ -83,7 +83,7 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 					t.Errorf("the reason does not say %q: %s", want, text)
 				}
 			}
-			if now := b.Nodes(); !maps.Equal(nodes, now) {
+			if now := b.NodePIDs(); !maps.Equal(nodes, now) {
 				t.Errorf("nodes were stopped: pids %v became %v", nodes, now)
 			}
 			if now := b.tags(); !maps.Equal(tags, now) {
@@ -97,8 +97,8 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 	}
 	// Without an error it succeeds, with a download from the same server.
 	files.Write(t, allowed, "")
-	o := b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: "v2.0.1"}), 2*endTime)
-	if text := box.Told(o); !strings.Contains(text, sum(plain("v2.0.1"))) {
+	o := b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: "v2.0.1"}), 2*endTime)
+	if text := box.OperationText(o); !strings.Contains(text, sum(plain("v2.0.1"))) {
 		t.Errorf("the checksum is not shown: %s", text)
 	}
 	for id, tag := range b.tags() {
@@ -106,8 +106,8 @@ func TestWhatFailsBeforeAnythingStops(t *testing.T) {
 			t.Errorf("%s has %s: %v", id, tag, err)
 		}
 	}
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 // TestAVersionThatFailsIsRolledBack uses versions that fail after the start: the first member returns to its previous version, the second one
@@ -134,8 +134,8 @@ func TestAVersionThatFailsIsRolledBack(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			b := b.in(t)
 			before, tags := b.baseline(), b.tags()
-			o := b.End(b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: c.tag, Limit: c.limit})), endTime)
-			text := box.Told(o)
+			o := b.AwaitOperation(b.StartOperation(box.Upgrade(wire.UpgradeRequest{Tag: c.tag, Limit: c.limit})), endTime)
+			text := box.OperationText(o)
 			if o.Outcome != "failed" || len(o.Done) > 0 || len(o.Undone) != 1 {
 				t.Fatalf("it is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, text)
 			}
@@ -144,8 +144,8 @@ func TestAVersionThatFailsIsRolledBack(t *testing.T) {
 					t.Errorf("the reason does not say %q: %s", want, text)
 				}
 			}
-			b.Whole()
-			for id, pid := range b.Nodes() {
+			b.AwaitHealthy()
+			for id, pid := range b.NodePIDs() {
 				if (pid != before.nodes[id]) != (id == o.Undone[0]) {
 					t.Errorf("the node of %s: pid %d became %d; %s was rolled back", id, before.nodes[id], pid, o.Undone[0])
 				}
@@ -160,9 +160,9 @@ func TestAVersionThatFailsIsRolledBack(t *testing.T) {
 			t.Log(text)
 		})
 	}
-	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: next}), 2*endTime)
-	b.Whole()
-	b.Judge(false)
+	b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: next}), 2*endTime)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 // TestAFailureOfTheLastTakesAllBack: with "undo" set to "all", a version that fails on the last member, the former lease holder, is removed
@@ -172,14 +172,14 @@ func TestAFailureOfTheLastTakesAllBack(t *testing.T) {
 	b := layOut(t, drill.Options{}).up()
 	before := b.tags()
 	failOnHolder(b)
-	o := b.End(b.Begin(box.Upgrade(wire.UpgradeRequest{Tag: failed3, Undo: "all", Limit: limit})), 2*endTime)
+	o := b.AwaitOperation(b.StartOperation(box.Upgrade(wire.UpgradeRequest{Tag: failed3, Undo: "all", Limit: limit})), 2*endTime)
 	if o.Outcome != "failed" || len(o.Undone) != len(b.Members) || len(o.Done) != 0 {
-		t.Errorf("it is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, box.Told(o))
+		t.Errorf("it is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, box.OperationText(o))
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	if now := b.tags(); !maps.Equal(before, now) {
 		t.Errorf("versions %v became %v", before, now)
 	}
-	b.Judge(false)
-	t.Log(box.Told(o), time.Duration(o.Seconds*float64(time.Second)))
+	b.CheckSlots(false)
+	t.Log(box.OperationText(o), time.Duration(o.Seconds*float64(time.Second)))
 }

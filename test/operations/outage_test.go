@@ -46,7 +46,7 @@ func TestAllNodesAreDown(t *testing.T) {
 		}
 		return errors.Join(errors.New("no member holds the lease"), err, seen)
 	})
-	b.Whole()
+	b.AwaitHealthy()
 	if got := b.has("net-threads = 3"); len(got) != len(b.Members) {
 		t.Errorf("%v run with the fixed template", got)
 	}
@@ -78,15 +78,15 @@ func TestABrokenLink(t *testing.T) {
 			begun, err = b.Get(others[0]).APIClient().Upgrade(ctx, wire.UpgradeRequest{Tag: tag, Members: members, Limit: limit})
 			return err
 		})
-		o := b.End(begun.Operation, 2*endTime)
+		o := b.AwaitOperation(begun.Operation, 2*endTime)
 		if o.Outcome != "done" || len(o.Done) != len(members) {
-			t.Fatalf("the upgrade of %v is %s: %s", members, o.Outcome, box.Told(o))
+			t.Fatalf("the upgrade of %v is %s: %s", members, o.Outcome, box.OperationText(o))
 		}
 	}
 	if !m.Running() {
 		t.Error("its manager has exited")
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	b.all(tag)
-	b.Judge(true)
+	b.CheckSlots(true)
 }

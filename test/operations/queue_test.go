@@ -18,41 +18,41 @@ func TestOneAtATime(t *testing.T) {
 	b := layOut(t, drill.Options{}).up()
 	const held = "stop restart"
 	b.HoldAll(held)
-	nodes := b.Nodes()
-	first := b.Begin(box.Restart(wire.RestartRequest{Rolling: true, Limit: "3m"}))
-	at := b.Reach(endTime, "the first member at work", first, held)
+	nodes := b.NodePIDs()
+	first := b.StartOperation(box.Restart(wire.RestartRequest{Rolling: true, Limit: "3m"}))
+	at := b.AwaitHeld(endTime, "the first member at work", first, held)
 	standby := b.Other(at.ID, b.View().Holder()).ID
 	_, err := at.APIClient().Restart(t.Context(), wire.RestartRequest{Member: standby})
-	if !box.Refused(err, http.StatusConflict, first) {
+	if !box.IsRefusal(err, http.StatusConflict, first) {
 		t.Errorf("another restart meanwhile: %v", err)
 	}
 	_, err = at.APIClient().Handoff(t.Context(), wire.HandoffRequest{To: at.ID})
-	if !box.Refused(err, http.StatusConflict, at.ID) {
+	if !box.IsRefusal(err, http.StatusConflict, at.ID) {
 		t.Errorf("a handoff to the one that is being restarted: %v", err)
 	}
-	impatient := b.Begin(box.Restart(wire.RestartRequest{Member: standby, Queue: "1s", Limit: limit}))
-	patient := b.Begin(box.Restart(wire.RestartRequest{Member: standby, Queue: "5m", Limit: limit}))
-	if o := b.End(impatient, endTime); o.Outcome == "done" || o.Reason == "" {
+	impatient := b.StartOperation(box.Restart(wire.RestartRequest{Member: standby, Queue: "1s", Limit: limit}))
+	patient := b.StartOperation(box.Restart(wire.RestartRequest{Member: standby, Queue: "5m", Limit: limit}))
+	if o := b.AwaitOperation(impatient, endTime); o.Outcome == "done" || o.Reason == "" {
 		t.Errorf("what was to wait for a second is %s after %.1f s: %s", o.Outcome, o.Seconds, o.Reason)
 	} else {
 		box.ErrorIfSlow(t, box.PeriodOf(t, o), 5*time.Second, "a wait of one second in the queue")
 	}
-	if got := box.Changed(nodes, b.Nodes()); len(got) > 0 {
+	if got := box.RestartedNodes(nodes, b.NodePIDs()); len(got) > 0 {
 		t.Errorf("%v were restarted while the first one was held", got)
 	}
 	box.Call(t, b.API().CancelOperation, first)
 	b.HoldAll("")
-	if o := b.End(first, endTime); o.Outcome != "canceled" || !slices.Equal(o.Done, []string{at.ID}) {
+	if o := b.AwaitOperation(first, endTime); o.Outcome != "canceled" || !slices.Equal(o.Done, []string{at.ID}) {
 		t.Errorf("the canceled one is %s, through: %v: %s", o.Outcome, o.Done, o.Reason)
 	}
-	if o := b.End(patient, endTime); o.Outcome != "done" {
+	if o := b.AwaitOperation(patient, endTime); o.Outcome != "done" {
 		t.Errorf("the one that waited is %s: %s", o.Outcome, o.Reason)
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	want := []string{at.ID, standby}
 	slices.Sort(want)
-	if got := box.Changed(nodes, b.Nodes()); !slices.Equal(got, want) {
+	if got := box.RestartedNodes(nodes, b.NodePIDs()); !slices.Equal(got, want) {
 		t.Errorf("%v were restarted, and not %v", got, want)
 	}
-	b.Judge(false)
+	b.CheckSlots(false)
 }

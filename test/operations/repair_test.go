@@ -63,7 +63,7 @@ func TestPowerCycle(t *testing.T) {
 		if ids := b.has("no-such-option-at-all"); len(ids) > 0 {
 			t.Errorf("%v were started with what nobody proved", ids)
 		}
-		b.Whole()
+		b.AwaitHealthy()
 		b.patch(wire.ConfigPatch{Overlay: new("")})
 	})
 	t.Run("templates that their operators fix", func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestPowerCycle(t *testing.T) {
 			}
 			return b.allUp(ctx)
 		})
-		b.Seen("somebody produces", func(o drill.Overview) bool { return o.Holder() != "" })
+		b.AwaitOverview("a lease holder", func(o drill.Overview) bool { return o.Holder() != "" })
 	})
 }
 
@@ -110,7 +110,7 @@ func TestOneFinalizerKeyOnTwoNodes(t *testing.T) {
 		}
 	}
 	o := b.rolled(0)
-	if text := box.Told(o); !strings.Contains(text, "PUB_BLS_aaaa is the finalizer key of ") || strings.Contains(text, "PVT_BLS") {
+	if text := box.OperationText(o); !strings.Contains(text, "PUB_BLS_aaaa is the finalizer key of ") || strings.Contains(text, "PVT_BLS") {
 		t.Errorf("the rollout: %s", text)
 	}
 	b.powerCycle()

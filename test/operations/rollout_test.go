@@ -37,7 +37,7 @@ func withTemplates(t *testing.T, setting string) *sandbox {
 }
 
 // rollouts returns the cluster's rollouts, oldest first.
-func (b *sandbox) rollouts() []wire.Operation { return b.Listed("rollout") }
+func (b *sandbox) rollouts() []wire.Operation { return b.Operations("rollout") }
 
 // rolled waits for the end of the next automatic rollout; before is the number of earlier ones.
 func (b *sandbox) rolled(before int) wire.Operation {
@@ -49,7 +49,7 @@ func (b *sandbox) rolled(before int) wire.Operation {
 			return fmt.Errorf("there are %d", len(list))
 		}
 		if o = list[before]; o.Ended == "" {
-			return box.At(o)
+			return box.ProgressError(o)
 		}
 		return nil
 	})
@@ -77,13 +77,13 @@ func (b *sandbox) has(line string) (ids []string) {
 func (b *sandbox) allOf(o wire.Operation, before baseline, line string) {
 	b.T.Helper()
 	if o.Outcome != "done" || len(o.Done) != len(b.Members) {
-		b.T.Fatalf("the rollout is %s, through: %v: %s", o.Outcome, o.Done, box.Told(o))
+		b.T.Fatalf("the rollout is %s, through: %v: %s", o.Outcome, o.Done, box.OperationText(o))
 	}
 	if last := o.Done[len(o.Done)-1]; last != before.holder {
 		box.ErrorUnlessStalledAt(b.T, b.Failovers(before.at), "%s held, and %s was the last one", before.holder, last)
 	}
-	b.Whole()
-	if got := box.Changed(before.nodes, b.Nodes()); len(got) != len(b.Members) {
+	b.AwaitHealthy()
+	if got := box.RestartedNodes(before.nodes, b.NodePIDs()); len(got) != len(b.Members) {
 		b.T.Errorf("only %v were restarted", got)
 	}
 	if got := b.has(line); len(got) != len(b.Members) {
@@ -156,28 +156,28 @@ func TestRollout(t *testing.T) {
 		b.allOf(o, before, "max-clients = 32")
 		b.holds(o.Done[len(o.Done)-1], before)
 	})
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }
 
 // stopsAtTheFirst fails if a bad configuration stopped more than the first standby's node.
 func (b *sandbox) stopsAtTheFirst(o wire.Operation, before baseline) {
 	b.T.Helper()
 	if o.Outcome != "failed" || len(o.Done) != 0 || len(o.Undone) != 1 {
-		b.T.Fatalf("the rollout is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, box.Told(o))
+		b.T.Fatalf("the rollout is %s, through: %v, rolled back: %v: %s", o.Outcome, o.Done, o.Undone, box.OperationText(o))
 	}
 	if o.Undone[0] == before.holder {
 		box.ErrorUnlessStalledAt(b.T, b.Failovers(before.at), "it began with the lease holder, %s", before.holder)
 	}
-	if text := box.Told(o); !strings.Contains(text, "254") || !strings.Contains(text, "option") {
+	if text := box.OperationText(o); !strings.Contains(text, "254") || !strings.Contains(text, "option") {
 		b.T.Errorf("it does not say why nodeos ended: %s", text)
 	}
-	b.Whole()
-	if got := box.Changed(before.nodes, b.Nodes()); !slices.Equal(got, o.Undone) {
+	b.AwaitHealthy()
+	if got := box.RestartedNodes(before.nodes, b.NodePIDs()); !slices.Equal(got, o.Undone) {
 		b.T.Errorf("%v were restarted, %v was rolled back", got, o.Undone)
 	}
 	b.holds(before.holder, before)
-	b.T.Log(box.Told(o))
+	b.T.Log(box.OperationText(o))
 }
 
 // TestMountedConfig: a template mounted like a ConfigMap, behind two symbolic links of which one is replaced, is rolled out.
@@ -207,5 +207,5 @@ func TestMountedConfig(t *testing.T) {
 		box.Must(t, os.RemoveAll(filepath.Join(folder(m), "..2026_11_21")))
 	}
 	b.allOf(b.rolled(0), before, "net-threads = 5")
-	b.Judge(false)
+	b.CheckSlots(false)
 }

@@ -17,13 +17,13 @@ func TestUpgradeToAnotherStateFormat(t *testing.T) {
 	b := layOut(t, drill.Options{})
 	b.layAll(tag, func(*drill.Member) string { return good(tag, "--sim-build", "other") })
 	b.up()
-	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: tag}), 3*time.Minute)
+	b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: tag}), 3*time.Minute)
 	for _, m := range b.Members {
 		kept, err := filepath.Glob(filepath.Join(m.Home, "node/data/snapshots/local/before-upgrade/*/snapshot-*.bin"))
 		if runs := b.tags()[m.ID]; err != nil || len(kept) != 1 || runs != tag {
 			t.Errorf("%s runs %s and keeps %q: %v", m.ID, runs, kept, err)
 		}
 	}
-	b.Whole()
-	b.Judge(false)
+	b.AwaitHealthy()
+	b.CheckSlots(false)
 }

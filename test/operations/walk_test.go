@@ -157,7 +157,7 @@ func matrix(full bool) (cells []cell) {
 // nothing was signed twice. The steps are hit exactly: the managers wait at a step while a file requests it (manager.EnvHold).
 func TestKillAtEveryStep(t *testing.T) {
 	t.Parallel()
-	box.Walk(t, 6, matrix, func(t *testing.T, _ int) *sandbox { return layOut(t, drill.Options{}).up() }, (*sandbox).kill, func(*sandbox) {})
+	box.RunKillMatrix(t, 6, matrix, func(t *testing.T, _ int) *sandbox { return layOut(t, drill.Options{}).up() }, (*sandbox).kill, func(*sandbox) {})
 }
 
 // kill performs one cell and returns how long after the restart the operation ended.
@@ -169,17 +169,17 @@ func (b *sandbox) kill(c cell) time.Duration {
 	b.HoldAll(c.at.name)
 	before := b.tags()
 	request, tag := c.request(b)
-	id := b.Begin(request)
+	id := b.StartOperation(request)
 	m := b.reach(c, id)
-	back := b.Fell(endTime, b.victim(c, id, m), c.victim == box.ItsNode, func() *drill.Member { // its node is being rolled back, so the lease holder's node counts
+	back := b.KillAndRestart(endTime, b.victim(c, id, m), c.victim == box.VictimNode, func() *drill.Member { // its node is being rolled back, so the lease holder's node counts
 		return b.Get(b.View().Holder())
 	})
-	o := b.End(id, time.Until(back)+endTime)
+	o := b.AwaitOperation(id, time.Until(back)+endTime)
 	took := time.Since(back)
 	if o.Outcome != "done" && o.Reason == "" {
 		b.T.Errorf("%v: the operation is %s, and does not say why", c, o.Outcome)
 	}
-	b.Whole()
+	b.AwaitHealthy()
 	b.runs(c, o, tag, before)
 	b.restart() // the next operation succeeds
 	b.T.Logf("%v: %s is %s after %v: %s", c, c.name, o.Outcome, took.Round(time.Millisecond), o.Reason)
@@ -211,37 +211,37 @@ func (b *sandbox) reach(c cell, id string) *drill.Member {
 		if at != nil { // one of the earlier moments
 			what := fmt.Sprintf("%v: going on", c)
 			if !c.leads() {
-				b.LetGo(at)
+				b.ReleaseHold(at)
 			} else { // the next leader reaches it again
 				b.HoldAll(c.at.between)
-				b.Reach(endTime, what, id, c.at.between)
+				b.AwaitHeld(endTime, what, id, c.at.between)
 				b.HoldAll(c.at.name)
 			}
 		}
-		at = b.Reach(endTime, fmt.Sprintf("%v: reaching it, %d of %d", c, n+1, c.at.nth), id, c.at.name)
+		at = b.AwaitHeld(endTime, fmt.Sprintf("%v: reaching it, %d of %d", c, n+1, c.at.nth), id, c.at.name)
 	}
 	return at
 }
 
 // leads reports whether the leader is held.
-func (c cell) leads() bool { return box.Leads(c.at.name) }
+func (c cell) leads() bool { return box.HoldsLeader(c.at.name) }
 
 // victim selects the process to kill. The leader is not the member at work, unless the leader performs the step.
 func (b *sandbox) victim(c cell, id string, m *drill.Member) *drill.Member {
 	b.T.Helper()
-	view := b.Seen("nobody leads", func(o drill.Overview) bool { return o.Leader != "" }) // during a hard fork there is no lease holder
+	view := b.AwaitOverview("a leader", func(o drill.Overview) bool { return o.Leader != "" }) // during a hard fork there is no lease holder
 	switch {
-	case c.victim == box.TheLeader && c.leads():
+	case c.victim == box.VictimLeader && c.leads():
 		return m
-	case c.victim == box.TheLeader && view.Leader == m.ID:
-		return b.LeadElsewhere(m)
-	case c.victim == box.TheLeader:
+	case c.victim == box.VictimLeader && view.Leader == m.ID:
+		return b.MoveLeadershipFrom(m)
+	case c.victim == box.VictimLeader:
 		return b.Get(view.Leader)
-	case c.at.name == "plan hand over" && c.victim == box.AtWork:
+	case c.at.name == "plan hand over" && c.victim == box.VictimMember:
 		return b.Get(view.Holder())
 	case c.leads():
 		return b.Other(view.Holder(), m.ID)
-	case c.victim == box.ItsNode && (c.at.name == "stop" || c.at.name == "start"):
+	case c.victim == box.VictimNode && (c.at.name == "stop" || c.at.name == "start"):
 		for _, o := range view.Operations {
 			if o.Parent == id && o.To != "" {
 				return b.Get(o.To)

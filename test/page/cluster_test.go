@@ -155,7 +155,7 @@ func TestCluster(t *testing.T) {
 // testDetails opens each kind of view through the dashboard command, after a handoff to holder.
 func testDetails(t *testing.T, b *browser, c *box.Box, holder string) {
 	t.Helper()
-	handoff := c.Listed("handoff")[0]
+	handoff := c.Operations("handoff")[0]
 	b.awaitText("timeline", "handoff from "+handoff.From+" to "+holder)
 	for _, tc := range []struct{ view, id, want string }{
 		{"member/" + holder, "sections", "handoff from " + handoff.From},

@@ -39,7 +39,7 @@ func TestRollingUnderLoad(t *testing.T) {
 	b := box.New(t, built, drill.Options{Versions: true})
 	addrs, ports := map[string]string{}, []string{}
 	for _, m := range b.Members {
-		addrs[m.ID] = box.Address(t)
+		addrs[m.ID] = box.FreeAddress(t)
 		ports = append(ports, fmt.Sprintf("%s = %q", m.ID, addrs[m.ID]))
 	}
 	b.Configure(nil, func(m *drill.Member) string {
@@ -74,12 +74,12 @@ func TestRollingUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	before := b.Nodes()
-	b.Complete(box.Restart(wire.RestartRequest{Rolling: true}), time.Minute)
-	if got := box.Changed(before, b.Nodes()); len(got) != len(b.Members) {
+	before := b.NodePIDs()
+	b.RunOperation(box.Restart(wire.RestartRequest{Rolling: true}), time.Minute)
+	if got := box.RestartedNodes(before, b.NodePIDs()); len(got) != len(b.Members) {
 		t.Errorf("only %v were restarted", got)
 	}
-	b.Complete(box.Upgrade(wire.UpgradeRequest{Tag: next}), time.Minute)
+	b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: next}), time.Minute)
 	stop()
 	clients.Wait()
 	passed := 0.0

@@ -26,13 +26,13 @@ func TestAGapIsFilledByAReplay(t *testing.T) {
 	r.signalChild(syscall.SIGSTOP)
 	lost, head := r.piece(), r.Head()
 	r.awaitSeen("blocks that only the node has", func(_ drill.Overview, m wire.Member) bool { return m.Head.Num > head+4 })
-	r.Complete(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
+	r.RunOperation(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
 	box.Must(t, os.Remove(lost))
 	r.signalChild(syscall.SIGKILL)
 
 	r.awaitAlert(wire.AlertReaderGap, true)
 	r.await("why the gap stays", func(s wire.Reader) bool { return strings.Contains(s.FillError, "reader.max_replay") })
-	box.Edit(t, r.reader, map[string]string{`max_replay = 0\n`: ""})
+	box.EditConfig(t, r.reader, map[string]string{`max_replay = 0\n`: ""})
 	r.await("the gap is filled", func(s wire.Reader) bool { return len(s.Gaps) == 0 && !s.Replaying })
 	r.awaitAlert(wire.AlertReaderGap, false)
 	if log := files.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
@@ -71,7 +71,7 @@ func TestTheNodeIsHeld(t *testing.T) {
 	})
 	step("after the stop block", func(r *rig) {
 		stop := r.Head() + 6
-		box.Edit(r.T, r.reader, map[string]string{`\[reader\]\n`: fmt.Sprintf("[reader]\nstop_block = %d\n", stop)})
+		box.EditConfig(r.T, r.reader, map[string]string{`\[reader\]\n`: fmt.Sprintf("[reader]\nstop_block = %d\n", stop)})
 		r.awaitHeld(wire.HeldForStopBlock)
 		files, err := filepath.Glob(filepath.Join(r.reader.Home, "reader", "store", "one-blocks", "*.dbin.zst"))
 		box.Must(r.T, err)
@@ -83,14 +83,14 @@ func TestTheNodeIsHeld(t *testing.T) {
 			r.T.Errorf("block %d is not in the store: %q", stop, files)
 		}
 
-		r.Complete(box.Restart(wire.RestartRequest{Rolling: true}), patience) // of the other nodes
+		r.RunOperation(box.Restart(wire.RestartRequest{Rolling: true}), patience) // of the other nodes
 		r.Stop(r.reader)
 		box.Must(r.T, r.StartMember(r.reader))
 		r.await("it is still finished", func(s wire.Reader) bool { return s.Held == wire.HeldForStopBlock })
 		r.awaitHeld(wire.HeldForStopBlock)
 	})
 	step("no longer without a stop block", func(r *rig) {
-		box.Edit(r.T, r.reader, map[string]string{`stop_block = \d+\n`: ""})
+		box.EditConfig(r.T, r.reader, map[string]string{`stop_block = \d+\n`: ""})
 		head := r.Head()
 		r.await("it has caught up", func(s wire.Reader) bool { return s.Head > head && len(s.Gaps) == 0 && !s.Replaying })
 		r.servesAll(2)

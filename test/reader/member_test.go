@@ -29,7 +29,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 	}
 	step("it cannot sign", func(r *rig) {
 		_, err := r.API().Handoff(r.T.Context(), wire.HandoffRequest{To: r.reader.ID})
-		if !box.Refused(err, http.StatusConflict, "is a reader") {
+		if !box.IsRefusal(err, http.StatusConflict, "is a reader") {
 			r.T.Errorf("a handoff to the reader: %v", err)
 		}
 		ini := files.Read(r.T, filepath.Join(r.reader.Home, "node", "config", "config.ini"))
@@ -42,7 +42,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 	})
 	step("a rolling restart", func(r *rig) {
 		before := r.nodePID()
-		r.Complete(box.Restart(wire.RestartRequest{Rolling: true}), patience)
+		r.RunOperation(box.Restart(wire.RestartRequest{Rolling: true}), patience)
 		if r.nodePID() == before {
 			r.T.Error("its node was not restarted")
 		}
@@ -51,7 +51,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 		versions, err := filepath.Glob(filepath.Join(r.reader.Home, "versions", "v*"))
 		box.Must(r.T, err)
 		before, tag := r.nodePID(), filepath.Base(versions[len(versions)-1])
-		r.Complete(box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{r.reader.ID}}), patience)
+		r.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{r.reader.ID}}), patience)
 		box.Must(r.T, r.Runs(r.T.Context(), r.reader, tag))
 		if r.nodePID() == before {
 			r.T.Error("its node was not restarted")
@@ -59,7 +59,7 @@ func TestAReaderAmongProducers(t *testing.T) {
 	})
 	step("a backup", func(r *rig) {
 		before := r.nodePID()
-		r.Complete(box.Backup(wire.BackupRequest{Kind: "data", Member: r.reader.ID}), patience)
+		r.RunOperation(box.Backup(wire.BackupRequest{Kind: "data", Member: r.reader.ID}), patience)
 		if r.nodePID() == before {
 			r.T.Error("its node was not stopped")
 		}
@@ -73,21 +73,21 @@ func TestAReaderAmongProducers(t *testing.T) {
 		}
 	})
 	step("its node is killed", func(r *rig) { box.Must(r.T, r.KillNode(r.T.Context(), r.reader)) })
-	whole.Judge(true)
+	whole.CheckSlots(true)
 }
 
 func TestAHolderBecomesAReader(t *testing.T) {
 	t.Parallel()
 	b := box.New(t, built, drill.Options{Managers: 3, Secure: true})
 	b.Up()
-	holder, listen := b.Get(b.View().Holder()), box.Address(t)
+	holder, listen := b.Get(b.View().Holder()), box.FreeAddress(t)
 	box.Must(t, b.KillMember(t.Context(), holder))
-	box.Edit(t, holder, map[string]string{
+	box.EditConfig(t, holder, map[string]string{
 		`\[manager\]\n`:             "[manager]\nreader = true\n",
 		`\[signer\]\n(\w+ = .*\n)*`: fmt.Sprintf("[reader]\nlisten = %q\n", listen),
 	})
 	box.Must(t, b.StartMember(holder))
-	b.Replaced(holder.ID)
+	b.AwaitOtherHolder(holder.ID)
 
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(b.CA().Cert())
@@ -105,5 +105,5 @@ func TestAHolderBecomesAReader(t *testing.T) {
 		return err
 	})
 	r.servesAll(first)
-	b.Judge(true)
+	b.CheckSlots(true)
 }

@@ -54,12 +54,12 @@ func newRealChain(t *testing.T, sections ...string) *realChain {
 
 	template := filepath.Join(b.Members[0].Home, "template.ini")
 	files.Write(t, template, "signature-provider = PUB_BLS_"+finalizerPublic+"=KEY:PVT_BLS_"+finalizerSecret+"\n")
-	box.Edit(t, b.Members[0], map[string]string{`\[node\]\n`: fmt.Sprintf("[node]\nconfig_template = %q\n", template)})
+	box.EditConfig(t, b.Members[0], map[string]string{`\[node\]\n`: fmt.Sprintf("[node]\nconfig_template = %q\n", template)})
 	for _, m := range b.Managers() {
-		box.Edit(t, m, map[string]string{`producers = .*`: `producers = ["alice", "eosio"]`})
+		box.EditConfig(t, m, map[string]string{`producers = .*`: `producers = ["alice", "eosio"]`})
 	}
 	for i, m := range b.Readers {
-		box.Edit(t, m, map[string]string{`\[reader\]\n`: "[reader]\n" + sections[i]})
+		box.EditConfig(t, m, map[string]string{`\[reader\]\n`: "[reader]\n" + sections[i]})
 		c.readers = append(c.readers, &rig{Box: b, reader: m, url: "http://" + m.Firehose(), client: h2Client(t, nil)})
 	}
 	b.Up()

@@ -37,14 +37,14 @@ func TestReadersOnARealChain(t *testing.T) {
 		c.setFinalizer()
 		head := c.Head()
 		first.await("the transition", func(s wire.Reader) bool { return s.Head > head+2 })
-		c.Complete(box.Restart(wire.RestartRequest{Member: first.reader.ID}), patience)
+		c.RunOperation(box.Restart(wire.RestartRequest{Member: first.reader.ID}), patience)
 		c.awaitFinalizers()
 	}))
 	savanna := c.snapshot()
 
 	step("a restart of the node", first, func(r *rig) {
 		box.Must(r.T, client.through(r, 20, func() {
-			r.Complete(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
+			r.RunOperation(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
 		}))
 	})
 	step("20 kills of the reader", first, func(r *rig) { killReader(r, client) })
@@ -108,8 +108,8 @@ func TestAReaderOnTheSystemContract(t *testing.T) {
 	r := &rig{Box: b, reader: b.Readers[0]}
 	snapshot := c.snapshot()
 	r.await("the snapshot's block", func(s wire.Reader) bool { return s.Head > snapshot.HeadNum })
-	b.Whole()
-	r.Complete(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
+	b.AwaitHealthy()
+	r.RunOperation(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
 	c.awaitFinalizers()
 	last := lastBlock(c.Head(), snapshot)
 	r.awaitUpload(last)
@@ -184,7 +184,7 @@ func loseLines(r *rig) {
 	r.awaitSeen("blocks that only the node has", func(_ drill.Overview, m wire.Member) bool {
 		return m.Head.Num > head+finalityLag
 	})
-	r.Complete(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
+	r.RunOperation(box.Restart(wire.RestartRequest{Member: r.reader.ID}), patience)
 	box.Must(r.T, os.Remove(lost))
 	restarts := r.await("its status", func(wire.Reader) bool { return true }).Restarts
 	r.signalChild(syscall.SIGKILL)

@@ -39,7 +39,7 @@ func newRig(t *testing.T, managers int, section string) *rig {
 		Managers: managers, Readers: 1, Versions: true, Nodeos: os.Getenv("ROUNDTABLE_TEST_NODEOS"),
 	})
 	r := &rig{Box: b, reader: b.Readers[0], url: "http://" + b.Readers[0].Firehose(), client: h2Client(t, nil)}
-	box.Edit(t, r.reader, map[string]string{`\[reader\]\n`: "[reader]\n" + section})
+	box.EditConfig(t, r.reader, map[string]string{`\[reader\]\n`: "[reader]\n" + section})
 	b.Up()
 	box.Must(t, b.SettleReaders(t.Context()))
 	return r
@@ -47,7 +47,7 @@ func newRig(t *testing.T, managers int, section string) *rig {
 
 func (r *rig) in(t *testing.T) *rig {
 	sub := *r
-	sub.Box = r.In(t)
+	sub.Box = r.ForSubtest(t)
 	return &sub
 }
 
