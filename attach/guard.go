@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"roundtable/durable"
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 	"roundtable/textfile"
 )
 
@@ -92,7 +92,7 @@ func setPauseOnStartup(config string) error {
 	const key = "pause-on-startup"
 	var lines []string
 	for line := range strings.Lines(string(text)) {
-		if one, err := options.Parse(line); err != nil || len(one) == 0 || one[0].Key != key {
+		if one, err := nodeargs.ParseINI(line); err != nil || len(one) == 0 || one[0].Key != key {
 			lines = append(lines, strings.TrimRight(line, "\r\n"))
 		}
 	}

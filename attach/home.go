@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"roundtable/durable"
+	"roundtable/internal/nodedirs"
 )
 
 // detachedMarker is part of the name of a home that was detached.
@@ -122,15 +123,8 @@ func (r *Record) belongsToOthers(name string) bool {
 	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true
 	}
-	entry, err := filepath.EvalSymlinks(r.Home)
-	if err != nil {
-		entry = r.Home
-	}
-	entry = filepath.Join(entry, name)
+	entry := filepath.Join(nodedirs.Resolve(r.Home), name)
 	return slices.ContainsFunc([]string{r.Data, r.Config}, func(path string) bool {
-		if target, err := filepath.EvalSymlinks(path); err == nil {
-			path = target
-		}
-		return path == entry || strings.HasPrefix(path, entry+"/")
+		return nodedirs.Within(nodedirs.Resolve(path), entry)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/nodedirs"
 	"roundtable/node/k1"
 	"roundtable/node/running"
 )
@@ -114,7 +115,7 @@ func must(t *testing.T, errs ...error) {
 
 func newMachine(t *testing.T, config string, args ...string) *machine {
 	t.Helper()
-	m := &machine{t: t, dir: resolved(t.TempDir()), answers: map[string]string{"systemctl show --property=MainPID": "MainPID=41\n"}}
+	m := &machine{t: t, dir: nodedirs.Resolve(t.TempDir()), answers: map[string]string{"systemctl show --property=MainPID": "MainPID=41\n"}}
 	for i := range m.keys {
 		key, err := k1.Generate(rand.Reader)
 		must(t, err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/nodeargs"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/node/running"
@@ -128,7 +129,7 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	all, err := options.Parse(string(text))
+	all, err := nodeargs.ParseINI(string(text))
 	if err != nil { // its text may quote a key
 		return nil, &Problem{file + " has a line that is not `key = value`", "correct it: nodeos would not start"}
 	}
@@ -139,7 +140,7 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 func startsPaused(all []options.Setting) (paused bool) {
 	for _, s := range all {
 		if s.Key == "pause-on-startup" {
-			paused, _ = options.Bool(s.Value)
+			paused, _ = nodeargs.Bool(s.Value)
 			paused = paused || s.Value == ""
 		}
 	}

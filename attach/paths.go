@@ -7,28 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
-	"roundtable/node/options"
 	"roundtable/node/running"
 	"roundtable/textfile"
 )
-
-// dataFolders are the options that place a part of nodeos' data. A relative path starts at the folder of the option
-// base, or at the data directory. nodeos renames files between a folder and its base.
-var dataFolders = []struct{ key, standard, base string }{
-	{"blocks-dir", "blocks", ""},
-	{"blocks-retained-dir", "", "blocks-dir"},
-	{"blocks-archive-dir", "", "blocks-dir"},
-	{"state-dir", "state", ""},
-	{"finalizers-dir", "finalizers", ""},
-	{"snapshots-dir", "snapshots", ""},
-	{"state-history-dir", "state-history", ""},
-	{"state-history-retained-dir", "", "state-history-dir"},
-	{"state-history-archive-dir", "", "state-history-dir"},
-	{"trace-dir", "traces", ""},
-}
 
 // dataLayout holds the locations of a node's files on this host.
 type dataLayout struct {
@@ -37,56 +21,35 @@ type dataLayout struct {
 	moved   map[string]string // by option: folders that the option's old value does not lead to on this host
 }
 
-func under(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return filepath.Join(dir, path)
-}
-
-// within reports whether a path is a folder or lies below it.
-func within(path, dir string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
-}
-
-// resolved follows the links in a path, as far as it exists.
-func resolved(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	} else if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolved(parent), filepath.Base(path))
-	}
-	return path
+// dirsOf returns a node's folders as its process sees them.
+func dirsOf(n *running.Node) nodedirs.Dirs {
+	config, data := n.Dirs()
+	return nodedirs.Of(config, data, n.Settings)
 }
 
 // locateData finds the folders that a node writes to.
 func locateData(n *running.Node) (dataLayout, error) {
-	_, data := n.Dirs()
-	inner, outer := map[string]string{"": data}, map[string]string{"": n.DataDir}
+	outer := map[string]string{"data-dir": n.DataDir}
 	p := dataLayout{writes: []string{n.DataDir}, moved: map[string]string{}}
-	for _, f := range dataFolders {
-		path, err := options.Path(n.Get(f.key))
-		if err != nil {
-			path = f.standard
-		}
-		if path == "" {
+	for _, f := range dirsOf(n).Folders() {
+		if f.Value == "" || f.Base == "config-dir" { // the same as its base, or copied by readFeatures
+			outer[f.Option] = outer[f.Base]
 			continue
 		}
-		inner[f.key] = under(inner[f.base], path)
-		at := onHost(n, inner[f.key])
+		at := onHost(n, f.Path)
 		if at == "" {
-			return p, notOnHost(f.key, inner[f.key])
+			return p, notOnHost(f.Option, f.Path)
 		}
-		if outer[f.key] = at; at != under(outer[f.base], path) {
-			p.moved[f.key] = at
+		if outer[f.Option] = at; at != nodedirs.Under(outer[f.Base], f.Value) {
+			p.moved[f.Option] = at
 		}
 		p.writes = append(p.writes, at)
-		if f.base != "" {
-			p.renames = append(p.renames, [2]string{outer[f.base], at})
+		if f.Base != "data-dir" { // nodeos moves strides between a folder and its base
+			p.renames = append(p.renames, [2]string{outer[f.Base], at})
 		}
 	}
 	for _, dir := range slices.Clone(p.writes) {
-		p.writes = append(p.writes, linkedData(dir)...)
+		p.writes = append(p.writes, nodedirs.Linked(dir)...)
 	}
 	return p, nil
 }
@@ -95,7 +58,7 @@ func locateData(n *running.Node) (dataLayout, error) {
 func onHost(n *running.Node, path string) string {
 	at := n.OnHost(path)
 	if target, err := os.Readlink(at); err == nil {
-		if to := n.OnHost(under(filepath.Dir(path), target)); to != under(filepath.Dir(at), target) {
+		if to := n.OnHost(nodedirs.Under(filepath.Dir(path), target)); to != nodedirs.Under(filepath.Dir(at), target) {
 			return to
 		}
 	}
@@ -109,46 +72,13 @@ func notOnHost(key, path string) error {
 	}
 }
 
-// linkedData returns where the links in a folder lead: to other folders, or to the chain's files in other folders.
-func linkedData(dir string) (all []string) {
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		if e.Type()&fs.ModeSymlink == 0 {
-			continue
-		}
-		switch info, err := os.Stat(path); {
-		case err == nil && info.IsDir():
-			all = append(all, path)
-		case err == nil && chainFile(e.Name()):
-			all = append(all, filepath.Dir(resolved(path)))
-		}
-	}
-	return all
-}
-
-func chainFile(name string) bool {
-	history := strings.HasPrefix(name, "blocks") || strings.Contains(name, "_history")
-	return history || slices.Contains([]string{".bin", ".dat"}, filepath.Ext(name))
-}
-
-// quotedPath writes the value of a path option.
-func quotedPath(path string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(path) + `"`
-}
-
 // featuresDir is nodeos' default for protocol-features-dir, in its config directory.
 const featuresDir = "protocol_features"
 
 // readFeatures reads the files that define which protocol features the node accepts. They are copied, because nodeos
 // also writes there, and the old config directory may be hidden from the service.
 func (p *Plan) readFeatures() error {
-	config, _ := p.Node.Dirs()
-	dir, err := options.Path(p.Node.Get("protocol-features-dir"))
-	if err != nil {
-		dir = featuresDir
-	}
-	dir = p.Node.Readable(under(config, dir))
+	dir := p.Node.Readable(dirsOf(&p.Node).ProtocolFeatures)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -175,7 +105,7 @@ func (p *Plan) readLogging() {
 	if name == "" {
 		name = "logging.json"
 	}
-	file := p.Node.Readable(under(config, name))
+	file := p.Node.Readable(nodedirs.Under(config, name))
 	text, err := textfile.Read(file)
 	if err == nil {
 		_, err = node.BuildLogging(text)

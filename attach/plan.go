@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/nodeargs"
 	"roundtable/node"
-	"roundtable/node/options"
 	"roundtable/node/running"
 	"roundtable/textfile"
 )
@@ -312,7 +312,7 @@ func parseSwitch(value string, otherwise bool) bool {
 	if value == "" {
 		return otherwise
 	}
-	is, _ := options.Bool(value)
+	is, _ := nodeargs.Bool(value)
 	return is
 }
 

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/nodeargs"
 	"roundtable/node"
 )
 
@@ -162,11 +163,8 @@ func (p *Plan) rehearsalScript(dir string) string {
 	}
 	fmt.Fprintf(&b, "cd %s && exec", shellQuoted(dir))
 	command := []string{p.Program, "--config-dir", filepath.Join(dir, "config"), "--data-dir", filepath.Join(dir, "data")}
-	for _, arg := range p.Settings.Args {
-		if name, _, _ := strings.Cut(arg[2:], "="); !namesExternalResource(name) {
-			command = append(command, arg)
-		}
-	}
+	external := func(o nodeargs.Option) bool { return namesExternalResource(o.Name) }
+	command = append(command, nodeargs.Parse(p.Settings.Args).Without(external).Args()...)
 	for _, arg := range command {
 		b.WriteString(" " + shellQuoted(arg))
 	}

@@ -7,8 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 // rehearsalConfig returns the isolated config.ini for the plan, and the address of its API.
@@ -48,7 +49,7 @@ func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool)
 	if stateHistory { // it has a default port
 		extra = append(extra, node.Setting{Key: "state-history-endpoint", Value: ports.take(ctx)})
 	}
-	text, err := options.Format(kept)
+	text, err := nodeargs.FormatINI(kept)
 	if err != nil {
 		return nil, "", err
 	}
@@ -91,7 +92,7 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 		return s, true
 	case "trace-rpc-abi":
 		account, abi, _ := strings.Cut(s.Value, "=")
-		s.Value = account + "=" + under(r.DataDir, abi)
+		s.Value = account + "=" + nodedirs.Under(r.DataDir, abi)
 		return s, true
 	}
 	switch {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/node/running"
+	"roundtable/internal/nodeargs"
 )
 
 // State is what this member's manager knows of the cluster.
@@ -102,7 +102,7 @@ func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) er
 func (p *Plan) begin() error {
 	r := p.record
 	r.Relayed = p.Public != ""
-	r.PausedByArgument = startsPaused(running.Arguments(p.Node.Args))
+	r.PausedByArgument = startsPaused(nodeargs.Parse(p.Node.Args).Settings())
 	if r.Manager.Start != "" {
 		r.Manager.Dir, _ = os.Getwd() // without one, the caller's folder of each later run
 	}

@@ -15,6 +15,8 @@ import (
 	"unicode/utf8"
 
 	"roundtable/durable"
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodedirs"
 	"roundtable/node/running"
 )
 
@@ -49,15 +51,15 @@ type service struct {
 func (v service) writable() []string {
 	var all []string
 	for _, dir := range v.writes {
-		all = append(all, resolved(dir))
+		all = append(all, nodedirs.Resolve(dir))
 	}
 	for _, pair := range v.renames {
-		parent, other := resolved(pair[0]), resolved(pair[1])
+		parent, other := nodedirs.Resolve(pair[0]), nodedirs.Resolve(pair[1])
 		point, _ := v.proc.Mount(parent)
 		if otherPoint, _ := v.proc.Mount(other); otherPoint != point {
 			continue
 		}
-		for !within(other, parent) {
+		for !nodedirs.Within(other, parent) {
 			parent = filepath.Dir(parent)
 		}
 		all = append(all, parent)
@@ -70,7 +72,7 @@ func (v service) outermost(dirs []string) (kept []string) {
 	for _, dir := range dirs {
 		point, _ := v.proc.Mount(dir)
 		covers := func(other string) bool {
-			return other != dir && within(dir, other) && (point == "" || within(other, point))
+			return other != dir && nodedirs.Within(dir, other) && (point == "" || nodedirs.Within(other, point))
 		}
 		if !slices.Contains(kept, dir) && !slices.ContainsFunc(dirs, covers) {
 			kept = append(kept, dir)
@@ -105,7 +107,7 @@ func (v service) directives() []directive {
 // paths are all that the service must see, each as written and with its links followed.
 func (v service) paths() (all []string) {
 	for _, path := range slices.Concat([]string{v.home}, v.writes, v.reads) {
-		all = append(all, path, resolved(path))
+		all = append(all, path, nodedirs.Resolve(path))
 	}
 	return all
 }
@@ -114,7 +116,7 @@ func (v service) paths() (all []string) {
 func (v service) sandbox() (all []directive) {
 	uses := func(dirs ...string) bool {
 		return slices.ContainsFunc(v.paths(), func(path string) bool {
-			return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
+			return slices.ContainsFunc(dirs, func(dir string) bool { return nodedirs.Within(path, dir) })
 		})
 	}
 	writable := v.writable()
@@ -131,7 +133,7 @@ func (v service) sandbox() (all []directive) {
 		all = append(all, directive{"ProtectHome", "read-only"})
 	}
 	if v.home != standardHome {
-		writable = append([]string{resolved(v.home)}, writable...)
+		writable = append([]string{nodedirs.Resolve(v.home)}, writable...)
 	}
 	for _, dir := range writable {
 		// The dash lets the manager start, and vote, while the folder is missing.
@@ -144,7 +146,7 @@ func (v service) sandbox() (all []directive) {
 func (v service) volatile() (all []string) {
 	for _, dir := range v.writable() {
 		_, inMemory := v.proc.Mount(dir)
-		if info, err := os.Stat(dir); err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || within(dir, "/tmp")) {
+		if info, err := os.Stat(dir); err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || nodedirs.Within(dir, "/tmp")) {
 			all = append(all, dir)
 		}
 	}
@@ -212,7 +214,7 @@ func (v service) mountUnits() (units []string) {
 // quoted writes a path as one word of a unit or a tmpfiles line.
 func quoted(path string) string {
 	if strings.ContainsAny(path, " \t\"'\\") {
-		return quotedPath(path)
+		return nodeargs.QuotePath(path)
 	}
 	return path
 }
@@ -228,7 +230,7 @@ func ownerOf(info fs.FileInfo) (uid, gid uint32) {
 // CAP_DAC_OVERRIDE.
 func hasOtherUsersFiles(dir string) bool {
 	found := false
-	_ = durable.Walk(resolved(dir), func(_ string, info fs.FileInfo) error {
+	_ = durable.Walk(nodedirs.Resolve(dir), func(_ string, info fs.FileInfo) error {
 		uid, _ := ownerOf(info)
 		found = found || uid != 0
 		return nil
@@ -261,7 +263,7 @@ func (s *System) checkPersistent(ctx context.Context, unit string, dirs []string
 		}
 	}
 	for _, dir := range dirs {
-		inRuntime := func(name string) bool { return within(resolved(dir), filepath.Join("/run", name)) }
+		inRuntime := func(name string) bool { return nodedirs.Within(nodedirs.Resolve(dir), filepath.Join("/run", name)) }
 		switch gone := fmt.Sprintf("systemd deletes %s when %s stops, but nodeos uses it", dir, unit); {
 		case slices.ContainsFunc(runtime, inRuntime):
 			return &Problem{gone, "add RuntimeDirectoryPreserve=yes with systemctl edit " + unit + "; that needs no restart"}

@@ -10,22 +10,23 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"roundtable/internal/nodeargs"
 )
 
 // riskyOption is an option of nodeos that does harm when a start line repeats it.
 type riskyOption struct {
 	name     string
-	pattern  *regexp.Regexp // nodeos accepts abbreviations
-	destroys bool           // it deletes data; the others make the start fail or take long
+	destroys bool // it deletes data; the others make the start fail or take long
 }
 
 var riskyOptions = []riskyOption{
-	{"delete-all-blocks", regexp.MustCompile(`--delete-a`), true},
-	{"delete-state-history", regexp.MustCompile(`--delete-s`), true},
-	{"truncate-at-block", regexp.MustCompile(`--trunc`), true},
-	{"hard-replay-blockchain", regexp.MustCompile(`--hard`), false},
-	{"replay-blockchain", regexp.MustCompile(`--replay`), false},
-	{"snapshot", regexp.MustCompile(`--snapshot(?:[^-\w]|$)`), false},
+	{"delete-all-blocks", true},
+	{"delete-state-history", true},
+	{"truncate-at-block", true},
+	{"hard-replay-blockchain", false},
+	{"replay-blockchain", false},
+	{"snapshot", false},
 }
 
 // optionSources maps the names of risky options to where a start line has them.
@@ -76,8 +77,9 @@ func (s *System) oneStartOptions(ctx context.Context, r *Record) optionSources {
 	var search func(name, text string, dirs []string, depth int)
 	search = func(name, text string, dirs []string, depth int) {
 		text = shellComment.ReplaceAllString(text, "")
+		mentioned := nodeargs.Mentions(text)
 		for _, o := range riskyOptions {
-			if found[o.name] == "" && o.pattern.MatchString(text) {
+			if found[o.name] == "" && slices.Contains(mentioned, o.name) {
 				found[o.name] = name
 			}
 		}

@@ -18,6 +18,7 @@ func TestOneStartOptionsNeverRunAgain(t *testing.T) {
 	}{
 		"in the script":           {script: "nodeos --delete-all-blocks", used: wipe, refused: true},
 		"abbreviated":             {script: "nodeos \\\n  --replay &", used: replay, refused: true},
+		"shortest abbreviation":   {script: "nodeos --rep", used: replay, refused: true},
 		"in a sourced file":       {script: ". $DIR/bp.env; nodeos $ARGS", env: "ARGS=--replay", used: replay, refused: true},
 		"of unknown origin":       {script: `nodeos "$@"`, used: wipe, refused: true},
 		"in an earlier release":   {script: "nodeos --snapshot=s.bin", legacy: true, refused: true},

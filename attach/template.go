@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/options"
@@ -72,15 +74,15 @@ type converter struct {
 
 // convert converts the text of config.ini. Comments stay, without the keys in them.
 func (c *converter) convert(text string) error {
-	given := running.Arguments(c.node.Args)
+	given := nodeargs.Parse(c.node.Args).Settings()
 	for i, g := range given {
-		given[i].Key = running.FullName(g.Key, slices.Collect(maps.Keys(c.usage)))
+		given[i].Key = nodeargs.FullNameIn(g.Key, maps.Keys(c.usage)) // this build may have other options
 	}
 	overridden := func(key string) bool {
-		return !running.Composes(key) && slices.ContainsFunc(given, func(g options.Setting) bool { return g.Key == key })
+		return !nodeargs.Composes(key) && slices.ContainsFunc(given, func(g options.Setting) bool { return g.Key == key })
 	}
 	for line := range strings.SplitSeq(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n") {
-		one, err := options.Parse(line)
+		one, err := nodeargs.ParseINI(line)
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s: a line is not `key = value`", c.node.ConfigFile)
@@ -100,7 +102,7 @@ func (c *converter) convert(text string) error {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.moved)) {
-		c.lines = append(c.lines, key+" = "+quotedPath(c.moved[key]))
+		c.lines = append(c.lines, key+" = "+nodeargs.QuotePath(c.moved[key]))
 		c.s.change("%s: %s, where this host has that folder", key, c.moved[key])
 	}
 	c.s.Template = strings.Join(c.lines, "\n") + "\n"
@@ -149,11 +151,11 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 	}
 	if prefix, path, list := c.file(s); path != "" {
 		_, data := c.node.Dirs()
-		at := c.node.OnHost(under(data, path))
+		at := c.node.OnHost(nodedirs.Under(data, path))
 		if at == "" {
 			return notOnHost(s.Key, path)
 		}
-		if *list = append(*list, at); at != under(c.node.DataDir, path) {
+		if *list = append(*list, at); at != nodedirs.Under(c.node.DataDir, path) {
 			line = s.Key + " = " + prefix + at
 			c.s.change("%s: %s, where this host has that file", s.Key, at)
 		}
@@ -209,7 +211,7 @@ func (c *converter) convertProvider(value, line string) error {
 func (c *converter) keosd(public, url string) error {
 	url = strings.TrimSuffix(url, "/v1/wallet/sign_digest")
 	if socket, isSocket := strings.CutPrefix(url, "unix://"); isSocket {
-		at := c.node.OnHost(under(c.node.Dir, socket))
+		at := c.node.OnHost(nodedirs.Under(c.node.Dir, socket))
 		if at == "" {
 			return notOnHost("keosd's socket", socket)
 		}

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"roundtable/internal/nodeargs"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 // Rehearsal is a node's configuration, for nodeos itself to check.
@@ -32,11 +32,11 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	args := options.Args(r.Program.Args)
-	stateHistory := slices.ContainsFunc(slices.Concat(lines, args), func(s node.Setting) bool {
+	args := nodeargs.Parse(r.Program.Args)
+	stateHistory := slices.ContainsFunc(nodeargs.Merge(lines, args), func(s node.Setting) bool {
 		return s.Key == "plugin" && strings.Contains(s.Value, "state_history_plugin")
 	})
-	template, err := options.Format(slices.DeleteFunc(lines, locksMemory))
+	template, err := nodeargs.FormatINI(slices.DeleteFunc(lines, locksMemory))
 	if err != nil {
 		return err
 	}
@@ -69,23 +69,15 @@ func (r Rehearsal) Run(ctx context.Context) error {
 // locksMemory reports a setting that needs the service's limits, which the caller's shell lacks.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
 
-// isolatedArgs leaves out the arguments that reach outside of the trial, or would allocate the live state's size. nodeos
-// accepts abbreviations, which could hide either kind, so those of the options that matter are left out too.
-func isolatedArgs(args []node.Setting) (kept []string) {
+// isolatedArgs leaves out the arguments that reach outside of the trial, or would allocate the live state's size.
+func isolatedArgs(args nodeargs.Line) []string {
 	risky := []string{
 		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",
 		"state-history-dir", "state-history-retained-dir", "state-history-archive-dir", "trace-dir", "p2p-peer-address",
 		"p2p-auto-bp-peer", "checkpoint", "trace-rpc-abi", "chain-state-db-size-mb", "chain-state-db-guard-size-mb",
 	}
-	for _, a := range args {
-		abbreviates := func(name string) bool { return strings.HasPrefix(name, a.Key) }
-		switch {
-		case namesExternalResource(a.Key), locksMemory(a), slices.ContainsFunc(risky, abbreviates):
-		case a.Value == "":
-			kept = append(kept, "--"+a.Key)
-		default:
-			kept = append(kept, "--"+a.Key+"="+a.Value)
-		}
-	}
-	return kept
+	return args.Without(func(o nodeargs.Option) bool {
+		return o.IsShort() || o.MayBe(risky...) || namesExternalResource(o.Name) ||
+			locksMemory(node.Setting{Key: o.Name, Value: o.Value()})
+	}).Args()
 }

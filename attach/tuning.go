@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/nodedirs"
 	"roundtable/node/running"
 )
 
@@ -173,7 +174,7 @@ func (p *Plan) libraries(name, value string) string {
 	for i, path := range paths {
 		searched := name == "LD_PRELOAD" && !strings.Contains(path, "/")
 		if !searched && !strings.HasPrefix(path, "$") {
-			paths[i] = under(p.Node.Dir, path)
+			paths[i] = nodedirs.Under(p.Node.Dir, path)
 			p.Settings.reads = append(p.Settings.reads, paths[i])
 		}
 	}
@@ -191,7 +192,7 @@ func (p *Plan) environ() []string {
 
 // logFile notes that a log file stops growing.
 func (t *tuner) logFile(old running.Tuning) {
-	if filepath.IsAbs(old.Log) && !within(old.Log, "/dev") {
+	if filepath.IsAbs(old.Log) && !nodedirs.Within(old.Log, "/dev") {
 		t.settings.drop("the log file %s: nodeos' lines are now part of the manager's log", old.Log)
 	}
 }

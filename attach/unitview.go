@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"roundtable/internal/nodedirs"
 )
 
 // Unit is the installed roundtable.service, as the properties that systemctl show prints.
@@ -24,7 +26,7 @@ func ParseUnit(shown string) Unit {
 func (u Unit) Runs(home string) bool {
 	words := strings.Fields(strings.ReplaceAll(u["ExecStart"], "--home=", "--home "))
 	i := slices.Index(words, "--home")
-	return i >= 0 && i+1 < len(words) && resolved(words[i+1]) == resolved(home)
+	return i >= 0 && i+1 < len(words) && nodedirs.Resolve(words[i+1]) == nodedirs.Resolve(home)
 }
 
 // User returns the name or number of the service's user.
@@ -33,13 +35,13 @@ func (u Unit) User() string { return cmp.Or(u["User"], "root") }
 // Denies returns a *Problem if the unit's sandbox hides a path from the service, or keeps it from writing there.
 func (u Unit) Denies(path string, write bool) error {
 	const edit = "systemctl edit roundtable, and add to [Service]: "
-	target := resolved(path)
+	target := nodedirs.Resolve(path)
 	mounted := u.lists(target, "BindPaths") || !write && u.lists(target, "BindReadOnlyPaths")
 	inAny := func(dirs []string) bool {
-		return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) || within(target, dir) })
+		return slices.ContainsFunc(dirs, func(dir string) bool { return nodedirs.Within(path, dir) || nodedirs.Within(target, dir) })
 	}
 	protectHome := u["ProtectHome"]
-	readOnly := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !within(target, "/dev") ||
+	readOnly := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev") ||
 		protectHome == "read-only" && inAny(userHomes)
 	switch {
 	case inAny(userHomes) && (protectHome == "yes" || protectHome == "tmpfs" && !mounted):
@@ -61,7 +63,7 @@ func (u Unit) lists(path, property string) bool {
 		if property == "StateDirectory" {
 			dir = filepath.Join("/var/lib", parts[0])
 		}
-		if within(path, resolved(dir)) {
+		if nodedirs.Within(path, nodedirs.Resolve(dir)) {
 			return true
 		}
 	}

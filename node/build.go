@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // Fence is the mechanism that keeps a node without a lease from signing.
@@ -192,7 +192,7 @@ func Build(s Settings) (Built, error) {
 			out = append(out, Setting{Key: "signature-provider", Value: key + "=KEOSD:unix://" + s.Socket})
 		}
 	}
-	text, err := options.Format(out)
+	text, err := nodeargs.FormatINI(out)
 	if err != nil {
 		return Built{}, &ConfigError{Key: "settings", Text: err.Error()}
 	}
@@ -244,13 +244,13 @@ func (s Settings) check(template []Setting) error {
 		return &ConfigError{Key: "keosd-provider-timeout", Text: fmt.Sprintf("%d ms", s.SignerMillis),
 			Hint: "1 to 2000; without a limit a hanging signer hangs nodeos' main thread"}
 	}
-	deepMind := slices.ContainsFunc(options.Args(s.Args), func(a Setting) bool { return a.Key == "deep-mind" })
+	deepMind := nodeargs.Parse(s.Args).Has("deep-mind")
 	gossips := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "p2p-bp-gossip-endpoint" })
 	categories := slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "http-category-address" })
 	signers := 0
 	for _, t := range slices.Concat(template, s.Extra) {
-		if options.IsPath(t.Key) {
-			if _, err := options.Path(t.Value); err != nil {
+		if nodeargs.IsPath(t.Key) {
+			if _, err := nodeargs.Path(t.Value); err != nil {
 				return &ConfigError{Key: t.Key, Text: fmt.Sprintf("the path %s %v", t.Value, err)}
 			}
 		}
@@ -267,7 +267,7 @@ func (s Settings) check(template []Setting) error {
 				return &ConfigError{Key: "producer-name", Text: t.Value + " is in the template, but the manager knows no producer", Hint: "name the producers in node.producers"}
 			}
 		case "deep-mind":
-			on, ok := options.Bool(t.Value)
+			on, ok := nodeargs.Bool(t.Value)
 			deepMind = deepMind || on || !ok
 		case "unix-socket-path":
 			if categories {

@@ -2,12 +2,11 @@ package node
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodedirs"
 )
 
 // Layout lists the directories of a nodeos' chain data (fact 16), as absolute paths if the data directory is one. It is derived from options
@@ -16,59 +15,27 @@ type Layout struct {
 	Data       string
 	Blocks     string // blocks.log, blocks.index and reversible/
 	Retained   string // completed strides of the block log (blocks-log-stride); Blocks by default
-	Archive    string // strides that nodeos no longer reads; "" = it deletes them
+	Archive    string // strides that nodeos no longer reads; "" = there are none, or it deletes them
 	State      string
 	Snapshots  string
 	Finalizers string // safety.dat: never backed up or restored (facts 38, 39)
 }
 
 // DefaultLayout is nodeos' default layout.
-func DefaultLayout(dataDir string) Layout { return layoutOf(nil, dataDir) }
+func DefaultLayout(dataDir string) Layout { return layoutOf(nodedirs.Of("", dataDir, nil)) }
 
 // LayoutOf returns the layout of a nodeos started with this config.ini and these arguments, which take precedence. An unreadable config.ini
 // counts as empty: nodeos does not start with it either.
 func LayoutOf(configDir, dataDir string, args []string) Layout {
-	said := map[string]string{}
-	if text, err := os.ReadFile(filepath.Join(configDir, "config.ini")); err == nil {
-		all, _ := options.Parse(string(text))
-		for _, s := range all {
-			said[s.Key] = s.Value
-		}
-	}
-	for _, a := range options.Args(args) {
-		for _, dir := range folders { // nodeos accepts abbreviated options, but --snapshot is a separate one
-			if strings.HasPrefix(dir, a.Key) && a.Key != "snapshot" {
-				a.Key = dir
-			}
-		}
-		said[a.Key] = a.Value
-	}
-	return layoutOf(said, dataDir)
+	dirs, _ := nodedirs.Load(configDir, dataDir, args)
+	return layoutOf(dirs)
 }
 
-// folders are the options that determine Layout.
-var folders = []string{"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir"}
-
-func layoutOf(said map[string]string, dataDir string) Layout {
-	place := func(base, key, standard string) string {
-		dir, err := options.Path(said[key])
-		if err != nil { // no value, or one with which nodeos does not start
-			dir = standard
-		}
-		if filepath.IsAbs(dir) {
-			return filepath.Clean(dir)
-		}
-		return filepath.Join(base, dir)
+func layoutOf(d nodedirs.Dirs) Layout {
+	return Layout{
+		Data: d.Data, Blocks: d.Blocks, Retained: d.RetainedBlocks, Archive: d.ArchivedBlocks,
+		State: d.State, Snapshots: d.Snapshots, Finalizers: d.Finalizers,
 	}
-	l := Layout{
-		Data: dataDir, Blocks: place(dataDir, "blocks-dir", "blocks"), State: place(dataDir, "state-dir", "state"),
-		Snapshots: place(dataDir, "snapshots-dir", "snapshots"), Finalizers: place(dataDir, "finalizers-dir", "finalizers"),
-	}
-	l.Retained = place(l.Blocks, "blocks-retained-dir", ".")
-	if dir, err := options.Path(said["blocks-archive-dir"]); err == nil && dir != "" {
-		l.Archive = place(l.Blocks, "blocks-archive-dir", "")
-	}
-	return l
 }
 
 func (l Layout) log() string       { return filepath.Join(l.Blocks, "blocks.log") }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // DeepMind are the settings of a reader's node: it prints what it executes, never signs and takes no transactions.
@@ -56,8 +56,8 @@ func checkDeepMind(template []Setting, args []string) error {
 				return &ConfigError{Key: t.Key, Text: "must be " + o.Value + " on a reader: " + o.why, Hint: remove}
 			}
 		}
-		for _, a := range options.Args(args) {
-			if strings.HasPrefix(o.Key, a.Key) && !sameValue(a.Value, o.Value) { // nodeos accepts abbreviations
+		for _, a := range nodeargs.Parse(args) {
+			if a.MayBe(o.Key) && !sameValue(a.Value(), o.Value) {
 				return &ConfigError{Key: "node.args", Text: "--" + o.Key + " must be " + o.Value + " on a reader: " + o.why,
 					Hint: "remove the argument"}
 			}
@@ -71,8 +71,8 @@ func sameValue(have, want string) bool {
 	if want == "none" && !strings.EqualFold(have, want) {
 		want = "false"
 	}
-	if on, isSwitch := options.Bool(want); isSwitch {
-		is, ok := options.Bool(have)
+	if on, isSwitch := nodeargs.Bool(want); isSwitch {
+		is, ok := nodeargs.Bool(have)
 		return ok && is == on
 	}
 	return strings.EqualFold(have, want)
@@ -85,7 +85,7 @@ func WithoutDeepMind(lines string) string {
 	if err != nil {
 		return lines
 	}
-	text, err := options.Format(slices.DeleteFunc(all, isDeepMindOption))
+	text, err := nodeargs.FormatINI(slices.DeleteFunc(all, isDeepMindOption))
 	if err != nil {
 		return lines
 	}

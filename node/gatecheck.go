@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/nodeargs"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
-	"roundtable/node/options"
 )
 
 // The results of CheckGate other than success.
@@ -125,7 +125,7 @@ func prepareGateCheck(dir string, begin time.Time, leap5 bool) (*gate.Gate, erro
 		return nil, err
 	}
 	socket, public := filepath.Join(dir, gateCheckSocket), key.Public().String()
-	config, err := options.Format([]Setting{
+	config, err := nodeargs.FormatINI([]Setting{
 		{Key: "http-server-address", Value: ""}, {Key: "p2p-listen-endpoint", Value: ""},
 		{Key: "producer-name", Value: gateCheckProducer}, {Key: "enable-stale-production", Value: "true"},
 		{Key: "signature-provider", Value: public + "=KEOSD:unix://" + socket}, {Key: "keosd-provider-timeout", Value: "5000"},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"roundtable/internal/nodeargs"
 	"roundtable/node/options"
 )
 
@@ -13,7 +14,7 @@ type Setting = options.Setting
 // ParseINI parses a config.ini as nodeos does, but accepts a leading byte order mark, which nodeos refuses: Roundtable writes none. An error
 // wraps one that names the line.
 func ParseINI(text string) ([]Setting, error) {
-	all, err := options.Parse(strings.TrimPrefix(text, "\ufeff"))
+	all, err := nodeargs.ParseINI(strings.TrimPrefix(text, "\ufeff"))
 	if err != nil {
 		return nil, fmt.Errorf("node: config template, %w", err)
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // Layer is a part of a config.ini; Name identifies it in messages.
@@ -31,7 +31,7 @@ func Lay(layers ...Layer) (string, error) {
 			}
 		}
 	}
-	text, err := options.Format(all)
+	text, err := nodeargs.FormatINI(all)
 	if err != nil {
 		return "", &ConfigError{Key: "settings", Text: err.Error()}
 	}

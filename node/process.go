@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/nodedirs"
 )
 
 // process identifies a process beyond its lifetime: pids are reused.
@@ -87,10 +89,7 @@ func holder(dirs ...string) int {
 		if err != nil {
 			continue
 		}
-		if target, err := filepath.EvalSymlinks(abs); err == nil {
-			abs = target
-		}
-		inside = append(inside, abs+"/")
+		inside = append(inside, nodedirs.Resolve(abs)+"/")
 	}
 	procs, err := os.ReadDir("/proc")
 	if err != nil {

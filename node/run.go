@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/nodeargs"
 	"roundtable/logkey"
 )
 
@@ -103,8 +104,7 @@ func (s *Supervisor) ended(exit Exit) Exit {
 
 // args returns all arguments after the program's name.
 func (s *Supervisor) args(p plan) []string {
-	args := []string{"--config-dir", s.cfg.ConfigDir, "--data-dir", s.cfg.DataDir, "-e", "--pause-on-startup"}
-	return slices.Concat(args, s.program.Args, p.args)
+	return slices.Concat(nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir), s.program.Args, p.args)
 }
 
 // spawn starts the process. drained is closed when everything it wrote to our pipes has been read.
@@ -224,9 +224,7 @@ func environment(env []string) []string {
 func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []string, ups uint64) (forced Cause, asked, up bool) {
 	t := s.tuned()
 	still := t.StartTimeout
-	if slices.ContainsFunc(args, func(a string) bool {
-		return strings.HasPrefix(a, "--snapshot") || strings.HasPrefix(a, "--replay") || strings.HasPrefix(a, "--hard-replay")
-	}) {
+	if nodeargs.Parse(args).Has("snapshot", replayOption, hardReplayOption) {
 		still = max(still, s.cfg.ReplayTimeout)
 	}
 	readyCtx, cancel := context.WithCancel(context.Background())
@@ -386,28 +384,21 @@ func CheckArgs(args []string) error {
 	return nil
 }
 
+// checkArgs judges each word on its own, even one that nodeos would take for a value. The result then does not depend
+// on which options of this build take values.
 func checkArgs(args []string) error {
-	for _, a := range args {
-		if strings.HasPrefix(a, "-") && !strings.HasPrefix(a, "--") && len(a) > 1 {
-			if strings.ContainsRune("cdlpx", rune(a[1])) {
-				return fmt.Errorf("argument %s is refused: %w", a[:2], ErrOwned)
-			}
-			if len(a) > 2 {
-				return fmt.Errorf("an argument that begins with %s is refused: %w", a[:2], errSticky)
-			}
-		}
-		name, ok := strings.CutPrefix(a, "--")
-		if !ok {
-			continue
-		}
-		name, _, _ = strings.Cut(name, "=")
-		for _, owned := range ownedArgs {
-			if owned == "delete-all-blocks" && strings.HasPrefix(owned, name) {
-				return fmt.Errorf("argument --%s is refused: %w", name, deletesBlocks{})
-			}
-			if strings.HasPrefix(owned, name) {
-				return fmt.Errorf("argument --%s is refused: %w", name, ErrOwned)
-			}
+	for _, word := range args {
+		o := nodeargs.Parse([]string{word})[0]
+		written, _, _ := strings.Cut(word, "=")
+		switch {
+		case o.IsShort() && o.Is(ownedArgs...):
+			return fmt.Errorf("argument %s is refused: %w", word[:2], ErrOwned)
+		case len(word) > 2 && word[0] == '-' && word[1] != '-':
+			return fmt.Errorf("an argument that begins with %s is refused: %w", word[:2], errSticky)
+		case o.MayBe(ownedArgs...) || written == "--":
+			return fmt.Errorf("argument %s is refused: %w", written, ErrOwned)
+		case o.MayBe("delete-all-blocks"):
+			return fmt.Errorf("argument %s is refused: %w", written, deletesBlocks{})
 		}
 	}
 	return nil
@@ -429,5 +420,5 @@ var errSticky = errors.New("nodeos may read several short options in it; write -
 // ownedArgs are the options an operator must not pass as arguments.
 var ownedArgs = []string{
 	"config", "config-dir", "data-dir", "logconf", "signature-provider", "producer-name", "pause-on-startup",
-	"http-server-address", "http-category-address", "unix-socket-path", "keosd-provider-timeout", "delete-all-blocks",
+	"http-server-address", "http-category-address", "unix-socket-path", "keosd-provider-timeout",
 }

@@ -13,8 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodedirs"
 	"roundtable/meter"
-	"roundtable/node/options"
 )
 
 // Space is the free space of a file system and the minimum that nodeos requires: below it resource_monitor_plugin stops nodeos (fact 15).
@@ -47,7 +48,7 @@ func (s *Supervisor) Spaces() (all []Space) {
 		case "resource-monitor-space-absolute-gb":
 			absolute = n << 30
 		case "resource-monitor-not-shutdown-on-threshold-exceeded":
-			on, ok := options.Bool(set.Value)
+			on, ok := nodeargs.Bool(set.Value)
 			ends = ok && !on
 		}
 	}
@@ -82,10 +83,7 @@ func (s *Supervisor) Reserved(dir string) uint64 {
 }
 
 // SameDisk reports whether two existing folders are on one file system.
-func SameDisk(a, b string) bool {
-	var one, other unix.Stat_t
-	return unix.Stat(a, &one) == nil && unix.Stat(b, &other) == nil && one.Dev == other.Dev
-}
+func SameDisk(a, b string) bool { return nodedirs.SameDevice(a, b) }
 
 const stateGuard = "chain-state-db-guard-size-mb"
 
@@ -107,7 +105,7 @@ func (s *Supervisor) settings(prefix string) []Setting {
 	s.mu.Unlock()
 	text, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
 	all, _ := ParseINI(string(text))
-	all = append(all, options.Args(args)...)
+	all = nodeargs.Merge(all, nodeargs.Parse(args))
 	return slices.DeleteFunc(all, func(set Setting) bool { return !strings.HasPrefix(set.Key, prefix) })
 }
 

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"roundtable/internal/nodeargs"
 )
 
 // IsStateFile reports whether a name is one of the files that nodeos keeps in its state directory. They can be rebuilt
@@ -31,12 +33,13 @@ func closedByLeap(memory string) bool {
 	return err == nil && strings.HasPrefix(string(head[:]), "EOSIODB") && head[8] == 0
 }
 
-const hardReplayFlag = "--hard-replay-blockchain"
+const hardReplayFlag = "--" + hardReplayOption
 
 // spareStrangers returns the arguments for a start. Before a replay nodeos empties its state directory, whatever is in
 // it. If that is more than the state, the state is removed here instead, which makes a plain start replay the blocks.
 func (l Layout) spareStrangers(args []string) ([]string, error) {
-	if !slices.Contains(args, replayFlag) && !slices.Contains(args, hardReplayFlag) {
+	line := nodeargs.Parse(args)
+	if !line.Has(replayOption, hardReplayOption) {
 		return args, nil
 	}
 	names, err := list(l.State)
@@ -51,7 +54,7 @@ func (l Layout) spareStrangers(args []string) ([]string, error) {
 	switch {
 	case stranger < 0:
 		return args, nil
-	case slices.Contains(args, hardReplayFlag):
+	case line.Has(hardReplayOption):
 		return nil, fmt.Errorf("%s would delete %s: move that out of the state directory",
 			hardReplayFlag, filepath.Join(l.State, names[stranger]))
 	}
@@ -60,5 +63,5 @@ func (l Layout) spareStrangers(args []string) ([]string, error) {
 			err = errors.Join(err, os.Remove(filepath.Join(l.State, name)))
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == replayFlag }), err
+	return line.Without(func(o nodeargs.Option) bool { return o.Is(replayOption) }).Args(), err
 }

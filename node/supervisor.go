@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/nodeargs"
 	"roundtable/notify"
 )
 
@@ -439,16 +438,22 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, stay string) {
 	switch {
 	case err != nil:
 		return plan{}, err.Error()
-	case !c.Replayable() && (c.Log || !slices.ContainsFunc(s.program.Args, isGenesis)):
+	case !c.Replayable() && (c.Log || !namesGenesis(s.program.Args)):
 		return plan{}, "its state is dirty, and the blocks for a replay are not all there"
 	}
 	s.log.Warn("state is dirty, replaying blocks.log; reversible blocks come from peers", "args", replayFlag)
 	return plan{args: []string{replayFlag}, replay: true}, ""
 }
 
-func isGenesis(arg string) bool { return strings.HasPrefix(arg, "--genesis-") }
+func namesGenesis(args []string) bool {
+	return nodeargs.Parse(args).Has("genesis-json", "genesis-timestamp")
+}
 
-const replayFlag = "--replay-blockchain"
+const (
+	replayOption     = "replay-blockchain"
+	hardReplayOption = "hard-replay-blockchain"
+	replayFlag       = "--" + replayOption
+)
 
 // pause counts an exit in the crash budget and waits for the next start, or for an order if the budget is used up.
 func (s *Supervisor) pause(ctx context.Context, exit Exit) {

@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // Transaction is a signed transaction in nodeos' format; node/tx creates one.
@@ -127,15 +125,9 @@ func (c *Client) Permissions(ctx context.Context, account string) (map[string]Au
 // checkAcceptsTransactions refuses settings with which nodeos would reject the manager's actfinkey. The command line takes
 // precedence over config.ini, and may abbreviate the option.
 func checkAcceptsTransactions(ini []Setting, args []string) error {
-	const key, shortest = "api-accept-transactions", "api"
-	accepts := true
-	for _, s := range slices.Concat(ini, options.Args(args)) {
-		if strings.HasPrefix(key, s.Key) && strings.HasPrefix(s.Key, shortest) {
-			on, ok := options.Bool(s.Value)
-			accepts = on || !ok // nodeos itself refuses another value
-		}
-	}
-	if accepts {
+	const key = "api-accept-transactions"
+	value, _ := nodeargs.Lookup(nodeargs.Merge(ini, nodeargs.Parse(args)), key)
+	if on, ok := nodeargs.Bool(value); on || !ok { // nodeos itself refuses another value
 		return nil
 	}
 	return &ConfigError{

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // TrialConfig configures Trial.
@@ -131,19 +131,8 @@ func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err err
 }
 
 // trialArgs removes arguments that a trial must not have, with their values: the real node's file locations, ports, peers, plugins and keys.
-func trialArgs(args []string) (kept []string) {
-	for i := 0; i < len(args); i++ {
-		name, ok := strings.CutPrefix(args[i], "--")
-		name, _, whole := strings.Cut(name, "=")
-		if !ok || !notForTrial(name) {
-			kept = append(kept, args[i])
-			continue
-		}
-		if !whole && i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
-			i++ // its value
-		}
-	}
-	return kept
+func trialArgs(args []string) []string {
+	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Name != "" && notForTrial(o.Name) }).Args()
 }
 
 // notForTrial reports an option that a trial must not have; nodeos accepts abbreviations, so prefixes count, too.
@@ -188,7 +177,7 @@ func (cfg TrialConfig) configure(dir, addr string) error {
 		}
 		all = append(all, set)
 	}
-	text, err := options.Format(all)
+	text, err := nodeargs.FormatINI(all)
 	if err != nil {
 		return err
 	}

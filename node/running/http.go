@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"roundtable/internal/nodeargs"
 )
 
 // Has reports whether a plugin is loaded, such as producer_api_plugin. One that another plugin needs is loaded without being named.
@@ -61,7 +63,7 @@ func (n *Node) Listeners(category string) (all []string) {
 			all = append(all, "unix://"+file)
 		}
 	}
-	switch given, said := lookup(n.Settings, "http-server-address"); {
+	switch given, said := nodeargs.Lookup(n.Settings, "http-server-address"); {
 	case !said:
 		all = append(all, defaultHTTP)
 	case given != "" && given != "http-category-address":

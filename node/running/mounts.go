@@ -1,13 +1,11 @@
 package running
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
-)
 
-// mount is a line of mountinfo: a folder of a file system, and where it is seen.
-type mount struct{ device, root, at, kind string }
+	"roundtable/internal/nodedirs"
+)
 
 // mapping leads from the paths of a process with mounts of its own to those of this host; nil where they are the same.
 type mapping []struct{ inner, outer string } // "" as outer: nowhere
@@ -17,45 +15,35 @@ func (p Proc) mounts(pid int) mapping {
 	if p.link(pid, "ns/mnt") == p.link(0, "ns/mnt") {
 		return nil
 	}
-	host := mountsIn(filepath.Join(string(p), "self", "mountinfo"))
+	host := p.ownMounts()
+	theirs, _ := nodedirs.ReadMounts(p.path(pid, "mountinfo")) // without them, no path leads to this host
 	all := mapping{}
-	for _, m := range mountsIn(p.path(pid, "mountinfo")) {
+	for _, m := range theirs {
 		outer := ""
 		for _, h := range host {
-			rest, inside := within(m.root, h.root)
-			if h.device != m.device || !inside || m.kind == "overlay" && h.at != "/" { // a container's own layer
+			rest, inside := within(m.Root, h.Root)
+			if h.Device != m.Device || !inside || m.Type == "overlay" && h.Point != "/" { // a container's own layer
 				continue
 			}
-			outer = filepath.Join(h.at, rest)
+			outer = filepath.Join(h.Point, rest)
 			break
 		}
-		all = append(all, struct{ inner, outer string }{m.at, outer})
+		all = append(all, struct{ inner, outer string }{m.Point, outer})
 	}
 	return all
 }
 
-func mountsIn(file string) (all []mount) {
-	b, _ := os.ReadFile(file)
-	for line := range strings.Lines(string(b)) {
-		before, after, found := strings.Cut(strings.TrimSpace(line), " - ")
-		f, kind := strings.Fields(before), strings.Fields(after)
-		if found && len(f) >= 5 && len(kind) > 0 {
-			plain := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\134`, `\`)
-			all = append(all, mount{device: f[2], root: plain.Replace(f[3]), at: plain.Replace(f[4]), kind: kind[0]})
-		}
-	}
+// ownMounts returns the mounts of this process; none if they cannot be read.
+func (p Proc) ownMounts() nodedirs.Mounts {
+	all, _ := nodedirs.ReadMounts(filepath.Join(string(p), "self", "mountinfo"))
 	return all
 }
 
 // Mount returns the mount point of the file system that holds a path of this host, and whether that file system is kept
 // in memory. The point is "" if the mounts cannot be read.
 func (p Proc) Mount(path string) (point string, volatile bool) {
-	for _, m := range mountsIn(filepath.Join(string(p), "self", "mountinfo")) {
-		if _, inside := within(path, m.at); inside && len(m.at) >= len(point) {
-			point, volatile = m.at, m.kind == "tmpfs" || m.kind == "ramfs" || m.kind == "hugetlbfs"
-		}
-	}
-	return point, volatile
+	m, _ := p.ownMounts().Of(path)
+	return m.Point, m.InMemory()
 }
 
 // within returns the path below a folder.

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/textfile"
@@ -88,8 +90,8 @@ func (p Proc) named(pid int) bool {
 }
 
 func namesFolder(args []string) bool {
-	given := Arguments(args)
-	return last(given, "data-dir") != "" || last(given, "config-dir") != ""
+	given := nodeargs.Parse(args)
+	return given.Value("data-dir") != "" || given.Value("config-dir") != ""
 }
 
 // isNode reports whether a process is a nodeos: by its name, or by its arguments and the files that it writes.
@@ -263,22 +265,9 @@ func (n *Node) home(p Proc) string {
 
 // configured finds config.ini and the data directory, and reads the settings.
 func (p Proc) configured(n *Node) error {
-	given := Arguments(n.Args)
-	base := filepath.Join(n.home(p), ".local/share/eosio/nodeos")
-	under := func(dir, path string) string {
-		if filepath.IsAbs(path) {
-			return filepath.Clean(path)
-		}
-		return filepath.Join(dir, path)
-	}
-	place := func(key, standard string) string {
-		if dir := last(given, key); dir != "" {
-			return under(n.Dir, dir)
-		}
-		return standard
-	}
-	n.config, n.data = place("config-dir", filepath.Join(base, "config")), place("data-dir", filepath.Join(base, "data"))
-	config := under(n.config, cmp.Or(last(given, "config"), "config.ini"))
+	startup := nodedirs.Startup{Args: nodeargs.Parse(n.Args), WorkDir: n.Dir, Home: n.home(p)}
+	n.config, n.data = startup.ConfigDir(), startup.DataDir()
+	config := startup.ConfigFile()
 	readable := config
 	if n.mounted != nil {
 		n.root = p.path(n.PID, "root")
@@ -298,13 +287,16 @@ func (p Proc) configured(n *Node) error {
 	if err != nil {
 		return fmt.Errorf("running: %s, %w", config, errors.Unwrap(err))
 	}
-	n.Settings = merge(given, fromFile)
+	n.Settings = nodeargs.Merge(fromFile, startup.Args)
 	n.Managed = p.managed(n.PID, n.DataDir)
 	return nil
 }
 
 // Get returns the value that counts for an option, "" if it is not set.
-func (n *Node) Get(key string) string { return last(n.Settings, key) }
+func (n *Node) Get(key string) string {
+	value, _ := nodeargs.Lookup(n.Settings, key)
+	return value
+}
 
 // All returns each value of an option that may repeat.
 func (n *Node) All(key string) (all []string) {
@@ -314,18 +306,4 @@ func (n *Node) All(key string) (all []string) {
 		}
 	}
 	return all
-}
-
-func last(all []options.Setting, key string) string {
-	value, _ := lookup(all, key)
-	return value
-}
-
-func lookup(all []options.Setting, key string) (value string, set bool) {
-	for _, s := range all {
-		if s.Key == key {
-			value, set = s.Value, true
-		}
-	}
-	return value, set
 }

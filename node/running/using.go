@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
 )
 
@@ -28,7 +29,7 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 	}
 	folders := []string{dataDir, filepath.Join(dataDir, "blocks"), filepath.Join(dataDir, "state")}
 	for i, dir := range folders {
-		folders[i] = resolved(dir)
+		folders[i] = nodedirs.Resolve(dir)
 	}
 	inside := func(file string) bool {
 		return slices.ContainsFunc(folders, func(dir string) bool { return filepath.Dir(file) == dir })
@@ -125,13 +126,6 @@ func (p Proc) managed(pid int, dataDir string) bool {
 	}
 	// The manager notes its child only after it has started it.
 	return is(note.Child, pid) || is(note.Manager, pid) || is(note.Manager, p.Parent(pid))
-}
-
-func resolved(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	return filepath.Clean(path)
 }
 
 // sameFolder reports whether two paths lead to one folder, also through links and bind mounts.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"roundtable/internal/nodedirs"
 )
 
 // child adds a process with a parent, a name and a state; it shares this host's mounts.
@@ -52,7 +54,7 @@ func TestForksAreOneNode(t *testing.T) {
 
 func TestNodesOfAnyName(t *testing.T) {
 	h := newHost(t)
-	data := resolved(h.root) + "/data"
+	data := nodedirs.Resolve(h.root) + "/data"
 	log := data + "/blocks/blocks.log"
 	h.write("data/blocks/blocks.log", "")
 	h.link("current", data)
