@@ -8,8 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
+	"roundtable/internal/fsutil"
 	"roundtable/node"
 	"roundtable/node/running"
 )
@@ -90,8 +89,7 @@ func (localHost) reserve(dataDir string) (release func(), err error) {
 		return nil, err
 	}
 	release = func() { _, _ = os.Remove(path), f.Close() }
-	lock := unix.Flock_t{Type: unix.F_WRLCK}
-	if err := errors.Join(f.Chmod(0o644), unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &lock)); err != nil {
+	if err := errors.Join(f.Chmod(0o644), fsutil.TryRecordLock(f)); err != nil {
 		release()
 		return nil, &fs.PathError{Op: "lock", Path: path, Err: err}
 	}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/proc"
+	"roundtable/internal/proc/proctest"
 	"roundtable/node/k1"
 	"roundtable/node/running"
 )
@@ -115,7 +117,9 @@ func must(t *testing.T, errs ...error) {
 
 func newMachine(t *testing.T, config string, args ...string) *machine {
 	t.Helper()
-	m := &machine{t: t, dir: nodedirs.Resolve(t.TempDir()), answers: map[string]string{"systemctl show --property=MainPID": "MainPID=41\n"}}
+	m := &machine{t: t, dir: nodedirs.Resolve(t.TempDir()), answers: map[string]string{
+		"systemctl show --property=MainPID": "MainPID=41\n",
+	}}
 	for i := range m.keys {
 		key, err := k1.Generate(rand.Reader)
 		must(t, err)
@@ -131,7 +135,7 @@ func newMachine(t *testing.T, config string, args ...string) *machine {
 	m.write("proc/41/cmdline", m.concrete(strings.Join(line, "\x00")+"\x00"))
 	m.write("proc/41/status", "Uid:\t4242\t4242\t4242\t4242\nGid:\t4243\t4243\t4243\t4243\n")
 	m.write("proc/41/cgroup", "0::/system.slice/nodeos.service\n")
-	m.write("proc/41/stat", "41 (nodeos) S 1 "+strings.Repeat("0 ", 17)+"100 0\n")
+	m.write("proc/41/stat", proctest.StatLine(proc.Stat{PID: 41, Name: "nodeos", Parent: 1, StartTicks: 100}))
 	m.write("proc/41/oom_score_adj", "0\n")
 	m.write("proc/stat", fmt.Sprintf("cpu 1\nbtime %d\n", time.Now().Add(-time.Hour).Unix()))
 	m.write("data/blocks/blocks.log", "")

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/internal/proc"
+	"roundtable/internal/proc/proctest"
 	"roundtable/node/running"
 )
 
@@ -86,16 +88,16 @@ func TestUnitMustBeTheNodesOwn(t *testing.T) {
 		"named by the operator":      {named: "bp", want: true},
 		"another one is named":       {main: nodeos, named: "other"},
 	} {
-		proc := t.TempDir()
+		root := t.TempDir()
 		for i, program := range []string{"nodeos", c.programs[0], c.programs[1]} {
-			dir := filepath.Join(proc, strconv.Itoa(nodeos-i))
-			stat := fmt.Sprintf("%d (x) S %d%s", nodeos-i, nodeos-i-1, strings.Repeat(" 0", 40))
+			dir := filepath.Join(root, strconv.Itoa(nodeos-i))
+			stat := proctest.StatLine(proc.Stat{PID: nodeos - i, Name: "x", Parent: nodeos - i - 1})
 			must(t,
 				os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "stat"), []byte(stat), 0o600),
 				os.Symlink("/usr/bin/"+program, filepath.Join(dir, "exe")),
 			)
 		}
-		s := &System{Proc: running.Proc(proc), Run: func(context.Context, string, ...string) (string, error) {
+		s := &System{Proc: running.Proc(root), Run: func(context.Context, string, ...string) (string, error) {
 			return fmt.Sprintf("MainPID=%d\n", c.main), nil
 		}}
 		n := &running.Node{PID: nodeos, Placed: running.Placed{Unit: "bp.service"}}

@@ -10,9 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 	"roundtable/node/running"
 )
 
@@ -168,9 +167,9 @@ func Lock(dirs ...string) (release func(), err error) {
 		}
 		if err == nil {
 			held = append(held, f)
-			err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+			err = fsutil.TryLock(f, fsutil.Exclusive)
 		}
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, fsutil.ErrLocked) {
 			release()
 			return nil, &Problem{"another roundtable attach or detach works on " + dir, "wait until it has finished"}
 		}

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/child"
+	"roundtable/internal/fsutil"
 	"roundtable/internal/nodeargs"
 	"roundtable/node"
 )
@@ -40,12 +42,12 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	if err != nil {
 		return fmt.Errorf("attach: trial run of nodeos: %w", err)
 	}
-	cmd, stop := p.rehearsalCommand(ctx, s, dir, sandbox)
+	command := p.rehearsalCommand(ctx, s, dir, sandbox)
 	where := "as user " + userName(p.Node.UID)
 	if sandbox != nil {
 		where += " in the sandbox of roundtable.service"
 	}
-	if output, err := runUntilAPIAnswers(ctx, cmd, stop, address); err != nil {
+	if output, err := command.runUntilAPIAnswers(ctx, address); err != nil {
 		return &Problem{
 			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v):\n%s", where, err, failureLines(output)),
 			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
@@ -105,11 +107,7 @@ func executionDirectives(unit string) (all []directive) {
 // noexec.
 func (p *Plan) makeRehearsalDir() (string, error) {
 	const pattern = ".roundtable-trial-"
-	parent := filepath.Dir(p.unit.home)
-	for _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(parent) {
-		parent = filepath.Dir(parent)
-	}
-	dir, err := os.MkdirTemp(parent, pattern)
+	dir, err := os.MkdirTemp(fsutil.NearestExisting(filepath.Dir(p.unit.home)), pattern)
 	if err != nil {
 		return os.MkdirTemp("", pattern)
 	}
@@ -171,21 +169,32 @@ func (p *Plan) rehearsalScript(dir string) string {
 	return b.String() + "\n"
 }
 
-// rehearsalCommand returns the command that runs the start script, and a function that ends what it has started.
-func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sandbox []directive) (*exec.Cmd, func()) {
+// trialCommand starts a nodeos for a trial.
+type trialCommand struct {
+	cmd     *exec.Cmd
+	options child.Options
+	stop    func(*child.Process) // ends all that cmd has started
+}
+
+// directTrial is for a nodeos that runs below this process, and dies with it.
+func directTrial(cmd *exec.Cmd) trialCommand {
+	return trialCommand{cmd, child.Options{DeathSignal: syscall.SIGKILL}, (*child.Process).Kill}
+}
+
+// rehearsalCommand returns the command that runs the start script.
+func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sandbox []directive) trialCommand {
 	ctx = context.WithoutCancel(ctx) // stop ends it
 	script := filepath.Join(dir, "start")
 	if sandbox == nil {
-		cmd := exec.CommandContext(ctx, "/bin/sh", script)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+		command := directTrial(exec.CommandContext(ctx, "/bin/sh", script))
 		if os.Geteuid() == 0 && p.Node.UID != 0 {
 			user := &syscall.Credential{Uid: uint32(p.Node.UID), Gid: uint32(p.Node.GID)}
 			for _, group := range p.unit.groups {
 				user.Groups = append(user.Groups, uint32(group))
 			}
-			cmd.SysProcAttr.Credential = user
+			command.options.User = user
 		}
-		return cmd, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+		return command
 	}
 	unit := strings.TrimPrefix(filepath.Base(dir), ".") + ".service"
 	args := []string{"--quiet", "--wait", "--pipe", "--collect", "--unit=" + unit}
@@ -196,42 +205,40 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 		args = append(args, "--property="+d.key+"="+d.value)
 	}
 	cmd := exec.CommandContext(ctx, "systemd-run", append(args, "/bin/sh", strings.ReplaceAll(script, "$", "$$"))...)
-	return cmd, func() {
+	return trialCommand{cmd: cmd, stop: func(c *child.Process) {
 		if _, err := s.Run(ctx, "systemctl", "stop", unit); err != nil {
-			_ = cmd.Process.Kill()
+			c.Kill()
 		}
-	}
+	}}
 }
 
 // runUntilAPIAnswers runs a nodeos until its main thread answers at an address, and then stops it.
-func runUntilAPIAnswers(ctx context.Context, cmd *exec.Cmd, stop func(), address string) (output string, err error) {
+func (t trialCommand) runUntilAPIAnswers(ctx context.Context, address string) (output string, err error) {
 	client, err := Endpoint{Address: address}.dial()
 	if err != nil {
 		return "", err
 	}
 	defer client.Close()
 	var out strings.Builder
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &out, time.Second
-	if err := cmd.Start(); err != nil {
+	t.cmd.Stdout, t.cmd.Stderr, t.cmd.WaitDelay = &out, &out, time.Second
+	c, err := child.Start(t.cmd, t.options)
+	if err != nil {
 		return "", err
 	}
-	var exit error
-	ended := make(chan struct{})
-	go func() { exit = cmd.Wait(); close(ended) }()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		select {
-		case <-ended:
-			return out.String(), cmp.Or(exit, errors.New("it exited"))
+		case <-c.Done():
+			return out.String(), cmp.Or(c.Wait(), errors.New("it exited"))
 		case <-ctx.Done():
-			stop()
-			<-ended
+			t.stop(c)
+			<-c.Done()
 			return out.String(), fmt.Errorf("its API did not answer: %w", ctx.Err())
 		case <-tick.C:
 			if _, err := client.Paused(ctx); err == nil {
-				stop()
-				<-ended
+				t.stop(c)
+				<-c.Done()
 				return "", nil
 			}
 		}

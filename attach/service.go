@@ -146,7 +146,8 @@ func (v service) sandbox() (all []directive) {
 func (v service) volatile() (all []string) {
 	for _, dir := range v.writable() {
 		_, inMemory := v.proc.Mount(dir)
-		if info, err := os.Stat(dir); err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || nodedirs.Within(dir, "/tmp")) {
+		info, err := os.Stat(dir)
+		if err == nil && info.Mode()&fs.ModeSticky == 0 && (inMemory || nodedirs.Within(dir, "/tmp")) {
 			all = append(all, dir)
 		}
 	}

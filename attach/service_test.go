@@ -9,6 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"roundtable/internal/proc"
+	"roundtable/internal/proc/proctest"
 	"roundtable/node"
 )
 
@@ -192,7 +196,9 @@ func TestTuningIsKeptOrNamed(t *testing.T) {
 	status := "Umask:\t0022\nUid:\t4242\t4242\t4242\t4242\nGid:\t4243\t4243\t4243\t4243\nGroups:\t4243 77\nCpus_allowed_list:\t"
 	m.write("proc/1/status", "Cpus_allowed_list:\t0-7\n")
 	m.write("proc/41/status", status+"2-3\n")
-	m.write("proc/41/stat", "41 (nodeos) S 1 "+strings.Repeat("0 ", 14)+"-5 1 0 100 "+strings.Repeat("0 ", 18)+"1\n")
+	m.write("proc/41/stat", proctest.StatLine(proc.Stat{
+		PID: 41, Name: "nodeos", Parent: 1, Nice: -5, StartTicks: 100, Policy: unix.SCHED_FIFO,
+	}))
 	m.write("proc/41/limits", fmt.Sprintf("%-26s%s\n%-26s%s\n%-26s%s\n",
 		"Max stack size", "65536000 unlimited", "Max open files", "1024 4096", "Max address space", "9000000 unlimited"))
 	m.write("proc/41/numa_maps", "55d0 bind:1 file=/usr/bin/nodeos\n")

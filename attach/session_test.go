@@ -176,7 +176,7 @@ func (s *session) stopCommand(ctx context.Context) (result error) {
 	case "gives up":
 		takes = 50 * time.Second
 	}
-	var old *proc
+	var old *fakeProcess
 	if err := s.change(ctx, "stop", func() error {
 		old = s.old()
 		s.wanted = s.wanted && !s.Unit // a script knows nothing of the supervisor
@@ -186,7 +186,7 @@ func (s *session) stopCommand(ctx context.Context) (result error) {
 	}); err != nil {
 		return err
 	}
-	left := func(is func(*proc) bool) (found bool) {
+	left := func(is func(*fakeProcess) bool) (found bool) {
 		s.do(func() { found = s.find(is) != nil })
 		return found
 	}
@@ -197,7 +197,7 @@ func (s *session) stopCommand(ctx context.Context) (result error) {
 	case "hangs afterwards":
 		s.sleep(ctx, forever)
 	case "waits by name":
-		for s.sleep(ctx, time.Second) && left(func(*proc) bool { return true }) {
+		for s.sleep(ctx, time.Second) && left(func(*fakeProcess) bool { return true }) {
 		}
 	case "kills by name":
 		if s.sleep(ctx, 20*time.Second) {
@@ -208,7 +208,7 @@ func (s *session) stopCommand(ctx context.Context) (result error) {
 			})
 		}
 	default:
-		for left(func(p *proc) bool { return p == old }) && s.sleep(ctx, 90*time.Millisecond) {
+		for left(func(p *fakeProcess) bool { return p == old }) && s.sleep(ctx, 90*time.Millisecond) {
 		}
 	}
 	return ctx.Err()
@@ -255,7 +255,7 @@ func (s *session) startCommand(ctx context.Context, inFolder bool) error {
 	return err
 }
 
-func (s *session) describe(p *proc) running.Node {
+func (s *session) describe(p *fakeProcess) running.Node {
 	n := running.Node{PID: p.pid, Started: p.started, DataDir: p.data, Managed: p.managed, Settings: p.settings}
 	if !p.managed {
 		n.Args, n.ConfigFile = []string{"--data-dir", p.data}, s.config
@@ -290,7 +290,7 @@ func (s *session) Using(data string) ([]running.Node, error) {
 }
 
 func (s *session) Alive(process running.Process) (alive bool, err error) {
-	s.locked(func() { alive = s.find(func(p *proc) bool { return p.pid == process.PID }) != nil })
+	s.locked(func() { alive = s.find(func(p *fakeProcess) bool { return p.pid == process.PID }) != nil })
 	return alive, nil
 }
 
@@ -298,7 +298,7 @@ func (s *session) Alive(process running.Process) (alive bool, err error) {
 type modelHost struct{ *session }
 
 func (h modelHost) terminate(pid int) error {
-	h.locked(func() { h.world.terminate(h.find(func(p *proc) bool { return p.pid == pid }), 0) })
+	h.locked(func() { h.world.terminate(h.find(func(p *fakeProcess) bool { return p.pid == pid }), 0) })
 	return nil
 }
 
@@ -330,9 +330,9 @@ type modelAPI struct {
 	managed bool
 }
 
-func (a modelAPI) call(f func(*proc)) (err error) {
+func (a modelAPI) call(f func(*fakeProcess)) (err error) {
 	a.locked(func() {
-		p := a.find(func(p *proc) bool { return p.managed == a.managed && p.works(time.Now()) })
+		p := a.find(func(p *fakeProcess) bool { return p.managed == a.managed && p.works(time.Now()) })
 		if p == nil {
 			err = errors.New("connection refused")
 			return
@@ -345,14 +345,14 @@ func (a modelAPI) call(f func(*proc)) (err error) {
 func (a modelAPI) Close() {}
 
 func (a modelAPI) BlockInfo(_ context.Context, num uint32) (b node.BlockInfo, err error) {
-	err = a.call(func(*proc) {
+	err = a.call(func(*fakeProcess) {
 		b.Time.Time, b.Producer = time.UnixMilli(a.blocks[num-1].slot.UnixMilli()), a.blocks[num-1].producer
 	})
 	return b, err
 }
 
 func (a modelAPI) Info(ctx context.Context) (info node.Info, err error) {
-	if err := a.call(func(*proc) { info.HeadNum = uint32(len(a.blocks)) }); err != nil {
+	if err := a.call(func(*fakeProcess) { info.HeadNum = uint32(len(a.blocks)) }); err != nil {
 		return info, err
 	}
 	head, err := a.BlockInfo(ctx, info.HeadNum)
@@ -361,7 +361,7 @@ func (a modelAPI) Info(ctx context.Context) (info node.Info, err error) {
 }
 
 func (a modelAPI) Schedule(context.Context) (s node.Schedules, err error) {
-	err = a.call(func(*proc) {
+	err = a.call(func(*fakeProcess) {
 		for _, name := range a.schedule {
 			s.Active.Producers = append(s.Active.Producers, node.Producer{Name: name, Threshold: 1, Keys: []string{a.key}})
 		}
@@ -370,11 +370,13 @@ func (a modelAPI) Schedule(context.Context) (s node.Schedules, err error) {
 }
 
 func (a modelAPI) Paused(context.Context) (paused bool, err error) {
-	err = a.call(func(p *proc) { paused = p.paused })
+	err = a.call(func(p *fakeProcess) { paused = p.paused })
 	return paused, err
 }
 
-func (a modelAPI) Resume(context.Context) error { return a.call(func(p *proc) { p.paused = false }) }
+func (a modelAPI) Resume(context.Context) error {
+	return a.call(func(p *fakeProcess) { p.paused = false })
+}
 
 var errNoManager = errors.New("the manager does not answer")
 

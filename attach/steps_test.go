@@ -195,7 +195,7 @@ func (w *world) detachHome(m fault, home string, keep, noSigner bool) outcome {
 func (w *world) byHand(action string) {
 	time.Sleep(25 * time.Second) // until what a killed command left running is over
 	w.do(func() {
-		if len(w.signers()) > 0 || w.find(func(p *proc) bool { return !p.managed }) != nil || w.Restarts != "" {
+		if len(w.signers()) > 0 || w.find(func(p *fakeProcess) bool { return !p.managed }) != nil || w.Restarts != "" {
 			return
 		}
 		w.logf("by hand: %s", action)

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"roundtable/internal/nodeargs"
 	"roundtable/node"
@@ -55,8 +54,8 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	}
 	command := append([]string{"--config-dir", dir, "--data-dir", filepath.Join(dir, "data")}, isolatedArgs(args)...)
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), r.Program.Path, command...)
-	cmd.Env, cmd.SysProcAttr = r.Program.Env, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	output, err := runUntilAPIAnswers(ctx, cmd, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }, address)
+	cmd.Env = r.Program.Env
+	output, err := directTrial(cmd).runUntilAPIAnswers(ctx, address)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

@@ -38,7 +38,9 @@ func (u Unit) Denies(path string, write bool) error {
 	target := nodedirs.Resolve(path)
 	mounted := u.lists(target, "BindPaths") || !write && u.lists(target, "BindReadOnlyPaths")
 	inAny := func(dirs []string) bool {
-		return slices.ContainsFunc(dirs, func(dir string) bool { return nodedirs.Within(path, dir) || nodedirs.Within(target, dir) })
+		return slices.ContainsFunc(dirs, func(dir string) bool {
+			return nodedirs.Within(path, dir) || nodedirs.Within(target, dir)
+		})
 	}
 	protectHome := u["ProtectHome"]
 	readOnly := u["ProtectSystem"] == "strict" && !inAny(userHomes) && !nodedirs.Within(target, "/dev") ||

@@ -45,19 +45,19 @@ const (
 	thirdNode   = "third node"
 )
 
-// proc is a process that uses chain data.
-type proc struct {
+// fakeProcess is a process that uses chain data.
+type fakeProcess struct {
 	pid              int
 	data             string
 	managed, fork    bool
-	parent           *proc     // of a fork
-	started, up, end time.Time // end is zero until it gets SIGTERM, or is bound to fail
-	refuses          bool      // it will not come up
+	parent           *fakeProcess // of a fork
+	started, up, end time.Time    // end is zero until it gets SIGTERM, or is bound to fail
+	refuses          bool         // it will not come up
 	paused           bool
 	settings         []options.Setting
 }
 
-func (p *proc) works(now time.Time) bool {
+func (p *fakeProcess) works(now time.Time) bool {
 	return !p.fork && !p.refuses && p.end.IsZero() && !now.Before(p.up)
 }
 
@@ -73,7 +73,7 @@ type world struct {
 
 	mu       sync.Mutex
 	trace    []string
-	procs    []*proc
+	procs    []*fakeProcess
 	pids     int
 	dirty    bool
 	wanted   bool // the old node's supervisor is to keep it running
@@ -162,7 +162,7 @@ func newWorld(t *testing.T, s setup, dir string, phase time.Duration) *world {
 	return w
 }
 
-func (w *world) spawn(p *proc, startup time.Duration) *proc {
+func (w *world) spawn(p *fakeProcess, startup time.Duration) *fakeProcess {
 	w.pids++
 	p.pid, p.started, p.up = w.pids, time.Now(), time.Now().Add(startup)
 	if p.refuses {
@@ -172,7 +172,7 @@ func (w *world) spawn(p *proc, startup time.Duration) *proc {
 	return p
 }
 
-func (w *world) find(is func(*proc) bool) *proc {
+func (w *world) find(is func(*fakeProcess) bool) *fakeProcess {
 	if i := slices.IndexFunc(w.procs, is); i >= 0 {
 		return w.procs[i]
 	}
@@ -180,32 +180,32 @@ func (w *world) find(is func(*proc) bool) *proc {
 }
 
 func (w *world) inUse() bool {
-	return w.find(func(p *proc) bool { return p.data == w.data && !p.refuses }) != nil
+	return w.find(func(p *fakeProcess) bool { return p.data == w.data && !p.refuses }) != nil
 }
 
-func (w *world) old() *proc {
-	return w.find(func(p *proc) bool { return !p.managed && !p.fork && !p.refuses })
+func (w *world) old() *fakeProcess {
+	return w.find(func(p *fakeProcess) bool { return !p.managed && !p.fork && !p.refuses })
 }
 
-func (w *world) own() *proc { return w.find(func(p *proc) bool { return p.managed }) }
+func (w *world) own() *fakeProcess { return w.find(func(p *fakeProcess) bool { return p.managed }) }
 
 // startOld starts nodeos with whatever config.ini there is.
-func (w *world) startOld(data string) *proc {
+func (w *world) startOld(data string) *fakeProcess {
 	text, _ := os.ReadFile(w.config)
 	all, _ := options.Parse(string(text))
 	refuses := strings.Contains(string(text), "managed-by-roundtable") || data == w.data && (w.dirty || w.inUse()) ||
 		data != w.data && w.old() != nil // its ports are taken
-	return w.spawn(&proc{data: data, settings: all, paused: startsPaused(all), refuses: refuses}, time.Second)
+	return w.spawn(&fakeProcess{data: data, settings: all, paused: startsPaused(all), refuses: refuses}, time.Second)
 }
 
 // terminate is SIGTERM.
-func (w *world) terminate(p *proc, takes time.Duration) {
+func (w *world) terminate(p *fakeProcess, takes time.Duration) {
 	if p == nil || !p.end.IsZero() {
 		return
 	}
 	p.end = time.Now().Add(takes)
 	if w.Fork != "" && !p.managed && !p.fork {
-		fork := w.spawn(&proc{data: p.data, fork: true, parent: p, settings: p.settings}, 0)
+		fork := w.spawn(&fakeProcess{data: p.data, fork: true, parent: p, settings: p.settings}, 0)
 		if fork.started = p.started; w.Fork == "briefly" {
 			fork.end = p.end.Add(2 * time.Second)
 		}
@@ -265,7 +265,7 @@ func (w *world) signers() (all []string) {
 
 func (w *world) tick() {
 	now := time.Now()
-	w.procs = slices.DeleteFunc(w.procs, func(p *proc) bool { return !p.end.IsZero() && !now.Before(p.end) })
+	w.procs = slices.DeleteFunc(w.procs, func(p *fakeProcess) bool { return !p.end.IsZero() && !now.Before(p.end) })
 	w.supervise(now)
 	w.manage(now)
 	w.grant(now)
@@ -310,7 +310,7 @@ func (w *world) manage(now time.Time) {
 			w.managerUp, w.managerEnd, w.attempts = time.Time{}, time.Time{}, 0
 		}
 	case w.own() == nil && !w.inUse() && w.reserved == nil && w.attempts < 3:
-		p, startup := &proc{data: w.data, managed: true, refuses: w.dirty || w.Node == "fails"}, 2*time.Second
+		p, startup := &fakeProcess{data: w.data, managed: true, refuses: w.dirty || w.Node == "fails"}, 2*time.Second
 		if w.Node == "slow" {
 			startup = 100 * time.Second
 		}

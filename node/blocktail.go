@@ -73,7 +73,7 @@ func joinEnds(log, index *os.File) (change string, err error) {
 			}
 			return fmt.Sprintf("%d blocks added to blocks.index", len(missing)/8), index.Sync()
 		}
-		missing = append(binary.LittleEndian.AppendUint64(nil, uint64(at)), missing...) //nolint:gosec // a file's length
+		missing = append(binary.LittleEndian.AppendUint64(nil, uint64(at)), missing...) // a file's length
 		end = at
 	}
 
@@ -111,5 +111,5 @@ func position(f *os.File, end int64) (int64, error) {
 	if _, err := f.ReadAt(b[:], end-8); err != nil {
 		return 0, err
 	}
-	return int64(binary.LittleEndian.Uint64(b[:])), nil //nolint:gosec // a value beyond a file's length fits no condition
+	return int64(binary.LittleEndian.Uint64(b[:])), nil // a value beyond a file's length fits no condition
 }

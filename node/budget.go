@@ -1,6 +1,10 @@
 package node
 
-import "time"
+import (
+	"time"
+
+	"roundtable/internal/backoff"
+)
 
 // Budget limits the restarts of a node that exits on its own.
 type Budget struct {
@@ -37,9 +41,5 @@ func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause 
 	if len(kept) >= b.Exits {
 		return kept, 0, false
 	}
-	pause = b.Min
-	for range len(kept) - 1 {
-		pause = min(2*pause, b.Max)
-	}
-	return kept, pause, true
+	return kept, backoff.Delay(b.Min, b.Max, len(kept)-1), true
 }

@@ -3,9 +3,8 @@ package node
 import (
 	"errors"
 	"fmt"
-	"os"
 
-	"golang.org/x/sys/unix"
+	"roundtable/internal/fsutil"
 )
 
 // ErrNotClean means that the data was not left by a clean stop: a copy of it would not start.
@@ -56,14 +55,6 @@ func (l Layout) occupied() error {
 
 // locker returns the process that holds a POSIX lock on a file; a pid of 0 or less is outside this container.
 func locker(path string) (pid int, held bool) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, false
-	}
-	defer func() { _ = f.Close() }()
-	lock := unix.Flock_t{Type: unix.F_WRLCK} // the whole file
-	if err := unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock); err != nil || lock.Type == unix.F_UNLCK {
-		return 0, false
-	}
-	return int(lock.Pid), true
+	pid, held, _ = fsutil.RecordLockHolder(path)
+	return pid, held
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -14,7 +15,8 @@ func TestHelpersDieBeforeNodeos(t *testing.T) {
 	before := must[[]byte](t)(os.ReadFile(own))
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	until := []string{"-c", `until [ "$(cat /proc/$$/oom_score_adj)" = ` + expendableScore + ` ]; do sleep 0.01; done`}
+	until := []string{"-c", fmt.Sprintf(`until [ "$(cat /proc/$$/oom_score_adj)" = %d ]; do sleep 0.01; done`,
+		expendableScore)}
 	if _, err := RunHook(ctx, "/bin/sh", until, nil); err != nil {
 		t.Error("a hook:", err)
 	}

@@ -10,10 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/child"
 	"roundtable/internal/nodeargs"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
@@ -82,7 +82,7 @@ func tryGate(ctx context.Context, p Program) (problem string, err error) {
 	if err != nil {
 		return "", err
 	}
-	defer func() { c.send(syscall.SIGKILL); <-c.done }()
+	defer func() { c.Kill(); <-c.Done() }()
 
 	poll := time.NewTicker(gateCheckPoll)
 	defer poll.Stop()
@@ -90,7 +90,7 @@ func tryGate(ctx context.Context, p Program) (problem string, err error) {
 		select {
 		case <-ctx.Done():
 			return "", context.Cause(ctx)
-		case <-c.done:
+		case <-c.Done():
 			return "", endedEarly(c, stderr)
 		case <-poll.C:
 		}
@@ -163,7 +163,7 @@ func prepareGateCheck(dir string, begin time.Time, leap5 bool) (*gate.Gate, erro
 }
 
 // startGateCheck starts nodeos with its stdout on the gate, as a manager does.
-func startGateCheck(p Program, dir string, g *gate.Gate, genesis time.Time, stderrPath string) (*child, error) {
+func startGateCheck(p Program, dir string, g *gate.Gate, genesis time.Time, stderrPath string) (*child.Process, error) {
 	stderr, err := os.Create(stderrPath)
 	if err != nil {
 		return nil, err
@@ -186,7 +186,7 @@ func startGateCheck(p Program, dir string, g *gate.Gate, genesis time.Time, stde
 }
 
 // endedEarly describes a nodeos that exited before it produced a block.
-func endedEarly(c *child, stderrPath string) error {
+func endedEarly(c *child.Process, stderrPath string) error {
 	text, _ := os.ReadFile(stderrPath) // without it the exit code has to do
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	why := lastError(lines)

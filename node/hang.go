@@ -1,11 +1,9 @@
 package node
 
 import (
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
+
+	"roundtable/internal/proc"
 )
 
 // effort is the work a process has done since it started, as counted by the kernel.
@@ -21,43 +19,22 @@ type workload map[int]effort
 // workloadOf reads /proc; unreadable processes count as zero.
 func workloadOf(group int) workload {
 	w := workload{}
-	procs, err := os.ReadDir("/proc")
-	if err != nil {
-		return w
-	}
-	for _, entry := range procs {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil {
-			if e, ok := effortOf(pid, group); ok {
-				w[pid] = e
-			}
+	all, _ := proc.Default.All()
+	for _, s := range all {
+		if s.Group == group {
+			w[s.PID] = effortOf(s)
 		}
 	}
 	return w
 }
 
-// effortOf reads a process if it belongs to the group.
-func effortOf(pid, group int) (e effort, ok bool) {
-	dir := filepath.Join("/proc", strconv.Itoa(pid))
-	b, err := os.ReadFile(filepath.Join(dir, "stat"))
-	if err != nil {
-		return e, false
+func effortOf(s proc.Stat) effort {
+	read, written, _ := proc.Default.DiskIO(s.PID)
+	return effort{
+		ticks: uint64(s.CPU / proc.Tick),
+		pages: s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096, // a fault that waited for a disk counts more
+		waits: s.State == proc.DiskWait,
 	}
-	f := strings.Fields(string(b[strings.LastIndexByte(string(b), ')')+1:])) // from field 3 on: proc(5)
-	if len(f) < 13 || f[2] != strconv.Itoa(group) {
-		return e, false
-	}
-	n := func(i int) uint64 { v, _ := strconv.ParseUint(f[i], 10, 64); return v }
-	e.waits = f[0] == "D"
-	e.ticks = n(11) + n(12)
-	e.pages = n(7) + 64*n(9) // a fault that waited for a disk counts more
-	io, _ := os.ReadFile(filepath.Join(dir, "io"))
-	for line := range strings.Lines(string(io)) {
-		if name, value, _ := strings.Cut(line, ": "); name == "read_bytes" || name == "write_bytes" {
-			bytes, _ := strconv.ParseUint(strings.TrimSpace(value), 10, 64)
-			e.pages += bytes / 4096
-		}
-	}
-	return e, true
 }
 
 // Minimum work per second. A hanging nodeos still answers HTTP and hears its peers, which takes a few pages and ticks.

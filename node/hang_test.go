@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/test/poll"
 )
 
 // TestVigil judges a process second by second: "." nothing, "c" CPU time only, "w" work on data, "D" waiting for a disk, "l" a line.
@@ -75,7 +77,8 @@ func TestWorkloadOfRealProcesses(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, 20*time.Second, func() bool { // a busy machine may grant it little at first
+		// A busy machine may grant it little at first.
+		poll.True(t, 20*time.Second, "the expected workload", func() bool {
 			before, at := workloadOf(cmd.Process.Pid), time.Now()
 			time.Sleep(time.Second)
 			advances, spins := workloadOf(cmd.Process.Pid).since(before, time.Since(at))

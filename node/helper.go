@@ -11,12 +11,15 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"roundtable/internal/child"
 )
 
 // startHelper starts a process other than nodeos in its own group, which dies with this process, and passes each line of its stdout and
 // stderr to line, from one goroutine. stdin may be nil. Call finish once the child is done: it waits a second for the last lines, because a
 // process that left the group may keep the pipe open.
-func startHelper(path string, args, env []string, stdin *os.File, line func([]byte)) (c *child, finish func(), err error) {
+func startHelper(path string, args, env []string, stdin *os.File, line func([]byte),
+) (c *child.Process, finish func(), err error) {
 	cmd := exec.Command(path, args...) //nolint:noctx // it is ended by signals to its group
 	cmd.Env = env
 	if stdin != nil {
@@ -34,7 +37,7 @@ type output struct {
 
 // startRead starts cmd and passes its stdout to the first output and its stderr to the last, which may be the same, each from its own
 // goroutine. Call finish once the child is done: it waits up to the given time for the last lines and reports whether all were read.
-func startRead(cmd *exec.Cmd, outs []output) (c *child, finish func(time.Duration) bool, err error) {
+func startRead(cmd *exec.Cmd, outs []output) (c *child.Process, finish func(time.Duration) bool, err error) {
 	var ours, theirs []*os.File
 	defer func() {
 		for _, f := range theirs {
@@ -112,9 +115,10 @@ func trimEnd(b []byte) []byte { return bytes.TrimRight(b, "\r\n") }
 func helperEnv(base, added []string) []string { return slices.Concat(environment(base), added) }
 
 // exitOf describes how a child ended.
-func exitOf(c *child) string {
-	if c.signal != 0 {
-		return "killed by signal " + c.signal.String()
+func exitOf(c *child.Process) string {
+	code, signal := c.Exit()
+	if signal != 0 {
+		return "killed by signal " + signal.String()
 	}
-	return "exit code " + strconv.Itoa(c.code)
+	return "exit code " + strconv.Itoa(code)
 }

@@ -65,19 +65,20 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	if err != nil {
 		return nil, &HookError{Path: path, Text: err.Error(), Err: err}
 	}
-	_ = Expendable(c.pid)
+	_ = Expendable(c.PID())
 	select {
-	case <-c.done:
+	case <-c.Done():
 	case <-ctx.Done():
-		c.send(syscall.SIGKILL)
-		<-c.done
+		c.Kill()
+		<-c.Done()
 	}
 	finish()
-	if c.code == 0 {
+	code, signal := c.Exit()
+	if code == 0 {
 		return lines, nil
 	}
 	e := &HookError{Path: path, Text: exitOf(c), Lines: lines}
-	if err := ctx.Err(); err != nil && c.signal == syscall.SIGKILL {
+	if err := ctx.Err(); err != nil && signal == syscall.SIGKILL {
 		e.Text, e.Err = fmt.Sprintf("killed after %s: %v", time.Since(begun).Round(100*time.Millisecond), err), err
 	}
 	return lines, e

@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"roundtable/internal/proc"
+	"roundtable/test/poll"
 )
 
 func hook(ctx context.Context, mode string) ([]string, error) {
@@ -62,7 +63,7 @@ func TestHookIsKilledWithItsGroup(t *testing.T) {
 		done <- err
 	}()
 	pid := 0
-	eventually(t, time.Minute, func() bool {
+	poll.True(t, time.Minute, "the hook has started its child", func() bool {
 		text, _ := os.ReadFile(file)
 		pid, _ = strconv.Atoi(string(text))
 		return pid != 0
@@ -73,9 +74,8 @@ func TestHookIsKilledWithItsGroup(t *testing.T) {
 	if !errors.As(err, &e) || !errors.Is(err, context.Canceled) || !strings.Contains(e.Text, "killed after ") || !slices.Contains(e.Lines, fmt.Sprint("pid ", pid)) {
 		t.Fatal(err, e)
 	}
-	// init reaps orphans with a delay: dead means gone or a zombie.
-	eventually(t, 10*time.Second, func() bool {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		return unix.Kill(pid, 0) != nil || strings.Contains(string(stat), ") Z ")
+	poll.True(t, 10*time.Second, "the hook's child has ended", func() bool {
+		alive, err := proc.Default.Alive(pid)
+		return err == nil && !alive
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"roundtable/internal/fsutil"
 )
 
 // TestReservation: a node waits while its data is reserved, but not for a file that a killed attach has left.
@@ -15,7 +15,7 @@ func TestReservation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
+	if err := fsutil.TryRecordLock(f); err != nil {
 		t.Fatal(err)
 	}
 	held := l.inUse()

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/fsutil"
 )
 
 // LockName is the lock file in the data directory.
@@ -52,9 +54,9 @@ func AcquireLock(dir string) (*Lock, error) {
 	}
 	l := &Lock{dir: dir, file: file}
 	note, _ := l.read() // only to name the holder
-	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := fsutil.TryLock(file, fsutil.Exclusive); err != nil {
 		_ = file.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, fsutil.ErrLocked) {
 			return nil, fmt.Errorf("node: %w: %s is held by pid %d since %s; stop that manager first (`kill %d`), or give this one its own node.data_dir",
 				ErrLocked, path, note.Manager.PID, note.Since.Format(time.RFC3339), note.Manager.PID)
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/test/poll"
 )
 
 // fakeAPI is the HTTP API of a node whose main thread can be stuck.
@@ -118,18 +119,7 @@ func newBench(t *testing.T, change func(*MonitorConfig)) *bench {
 
 func (b *bench) until(what string, cond func(*View) bool) *View {
 	b.t.Helper()
-	limit := time.After(10 * time.Second)
-	for {
-		v, changed := b.View()
-		if cond(v) {
-			return v
-		}
-		select {
-		case <-changed:
-		case <-limit:
-			b.t.Fatalf("not %s: %+v", what, *v)
-		}
-	}
+	return poll.Watch(b.t, 10*time.Second, what, b.View, cond)
 }
 
 func TestVotersAreUnknownUnlessTheNodeAnswers(t *testing.T) {
@@ -189,13 +179,12 @@ func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
 	b.until("up", func(v *View) bool { return v.Running })
 	b.api.set(func() { b.api.chain.grow() })
 	begun := time.Now()
-	for { // an event within a fifth of Poll after the last poll is ignored
+	// An event within a fifth of Poll after the last poll is ignored.
+	poll.Equal(t, time.Minute, "the head", func() uint32 {
 		b.Event(Event{Kind: EventReceived, Block: chain.Block{Num: 4}})
-		if v, _ := b.View(); v.Head.Num == 4 {
-			break
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		v, _ := b.View()
+		return v.Head.Num
+	}, 4)
 	if took := time.Since(begun); took > 2500*time.Millisecond {
 		t.Error(took)
 	}

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"roundtable/test/poll"
 )
 
 // catcher is a slog handler that keeps messages, or blocks until it is released.
@@ -186,23 +188,11 @@ func TestPipelineFlushesTheLastMessage(t *testing.T) {
 	p := NewPipeline(PipelineConfig{Log: slog.New(c)})
 	defer p.Close()
 	p.Line("stderr", []byte("info  2026-11-21T00:34:32.241 nodeos    main.cpp:158                  main                 ] nodeos started"))
-	eventually(t, 5*time.Second, func() bool {
+	poll.True(t, 5*time.Second, "the lines have arrived", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return len(c.got) == 1
 	})
-}
-
-// eventually polls a condition that depends on other processes or goroutines.
-func eventually(t testing.TB, limit time.Duration, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(limit)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatal("it did not come true in " + limit.String())
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
 }
 
 func BenchmarkPipelineLine(b *testing.B) {

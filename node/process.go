@@ -7,13 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/proc"
 )
 
 // process identifies a process beyond its lifetime: pids are reused.
@@ -24,23 +24,9 @@ type process struct {
 }
 
 func processOf(pid int) process {
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	start, _ := startTicks(pid)
-	return process{PID: pid, Start: start, Boot: strings.TrimSpace(string(boot))}
-}
-
-// startTicks reads field 22 of /proc/pid/stat; the second field may contain spaces and brackets.
-func startTicks(pid int) (uint64, error) {
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return 0, err
-	}
-	rest := string(b[strings.LastIndexByte(string(b), ')')+1:])
-	fields := strings.Fields(rest)
-	if len(fields) < 20 {
-		return 0, fmt.Errorf("node: /proc/%d/stat has %d fields", pid, len(fields))
-	}
-	return strconv.ParseUint(fields[19], 10, 64)
+	boot, _ := proc.Default.BootID()
+	stat, _ := proc.Default.Stat(pid)
+	return process{PID: pid, Start: stat.StartTicks, Boot: boot}
 }
 
 // open returns a pidfd of the process, or -1 if it is gone (or its pid has been reused).
@@ -91,43 +77,18 @@ func holder(dirs ...string) int {
 		}
 		inside = append(inside, nodedirs.Resolve(abs)+"/")
 	}
-	procs, err := os.ReadDir("/proc")
-	if err != nil {
-		return 0
-	}
-	for _, entry := range procs {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil || pid == os.Getpid() {
+	pids, _ := proc.Default.PIDs()
+	for _, pid := range pids {
+		if pid == os.Getpid() {
 			continue
 		}
-		fds := filepath.Join("/proc", entry.Name(), "fd")
-		names, err := os.ReadDir(fds)
-		if err != nil {
-			continue
-		}
-		for _, fd := range names {
-			target, err := os.Readlink(filepath.Join(fds, fd.Name()))
-			if err == nil && slices.ContainsFunc(inside, func(dir string) bool { return strings.HasPrefix(target, dir) }) &&
-				writes(filepath.Join("/proc", entry.Name(), "fdinfo", fd.Name())) {
+		files, _ := proc.Default.Files(pid)
+		for _, file := range files {
+			if slices.ContainsFunc(inside, func(dir string) bool { return strings.HasPrefix(file.Target, dir) }) &&
+				proc.Default.MayWrite(pid, file.FD) {
 				return pid
 			}
 		}
 	}
 	return 0
-}
-
-// writes reports whether a descriptor is open for writing, according to its file in /proc/pid/fdinfo. An unreadable one counts as open for
-// writing, a closed one does not.
-func writes(fdinfo string) bool {
-	b, err := os.ReadFile(fdinfo)
-	if err != nil {
-		return !errors.Is(err, os.ErrNotExist)
-	}
-	for line := range strings.Lines(string(b)) {
-		if octal, ok := strings.CutPrefix(line, "flags:"); ok {
-			flags, err := strconv.ParseInt(strings.TrimSpace(octal), 8, 64)
-			return err != nil || flags&unix.O_ACCMODE != unix.O_RDONLY
-		}
-	}
-	return true
 }

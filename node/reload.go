@@ -1,10 +1,9 @@
 package node
 
 import (
-	"os"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"roundtable/internal/proc"
 )
 
 // ReloadIfSafe is Reload, unless the signal might kill the node. It reports whether it sent the signal.
@@ -14,26 +13,17 @@ import (
 func (s *Supervisor) ReloadIfSafe() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock() // a stop changes the state before it sends SIGTERM
-	if s.status.State != StateRunning || s.child == nil || !catches(s.child.pid, syscall.SIGHUP) {
+	if s.status.State != StateRunning || s.child == nil || !catches(s.child.PID(), syscall.SIGHUP) {
 		return false
 	}
-	s.child.send(syscall.SIGHUP)
+	_ = s.child.Signal(syscall.SIGHUP)
 	return true
 }
 
 // catches reports whether a process is known to have a handler for a signal.
 func catches(pid int, sig syscall.Signal) bool {
-	status, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
-	if err != nil {
-		return false
-	}
-	for line := range strings.Lines(string(status)) {
-		if hex, ok := strings.CutPrefix(line, "SigCgt:"); ok {
-			mask, err := strconv.ParseUint(strings.TrimSpace(hex), 16, 64)
-			return err == nil && mask&(1<<(sig-1)) != 0
-		}
-	}
-	return false
+	caught, err := proc.Default.Catches(pid, sig)
+	return err == nil && caught
 }
 
 // Cycle stops a node that has a process and starts it again, without waiting. Unlike Restart it never starts a node

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // simRig is a supervisor with a simnodeos as a standby on a chain.
@@ -53,7 +54,7 @@ func TestRestoredNode(t *testing.T) {
 
 	synced := func(r *rig) {
 		t.Helper()
-		eventually(t, 20*time.Second, func() bool {
+		poll.True(t, 20*time.Second, "the node has caught up", func() bool {
 			info, err := r.cfg.Client.Info(t.Context())
 			return err == nil && info.ChainID == head.ChainID && info.HeadNum > head.HeadNum
 		})
@@ -148,7 +149,7 @@ func TestKilledBeforeItWasUp(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- r.Start(t.Context(), "--snapshot", snap.Path) }()
 	memory := r.cfg.DataDir + "/state/shared_memory.bin"
-	eventually(t, 10*time.Second, func() bool { _, held := locker(memory); return held })
+	poll.True(t, 10*time.Second, "nodeos has locked its state", func() bool { _, held := locker(memory); return held })
 	r.Kill()
 	if err := <-started; !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
@@ -210,7 +211,7 @@ func TestSnapshotOfAStandingChain(t *testing.T) {
 	if err := c.client.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 10*time.Second, has(1, 0))
+	poll.True(t, 10*time.Second, "the snapshot is listed", has(1, 0))
 
 	if err := c.client.Pause(t.Context()); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/backoff"
+	"roundtable/internal/child"
 	"roundtable/internal/nodeargs"
 	"roundtable/logkey"
 )
@@ -45,8 +47,8 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()
-	s.set(func(st *Status) { st.PID = c.pid })
-	s.log.Info("node started, paused", "pid", c.pid, "start", st.Starts, "program", s.program.Path, "tag", s.program.Tag,
+	s.set(func(st *Status) { st.PID = c.PID() })
+	s.log.Info("node started, paused", "pid", c.PID(), "start", st.Starts, "program", s.program.Path, "tag", s.program.Tag,
 		"extra", strings.Join(p.args, " "))
 
 	forced, asked, up := s.supervise(ctx, c, o, s.args(p), ups)
@@ -62,10 +64,11 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}
-	exit := Exit{Code: c.code, Signal: c.signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
-	exit.Cause, exit.Detail, exit.Suspect = classify(c.code, c.signal, lines)
+	code, signal := c.Exit()
+	exit := Exit{Code: code, Signal: signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
+	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
 	if forced != "" { // a nodeos that still handled SIGTERM has left its data intact
-		exit.Cause, exit.Suspect = forced, c.signal == syscall.SIGKILL
+		exit.Cause, exit.Suspect = forced, signal == syscall.SIGKILL
 	}
 	var held *HeldError
 	if exit.Dirty() {
@@ -108,7 +111,7 @@ func (s *Supervisor) args(p plan) []string {
 }
 
 // spawn starts the process. drained is closed when everything it wrote to our pipes has been read.
-func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child, drained chan struct{}, err error) {
+func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child.Process, drained chan struct{}, err error) {
 	if err := s.choose(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -178,10 +181,10 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child, drained chan 
 		return nil, nil, err
 	}
 	if s.cfg.Nice {
-		lowPriority(c.pid)
-		_ = Expendable(c.pid)
+		lowPriority(c.PID())
+		_ = Expendable(c.PID())
 	}
-	if err := s.lock.SetChild(c.pid); err != nil {
+	if err := s.lock.SetChild(c.PID()); err != nil {
 		s.log.Warn("lock file", "err", err)
 	}
 	return c, s.drain(ours), nil
@@ -221,7 +224,8 @@ func environment(env []string) []string {
 
 // supervise watches a running child until it has exited, and runs its sidecars while it is up. forced is the cause if the supervisor killed
 // it; up reports that HTTP answered.
-func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []string, ups uint64) (forced Cause, asked, up bool) {
+func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, args []string, ups uint64,
+) (forced Cause, asked, up bool) {
 	t := s.tuned()
 	still := t.StartTimeout
 	if nodeargs.Parse(args).Has("snapshot", replayOption, hardReplayOption) {
@@ -234,7 +238,8 @@ func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []st
 	defer func() { cancel(); <-readyDone }()
 
 	// Detects a hanging start and, after SIGTERM, a hanging stop.
-	wait := newHangDetector(hangLimits{still: still, busy: spinning * t.StartTimeout, silent: t.StartLimit}, c.pid, time.Now())
+	limits := hangLimits{still: still, busy: spinning * t.StartTimeout, silent: t.StartLimit}
+	wait := newHangDetector(limits, c.PID(), time.Now())
 	tick := time.NewTicker(lookEvery(still))
 	defer tick.Stop()
 	again := time.NewTicker(s.cfg.TermEvery)
@@ -247,10 +252,10 @@ func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []st
 	ending := false
 	end := func() {
 		ending, t = true, s.tuned()
-		s.log.Info("stopping the node", "pid", c.pid, "timeout", t.StopTimeout, "limit", t.StopLimit)
-		c.send(syscall.SIGTERM)
+		s.log.Info("stopping the node", "pid", c.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
+		_ = c.Signal(syscall.SIGTERM)
 		again.Reset(s.cfg.TermEvery)
-		wait = newHangDetector(hangLimits{still: t.StopTimeout, whole: t.StopLimit}, c.pid, time.Now())
+		wait = newHangDetector(hangLimits{still: t.StopTimeout, whole: t.StopLimit}, c.PID(), time.Now())
 		tick.Reset(lookEvery(t.StopTimeout))
 	}
 	leave := func() {
@@ -281,7 +286,7 @@ func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []st
 	}
 	for {
 		select {
-		case <-c.done:
+		case <-c.Done():
 			return forced, asked, up
 		case <-delayed:
 			leave()
@@ -305,20 +310,22 @@ func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []st
 					st.State = StateRunning
 				}
 			})
-			s.log.Info("node is up", "pid", c.pid)
+			s.log.Info("node is up", "pid", c.PID())
 		case <-tick.C:
 			now := time.Now()
-			why := wait.look(now, time.Unix(0, s.cfg.Pipeline.activity.Load()), workloadOf(c.pid))
+			why := wait.look(now, time.Unix(0, s.cfg.Pipeline.activity.Load()), workloadOf(c.PID()))
 			switch {
 			case why == "":
 			case ending:
-				s.log.Error("node does not stop, killing it", "pid", c.pid, "after", now.Sub(wait.began).Round(time.Millisecond), logkey.Reason, why)
+				s.log.Error("node does not stop, killing it", "pid", c.PID(),
+					"after", now.Sub(wait.began).Round(time.Millisecond), logkey.Reason, why)
 				if forced == "" {
 					forced = CauseStopTimeout
 				}
-				c.send(syscall.SIGKILL)
+				c.Kill()
 			default:
-				s.log.Error("node does not come up, ending it", "pid", c.pid, "after", now.Sub(wait.began).Round(time.Millisecond), logkey.Reason, why)
+				s.log.Error("node does not come up, ending it", "pid", c.PID(),
+					"after", now.Sub(wait.began).Round(time.Millisecond), logkey.Reason, why)
 				forced = CauseStartTimeout
 				end()
 			}
@@ -336,7 +343,7 @@ func (s *Supervisor) supervise(ctx context.Context, c *child, o order, args []st
 				leave()
 			}
 		case <-again.C:
-			c.send(syscall.SIGTERM)
+			_ = c.Signal(syscall.SIGTERM)
 		}
 	}
 }
@@ -354,7 +361,8 @@ func lookEvery(still time.Duration) time.Duration {
 // persists for two seconds.
 func (s *Supervisor) untilReady(ctx context.Context, ups uint64, ready chan struct{}) {
 	var first time.Time
-	for wait := 25 * time.Millisecond; ; wait = min(2*wait, 200*time.Millisecond) {
+	delays := backoff.Backoff{First: 25 * time.Millisecond, Max: 200 * time.Millisecond}
+	for {
 		attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
 		err := s.cfg.Ready(attempt)
 		cancel()
@@ -368,7 +376,7 @@ func (s *Supervisor) untilReady(ctx context.Context, ups uint64, ready chan stru
 			close(ready)
 			return
 		}
-		if clock.Sleep(ctx, wait) != nil {
+		if clock.Sleep(ctx, delays.Next()) != nil {
 			return
 		}
 	}

@@ -106,21 +106,21 @@ func (s *Supervisor) runSidecar(ctx context.Context, i int, sc Sidecar, env []st
 	if err != nil {
 		return "", err
 	}
-	log.Info("sidecar started", "pid", c.pid)
-	s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = StateRunning, c.pid, "" })
+	log.Info("sidecar started", "pid", c.PID())
+	s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = StateRunning, c.PID(), "" })
 	select {
-	case <-c.done:
+	case <-c.Done():
 		finish()
 		return exitOf(c), nil
 	case <-ctx.Done():
 	}
 	s.setSidecar(i, func(st *SidecarStatus) { st.State = StateStopping })
-	c.send(syscall.SIGTERM)
-	if !within(c.done, s.cfg.Patience) {
-		log.Warn("sidecar does not stop, killing it", "pid", c.pid, "after", s.cfg.Patience)
-		c.send(syscall.SIGKILL)
-		if !within(c.done, sidecarKilled) {
-			log.Error("sidecar survives SIGKILL", "pid", c.pid)
+	_ = c.Signal(syscall.SIGTERM)
+	if !within(c.Done(), s.cfg.Patience) {
+		log.Warn("sidecar does not stop, killing it", "pid", c.PID(), "after", s.cfg.Patience)
+		c.Kill()
+		if !within(c.Done(), sidecarKilled) {
+			log.Error("sidecar survives SIGKILL", "pid", c.PID())
 			return "", nil
 		}
 	}

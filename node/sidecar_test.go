@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/test/poll"
 )
 
 // logText is a log that can be read while it is written.
@@ -112,7 +114,7 @@ func TestSidecarsLiveWithTheNode(t *testing.T) {
 	if pgid := must[int](t)(unix.Getpgid(sc.PID)); pgid != sc.PID || sc.Name != "ok" || sc.PID == st.PID {
 		t.Error("no process group of its own", pgid, sc)
 	}
-	eventually(t, 10*time.Second, func() bool { return strings.Contains(r.log.String(), "#27") })
+	poll.True(t, 10*time.Second, "the sidecar's output", func() bool { return strings.Contains(r.log.String(), "#27") })
 	if log := r.log.String(); !strings.Contains(log, `msg="hello of ok salt pepper" part="sidecar ok"`) {
 		t.Error(log)
 	}
@@ -185,7 +187,7 @@ func TestStubbornSidecar(t *testing.T) {
 		t.Fatal(err)
 	}
 	pid := r.sidecarsAre(StateRunning).Sidecars[0].PID
-	eventually(t, 10*time.Second, func() bool { return strings.Contains(r.noted(), "up") }) // it handles signals by now
+	poll.True(t, 10*time.Second, "the sidecar handles signals", func() bool { return strings.Contains(r.noted(), "up") })
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -207,7 +209,7 @@ func TestSidecarsOfANodeThatDied(t *testing.T) {
 		t.Fatal(err)
 	}
 	st := r.sidecarsAre(StateRunning)
-	eventually(t, 10*time.Second, func() bool { return strings.Contains(r.noted(), "up") })
+	poll.True(t, 10*time.Second, "the sidecar is up", func() bool { return strings.Contains(r.noted(), "up") })
 	old, starts := st.Sidecars[0].PID, st.Starts
 	r.Kill()
 	r.until("running again", func(s Status) bool { return s.State == StateRunning && s.Starts > starts })

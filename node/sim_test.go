@@ -15,6 +15,7 @@ import (
 	"roundtable/durable"
 	"roundtable/test/binaries"
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // buildSim builds simnodeos: not for -short.
@@ -176,7 +177,11 @@ func TestWithSimnodeos(t *testing.T) {
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 5*time.Second, func() bool { mu.Lock(); defer mu.Unlock(); return seen["stdout"] == 4 })
+	poll.Equal(t, 5*time.Second, "lines from stdout", func() int {
+		mu.Lock()
+		defer mu.Unlock()
+		return seen["stdout"]
+	}, 4)
 	mu.Lock()
 	defer mu.Unlock()
 	if foreign != 0 {

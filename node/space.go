@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/backoff"
+	"roundtable/internal/fsutil"
 	"roundtable/internal/nodeargs"
 	"roundtable/internal/nodedirs"
 	"roundtable/meter"
@@ -29,7 +31,7 @@ func (s Space) Tight() bool { return s.Free < s.Least }
 
 // String formats the space for people.
 func (s Space) String() string {
-	free, least := int64(min(s.Free, math.MaxInt64)), int64(min(s.Least, math.MaxInt64)) //nolint:gosec // bounded
+	free, least := int64(min(s.Free, math.MaxInt64)), int64(min(s.Least, math.MaxInt64))
 	return fmt.Sprintf("%s has %s free, and nodeos wants %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
 }
 
@@ -54,13 +56,12 @@ func (s *Supervisor) Spaces() (all []Space) {
 	}
 	var seen []unix.Fsid
 	for _, dir := range []string{l.Data, l.Blocks, l.State, l.Snapshots} {
-		var st unix.Statfs_t
-		if s.statfs(dir, &st) != nil || slices.Contains(seen, st.Fsid) && st.Fsid != (unix.Fsid{}) {
+		disk, err := fsutil.SpaceWith(s.cfg.Statfs, dir)
+		if err != nil || slices.Contains(seen, disk.ID) && disk.ID != (unix.Fsid{}) {
 			continue
 		}
-		seen = append(seen, st.Fsid)
-		size := uint64(st.Bsize) //nolint:gosec // a block's size is positive
-		one := Space{Dir: dir, Size: st.Blocks * size, Free: st.Bavail * size, Least: st.Blocks * size / 100 * (100 - percent)}
+		seen = append(seen, disk.ID)
+		one := Space{Dir: dir, Size: disk.Total, Free: disk.Available, Least: disk.Total / 100 * (100 - percent)}
 		if absolute > 0 {
 			one.Least = absolute
 		}
@@ -107,13 +108,6 @@ func (s *Supervisor) settings(prefix string) []Setting {
 	all, _ := ParseINI(string(text))
 	all = nodeargs.Merge(all, nodeargs.Parse(args))
 	return slices.DeleteFunc(all, func(set Setting) bool { return !strings.HasPrefix(set.Key, prefix) })
-}
-
-func (s *Supervisor) statfs(dir string, st *unix.Statfs_t) error {
-	if s.cfg.Statfs != nil {
-		return s.cfg.Statfs(dir, st)
-	}
-	return unix.Statfs(dir, st)
 }
 
 // full describes the file system that is too full for the node, "" if there is none.
@@ -192,7 +186,7 @@ func (s *Supervisor) backOffFullDisk(ctx context.Context, exit Exit) {
 	}
 	s.fulls++
 	b := s.tuned().Budget
-	until := time.Now().Add(min(b.Min<<min(s.fulls, 20), b.Max))
+	until := time.Now().Add(backoff.Delay(b.Min, b.Max, s.fulls))
 	s.hold(ctx, exit, forRoom(func() string {
 		if !time.Now().Before(until) {
 			return ""

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/child"
 	"roundtable/internal/nodeargs"
 	"roundtable/notify"
 )
@@ -101,7 +102,7 @@ type Supervisor struct {
 	mu     sync.Mutex
 	order  order
 	status Status
-	child  *child
+	child  *child.Process
 	exits  []time.Time // unexpected exits within the budget's window
 	tuning Tuning
 
@@ -236,7 +237,7 @@ func (s *Supervisor) Kill() {
 	c := s.child
 	s.mu.Unlock()
 	if c != nil {
-		c.send(syscall.SIGKILL)
+		c.Kill()
 	}
 }
 
@@ -246,7 +247,7 @@ func (s *Supervisor) Reload() {
 	c := s.child
 	s.mu.Unlock()
 	if c != nil {
-		c.send(syscall.SIGHUP)
+		_ = c.Signal(syscall.SIGHUP)
 	}
 }
 

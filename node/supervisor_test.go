@@ -20,6 +20,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // rig is a supervisor with a fake nodeos in its own directory.
@@ -92,18 +93,12 @@ func newRig(t *testing.T, mode string, change func(*Config)) *rig {
 
 func (r *rig) until(what string, cond func(Status) bool) Status {
 	r.t.Helper()
-	limit := time.After(20 * time.Second)
-	for {
-		st, changed := r.Watch()
-		if cond(st) {
-			return st
+	defer func() {
+		if r.t.Failed() {
+			r.t.Log(strings.Join(r.pipe.Lines(10), "\n"))
 		}
-		select {
-		case <-changed:
-		case <-limit:
-			r.t.Fatalf("not %s: %s\n%s", what, st, strings.Join(r.pipe.Lines(10), "\n"))
-		}
-	}
+	}()
+	return poll.Watch(r.t, 20*time.Second, what, r.Watch, cond)
 }
 
 func (r *rig) starts() []string {
@@ -214,7 +209,7 @@ func TestSupervisorStartsOnceWithArguments(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- r.Start(t.Context(), "--snapshot", "/s.bin") }()
 	r.until("starting", func(s Status) bool { return s.PID != 0 })
-	eventually(t, 10*time.Second, func() bool { return r.starts()[0] != "" })
+	poll.True(t, 10*time.Second, "the node has started", func() bool { return r.starts()[0] != "" })
 	r.Kill() // not the StartTimeout
 	if err := <-started; !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "once with arguments") {
 		t.Error(err)
@@ -294,7 +289,7 @@ func TestSupervisorStartTimeout(t *testing.T) {
 	})
 	func() {
 		defer close(log)
-		eventually(t, time.Minute, func() bool { return r.starts()[0] != "" })
+		poll.True(t, time.Minute, "the node has started", func() bool { return r.starts()[0] != "" })
 	}()
 	st := r.until("failed", isState(StateFailed))
 	if st.LastExit.Cause != CauseStartTimeout || !st.LastExit.Suspect || st.LastExit.Signal != syscall.SIGKILL {
@@ -395,7 +390,7 @@ func TestSupervisorStopDuringStart(t *testing.T) {
 func TestSupervisorReadsAFlood(t *testing.T) {
 	r := newRig(t, "flood", nil)
 	r.until("running", isState(StateRunning))
-	eventually(t, 10*time.Second, func() bool { return r.pipe.Stats().Lines > 20000 })
+	poll.True(t, 10*time.Second, "20,000 lines have been read", func() bool { return r.pipe.Stats().Lines > 20000 })
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"roundtable/internal/authority"
 	"roundtable/internal/nodeargs"
 )
 
@@ -106,18 +107,13 @@ type Authority struct {
 
 // Permissions returns the permissions of an account by name; ErrNoTable means that the account does not exist.
 func (c *Client) Permissions(ctx context.Context, account string) (map[string]Authority, error) {
-	var answer struct {
-		Permissions []struct {
-			Name      string    `json:"perm_name"`
-			Authority Authority `json:"required_auth"`
-		} `json:"permissions"`
-	}
-	if err := c.read(ctx, "/v1/chain/get_account", map[string]string{"account_name": account}, &answer); err != nil {
+	answer, err := authority.Get(ctx, c, account)
+	if err != nil {
 		return nil, err
 	}
 	all := map[string]Authority{}
 	for _, p := range answer.Permissions {
-		all[p.Name] = p.Authority
+		all[p.Name] = Authority(p.Authority)
 	}
 	return all, nil
 }

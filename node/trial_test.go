@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // simChain is a producing simnodeos that is not supervised.
@@ -54,7 +56,7 @@ func (c *simChain) start(more ...string) {
 // past waits for a head above a height.
 func (c *simChain) past(num uint32) (info Info) {
 	c.t.Helper()
-	eventually(c.t, 30*time.Second, func() bool {
+	poll.True(c.t, 30*time.Second, fmt.Sprint("a block after ", num), func() bool {
 		var err error
 		info, err = c.client.Info(c.t.Context())
 		return err == nil && info.HeadNum > num
@@ -66,7 +68,7 @@ func (c *simChain) past(num uint32) (info Info) {
 func (c *simChain) standsStill() {
 	c.t.Helper()
 	head, since := uint32(0), time.Now()
-	eventually(c.t, 20*time.Second, func() bool {
+	poll.True(c.t, 20*time.Second, "the head stands still", func() bool {
 		if info, err := c.client.Info(c.t.Context()); err != nil || info.HeadNum != head {
 			head, since = info.HeadNum, time.Now()
 		}
@@ -216,14 +218,14 @@ func TestTrialOfAHangingNode(t *testing.T) {
 		done <- err
 	}()
 	started := func() string { b, _ := os.ReadFile(dir + "/data/starts"); return string(b) }
-	eventually(t, 10*time.Second, func() bool { return strings.HasSuffix(started(), "\n") })
+	poll.True(t, 10*time.Second, "nodeos has started", func() bool { return strings.HasSuffix(started(), "\n") })
 	pid, _ := strconv.Atoi(strings.Fields(started())[0])
 	if prio, err := unix.Getpriority(unix.PRIO_PROCESS, pid); err != nil || prio != 20-19 { // the system call returns 20 - nice
 		t.Error("a trial must not take the processor from a node that signs", prio, err)
 	}
-	eventually(t, 10*time.Second, func() bool {
+	poll.True(t, 10*time.Second, "nodeos is expendable", func() bool {
 		score, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/oom_score_adj")
-		return err == nil && strings.TrimSpace(string(score)) == expendableScore
+		return err == nil && strings.TrimSpace(string(score)) == strconv.Itoa(expendableScore)
 	})
 	begun := time.Now()
 	cancel()

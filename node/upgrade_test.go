@@ -14,6 +14,7 @@ import (
 	"roundtable/chain"
 	"roundtable/durable"
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // TestUpgradeOfAStandby changes the program of a standby next to a running producer: to another version, one that never syncs, one that
@@ -39,7 +40,7 @@ func TestUpgradeOfAStandby(t *testing.T) {
 		}
 		return info.Head()
 	}
-	eventually(t, 20*time.Second, func() bool { return head().Num > 2 })
+	poll.True(t, 20*time.Second, "the producer has made three blocks", func() bool { return head().Num > 2 })
 
 	http := loopback.Address(t)
 	conf := must[Built](t)(Build(Settings{HTTP: http, P2P: loopback.Address(t), AgentName: "b", Peers: []string{producerP2P}, Template: "chain-state-db-size-mb = 16\nsim-calibration = 10ms\n"}))

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -75,13 +74,13 @@ func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 		return nil, fmt.Errorf("node: %s %s: %w", path, flag, err)
 	}
 	select {
-	case <-c.done:
+	case <-c.Done():
 	case <-ctx.Done():
-		c.send(syscall.SIGKILL)
-		<-c.done
+		c.Kill()
+		<-c.Done()
 	}
-	switch {
-	case c.code == 0:
+	switch code, _ := c.Exit(); {
+	case code == 0:
 		return out.Bytes(), nil
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("node: %s %s: killed: %w", path, flag, ctx.Err())

@@ -96,30 +96,31 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 	if err != nil {
 		return fail(err)
 	}
-	_ = Expendable(c.pid)
+	_ = Expendable(c.PID())
 	if cfg.Nice {
-		lowPriority(c.pid)
+		lowPriority(c.PID())
 	}
 	killed := false
 	select {
-	case <-c.done:
+	case <-c.Done():
 	case <-ctx.Done():
-		c.send(syscall.SIGTERM)
-		if !within(c.done, cfg.Patience) {
+		_ = c.Signal(syscall.SIGTERM)
+		if !within(c.Done(), cfg.Patience) {
 			killed = true
-			c.send(syscall.SIGKILL)
-			<-c.done
+			c.Kill()
+			<-c.Done()
 		}
 	}
 	all := finish(workerWords)
-	e := &WorkerError{Path: cfg.Path, Text: exitOf(c), Code: c.code, Signal: c.signal, Lines: said}
+	code, signal := c.Exit()
+	e := &WorkerError{Path: cfg.Path, Text: exitOf(c), Code: code, Signal: signal, Lines: said}
 	switch {
-	case c.code != 0 && ctx.Err() != nil:
+	case code != 0 && ctx.Err() != nil:
 		if e.Err = ctx.Err(); killed {
 			e.Text = fmt.Sprintf("killed %s after SIGTERM", cfg.Patience)
 		}
 		e.Text += ": " + e.Err.Error()
-	case c.code != 0:
+	case code != 0:
 	case tooLong:
 		e.Text = fmt.Sprintf("a line of its output is longer than %d bytes", workerLine)
 	case !all:

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/test/poll"
 )
 
 func workerConfig(mode string, line func(string)) WorkerConfig {
@@ -80,7 +82,10 @@ func TestWorkerIsNice(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- RunWorker(ctx, cfg) }()
 	dir := fmt.Sprintf("/proc/%d/task", <-pid)
-	eventually(t, 10*time.Second, func() bool { tasks, _ := filepath.Glob(dir + "/*"); return len(tasks) > 20 })
+	poll.True(t, 10*time.Second, "the worker has started its threads", func() bool {
+		tasks, _ := filepath.Glob(dir + "/*")
+		return len(tasks) > 20
+	})
 	for _, task := range must[[]string](t)(filepath.Glob(dir + "/*")) {
 		stat := string(must[[]byte](t)(os.ReadFile(task + "/stat")))
 		if nice := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])[16]; nice != "19" {

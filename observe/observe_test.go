@@ -2,6 +2,7 @@ package observe
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +14,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/node"
+	"roundtable/test/poll"
 )
 
 // fake is a nodeos on a chain of three producers, which began some rounds ago and has a block in each slot but the missed ones.
@@ -113,12 +115,12 @@ func watch(t *testing.T, f *fake, producers ...string) *Watcher {
 	done := make(chan struct{})
 	go func() { defer close(done); w.Run(t.Context()) }()
 	t.Cleanup(func() { <-done })
-	for deadline := time.Now().Add(20 * time.Second); w.Complete() != nil || producers != nil && w.Status().Round.Due == 0; {
-		if time.Now().After(deadline) {
-			t.Fatalf("after 20 s: %v; %+v", w.Complete(), w.Status())
+	poll.Until(t, 20*time.Second, "the watcher knows the chain", func() error {
+		if err := w.Complete(); err != nil || producers != nil && w.Status().Round.Due == 0 {
+			return errors.Join(err, fmt.Errorf("status %+v", w.Status()))
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return nil
+	})
 	return w
 }
 

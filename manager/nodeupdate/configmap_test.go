@@ -2,6 +2,7 @@ package nodeupdate
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"roundtable/node"
 	"roundtable/test/kubeapi"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // mapped makes the rig's template a ConfigMap.
@@ -174,15 +176,9 @@ func TestFromAFileToAConfigMap(t *testing.T) {
 // rings waits for an alarm after the first ones.
 func (r *rig) rings(after int, want string) {
 	r.T.Helper()
-	for limit := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		list := r.Alarms()
-		if len(list) > after && strings.Contains(strings.Join(list[after:], "\n"), want) {
-			return
-		}
-		if time.Now().After(limit) {
-			r.T.Fatalf("no alarm %q, but %q", want, list)
-		}
-	}
+	poll.Value(r.T, 20*time.Second, fmt.Sprintf("the alarm %q", want), r.Alarms, func(list []string) bool {
+		return len(list) > after && strings.Contains(strings.Join(list[after:], "\n"), want)
+	})
 }
 
 // filesBelow reads all small files below a folder.

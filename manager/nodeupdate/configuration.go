@@ -18,6 +18,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/textfile"
 )
@@ -199,7 +200,8 @@ func openConfigs(dir string) (*configs, error) {
 		return nil, fmt.Errorf("configurations: %w", err)
 	}
 	if err := json.Unmarshal(text, &c.kept); err != nil {
-		return nil, fmt.Errorf("%s: %w (hint: remove it; the node then starts with the configuration on disk)", filepath.Join(dir, keptFile), err)
+		return nil, hint.With(fmt.Errorf("%s: %w", filepath.Join(dir, keptFile), err),
+			"remove it; the node then starts with the configuration on disk")
 	}
 	return c, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/cluster/control/operations"
+	"roundtable/internal/hint"
 	"roundtable/node"
 )
 
@@ -43,8 +44,8 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 	case errors.Is(obstacle, errNodeDown):
 		return "no chain snapshot: " + obstacle.Error(), nil
 	default:
-		return "", fmt.Errorf("%w, so nodeos cannot finish one (hint: put a snapshot of this chain into %s, "+
-			"with the name that nodeos gave it)", obstacle, u.Node.Supervisor.Layout().Snapshots)
+		return "", hint.Withf(fmt.Errorf("%w, so nodeos cannot finish one", obstacle),
+			"put a snapshot of this chain into %s, with the name that nodeos gave it", u.Node.Supervisor.Layout().Snapshots)
 	}
 	kept, err := u.KeepSnapshot(ctx, order)
 	switch {

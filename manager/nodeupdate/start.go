@@ -13,6 +13,7 @@ import (
 
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/versions"
 	"roundtable/textfile"
@@ -138,17 +139,18 @@ func (u *Updater) version(tag string) (version, error) {
 
 // hinted adds the hint to an error of package versions.
 func hinted(err error) error {
-	if hint := versions.Hint(err); hint != "" {
-		return &hintedError{err, hint}
+	if advice := versions.Hint(err); advice != "" {
+		return &summarizedError{err, advice}
 	}
 	return err
 }
 
-type hintedError struct {
+// summarizedError keeps its hint out of the summary of a failed operation.
+type summarizedError struct {
 	err  error
-	hint string
+	Hint string
 }
 
-func (e *hintedError) Error() string   { return e.Summary() + " (hint: " + e.hint + ")" }
-func (e *hintedError) Summary() string { return e.err.Error() }
-func (e *hintedError) Unwrap() error   { return e.err }
+func (e *summarizedError) Error() string   { return hint.Format(e.Summary(), e.Hint) }
+func (e *summarizedError) Summary() string { return e.err.Error() }
+func (e *summarizedError) Unwrap() error   { return e.err }

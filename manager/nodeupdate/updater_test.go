@@ -20,6 +20,7 @@ import (
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // clusterSays is a state with the fields that an updater uses.
@@ -247,14 +248,10 @@ func TestBecome(t *testing.T) {
 	if says() != "v1.9.0" || !strings.Contains(ini, "http-max-response-time-ms = 77") || h.configs.Version != "genesis" || len(told) != 3 {
 		t.Errorf("after the upgrade: %s, config.ini:\n%s, %+v, told %q", says(), ini, h.configs.kept, told)
 	}
-	for deadline := time.Now().Add(10 * time.Second); ; { // starts once the node is up
-		if text, _ := os.ReadFile(beside); string(text) == "x\n" {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatalf("the sidecar did not run: %q", text)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	poll.Equal(t, 10*time.Second, "the sidecar's output", func() string { // it starts once the node is up
+		text, _ := os.ReadFile(beside)
+		return string(text)
+	}, "x\n")
 
 	// A missing or invalid version does not stop the node.
 	pid = r.Supervisor.Status().PID

@@ -16,6 +16,7 @@ import (
 	"roundtable/chain"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -54,7 +55,8 @@ func openVotes(home string) (*votes, error) {
 		err = json.Unmarshal(text, &v.keys)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w (hint: if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is written again)", v.path, err)
+		return nil, hint.With(fmt.Errorf("%s: %w", v.path, err),
+			"if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is written again")
 	}
 	return v, nil
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/backoff"
 )
 
 const (
@@ -74,7 +75,7 @@ func (d *headDog) plan(l headLook) action {
 		d.restarted = l.now
 		return restart
 	}
-	if l.stuck || d.tries > 0 && l.now.Sub(d.last) < min(quietTime<<min(d.tries, 10), longestPause) {
+	if l.stuck || d.tries > 0 && l.now.Sub(d.last) < backoff.Delay(quietTime, longestPause, d.tries) {
 		return nothing
 	}
 	d.tries, d.last = d.tries+1, l.now

@@ -2,12 +2,13 @@ package gate
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/proc"
 )
 
 // threadWidth is the width of the thread's name in a log line, in bytes.
@@ -40,12 +41,12 @@ func threadField(name string) string {
 
 // programsOn lists the file names of the programs whose stdout is the given file in /proc.
 func programsOn(stdout string) (names []string) {
-	list, _ := filepath.Glob("/proc/[0-9]*/fd/1") // fails only for an invalid pattern
-	for _, fd := range list {
-		if target, err := os.Readlink(fd); err != nil || target != stdout {
+	pids, _ := proc.Default.PIDs()
+	for _, pid := range pids {
+		if target, err := proc.Default.Link(pid, "fd/1"); err != nil || target != stdout {
 			continue
 		}
-		exe, err := os.Readlink(filepath.Join(filepath.Dir(filepath.Dir(fd)), "exe"))
+		exe, err := proc.Default.Link(pid, "exe")
 		if err != nil {
 			continue
 		}

@@ -3,7 +3,6 @@
 package running
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -16,8 +15,10 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/hint"
 	"roundtable/internal/nodeargs"
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/proc"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/textfile"
@@ -68,10 +69,10 @@ func (n *Node) Readable(path string) string {
 type Proc string
 
 // Find returns the nodeos processes of this machine, by pid. Those of other users are only visible to root; hidden counts the ones that are not.
-func Find() (all []Node, hidden int, err error) { return Proc("/proc").Find() }
+func Find() (all []Node, hidden int, err error) { return Proc(proc.Default).Find() }
 
 // At reads one process. For a process that nodeos has forked, it reads that nodeos.
-func At(pid int) (Node, error) { return Proc("/proc").At(pid) }
+func At(pid int) (Node, error) { return Proc(proc.Default).At(pid) }
 
 // usualName is what nodeos and its stand-in are called, also with a version.
 var usualName = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
@@ -79,7 +80,7 @@ var usualName = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
 // named reports whether a process is a node by its name. A copy such as nodeos-wax must also name one of its folders,
 // which tells it from tools such as nodeos_exporter.
 func (p Proc) named(pid int) bool {
-	args := p.list(pid, "cmdline")
+	args := p.args(pid)
 	if len(args) == 0 { // a kernel thread, or it has ended
 		return false
 	}
@@ -96,7 +97,7 @@ func namesFolder(args []string) bool {
 
 // isNode reports whether a process is a nodeos: by its name, or by its arguments and the files that it writes.
 func (p Proc) isNode(pid int) bool {
-	args := p.list(pid, "cmdline")
+	args := p.args(pid)
 	found := p.named(pid) || len(args) > 0 && namesFolder(args[1:]) && len(p.chainFiles(pid)) > 0
 	return found && p.unforked(pid) == pid && !p.compiler(pid)
 }
@@ -126,11 +127,13 @@ func (p Proc) Find() (all []Node, hidden int, err error) {
 // deleted ends the path of a program whose file was replaced.
 const deleted = " (deleted)"
 
+const asRoot = "run this as root"
+
 // At is the function At.
 func (p Proc) At(pid int) (Node, error) {
 	pid = p.unforked(pid)
 	n := Node{PID: pid}
-	args := p.list(pid, "cmdline")
+	args := p.args(pid)
 	if len(args) == 0 {
 		return n, fmt.Errorf("running: no process %d: %w", pid, fs.ErrNotExist)
 	}
@@ -138,16 +141,17 @@ func (p Proc) At(pid int) (Node, error) {
 	var err error
 	if n.Dir, err = os.Readlink(p.path(pid, "cwd")); err != nil {
 		if errors.Is(err, fs.ErrPermission) {
-			return n, fmt.Errorf("running: process %d belongs to another user: %w (hint: run this as root)", pid, fs.ErrPermission)
+			return n, hint.With(fmt.Errorf("running: process %d belongs to another user: %w", pid, fs.ErrPermission), asRoot)
 		}
 		return n, fmt.Errorf("running: process %d: %w", pid, err)
 	}
-	if err := p.owner(&n); err != nil {
-		return n, err
+	if n.UID, n.GID, err = p.fs().Owner(pid); err != nil {
+		return n, fmt.Errorf("running: %w", err)
 	}
-	n.Env = p.list(pid, "environ")
-	if s, err := p.stat(pid); err == nil {
-		n.start, n.boot, n.Started = s.start, p.boot(), p.clock(s.start)
+	n.Env, _ = p.fs().Environ(pid)
+	if s, err := p.fs().Stat(pid); err == nil {
+		n.start, n.boot = s.StartTicks, p.boot()
+		n.Started, _ = p.fs().StartTime(s.StartTicks) // zero if the boot time is unknown
 	}
 	n.Placed = p.placed(pid)
 	n.mounted = p.mounts(pid)
@@ -157,9 +161,9 @@ func (p Proc) At(pid int) (Node, error) {
 	return n, err
 }
 
-func (p Proc) path(pid int, name string) string {
-	return filepath.Join(string(p), strconv.Itoa(pid), name)
-}
+func (p Proc) fs() proc.FS { return proc.FS(p) }
+
+func (p Proc) path(pid int, name string) string { return p.fs().Path(pid, name) }
 
 // link reads a link of a process, of this one for 0; "" where it may not.
 func (p Proc) link(pid int, name string) string {
@@ -171,47 +175,10 @@ func (p Proc) link(pid int, name string) string {
 	return to
 }
 
-// list reads a file of strings that end with a zero.
-func (p Proc) list(pid int, name string) []string {
-	b, _ := os.ReadFile(p.path(pid, name))
-	if len(b) == 0 {
-		return nil
-	}
-	return strings.Split(string(bytes.TrimSuffix(b, []byte{0})), "\x00")
-}
-
-// owner reads the user and the group that the process acts as.
-func (p Proc) owner(n *Node) error {
-	b, err := os.ReadFile(p.path(n.PID, "status"))
-	if err != nil {
-		return fmt.Errorf("running: %w", err)
-	}
-	for line := range strings.Lines(string(b)) {
-		f := strings.Fields(line)
-		if len(f) < 3 {
-			continue
-		}
-		switch f[0] { // real, effective, ...
-		case "Uid:":
-			n.UID, _ = strconv.Atoi(f[2])
-		case "Gid:":
-			n.GID, _ = strconv.Atoi(f[2])
-		}
-	}
-	return nil
-}
-
-// clock converts clock ticks since boot to a time; zero if the boot time cannot be read.
-func (p Proc) clock(ticks uint64) time.Time {
-	const perSecond = 100 // USER_HZ
-	system, _ := os.ReadFile(filepath.Join(string(p), "stat"))
-	_, boot, _ := strings.Cut(string(system), "\nbtime ")
-	boot, _, _ = strings.Cut(boot, "\n")
-	since, err := strconv.ParseInt(strings.TrimSpace(boot), 10, 64)
-	if err != nil {
-		return time.Time{}
-	}
-	return time.Unix(since, 0).Add(time.Duration(ticks) * (time.Second / perSecond))
+// args returns the command line of a process; none if it has ended or cannot be read.
+func (p Proc) args(pid int) []string {
+	args, _ := p.fs().Args(pid)
+	return args
 }
 
 // program is the path by which the process was called, if that still leads to a program; else the file that it runs.
@@ -276,7 +243,7 @@ func (p Proc) configured(n *Node) error {
 	n.ConfigFile, n.DataDir = n.OnHost(config), n.OnHost(n.data)
 	text, err := textfile.Read(readable)
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("running: %s: %w (hint: run this as root)", config, fs.ErrPermission)
+		return hint.With(fmt.Errorf("running: %s: %w", config, fs.ErrPermission), asRoot)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) { // removed since
 		return fmt.Errorf("running: config.ini of process %d: %w", n.PID, err)
 	}

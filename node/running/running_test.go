@@ -6,10 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"roundtable/internal/proc"
+	"roundtable/internal/proc/proctest"
 	"roundtable/node/options"
 )
 
@@ -81,9 +84,16 @@ func (h host) process(pid, group, cwd string, env []string, args ...string) {
 	h.write("proc/"+pid+"/environ", strings.Join(env, "\x00")+"\x00")
 	h.write("proc/"+pid+"/status", "Name:\tnodeos\nUid:\t1001\t1002\t1001\t1001\nGid:\t1003\t1004\t1003\t1003\n")
 	h.write("proc/"+pid+"/cgroup", "0::"+group+"\n")
-	h.write("proc/"+pid+"/stat", pid+" (no (de) os) S "+strings.Repeat("1 ", 18)+"500 0\n")
+	h.stat(pid, proc.Stat{Name: "no (de) os", Parent: 1})
 	h.link("proc/"+pid+"/cwd", cwd)
 	h.link("proc/"+pid+"/exe", args[0])
+}
+
+// stat writes the state of a process that started 500 ticks after the boot.
+func (h host) stat(pid string, s proc.Stat) {
+	s.PID, _ = strconv.Atoi(pid)
+	s.StartTicks = 500
+	h.write("proc/"+pid+"/stat", proctest.StatLine(s))
 }
 
 func newHost(t *testing.T) host {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/proc"
 )
 
 // Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.
@@ -33,33 +35,24 @@ var schedulers = map[int]string{
 // Tuning reads the tuning of a process.
 func (p Proc) Tuning(pid int) Tuning {
 	read := func(name string) string {
-		b, _ := os.ReadFile(p.path(pid, name))
+		b, _ := p.fs().Read(pid, name)
 		return strings.TrimSpace(string(b))
 	}
-	s, _ := p.stat(pid)
+	s, _ := p.fs().Stat(pid)
 	t := Tuning{
-		Nice: s.nice, NUMA: p.numaPolicy(pid), Limits: limits(read("limits")), Quotas: p.quotas(pid), Log: p.link(pid, "fd/2"),
-		Scheduler: schedulers[s.policy],
+		Nice: s.Nice, NUMA: p.numaPolicy(pid), Limits: limits(read("limits")), Quotas: p.quotas(pid),
+		Log: p.link(pid, "fd/2"), Scheduler: schedulers[s.Policy],
 	}
 	t.OOMScore, _ = strconv.Atoi(read("oom_score_adj"))
-	if p == "/proc" {
+	if p.fs() == proc.Default {
 		t.IOPriority = ioPriority(pid)
 	}
-	for line := range strings.Lines(read("status")) {
-		name, value, _ := strings.Cut(line, ":")
-		switch value = strings.TrimSpace(value); name {
-		case "Cpus_allowed_list":
-			t.CPUs = value
-		case "Umask":
-			t.Umask = value
-		case "CapEff":
-			t.Capabilities, _ = strconv.ParseUint(value, 16, 64)
-		case "Groups":
-			for group := range strings.FieldsSeq(value) {
-				if id, err := strconv.Atoi(group); err == nil {
-					t.Groups = append(t.Groups, id)
-				}
-			}
+	status, _ := p.fs().Fields(pid, "status")
+	t.CPUs, t.Umask = status["Cpus_allowed_list"], status["Umask"]
+	t.Capabilities, _ = strconv.ParseUint(status["CapEff"], 16, 64)
+	for group := range strings.FieldsSeq(status["Groups"]) {
+		if id, err := strconv.Atoi(group); err == nil {
+			t.Groups = append(t.Groups, id)
 		}
 	}
 	return t

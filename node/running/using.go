@@ -1,18 +1,12 @@
 package running
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"roundtable/internal/fsutil"
 	"roundtable/internal/nodedirs"
 	"roundtable/node"
 )
@@ -55,56 +49,28 @@ func (p Proc) Using(dataDir string) ([]Node, error) {
 			add(unknown(pid))
 		}
 	}
-	pid, locked, err := locker(filepath.Join(dataDir, "state", stateFile))
+	// Unlike /proc, the lock reveals processes of other users and containers.
+	pid, locked, err := fsutil.RecordLockHolder(filepath.Join(dataDir, "state", stateFile))
 	if locked {
 		add(unknown(p.unforked(pid)))
 	}
 	return all, err
 }
 
-func (p Proc) exists(pid int) bool { return len(p.list(pid, "cmdline")) > 0 }
+func (p Proc) exists(pid int) bool { return len(p.args(pid)) > 0 }
 
 // stateFile is the chain state, which nodeos locks while it runs.
 const stateFile = "shared_memory.bin"
 
 // chainFiles returns the block logs and state files that a process has open for writing.
 func (p Proc) chainFiles(pid int) (files []string) {
-	fds, _ := os.ReadDir(p.path(pid, "fd"))
-	for _, fd := range fds {
-		file := p.link(pid, filepath.Join("fd", fd.Name()))
-		if name := filepath.Base(file); (name == stateFile || name == "blocks.log") && p.writes(pid, fd.Name()) {
-			files = append(files, file)
+	open, _ := p.fs().Files(pid)
+	for _, file := range open {
+		if name := filepath.Base(file.Target); (name == stateFile || name == "blocks.log") && p.fs().MayWrite(pid, file.FD) {
+			files = append(files, file.Target)
 		}
 	}
 	return files
-}
-
-// writes reports whether a descriptor is open for writing. One whose flags cannot be read counts as such.
-func (p Proc) writes(pid int, fd string) bool {
-	b, err := os.ReadFile(p.path(pid, filepath.Join("fdinfo", fd)))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
-	_, rest, _ := bytes.Cut(b, []byte("flags:"))
-	octal, _, _ := strings.Cut(string(rest), "\n")
-	flags, err := strconv.ParseUint(strings.TrimSpace(octal), 8, 32)
-	return err != nil || flags&unix.O_ACCMODE != unix.O_RDONLY
-}
-
-// locker returns the process that has locked a file. Unlike /proc, this reveals those of other users and containers.
-func locker(file string) (pid int, locked bool, err error) {
-	f, err := os.Open(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, false, nil
-	} else if err != nil {
-		return 0, false, err
-	}
-	defer func() { _ = f.Close() }()
-	lock := unix.Flock_t{Type: unix.F_WRLCK}
-	if err := unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock); err != nil {
-		return 0, false, &fs.PathError{Op: "test the lock of", Path: file, Err: err}
-	}
-	return int(lock.Pid), lock.Type != unix.F_UNLCK, nil
 }
 
 // managed reports whether a process is the manager that has locked a data directory, or one of its children.

@@ -4,16 +4,18 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"strconv"
 	"testing"
 
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/proc"
 )
 
 // child adds a process with a parent, a name and a state; it shares this host's mounts.
 func (h host) child(pid, parent, name, state string, args ...string) {
 	h.process(pid, "/", "/", nil, args...)
-	h.write("proc/"+pid+"/stat", pid+" ("+name+") "+state+" "+parent+" "+strings.Repeat("1 ", 17)+"500 0\n")
+	ppid, _ := strconv.Atoi(parent)
+	h.stat(pid, proc.Stat{Name: name, State: proc.State(state[0]), Parent: ppid})
 	h.link("proc/"+pid+"/ns/mnt", "mnt:[1]")
 }
 
@@ -89,7 +91,7 @@ func TestAlive(t *testing.T) {
 	h.write("proc/sys/kernel/random/boot_id", "now\n")
 	h.child("41", "1", "any name", "S", "x")
 	h.child("42", "1", "nodeos", "Z", "x")
-	h.write("proc/43/stat", "43 (nodeos) Z 1 "+strings.Repeat("2 ", 17)+"500 0\n") // a thread still writes
+	h.stat("43", proc.Stat{Name: "nodeos", State: proc.Zombie, Parent: 1, Threads: 2}) // a thread still writes
 	for process, want := range map[Process]bool{
 		{41, 500, "now"}: true, {PID: 41}: true, {41, 499, "now"}: false, {41, 500, "before"}: false,
 		{42, 500, "now"}: false, {43, 500, "now"}: true, {44, 500, "now"}: false,
