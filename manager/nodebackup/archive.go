@@ -16,45 +16,46 @@ import (
 )
 
 const (
-	archiveMemory  = 1 << 31   // the node is not running yet, and its state wants far more: zstd --long=31 is accepted
+	archiveMemory  = 1 << 31   // the node is not running yet, and its state needs far more: zstd --long=31 is accepted
 	archiveEntries = 1_000_000 // maximum number of entries in an archive
 	archiveBlock   = 64 << 10  // blocks of zeros become holes
-	entrySize      = 4 << 10   // what an empty file takes on the disk
+	entrySize      = 4 << 10   // disk space of an empty file
 )
 
-// unpack extracts an archive next to the node's data and returns the folder that holds a chain. Only regular files and folders below that folder are
-// written: links, devices and names that escape it are refused, and finalizers/ is skipped.
-func (r *Runner) unpack(ctx context.Context, b config.Bootstrap, side string) (string, error) {
-	return r.unpacked(ctx, b, "bootstrap.archive", b.Archive, func() (string, error) {
-		if err := errors.Join(os.RemoveAll(side), os.MkdirAll(side, 0o755)); err != nil { // the mode nodeos gives its own folders
+// archive extracts an archive next to the node's data and returns the folder that holds a chain. Only regular files and
+// folders below that folder are written: links, devices and names that escape it are refused, and finalizers/ is
+// skipped.
+func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
+	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, func() (string, error) {
+		if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil { // nodeos' own mode
 			return "", err
 		}
-		in, err := r.give(ctx, b.Archive, b.SHA256)
+		in, err := u.openSource(ctx, b.Archive, b.SHA256)
 		if err != nil {
 			return "", err
 		}
 		defer in.Close()
-		root, err := os.OpenRoot(side)
+		root, err := os.OpenRoot(staging)
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = root.Close() }()
-		to, err := r.disk(side, in)
+		to, err := u.newBudget(staging, in)
 		if err == nil {
 			err = untar(ctx, in, root, to.take)
 		}
 		if err != nil {
-			return "", errors.Join(err, os.RemoveAll(side))
+			return "", errors.Join(err, os.RemoveAll(staging))
 		}
-		dir, err := rootOf(side)
+		dir, err := chainRoot(staging)
 		if err == nil {
-			err = r.syncAll(dir)
+			err = u.data.SyncTree(dir)
 		}
 		return dir, err
 	})
 }
 
-// untar extracts below root; os.Root refuses paths that escape it. take is asked before anything is written.
+// untar extracts below root; os.Root refuses paths that escape it. take is called before each write.
 func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int64) error) error {
 	plain, err := decompress(r)
 	if err != nil {
@@ -64,7 +65,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 	if bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
 		return errors.New("it is a chain snapshot (hint: use bootstrap.snapshot instead)")
 	}
-	if err := misfit(plain.head); err != nil {
+	if err := checkFormat(plain.head); err != nil {
 		return err
 	}
 	t := tar.NewReader(plain)
@@ -72,7 +73,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		h, err := t.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return atEnd(plain)
+			return readTrailer(plain)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked here
 			return fmt.Errorf("it cannot be read: %w", err)
 		case n > archiveEntries:
@@ -83,7 +84,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case h.Typeflag == tar.TypeXGlobalHeader, name == ".":
 			continue
 		case !filepath.IsLocal(name) || strings.ContainsRune(h.Name, 0):
-			return fmt.Errorf("%.200q points outside the archive (hint: do not use this archive, and find out where it comes from)", h.Name)
+			return fmt.Errorf("%.200q points outside the archive "+
+				"(hint: do not use this archive, and find out where it comes from)", h.Name)
 		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // facts 38 and 39
 			continue
 		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS' attributes
@@ -107,8 +109,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 	}
 }
 
-// atEnd reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
-func atEnd(r io.Reader) error {
+// readTrailer reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
+func readTrailer(r io.Reader) error {
 	const largestRecord = 64 << 20 // tar --blocking-factor
 	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
 	case err == nil:

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
 	"roundtable/test/noderig"
@@ -20,7 +21,7 @@ import (
 
 // dataFolder is a runner that works on files alone.
 type dataFolder struct {
-	*Runner
+	*testRunner
 	t *testing.T
 }
 
@@ -41,7 +42,7 @@ func (d dataFolder) must(err error) {
 
 func (d dataFolder) put(name, text string) {
 	d.t.Helper()
-	d.must(errors.Join(os.MkdirAll(filepath.Dir(d.data(name)), 0o755), os.WriteFile(d.data(name), []byte(text), 0o600)))
+	d.must(errors.Join(os.MkdirAll(filepath.Dir(d.paths.Data(name)), 0o755), os.WriteFile(d.paths.Data(name), []byte(text), 0o600)))
 }
 
 // putLog writes name.log and name.index with blocks of a chain, and returns the log.
@@ -60,8 +61,8 @@ func (d dataFolder) putLog(name, chain string, first, last uint32) string {
 
 // has reports whether any file in the data folder, or one that is linked there, has a content.
 func (d dataFolder) has(text string) bool {
-	return slices.ContainsFunc(filesIn(filepath.Dir(d.data())), func(f file) bool {
-		content, _ := os.ReadFile(f.path)
+	return slices.ContainsFunc(filesIn(filepath.Dir(d.paths.Data())), func(path string) bool {
+		content, _ := os.ReadFile(path)
 		return string(content) == text
 	})
 }
@@ -70,15 +71,15 @@ func (d dataFolder) has(text string) bool {
 func (d dataFolder) expire() {
 	d.t.Helper()
 	d.now = func() time.Time { return time.Now().Add(25 * time.Hour) }
-	d.dropAside(d.t.Context())
-	_, err := d.ReclaimAside(d.data())
+	d.data.PruneExpired(d.t.Context())
+	_, err := d.ReclaimAside(d.paths.Data())
 	d.must(err)
 }
 
 // restoreSnapshot does to the files what the restore of a chain snapshot does.
 func (d dataFolder) restoreSnapshot() {
 	d.t.Helper()
-	d.must(errors.Join(d.swapData(7, "snapshot", "", "snapshot.bin", ""), d.settle()))
+	d.must(errors.Join(d.data.Replace(7, "snapshot", "", "snapshot.bin", ""), d.data.Settle()))
 }
 
 var failedFirstStart = node.Exit{Cause: node.CauseOtherBuild, Code: 254, Detail: "state database version pre-dates versioning"}
@@ -102,21 +103,21 @@ func TestStateHistoryOutlivesARestore(t *testing.T) {
 				t.Parallel()
 				d := newDataFolder(t)
 				if top, _, _ := strings.Cut(name, "/"); linked {
-					d.must(errors.Join(os.MkdirAll(d.data(), 0o755), os.Mkdir(d.data("..", "disk"), 0o755), os.Symlink("../disk", d.data(top))))
+					d.must(errors.Join(os.MkdirAll(d.paths.Data(), 0o755), os.Mkdir(d.paths.Data("..", "disk"), 0o755), os.Symlink("../disk", d.paths.Data(top))))
 				}
 				d.put(name, "the only copy")
 				d.put("state/shared_memory.bin", "the state")
 				d.restoreSnapshot()
-				d.dropAside(t.Context())
+				d.data.PruneExpired(t.Context())
 				if k := d.Kept(); k.Folders != 1 || k.What != what || !d.has("the state") {
 					t.Errorf("at once: %+v", k)
 				}
 				d.expire()
 				if k := d.Kept(); !d.has("the only copy") || d.has("the state") || k.Folders != 1 {
-					t.Fatalf("a day later: %+v, files %v", k, filesIn(d.data()))
+					t.Fatalf("a day later: %+v, files %v", k, filesIn(d.paths.Data()))
 				}
 				d.must(os.RemoveAll(d.Kept().Dir))
-				if d.dropAside(t.Context()); d.Kept() != (Kept{}) {
+				if d.data.PruneExpired(t.Context()); d.Kept() != (Kept{}) {
 					t.Errorf("after its removal: %+v", d.Kept())
 				}
 			})
@@ -143,11 +144,11 @@ func TestFormerBlocks(t *testing.T) {
 			former := d.putLog("blocks/blocks", "a", 1, 20)
 			d.restoreSnapshot()
 			d.putLog("blocks/blocks", tc.chain, tc.first, tc.last)
-			if d.dropAside(t.Context()); d.Kept().Folders > 0 != tc.alert {
+			if d.data.PruneExpired(t.Context()); d.Kept().Folders > 0 != tc.alert {
 				t.Errorf("at once: %+v", d.Kept())
 			}
 			if d.expire(); d.has(former) != tc.stays || d.Kept().Folders > 0 != tc.stays {
-				t.Errorf("a day later: %+v, files %v", d.Kept(), filesIn(d.data()))
+				t.Errorf("a day later: %+v, files %v", d.Kept(), filesIn(d.paths.Data()))
 			}
 		})
 	}
@@ -159,8 +160,8 @@ func TestBlockLogWithoutIndexIsKept(t *testing.T) {
 	for name, fail := range map[string]func(dataFolder){
 		"a rescue": func(d dataFolder) { d.Rescue(failedFirstStart) },
 		"the next start from the genesis": func(d dataFolder) {
-			d.must(d.writeSwap(&swap{State: swapIn, Genesis: "genesis.json"}, "begin"))
-			_, err := d.launchArgs()
+			d.editSwap(t, func(s *nodedata.Swap) { s.State, s.Genesis = nodedata.InPlace, "genesis.json" })
+			_, err := d.starter.launchArgs()
 			d.must(err)
 		},
 	} {
@@ -170,9 +171,9 @@ func TestBlockLogWithoutIndexIsKept(t *testing.T) {
 			log := d.putLog("blocks/blocks", "a", 1, 20)
 			d.put("blocks/blocks.index", index)
 			fail(d)
-			d.must(d.settle())
+			d.must(d.data.Settle())
 			d.expire()
-			if there, _ := os.ReadFile(d.data("blocks", "blocks.log")); string(there) != log {
+			if there, _ := os.ReadFile(d.paths.Data("blocks", "blocks.log")); string(there) != log {
 				t.Errorf("%s, index %q: the block log is not in its place", name, index)
 			}
 		}
@@ -183,17 +184,17 @@ func TestBlockLogWithoutIndexIsKept(t *testing.T) {
 func TestCopiedDataOutlivesAFailingBootstrap(t *testing.T) {
 	t.Parallel()
 	for name, next := range map[string]func(dataFolder) error{
-		"next attempt": func(d dataFolder) error { _, err := d.launchArgs(); return err },
-		"way back":     func(d dataFolder) error { return d.putBack() },
+		"next attempt": func(d dataFolder) error { _, err := d.starter.launchArgs(); return err },
+		"way back":     func(d dataFolder) error { return d.data.PutBack() },
 	} {
 		d := newDataFolder(t)
-		d.must(d.swapData(0, "snapshot", "", "snapshot.bin", ""))
+		d.must(d.data.Replace(0, "snapshot", "", "snapshot.bin", ""))
 		log := d.putLog("blocks/blocks", "a", 1, 20)
 		d.put("state-history/trace_history.log", "history")
 		d.put("state/shared_memory.bin", "unfinished")
-		d.must(errors.Join(next(d), d.settle()))
+		d.must(errors.Join(next(d), d.data.Settle()))
 		if d.expire(); !d.has(log) || !d.has("history") || d.has("unfinished") || d.Kept().Folders == 0 {
-			t.Errorf("%s: %+v, files %v", name, d.Kept(), filesIn(d.data()))
+			t.Errorf("%s: %+v, files %v", name, d.Kept(), filesIn(d.paths.Data()))
 		}
 	}
 }
@@ -212,16 +213,16 @@ func TestRescueMovesOnlyTheState(t *testing.T) {
 		if again, _ := d.Rescue(node.Exit{Cause: node.CauseDirty, Code: 2}); !again {
 			t.Fatalf("state-dir %s: no rescue", dir)
 		}
-		_, err := d.launchArgs()
-		d.must(errors.Join(err, d.settle()))
+		_, err := d.starter.launchArgs()
+		d.must(errors.Join(err, d.data.Settle()))
 		d.expire()
 		for _, name := range others {
-			if !exists(d.data(dir, name)) {
+			if !nodedata.Exists(d.paths.Data(dir, name)) {
 				t.Errorf("state-dir %s: %s has moved", dir, name)
 			}
 		}
-		if d.has("shared_memory.bin") || !exists(d.data("blocks", "blocks.log")) || d.Kept().Folders > 0 {
-			t.Errorf("state-dir %s: files %v", dir, filesIn(d.data()))
+		if d.has("shared_memory.bin") || !nodedata.Exists(d.paths.Data("blocks", "blocks.log")) || d.Kept().Folders > 0 {
+			t.Errorf("state-dir %s: files %v", dir, filesIn(d.paths.Data()))
 		}
 	}
 }
@@ -234,7 +235,7 @@ func TestRepeatedlyFailingFirstStart(t *testing.T) {
 		Detail: "unable to find index for eosio::chain::database_header_object in read only database"}
 	for n, exit := range []node.Exit{failedFirstStart, failedFirstStart, noIndex} {
 		d.put("state/shared_memory.bin", "never loads")
-		if again, _ := d.Rescue(exit); !again || exists(d.data("state", "shared_memory.bin")) {
+		if again, _ := d.Rescue(exit); !again || nodedata.Exists(d.paths.Data("state", "shared_memory.bin")) {
 			t.Fatalf("failure %d is not cleared", n+1)
 		}
 	}
@@ -251,7 +252,7 @@ func TestOlderSnapshotForAnOlderNodeos(t *testing.T) {
 	d.putLog("blocks/blocks", "a", 1, 20)
 	d.Rescue(node.Exit{Cause: node.CauseOtherBuild, Code: 254})
 	d.Rescue(node.Exit{Cause: node.CauseBadSnapshot, Code: 254})
-	if args, err := d.launchArgs(); err != nil || !slices.Equal(args, []string{"--snapshot", d.data(older)}) {
+	if args, err := d.starter.launchArgs(); err != nil || !slices.Equal(args, []string{"--snapshot", d.paths.Data(older)}) {
 		t.Errorf("%q, %v", args, err)
 	}
 }

@@ -4,53 +4,81 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+	"time"
 
 	"roundtable/backup"
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
+	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/logkey"
+	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 	"roundtable/node"
 )
 
-// Prepare stores in advance the files that nodeos only appends to or never changes, which shortens the time the node is stopped. A partial result is
-// still useful, so a file that disappears meanwhile is not an error.
-func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
-	j, err := r.load(t)
+// backups performs this member's steps of backup, restore and maintenance operations, and makes its local chain
+// snapshots.
+type backups struct {
+	node          *localnode.Node
+	cfg           func() *config.Config
+	clusterState  func() (*fsm.State, bool)
+	chosenProgram func() (node.Program, error) // see Updater.Chosen
+	paths         nodedata.Paths
+	data          *nodedata.Mover
+	space         diskSpace
+	repos         *repositories
+	replayTried   func() bool                       // see starter.replayTried
+	newestUsable  func() (node.SnapshotFile, error) // see starter.newestUsable
+	alarm         alarmFunc
+	now           func() time.Time
+	step          func(op string)
+	log           *slog.Logger
+
+	mu      sync.Mutex
+	orphans map[string]bool // volume snapshots that cannot be released and were already logged
+}
+
+// prepare implements Runner.Prepare.
+func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+	j, err := b.load(t)
 	if err != nil || j.Stage != "" {
 		return err
 	}
-	if err := r.ready(ctx, t, say); err != nil {
+	if err := b.repos.ready(ctx, t, report); err != nil {
 		return err
 	}
-	files, dir, err := r.files(func(f node.DataFile) bool { return f.Kind != node.FileChanged })
+	files, dir, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileChanged })
 	if err != nil || len(files) == 0 {
 		return err
 	}
-	meta, err := r.meta(ctx, t)
+	meta, err := b.meta(ctx, t)
 	if err != nil {
 		return err
 	}
-	job, err := r.job(t.Repository, worker.DoBackup, t.Backup)
+	job, err := b.repos.job(t.Repository, worker.DoBackup, t.Backup)
 	if err != nil {
 		return err
 	}
 	job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true}
-	err = r.do(ctx, job, say, 0, 100, nil)
-	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) { // nodeos began a new stride, or there is too little to store in advance
-		r.log.Info("not all could be stored ahead", logkey.Reason, err)
+	err = b.repos.run(ctx, job, report, 0, 100, nil)
+	// nodeos began a new stride, or there is too little to store in advance.
+	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) {
+		b.log.Info("not all could be stored ahead", logkey.Reason, err)
 		return nil
 	}
 	return err
 }
 
 // files lists the data files that belong in a backup, relative to the data folder.
-func (r *Runner) files(wanted func(node.DataFile) bool) (files []string, dir string, err error) {
-	layout, err := r.layout()
+func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir string, err error) {
+	layout, err := b.layout()
 	if err != nil {
 		return nil, "", err
 	}
@@ -72,11 +100,11 @@ func (r *Runner) files(wanted func(node.DataFile) bool) (files []string, dir str
 }
 
 // meta describes the backup from the node's current state; the backup has this head or a later one.
-func (r *Runner) meta(ctx context.Context, t operations.BackupTask) (backup.Meta, error) {
-	if err := r.node.Answers(ctx); err != nil {
+func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Meta, error) {
+	if err := b.node.Answers(ctx); err != nil {
 		return backup.Meta{}, err
 	}
-	info, err := r.node.Client.Info(ctx)
+	info, err := b.node.Client.Info(ctx)
 	if err != nil {
 		return backup.Meta{}, fmt.Errorf("the node does not report its chain and head: %w", err)
 	}
@@ -84,133 +112,139 @@ func (r *Runner) meta(ctx context.Context, t operations.BackupTask) (backup.Meta
 		return backup.Meta{}, fmt.Errorf("the node is on chain %s, but the cluster is on chain %s", info.ChainID, t.ChainID)
 	}
 	m := backup.Meta{
-		Kind: t.Copies, Cluster: t.Cluster, ChainID: info.ChainID, Member: r.cfg().Manager.ID, NodeVersion: info.Version,
-		Head: info.HeadNum, HeadID: info.HeadID, HeadTime: info.HeadTime.UnixMilli(), LIB: info.LIBNum, Created: r.now().UnixMilli(),
+		Kind: t.Copies, Cluster: t.Cluster, ChainID: info.ChainID, Member: b.cfg().Manager.ID, NodeVersion: info.Version,
+		Head: info.HeadNum, HeadID: info.HeadID, HeadTime: info.HeadTime.UnixMilli(), LIB: info.LIBNum,
+		Created: b.now().UnixMilli(),
 	}
-	if c, err := r.node.Supervisor.Layout().Holds(); err == nil && t.Copies == fsm.CopiesData {
+	if c, err := b.node.Supervisor.Layout().Holds(); err == nil && t.Copies == fsm.CopiesData {
 		m.First = min(c.First, m.Head)
 	}
 	return m, nil
 }
 
-// Copy stops the node, verifies that it stopped cleanly, copies its data and starts it again.
-func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) (err error) {
-	r.node.Changing.Lock() // not held while a node starts
-	defer r.node.Changing.Unlock()
-	j, err := r.load(t)
+// copyData implements Runner.Copy.
+func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report progressFunc) (err error) {
+	b.node.Changing.Lock() // not held while a node starts
+	defer b.node.Changing.Unlock()
+	j, err := b.load(t)
 	if err != nil {
 		return err
 	}
 	if j.Stage != "" { // an earlier process copied it
-		return r.start(ctx)
+		return b.start(ctx)
 	}
-	if _, err := r.layout(); err != nil {
+	if _, err := b.layout(); err != nil {
 		return err
 	}
-	if j.Meta, err = r.meta(ctx, t); err != nil {
+	if j.Meta, err = b.meta(ctx, t); err != nil {
 		return err
 	}
-	if err := r.before(ctx, j); err != nil {
+	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
-	if err := r.dropImage(j); err != nil { // from an earlier attempt; the node has run since
+	if err := b.dropImage(j); err != nil { // from an earlier attempt; the node has run since
 		return err
 	}
-	say(0, "stopping the node")
-	err = r.node.Supervisor.Stop(ctx)
-	r.step("stop")
+	report(0, "stopping the node")
+	err = b.node.Supervisor.Stop(ctx)
+	b.step("stop")
 	if err == nil {
-		err = r.copyStopped(ctx, t, j, say)
+		err = b.copyStopped(ctx, t, j, report)
 	} else {
 		err = fmt.Errorf("the node was not stopped: %w", err)
 	}
 	if err != nil {
-		return errors.Join(err, r.start(ctx))
+		return errors.Join(err, b.start(ctx))
 	}
-	say(95, "starting the node")
-	if err := r.start(ctx); err != nil {
+	report(95, "starting the node")
+	if err := b.start(ctx); err != nil {
 		return err
 	}
-	say(100, "the node answers")
+	report(100, "the node answers")
 	return nil
 }
 
 // copyStopped copies the data of a stopped node. It refuses a dirty database.
-func (r *Runner) copyStopped(ctx context.Context, t operations.BackupTask, j *journal, say func(percent int, text string)) error {
-	if err := r.node.Supervisor.StoppedCleanly(); err != nil {
+func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *journal, report progressFunc) error {
+	if err := b.node.Supervisor.StoppedCleanly(); err != nil {
 		return fmt.Errorf("nothing was copied: %w", err)
 	}
-	if view, _ := r.node.Monitor.View(); view.ChainID == j.Meta.ChainID && view.Head.Num > j.Meta.Head && len(view.Head.ID) == len(j.Meta.HeadID) {
+	view, _ := b.node.Monitor.View()
+	if view.ChainID == j.Meta.ChainID && view.Head.Num > j.Meta.Head && len(view.Head.ID) == len(j.Meta.HeadID) {
 		j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime = view.Head.Num, view.Head.ID, view.Head.Slot.UnixMilli()
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
 	}
-	if _, err := r.node.Supervisor.Layout().DropLeftovers(); err != nil {
-		r.log.Warn("what a chain snapshot left is still there", logkey.Err, err)
+	if err := b.data.DropLeftovers(b.node.Supervisor.Layout()); err != nil {
+		b.log.Warn("what a chain snapshot left is still there", logkey.Err, err)
 	}
-	files, dir, err := r.files(func(node.DataFile) bool { return true })
+	files, dir, err := b.files(func(node.DataFile) bool { return true })
 	if err != nil {
 		return err
 	}
 	j.Files = files
-	if driver := r.cfg().Backup.VolumeDriver; driver != "" {
-		say(10, "taking a snapshot of the volume")
-		if err := r.takeVolume(ctx, driver, dir, j); err != nil {
+	if driver := b.cfg().Backup.VolumeDriver; driver != "" {
+		report(10, "taking a snapshot of the volume")
+		if err := b.takeVolume(ctx, driver, dir, j); err != nil {
 			return err
 		}
-	} else if taken, err := r.takeImage(ctx, dir, j, say); err != nil {
+	} else if taken, err := b.takeImage(ctx, dir, j, report); err != nil {
 		return err
 	} else if !taken {
-		if err := r.write(ctx, t, j, dir, say, 5, 95); err != nil {
+		if err := b.write(ctx, t, j, dir, report, 5, 95); err != nil {
 			return err
 		}
 	}
 	j.Stage = stageCopied
-	return r.save(j, "copied")
+	return b.save(j, "copied")
 }
 
 // write has the engine store the files of a folder. It may be repeated: files already stored are not read again.
-func (r *Runner) write(ctx context.Context, t operations.BackupTask, j *journal, dir string, say func(percent int, text string), from, to int) error {
-	job, err := r.job(t.Repository, worker.DoBackup, t.Backup)
+func (b *backups) write(
+	ctx context.Context, t operations.BackupTask, j *journal, dir string, report progressFunc, from, to int,
+) error {
+	job, err := b.repos.job(t.Repository, worker.DoBackup, t.Backup)
 	if err != nil {
 		return err
 	}
-	job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: j.Files, Sizes: j.Sizes, Meta: j.Meta, Bases: t.Bases, Fresh: !j.Writing}
+	job.Create, job.Source = !t.Known, &backup.Source{
+		Dir: dir, Files: j.Files, Sizes: j.Sizes, Meta: j.Meta, Bases: t.Bases, Fresh: !j.Writing,
+	}
 	if !j.Writing {
 		j.Writing = true
-		if err := r.save(j, "begin to write"); err != nil {
+		if err := b.save(j, "begin to write"); err != nil {
 			return err
 		}
 	}
 	if j.Stage == "" { // the node is stopped
 		job.Outage = 0
 	}
-	return r.do(ctx, job, say, from, to, func(l worker.Line) {
+	return b.repos.run(ctx, job, report, from, to, func(l worker.Line) {
 		if l.Info != nil {
 			j.Manifest = l.Info.Manifest
 		}
 	})
 }
 
-// Snapshot has nodeos create a chain snapshot.
-func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
-	j, err := r.load(t)
+// snapshot implements Runner.Snapshot.
+func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+	j, err := b.load(t)
 	if err != nil || j.Stage != "" {
 		return err
 	}
-	if err := r.ready(ctx, t, say); err != nil {
+	if err := b.repos.ready(ctx, t, report); err != nil {
 		return err
 	}
-	if err := r.node.LockSnapshots(ctx); err != nil {
+	if err := b.node.LockSnapshots(ctx); err != nil {
 		return err
 	}
-	defer r.node.Shooting.Unlock()
-	if j.Meta, err = r.meta(ctx, t); err != nil {
+	defer b.node.Shooting.Unlock()
+	if j.Meta, err = b.meta(ctx, t); err != nil {
 		return err
 	}
-	if err := r.before(ctx, j); err != nil {
+	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
-	layout := r.node.Supervisor.Layout()
+	layout := b.node.Supervisor.Layout()
 	before, err := layout.Holds()
 	if err != nil {
 		return err
@@ -220,47 +254,47 @@ func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func
 			j.Files = append(j.Files, f.Path)
 		}
 		j.Asked = true
-		if err := r.save(j, "ask nodeos"); err != nil {
+		if err := b.save(j, "ask nodeos"); err != nil {
 			return err
 		}
 	}
-	there := j.Files
-	scheduled, err := r.node.Client.SnapshotRequests(ctx)
+	existing := j.Files
+	scheduled, err := b.node.Client.SnapshotRequests(ctx)
 	if err != nil {
 		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
 	}
-	say(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
-	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg().Backup.SnapshotTimeout.D(), errSnapshotLate)
+	report(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
+	ctx, cancel := context.WithTimeoutCause(ctx, b.cfg().Backup.SnapshotTimeout.D(), errSnapshotLate)
 	defer cancel()
-	s, err := r.node.Client.CreateSnapshot(ctx)
-	if errors.Is(err, node.ErrSnapshotExists) { // one of this very block: the chain is not advancing
-		s, err = r.snapshotOfHead(ctx, layout)
+	s, err := b.node.Client.CreateSnapshot(ctx)
+	if errors.Is(err, node.ErrSnapshotExists) { // there is one of the head block: the chain is not advancing
+		s, err = b.snapshotOfHead(ctx, layout)
 	}
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errSnapshotLate) {
 			err = fmt.Errorf("%w in %s (hint: nodeos waits until the block is irreversible; check that the chain "+
-				"advances, or raise backup.snapshot_timeout)", errSnapshotLate, r.cfg().Backup.SnapshotTimeout)
+				"advances, or raise backup.snapshot_timeout)", errSnapshotLate, b.cfg().Backup.SnapshotTimeout)
 		}
 		return fmt.Errorf("chain snapshot: %w", err)
 	}
-	r.step("nodeos made it")
+	b.step("nodeos made it")
 	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
 	j.Folder = filepath.Dir(filepath.Dir(s.Path))
 	j.Files = []string{filepath.Base(filepath.Dir(s.Path)) + "/" + filepath.Base(s.Path)}
-	if !slices.Contains(there, s.Path) && !isScheduled(scheduled, s) {
+	if !slices.Contains(existing, s.Path) && !isScheduled(scheduled, s) {
 		j.File = s.Path
 	}
-	j.Stage = stageShot
-	if err := r.save(j, "shot"); err != nil {
+	j.Stage = stageSnapshot
+	if err := b.save(j, "shot"); err != nil {
 		return err
 	}
-	say(100, fmt.Sprintf("snapshot of block #%d", s.HeadNum))
+	report(100, fmt.Sprintf("snapshot of block #%d", s.HeadNum))
 	return nil
 }
 
 // snapshotOfHead is the finished chain snapshot of the node's head.
-func (r *Runner) snapshotOfHead(ctx context.Context, layout node.Layout) (node.Snapshot, error) {
-	info, err := r.node.Client.Info(ctx)
+func (b *backups) snapshotOfHead(ctx context.Context, layout node.Layout) (node.Snapshot, error) {
+	info, err := b.node.Client.Info(ctx)
 	if err != nil {
 		return node.Snapshot{}, err
 	}
@@ -276,61 +310,61 @@ func (r *Runner) snapshotOfHead(ctx context.Context, layout node.Layout) (node.S
 
 var errSnapshotLate = errors.New("the chain snapshot was not finished")
 
-// Store stores what Copy or Snapshot left, reads all of it back and commits the backup.
-func (r *Runner) Store(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) (fsm.Stored, error) {
-	j, err := r.load(t)
+// store implements Runner.Store.
+func (b *backups) store(ctx context.Context, t operations.BackupTask, report progressFunc) (fsm.Stored, error) {
+	j, err := b.load(t)
 	if err != nil {
 		return fsm.Stored{}, err
 	}
 	switch j.Stage {
 	case stageCommitted:
-		r.clear(ctx, j)
+		b.cleanUp(ctx, j)
 		return *j.Stored, nil
-	case stageCopied, stageShot, stageWritten:
+	case stageCopied, stageSnapshot, stageWritten:
 	default:
 		return fsm.Stored{}, fmt.Errorf("this member has no data to upload for backup %s "+
 			"(hint: the copy is on the member that made it)", t.Backup)
 	}
 	if j.Stage != stageWritten && j.Folder != "" {
-		if err := r.write(ctx, t, j, j.Folder, say, 0, 60); err != nil {
+		if err := b.write(ctx, t, j, j.Folder, report, 0, 60); err != nil {
 			return fsm.Stored{}, err
 		}
-		if err := r.grewOnly(j); err != nil {
+		if err := b.checkNotPruned(j); err != nil {
 			return fsm.Stored{}, err
 		}
 	}
 	if j.Stage != stageWritten {
 		j.Stage = stageWritten
-		if err := r.save(j, "written"); err != nil {
+		if err := b.save(j, "written"); err != nil {
 			return fsm.Stored{}, err
 		}
 	}
-	r.release(ctx, j) // an image costs the node disk space or speed
-	job, err := r.job(t.Repository, worker.DoReadback, t.Backup)
+	b.release(ctx, j) // an image costs the node disk space or speed
+	job, err := b.repos.job(t.Repository, worker.DoReadback, t.Backup)
 	if err != nil {
 		return fsm.Stored{}, err
 	}
-	job.Manifests[t.Backup] = j.Manifest // the catalogue gets the checksum of what was written, whatever is there by now
-	if err := r.do(ctx, job, say, 60, 95, nil); err != nil {
+	job.Manifests[t.Backup] = j.Manifest // the catalogue gets the checksum of what was written, not of what is there now
+	if err := b.repos.run(ctx, job, report, 60, 95, nil); err != nil {
 		return fsm.Stored{}, err
 	}
 	var info backup.Info
 	job.Do = worker.DoCommit
-	if err := r.do(ctx, job, nil, 0, 0, func(l worker.Line) {
+	if err := b.repos.run(ctx, job, nil, 0, 0, func(l worker.Line) {
 		if l.Info != nil {
 			info = *l.Info
 		}
 	}); err != nil {
 		return fsm.Stored{}, err
 	}
-	r.step("commit")
+	b.step("commit")
 	s := storedOf(info)
 	j.Stage, j.Stored = stageCommitted, &s
-	if err := r.save(j, "committed"); err != nil {
+	if err := b.save(j, "committed"); err != nil {
 		return fsm.Stored{}, err
 	}
-	r.clear(ctx, j)
-	say(100, meter.FormatSize(s.Stored)+" stored")
+	b.cleanUp(ctx, j)
+	report(100, meter.FormatSize(s.Stored)+" stored")
 	return s, nil
 }
 
@@ -338,29 +372,54 @@ func (r *Runner) Store(ctx context.Context, t operations.BackupTask, say func(pe
 func storedOf(i backup.Info) fsm.Stored {
 	m := i.Meta
 	return fsm.Stored{
-		ChainID: m.ChainID, First: m.First, Head: m.Head, HeadID: m.HeadID, HeadTime: m.HeadTime, LIB: m.LIB, Version: m.NodeVersion,
-		Files: int64(i.Files), Size: i.Size, Data: i.Data, Stored: i.Stored, Manifest: i.Manifest,
+		ChainID: m.ChainID, First: m.First, Head: m.Head, HeadID: m.HeadID, HeadTime: m.HeadTime, LIB: m.LIB,
+		Version: m.NodeVersion,
+		Files:   int64(i.Files), Size: i.Size, Data: i.Data, Stored: i.Stored, Manifest: i.Manifest,
 	}
 }
 
-// clear removes the local leftovers of a stored backup.
-func (r *Runner) clear(ctx context.Context, j *journal) {
-	r.release(ctx, j)
-	r.dropFile(j)
-	r.after(ctx, j, outcomeDone)
+// cleanUp removes the local leftovers of a stored backup.
+func (b *backups) cleanUp(ctx context.Context, j *journal) {
+	b.release(ctx, j)
+	b.dropSnapshot(j)
+	b.postHook(ctx, j, outcomeDone)
 }
 
-// dropFile removes the chain snapshot made for a backup.
-func (r *Runner) dropFile(j *journal) {
+// dropSnapshot removes the chain snapshot made for a backup.
+func (b *backups) dropSnapshot(j *journal) {
 	if j.File == "" {
 		return
 	}
-	if err := os.Remove(j.File); err != nil && !errors.Is(err, os.ErrNotExist) {
-		r.log.Warn("the chain snapshot of a backup is still there", "file", j.File, logkey.Err, err)
+	if err := b.data.DeleteSnapshot(j.File); err != nil && !errors.Is(err, os.ErrNotExist) {
+		b.log.Warn("the chain snapshot of a backup is still there", "file", j.File, logkey.Err, err)
 		return
 	}
 	j.File = ""
-	if err := r.save(j, "drop the chain snapshot"); err != nil {
-		r.log.Warn("what a backup left is not noted", logkey.Err, err)
+	if err := b.save(j, "drop the chain snapshot"); err != nil {
+		b.log.Warn("what a backup left is not noted", logkey.Err, err)
 	}
+}
+
+// start starts the node and returns once its HTTP API answers. If only the operation's ctx has ended, it still waits,
+// because the node is wanted. If the manager is shutting down, it only requests the start.
+func (b *backups) start(ctx context.Context) error {
+	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {
+		return b.node.StartNode(ctx)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.cfg().Upgrade.StepTimeout.D())
+	defer cancel()
+	return b.node.StartNode(ctx)
+}
+
+// The hint for an operator whose node keeps its files in places a backup does not support.
+const layoutHint = "remove blocks-dir, state-dir and blocks-retained-dir from the node's configuration: " +
+	"backups need blocks and state in the node's data folder"
+
+// layout is the location of the node's files; they must be in its data folder, where a rename can replace them.
+func (b *backups) layout() (node.Layout, error) {
+	l := b.node.Supervisor.Layout()
+	if d := node.DefaultLayout(l.Data); l.Blocks != d.Blocks || l.State != d.State || l.Retained != d.Retained {
+		return l, fmt.Errorf("the node's blocks are in %s and its state in %s (hint: %s)", l.Blocks, l.State, layoutHint)
+	}
+	return l, nil
 }

@@ -15,6 +15,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -45,7 +46,7 @@ func (r *rig) contents(restore operations.BackupTask) string {
 		r.T.Fatal(err)
 	}
 	dir := filepath.Join(r.T.TempDir(), "contents")
-	if err := errors.Join(os.Rename(r.runner.data(sideFolder, restore.Backup), dir), backup.Settle(dir)); err != nil {
+	if err := errors.Join(os.Rename(r.runner.paths.Data(nodedata.StagingFolder, restore.Backup), dir), backup.Settle(dir)); err != nil {
 		r.T.Fatal(err)
 	}
 	return dir
@@ -74,7 +75,7 @@ func TestAnExchangedBackup(t *testing.T) {
 	for name, use := range map[string]func() error{
 		"verify":    func() error { _, err := v.Check(ctx, verify, quiet); return err },
 		"restore":   func() error { return v.Fetch(ctx, restore, quiet) },
-		"bootstrap": func() error { _, _, err := v.bootBackup(ctx, dataID, false); return damaged(err) },
+		"bootstrap": func() error { _, _, err := v.starter.bootBackup(ctx, dataID, false); return damaged(err) },
 	} {
 		if err := use(); !errors.Is(err, backup.ErrExchanged) || !errors.Is(err, operations.ErrDamaged) || !strings.Contains(err.Error(), "hint: somebody else has write access") {
 			t.Errorf("%s: %v", name, err)
@@ -86,7 +87,7 @@ func TestAnExchangedBackup(t *testing.T) {
 	next := task(4, fsm.KindBackup, fsm.CopiesData, "next")
 	next.Bases, next.Known = []string{dataID}, true
 	r.backUp(next)
-	info := noderig.Must[backup.Info](t)(v.info(ctx, "main", "next"))
+	info := noderig.Must[backup.Info](t)(v.backups.repos.info(ctx, "main", "next"))
 	if len(info.Bases) != 0 || !strings.Contains(r.Said(), "code=exchanged") {
 		t.Errorf("the next one refers to %q", info.Bases)
 	}
@@ -147,7 +148,7 @@ func TestTheCatalogueKnowsTheLatest(t *testing.T) {
 	s := fsm.New()
 	s.Cluster.ChainID = chain
 	r.updater.cluster.Store(s)
-	if id, err := v.latest(t.Context()); id != "" || err != nil {
+	if id, err := v.starter.latest(t.Context()); id != "" || err != nil {
 		t.Errorf("of a cluster that has made none: %q, %v", id, err)
 	}
 	of := fsm.Stored{ChainID: chain, Head: 10, Manifest: chain}
@@ -155,7 +156,7 @@ func TestTheCatalogueKnowsTheLatest(t *testing.T) {
 		"a": {ID: "a", Repository: "main", Copies: fsm.CopiesSnapshot, State: fsm.BackupDone, Of: of},
 		"b": {ID: "b", Repository: "main", Copies: fsm.CopiesData, State: fsm.BackupDone, Of: of},
 	}
-	if id, err := v.latest(t.Context()); id != "a" || err != nil {
+	if id, err := v.starter.latest(t.Context()); id != "a" || err != nil {
 		t.Errorf("%q, %v", id, err)
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -93,13 +94,13 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("#%d, the chain snapshot is of #%d", got.HeadNum, shot.Head)
 		}
 		for deadline := time.Now().Add(noderig.Patience); ; time.Sleep(10 * time.Millisecond) {
-			if _, ok := r.runner.unsettled(); !ok {
+			if _, ok := r.runner.data.Unsettled(); !ok {
 				break
 			} else if time.Now().After(deadline) {
 				t.Fatal("it is not settled")
 			}
 		}
-		if aside, _ := filepath.Glob(r.runner.data(asideFolder, "*", "blocks", "blocks.log")); len(aside) != 1 {
+		if aside, _ := filepath.Glob(r.runner.paths.Data(nodedata.AsideFolder, "*", "blocks", "blocks.log")); len(aside) != 1 {
 			t.Errorf("aside: %q", aside)
 		}
 	})
@@ -140,7 +141,7 @@ func TestBootstrap(t *testing.T) {
 		if got := r.begins(); got.ChainID != data.ChainID || got.HeadNum == 0 {
 			t.Errorf("%+v", got)
 		}
-		if !slices.ContainsFunc(r.runner.snapshots(), func(f node.SnapshotFile) bool { return f.Path == r.runner.bootSnapshot() }) {
+		if !slices.ContainsFunc(r.runner.starter.snapshots(), func(f node.SnapshotFile) bool { return f.Path == r.runner.paths.BootSnapshot() }) {
 			t.Error("nothing to restore the node from until it has made a chain snapshot")
 		}
 		if strings.Contains(r.Said(), "secret") {
@@ -158,9 +159,9 @@ func TestBootstrap(t *testing.T) {
 		r.runner.now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		r.RunNode()
 		r.comesTo("not known yet", func() string {
-			r.runner.mu.Lock()
-			defer r.runner.mu.Unlock()
-			return r.runner.blocked
+			r.runner.starter.mu.Lock()
+			defer r.runner.starter.mu.Unlock()
+			return r.runner.starter.blocked
 		})
 		if alarms := r.Alarms(); len(alarms) != 0 {
 			t.Errorf("a manager that has just started rings: %q", alarms)
@@ -197,7 +198,7 @@ func TestBootstrap(t *testing.T) {
 		if strings.Contains(r.Said()+strings.Join(r.Alarms(), ""), "secret") {
 			t.Error("a password is shown")
 		}
-		if _, err := os.Stat(r.runner.data("finalizers", "safety.dat")); err == nil {
+		if _, err := os.Stat(r.runner.paths.Data("finalizers", "safety.dat")); err == nil {
 			t.Error("finalizers came with it")
 		}
 	})
@@ -334,8 +335,8 @@ func TestUntarRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	info := noderig.Must[os.FileInfo](t)(os.Stat(filepath.Join(dir, "state", "shared_memory.bin")))
-	if found, _ := filepath.Glob(filepath.Join(dir, "*", "*")); len(found) != 1 || info.Size() != 8<<20 || allocated(info) > 64<<10 {
-		t.Errorf("%q, %d bytes of %d on the disk", found, allocated(info), info.Size())
+	if found, _ := filepath.Glob(filepath.Join(dir, "*", "*")); len(found) != 1 || info.Size() != 8<<20 || nodedata.Allocated(info) > 64<<10 {
+		t.Errorf("%q, %d bytes of %d on the disk", found, nodedata.Allocated(info), info.Size())
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"roundtable/chain"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
 	"roundtable/node/gate"
@@ -153,9 +154,9 @@ func (r *rig) abandoned(scenario string, n int) (op string) {
 			op = at.(string)
 		}
 	}()
-	err := v.swapData(7, dataID, v.data(sideFolder, dataID), "", "")
+	err := v.data.Replace(7, dataID, v.paths.Data(nodedata.StagingFolder, dataID), "", "")
 	if err == nil && scenario == "back" {
-		err = v.putBack()
+		err = v.data.PutBack()
 	}
 	if err != nil {
 		r.T.Fatal(err)
@@ -201,17 +202,17 @@ func crashWhileReplacing(t *testing.T, scenario, where string) {
 		at := fmt.Sprintf("%s, killed at %d, %s", scenario, n, op)
 		v := r.filed()
 		have := r.whole(at)
-		_, in := v.unsettled()
+		_, in := v.data.Unsettled()
 		if want := map[bool]string{true: "new", false: "old"}[in]; have != want {
 			t.Errorf("%s: %s, the journal says %s", at, have, want)
 		}
 		if scenario == "back" && in {
-			if err := v.putBack(); err != nil || r.whole(at) != "old" {
+			if err := v.data.PutBack(); err != nil || r.whole(at) != "old" {
 				t.Errorf("%s: put back: %v", at, err)
 			}
 		}
 		if scenario == "swap" && !in {
-			if err := v.swapData(7, dataID, v.data(sideFolder, dataID), "", ""); err != nil || r.whole(at) != "new" {
+			if err := v.data.Replace(7, dataID, v.paths.Data(nodedata.StagingFolder, dataID), "", ""); err != nil || r.whole(at) != "new" {
 				t.Errorf("%s: again: %v", at, err)
 			}
 		}
@@ -307,7 +308,7 @@ func TestAManagerKilledInAnOperation(t *testing.T) {
 				if err := r.runner.Forget(t.Context(), func(string) bool { return false }); err != nil {
 					t.Errorf("killed at %d, %s: %v", n, op, err)
 				}
-				if _, ok := r.runner.unsettled(); ok {
+				if _, ok := r.runner.data.Unsettled(); ok {
 					t.Errorf("killed at %d, %s: it is not settled", n, op)
 				}
 				r.imageless(fmt.Sprintf("killed at %d, %s", n, op))

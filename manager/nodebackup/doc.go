@@ -1,5 +1,11 @@
-// Package nodebackup backs up, restores and replaces the data of this member's node: backup operations, the bootstrap of a new node, local chain
-// snapshots, and recovery from a state that nodeos cannot load.
+// Package nodebackup backs up, restores and replaces the data of this member's node: backup operations, the bootstrap
+// of a new node, local chain snapshots, and recovery from a state that nodeos cannot load.
 //
-// Read runner.go first. Everything that replaces the node's data goes through swap.go.
+// Runner (runner.go) only connects three parts, and forwards to them:
+//
+//   - backups (backup.go) performs the steps of backup operations, and makes local chain snapshots.
+//   - starter (starter.go) decides how the node starts: from its data, a bootstrap source, or a chain snapshot.
+//   - nodedata.Mover is the only code that moves, replaces or deletes the node's data. The other two call it.
+//
+// The first two share the client of the repositories (repositories.go) and the checks of free space (space.go).
 package nodebackup

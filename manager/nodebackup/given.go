@@ -6,44 +6,57 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"roundtable/config"
 	"roundtable/download"
 	"roundtable/inflate"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 )
 
-const (
-	givenStall    = 2 * time.Minute // longest wait for data
-	givenRetries  = 2               // without having come further; bootstrap tries again anyway, and raises an alarm
-	givenHeadroom = 1 << 30         // stays free at least: nodeos and raft's log are on that disk, too
-	roomLook      = 256 << 20       // bytes between two looks at the free space
+// unpacker downloads, verifies and unpacks the chain snapshot or archive that [bootstrap] names.
+type unpacker struct {
+	paths nodedata.Paths
+	data  *nodedata.Mover
+	space diskSpace
+	now   func() time.Time
+	step  func(op string)
+	log   *slog.Logger
 
-	fetchFolder = "download" // in sideFolder: what comes from a URL
+	last unpackResult
+}
+
+const (
+	downloadStall   = 2 * time.Minute // longest wait for data
+	downloadRetries = 2               // without progress; the bootstrap then raises an alarm and tries again
+	minFree         = 1 << 30         // bytes that stay free: nodeos and the raft log are on that disk too
+	spaceCheckBytes = 256 << 20       // bytes between two checks of the free space
+
+	downloadFolder = "download" // in nodedata.StagingFolder: files from a URL
 )
 
-// given is a file that the configuration names: complete, and with the right checksum if there is one.
-type given struct {
+// sourceFile is a file that the configuration names: complete, and with the right checksum if there is one.
+type sourceFile struct {
 	*os.File
 	fetched bool // from a URL, and not the operator's own
 	size    int64
 }
 
-// shown is the name of a file or URL without its secrets.
-func shown(name string) string {
+// redacted is the name of a file or URL without its secrets.
+func redacted(name string) string {
 	if strings.Contains(name, "://") {
 		return download.Shown(name)
 	}
 	return name
 }
 
-// hinted adds the hint of a problem to its text.
-func hinted(err error) error {
+// withHint adds the hint of a problem to its text.
+func withHint(err error) error {
 	hint := download.Hint(err)
 	if errors.Is(err, inflate.ErrMemory) {
 		hint = "decompress it yourself, and use the resulting file"
@@ -54,12 +67,12 @@ func hinted(err error) error {
 	return err
 }
 
-// give fetches a file if it is on a server, and checks it: nothing of it is used before that.
-func (r *Runner) give(ctx context.Context, name, sum string) (*given, error) {
+// openSource fetches a file if it is on a server, and checks it: no part of it is used before that.
+func (u *unpacker) openSource(ctx context.Context, name, sum string) (*sourceFile, error) {
 	path, fetched := name, strings.Contains(name, "://")
 	if fetched {
 		var err error
-		if path, err = r.download(ctx, name, sum); err != nil {
+		if path, err = u.download(ctx, name, sum); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +91,7 @@ func (r *Runner) give(ctx context.Context, name, sum string) (*given, error) {
 		return nil, err
 	}
 	if sum != "" && !fetched {
-		have, _, err := download.Sum(ctx, f, r.progress(name))
+		have, _, err := download.Sum(ctx, f, u.progress(name))
 		if err == nil && !strings.EqualFold(have, sum) {
 			err = fmt.Errorf("it has SHA-256 %s, not %s (hint: check bootstrap.sha256, or get the file again)",
 				have, strings.ToLower(sum))
@@ -90,140 +103,113 @@ func (r *Runner) give(ctx context.Context, name, sum string) (*given, error) {
 			return nil, errors.Join(err, f.Close())
 		}
 	}
-	return &given{f, fetched, info.Size()}, nil
+	return &sourceFile{f, fetched, info.Size()}, nil
 }
 
 // download fetches a URL to a folder next to the node's data.
-func (r *Runner) download(ctx context.Context, from, sum string) (path string, err error) {
-	u, err := url.Parse(from)
+func (u *unpacker) download(ctx context.Context, from, sum string) (path string, err error) {
+	parsed, err := url.Parse(from)
 	if err != nil {
 		return "", errors.New("it is not a URL") // the error's text may contain a password
 	}
-	dir := r.data(sideFolder, fetchFolder)
+	dir := u.paths.Data(nodedata.StagingFolder, downloadFolder)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	c := download.New(download.Config{Retries: givenRetries, Stall: givenStall})
+	c := download.New(download.Config{Retries: downloadRetries, Stall: downloadStall})
 	defer c.Close()
 	path, _, err = c.Fetch(ctx, download.File{
-		Request: download.Request{URL: u}, SHA256: strings.ToLower(sum), By: "configuration", Dir: dir, Report: r.progress(from), Step: r.step,
-		Room: func(missing, _ int64) error { return r.spare(dir, max(missing, r.boots.wants)) },
+		Request: download.Request{URL: parsed}, SHA256: strings.ToLower(sum), By: "configuration", Dir: dir,
+		Report: u.progress(from), Step: u.step,
+		Room: func(missing, _ int64) error { return u.space.checkAvailable(dir, max(missing, u.last.needed)) },
 	})
 	return path, err
 }
 
-// progress logs each step, and every minute how far it is.
-func (r *Runner) progress(name string) func(done, size int64, text string) {
+// progress logs each step, and its progress once a minute.
+func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	var last time.Time
-	said := ""
+	reported := ""
 	return func(done, size int64, text string) {
-		if now := r.now(); text != said || now.Sub(last) > time.Minute {
-			last, said = now, text
-			r.log.Info("fetching the node's initial data", "from", shown(name), "step", text, "done", meter.FormatSize(done), "of", meter.FormatSize(size))
+		if now := u.now(); text != reported || now.Sub(last) > time.Minute {
+			last, reported = now, text
+			u.log.Info("fetching the node's initial data", "from", redacted(name), "step", text, "done", meter.FormatSize(done),
+				"of", meter.FormatSize(size))
 		}
 	}
 }
 
-// spareBytes is what may be written into a folder so that enough stays free for others.
-func (r *Runner) spareBytes(dir string) (int64, error) {
-	free, err := r.free(dir)
-	return int64(min(free, 1<<62)) - max(givenHeadroom, r.reserve(dir)), err //nolint:gosec // bounded
-}
-
-// unknownThreshold reports whether the operator has set how much nodeos wants free, and no config.ini shows it: the node was never started.
-func (r *Runner) unknownThreshold() bool {
-	c := r.cfg().Node
-	if exists(filepath.Join(c.ConfigDir, "config.ini")) {
-		return false
-	}
-	file, _ := r.cfg().Template()
-	template, _ := os.ReadFile(file)
-	return strings.Contains(string(template)+strings.Join(c.Args, " "), "resource-monitor-")
-}
-
-// spare returns an error if a folder's disk cannot take so many bytes.
-func (r *Runner) spare(dir string, bytes int64) error {
-	room, err := r.spareBytes(dir)
-	if err == nil && room < bytes {
-		err = r.tooSmall(dir, bytes, room)
-	}
-	return err
-}
-
-func (r *Runner) tooSmall(dir string, bytes, room int64) error {
-	return download.NewProblem(download.ErrNoSpace,
-		"free some space there; data that an earlier restore moved aside is in "+r.data(asideFolder),
-		"at least %s are needed in %s, but only %s are available, since %s must stay free",
-		meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)),
-		meter.FormatSize(max(givenHeadroom, r.reserve(dir)))).Because(errNoRoom)
-}
-
-// disk bounds what is unpacked by the free space. When that gets short, the space of a download is given back as far as it was read.
-type disk struct {
-	r    *Runner
+// diskBudget limits unpacking to the free space. When space runs short, it frees the part of a download that was
+// already read.
+type diskBudget struct {
+	u    *unpacker
 	dir  string
-	from *given
-	left int64 // bytes until the next look
+	from *sourceFile
+	left int64 // bytes until the next check
 	used int64
 }
 
-// disk returns an error if an earlier attempt has shown that there is too little room.
-func (r *Runner) disk(dir string, from *given) (*disk, error) {
-	wants := r.boots.wants
+// newBudget returns the budget for unpacking into a folder, and an error if an earlier attempt has shown that there is
+// too little room.
+func (u *unpacker) newBudget(dir string, from *sourceFile) (*diskBudget, error) {
+	needed := u.last.needed
 	if from.fetched {
-		wants -= from.size
+		needed -= from.size
 	}
-	return &disk{r: r, dir: dir, from: from}, r.spare(dir, wants)
+	return &diskBudget{u: u, dir: dir, from: from}, u.space.checkAvailable(dir, needed)
 }
 
-// take must be called before so many bytes are written.
-func (d *disk) take(bytes int64) error {
+// take must be called before each write, with its size.
+func (d *diskBudget) take(bytes int64) error {
 	d.used += bytes
 	if d.left -= bytes; d.left >= 0 {
 		return nil
 	}
 	d.left = 0
-	room, err := d.r.spareBytes(d.dir)
-	if err == nil && room < roomLook && d.from.fetched && download.Reclaim(d.from.File) == nil {
-		room, err = d.r.spareBytes(d.dir)
+	room, err := d.u.space.available(d.dir)
+	if err == nil && room < spaceCheckBytes && d.from.fetched && download.Reclaim(d.from.File) == nil {
+		room, err = d.u.space.available(d.dir)
 	}
 	if err != nil {
 		return err
 	}
 	if room < bytes {
 		at, _ := d.from.Seek(0, io.SeekCurrent)
-		d.r.boots.wants = d.used + d.from.size - at // what is compressed does not get smaller
-		return d.r.tooSmall(d.dir, d.r.boots.wants, d.used-bytes+room)
+		d.u.last.needed = d.used + d.from.size - at // unpacking does not shrink the rest
+		return d.u.space.tooSmall(d.dir, d.u.last.needed, d.used-bytes+room)
 	}
-	d.left = min(room, roomLook) - bytes
+	d.left = min(room, spaceCheckBytes) - bytes
 	return nil
 }
 
-// bootstraps is what earlier attempts at a bootstrap found out. What follows them may fail, and a download may take hours.
-type bootstraps struct {
-	from  config.Bootstrap
-	ready string // what was unpacked
-	wants int64  // the room that it takes at least, if there was too little
+// unpackResult is the result of the last attempt to unpack. It is kept because a later step of the bootstrap may fail,
+// and a download may take hours.
+type unpackResult struct {
+	from   config.Bootstrap
+	ready  string // path of the unpacked data
+	needed int64  // the least space that it needs, if there was too little
 }
 
-// unpacked returns what an earlier attempt has unpacked, or unpacks the file that a key of the configuration names.
-func (r *Runner) unpacked(ctx context.Context, b config.Bootstrap, key, name string, unpack func() (string, error)) (string, error) {
-	if r.boots.from != b {
-		r.boots = bootstraps{from: b}
+// unpackOnce returns what an earlier attempt has unpacked, or unpacks the file that a key of the configuration names.
+func (u *unpacker) unpackOnce(
+	ctx context.Context, b config.Bootstrap, key, name string, unpack func() (string, error),
+) (string, error) {
+	if u.last.from != b {
+		u.last = unpackResult{from: b}
 	}
-	if r.boots.ready != "" && exists(r.boots.ready) {
-		return r.boots.ready, nil
+	if u.last.ready != "" && nodedata.Exists(u.last.ready) {
+		return u.last.ready, nil
 	}
 	path, err := unpack()
 	if err == nil {
-		r.boots.ready = path
-		err = os.RemoveAll(r.data(sideFolder, fetchFolder))
+		u.last.ready = path
+		err = os.RemoveAll(u.paths.Data(nodedata.StagingFolder, downloadFolder))
 	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", key, shown(name), hinted(err))
+		return "", fmt.Errorf("%s %s: %w", key, redacted(name), withHint(err))
 	}
 	return path, nil
 }

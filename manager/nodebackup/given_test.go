@@ -23,8 +23,8 @@ import (
 	"github.com/ulikunitz/xz"
 
 	"roundtable/config"
-	"roundtable/durable"
 	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/noderig"
 )
 
@@ -36,16 +36,15 @@ type fixed struct {
 func (f fixed) Config() *config.Config { return f.c }
 
 // fetcher is a runner that only fetches and unpacks. room is what may be written to its disk in all, beside the headroom.
-func fetcher(t *testing.T, room int64) *Runner {
+func fetcher(t *testing.T, room int64) *testRunner {
 	t.Helper()
 	c := noderig.Config(t.TempDir(), "nodeos", "", "")
 	if err := os.MkdirAll(c.Node.DataDir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	return &Runner{
-		node: new(localnode.Node), updater: fixed{c: c}, log: slog.New(slog.DiscardHandler), now: time.Now, step: func(string) {}, rename: os.Rename, sync: durable.Sync,
-		free: func(string) (uint64, error) { return uint64(max(1<<30+room-sizeOf(c.Node.DataDir), 0)), nil }, //nolint:gosec // not negative
-	}
+	r := noderig.Must[*testRunner](t)(openTestRunner(new(localnode.Node), fixed{c: c}, nil, slog.New(slog.DiscardHandler)))
+	r.free = func(string) (uint64, error) { return uint64(max(1<<30+room-nodedata.SizeOf(c.Node.DataDir), 0)), nil }
+	return r
 }
 
 // noise is data that cannot be compressed.
@@ -88,9 +87,9 @@ func serving(t *testing.T, handle http.HandlerFunc) string {
 	return s.URL
 }
 
-func unpackArchive(t *testing.T, r *Runner, b config.Bootstrap) (string, error) {
+func unpackArchive(t *testing.T, r *testRunner, b config.Bootstrap) (string, error) {
 	t.Helper()
-	return r.unpack(t.Context(), b, r.data(sideFolder, bootFolder))
+	return r.starter.unpacker.archive(t.Context(), b, r.paths.Data(nodedata.StagingFolder, bootFolder))
 }
 
 // wantState checks the state in an unpacked folder.
@@ -170,7 +169,7 @@ func TestBombStops(t *testing.T) {
 	if !errors.Is(err, errNoRoom) || !strings.Contains(err.Error(), "free some space") {
 		t.Errorf("%d bytes became 32 MiB: %v", packed.Len(), err)
 	}
-	if left := sizeOf(r.data()); left > 0 {
+	if left := nodedata.SizeOf(r.paths.Data()); left > 0 {
 		t.Errorf("%d bytes are left", left)
 	}
 }
@@ -242,14 +241,14 @@ func TestPublishedSnapshots(t *testing.T) {
 			url := serving(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(published) })
 			for _, from := range []string{path, url + "/" + name} {
 				r := fetcher(t, 1<<30)
-				got, err := r.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: from})
+				got, err := r.starter.unpacker.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: from})
 				if err != nil {
 					t.Fatal(err)
 				}
 				if b, err := os.ReadFile(got); err != nil || !bytes.Equal(b, want) {
 					t.Errorf("%s: %d bytes %v", from, len(b), err)
 				}
-				if exists(r.data(sideFolder, fetchFolder)) {
+				if nodedata.Exists(r.paths.Data(nodedata.StagingFolder, downloadFolder)) {
 					t.Error("the download is still there")
 				}
 			}
@@ -270,10 +269,10 @@ func TestPublishedSnapshots(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := fetcher(t, 1<<30)
 			url := serving(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(tc.body) })
-			if _, err := r.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: url}); err == nil || !strings.Contains(err.Error(), tc.want) {
+			if _, err := r.starter.unpacker.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: url}); err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Error(err)
 			}
-			if exists(r.bootSnapshot()) || exists(r.bootSnapshot()+".part") {
+			if nodedata.Exists(r.paths.BootSnapshot()) || nodedata.Exists(r.paths.BootSnapshot()+".part") {
 				t.Error("something of it is there")
 			}
 		})
@@ -283,7 +282,7 @@ func TestPublishedSnapshots(t *testing.T) {
 // TestThresholdBeforeTheFirstStart: the usual threshold does not count where the operator has another one that no config.ini shows yet.
 func TestThresholdBeforeTheFirstStart(t *testing.T) {
 	r := fetcher(t, 0)
-	c := r.cfg()
+	c := r.paths.Config()
 	for _, step := range []struct {
 		file, text string
 		want       bool
@@ -295,7 +294,7 @@ func TestThresholdBeforeTheFirstStart(t *testing.T) {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(step.file), 0o700), os.WriteFile(step.file, []byte(step.text), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		if got := r.unknownThreshold(); got != step.want {
+		if got := r.backups.space.unknownThreshold(); got != step.want {
 			t.Errorf("after %q in %s: %v", step.text, step.file, got)
 		}
 	}

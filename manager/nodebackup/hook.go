@@ -15,47 +15,47 @@ const (
 	outcomeFailed = "failed"
 )
 
-// before runs the operator's hook once per operation; if it fails, the node is not stopped.
-func (r *Runner) before(ctx context.Context, j *journal) error {
-	hook := r.cfg().Backup.PreHook
+// preHook runs the operator's hook once per operation; if it fails, the node is not stopped.
+func (b *backups) preHook(ctx context.Context, j *journal) error {
+	hook := b.cfg().Backup.PreHook
 	if hook == "" || j.Hooked {
 		return nil
 	}
-	lines, err := r.runHook(ctx, hook, j, "")
+	lines, err := b.runHook(ctx, hook, j, "")
 	if err != nil {
 		return fmt.Errorf("nothing was stopped, because the hook failed: %w", err)
 	}
-	r.log.Info("the hook before an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
+	b.log.Info("the hook before an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
 	j.Hooked = true
-	return r.save(j, "note the hook")
+	return b.save(j, "note the hook")
 }
 
-// after runs the operator's second hook, at most once per operation and only if the first one could have run. Its failure undoes nothing and raises
-// an alarm.
-func (r *Runner) after(ctx context.Context, j *journal, outcome string) {
-	hook := r.cfg().Backup.PostHook
+// postHook runs the operator's second hook, at most once per operation and only if the first one could have run. Its
+// failure undoes nothing and raises an alarm.
+func (b *backups) postHook(ctx context.Context, j *journal, outcome string) {
+	hook := b.cfg().Backup.PostHook
 	if hook == "" || j.Over {
 		return
 	}
 	j.Over = true
-	if err := r.save(j, "note the last hook"); err != nil {
-		r.log.Warn("a hook is not run", logkey.Err, err)
+	if err := b.save(j, "note the last hook"); err != nil {
+		b.log.Warn("a hook is not run", logkey.Err, err)
 		return
 	}
-	lines, err := r.runHook(context.WithoutCancel(ctx), hook, j, outcome)
+	lines, err := b.runHook(context.WithoutCancel(ctx), hook, j, outcome)
 	if err != nil {
-		r.log.Error("the hook after an operation on a backup failed", logkey.Err, err)
-		r.alarm("backup", "", fmt.Sprintf("backup.post_hook failed after %s %d: %v", j.Kind, j.Operation, err))
+		b.log.Error("the hook after an operation on a backup failed", logkey.Err, err)
+		b.alarm("backup", "", fmt.Sprintf("backup.post_hook failed after %s %d: %v", j.Kind, j.Operation, err))
 		return
 	}
-	r.log.Info("the hook after an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
+	b.log.Info("the hook after an operation on a backup has run", "hook", hook, "said", strings.Join(lines, " | "))
 }
 
-func (r *Runner) runHook(ctx context.Context, hook string, j *journal, outcome string) ([]string, error) {
-	if err := r.cfg().CheckProgram(hook); err != nil {
+func (b *backups) runHook(ctx context.Context, hook string, j *journal, outcome string) ([]string, error) {
+	if err := b.cfg().CheckProgram(hook); err != nil {
 		return nil, err
 	}
-	c := r.cfg()
+	c := b.cfg()
 	ctx, cancel := context.WithTimeout(ctx, c.Backup.HookTimeout.D())
 	defer cancel()
 	return node.RunHook(ctx, hook, nil, []string{

@@ -13,6 +13,7 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -32,8 +33,8 @@ func (r *rig) states() map[string]node.State {
 // imageless fails if any part of an image is left.
 func (r *rig) imageless(what string) {
 	r.T.Helper()
-	if exists(r.runner.data(imageFolder)) {
-		left, _ := filepath.Glob(r.runner.data(imageFolder, "*", "*", "*"))
+	if nodedata.Exists(r.runner.paths.Data(nodedata.ImageFolder)) {
+		left, _ := filepath.Glob(r.runner.paths.Data(nodedata.ImageFolder, "*", "*", "*"))
 		r.T.Errorf("%s: left of an image: %q", what, left)
 	}
 }
@@ -57,7 +58,7 @@ func TestTheNodeIsUpBeforeItsDataIsStored(t *testing.T) {
 	}
 	stop := r.head(0)
 	strides := func() string {
-		all, _ := filepath.Glob(r.runner.data("blocks", "blocks-*.log"))
+		all, _ := filepath.Glob(r.runner.paths.Data("blocks", "blocks-*.log"))
 		return strings.Join(all, " ")
 	}
 	before := strides()
@@ -140,7 +141,7 @@ func TestAnImageOfAnOperationThatEnds(t *testing.T) {
 	if err := v.Copy(ctx, first, quiet); !errors.Is(err, operations.ErrOver) {
 		t.Error(err)
 	}
-	if st := r.Supervisor.Status(); st.State != node.StateRunning || st.Starts != 2 || !exists(v.data(imageFolder, dataID)) {
+	if st := r.Supervisor.Status(); st.State != node.StateRunning || st.Starts != 2 || !nodedata.Exists(v.paths.Data(nodedata.ImageFolder, dataID)) {
 		t.Errorf("%s", st)
 	}
 	v.runJob = work
@@ -149,7 +150,7 @@ func TestAnImageOfAnOperationThatEnds(t *testing.T) {
 	}
 
 	// The node has pruned its log since: the link has holes in place of the blocks.
-	log := noderig.Must[*os.File](t)(os.OpenFile(v.data("blocks", "blocks.log"), os.O_RDWR, 0))
+	log := noderig.Must[*os.File](t)(os.OpenFile(v.paths.Data("blocks", "blocks.log"), os.O_RDWR, 0))
 	_, err := log.WriteAt([]byte{0x80}, 3)
 	if err = errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
@@ -157,8 +158,8 @@ func TestAnImageOfAnOperationThatEnds(t *testing.T) {
 	if _, err := v.Store(t.Context(), second, quiet); !errors.Is(err, backup.ErrChanged) {
 		t.Error(err)
 	}
-	if err := v.Forget(t.Context(), func(id string) bool { return id == second.Backup }); err != nil || exists(v.data(imageFolder, dataID)) || !exists(v.data(imageFolder, second.Backup)) {
-		t.Errorf("what is needed: %q, %v", names(v.data(imageFolder)), err)
+	if err := v.Forget(t.Context(), func(id string) bool { return id == second.Backup }); err != nil || nodedata.Exists(v.paths.Data(nodedata.ImageFolder, dataID)) || !nodedata.Exists(v.paths.Data(nodedata.ImageFolder, second.Backup)) {
+		t.Errorf("what is needed: %q, %v", nodedata.Subfolders(v.paths.Data(nodedata.ImageFolder)), err)
 	}
 	if err := v.Forget(t.Context(), nobody); err != nil {
 		t.Error(err)

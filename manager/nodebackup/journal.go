@@ -28,7 +28,7 @@ type journal struct {
 	Volume string      `json:"volume,omitempty"` // token of a volume snapshot to release
 	Image  string      `json:"image,omitempty"`  // folder of an image made without a driver, to remove
 	Folder string      `json:"folder,omitempty"` // source folder of the copy, in the volume snapshot or the image
-	Files  []string    `json:"files,omitempty"`  // files to store from Folder; before the chain snapshot exists: the snapshots that were there already
+	Files  []string    `json:"files,omitempty"`  // files to store from Folder; before stageSnapshot, the older snapshots
 	Asked  bool        `json:"asked,omitempty"`  // nodeos was asked for a chain snapshot
 	File   string      `json:"file,omitempty"`   // the chain snapshot nodeos created for it
 	Stored *fsm.Stored `json:"stored,omitempty"`
@@ -36,7 +36,7 @@ type journal struct {
 	Writing  bool   `json:"writing,omitempty"`  // the engine may have written a manifest
 	Manifest string `json:"manifest,omitempty"` // its checksum, once it has
 
-	Sizes map[string]int64 `json:"sizes,omitempty"` // sizes of those Files in Image that the node keeps writing to: see backup.Source
+	Sizes map[string]int64 `json:"sizes,omitempty"` // of the Files in Image that keep growing: see backup.Source
 }
 
 // stage is a member's progress in an operation.
@@ -44,24 +44,24 @@ type stage string
 
 const (
 	stageCopied    stage = "copied"  // the node's data is in the engine or in an image
-	stageShot      stage = "shot"    // the chain snapshot exists
+	stageSnapshot  stage = "shot"    // the chain snapshot exists
 	stageWritten   stage = "written" // the engine has stored everything
 	stageCommitted stage = "committed"
-	stageFetched   stage = "fetched"  // the restored data is complete, next to the node's or in its place (swap.go)
+	stageFetched   stage = "fetched"  // the restored data is complete, next to the node's or in its place
 	stageKept      stage = "kept"     // the restored data is in place and is kept
-	stageReturned  stage = "returned" // the restored data was in place, or could not be put there, and the former data returns
+	stageReturned  stage = "returned" // the restore is rolled back, and the former data returns
 )
 
 const operationsFolder = "operations"
 
-func (r *Runner) journalPath(backup, kind string) string {
-	return r.dir(operationsFolder, backup, kind+".json")
+func (b *backups) journalPath(backup, kind string) string {
+	return b.paths.Journal(operationsFolder, backup, kind+".json")
 }
 
 // load reads an operation's journal; it returns a new one if there is none or if it belongs to another operation.
-func (r *Runner) load(t operations.BackupTask) (*journal, error) {
+func (b *backups) load(t operations.BackupTask) (*journal, error) {
 	fresh := &journal{Operation: t.Operation, Kind: t.Kind, Backup: t.Backup, Repository: t.Repository}
-	j, err := readJournal(r.journalPath(t.Backup, t.Kind))
+	j, err := readJournal(b.journalPath(t.Backup, t.Kind))
 	if errors.Is(err, fs.ErrNotExist) {
 		return fresh, nil
 	} else if err != nil {
@@ -86,11 +86,11 @@ func readJournal(path string) (*journal, error) {
 }
 
 // save writes a journal; op names the change for the tests.
-func (r *Runner) save(j *journal, op string) error {
+func (b *backups) save(j *journal, op string) error {
 	text, _ := json.MarshalIndent(j, "", "  ") // cannot fail
-	if err := durable.Write(r.journalPath(j.Backup, j.Kind), append(text, '\n')); err != nil {
+	if err := durable.Write(b.journalPath(j.Backup, j.Kind), append(text, '\n')); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
-	r.step(op)
+	b.step(op)
 	return nil
 }

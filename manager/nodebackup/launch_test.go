@@ -10,6 +10,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -18,9 +19,9 @@ import (
 func (d dataFolder) start(args string) string {
 	d.t.Helper()
 	d.put("given", "x")
-	got, err := d.launch(d.nodeLayout(), strings.Fields(strings.ReplaceAll(args, "FILE", d.data("given"))))
+	got, err := d.starter.launch(d.paths.Layout(), strings.Fields(strings.ReplaceAll(args, "FILE", d.paths.Data("given"))))
 	d.must(err)
-	return strings.ReplaceAll(strings.Join(got, " "), d.data("given"), "FILE")
+	return strings.ReplaceAll(strings.Join(got, " "), d.paths.Data("given"), "FILE")
 }
 
 func TestOptionsForOneStart(t *testing.T) {
@@ -52,7 +53,7 @@ func TestOptionsForOneStart(t *testing.T) {
 		if got := d.start(tc.args); got != tc.once {
 			t.Errorf("%s, blocks from %d: the first start has %q", tc.args, tc.first, got)
 		}
-		d.forgetReplays()
+		d.starter.forgetReplays()
 		if got := d.start(tc.args); got != tc.thence {
 			t.Errorf("%s, blocks from %d: the next start has %q", tc.args, tc.first, got)
 		}
@@ -69,7 +70,7 @@ func TestReplayCanBeOrderedAgain(t *testing.T) {
 		t.Error("the rollback of a configuration that failed replays again")
 	}
 	d.start("")
-	if d.forgetReplays(); d.start(optReplay) != optReplay {
+	if d.starter.forgetReplays(); d.start(optReplay) != optReplay {
 		t.Error("a new order is ignored")
 	}
 }
@@ -81,7 +82,7 @@ func TestNoDefaultChain(t *testing.T) {
 	now := time.Now()
 	d.now = func() time.Time { return now }
 	var held *node.HeldError
-	if _, err := d.launch(d.nodeLayout(), nil); !errors.As(err, &held) || held.Cause != node.CauseNoChain {
+	if _, err := d.starter.launch(d.paths.Layout(), nil); !errors.As(err, &held) || held.Cause != node.CauseNoChain {
 		t.Fatalf("it starts: %v", err)
 	}
 	if why := held.Why(); !strings.Contains(why, "[bootstrap]") {
@@ -89,11 +90,11 @@ func TestNoDefaultChain(t *testing.T) {
 	}
 	for last := range uint32(3) {
 		d.putLog("elsewhere/blocks", "a", 1, 10+last)
-		if now = now.Add(copyRest); held.Why() == "" {
+		if now = now.Add(copyQuietTime); held.Why() == "" {
 			t.Fatal("it starts during the copy")
 		}
 	}
-	if now = now.Add(copyRest); held.Why() != "" || d.start("") != "" {
+	if now = now.Add(copyQuietTime); held.Why() != "" || d.start("") != "" {
 		t.Errorf("it does not start: %s", held.Why())
 	}
 }
@@ -131,13 +132,13 @@ func TestAutomaticRestoreKeepsTheBlockLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !inPlace { // the log is of another chain
-			log := noderig.Must[[]byte](t)(os.ReadFile(r.runner.data("blocks", "blocks.log")))
+			log := noderig.Must[[]byte](t)(os.ReadFile(r.runner.paths.Data("blocks", "blocks.log")))
 			r.File("blocks/blocks.log", strings.Replace(string(log), `"initial_timestamp":"2`, `"initial_timestamp":"1`, 1), r.Cfg.Node.DataDir)
 		}
 		restore := task(uint64(2+op), fsm.KindRestore, "", shotID)
 		restore.Auto = true
 		r.restore(restore)
-		if c := r.lies(); c.First == 1 != inPlace || exists(history) != inPlace {
+		if c := r.lies(); c.First == 1 != inPlace || nodedata.Exists(history) != inPlace {
 			t.Errorf("in place: want %v, have %+v", inPlace, c)
 		}
 	}

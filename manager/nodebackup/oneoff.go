@@ -9,6 +9,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/logkey"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -146,67 +147,71 @@ func (all oneOffs) obstacle(name string, s situation) string {
 	return ""
 }
 
-// noteOneOffs remembers the options of the start that begins.
-func (r *Runner) noteOneOffs(all oneOffs) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.given, r.replayOrder = all.path(optSnapshot), strings.Join(all.replay().args(), " ")
+// rememberOneOffs remembers the options of the start that begins.
+func (s *starter) rememberOneOffs(all oneOffs) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.argSnapshot, s.replayOrder = all.path(optSnapshot), strings.Join(all.replay().args(), " ")
 }
 
 // applicable returns the options that apply to this start, and records a replay before it begins.
-func (r *Runner) applicable(all oneOffs, c node.Contents) (passed oneOffs, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s := situation{data: c, snapshotMissing: !exists(all.path(optSnapshot)), genesisMissing: !exists(all.path(optGenesis))}
-	if r.replayOrder != "" {
-		done, err := r.readReplays()
+func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := situation{
+		data:            c,
+		snapshotMissing: !nodedata.Exists(all.path(optSnapshot)),
+		genesisMissing:  !nodedata.Exists(all.path(optGenesis)),
+	}
+	if s.replayOrder != "" {
+		done, err := s.readReplays()
 		if err != nil {
 			return nil, err
 		}
-		if s.replayed = slices.Contains(done, r.replayOrder); !s.replayed {
-			if err := r.writeReplays(append(done, r.replayOrder)); err != nil {
+		if now.replayed = slices.Contains(done, s.replayOrder); !now.replayed {
+			if err := s.writeReplays(append(done, s.replayOrder)); err != nil {
 				return nil, err
 			}
 		}
 	}
 	for _, o := range all {
-		if why := all.obstacle(o.name, s); why != "" {
-			r.log.Warn("an option for one start is left out", "option", o.name, logkey.Reason, why)
+		if why := all.obstacle(o.name, now); why != "" {
+			s.log.Warn("an option for one start is left out", "option", o.name, logkey.Reason, why)
 			continue
 		}
 		passed = append(passed, o)
 	}
 	if replay := passed.replay(); len(replay) > 0 {
-		r.log.Warn("the node's arguments order a replay: it runs this once", "args", strings.Join(replay.args(), " "))
+		s.log.Warn("the node's arguments order a replay: it runs this once", "args", strings.Join(replay.args(), " "))
 	}
 	return passed, nil
 }
 
 // forgetReplays lets the orders that the running node no longer has apply again when they come back.
-func (r *Runner) forgetReplays() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	done, err := r.readReplays()
-	left := slices.DeleteFunc(slices.Clone(done), func(order string) bool { return order != r.replayOrder })
+func (s *starter) forgetReplays() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	done, err := s.readReplays()
+	left := slices.DeleteFunc(slices.Clone(done), func(order string) bool { return order != s.replayOrder })
 	if err == nil && len(left) < len(done) {
-		err = r.writeReplays(left)
+		err = s.writeReplays(left)
 	}
 	if err != nil {
-		r.log.Warn("the record of replays is not up to date", logkey.Err, err)
+		s.log.Warn("the record of replays is not up to date", logkey.Err, err)
 	}
 }
 
 // replaysPath lists the replays that were ordered by arguments and begun.
-func (r *Runner) replaysPath() string { return r.dir("replays.json") }
+func (s *starter) replaysPath() string { return s.paths.Journal("replays.json") }
 
-func (r *Runner) readReplays() (done []string, err error) {
-	if err := readJSON(r.replaysPath(), &done); err != nil {
+func (s *starter) readReplays() (done []string, err error) {
+	if err := readJSON(s.replaysPath(), &done); err != nil {
 		return nil, fmt.Errorf("%w (hint: remove this file, and the replay option in node.args)", err)
 	}
 	return done, nil
 }
 
-func (r *Runner) writeReplays(done []string) error {
+func (s *starter) writeReplays(done []string) error {
 	text, _ := json.Marshal(done) // cannot fail
-	return durable.Write(r.replaysPath(), append(text, '\n'))
+	return durable.Write(s.replaysPath(), append(text, '\n'))
 }

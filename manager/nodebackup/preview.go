@@ -11,6 +11,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/inflate"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -33,8 +34,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	for _, option := range once {
 		o.OneOffs = append(o.OneOffs, option.name)
 	}
-	var known booted
-	if err := readJSON(filepath.Join(c.Manager.Home, backupFolder, "bootstrap.json"), &known); err != nil {
+	var known bootRecord
+	if err := readJSON(filepath.Join(c.Manager.Home, nodedata.JournalFolder, "bootstrap.json"), &known); err != nil {
 		return o, err
 	}
 	data, err := s.Layout().Holds()
@@ -42,12 +43,12 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, err
 	}
 	b := c.Bootstrap
-	pending := named(b) != "" && !slices.Contains(known.Applied, named(b))
+	pending := sourceLabel(b) != "" && !slices.Contains(known.Applied, sourceLabel(b))
 	switch {
 	case pending && b.Backup == "" && b.SnapshotFile():
 		err = o.file("the chain snapshot", b.Snapshot, checkSnapshotFile)
 	case pending:
-		o.Text, o.Unseen = "the "+named(b), true
+		o.Text, o.Unseen = "the "+sourceLabel(b), true
 	case !data.Empty():
 		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
 	case b.Latest:
@@ -74,7 +75,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 
 // file sets a source that is a path or a URL. check may be nil.
 func (o *Origin) file(kind, name string, check func(io.Reader) error) error {
-	o.Text = kind + " " + shown(name)
+	o.Text = kind + " " + redacted(name)
 	if o.Unseen = strings.Contains(name, "://"); o.Unseen {
 		return nil
 	}
@@ -105,5 +106,5 @@ func checkSnapshotFile(r io.Reader) error {
 	if inflate.Format(plain.head) != "" {
 		return nil
 	}
-	return misfit(plain.head)
+	return checkFormat(plain.head)
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"roundtable/manager/nodebackup/internal/nodedata"
 )
 
 // TestReclaim: when the disk runs out, all but the newest local chain snapshot and all former data go; what an operator may miss stays.
@@ -26,12 +28,12 @@ func TestReclaim(t *testing.T) {
 	shot := func(folder string, num int) string {
 		return put(filepath.Join(folder, fmt.Sprintf("snapshot-%08x%056d.bin", num, 0)))
 	}
-	local := runner.localFolder()
+	local := runner.paths.LocalFolder()
 	old, older, newest := shot(local, 20), shot(local, 10), shot(local, 30)
 	operators := shot(filepath.Dir(local), 5)
-	former := put(runner.data(asideFolder, "20260101T000000Z-7", "state", "shared_memory.bin"))
-	blocks := put(runner.data(asideFolder, "20260101T000000Z-"+suffixBlocks, "blocks", "blocks.log"))
-	foreign := put(runner.data(asideFolder, "mine", "file"))
+	former := put(runner.paths.Data(nodedata.AsideFolder, "20260101T000000Z-7", "state", "shared_memory.bin"))
+	blocks := put(runner.paths.Data(nodedata.AsideFolder, "20260101T000000Z-"+nodedata.SuffixBlocks, "blocks", "blocks.log"))
+	foreign := put(runner.paths.Data(nodedata.AsideFolder, "mine", "file"))
 
 	for _, f := range []func(string) (string, error){runner.ReclaimSnapshots, runner.ReclaimAside} {
 		if text, err := f("/proc"); text != "" || err != nil {

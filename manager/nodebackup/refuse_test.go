@@ -18,6 +18,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -36,7 +37,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	ctx, v := t.Context(), r.runner
 	made := r.backUp(task(1, fsm.KindBackup, fsm.CopiesData, dataID))
 	starts := r.Supervisor.Status().Starts
-	blocks := noderig.Must[os.FileInfo](t)(os.Stat(v.data("blocks")))
+	blocks := noderig.Must[os.FileInfo](t)(os.Stat(v.paths.Data("blocks")))
 	untouched := func(what string, err error, want ...string) {
 		t.Helper()
 		for _, w := range want {
@@ -47,7 +48,7 @@ func TestWhatGoesWrong(t *testing.T) {
 		if st := r.Supervisor.Status(); st.State != node.StateRunning || st.Starts != starts {
 			t.Errorf("%s: the node was touched: %s", what, st)
 		}
-		if now := noderig.Must[os.FileInfo](t)(os.Stat(v.data("blocks"))); !os.SameFile(now, blocks) {
+		if now := noderig.Must[os.FileInfo](t)(os.Stat(v.paths.Data("blocks"))); !os.SameFile(now, blocks) {
 			t.Errorf("%s: its data was touched", what)
 		}
 	}
@@ -156,7 +157,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	if untouched("a trial", nil); err != nil || !strings.Contains(what, "started from the backup at block #") {
 		t.Errorf("%q, %v", what, err)
 	}
-	if left, _ := filepath.Glob(filepath.Join(v.cfg().Backup.Scratch, "*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(v.paths.Config().Backup.Scratch, "*")); len(left) > 0 {
 		t.Errorf("left: %q", left)
 	}
 	if got := said(); strings.Contains(got, "verify") { // the node was not touched
@@ -173,7 +174,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	}
 	starts++
 	untouched("no folder for it", nil)
-	if err := os.Remove(v.data(asideFolder)); err != nil {
+	if err := os.Remove(v.paths.Data(nodedata.AsideFolder)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -197,7 +198,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	if err := v.Forget(ctx, func(string) bool { return false }); err != nil {
 		t.Error(err)
 	}
-	if left, _ := filepath.Glob(v.data("*", "*", "blocks")); len(left) > 0 {
+	if left, _ := filepath.Glob(v.paths.Data("*", "*", "blocks")); len(left) > 0 {
 		t.Errorf("left: %q", left)
 	}
 }
@@ -223,7 +224,7 @@ func TestADirtyNodeIsNotCopied(t *testing.T) {
 	r.head(5)
 	r.runner.step = func(op string) {
 		if op == "stop" {
-			if err := os.Remove(r.runner.data("state", "chain_head.dat")); err != nil {
+			if err := os.Remove(r.runner.paths.Data("state", "chain_head.dat")); err != nil {
 				t.Error(err)
 			}
 		}
@@ -282,7 +283,7 @@ func TestADirtyDatabase(t *testing.T) {
 				if err := r.Supervisor.Stop(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				if err := errors.Join(os.Remove(r.runner.data("state", "chain_head.dat")), os.Remove(r.runner.data("blocks", "blocks.index"))); err != nil {
+				if err := errors.Join(os.Remove(r.runner.paths.Data("state", "chain_head.dat")), os.Remove(r.runner.paths.Data("blocks", "blocks.index"))); err != nil {
 					t.Fatal(err)
 				}
 				_ = r.StartNode(t.Context())
@@ -301,13 +302,13 @@ func TestADirtyDatabase(t *testing.T) {
 			s := fsm.New()
 			s.Operations = []fsm.Operation{{Kind: fsm.KindRestore, Outcome: fsm.Running, Task: &fsm.Task{Member: "m1"}}}
 			r.updater.cluster.Store(s)
-			if left := r.runner.untilReplay(); left != restoreLook {
+			if left := r.runner.starter.untilReplay(); left != restoreCheckInterval {
 				t.Errorf("it waits %s beside a restore", left)
 			}
 			// Nothing to restore: the blocks are replayed at once, here or by the runner's own loop.
 			r.updater.cluster.Store(fsm.New())
-			if r.runner.untilReplay() == 0 {
-				r.runner.replay()
+			if r.runner.starter.untilReplay() == 0 {
+				r.runner.starter.replay()
 			}
 			r.Until("replayed", func() bool { return r.Supervisor.Status().State == node.StateRunning })
 		})

@@ -4,36 +4,36 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"roundtable/logkey"
-	"roundtable/meter"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
-// A state that nodeos cannot load after a kill or a power loss is moved aside and rebuilt from a local chain snapshot and the block log (fact 18). If
-// the log does not fit either, the snapshot is used alone and the log is kept aside. All of this is a swap, so a crash at any point leaves one of the
-// two data sets complete. finalizers/ stays.
+// A state that nodeos cannot load after a kill or a power loss is moved aside and rebuilt from a local chain snapshot
+// and the block log (fact 18). If the log does not fit either, the snapshot is used alone and the log is kept aside.
+// All of this is a swap, so a crash at any point leaves one of the two data sets complete. finalizers/ stays.
 
-// Suffixes of the folders aside.
+// Descriptions of the source of a rebuilt state, for the log and the journal.
 const (
-	suffixDirty  = "dirty"  // a state that no nodeos can load: removed once the node is up without it
-	suffixState  = "state"  // a state that another version may load
-	suffixBlocks = "blocks" // a block log that did not fit: never removed
-	suffixFound  = "found"  // files that were in the way of a start
+	fromBlocks       = "the blocks that are there"
+	fromSnapshotFile = "the chain snapshot " // followed by its path
 )
 
-// unloadable are the exit causes that a different state may cure. Port, configuration and memory errors are not among them.
+// unloadable are the exit causes that a different state may cure. Port, configuration and memory errors are not among
+// them.
 var unloadable = []node.Cause{
-	node.CauseDirty, node.CauseCorruptState, node.CauseOtherBuild, node.CauseReplayRequired, node.CauseReplayRefused, node.CauseStartTimeout,
+	node.CauseDirty, node.CauseCorruptState, node.CauseOtherBuild, node.CauseReplayRequired, node.CauseReplayRefused,
+	node.CauseStartTimeout,
 }
 
-// spoiled are the causes of a failed start from a chain snapshot that another snapshot may cure.
-var spoiled = append([]node.Cause{node.CauseBadSnapshot, node.CauseCorruptBlocks, node.CauseSIGSEGV}, unloadable...)
+// badSnapshotCauses are the causes of a failed start from a chain snapshot that another snapshot may cure.
+var badSnapshotCauses = append(
+	[]node.Cause{node.CauseBadSnapshot, node.CauseCorruptBlocks, node.CauseSIGSEGV}, unloadable...)
 
 // unfinished reports a state left by an incomplete first start, which no later start can load (fact 56).
 func unfinished(e node.Exit) bool {
@@ -43,204 +43,182 @@ func unfinished(e node.Exit) bool {
 	})
 }
 
-// Rescue is called by the supervisor and replaces data that nodeos cannot load.
-func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.blocked != "" || r.swap != nil && !r.swap.Rescue {
+// rescue implements Runner.Rescue.
+func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
+	tx := s.lock()
+	defer s.unlock(tx)
+	swap, unsettled := tx.Unsettled()
+	if s.blocked != "" || unsettled && !swap.Rescue {
 		return false, "" // a restore or a bootstrap is in progress
 	}
 	var err error
 	switch {
-	case r.swap == nil:
-		again, wait, err = r.beginRescue(exit)
-	case r.swap.Up:
-	case r.swap.Snapshot == "" && unfinished(exit): // the rescue's own start failed, too
-		if err = r.settleLocked(); err == nil {
-			again, wait, err = r.beginRescue(exit)
+	case !unsettled:
+		again, wait, err = s.beginRescue(tx, exit)
+	case swap.Up:
+	case swap.Snapshot == "" && unfinished(exit): // the rescue's own start failed, too
+		if err = tx.Settle(); err == nil {
+			again, wait, err = s.beginRescue(tx, exit)
 		}
-	case slices.Contains(spoiled, exit.Cause):
-		again, err = r.nextRescue(exit)
+	case slices.Contains(badSnapshotCauses, exit.Cause):
+		again, err = s.nextRescue(tx, exit)
 	}
 	if err != nil {
-		r.log.Error("the node's state cannot be replaced", logkey.Err, err)
+		s.log.Error("the node's state cannot be replaced", logkey.Err, err)
 		return false, ""
 	}
 	return again, wait
 }
 
-// beginRescue replaces a state if there is something to rebuild it from. The caller holds r.mu.
-func (r *Runner) beginRescue(exit node.Exit) (again bool, wait string, err error) {
+// beginRescue replaces a state if there is something to rebuild it from.
+func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait string, err error) {
 	fresh := unfinished(exit)
 	if !fresh && !slices.Contains(unloadable, exit.Cause) || exit.Cause == node.CauseStartTimeout && !exit.Suspect {
 		return false, "", nil
 	}
-	c, err := r.holds()
+	c, err := s.paths.Contents()
 	if err != nil {
 		return false, "", err
 	}
-	next := swap{Rescue: true, Only: []string{"state"}, Backup: "the blocks that are there"}
-	switch shots := r.usable(c); {
-	case len(shots) > 0:
-		next.Snapshot, next.Backup = shots[0].Path, "the chain snapshot "+shots[0].Path
-		if wait = r.stateRoom(); wait != "" {
+	source, snapshot, only := fromBlocks, "", []string{"state"}
+	switch snapshots := s.usable(c); {
+	case len(snapshots) > 0:
+		source, snapshot = fromSnapshotFile+snapshots[0].Path, snapshots[0].Path
+		if wait = s.space.stateShortage(); wait != "" {
 			return false, wait, nil
 		}
 	case fresh && c.Unindexed: // nodeos will say what the block log lacks
 	case fresh && c.Last <= 1: // a chain without blocks
-		next.Only, next.Backup = []string{"state", "blocks"}, "nothing: its first start failed"
+		only, source = []string{"state", "blocks"}, "nothing: its first start failed"
 	case fresh && c.Replayable():
 	default:
 		return false, "", nil
 	}
-	r.log.Warn("nodeos cannot load its state: it is moved aside and made anew", "from", next.Backup, logkey.Reason, exit.String())
-	suffix := suffixState
+	s.log.Warn("nodeos cannot load its state: it is moved aside and made anew", "from", source,
+		logkey.Reason, exit.String())
+	suffix := nodedata.SuffixState
 	if exit.Dirty() || fresh {
-		suffix = suffixDirty
+		suffix = nodedata.SuffixDirty
 	}
-	return true, "", r.exchange(next, suffix)
+	return true, "", tx.Rescue(source, snapshot, only, suffix)
 }
 
-// nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail. The caller holds r.mu.
-func (r *Runner) nextRescue(exit node.Exit) (again bool, err error) {
-	next := *r.swap
+// nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail.
+func (s *starter) nextRescue(tx nodedata.Tx, exit node.Exit) (again bool, err error) {
+	next, _ := tx.Unsettled()
 	if next.Snapshot == "" {
 		return false, nil
 	}
 	next.Tried = append(slices.Clone(next.Tried), next.Snapshot)
-	c, err := r.holds()
+	c, err := s.paths.Contents()
 	if err != nil {
 		return false, err
 	}
-	left := slices.DeleteFunc(r.usable(c), func(f node.SnapshotFile) bool { return slices.Contains(next.Tried, f.Path) })
+	tried := func(f node.SnapshotFile) bool { return slices.Contains(next.Tried, f.Path) }
+	left := slices.DeleteFunc(s.usable(c), tried)
 	switch {
 	case len(next.Only) == 0: // already without the block log
 		if left = nil; exit.Cause == node.CauseBadSnapshot {
-			left = slices.DeleteFunc(r.snapshots(), func(f node.SnapshotFile) bool { return slices.Contains(next.Tried, f.Path) })
+			left = slices.DeleteFunc(s.snapshots(), tried)
 		}
 	case len(left) == 0:
-		return r.withoutLog(exit, next.Tried)
+		return s.withoutLog(tx, exit, next.Tried)
 	}
 	if len(left) == 0 {
-		r.log.Error("no chain snapshot restores the node", "tried", next.Tried, logkey.Reason, exit.String())
-		r.useless = append(r.useless, next.Tried...)
-		return false, r.putBackLocked()
+		s.log.Error("no chain snapshot restores the node", "tried", next.Tried, logkey.Reason, exit.String())
+		s.failedSnapshots = append(s.failedSnapshots, next.Tried...)
+		return false, tx.Revert()
 	}
-	next.Snapshot = left[0].Path
-	r.log.Warn("the node does not start from a chain snapshot: trying the next one", "failed", r.swap.Snapshot,
-		"next", next.Snapshot, logkey.Reason, exit.String())
-	return true, r.writeSwap(&next, "another snapshot")
+	s.log.Warn("the node does not start from a chain snapshot: trying the next one", "failed", next.Snapshot,
+		"next", left[0].Path, logkey.Reason, exit.String())
+	return true, tx.SwitchSnapshot(left[0].Path, next.Tried)
 }
 
-// withoutLog starts from the newest snapshot alone and keeps the block log aside. The state to be replaced stays aside. The caller holds r.mu.
-func (r *Runner) withoutLog(exit node.Exit, tried []string) (again bool, err error) {
-	shots := r.snapshots()
+// withoutLog starts from the newest snapshot alone and keeps the block log aside. The state to be replaced stays aside.
+func (s *starter) withoutLog(tx nodedata.Tx, exit node.Exit, tried []string) (again bool, err error) {
+	snapshots := s.snapshots()
 	if exit.Cause == node.CauseBadSnapshot {
-		shots = slices.DeleteFunc(shots, func(f node.SnapshotFile) bool { return slices.Contains(tried, f.Path) })
+		snapshots = slices.DeleteFunc(snapshots, func(f node.SnapshotFile) bool { return slices.Contains(tried, f.Path) })
 	}
-	if err := r.putBackLocked(); err != nil {
+	if err := tx.Revert(); err != nil {
 		return false, err
 	}
-	if len(shots) == 0 {
-		r.useless = append(r.useless, tried...)
+	if len(snapshots) == 0 {
+		s.failedSnapshots = append(s.failedSnapshots, tried...)
 		return false, nil
 	}
-	r.log.Error("the node's block log cannot be used", "from", shots[0].Path, logkey.Reason, exit.String())
+	s.log.Error("the node's block log cannot be used", "from", snapshots[0].Path, logkey.Reason, exit.String())
 	text := fmt.Sprintf("the node's block log cannot be used (%s): the node restarts from %s, "+
-		"and its former data is kept in %s", exit.String(), shots[0].Path, r.data(asideFolder))
-	r.alarm("blocks", "", text)
-	next := swap{Rescue: true, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}
-	return true, r.exchange(next, suffixBlocks)
+		"and its former data is kept in %s", exit.String(), snapshots[0].Path, s.paths.Data(nodedata.AsideFolder))
+	s.alarm("blocks", "", text)
+	return true, tx.Rescue(fromSnapshotFile+snapshots[0].Path, snapshots[0].Path, nil, nodedata.SuffixBlocks)
 }
 
-// putBackLocked is putBack for a caller that holds r.mu.
-func (r *Runner) putBackLocked() error {
-	next := *r.swap
-	next.State = swapBack
-	if err := r.writeSwap(&next, "begin to put back"); err != nil {
-		return err
-	}
-	return r.moveBack()
-}
-
-// remakeState rebuilds a missing state if there are blocks, such as after the reboot of a machine that kept it in memory. nodeos would refuse to
-// start or replay all blocks. The caller holds r.mu.
-func (r *Runner) remakeState() error {
-	if r.swap != nil {
+// rebuildState rebuilds a missing state if there are blocks, such as after the reboot of a machine that kept it in
+// memory. nodeos would refuse to start or replay all blocks.
+func (s *starter) rebuildState(tx nodedata.Tx) error {
+	if _, unsettled := tx.Unsettled(); unsettled {
 		return nil
 	}
-	c, err := r.holds()
+	c, err := s.paths.Contents()
 	if err != nil || c.Memory || c.Last <= 1 {
 		return nil //nolint:nilerr // nodeos will say what is wrong
 	}
-	shots := r.usable(c)
-	if len(shots) == 0 {
+	snapshots := s.usable(c)
+	if len(snapshots) == 0 {
 		return nil
 	}
-	r.log.Warn("the node has blocks but no state: rebuilding the state", "from", shots[0].Path)
-	return r.exchange(swap{Rescue: true, Only: []string{"state"}, Snapshot: shots[0].Path, Backup: "the chain snapshot " + shots[0].Path}, suffixDirty)
+	s.log.Warn("the node has blocks but no state: rebuilding the state", "from", snapshots[0].Path)
+	return tx.Rescue(fromSnapshotFile+snapshots[0].Path, snapshots[0].Path, []string{"state"}, nodedata.SuffixDirty)
 }
 
-// nodeLayout is the location of the node's files according to the configuration of its last start.
-func (r *Runner) nodeLayout() node.Layout {
-	c := r.cfg().Node
-	return node.LayoutOf(c.ConfigDir, c.DataDir, c.Args)
-}
-
-func (r *Runner) holds() (node.Contents, error) {
-	c, err := r.nodeLayout().Holds()
-	if err != nil {
-		return c, err
-	}
-	return c, nil
-}
-
-// usable are the chain snapshots that fit the block log, newest first: nodeos needs the snapshot's block, or the one after it, in the log.
-func (r *Runner) usable(c node.Contents) []node.SnapshotFile {
-	return slices.DeleteFunc(r.snapshots(), func(f node.SnapshotFile) bool {
+// usable are the chain snapshots that fit the block log, newest first: nodeos needs the snapshot's block, or the one
+// after it, in the log.
+func (s *starter) usable(c node.Contents) []node.SnapshotFile {
+	return slices.DeleteFunc(s.snapshots(), func(f node.SnapshotFile) bool {
 		return f.Num != 0 && c.Last != 0 && (f.Num > c.Last || f.Num+1 < c.First)
 	})
 }
 
-// Restorable reports whether the node can start from a local chain snapshot.
-func (r *Runner) Restorable() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	c, err := r.holds()
-	return err == nil && len(r.usable(c)) > 0
+// restorable implements Runner.Restorable.
+func (s *starter) restorable() bool {
+	tx := s.lock()
+	defer s.unlock(tx)
+	c, err := s.paths.Contents()
+	return err == nil && len(s.usable(c)) > 0
 }
 
-// snapshots are all local chain snapshots that have not failed, newest first: Roundtable's, the operator's, and those in the configuration.
-func (r *Runner) snapshots() []node.SnapshotFile {
-	layout := r.nodeLayout()
+// snapshots are all local chain snapshots that have not failed, newest first: Roundtable's, the operator's, and those
+// in the configuration. The caller holds s.mu.
+func (s *starter) snapshots() []node.SnapshotFile {
+	layout := s.paths.Layout()
 	var all []node.SnapshotFile
-	for _, dir := range append([]string{r.localFolder(), layout.Snapshots}, r.upgradeFolders()...) {
+	for _, dir := range append([]string{s.paths.LocalFolder(), layout.Snapshots}, s.paths.UpgradeFolders()...) {
 		layout.Snapshots = dir
 		if c, err := layout.Holds(); err == nil {
 			all = append(all, c.Snapshots...)
 		}
 	}
-	for _, file := range []string{r.bootSnapshot(), r.cfg().Bootstrap.Snapshot, r.given} {
+	for _, file := range []string{s.paths.BootSnapshot(), s.cfg().Bootstrap.Snapshot, s.argSnapshot} {
 		if info, err := os.Stat(file); err == nil && filepath.IsAbs(file) && info.Mode().IsRegular() && readable(file) {
 			all = append(all, node.SnapshotFile{Path: file, Size: info.Size()})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
-	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool { return slices.Contains(r.useless, f.Path) })
+	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool { return slices.Contains(s.failedSnapshots, f.Path) })
 }
 
-// stateRoom returns why there is no room for a second state next to the one moved aside; "" if there is room.
-func (r *Runner) stateRoom() string {
-	dir := r.nodeLayout().State
-	info, err := os.Stat(filepath.Join(dir, "shared_memory.bin"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return ""
+// newestUsable returns the newest chain snapshot that fits the block log.
+func (s *starter) newestUsable() (node.SnapshotFile, error) {
+	tx := s.lock()
+	defer s.unlock(tx)
+	c, err := s.paths.Contents()
+	if err != nil {
+		return node.SnapshotFile{}, err
 	}
-	free, ferr := r.free(dir)
-	if err != nil || ferr != nil || uint64(allocated(info)) <= free { //nolint:gosec // a file's size
-		return ""
+	usable := s.usable(c)
+	if len(usable) == 0 {
+		return node.SnapshotFile{}, errors.New("no chain snapshot fits the block log")
 	}
-	return fmt.Sprintf("nodeos cannot load its state, and there is not enough space for a new one: "+
-		"%s of the %s needed are free in %s (hint: free some space, or delete the unusable state)",
-		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(allocated(info)), dir) //nolint:gosec // bounded
+	return usable[0], nil
 }

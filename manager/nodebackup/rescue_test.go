@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -40,14 +41,14 @@ func fromSnapshot(t *testing.T, change func(*rig)) *rig {
 
 func (r *rig) lies() node.Contents {
 	r.T.Helper()
-	return noderig.Must[node.Contents](r.T)(r.runner.holds())
+	return noderig.Must[node.Contents](r.T)(r.runner.paths.Contents())
 }
 
 // settled waits until no data is being replaced.
 func (r *rig) settled() {
 	r.T.Helper()
 	for deadline := time.Now().Add(noderig.Patience); ; time.Sleep(10 * time.Millisecond) {
-		if _, ok := r.runner.unsettled(); !ok {
+		if _, ok := r.runner.data.Unsettled(); !ok {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -75,7 +76,7 @@ func TestRescue(t *testing.T) {
 		r.Supervisor.Kill()
 		return last, pid
 	}
-	if len(r.runner.localSnapshots()) != 1 {
+	if len(r.runner.paths.LocalSnapshots()) != 1 {
 		t.Fatal("the snapshot that it began with is not kept")
 	}
 	last, pid := kill()
@@ -86,18 +87,18 @@ func TestRescue(t *testing.T) {
 	// With a newer snapshot and an even newer, damaged one.
 	r.Produce()
 	r.head(last + 4)
-	if err := r.runner.makeSnapshot(t.Context()); err != nil {
+	if err := r.runner.backups.makeSnapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	good := r.runner.localSnapshots()[0]
+	good := r.runner.paths.LocalSnapshots()[0]
 	r.head(good.Num + 5)
-	bad := filepath.Join(r.runner.localFolder(), fmt.Sprintf("snapshot-%08x%s.bin", good.Num+1, strings.Repeat("0", 56)))
+	bad := filepath.Join(r.runner.paths.LocalFolder(), fmt.Sprintf("snapshot-%08x%s.bin", good.Num+1, strings.Repeat("0", 56)))
 	r.File(filepath.Base(bad), "no snapshot", filepath.Dir(bad)+"/")
 	last, pid = kill()
 	if got := r.comesBack(pid); got.HeadNum < last || !strings.Contains(r.Said(), "block="+fmt.Sprint(good.Num)) {
 		t.Errorf("#%d, its log had #%d", got.HeadNum, last)
 	}
-	if !slices.Contains(r.runner.useless, bad) && !strings.Contains(r.Said(), "failed="+bad) {
+	if !slices.Contains(r.runner.starter.failedSnapshots, bad) && !strings.Contains(r.Said(), "failed="+bad) {
 		t.Error("the damaged one was not tried, or nobody was told")
 	}
 
@@ -117,7 +118,7 @@ func TestRescue(t *testing.T) {
 	}
 	_ = r.Supervisor.Start(t.Context())
 	r.comesBack(pid)
-	if kept, _ := filepath.Glob(r.runner.data(asideFolder, "*-"+suffixBlocks, "blocks", "blocks.log")); len(kept) != 1 {
+	if kept, _ := filepath.Glob(r.runner.paths.Data(nodedata.AsideFolder, "*-"+nodedata.SuffixBlocks, "blocks", "blocks.log")); len(kept) != 1 {
 		t.Errorf("the block log is not kept: %q", kept)
 	}
 	r.ringsOf("block log cannot be used")

@@ -52,17 +52,17 @@ func TestRetentionKeepsWhatAReaderNeeds(t *testing.T) {
 		runner := newRig(t).filed()
 		for num := 10; num <= 50; num += 10 {
 			name := fmt.Sprintf("snapshot-%08x%056d.bin", num, 0)
-			if err := durable.Write(filepath.Join(runner.localFolder(), name), []byte("x")); err != nil {
+			if err := durable.Write(filepath.Join(runner.paths.LocalFolder(), name), []byte("x")); err != nil {
 				t.Fatal(err)
 			}
 		}
 		runner.KeepSnapshotsFor(func() ([]uint32, bool) { return test.blocks, test.known })
-		runner.expireSnapshots(2)
-		if _, err := runner.ReclaimSnapshots(runner.localFolder()); err != nil {
+		runner.data.ExpireSnapshots(2)
+		if _, err := runner.ReclaimSnapshots(runner.paths.LocalFolder()); err != nil {
 			t.Fatal(err)
 		}
 		var left []uint32
-		for _, f := range runner.localSnapshots() {
+		for _, f := range runner.paths.LocalSnapshots() {
 			left = append(left, f.Num)
 		}
 		if !slices.Equal(left, test.want) {
@@ -78,7 +78,7 @@ func TestRewind(t *testing.T) {
 	if _, err := r.runner.Rewind(t.Context(), 2, 1000); err == nil || r.Supervisor.Status().PID != pid {
 		t.Fatalf("to a block that the node lacks: %v", err)
 	}
-	shots := r.runner.usable(before)
+	shots := r.runner.starter.usable(before)
 	from, err := r.runner.Rewind(t.Context(), before.Last, 1000)
 	if err != nil || from != shots[0].Num+1 {
 		t.Fatalf("from block %d: %v; snapshots %+v", from, err, shots)

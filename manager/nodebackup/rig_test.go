@@ -2,6 +2,10 @@ package nodebackup
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -10,8 +14,10 @@ import (
 
 	"roundtable/backup/worker"
 	"roundtable/config"
+	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
 	"roundtable/test/noderig"
@@ -43,7 +49,7 @@ type rig struct {
 // parts are the components that a manager opens.
 type parts struct {
 	updater *updater
-	runner  *Runner
+	runner  *testRunner
 }
 
 // updater is an updater whose cluster state is set by the test.
@@ -68,11 +74,54 @@ func openParts(c *config.Config, n *localnode.Node, o nodeupdate.Options) (p par
 	if p.updater.Updater, err = nodeupdate.Open(c, o); err != nil {
 		return p, err
 	}
-	p.runner, err = Open(n, p.updater, o.Alarm, time.Now, o.Log)
-	if err == nil {
-		p.runner.pause = 100 * time.Millisecond
-	}
+	p.runner, err = openTestRunner(n, p.updater, o.Alarm, o.Log)
 	return p, err
+}
+
+// testRunner is a Runner whose system a test may change after it was opened.
+type testRunner struct {
+	*Runner
+	system
+	paths nodedata.Paths
+}
+
+func openTestRunner(n *localnode.Node, u Updater, alarm func(name, subject, text string), log *slog.Logger) (*testRunner, error) {
+	r := &testRunner{system: realSystem(time.Now), paths: nodedata.Paths{Config: u.Config}}
+	var err error
+	r.Runner, err = open(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, log, system{
+		now:       func() time.Time { return r.now() },
+		free:      func(dir string) (uint64, error) { return r.free(dir) },
+		rename:    func(from, to string) error { return r.rename(from, to) },
+		sync:      func(path string) error { return r.sync(path) },
+		runJob:    func(ctx context.Context, j worker.Job, on func(worker.Line)) error { return r.runJob(ctx, j, on) },
+		step:      func(op string) { r.step(op) },
+		bootPause: 100 * time.Millisecond,
+	})
+	return r, err
+}
+
+// editSwap changes the journal of the swap, or creates one, as if an earlier process had left it that way.
+func (r *testRunner) editSwap(t *testing.T, edit func(*nodedata.Swap)) {
+	t.Helper()
+	tx := r.data.Lock()
+	defer tx.Unlock()
+	s, _ := tx.Unsettled()
+	edit(&s)
+	text := noderig.Must[[]byte](t)(json.Marshal(s))
+	if err := errors.Join(durable.Write(r.paths.Journal("swap.json"), text), tx.Reload()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// filesIn returns the paths of everything below a folder, except folders.
+func filesIn(dir string) (paths []string) {
+	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			paths = append(paths, path)
+		}
+		return nil
+	})
+	return paths
 }
 
 // openNode opens the components with a node.
@@ -112,7 +161,7 @@ func (r *rig) wired() *rig {
 }
 
 // filed is a runner without a node.
-func (r *rig) filed() *Runner {
+func (r *rig) filed() *testRunner {
 	r.T.Helper()
 	r.parts = noderig.Must[parts](r.T)(openParts(r.Cfg, new(localnode.Node), r.options()))
 	return r.runner

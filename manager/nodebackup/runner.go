@@ -2,26 +2,18 @@ package nodebackup
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"roundtable/backup"
-	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
-	"roundtable/meter"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -33,192 +25,244 @@ type Updater interface {
 	Chosen() (node.Program, error)                 // the same for a trial, without side effects
 }
 
-// Runner performs this member's part of backup operations: operations.BackupRunner. Each step keeps a journal in the home, so that a process that
-// ends at any point resumes or restarts the step (docs/design/backups.md).
+// Runner performs this member's part of backup operations (operations.BackupRunner), and decides how its node starts.
+// Each step keeps a journal in the home, so that a process that ends at any point resumes or restarts the step
+// (docs/design/backups.md).
 //
-// A restore replaces the node's data by renames within one file system, with a separate journal (swap.go): the next start of the manager or the node
-// finds either the former or the new data complete. finalizers/ and the node's configuration are neither backed up nor touched by a restore.
+// A restore replaces the node's data by renames within one file system, with a separate journal: the next start of the
+// manager or the node finds either the former or the new data complete. finalizers/ and the node's configuration are
+// neither backed up nor touched by a restore.
 type Runner struct {
-	node    *localnode.Node
-	updater Updater
-	raise   func(fsm.RaiseAlarm)
-	now     func() time.Time
-	log     *slog.Logger
-	step    func(op string)                                                     // called after each disk change; tests kill the process there
-	runJob  func(ctx context.Context, j worker.Job, on func(worker.Line)) error // runs a job on a repository
-	pause   time.Duration                                                       // first delay between attempts to bootstrap
-	free    func(dir string) (uint64, error)                                    // free bytes for this user
-
-	rename func(from, to string) error
-	sync   func(path string) error // makes a file, or a folder's entries, survive a crash of the machine
-
-	mu      sync.Mutex
-	swap    *swap  // as stored on disk
-	blocked string // why the node may not start yet; "" if it may
-
-	boots bootstraps // of the bootstrap's goroutine alone
-
-	useless     []string // chain snapshots that failed here, under mu
-	uselessFor  string   // the program that could not load them, under mu
-	given       string   // the chain snapshot in the program's own arguments, under mu
-	replayOrder string   // the replay that those arguments order, under mu
-
-	replayable func() ([]uint32, bool) // see KeepSnapshotsFor; nil: no reader
-
-	kept atomic.Pointer[Kept]
-
-	orphans map[string]bool // images already reported as unreleasable; only for Forget and operations, under mu
-
-	dirty atomic.Pointer[dirtyState]
-	wake  chan struct{} // wakes run
+	backups *backups
+	starter *starter
+	data    *nodedata.Mover
 }
 
-// backupFolder in a home holds the journals.
-const backupFolder = "backup"
+// system is the machine that a Runner works on. Tests replace parts of it.
+type system struct {
+	now       func() time.Time
+	free      func(dir string) (uint64, error) // bytes available to this user
+	rename    func(from, to string) error
+	sync      func(path string) error
+	runJob    jobFunc
+	step      func(op string) // called after each change on disk; tests kill the process there
+	bootPause time.Duration   // first delay between attempts to bootstrap
+}
+
+func realSystem(now func() time.Time) system {
+	return system{
+		now: now, free: freeBytes, rename: os.Rename, sync: durable.Sync, runJob: runWorker, step: func(string) {},
+		bootPause: bootPause,
+	}
+}
+
+// alarmFunc raises an alarm about this member. cause is "" for one that does not last.
+type alarmFunc func(name string, cause fsm.Cause, text string)
+
+// progressFunc receives the progress of a step.
+type progressFunc func(percent int, text string)
 
 // Open is OpenRunner for a caller that needs no details of alarms.
-func Open(n *localnode.Node, u Updater, alarm func(name, subject, text string), now func() time.Time, log *slog.Logger) (*Runner, error) {
+func Open(
+	n *localnode.Node, u Updater, alarm func(name, subject, text string), now func() time.Time, log *slog.Logger,
+) (*Runner, error) {
 	return OpenRunner(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, now, log)
 }
 
-// OpenRunner reads the files of an earlier process and completes an unfinished replacement of the node's data. It starts
+// OpenRunner reads the files of an earlier process and undoes an unfinished replacement of the node's data. It starts
 // nothing. raise adds an alarm to the history without blocking.
-func OpenRunner(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), now func() time.Time, log *slog.Logger) (*Runner, error) {
-	r := &Runner{node: n, updater: u, raise: raise, now: now, log: log, step: func(string) {}, runJob: runWorker, free: freeBytes, pause: bootPause, rename: os.Rename, sync: durable.Sync, wake: make(chan struct{}, 1)}
-	r.orphans = map[string]bool{}
-	r.dirty.Store(new(dirtyState))
-	r.kept.Store(new(Kept))
-	if err := r.readSwap(); err != nil {
+func OpenRunner(
+	n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), now func() time.Time, log *slog.Logger,
+) (*Runner, error) {
+	return open(n, u, raise, log, realSystem(now))
+}
+
+// open creates the parts of a Runner and connects them.
+func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Logger, sys system) (*Runner, error) {
+	alarm := func(name string, cause fsm.Cause, text string) {
+		raise(fsm.RaiseAlarm{Name: name, Subject: u.Config().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
+	}
+	paths := nodedata.Paths{Config: u.Config}
+	data, err := nodedata.Open(nodedata.Options{
+		Paths: paths, Log: log, Now: sys.now, Rename: sys.rename, Sync: sys.sync, Step: sys.step,
+	})
+	if err != nil {
 		return nil, err
 	}
-	if err := r.finishSwap(); err != nil { // the node's next start tries again
+	if err := data.UndoInterrupted(); err != nil { // the node's next start tries again
 		log.Error("the node is not started", logkey.Err, err)
-		r.alarm("backup", fsm.CauseNodeNotStarted, "the node is not started: "+err.Error())
+		alarm("backup", fsm.CauseNodeNotStarted, "the node is not started: "+err.Error())
 	}
-	return r, nil
-}
-
-// alarm raises an alarm about this member. cause is "" for one that does not last.
-func (r *Runner) alarm(name string, cause fsm.Cause, text string) {
-	r.raise(fsm.RaiseAlarm{Name: name, Subject: r.cfg().Manager.ID, Text: text, Details: fsm.Details{Cause: cause}})
-}
-
-func (r *Runner) cfg() *config.Config { return r.updater.Config() }
-
-// dir is a path in backupFolder.
-func (r *Runner) dir(elements ...string) string {
-	return filepath.Join(append([]string{r.cfg().Manager.Home, backupFolder}, elements...)...)
-}
-
-// data is a path in the node's data folder.
-func (r *Runner) data(elements ...string) string {
-	return filepath.Join(append([]string{r.cfg().Node.DataDir}, elements...)...)
-}
-
-// Recover is the supervisor's policy for a dirty database.
-func (r *Runner) Recover() node.Recover {
-	if b := r.cfg().Backup; b.AutoRestore == config.RestoreFirst && len(b.Repositories) > 0 {
-		return node.RecoverStay
+	space := diskSpace{node: n, paths: paths, free: sys.free}
+	repos := &repositories{
+		node: n, cfg: u.Config, clusterState: u.State, paths: paths, space: space,
+		runJob: sys.runJob, step: sys.step, log: log,
 	}
-	return node.RecoverReplay
+	s := &starter{
+		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program,
+		paths: paths, data: data, space: space, repos: repos,
+		unpacker: &unpacker{paths: paths, data: data, space: space, now: sys.now, step: sys.step, log: log},
+		alarm:    alarm, now: sys.now, step: sys.step, pause: sys.bootPause, log: log,
+	}
+	s.dirty.Store(new(dirtyState))
+	b := &backups{
+		node: n, cfg: u.Config, clusterState: u.State, chosenProgram: u.Chosen,
+		paths: paths, data: data, space: space, repos: repos, replayTried: s.replayTried, newestUsable: s.newestUsable,
+		alarm: alarm, now: sys.now, step: sys.step, log: log, orphans: map[string]bool{},
+	}
+	return &Runner{backups: b, starter: s, data: data}, nil
+}
+
+// Run follows the node's process until ctx ends: it records the data the node came up with, tracks a dirty database,
+// performs the bootstrap, makes local chain snapshots and removes expired folders aside.
+func (r *Runner) Run(ctx context.Context) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	all.Go(func() { r.data.Run(ctx) })
+	all.Go(func() { r.backups.makeSnapshots(ctx) })
+	r.starter.run(ctx)
 }
 
 // Repositories are the names of the repositories configured here, the default first.
-func (r *Runner) Repositories() []string { return r.cfg().Backup.RepositoryNames() }
+func (r *Runner) Repositories() []string { return r.backups.cfg().Backup.RepositoryNames() }
 
-// Expired returns the ids of a repository's completed backups that its retention does not keep. A backup with an explicit expiry time is kept until
-// then.
+// Expired returns the ids of a repository's completed backups that its retention does not keep. A backup with an
+// explicit expiry time is kept until then.
 func (r *Runner) Expired(repository string, list []fsm.Backup, at time.Time) []string {
-	conf, ok := r.cfg().Backup.Repositories[repository]
-	if !ok {
-		return nil // another member may have it configured
-	}
-	p := backup.Policy{
-		Last: conf.KeepLast, Daily: conf.KeepDaily, Weekly: conf.KeepWeekly, Monthly: conf.KeepMonthly, Within: conf.KeepWithin.D(), Bytes: int64(conf.KeepBytes),
-	}
-	var kept []backup.Kept
-	for _, b := range list {
-		if b.Repository == repository && b.State == fsm.BackupDone {
-			kept = append(kept, backup.Kept{ID: b.ID, Kind: b.Copies, Created: b.Created, Stored: b.Of.Stored, Pinned: b.Pinned || b.Expires != 0})
-		}
-	}
-	return p.Expired(kept, at)
+	return r.backups.expired(repository, list, at)
 }
 
-// start starts the node and returns once its HTTP API answers. If only the operation's ctx has ended, it still waits, because the node is wanted. If
-// the manager is shutting down, it only requests the start.
-func (r *Runner) start(ctx context.Context) error {
-	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {
-		return r.node.StartNode(ctx)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg().Upgrade.StepTimeout.D())
-	defer cancel()
-	return r.node.StartNode(ctx)
+// Prepare stores in advance the files that nodeos only appends to or never changes, which shortens the time the node is
+// stopped. A partial result is still useful, so a file that disappears meanwhile is not an error.
+func (r *Runner) Prepare(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
+	return r.backups.prepare(ctx, t, say)
 }
 
-// The hint for an operator whose node keeps its files in places a backup does not support.
-const layoutHint = "remove blocks-dir, state-dir and blocks-retained-dir from the node's configuration: " +
-	"backups need blocks and state in the node's data folder"
-
-// layout is the location of the node's files; they must be in its data folder, where a rename can replace them.
-func (r *Runner) layout() (node.Layout, error) {
-	l := r.node.Supervisor.Layout()
-	if d := node.DefaultLayout(l.Data); l.Blocks != d.Blocks || l.State != d.State || l.Retained != d.Retained {
-		return l, fmt.Errorf("the node's blocks are in %s and its state in %s (hint: %s)", l.Blocks, l.State, layoutHint)
-	}
-	return l, nil
+// Copy stops the node, verifies that it stopped cleanly, copies its data and starts it again.
+func (r *Runner) Copy(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) (err error) {
+	return r.backups.copyData(ctx, t, say)
 }
 
-// freeBytes is the space available to this user on the file system of a folder.
-func freeBytes(dir string) (uint64, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
-	}
-	return s.Bavail * uint64(s.Bsize), nil //nolint:gosec // a block's size is positive
+// Snapshot has nodeos create a chain snapshot.
+func (r *Runner) Snapshot(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
+	return r.backups.snapshot(ctx, t, say)
 }
 
-// headroom is the free space required for written data, in tenths of its size: a restored node grows.
-const headroom = 22
-
-// reserve is how much must stay free on a folder's disk: below that, nodeos stops.
-func (r *Runner) reserve(dir string) int64 {
-	if r.node.Supervisor == nil || r.unknownThreshold() { // nothing runs, as in tests of files alone
-		return 0
-	}
-	return int64(min(r.node.Supervisor.Reserved(dir), 1<<62)) //nolint:gosec // bounded
+// Store stores what Copy or Snapshot left, reads all of it back and commits the backup.
+func (r *Runner) Store(
+	ctx context.Context, t operations.BackupTask, say func(percent int, text string),
+) (fsm.Stored, error) {
+	return r.backups.store(ctx, t, say)
 }
 
-// room refuses to write so many bytes into a folder with less than 2.2 times that space free, or where nodeos would stop for it; have bytes are already
-// there.
-func (r *Runner) room(dir string, bytes, have int64) error {
-	free, err := r.free(dir)
-	if err != nil {
-		return err
-	}
-	need := max(bytes/10*headroom+bytes%10*headroom/10, bytes+r.reserve(dir))
-	if missing := need - have - int64(min(free, 1<<62)); missing > 0 { //nolint:gosec // bounded
-		return fmt.Errorf("%w: %s of data need %s of space in %s, but only %s are free: %s are missing "+
-			"(hint: free some space there; data that an earlier restore moved aside is in %s)",
-			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)), meter.FormatSize(missing), r.data(asideFolder)) //nolint:gosec // the same
-	}
-	return nil
+// Fetch downloads a backup next to the node's data, on the same file system, and verifies all of it. It does not touch
+// the node.
+func (r *Runner) Fetch(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
+	return r.backups.fetch(ctx, t, say)
 }
 
-var errNoRoom = errors.New("not enough disk space")
-
-// damaged marks damage in a backup for the controllers.
-func damaged(err error) error {
-	if d := (*backup.Damage)(nil); err != nil && errors.As(err, &d) {
-		return fmt.Errorf("%w: %w", operations.ErrDamaged, err)
-	}
-	return err
+// Replace stops the node, moves its data aside, puts the fetched data in its place and starts the node.
+func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
+	return r.backups.replace(ctx, t, say)
 }
 
-// poke wakes run.
-func (r *Runner) poke() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+// Settle ends a Replace: it keeps the new data, or puts the former data back and restarts the node. The fetched data
+// remains available until the operation has ended (Forget), because Replace may be called again.
+func (r *Runner) Settle(ctx context.Context, t operations.BackupTask, back bool) error {
+	return r.backups.settle(ctx, t, back)
 }
+
+// Check reads all of a backup. With t.Trial it also restores it into a scratch folder and starts a nodeos on it. The
+// member's own node is not touched, so no hook runs.
+func (r *Runner) Check(
+	ctx context.Context, t operations.BackupTask, say func(percent int, text string),
+) (string, error) {
+	return r.backups.check(ctx, t, say)
+}
+
+// Sweep removes condemned backups and unreferenced data.
+func (r *Runner) Sweep(
+	ctx context.Context, t operations.BackupTask, fate func(id string) operations.Fate,
+	dropped func(ctx context.Context, id string) error, say func(percent int, text string),
+) (string, error) {
+	return r.backups.sweep(ctx, t, fate, dropped, say)
+}
+
+// Scan passes each backup in the repository to found.
+func (r *Runner) Scan(
+	ctx context.Context, t operations.BackupTask, found func(context.Context, fsm.Backup) error,
+	say func(percent int, text string),
+) (string, error) {
+	return r.backups.scan(ctx, t, found, say)
+}
+
+// Prove checks backups that the catalogue does not know, and replaces each in list by the description in its manifest.
+func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
+	return r.backups.repos.prove(ctx, list, say)
+}
+
+// Forget removes the leftovers of completed operations. It never stops the node.
+func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) error {
+	return r.backups.forget(ctx, needed)
+}
+
+// KeepForUpgrade makes a chain snapshot before the node changes its version, and keeps it for the way back.
+func (r *Runner) KeepForUpgrade(
+	ctx context.Context, order operations.UpgradeSnapshot,
+) (f node.SnapshotFile, err error) {
+	return r.backups.keepForUpgrade(ctx, order)
+}
+
+// WantsBootstrap reports whether the node must wait for its bootstrap data, and blocks its start in that case. It does
+// not need the node's supervisor.
+func (r *Runner) WantsBootstrap() bool { return r.starter.wantsBootstrap() }
+
+// Program returns what the supervisor starts: the updater's choice, with the arguments that fit the node's data.
+func (r *Runner) Program(ctx context.Context) (node.Program, error) { return r.starter.program(ctx) }
+
+// Recover is the supervisor's policy for a dirty database.
+func (r *Runner) Recover() node.Recover { return r.starter.recoverPolicy() }
+
+// Dirty reports that the node cannot start because nodeos found its database dirty: the node stays down, no other
+// process has its data open, and neither its program nor its configuration is at fault.
+func (r *Runner) Dirty() (reason string, restore bool) { return r.starter.dirtyReason() }
+
+// Rescue is called by the supervisor and replaces data that nodeos cannot load.
+func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) { return r.starter.rescue(exit) }
+
+// Restorable reports whether the node can start from a local chain snapshot.
+func (r *Runner) Restorable() bool { return r.starter.restorable() }
+
+// Rewind restarts the node so that it executes its blocks again, the block first among them, but not more than limit.
+// It returns the first block of the replay once the start is ordered. After an error the node has its former state.
+func (r *Runner) Rewind(ctx context.Context, first, limit uint32) (from uint32, err error) {
+	return r.starter.rewind(ctx, first, limit)
+}
+
+// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each of some blocks, or the oldest
+// snapshot while they are not known. Call it before Run.
+func (r *Runner) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) {
+	r.data.KeepSnapshotsFor(blocks)
+}
+
+// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may
+// need. It returns what it removed, "" for nothing.
+func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
+	return r.data.ReclaimSnapshots(dir)
+}
+
+// ReclaimAside removes the node's former data on a folder's disk before its time, except what may exist nowhere else.
+func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
+	return r.data.ReclaimAside(dir)
+}
+
+// Kept describes the former data that only an operator removes.
+type Kept struct {
+	Folders int
+	Bytes   int64
+	Dir     string // the oldest folder
+	What    string // the most valuable thing in it
+}
+
+// Kept returns the result of the last check of the folders aside. It never blocks.
+func (r *Runner) Kept() Kept { return Kept(r.data.Kept()) }

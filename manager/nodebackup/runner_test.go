@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,8 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -108,7 +112,7 @@ func TestBackupsAndRestores(t *testing.T) {
 	if shot.Head <= data.Head || shot.First != 0 || shot.Files != 1 {
 		t.Errorf("%+v", shot)
 	}
-	if left, _ := filepath.Glob(r.runner.data("snapshots", "*")); len(left) != 0 {
+	if left, _ := filepath.Glob(r.runner.paths.Data("snapshots", "*")); len(left) != 0 {
 		t.Errorf("left: %q", left)
 	}
 	again, err := r.runner.Store(t.Context(), task(2, fsm.KindBackup, fsm.CopiesSnapshot, "20260101-000001-shot"), quiet)
@@ -127,7 +131,7 @@ func TestBackupsAndRestores(t *testing.T) {
 	if info := r.head(0); info.HeadNum < shot.Head || info.HeadNum >= at {
 		t.Errorf("restored: #%d, it was #%d and was backed up at #%d", info.HeadNum, at, shot.Head)
 	}
-	if text, err := os.ReadFile(r.runner.data("finalizers", "safety.dat")); err != nil || string(text) != "votes" {
+	if text, err := os.ReadFile(r.runner.paths.Data("finalizers", "safety.dat")); err != nil || string(text) != "votes" {
 		t.Errorf("finalizers: %q, %v", text, err)
 	}
 	r.Produce()
@@ -135,21 +139,22 @@ func TestBackupsAndRestores(t *testing.T) {
 	if err := r.runner.Forget(t.Context(), func(string) bool { return false }); err != nil {
 		t.Error(err)
 	}
-	for _, pattern := range []string{r.runner.data(sideFolder, "*"), r.runner.dir(operationsFolder, "*"), r.runner.swapPath()} {
+	for _, pattern := range []string{r.runner.paths.Data(nodedata.StagingFolder, "*"), r.runner.paths.Journal(operationsFolder, "*"), r.runner.paths.Journal("swap.json")} {
 		if left, _ := filepath.Glob(pattern); len(left) != 0 {
 			t.Errorf("left: %q", left)
 		}
 	}
-	if left, _ := filepath.Glob(r.runner.data(asideFolder, "*", "*")); len(left) != 4 {
+	if left, _ := filepath.Glob(r.runner.paths.Data(nodedata.AsideFolder, "*", "*")); len(left) != 4 {
 		t.Errorf("aside: %q", left)
 	}
 	next := *r.Cfg
 	next.Backup.KeepOld = 0
 	r.updater.Configure(&next)
-	r.runner.dropAside(t.Context())
-	for _, f := range filesIn(r.runner.data(asideFolder)) { // the node began anew, without their first blocks
-		if !blockFile.MatchString(filepath.Base(f.path)) {
-			t.Errorf("%s is still aside", f.rel)
+	r.runner.data.PruneExpired(t.Context())
+	blockFile := regexp.MustCompile(`^blocks(-\d+-\d+)?\.(log|index)$`)
+	for _, path := range filesIn(r.runner.paths.Data(nodedata.AsideFolder)) { // the node began anew, without their first blocks
+		if !blockFile.MatchString(filepath.Base(path)) {
+			t.Errorf("%s is still aside", path)
 		}
 	}
 	if kept := r.runner.Kept(); kept.Folders != 2 || kept.What != "blocks" {
@@ -281,7 +286,7 @@ func TestVolumes(t *testing.T) {
 	r.Produce()
 	made := noderig.Must[fsm.Stored](t)(r.runner.Store(ctx, first, quiet))
 	r.head(made.Head + 3)
-	if left := names(images); len(left) != 0 {
+	if left := nodedata.Subfolders(images); len(left) != 0 {
 		t.Errorf("left: %q", left)
 	}
 	// A state on another volume, behind a link, is not in the image.
@@ -293,15 +298,15 @@ func TestVolumes(t *testing.T) {
 	if out, err := exec.CommandContext(ctx, "mv", layout.State, elsewhere).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if err := errors.Join(os.Symlink(elsewhere, layout.State), r.runner.start(ctx)); err != nil {
+	if err := errors.Join(os.Symlink(elsewhere, layout.State), r.runner.backups.start(ctx)); err != nil {
 		t.Fatal(err)
 	}
 	linked := task(4, fsm.KindBackup, fsm.CopiesData, "20260101-000004-link")
 	if err := r.runner.Copy(ctx, linked, quiet); err == nil || !strings.Contains(err.Error(), "links to "+elsewhere) {
 		t.Errorf("%v", err)
 	}
-	if err := r.runner.Forget(ctx, nobody); err != nil || len(names(images)) != 0 {
-		t.Errorf("left: %q, %v", names(images), err)
+	if err := r.runner.Forget(ctx, nobody); err != nil || len(nodedata.Subfolders(images)) != 0 {
+		t.Errorf("left: %q, %v", nodedata.Subfolders(images), err)
 	}
 	if err := errors.Join(r.Supervisor.Stop(ctx), os.Remove(layout.State)); err != nil {
 		t.Fatal(err)
@@ -309,7 +314,7 @@ func TestVolumes(t *testing.T) {
 	if out, err := exec.CommandContext(ctx, "mv", elsewhere, layout.State).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if err := r.runner.start(ctx); err != nil {
+	if err := r.runner.backups.start(ctx); err != nil {
 		t.Fatal(err)
 	}
 	starts := r.Supervisor.Status().Starts
@@ -327,26 +332,26 @@ func TestVolumes(t *testing.T) {
 	if err := os.Remove(filepath.Join(images, "fails")); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.runner.Forget(ctx, func(id string) bool { return id == second.Backup }); err != nil || len(names(images)) != 1 {
-		t.Errorf("what is needed: %q, %v", names(images), err)
+	if err := r.runner.Forget(ctx, func(id string) bool { return id == second.Backup }); err != nil || len(nodedata.Subfolders(images)) != 1 {
+		t.Errorf("what is needed: %q, %v", nodedata.Subfolders(images), err)
 	}
 	// Without a driver the image stays, and so does its record.
 	next := *r.Cfg
 	next.Backup.VolumeDriver = ""
 	r.updater.Configure(&next)
 	for range 2 {
-		if err := r.runner.Forget(ctx, func(string) bool { return false }); err != nil || len(names(images)) != 1 {
-			t.Errorf("left: %q, %v", names(images), err)
+		if err := r.runner.Forget(ctx, func(string) bool { return false }); err != nil || len(nodedata.Subfolders(images)) != 1 {
+			t.Errorf("left: %q, %v", nodedata.Subfolders(images), err)
 		}
 	}
 	if said := strings.Count(r.Said(), "no driver that could release it"); said != 1 {
 		t.Errorf("it was said %d times", said)
 	}
 	r.updater.Configure(r.Cfg)
-	if err := r.runner.Forget(ctx, func(string) bool { return false }); err != nil || len(names(images)) != 0 {
-		t.Errorf("left: %q, %v", names(images), err)
+	if err := r.runner.Forget(ctx, func(string) bool { return false }); err != nil || len(nodedata.Subfolders(images)) != 0 {
+		t.Errorf("left: %q, %v", nodedata.Subfolders(images), err)
 	}
-	if left := names(r.runner.dir(operationsFolder)); len(left) != 0 {
+	if left := nodedata.Subfolders(r.runner.paths.Journal(operationsFolder)); len(left) != 0 {
 		t.Errorf("left: %q", left)
 	}
 	r.restore(task(3, fsm.KindRestore, "", dataID))
@@ -366,7 +371,8 @@ func (u configured) Config() *config.Config { return u.c }
 // TestExpired applies the rules of the requested repository.
 func TestExpired(t *testing.T) {
 	c := config.Default()
-	v := &Runner{updater: configured{c: c}}
+	c.Manager.Home = t.TempDir()
+	v := noderig.Must[*Runner](t)(Open(new(localnode.Node), configured{c: c}, nil, time.Now, slog.New(slog.DiscardHandler)))
 	c.Backup.Repositories = map[string]config.Repository{"main": {KeepLast: 1}, "all": {}}
 	var list []fsm.Backup
 	for i, id := range []string{"a", "b", "for a time", "c"} {
@@ -391,7 +397,7 @@ func TestWantedFirst(t *testing.T) {
 		all = append(all, backup.Info{ID: fmt.Sprint(i), Meta: backup.Meta{Kind: kind, Created: int64(i)}})
 	}
 	var ids []string
-	for _, i := range wantedFirst(all) {
+	for _, i := range byPriority(all) {
 		ids = append(ids, i.ID)
 	}
 	if want := []string{"5", "2", "4", "3", "1", "0"}; !slices.Equal(ids, want) {

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/backup/worker"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -49,15 +50,9 @@ func (r *rig) slowly() {
 }
 
 // forgetUp changes the journal so that the node was never up with its new data.
-func (r *Runner) forgetUp(t *testing.T) {
+func (r *testRunner) forgetUp(t *testing.T) {
 	t.Helper()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next := *r.swap
-	next.Up = false
-	if err := r.writeSwap(&next, ""); err != nil {
-		t.Fatal(err)
-	}
+	r.editSwap(t, func(s *nodedata.Swap) { s.Up = false })
 }
 
 // TestForgetNeverStopsTheNode: data from an abandoned operation is kept if the node runs with it, left alone while the node starts, and removed if
@@ -73,13 +68,13 @@ func TestForgetNeverStopsTheNode(t *testing.T) {
 	if st := r.Supervisor.Status(); st.State != node.StateRunning || st.Starts != starts {
 		t.Errorf("the node was touched: %s", st)
 	}
-	if s, ok := v.unsettled(); ok {
+	if s, ok := v.data.Unsettled(); ok {
 		t.Errorf("it is not settled: %+v", s)
 	}
 	if info := r.head(0); info.HeadNum < made.Head || info.HeadNum >= before {
 		t.Errorf("#%d, it was #%d and was backed up at #%d", info.HeadNum, before, made.Head)
 	}
-	if exists(v.data(sideFolder, dataID)) {
+	if nodedata.Exists(v.paths.Data(nodedata.StagingFolder, dataID)) {
 		t.Error("what was fetched is still there")
 	}
 
@@ -94,7 +89,7 @@ func TestForgetNeverStopsTheNode(t *testing.T) {
 	if err := v.Forget(t.Context(), nobody); err != nil {
 		t.Error(err)
 	}
-	if s, ok := v.unsettled(); !ok || s.State != swapIn || r.Supervisor.Status().State != node.StateStarting || !exists(v.data(sideFolder, dataID)) {
+	if s, ok := v.data.Unsettled(); !ok || s.State != nodedata.InPlace || r.Supervisor.Status().State != node.StateStarting || !nodedata.Exists(v.paths.Data(nodedata.StagingFolder, dataID)) {
 		t.Errorf("a node that starts was touched: %+v, %s", s, r.Supervisor.Status())
 	}
 	if err := r.Supervisor.Stop(t.Context()); err != nil {
@@ -103,7 +98,7 @@ func TestForgetNeverStopsTheNode(t *testing.T) {
 	if err := v.Forget(t.Context(), nobody); err != nil {
 		t.Error(err)
 	}
-	if s, ok := v.unsettled(); ok {
+	if s, ok := v.data.Unsettled(); ok {
 		t.Errorf("it is not settled: %+v", s)
 	}
 	r.Until("up", func() bool { return r.Supervisor.Status().State == node.StateRunning })
@@ -127,11 +122,11 @@ func TestANodeThatCameBack(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 		defer cancel()
-		blocks := noderig.Must[os.FileInfo](t)(os.Stat(v.data("blocks")))
+		blocks := noderig.Must[os.FileInfo](t)(os.Stat(v.paths.Data("blocks")))
 		if err := v.Replace(ctx, auto, quiet); !errors.Is(err, errCameBack) {
 			t.Errorf("%s: %v", what, err)
 		}
-		if now := noderig.Must[os.FileInfo](t)(os.Stat(v.data("blocks"))); !os.SameFile(now, blocks) || r.Supervisor.Status().Starts != starts {
+		if now := noderig.Must[os.FileInfo](t)(os.Stat(v.paths.Data("blocks"))); !os.SameFile(now, blocks) || r.Supervisor.Status().Starts != starts {
 			t.Errorf("%s: it was touched: %s", what, r.Supervisor.Status())
 		}
 	}
@@ -139,7 +134,7 @@ func TestANodeThatCameBack(t *testing.T) {
 	if err := r.Supervisor.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}
-	v.dirty.Store(&dirtyState{reason: "dirty", since: v.now(), tried: true})
+	v.starter.dirty.Store(&dirtyState{reason: "dirty", since: v.now(), tried: true})
 	r.slowly()
 	starts++
 	untouched("it is being replayed")
@@ -186,7 +181,7 @@ func TestTheSameRestoreTwice(t *testing.T) {
 	if err := v.Forget(ctx, nobody); err != nil {
 		t.Error(err)
 	}
-	if left := names(v.data(sideFolder)); len(left) != 0 {
+	if left := nodedata.Subfolders(v.paths.Data(nodedata.StagingFolder)); len(left) != 0 {
 		t.Errorf("left: %q", left)
 	}
 }
@@ -230,14 +225,14 @@ func TestForgetAndABootstrap(t *testing.T) {
 		return err
 	}
 	r.updater.cluster.Store(fsm.New())
-	side, _, err := v.bootBackup(ctx, dataID, false)
+	side, _, err := v.starter.bootBackup(ctx, dataID, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if c, err := node.Holds(side); err != nil || !c.Clean() {
 		t.Errorf("%+v, %v", c, err)
 	}
-	if left, _ := filepath.Glob(v.data(sideFolder, "*")); len(left) != 1 || left[0] != side {
+	if left, _ := filepath.Glob(v.paths.Data(nodedata.StagingFolder, "*")); len(left) != 1 || left[0] != side {
 		t.Errorf("left: %q", left)
 	}
 }
@@ -263,10 +258,10 @@ func startingOver(t *testing.T) (r *rig, made fsm.Stored) {
 	r.head(2)
 	made = r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, dataID))
 	r.restore(task(2, fsm.KindRestore, "", dataID))
-	if err := errors.Join(r.Supervisor.Stop(t.Context()), os.Remove(r.runner.data("state", "chain_head.dat"))); err != nil { // as after a kill
+	if err := errors.Join(r.Supervisor.Stop(t.Context()), os.Remove(r.runner.paths.Data("state", "chain_head.dat"))); err != nil { // as after a kill
 		t.Fatal(err)
 	}
-	if _, err := r.runner.launchArgs(); err != nil || !r.lies().Empty() {
+	if _, err := r.runner.starter.launchArgs(); err != nil || !r.lies().Empty() {
 		t.Fatalf("%v, %+v", err, r.lies())
 	}
 	return r, made
@@ -298,7 +293,7 @@ func TestForgetKeepsTheSnapshotThatANodeNeeds(t *testing.T) {
 	if err := v.Forget(ctx, nobody); err != nil {
 		t.Error(err)
 	}
-	if s, ok := v.unsettled(); ok {
+	if s, ok := v.data.Unsettled(); ok {
 		t.Errorf("it is not settled: %+v", s)
 	}
 }

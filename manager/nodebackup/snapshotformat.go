@@ -14,7 +14,7 @@ import (
 	"roundtable/inflate"
 )
 
-// What a file is follows from its content. Names only help to choose among the entries of a .tar.
+// A file's format is detected from its content. Names only help to choose among the entries of a .tar.
 
 const (
 	snapshotMagic = "\x50\x05\x51\x30"
@@ -44,8 +44,8 @@ func decompress(r io.Reader) (opened, error) {
 	return opened{plain, bytes.Clone(head)}, nil
 }
 
-// misfit says what a file is that can be neither a chain snapshot nor a .tar; nil if it may be one.
-func misfit(head []byte) error {
+// checkFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
+func checkFormat(head []byte) error {
 	if format := inflate.Foreign(head); format != "" {
 		return fmt.Errorf("it is packed with %s, which is not supported "+
 			"(hint: unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly)", format)
@@ -69,7 +69,7 @@ func misfit(head []byte) error {
 func (f opened) unwrap(layers int, use func(io.Reader) error) error {
 	switch format := inflate.Format(f.head); {
 	case format == "":
-		if err := misfit(f.head); err != nil {
+		if err := checkFormat(f.head); err != nil {
 			return err
 		}
 		return use(f)
@@ -86,7 +86,8 @@ func (f opened) unwrap(layers int, use func(io.Reader) error) error {
 	return inner.unwrap(layers-1, use)
 }
 
-// onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like one.
+// onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like
+// one.
 func onlySnapshot(r io.Reader, use func(opened) error) error {
 	var sure, named []string
 	failed := errNoSnapshot // the result for the best entry so far
@@ -98,7 +99,7 @@ func onlySnapshot(r io.Reader, use func(opened) error) error {
 		case errors.Is(err, io.EOF) && failed != nil:
 			return failed
 		case errors.Is(err, io.EOF):
-			return atEnd(r)
+			return readTrailer(r)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
 			return fmt.Errorf("it cannot be read: %w", err)
 		case path.Base(h.Name) == "shared_memory.bin":

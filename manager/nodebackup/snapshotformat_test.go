@@ -62,7 +62,7 @@ func TestSnapshotsAsToolsPackThem(t *testing.T) {
 			if out, err := pack.CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
-			path, err := fetcher(t, 1<<30).chainSnapshot(t.Context(), config.Bootstrap{Snapshot: filepath.Join(dir, "out")})
+			path, err := fetcher(t, 1<<30).starter.unpacker.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: filepath.Join(dir, "out")})
 			got, _ := os.ReadFile(path)
 			if tc.refusal == "" && !bytes.Equal(got, want) || tc.refusal != "" && (err == nil || !strings.Contains(err.Error(), tc.refusal)) {
 				t.Errorf("%d bytes, %v", len(got), err)

@@ -4,11 +4,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"roundtable/test/noderig"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"roundtable/test/noderig"
 )
 
 // TestWhenASnapshotIsDue changes one condition at a time of a standby whose snapshot is due.
@@ -50,7 +51,7 @@ func TestMembersTakeTurns(t *testing.T) {
 	begun := time.Unix(1_800_000_000, 0)
 	newest, made := [3]time.Time{}, [3]int{}
 	last := time.Time{}
-	for now := begun; now.Sub(begun) < 24*time.Hour; now = now.Add(snapshotLook) {
+	for now := begun; now.Sub(begun) < 24*time.Hour; now = now.Add(snapshotCheckInterval) {
 		for turn := range newest {
 			s := snapshotTurn{now: now, every: every, newest: newest[turn], up: begun.Add(-time.Hour), synced: true, turn: turn, of: 3, free: -1}
 			if !s.due() {
@@ -58,7 +59,7 @@ func TestMembersTakeTurns(t *testing.T) {
 			}
 			if gap := now.Sub(last); now.Sub(begun) > every && gap < 10*time.Minute {
 				t.Fatalf("member %d begins %s after another one", turn, gap)
-			} else if gap < snapshotLook {
+			} else if gap < snapshotCheckInterval {
 				t.Fatalf("two begin at %s", now)
 			}
 			newest[turn], last = now, now
@@ -95,22 +96,22 @@ func TestLocalSnapshots(t *testing.T) {
 	for range 4 {
 		at := r.head(0).HeadNum
 		r.head(at + 1)
-		if err := r.runner.makeSnapshot(t.Context()); err != nil {
+		if err := r.runner.backups.makeSnapshot(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if list := r.runner.localSnapshots(); len(list) != 2 || list[0].Num <= list[1].Num {
+	if list := r.runner.paths.LocalSnapshots(); len(list) != 2 || list[0].Num <= list[1].Num {
 		t.Errorf("%+v", list)
 	}
 	operators := noderig.Must[string](t)(r.updater.Snapshot(t.Context()))
 	path, _, _ := strings.Cut(operators, " of block")
-	if err := r.runner.makeSnapshot(t.Context()); err != nil {
+	if err := r.runner.backups.makeSnapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(path); err != nil {
 		t.Error(err)
 	}
-	if left, _ := filepath.Glob(filepath.Join(r.runner.nodeLayout().Snapshots, "*.bin")); len(left) != 1 {
+	if left, _ := filepath.Glob(filepath.Join(r.runner.paths.Layout().Snapshots, "*.bin")); len(left) != 1 {
 		t.Errorf("in nodeos' own folder: %q", left)
 	}
 	// One that nodeos has scheduled for the same block is the same file, and stays.
@@ -119,15 +120,15 @@ func TestLocalSnapshots(t *testing.T) {
 		t.Fatal(resp, err)
 	}
 	r.head(r.head(0).HeadNum + 1)
-	if err := r.runner.makeSnapshot(t.Context()); err != nil {
+	if err := r.runner.backups.makeSnapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(filepath.Join(r.runner.nodeLayout().Snapshots, filepath.Base(r.runner.localSnapshots()[0].Path))); err != nil {
+	if _, err := os.Stat(filepath.Join(r.runner.paths.Layout().Snapshots, filepath.Base(r.runner.paths.LocalSnapshots()[0].Path))); err != nil {
 		t.Error(err)
 	}
 	// If space runs short, older snapshots are removed, and then no new one is made.
 	full.Store(true)
-	if err := r.runner.makeSnapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "not enough disk space") || len(r.runner.localSnapshots()) != 1 {
-		t.Errorf("%v, %d are left", err, len(r.runner.localSnapshots()))
+	if err := r.runner.backups.makeSnapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "not enough disk space") || len(r.runner.paths.LocalSnapshots()) != 1 {
+		t.Errorf("%v, %d are left", err, len(r.runner.paths.LocalSnapshots()))
 	}
 }

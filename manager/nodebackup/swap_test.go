@@ -11,11 +11,12 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
 // recorded makes a runner record the paths it syncs and renames, in order.
-func recorded(v *Runner, ops *[]string) {
+func recorded(v *testRunner, ops *[]string) {
 	rename, last := v.rename, v.sync
 	v.rename = func(from, to string) error { *ops = append(*ops, "rename "+from); return rename(from, to) }
 	v.sync = func(path string) error { *ops = append(*ops, "last "+path); return last(path) }
@@ -32,10 +33,10 @@ func TestNothingMovesIntoWhatMayVanish(t *testing.T) {
 	v := r.filed()
 	var ops []string
 	recorded(v, &ops)
-	if err := v.swapData(7, "x", v.data(sideFolder, "x"), "", ""); err != nil {
+	if err := v.data.Replace(7, "x", v.paths.Data(nodedata.StagingFolder, "x"), "", ""); err != nil {
 		t.Fatal(err)
 	}
-	s, _ := v.unsettled()
+	s, _ := v.data.Unsettled()
 	first := slices.IndexFunc(ops, func(op string) bool { return strings.HasPrefix(op, "rename ") })
 	if first < 0 {
 		t.Fatalf("%q", ops)
@@ -46,18 +47,20 @@ func TestNothingMovesIntoWhatMayVanish(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"blocks", "state"} {
-		moved := slices.Index(ops, "rename "+v.data(name))
+		moved := slices.Index(ops, "rename "+v.paths.Data(name))
 		if moved < 0 || !slices.Equal(ops[moved+1:moved+3], []string{"last " + data, "last " + s.Aside}) {
 			t.Errorf("%s: %q", name, ops)
 		}
 	}
 
-	side := v.data(sideFolder, bootFolder)
+	side := v.paths.Data(nodedata.StagingFolder, bootFolder)
 	archive := r.File("a.tar", string(archiveOf(t, tar.Header{Name: "x/blocks/blocks.log", Typeflag: tar.TypeReg, Size: 100}, tar.Header{Name: "x/state/shared_memory.bin", Typeflag: tar.TypeReg, Size: 3})))
 	script := r.File("fill", "#!/bin/sh\nmkdir -p $ROUNDTABLE_FOLDER/x/blocks $ROUNDTABLE_FOLDER/x/state\necho b > $ROUNDTABLE_FOLDER/x/blocks/blocks.log\necho s > $ROUNDTABLE_FOLDER/x/state/shared_memory.bin\n")
 	for what, fill := range map[string]func() (string, error){
-		"archive": func() (string, error) { return v.unpack(t.Context(), config.Bootstrap{Archive: archive}, side) },
-		"script":  func() (string, error) { return v.script(t.Context(), script, side) },
+		"archive": func() (string, error) {
+			return v.starter.unpacker.archive(t.Context(), config.Bootstrap{Archive: archive}, side)
+		},
+		"script": func() (string, error) { return v.starter.script(t.Context(), script, side) },
 	} {
 		ops = nil
 		dir, err := fill()
@@ -91,14 +94,14 @@ func TestARenameThatFails(t *testing.T) {
 	if err := v.Replace(ctx, restore, quiet); err == nil || !strings.Contains(err.Error(), "was not replaced") {
 		t.Fatalf("%v", err)
 	}
-	if s, ok := v.unsettled(); !ok || s.State != swapMoving {
+	if s, ok := v.data.Unsettled(); !ok || s.State != nodedata.Moving {
 		t.Fatalf("%+v, %v: it was to be left half moved", s, ok)
 	}
 	r.Until("not started", func() bool { return r.Supervisor.Status().State != node.StateRunning })
 	if err := v.Replace(ctx, restore, quiet); err != nil {
 		t.Fatal(err)
 	}
-	if s, ok := v.unsettled(); !ok || s.State != swapIn {
+	if s, ok := v.data.Unsettled(); !ok || s.State != nodedata.InPlace {
 		t.Errorf("it is done with the former data: %+v", s)
 	}
 	if info := r.head(0); info.HeadNum < made.Head || info.HeadNum >= before {
@@ -117,7 +120,7 @@ func TestHalfIsNotSettled(t *testing.T) {
 		r.File(name, text, r.Cfg.Node.DataDir+"/")
 	}
 	v := r.filed()
-	if err := errors.Join(v.swapData(7, "x", v.data(sideFolder, "x"), "", ""), v.wasUp()); err != nil {
+	if err := errors.Join(v.data.Replace(7, "x", v.paths.Data(nodedata.StagingFolder, "x"), "", ""), v.data.MarkUp()); err != nil {
 		t.Fatal(err)
 	}
 	n := 0
@@ -127,13 +130,13 @@ func TestHalfIsNotSettled(t *testing.T) {
 		}
 		return os.Rename(from, to)
 	}
-	if err := v.putBack(); err == nil {
+	if err := v.data.PutBack(); err == nil {
 		t.Fatal("it came through")
 	}
-	if err := v.settle(); err != nil {
+	if err := v.data.Settle(); err != nil {
 		t.Error(err)
 	}
-	if _, ok := v.unsettled(); ok || r.whole("settled") != "old" {
+	if _, ok := v.data.Unsettled(); ok || r.whole("settled") != "old" {
 		t.Error("half of it is kept")
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/cluster/control/operations"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/noderig"
 )
 
@@ -31,11 +31,11 @@ func TestUpgradeAndWayBack(t *testing.T) {
 	for range r.Cfg.Node.SnapshotKeep + 1 {
 		noderig.Must[string](t)(r.updater.SnapshotBefore(ctx, "genesis"))
 	}
-	kept := noderig.Must[[]string](t)(filepath.Glob(filepath.Join(r.runner.upgradeFolder(), "*", "*")))
+	kept := noderig.Must[[]string](t)(filepath.Glob(filepath.Join(r.runner.paths.UpgradeFolder(), "*", "*")))
 	if len(kept) != 2 || filepath.Base(filepath.Dir(kept[0])) != "genesis" {
 		t.Fatalf("kept are %q, want one of each version", kept)
 	}
-	for _, f := range r.runner.localSnapshots() {
+	for _, f := range r.runner.paths.LocalSnapshots() {
 		if filepath.Base(f.Path) == filepath.Base(kept[0]) {
 			t.Fatal("the retention has not reached the first snapshot")
 		}
@@ -54,7 +54,7 @@ func TestUpgradeAndWayBack(t *testing.T) {
 
 // blockNums returns the first and the last block of the node's log.
 func (r *rig) blockNums() ([]uint32, error) {
-	c, err := r.runner.holds()
+	c, err := r.runner.paths.Contents()
 	return []uint32{c.First, c.Last}, err
 }
 
@@ -67,12 +67,12 @@ func TestUpgradeSnapshotsExpire(t *testing.T) {
 	for i, step := range []struct{ from, to, left string }{
 		{"a", "b", "a"}, {"b", "c", "a b"}, {"c", "a", "a b c"}, {"a", "d", "a c"},
 	} {
-		link := noderig.Must[string](t)(runner.linkForUpgrade(file, operations.UpgradeSnapshot{From: step.from, To: step.to}))
+		link := noderig.Must[string](t)(runner.data.LinkForUpgrade(file, step.from, step.to, true))
 		at := time.Unix(int64(i), 0)
 		if err := os.Chtimes(filepath.Dir(link), at, at); err != nil {
 			t.Fatal(err)
 		}
-		if got := names(runner.upgradeFolder()); !slices.Equal(got, strings.Fields(step.left)) {
+		if got := nodedata.Subfolders(runner.paths.UpgradeFolder()); !slices.Equal(got, strings.Fields(step.left)) {
 			t.Errorf("from %s to %s: %q are left, want %s", step.from, step.to, got, step.left)
 		}
 	}

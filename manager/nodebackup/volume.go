@@ -10,10 +10,10 @@ import (
 	"roundtable/node"
 )
 
-// takeVolume has the volume driver create an image of the stopped node's data, from which Store copies. An image from an earlier attempt is discarded
-// first, because the node has run since.
-func (r *Runner) takeVolume(ctx context.Context, driver, dir string, j *journal) error {
-	if err := r.cfg().CheckProgram(driver); err != nil {
+// takeVolume has the volume driver create an image of the stopped node's data, from which Store copies. An image from
+// an earlier attempt is discarded first, because the node has run since.
+func (b *backups) takeVolume(ctx context.Context, driver, dir string, j *journal) error {
+	if err := b.cfg().CheckProgram(driver); err != nil {
 		return err
 	}
 	volume := node.Volume{Path: driver}
@@ -23,21 +23,22 @@ func (r *Runner) takeVolume(ctx context.Context, driver, dir string, j *journal)
 		}
 	}
 	j.Volume = j.Backup
-	if err := r.save(j, "note the image"); err != nil { // recorded first, so that it is released in any case
+	if err := b.save(j, "note the image"); err != nil { // recorded first, so that it is released in any case
 		return err
 	}
 	folder, err := volume.Take(ctx, j.Volume, dir)
 	if err != nil {
 		return err
 	}
-	r.step("take the image")
+	b.step("take the image")
 	j.Folder = folder
-	return r.inImage(folder)
+	return b.checkVolumeImage(folder)
 }
 
-// inImage refuses an image that lacks files nodeos writes to: a link in the image would lead to the data of the running node.
-func (r *Runner) inImage(folder string) error {
-	files, _, err := r.files(func(f node.DataFile) bool { return f.Kind != node.FileImmutable })
+// checkVolumeImage refuses an image that lacks files nodeos writes to: a link in the image would lead to the data of
+// the running node.
+func (b *backups) checkVolumeImage(folder string) error {
+	files, _, err := b.files(func(f node.DataFile) bool { return f.Kind != node.FileImmutable })
 	if err != nil {
 		return err
 	}
@@ -58,42 +59,43 @@ func (r *Runner) inImage(folder string) error {
 	return nil
 }
 
-// release releases an image; Forget retries. If the configuration no longer names a driver, the image stays in the journal.
-func (r *Runner) release(ctx context.Context, j *journal) {
-	if err := r.dropImage(j); err != nil {
-		r.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
+// release releases an image; Forget retries. If the configuration no longer names a driver, the image stays in the
+// journal.
+func (b *backups) release(ctx context.Context, j *journal) {
+	if err := b.dropImage(j); err != nil {
+		b.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
 	}
-	driver := r.cfg().Backup.VolumeDriver
+	driver := b.cfg().Backup.VolumeDriver
 	switch {
 	case j.Volume == "":
 		return
 	case driver == "":
-		if r.orphaned(j.Volume) {
-			r.log.Warn("the image of a volume is still there, and no driver that could release it", "image", j.Volume,
+		if b.orphaned(j.Volume) {
+			b.log.Warn("the image of a volume is still there, and no driver that could release it", "image", j.Volume,
 				"hint", "set backup.volume_driver again, or remove the snapshot yourself and then delete "+
-					r.journalPath(j.Backup, j.Kind))
+					b.journalPath(j.Backup, j.Kind))
 		}
 		return
 	}
-	err := r.cfg().CheckProgram(driver)
+	err := b.cfg().CheckProgram(driver)
 	if err == nil {
 		err = node.Volume{Path: driver}.Release(ctx, j.Volume)
 	}
 	if err != nil {
-		r.log.Warn("the image of a volume is still there", "image", j.Volume, logkey.Err, err)
+		b.log.Warn("the image of a volume is still there", "image", j.Volume, logkey.Err, err)
 		return
 	}
 	j.Volume = ""
-	if err := r.save(j, "release the image"); err != nil {
-		r.log.Warn("what a backup left is not noted", logkey.Err, err)
+	if err := b.save(j, "release the image"); err != nil {
+		b.log.Warn("what a backup left is not noted", logkey.Err, err)
 	}
 }
 
 // orphaned reports whether an image without a driver is found for the first time.
-func (r *Runner) orphaned(image string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	known := r.orphans[image]
-	r.orphans[image] = true
+func (b *backups) orphaned(image string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	known := b.orphans[image]
+	b.orphans[image] = true
 	return !known
 }

@@ -6,26 +6,26 @@ var vaultMutants = []mutant{
 		name: "backup: an empty place becomes a second repository", guard: keptStays, file: "manager/nodebackup/backup.go",
 		edits: []string{
 			"job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: files,", "job.Create, job.Source = true, &backup.Source{Dir: dir, Files: files,",
-			"job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: j.Files,", "job.Create, job.Source = true, &backup.Source{Dir: dir, Files: j.Files,",
+			"job.Create, job.Source = !t.Known, &backup.Source{\n", "job.Create, job.Source = true, &backup.Source{\n",
 		},
 		pkg: "manager/nodebackup", by: []string{"TestALostRepository"},
 		world: "a disk that is not mounted takes in the next backup on the disk below it, and no former one is found any more",
 	},
 	{
-		name: "backup: nothing is there where nothing is mounted", guard: keptStays, file: "manager/nodebackup/worker.go",
+		name: "backup: nothing is there where nothing is mounted", guard: keptStays, file: "manager/nodebackup/repositories.go",
 		edits: []string{"case errors.Is(err, backup.ErrNoRepository) && !known:", "case errors.Is(err, backup.ErrNoRepository):"},
 		pkg:   "manager/nodebackup", by: []string{"TestALostRepository"},
 		world: "a scan and a bootstrap find nothing where all is only not mounted: the node begins anew",
 	},
 	{
-		name: "backup: half of a node's data is kept", guard: wayBack, file: "manager/nodebackup/swap.go",
-		edits: []string{"if err := r.finishSwapLocked(); err != nil {\n\t\treturn err\n\t}\n\ts := r.swap\n", "s := r.swap\n"},
+		name: "backup: half of a node's data is kept", guard: wayBack, file: "manager/nodebackup/internal/nodedata/swap.go",
+		edits: []string{"if err := m.undoInterrupted(); err != nil {\n\t\treturn err\n\t}\n\ts := m.swap\n", "s := m.swap\n"},
 		pkg:   "manager/nodebackup", by: []string{"TestHalfIsNotSettled"},
 		world: "a node runs with blocks of one time and a state of another",
 	},
 	{
 		name: "backup: a restore is done with the former data", guard: wayBack, file: "manager/nodebackup/restore.go",
-		edits: []string{"if err := r.finishSwap(); err != nil { // no node starts on half-moved data\n\t\treturn err\n\t}\n", ""},
+		edits: []string{"if err := b.data.UndoInterrupted(); err != nil { // no node starts on half-moved data\n\t\treturn err\n\t}\n", ""},
 		pkg:   "manager/nodebackup", by: []string{"TestARenameThatFails"},
 		world: "an operator who restored a member is told that it runs with the backup, and it runs with what was to be replaced",
 	},
@@ -36,9 +36,15 @@ var vaultMutants = []mutant{
 		world: "a node that has replayed its blocks while a backup was fetched is stopped, and loses the blocks since that",
 	},
 	{
-		name: "backup: the housekeeping stops a node", guard: neverHolder, file: "manager/nodebackup/check.go",
+		name: "backup: the housekeeping stops a node", guard: neverHolder, file: "manager/nodebackup/forget.go",
 		edits: []string{"case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):", "case true:"},
 		pkg:   "manager/nodebackup", by: []string{"TestForgetNeverStopsTheNode"},
 		world: "a node is stopped behind the back of whoever decides that, the holder's as well",
+	},
+	{
+		name: "backup: a rescue deletes the state itself", guard: wayBack, file: "manager/nodebackup/rescue.go",
+		edits: []string{"suffix := nodedata.SuffixState\n", "suffix := nodedata.SuffixState\n\t_ = os.RemoveAll(s.paths.Data(\"state\"))\n"},
+		pkg:   "manager/nodebackup", by: []string{"TestOnlyTheMoverTouchesTheNodesData"},
+		world: "a node's data is deleted without a journal, and cannot be put back",
 	},
 }

@@ -1,4 +1,4 @@
-package nodebackup
+package nodedata
 
 import (
 	"errors"
@@ -12,12 +12,12 @@ import (
 
 // ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may
 // need. It returns what it removed, "" for nothing.
-func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
-	if !node.SameDisk(dir, r.localFolder()) {
+func (m *Mover) ReclaimSnapshots(dir string) (removed string, err error) {
+	if !node.SameDisk(dir, m.paths.LocalFolder()) {
 		return "", nil
 	}
 	size := int64(0)
-	for _, f := range r.surplusSnapshots(1) {
+	for _, f := range m.surplusSnapshots(1) {
 		if failed := os.Remove(f.Path); failed != nil {
 			err = errors.Join(err, failed)
 			continue
@@ -31,18 +31,18 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 }
 
 // ReclaimAside removes the node's former data on a folder's disk before its time, except what may exist nowhere else.
-func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
-	for _, folder := range r.asides() {
+func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
+	for _, folder := range m.asides() {
 		if !node.SameDisk(dir, folder) {
 			continue
 		}
-		for _, name := range names(folder) {
-			if _, ok := r.droppable(name); !ok {
+		for _, name := range Subfolders(folder) {
+			if _, ok := m.droppable(name); !ok {
 				continue
 			}
 			path := filepath.Join(folder, name)
 			before := len(filesIn(path))
-			err = errors.Join(err, r.prune(path, false))
+			err = errors.Join(err, m.prune(path, false))
 			if len(filesIn(path)) < before {
 				removed += " " + path
 			}

@@ -1,10 +1,9 @@
-package nodebackup
+package nodedata
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,33 +23,9 @@ var (
 	historyFile = regexp.MustCompile(`_history(-\d+-\d+)?\.(log|index)$`)
 )
 
-// file is anything but a folder. Links are not followed.
-type file struct {
-	path string
-	rel  string      // below the folder that was searched
-	info fs.FileInfo // nil if it cannot be read
-}
-
-// filesIn lists the files below a folder, and the folders that cannot be read.
-func filesIn(dir string) (all []file) {
-	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) || err == nil && e.IsDir() {
-			return nil
-		}
-		f := file{path: path}
-		f.rel, _ = filepath.Rel(dir, path)
-		if err == nil {
-			f.info, _ = e.Info()
-		}
-		all = append(all, f)
-		return nil
-	})
-	return all
-}
-
 // expendable reports whether nothing is lost with a file, or soon will be. reproducible means that what nodeos wrote in
 // its folder came from a backup and from peers just now.
-func (r *Runner) expendable(f file, reproducible bool) (now, soon bool) {
+func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 	folder, name := filepath.Split(f.rel)
 	for _, top := range []string{discardedFolder + "/", "blocks/", "state/"} {
 		folder = strings.TrimPrefix(folder, top)
@@ -71,20 +46,20 @@ func (r *Runner) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
-	if !exists(log) {
+	if !Exists(log) {
 		return true, false // an index alone
 	}
-	return r.nodeLayout().Supersedes(log)
+	return m.paths.Layout().Supersedes(log)
 }
 
 // prune deletes the expendable files below a folder, and then the empty folders.
-func (r *Runner) prune(dir string, reproducible bool) (err error) {
+func (m *Mover) prune(dir string, reproducible bool) (err error) {
 	// All are judged first, since a log is judged with its index. The log goes before its index for the same reason.
-	doomed := slices.DeleteFunc(filesIn(dir), func(f file) bool {
-		now, _ := r.expendable(f, reproducible)
+	unneeded := slices.DeleteFunc(filesIn(dir), func(f file) bool {
+		now, _ := m.expendable(f, reproducible)
 		return !now
 	})
-	for _, f := range slices.Backward(doomed) {
+	for _, f := range slices.Backward(unneeded) {
 		err = errors.Join(err, os.Remove(f.path))
 	}
 	removeEmpty(dir)
@@ -96,7 +71,7 @@ func removeEmpty(dir string) {
 	if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 		return
 	}
-	for _, name := range names(dir) {
+	for _, name := range Subfolders(dir) {
 		removeEmpty(filepath.Join(dir, name))
 	}
 	_ = os.Remove(dir)
@@ -104,32 +79,32 @@ func removeEmpty(dir string) {
 
 // reproducible reports whether the new data of a name came from a source that still has it, or from peers since then.
 // Before the node was up that is not certain: an operator may have copied data in to help a start that keeps failing.
-func (s *swap) reproducible(name string) bool {
-	return s.Up || slices.Contains(s.New, name) && (s.Operation != 0 || s.State == swapMoving)
+func (s *Swap) reproducible(name string) bool {
+	return s.Up || slices.Contains(s.New, name) && (s.Operation != 0 || s.State == Moving)
 }
 
 // clearAway empties the place of a name's new data: it deletes what is expendable and sets the rest aside. The caller
-// holds r.mu.
-func (r *Runner) clearAway(name string) error {
-	s := r.swap
-	dir, entries, aside := r.data(), []string{name}, r.data(asideFolder)
+// holds m.mu.
+func (m *Mover) clearAway(name string) error {
+	s := m.swap
+	dir, entries, aside := m.paths.Data(), []string{name}, m.paths.Data(AsideFolder)
 	var err error
 	if fixed := s.Fixed[name]; fixed != "" {
-		dir, aside = fixed, filepath.Join(fixed, asideWithin)
+		dir, aside = fixed, filepath.Join(fixed, innerAsideFolder)
 		entries, err = s.contents(name, dir)
 	}
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(entry string) bool { return !exists(filepath.Join(dir, entry)) })
+	entries = slices.DeleteFunc(entries, func(entry string) bool { return !Exists(filepath.Join(dir, entry)) })
 	if len(entries) == 0 {
 		return nil
 	}
-	to := filepath.Join(aside, r.asideName(suffixFound))
-	if err := r.setAside(dir, entries, to); err != nil {
+	to := filepath.Join(aside, m.asideName(suffixFound))
+	if err := m.setAside(dir, entries, to); err != nil {
 		return err
 	}
-	if err := r.prune(to, s.reproducible(name)); err != nil {
+	if err := m.prune(to, s.reproducible(name)); err != nil {
 		return fmt.Errorf("delete the leftovers of an unfinished start: %w", err)
 	}
 	_ = os.Remove(aside) // only if empty
@@ -137,37 +112,40 @@ func (r *Runner) clearAway(name string) error {
 }
 
 // setAside moves entries of a folder to a new folder aside.
-func (r *Runner) setAside(dir string, entries []string, to string) error {
+func (m *Mover) setAside(dir string, entries []string, to string) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	if err := errors.Join(os.MkdirAll(to, 0o755), r.sync(filepath.Dir(to))); err != nil {
+	if err := errors.Join(os.MkdirAll(to, 0o755), m.sync(filepath.Dir(to))); err != nil {
 		return err
 	}
 	for _, entry := range entries {
-		if err := r.move(filepath.Join(dir, entry), filepath.Join(to, entry)); err != nil {
+		if err := m.move(filepath.Join(dir, entry), filepath.Join(to, entry)); err != nil {
 			return err
 		}
 	}
-	r.poke()
+	m.wakePruner()
 	return nil
 }
 
 // asideName returns an unused name for a folder aside: the time and a suffix.
-func (r *Runner) asideName(suffix string) string {
-	stamp, folders := r.now().UTC().Format(asideTime), r.asides()
+func (m *Mover) asideName(suffix string) string {
+	stamp, folders := m.now().UTC().Format(asideTime), m.asides()
 	for n, name := 2, stamp+"-"+suffix; ; n, name = n+1, fmt.Sprintf("%s.%d-%s", stamp, n, suffix) {
-		if !slices.ContainsFunc(folders, func(folder string) bool { return exists(filepath.Join(folder, name)) }) {
+		if !slices.ContainsFunc(folders, func(folder string) bool { return Exists(filepath.Join(folder, name)) }) {
 			return name
 		}
 	}
 }
 
 // asides are all folders that may hold data moved aside.
-func (r *Runner) asides() []string {
-	l, all := r.nodeLayout(), []string{r.data(asideFolder)}
-	for _, dir := range []string{l.State, l.Blocks, r.data("state"), r.data("blocks"), r.data("state-history"), r.localFolder()} {
-		if dir = filepath.Join(resolved(dir), asideWithin); !slices.Contains(all, dir) {
+func (m *Mover) asides() []string {
+	l, all := m.paths.Layout(), []string{m.paths.Data(AsideFolder)}
+	for _, dir := range []string{
+		l.State, l.Blocks,
+		m.paths.Data("state"), m.paths.Data("blocks"), m.paths.Data("state-history"), m.paths.LocalFolder(),
+	} {
+		if dir = filepath.Join(resolved(dir), innerAsideFolder); !slices.Contains(all, dir) {
 			all = append(all, dir)
 		}
 	}
@@ -176,19 +154,19 @@ func (r *Runner) asides() []string {
 
 // settledAside returns since when a folder aside has been there; false if it is not Roundtable's, or if a swap may
 // still put it back.
-func (r *Runner) settledAside(name string) (at time.Time, ok bool) {
+func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 	at, err := time.Parse(asideTime, name[:min(len(asideTime), len(name))])
-	s, unsettled := r.unsettled()
+	s, unsettled := m.Unsettled()
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
 
-// droppable is settledAside for folders whose expendable files may be deleted. While another swap is unsettled none may:
-// the blocks that supersede theirs could be discarded again.
-func (r *Runner) droppable(name string) (at time.Time, ok bool) {
-	at, ok = r.settledAside(name)
-	s, unsettled := r.unsettled()
-	safe := !unsettled || len(s.Only) == 1 || strings.HasSuffix(name, suffixDirty)
-	return at, ok && safe && !strings.HasSuffix(name, suffixBlocks)
+// droppable is settledAside for folders whose expendable files may be deleted. While another swap is unsettled none
+// may: the blocks that supersede theirs could be discarded again.
+func (m *Mover) droppable(name string) (at time.Time, ok bool) {
+	at, ok = m.settledAside(name)
+	s, unsettled := m.Unsettled()
+	safe := !unsettled || len(s.Only) == 1 || strings.HasSuffix(name, SuffixDirty)
+	return at, ok && safe && !strings.HasSuffix(name, SuffixBlocks)
 }
 
 // Kept describes the former data that only an operator removes.
@@ -199,56 +177,56 @@ type Kept struct {
 	What    string // the most valuable thing in it
 }
 
-// Kept returns the result of the last look at the folders aside. It never blocks.
-func (r *Runner) Kept() Kept { return *r.kept.Load() }
+// Kept returns the result of the last check of the folders aside. It never blocks.
+func (m *Mover) Kept() Kept { return *m.kept.Load() }
 
-// keptLook is how soon the removal of kept data is noticed.
-const keptLook = 5 * time.Second
+// keptInterval is how soon the removal of kept data is noticed.
+const keptInterval = 5 * time.Second
 
-// dropAside prunes the expired folders aside, updates Kept, and returns the time until the next one expires; 0 means
+// PruneExpired prunes the expired folders aside, updates Kept, and returns the time until the next one expires; 0 means
 // never.
-func (r *Runner) dropAside(ctx context.Context) (next time.Duration) {
+func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	var kept Kept
-	for _, folder := range r.asides() {
-		for _, name := range names(folder) {
-			at, settled := r.settledAside(name)
+	for _, folder := range m.asides() {
+		for _, name := range Subfolders(folder) {
+			at, settled := m.settledAside(name)
 			if !settled || ctx.Err() != nil {
 				continue
 			}
-			path, left := filepath.Join(folder, name), r.cfg().Backup.KeepOld.D()-r.now().Sub(at)
-			if strings.HasSuffix(name, suffixDirty) {
+			path, left := filepath.Join(folder, name), m.paths.Config().Backup.KeepOld.D()-m.now().Sub(at)
+			if strings.HasSuffix(name, SuffixDirty) {
 				left = 0 // nodeos cannot load it
 			}
-			if _, ok := r.droppable(name); ok && left <= 0 {
-				r.drop(path)
+			if _, ok := m.droppable(name); ok && left <= 0 {
+				m.drop(path)
 			} else if ok && (next == 0 || left < next) {
 				next = left
 			}
-			kept.add(path, r.irreplaceable(path, left > 0))
+			kept.add(path, m.irreplaceable(path, left > 0))
 		}
 	}
-	r.kept.Store(&kept)
+	m.kept.Store(&kept)
 	return next
 }
 
 // drop prunes a folder aside and logs the result.
-func (r *Runner) drop(dir string) {
+func (m *Mover) drop(dir string) {
 	before := len(filesIn(dir))
-	if err := r.prune(dir, false); err != nil {
-		r.log.Warn("the node's former data is still there", "folder", dir, logkey.Err, err)
+	if err := m.prune(dir, false); err != nil {
+		m.log.Warn("the node's former data is still there", "folder", dir, logkey.Err, err)
 	} else if left := len(filesIn(dir)); left < before {
-		r.log.Info("the node's former data is dropped", "folder", dir, "files_kept", left)
+		m.log.Info("the node's former data is dropped", "folder", dir, "files_kept", left)
 	}
 }
 
 // irreplaceable lists the files of a folder aside that will not be deleted. While it is young, blocks that the node is
 // about to get again do not count.
-func (r *Runner) irreplaceable(dir string, young bool) []file {
-	if strings.HasSuffix(dir, suffixBlocks) {
+func (m *Mover) irreplaceable(dir string, young bool) []file {
+	if strings.HasSuffix(dir, SuffixBlocks) {
 		return filesIn(dir)
 	}
 	return slices.DeleteFunc(filesIn(dir), func(f file) bool {
-		now, soon := r.expendable(f, false)
+		now, soon := m.expendable(f, false)
 		return now || soon && young
 	})
 }
@@ -273,7 +251,7 @@ func (k *Kept) add(dir string, files []file) {
 	k.Folders++
 	for _, f := range files {
 		if f.info != nil {
-			k.Bytes += allocated(f.info)
+			k.Bytes += Allocated(f.info)
 		}
 	}
 	if k.Dir != "" && filepath.Base(k.Dir) <= filepath.Base(dir) {
@@ -286,3 +264,44 @@ func (k *Kept) add(dir string, files []file) {
 		}
 	}
 }
+
+// wakePruner makes Run check the folders aside now.
+func (m *Mover) wakePruner() {
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+// pruneInterval is the longest interval between checks for expired folders: the policy may have changed.
+const pruneInterval = time.Hour
+
+// Run prunes the folders aside as they expire, and keeps Kept up to date, until ctx ends.
+func (m *Mover) Run(ctx context.Context) {
+	for {
+		next := m.PruneExpired(ctx)
+		if next <= 0 || next > pruneInterval {
+			next = pruneInterval
+		}
+		if m.Kept().Folders > 0 {
+			next = min(next, keptInterval)
+		}
+		again := time.NewTimer(next)
+		select {
+		case <-again.C:
+		case <-m.wake:
+		case <-ctx.Done():
+		}
+		if again.Stop(); ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// Suffixes of the folders aside.
+const (
+	SuffixDirty  = "dirty"  // a state that no nodeos can load: removed once the node is up without it
+	SuffixState  = "state"  // a state that another version may load
+	SuffixBlocks = "blocks" // a block log that did not fit: never removed
+	suffixFound  = "found"  // files that were in the way of a start
+)

@@ -1,0 +1,115 @@
+package nodebackup
+
+import (
+	"slices"
+	"time"
+
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// recoverPolicy implements Runner.Recover.
+func (s *starter) recoverPolicy() node.Recover {
+	if b := s.cfg().Backup; b.AutoRestore == config.RestoreFirst && len(b.Repositories) > 0 {
+		return node.RecoverStay
+	}
+	return node.RecoverReplay
+}
+
+// dirtyState is the last known state of a dirty database.
+type dirtyState struct {
+	reason string    // nodeos' own text; "" if the database is not known to be dirty
+	since  time.Time // time of the detection or of the last replay attempt
+	tried  bool      // a replay was attempted
+}
+
+// restoreWait is how long a node with a dirty database waits for a restore if the policy prefers that to a replay.
+const restoreWait = 10 * time.Minute
+
+// restoreCauses are the exit causes after a dirty database that a restore may fix. Configuration errors are not among
+// them.
+var restoreCauses = []node.Cause{
+	node.CauseDirty, node.CauseReplayRefused, node.CauseReplayRequired, node.CauseCorruptState, node.CauseOtherBuild,
+	node.CauseCorruptBlocks, node.CauseStartTimeout,
+	node.CauseSIGSEGV,
+}
+
+// dirtyReason implements Runner.Dirty.
+func (s *starter) dirtyReason() (reason string, restore bool) {
+	st, d := s.node.Supervisor.Status(), s.dirty.Load()
+	if st.State != node.StateFailed || st.LastExit == nil || !slices.Contains(restoreCauses, st.LastExit.Cause) {
+		return "", false
+	}
+	switch {
+	case st.LastExit.Dirty():
+		reason = st.LastExit.String()
+	case d.reason != "":
+		reason = d.reason + "; then " + st.LastExit.String()
+	default:
+		return "", false
+	}
+	c := s.cfg().Backup
+	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
+}
+
+// untilReplay is how long a node waits for a restore before it replays; negative: it does not wait. If the catalogue
+// has nothing to restore, it replays at once. During a restore it does not replay.
+func (s *starter) untilReplay() time.Duration {
+	if s.cfg().Backup.AutoRestore != config.RestoreFirst {
+		return -1
+	}
+	if reason, _ := s.dirtyReason(); reason == "" {
+		return -1
+	}
+	d := s.dirty.Load()
+	if state, ok := s.clusterState(); ok {
+		switch {
+		case restoring(state, s.cfg().Manager.ID):
+			return restoreCheckInterval
+		case !d.tried && !hasDoneBackup(state):
+			return 0
+		}
+	}
+	return max(0, restoreWait-s.now().Sub(d.since))
+}
+
+// restoreCheckInterval is the interval between checks whether a restore of this node is still running; no replay starts
+// before its end.
+const restoreCheckInterval = time.Minute
+
+// restoring reports whether a member's node is being restored.
+func restoring(s *fsm.State, member string) bool {
+	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool {
+		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == member
+	})
+}
+
+// hasDoneBackup reports whether the catalogue has a backup from which a node could be restored.
+func hasDoneBackup(s *fsm.State) bool {
+	for _, b := range s.Backups {
+		if b.State == fsm.BackupDone {
+			return true
+		}
+	}
+	return false
+}
+
+// replay has nodeos replay its blocks if they are sufficient and no other operation uses the node.
+func (s *starter) replay() {
+	d := s.dirty.Load()
+	s.dirty.Store(&dirtyState{d.reason, s.now(), true}) // the next attempt follows later
+	c, err := s.node.Supervisor.Layout().Holds()
+	if err != nil || !c.Replayable() || !s.node.Changing.TryLock() {
+		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,
+			"first", c.First, "last", c.Last)
+		return
+	}
+	defer s.node.Changing.Unlock()
+	s.log.Warn("no restore has come for the node's dirty database: its blocks are replayed", logkey.Reason, d.reason)
+	s.node.OrderStart("--replay-blockchain")
+}
+
+// replayTried reports whether a replay was attempted for the current dirty database.
+func (s *starter) replayTried() bool { return s.dirty.Load().tried }

@@ -1,0 +1,76 @@
+package nodebackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"roundtable/logkey"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
+)
+
+// forget implements Runner.Forget.
+func (b *backups) forget(ctx context.Context, needed func(backup string) bool) error {
+	var failed error
+	if s, ok := b.data.Unsettled(); ok && s.Operation != 0 && !needed(s.Backup) && b.node.Changing.TryLock() {
+		failed = b.settleAbandoned(ctx, s)
+		b.node.Changing.Unlock()
+	}
+	left, unsettled := b.data.Unsettled()
+	for _, id := range nodedata.Subfolders(b.paths.Journal(operationsFolder)) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if needed(id) || unsettled && left.Operation != 0 && left.Backup == id { // the next operation uses it
+			continue
+		}
+		kinds, _ := filepath.Glob(b.paths.Journal(operationsFolder, id, "*.json"))
+		for _, path := range kinds {
+			j, err := readJournal(path)
+			if err != nil {
+				b.log.Warn("what an operation left here is not known", logkey.Err, err)
+				continue
+			}
+			b.release(ctx, j)
+			b.dropSnapshot(j)
+			if j.Hooked {
+				b.postHook(ctx, j, outcomeFailed)
+			}
+			if j.Volume != "" && b.cfg().Backup.VolumeDriver == "" {
+				continue // release has logged it
+			}
+			if j.Volume != "" || j.Image != "" || j.File != "" {
+				failed = errors.Join(failed, fmt.Errorf("some leftovers of %s %d could not be removed",
+					j.Kind, j.Operation))
+				continue
+			}
+			failed = errors.Join(failed, os.Remove(path))
+		}
+		failed = errors.Join(failed, os.RemoveAll(b.paths.Data(nodedata.StagingFolder, id)), os.RemoveAll(b.trialFolder(id)))
+		_ = os.Remove(b.paths.Journal(operationsFolder, id)) // only if empty
+	}
+	return failed
+}
+
+// settleAbandoned ends an abandoned swap if that does not require stopping the node: the new data is kept if the node
+// is or was up with it; if the node is down, the former data returns. Otherwise it is left for the next call. A chain
+// snapshot is settled only while the node runs: after a kill, the next start needs it again (launchArgs). The caller
+// holds Changing.
+func (b *backups) settleAbandoned(ctx context.Context, s nodedata.Swap) error {
+	switch st := b.node.Supervisor.Status(); {
+	case s.Up && (s.Snapshot == "" || s.State != nodedata.InPlace),
+		s.State == nodedata.InPlace && st.State == node.StateRunning:
+		return b.data.Settle()
+	case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):
+		err := b.settleOther(ctx, s) // the node is down: this only prevents a start meanwhile
+		b.node.OrderStart()
+		return err
+	default:
+		b.log.Info("the node is not up with its new data yet: whether that is kept is seen later", "backup", s.Backup,
+			"state", st.State)
+		return nil
+	}
+}

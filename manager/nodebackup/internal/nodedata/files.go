@@ -1,0 +1,100 @@
+package nodedata
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// Exists reports whether there is anything at a path. A link is not followed.
+func Exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// within reports whether a path is below a folder.
+func within(path, folder string) bool {
+	rel, err := filepath.Rel(folder, path)
+	return err == nil && rel != "." && filepath.IsLocal(rel)
+}
+
+// resolved is a path without links, if it exists.
+func resolved(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return path
+}
+
+// file is anything but a folder. Links are not followed.
+type file struct {
+	path string
+	rel  string      // below the folder that was searched
+	info fs.FileInfo // nil if it cannot be read
+}
+
+// filesIn lists the files below a folder, and the folders that cannot be read.
+func filesIn(dir string) (all []file) {
+	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) || err == nil && e.IsDir() {
+			return nil
+		}
+		f := file{path: path}
+		f.rel, _ = filepath.Rel(dir, path)
+		if err == nil {
+			f.info, _ = e.Info()
+		}
+		all = append(all, f)
+		return nil
+	})
+	return all
+}
+
+// SizeOf is the disk space of the files below a folder; unreadable ones count as 0.
+func SizeOf(dir string) (bytes int64) {
+	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			if info, err := e.Info(); err == nil {
+				bytes += Allocated(info)
+			}
+		}
+		return nil
+	})
+	return bytes
+}
+
+// Allocated is a file's size on disk.
+func Allocated(info fs.FileInfo) int64 {
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return s.Blocks * 512
+	}
+	return info.Size()
+}
+
+// Fingerprint returns a text that changes when files below the folders are added or written.
+func Fingerprint(dirs ...string) string {
+	var b strings.Builder
+	for _, dir := range dirs {
+		for _, f := range filesIn(resolved(dir)) {
+			if b.WriteString(f.path); f.info != nil {
+				fmt.Fprintln(&b, f.info.Size(), Allocated(f.info), f.info.ModTime().UnixNano())
+			}
+		}
+	}
+	return b.String()
+}
+
+// Subfolders lists the subfolders of a folder.
+func Subfolders(dir string) (list []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() {
+			list = append(list, e.Name())
+		}
+	}
+	return list
+}

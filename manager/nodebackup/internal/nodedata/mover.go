@@ -1,0 +1,88 @@
+package nodedata
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Options are the dependencies of a Mover. All are required.
+type Options struct {
+	Paths  Paths
+	Log    *slog.Logger
+	Now    func() time.Time
+	Rename func(from, to string) error
+	Sync   func(path string) error // makes a file, or a folder's entries, survive a crash of the machine
+	Step   func(op string)         // called after each change on disk; tests kill the process there
+}
+
+// Mover moves, replaces and deletes the data of one node. It is safe for concurrent use.
+type Mover struct {
+	paths  Paths
+	log    *slog.Logger
+	now    func() time.Time
+	rename func(from, to string) error
+	sync   func(path string) error
+	step   func(op string)
+
+	mu   sync.Mutex
+	swap *Swap // as stored on disk
+
+	readerNeeds func() ([]uint32, bool) // see KeepSnapshotsFor; nil without a reader
+	kept        atomic.Pointer[Kept]
+	wake        chan struct{} // wakes Run
+}
+
+// Open reads the journal that an earlier process left. It changes nothing: see UndoInterrupted.
+func Open(o Options) (*Mover, error) {
+	m := &Mover{
+		paths: o.Paths, log: o.Log, now: o.Now, rename: o.Rename, sync: o.Sync, step: o.Step,
+		wake: make(chan struct{}, 1),
+	}
+	m.kept.Store(new(Kept))
+	if err := m.readSwap(); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// move renames a path and syncs both folders.
+func (m *Mover) move(from, to string) error {
+	if err := m.rename(from, to); err != nil {
+		return err
+	}
+	if err := errors.Join(m.sync(filepath.Dir(from)), m.sync(filepath.Dir(to))); err != nil {
+		return err
+	}
+	m.step("move " + filepath.Base(from))
+	return nil
+}
+
+// MakeFolder creates a folder in the node's data folder and syncs its name before anything is moved there.
+func (m *Mover) MakeFolder(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil { // the mode nodeos gives its own folders
+		return err
+	}
+	for at := dir; within(at, m.paths.Data()); {
+		at = filepath.Dir(at)
+		if err := m.sync(at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SyncTree makes everything that another process wrote below a folder survive a crash of the machine.
+func (m *Mover) SyncTree(dir string) error {
+	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || !e.IsDir() && !e.Type().IsRegular() {
+			return err
+		}
+		return m.sync(path)
+	})
+}

@@ -1,0 +1,128 @@
+package nodedata
+
+import (
+	"bytes"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/config"
+	"roundtable/test/files"
+)
+
+// recorder is a Mover that records its renames, syncs and journals. Paths in the record are relative to the home.
+type recorder struct {
+	*Mover
+	t      *testing.T
+	home   string
+	record strings.Builder
+}
+
+func newRecorder(t *testing.T) *recorder {
+	t.Helper()
+	r := &recorder{t: t, home: resolved(t.TempDir())}
+	c := config.Default()
+	c.Manager.Home, c.Node.DataDir, c.Node.ConfigDir = r.home, r.home+"/data", r.home+"/config"
+	var err error
+	r.Mover, err = Open(Options{
+		Paths:  Paths{Config: func() *config.Config { return c }},
+		Log:    slog.New(slog.DiscardHandler),
+		Now:    func() time.Time { return time.Unix(1_800_000_000, 0) },
+		Rename: func(from, to string) error { r.note("rename", from, to); return os.Rename(from, to) },
+		Sync:   func(path string) error { r.note("sync", path); return nil },
+		Step:   r.noteStep,
+	})
+	r.must(err)
+	return r
+}
+
+func (r *recorder) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *recorder) note(words ...string) {
+	r.record.WriteString(strings.ReplaceAll(strings.Join(words, " "), r.home+"/", "") + "\n")
+}
+
+// noteStep records a step, and the journal if the step wrote it.
+func (r *recorder) noteStep(op string) {
+	r.note("step", op)
+	if text, err := os.ReadFile(r.home + "/backup/swap.json"); err == nil && !strings.HasPrefix(op, "move ") {
+		var journal bytes.Buffer
+		r.must(json.Compact(&journal, text))
+		r.note("journal", journal.String())
+	}
+}
+
+// put creates files in the data folder.
+func (r *recorder) put(names ...string) {
+	r.t.Helper()
+	for _, name := range names {
+		files.Write(r.t, filepath.Join(r.home, "data", name), name)
+	}
+}
+
+// TestOrderOfChanges pins the renames, syncs and journals of a restore, its rollback, and a rescue. Safety after a
+// power loss depends on their order, and a newer release must be able to continue from each of these journals.
+func TestOrderOfChanges(t *testing.T) {
+	for _, name := range []string{"plain", "linked"} {
+		t.Run(name, func(t *testing.T) {
+			r := newRecorder(t)
+			r.put("blocks/blocks.log", "state-history/trace_history.log", "finalizers/safety.dat")
+			if name == "linked" {
+				r.must(os.Symlink(files.Mkdir(t, r.home, "disk"), r.home+"/data/state"))
+			}
+			r.put("state/shared_memory.bin", "restore/x/blocks/blocks.log", "restore/x/state/shared_memory.bin")
+			r.must(r.Replace(7, "x", r.home+"/data/restore/x", "", ""))
+			r.must(r.MarkUp())
+			r.must(r.PutBack())
+
+			tx := r.Lock()
+			r.must(tx.Rescue("a snapshot", "new.bin", []string{"state"}, SuffixDirty))
+			r.put("state/shared_memory.bin") // left by a start that failed
+			r.must(tx.SwitchSnapshot("old.bin", []string{"new.bin"}))
+			r.must(tx.StartOver())
+			r.must(tx.Settle())
+			tx.Unlock()
+
+			r.note(append([]string{"left"}, slices.Sorted(maps.Keys(files.Tree(t, r.home)))...)...)
+			if got, want := r.record.String(), files.Read(t, "testdata/"+name+".txt"); got != want {
+				t.Errorf("got:\n%s\nwant:\n%s", got, want)
+			}
+		})
+	}
+}
+
+func TestDeleteSnapshotDeletesNothingElse(t *testing.T) {
+	r := newRecorder(t)
+	for name, deleted := range map[string]bool{
+		"snapshots/snapshot-01.bin":     true,
+		"snapshots/local/bootstrap.bin": true,
+		"snapshots/bootstrap.bin":       false,
+		"state/shared_memory.bin":       false,
+		"blocks/blocks.log":             false,
+	} {
+		r.put(name)
+		path := r.paths.Data(name)
+		if err := r.DeleteSnapshot(path); (err == nil) != deleted || Exists(path) == deleted {
+			t.Errorf("%s: error %v, exists %v", name, err, Exists(path))
+		}
+	}
+}
+
+func TestOpenRefusesADamagedJournal(t *testing.T) {
+	r := newRecorder(t)
+	path := files.Write(t, r.swapPath(), "{")
+	if _, err := Open(Options{Paths: r.paths}); err == nil || !strings.Contains(err.Error(), path) || !Exists(path) {
+		t.Errorf("error %v, the journal exists: %v", err, Exists(path))
+	}
+}

@@ -1,0 +1,74 @@
+package nodedata
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"roundtable/config"
+	"roundtable/node"
+)
+
+// JournalFolder is the folder in a member's home that holds the journals.
+const JournalFolder = "backup"
+
+// Paths locates a member's files according to its current configuration. It changes nothing.
+type Paths struct{ Config func() *config.Config }
+
+// Journal is a path in JournalFolder.
+func (p Paths) Journal(elements ...string) string {
+	return filepath.Join(append([]string{p.Config().Manager.Home, JournalFolder}, elements...)...)
+}
+
+// Data is a path in the node's data folder.
+func (p Paths) Data(elements ...string) string {
+	return filepath.Join(append([]string{p.Config().Node.DataDir}, elements...)...)
+}
+
+// BootSnapshot is where a chain snapshot for the bootstrap is unpacked to. Like the operator's own file it stays for a
+// rescue, until the node has made one itself.
+func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bootstrap.bin") }
+
+// Layout is the location of the node's files according to the configuration of its last start.
+func (p Paths) Layout() node.Layout {
+	c := p.Config().Node
+	return node.LayoutOf(c.ConfigDir, c.DataDir, c.Args)
+}
+
+// Contents describes the data that the node has now.
+func (p Paths) Contents() (node.Contents, error) { return p.Layout().Holds() }
+
+// LocalFolder holds the local chain snapshots. It is next to nodeos' own snapshots, which belong to the operator, and
+// on the same file system.
+func (p Paths) LocalFolder() string { return filepath.Join(p.Layout().Snapshots, "local") }
+
+// LocalSnapshots are the local chain snapshots, newest first.
+func (p Paths) LocalSnapshots() []node.SnapshotFile {
+	layout := p.Layout()
+	layout.Snapshots = p.LocalFolder()
+	c, err := layout.Holds()
+	if err != nil {
+		return nil
+	}
+	slices.Reverse(c.Snapshots)
+	return c.Snapshots
+}
+
+// UpgradeFolder holds the chain snapshots from before upgrades. It is below the local snapshots, and so belongs to
+// their chain.
+func (p Paths) UpgradeFolder() string { return filepath.Join(p.LocalFolder(), "before-upgrade") }
+
+// UpgradeFolders lists the folders of all versions, the most recently written first.
+func (p Paths) UpgradeFolders() []string {
+	var dirs []string
+	written := map[string]int64{}
+	for _, tag := range Subfolders(p.UpgradeFolder()) {
+		dir := filepath.Join(p.UpgradeFolder(), tag)
+		if info, err := os.Stat(dir); err == nil && info.IsDir() {
+			dirs, written[dir] = append(dirs, dir), info.ModTime().UnixNano()
+		}
+	}
+	slices.SortFunc(dirs, func(a, b string) int { return cmp.Compare(written[b], written[a]) })
+	return dirs
+}

@@ -1,0 +1,161 @@
+package nodedata
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each of some blocks, or the oldest
+// snapshot while they are not known. Call it before Run.
+func (m *Mover) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) { m.readerNeeds = blocks }
+
+// surplusSnapshots returns the local chain snapshots that may be deleted if the newest keep are retained.
+func (m *Mover) surplusSnapshots(keep int) []node.SnapshotFile {
+	list := m.paths.LocalSnapshots()
+	old := slices.Clone(list[min(len(list), max(keep, 1)):])
+	if m.readerNeeds == nil {
+		return old
+	}
+	blocks, known := m.readerNeeds()
+	if !known {
+		return old[:max(len(old)-1, 0)]
+	}
+	for _, block := range blocks {
+		if needed, ok := NewestBefore(list, block); ok {
+			old = slices.DeleteFunc(old, func(f node.SnapshotFile) bool { return f.Path == needed.Path })
+		}
+	}
+	return old
+}
+
+// NewestBefore returns the snapshot from which the shortest replay reaches a block. list has the newest first.
+func NewestBefore(list []node.SnapshotFile, block uint32) (node.SnapshotFile, bool) {
+	for _, f := range list {
+		if f.Num != 0 && f.Num < block {
+			return f, true
+		}
+	}
+	return node.SnapshotFile{}, false
+}
+
+// PlaceBootSnapshot creates the file Paths.BootSnapshot, which write must fill and sync. The file has a temporary name
+// until it is complete.
+func (m *Mover) PlaceBootSnapshot(write func(*os.File) error) error {
+	to := m.paths.BootSnapshot()
+	part := to + ".part"
+	f, err := os.Create(part)
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(write(f), f.Close()); err == nil {
+		err = m.move(part, to)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(part))
+	}
+	return nil
+}
+
+// DeleteSnapshot deletes a chain snapshot that Roundtable had nodeos create, or Paths.BootSnapshot. It refuses a file
+// with any other kind of name.
+func (m *Mover) DeleteSnapshot(path string) error {
+	if !isSnapshotName(filepath.Base(path)) && path != m.paths.BootSnapshot() {
+		return fmt.Errorf("refusing to delete %s: it is not a chain snapshot", path)
+	}
+	return os.Remove(path)
+}
+
+// isSnapshotName reports whether a file is named as nodeos names its chain snapshots.
+func isSnapshotName(name string) bool {
+	return strings.HasPrefix(name, "snapshot-") && strings.HasSuffix(name, ".bin")
+}
+
+// DropLeftovers deletes the unfinished chain snapshots of a stopped node.
+func (m *Mover) DropLeftovers(l node.Layout) error {
+	_, err := l.DropLeftovers()
+	return err
+}
+
+// chainFile in Paths.LocalFolder holds the chain id of the snapshots.
+const chainFile = "chain"
+
+// ExpireSnapshots deletes the local chain snapshots, except the newest keep and those that a reader may need.
+func (m *Mover) ExpireSnapshots(keep int) {
+	for _, f := range m.surplusSnapshots(keep) {
+		if err := os.Remove(f.Path); err != nil {
+			m.log.Warn("cannot delete an old chain snapshot", "file", f.Path, logkey.Err, err)
+		}
+	}
+}
+
+// KeepSnapshot links a chain snapshot into the folder of the local ones, and sets those of another chain aside. It
+// fails if the snapshot is on another file system.
+func (m *Mover) KeepSnapshot(path, chainID string) error {
+	dir := m.paths.LocalFolder()
+	if known, err := os.ReadFile(filepath.Join(dir, chainFile)); err != nil || string(known) != chainID {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+		var foreign []string
+		if Exists(m.paths.UpgradeFolder()) {
+			foreign = append(foreign, filepath.Base(m.paths.UpgradeFolder()))
+		}
+		for _, f := range m.paths.LocalSnapshots() {
+			if filepath.Base(f.Path) != filepath.Base(path) {
+				foreign = append(foreign, filepath.Base(f.Path))
+			}
+		}
+		if err := m.setAside(dir, foreign, filepath.Join(dir, innerAsideFolder, m.asideName(suffixFound))); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, chainFile), []byte(chainID), 0o600); err != nil {
+			return err
+		}
+	}
+	to := filepath.Join(dir, filepath.Base(path))
+	if err := os.Link(path, to); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return errors.Join(m.sync(to), m.sync(dir), m.sync(filepath.Dir(dir)))
+}
+
+// LinkForUpgrade links a snapshot into the folder of the version from and returns its new path. Once the link is on
+// disk, it removes what is no longer needed: that version's earlier snapshots if this one is fresh, and the snapshots
+// of versions beyond upgrade.keep. Those of the version to always stay.
+func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
+	dir := filepath.Join(m.paths.UpgradeFolder(), from)
+	link := filepath.Join(dir, filepath.Base(path))
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	if err := os.Link(path, link); err != nil && !errors.Is(err, fs.ErrExist) {
+		return "", err
+	}
+	if err := errors.Join(m.sync(dir), m.sync(m.paths.UpgradeFolder()), m.sync(m.paths.LocalFolder())); err != nil {
+		return "", err
+	}
+	var stale []string
+	files, _ := os.ReadDir(dir) // what cannot be listed stays
+	for _, f := range files {
+		if fresh && isSnapshotName(f.Name()) && f.Name() != filepath.Base(link) {
+			stale = append(stale, filepath.Join(dir, f.Name()))
+		}
+	}
+	others := slices.DeleteFunc(m.paths.UpgradeFolders(), func(other string) bool {
+		return other == dir || filepath.Base(other) == to
+	})
+	for _, old := range append(stale, others[min(len(others), m.paths.Config().Upgrade.Keep):]...) {
+		if err := os.RemoveAll(old); err != nil {
+			m.log.Warn("cannot delete an old chain snapshot", "file", old, logkey.Err, err)
+		}
+	}
+	return link, nil
+}

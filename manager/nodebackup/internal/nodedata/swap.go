@@ -1,0 +1,372 @@
+package nodedata
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"roundtable/durable"
+	"roundtable/logkey"
+)
+
+// swap is a replacement of the node's data that is in progress or not settled. There is at most one. It is stored in
+// HOME/backup/swap.json, which is written before anything is moved.
+//
+//   - Moving: part of the data was moved. The next process moves it all back: the former data is complete, and the
+//     new data returns to its own folder.
+//   - InPlace: the new data is in place, and the node may run on it. The former data is aside.
+//   - Reverting: the former data is being put back, and the data in its place is discarded. The next process continues.
+//
+// Without the file no replacement is in progress, and the policy decides how long folders aside are kept.
+type Swap struct {
+	Operation uint64    `json:"operation"` // 0: a bootstrap
+	Backup    string    `json:"backup"`    // backup id, or a description of other data, for people
+	State     SwapState `json:"state"`
+	Staging   string    `json:"side"`  // folder the new data came from, with its names
+	Aside     string    `json:"aside"` // folder of the former data, with its names
+	Old       []string  `json:"old"`   // names of the former data
+	New       []string  `json:"new"`   // names of the new data
+	Snapshot  string    `json:"snapshot,omitempty"`
+	Genesis   string    `json:"genesis,omitempty"`
+	Up        bool      `json:"up,omitempty"` // the node has been up with it
+
+	Only    []string          `json:"only,omitempty"`    // the names to replace, if not all
+	Fixed   map[string]string `json:"fixed,omitempty"`   // by name: folders of which only the contents move
+	Emptied []string          `json:"emptied,omitempty"` // those in Fixed that hold no former data
+	Rescue  bool              `json:"rescue,omitempty"`  // replaces data that nodeos cannot load
+	Tried   []string          `json:"tried,omitempty"`   // chain snapshots with which a rescue failed
+	Spared  []string          `json:"spared,omitempty"`  // paths that never move, even in a replaced folder
+}
+
+// names are the entries of the data folder that the swap replaces.
+func (s *Swap) names() []string {
+	if len(s.Only) > 0 {
+		return s.Only
+	}
+	return replaced
+}
+
+// SwapState is the progress of a Swap.
+type SwapState string
+
+// The states of a Swap, which explains them.
+const (
+	Moving    SwapState = "moving"
+	InPlace   SwapState = "in"
+	Reverting SwapState = "back"
+)
+
+// replaced are the entries of the data folder that a restore replaces. It touches nothing else: not finalizers/ (facts
+// 38 and 39), not snapshots/. The state history goes with the state, because it must not have gaps.
+var replaced = []string{"blocks", "state", "state-history"}
+
+// Folders in the data folder.
+const (
+	StagingFolder = "restore" // new data, until it is moved in
+	AsideFolder   = "aside"   // replaced data
+	ImageFolder   = "image"   // the image from which a backup is stored while the node runs again
+)
+
+// discardedFolder, in a swap's folder aside, takes the new data when the former data returns.
+const discardedFolder = "discarded"
+
+const asideTime = "20060102T150405Z"
+
+func (m *Mover) swapPath() string { return m.paths.Journal("swap.json") }
+
+// readSwap loads the journal, if there is one.
+func (m *Mover) readSwap() error {
+	text, err := os.ReadFile(m.swapPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	s := new(Swap)
+	if err == nil {
+		err = json.Unmarshal(text, s)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w (hint: do not remove this file; it records which data the node has)", m.swapPath(), err)
+	}
+	m.swap = s
+	return nil
+}
+
+// writeSwap stores the swap on disk, or removes it. The caller holds m.mu.
+func (m *Mover) writeSwap(s *Swap, op string) error {
+	var err error
+	if s == nil {
+		if err = os.Remove(m.swapPath()); errors.Is(err, fs.ErrNotExist) {
+			err = nil
+		}
+		if err == nil {
+			err = durable.Sync(m.paths.Journal())
+		}
+	} else {
+		text, _ := json.MarshalIndent(s, "", "  ") // cannot fail
+		err = durable.Write(m.swapPath(), append(text, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("record the replacement of the node's data: %w", err)
+	}
+	m.swap = s
+	m.step(op)
+	return nil
+}
+
+// Replace moves the node's data aside, and moves the new data in from the folder staging or leaves it to nodeos to
+// create from a chain snapshot or a genesis. The node is stopped. If it fails, everything is as before.
+func (m *Mover) Replace(operation uint64, id, staging, snapshot, genesis string) (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	next := Swap{Operation: operation, Backup: id, Staging: staging, Snapshot: snapshot, Genesis: genesis}
+	return m.exchange(next, strconv.FormatUint(operation, 10))
+}
+
+// exchange begins a swap and moves all of it. The folder aside is named after the time and a suffix. The caller holds
+// m.mu.
+func (m *Mover) exchange(next Swap, suffix string) (err error) {
+	if m.swap != nil {
+		return fmt.Errorf("an earlier replacement of the node's data, by %s, is not finished yet", m.swap.Backup)
+	}
+	s := &next
+	s.State, s.Aside = Moving, m.paths.Data(AsideFolder, m.asideName(suffix))
+	m.locate(s)
+	for _, name := range s.names() {
+		if s.Fixed[name] != "" || Exists(m.paths.Data(name)) {
+			s.Old = append(s.Old, name)
+		}
+		if s.bringsData() && Exists(filepath.Join(s.Staging, name)) {
+			s.New = append(s.New, name)
+		}
+	}
+	if err := m.MakeFolder(s.Aside); err != nil {
+		return err
+	}
+	if err := m.writeSwap(s, "begin to move"); err != nil {
+		return err
+	}
+	err = func() error {
+		for _, name := range s.Old {
+			if err := m.moveOut(name); err != nil {
+				return err
+			}
+		}
+		for _, name := range s.New {
+			if err := m.moveIn(name); err != nil {
+				return err
+			}
+		}
+		in := *m.swap
+		in.State = InPlace
+		return m.writeSwap(&in, "all is moved")
+	}()
+	if err != nil {
+		return errors.Join(err, m.moveBack())
+	}
+	return nil
+}
+
+// moveOut moves the former data of a name aside.
+func (m *Mover) moveOut(name string) error {
+	if m.swap.Fixed[name] != "" {
+		return m.emptyFixed(name)
+	}
+	return m.move(m.paths.Data(name), filepath.Join(m.swap.Aside, name))
+}
+
+// moveIn moves the new data of a name in.
+func (m *Mover) moveIn(name string) error {
+	if m.swap.Fixed[name] != "" {
+		return m.fillFixed(name)
+	}
+	return m.move(filepath.Join(m.swap.Staging, name), m.paths.Data(name))
+}
+
+// moveBack undoes exchange and discards data that the node used until a rollback. It may be repeated. The caller holds
+// m.mu.
+func (m *Mover) moveBack() error {
+	s := m.swap
+	if s == nil || s.State == InPlace {
+		return nil
+	}
+	discard := filepath.Join(s.Aside, discardedFolder)
+	for _, name := range s.names() {
+		if s.Fixed[name] != "" {
+			if err := m.restoreFixed(name); err != nil {
+				return err
+			}
+			continue
+		}
+		at, old := m.paths.Data(name), filepath.Join(s.Aside, name)
+		was, came := slices.Contains(s.Old, name), slices.Contains(s.New, name)
+		if was && !Exists(old) || !was && !Exists(at) || !was && s.State == Moving && !came {
+			continue // never moved, or already back
+		}
+		if Exists(at) {
+			to := filepath.Join(s.Staging, name)
+			if s.State == Reverting || !came || Exists(to) {
+				to = filepath.Join(discard, name)
+				for Exists(to) { // of an earlier attempt
+					to += "+"
+				}
+				if err := os.MkdirAll(discard, 0o755); err != nil {
+					return err
+				}
+			}
+			if err := m.move(at, to); err != nil {
+				return err
+			}
+		}
+		if was {
+			if err := m.move(old, at); err != nil {
+				return err
+			}
+		}
+	}
+	if err := m.writeSwap(nil, "all is back"); err != nil {
+		return err
+	}
+	for _, name := range Subfolders(discard) {
+		if err := m.prune(filepath.Join(discard, name), s.reproducible(name)); err != nil {
+			m.log.Warn("what was thrown away is still there", "folder", s.Aside, logkey.Err, err)
+		}
+	}
+	_, _ = os.Remove(discard), os.Remove(s.Aside) // only if empty
+	m.wakePruner()
+	return nil
+}
+
+// UndoInterrupted undoes a replacement that an earlier process left unfinished. No node starts before that.
+func (m *Mover) UndoInterrupted() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.undoInterrupted()
+}
+
+// undoInterrupted is UndoInterrupted for a caller that holds m.mu.
+func (m *Mover) undoInterrupted() error {
+	if m.swap == nil || m.swap.State == InPlace {
+		return nil
+	}
+	s := *m.swap
+	if err := m.moveBack(); err != nil {
+		return fmt.Errorf("cannot put all of the node's former data back: %w "+
+			"(hint: the data is in %s; the node stays stopped until it is back)", err, s.Aside)
+	}
+	m.log.Warn("the node's former data was put back: its replacement was not finished", "backup", s.Backup)
+	return nil
+}
+
+// MarkUp records that the node is up with its new data.
+func (m *Mover) MarkUp() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.swap == nil || m.swap.Up || m.swap.State != InPlace {
+		return nil
+	}
+	next := *m.swap
+	next.Up = true
+	return m.writeSwap(&next, "the node was up")
+}
+
+// Unsettled returns the swap that is not settled, if any.
+func (m *Mover) Unsettled() (Swap, bool) {
+	tx := m.Lock()
+	defer tx.Unlock()
+	return tx.Unsettled()
+}
+
+// Settle keeps the new data if all of it is in place; if a rollback has begun, it completes that instead. The former
+// data stays aside for as long as the policy requires.
+func (m *Mover) Settle() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.settle()
+}
+
+// settle is Settle for a caller that holds m.mu.
+func (m *Mover) settle() error {
+	if err := m.undoInterrupted(); err != nil {
+		return err
+	}
+	s := m.swap
+	if s == nil {
+		return nil
+	}
+	if err := m.writeSwap(nil, "settled"); err != nil {
+		return err
+	}
+	// An operation's folder is left to its owner: the next operation may have fetched the same backup into it.
+	if s.Operation == 0 && s.Staging != "" && within(s.Staging, m.paths.Data(StagingFolder)) {
+		if err := os.RemoveAll(s.Staging); err != nil {
+			m.log.Warn("what a backup was fetched to is still there", "folder", s.Staging, logkey.Err, err)
+		}
+	}
+	m.wakePruner()
+	return nil
+}
+
+// PutBack restores the former data. The node is stopped.
+func (m *Mover) PutBack() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.swap == nil {
+		return nil
+	}
+	next := *m.swap
+	if next.State == InPlace {
+		next.State = Reverting
+		if err := m.writeSwap(&next, "begin to put back"); err != nil {
+			return err
+		}
+	}
+	s := *m.swap
+	if err := m.moveBack(); err != nil {
+		return fmt.Errorf("%w (hint: the node's former data is in %s)", err, s.Aside)
+	}
+	m.log.Warn("the node's former data was put back", "backup", s.Backup)
+	return nil
+}
+
+// ReplaceState is Replace for a chain snapshot that replaces the state alone.
+func (m *Mover) ReplaceState(operation uint64, id, staging, snapshot string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	next := Swap{Operation: operation, Backup: id, Staging: staging, Snapshot: snapshot, Only: []string{"state"}}
+	return m.exchange(next, strconv.FormatUint(operation, 10))
+}
+
+// startOver clears the place of the swap's new data. The caller holds m.mu.
+func (m *Mover) startOver() error {
+	s, l := *m.swap, m.paths.Layout()
+	if l.State != m.paths.Data("state") && s.Fixed["state"] == "" ||
+		l.Blocks != m.paths.Data("blocks") && s.Fixed["blocks"] == "" && len(s.Only) == 0 {
+		// The swap began before config.ini said where the data is.
+		if err := m.revert(); err != nil {
+			return err
+		}
+		s.Old, s.New, s.Fixed, s.Emptied, s.Spared = nil, nil, nil, nil, nil
+		return m.exchange(s, suffixFound)
+	}
+	for _, name := range s.names() {
+		if err := m.clearAway(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// revert records that the former data returns, and puts it back. The caller holds m.mu.
+func (m *Mover) revert() error {
+	next := *m.swap
+	next.State = Reverting
+	if err := m.writeSwap(&next, "begin to put back"); err != nil {
+		return err
+	}
+	return m.moveBack()
+}

@@ -1,0 +1,197 @@
+package nodedata
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/backup"
+	"roundtable/node"
+)
+
+// A folder of the node's data may be a separate mount (a faster disk, a tmpfs) or a link to one, which no rename can
+// replace. The contents of such a fixed folder are then moved in two steps that the journal distinguishes:
+//
+//   - until its name is in Swap.Emptied, everything in the folder is former data, and so is everything in its folder
+//     aside.
+//   - from then on everything in the folder is new data, and all former data is aside.
+//
+// The folder aside is inside the folder itself, and so on the same file system. New data may come from another file
+// system: it is then copied, and the original stays until the swap is settled.
+
+// innerAsideFolder is the subfolder for former data in a fixed folder. nodeos and backups ignore it.
+const innerAsideFolder = ".aside"
+
+// locate records which of a swap's folders no rename can replace, and what must not move with them. Folders that
+// options put elsewhere count unless data comes in, which needs the default layout.
+func (m *Mover) locate(s *Swap) {
+	l := m.paths.Layout()
+	for _, path := range []string{
+		l.Finalizers, l.Snapshots, l.Blocks, l.State, m.paths.Config().Node.ConfigDir, s.Snapshot, s.Genesis,
+		m.paths.Data(AsideFolder), m.paths.Data(StagingFolder), m.paths.Data(ImageFolder),
+		m.paths.Data(node.LockName),
+	} {
+		if path != "" {
+			s.Spared = append(s.Spared, resolved(path))
+		}
+	}
+	for _, name := range s.names() {
+		dir := m.paths.Data(name)
+		configured := map[string]string{"blocks": l.Blocks, "state": l.State}[name]
+		if configured != "" && !s.bringsData() {
+			dir = configured
+		}
+		all, _ := contentsOf(dir) // the move reports an error
+		own, _ := s.contents(name, resolved(dir))
+		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
+			s.fixAt(name, resolved(dir))
+		}
+	}
+}
+
+// bringsData reports whether folders are moved in. Otherwise nodeos makes them from a chain snapshot, a genesis or
+// blocks.
+func (s *Swap) bringsData() bool { return s.Staging != "" && s.Snapshot == "" }
+
+// contents lists the entries of a folder that the swap replaces. Without new data that is only the state itself in the
+// state's folder.
+func (s *Swap) contents(name, dir string) ([]string, error) {
+	list, err := contentsOf(dir)
+	onlyState := name == "state" && !s.bringsData()
+	return slices.DeleteFunc(list, func(entry string) bool {
+		path := filepath.Join(dir, entry)
+		return entry == "lost+found" || onlyState && !node.IsStateFile(entry) ||
+			slices.ContainsFunc(s.Spared, func(spared string) bool { return spared == path || within(spared, path) })
+	}), err
+}
+
+func (s *Swap) fixAt(name, dir string) {
+	if s.Fixed == nil {
+		s.Fixed = map[string]string{}
+	}
+	s.Fixed[name] = dir
+}
+
+// isMountOrLink reports whether a path is a link to a folder or a mount point.
+func isMountOrLink(path string) bool {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return false
+	}
+	if info.Mode()&os.ModeSymlink != 0 {
+		info, err = os.Stat(path)
+		return err == nil && info.IsDir()
+	}
+	var own, parent unix.Statx_t
+	if unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_TYPE, &own) != nil ||
+		unix.Statx(unix.AT_FDCWD, filepath.Dir(path), 0, unix.STATX_TYPE, &parent) != nil {
+		return false
+	}
+	otherDevice := own.Dev_major != parent.Dev_major || own.Dev_minor != parent.Dev_minor
+	return info.IsDir() && (own.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 || otherDevice)
+}
+
+// asideOf is where the former contents of a fixed folder are kept.
+func (s *Swap) asideOf(name string) string {
+	return filepath.Join(s.Fixed[name], innerAsideFolder, filepath.Base(s.Aside))
+}
+
+// emptyFixed moves the former contents of a fixed folder aside.
+func (m *Mover) emptyFixed(name string) error {
+	dir, aside := m.swap.Fixed[name], m.swap.asideOf(name)
+	if err := errors.Join(os.MkdirAll(aside, 0o755), m.sync(filepath.Dir(aside)), m.sync(dir)); err != nil {
+		return err
+	}
+	list, err := m.swap.contents(name, dir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range list {
+		if err := m.move(filepath.Join(dir, entry), filepath.Join(aside, entry)); err != nil {
+			return err
+		}
+	}
+	next := *m.swap
+	next.Emptied = append(slices.Clone(next.Emptied), name)
+	return m.writeSwap(&next, "emptied "+name)
+}
+
+// fillFixed moves the new contents of a fixed folder in.
+func (m *Mover) fillFixed(name string) error {
+	dir, staging := m.swap.Fixed[name], filepath.Join(m.swap.Staging, name)
+	list, err := contentsOf(staging)
+	if err != nil {
+		return err
+	}
+	for _, entry := range list {
+		err := m.move(filepath.Join(staging, entry), filepath.Join(dir, entry))
+		if errors.Is(err, syscall.EXDEV) {
+			err = backup.Image(context.Background(), backup.Source{Dir: staging, Files: []string{entry}}, dir, nil)
+			m.step("copy " + entry)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreFixed puts the former contents of a fixed folder back, as part of moveBack. It may be repeated.
+func (m *Mover) restoreFixed(name string) error {
+	s := m.swap
+	dir, aside := s.Fixed[name], s.asideOf(name)
+	if slices.Contains(s.Emptied, name) {
+		list, err := s.contents(name, dir)
+		if err != nil {
+			return err
+		}
+		for _, entry := range list {
+			at, to := filepath.Join(dir, entry), filepath.Join(s.Staging, name, entry)
+			if s.State == Moving && slices.Contains(s.New, name) && !Exists(to) {
+				if err := m.move(at, to); err != nil {
+					return err
+				}
+			}
+		}
+		if err := m.clearAway(name); err != nil {
+			return err
+		}
+		next := *s
+		next.Emptied = slices.DeleteFunc(slices.Clone(next.Emptied), func(n string) bool { return n == name })
+		if err := m.writeSwap(&next, "cleared "+name); err != nil {
+			return err
+		}
+	}
+	list, err := contentsOf(aside)
+	if err != nil {
+		return err
+	}
+	for _, entry := range list {
+		if err := m.move(filepath.Join(aside, entry), filepath.Join(dir, entry)); err != nil {
+			return err
+		}
+	}
+	_ = os.Remove(aside)
+	_ = os.Remove(filepath.Dir(aside)) // only if empty
+	return nil
+}
+
+// contentsOf lists a folder without innerAsideFolder; a missing folder is empty.
+func contentsOf(dir string) (list []string, err error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if e.Name() != innerAsideFolder {
+			list = append(list, e.Name())
+		}
+	}
+	return list, err
+}

@@ -1,0 +1,51 @@
+package nodedata
+
+// Tx is exclusive access to a node's data, for a caller that inspects the data and then acts on what it found. Until
+// Unlock, the caller must not call the Mover's own methods.
+type Tx struct{ m *Mover }
+
+// Lock waits until no data is being moved, and holds off other swaps until Unlock.
+func (m *Mover) Lock() Tx {
+	m.mu.Lock()
+	return Tx{m}
+}
+
+// Unlock ends the exclusive access.
+func (tx Tx) Unlock() { tx.m.mu.Unlock() }
+
+// Unsettled is Mover.Unsettled.
+func (tx Tx) Unsettled() (Swap, bool) {
+	if tx.m.swap == nil {
+		return Swap{}, false
+	}
+	return *tx.m.swap, true
+}
+
+// UndoInterrupted is Mover.UndoInterrupted.
+func (tx Tx) UndoInterrupted() error { return tx.m.undoInterrupted() }
+
+// Settle is Mover.Settle.
+func (tx Tx) Settle() error { return tx.m.settle() }
+
+// Reload reads the journal from disk again.
+func (tx Tx) Reload() error { return tx.m.readSwap() }
+
+// Rescue moves data that nodeos cannot use aside, so that the next start rebuilds it from a chain snapshot or, if
+// snapshot is "", from the blocks. only lists the entries of the data folder to move; nil means all. source describes
+// the new data for people, and suffix ends the name of the folder aside. The node is stopped.
+func (tx Tx) Rescue(source, snapshot string, only []string, suffix string) error {
+	return tx.m.exchange(Swap{Rescue: true, Backup: source, Snapshot: snapshot, Only: only}, suffix)
+}
+
+// SwitchSnapshot makes the unsettled swap start from another chain snapshot, and records those that have failed.
+func (tx Tx) SwitchSnapshot(snapshot string, tried []string) error {
+	next := *tx.m.swap
+	next.Snapshot, next.Tried = snapshot, tried
+	return tx.m.writeSwap(&next, "another snapshot")
+}
+
+// Revert puts the former data of the unsettled swap back. Unlike Mover.PutBack it does not log that.
+func (tx Tx) Revert() error { return tx.m.revert() }
+
+// StartOver clears away what a failed start left in the place of the unsettled swap's new data.
+func (tx Tx) StartOver() error { return tx.m.startOver() }

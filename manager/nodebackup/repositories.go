@@ -1,0 +1,394 @@
+package nodebackup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/backup"
+	"roundtable/backup/store"
+	"roundtable/backup/worker"
+	"roundtable/cluster/control/operations"
+	"roundtable/config"
+	"roundtable/durable"
+	"roundtable/fsm"
+	"roundtable/logkey"
+	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+// repositories runs jobs on the configured repositories, each in a worker process.
+type repositories struct {
+	node         *localnode.Node
+	cfg          func() *config.Config
+	clusterState func() (*fsm.State, bool)
+	paths        nodedata.Paths
+	space        diskSpace
+	runJob       jobFunc
+	step         func(op string)
+	log          *slog.Logger
+}
+
+// jobFunc runs a job, and passes each line of its output to on.
+type jobFunc func(ctx context.Context, j worker.Job, on func(worker.Line)) error
+
+// ownProgram is the program that this process runs, also after its file was replaced by another version.
+const ownProgram = "/proc/self/exe"
+
+// runWorker runs a job in a child process and passes each line of its output to on. The error is the one the worker
+// reported, otherwise its exit status.
+func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
+	text, err := json.Marshal(j)
+	if err != nil {
+		return err
+	}
+	var reported, broken error
+	err = node.RunWorker(ctx, node.WorkerConfig{
+		Path: ownProgram, Args: []string{"worker"}, Stdin: bytes.NewReader(text), Nice: true,
+		Line: func(text []byte) {
+			l, err := worker.ReadLine(text)
+			switch {
+			case err != nil:
+				broken = err
+			case l.Failed != nil:
+				reported = l.Failed
+			default:
+				on(l)
+			}
+		},
+	})
+	switch {
+	case reported != nil && ctx.Err() != nil:
+		return fmt.Errorf("%w: %w", context.Cause(ctx), reported)
+	case reported != nil:
+		return reported
+	case err != nil:
+		return err
+	}
+	return broken
+}
+
+// outage is how long a store may be unavailable before hours of transfer are abandoned, within the step's time limit.
+// It does not apply while a node is stopped.
+const outage = time.Hour
+
+// job builds a job for a repository from its configuration, with its secrets and what the cluster's catalogue knows of
+// the backups there.
+func (r *repositories) job(repository, do, id string) (worker.Job, error) {
+	b := r.cfg().Backup
+	conf, ok := b.Repositories[repository]
+	if !ok {
+		return worker.Job{}, fmt.Errorf("repository %q is not configured on this member "+
+			"(hint: add it to config.toml; configured here: %s)",
+			repository, strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
+	}
+	j := worker.Job{
+		Do: do, ID: id, Parallel: b.Parallel, Outage: outage, Cache: r.paths.Journal("cache", repository),
+		Repository: worker.Repository{
+			URL: conf.URL, Recipients: conf.Recipients, Upload: int64(conf.UploadLimit), Download: int64(conf.DownloadLimit),
+		},
+		Manifests: map[string]string{},
+	}
+	if s, ok := r.clusterState(); ok {
+		for id, b := range s.Backups {
+			if b.Repository == repository && b.Of.Manifest != "" {
+				j.Manifests[id] = b.Of.Manifest
+			}
+		}
+	}
+	if conf.EnvFile != "" {
+		env, err := store.ReadEnv(conf.EnvFile)
+		if err != nil {
+			return j, fmt.Errorf("repository %q: %w (hint: %s)", repository, err, store.Hint(err))
+		}
+		j.Repository.Env = env
+	}
+	if conf.EncryptionKeyFile != "" {
+		text, err := config.ReadKey(conf.EncryptionKeyFile)
+		if _, ok := errors.AsType[*fs.PathError](err); ok {
+			err = fmt.Errorf("%w (hint: the user that runs roundtable must be able to read this file; "+
+				"no backup can be read without it)", err)
+		}
+		if err != nil {
+			return j, fmt.Errorf("repository %q: encryption_key_file: %w", repository, err)
+		}
+		j.Repository.Key = text
+	}
+	return j, nil
+}
+
+// workerTries is the maximum number of attempts at a job. A worker that is killed repeatedly may need more memory than
+// the machine has.
+const workerTries = 3
+
+// run runs a job. report receives its progress, scaled to a range of percents. A worker that is killed, for example for
+// lack of memory, is restarted and resumes; but not once on has received a result, because it would receive it twice.
+func (r *repositories) run(
+	ctx context.Context, j worker.Job, report progressFunc, from, to int, on func(worker.Line),
+) error {
+	delivered, percent := false, from
+	line := func(l worker.Line) {
+		switch {
+		case l.Progress != nil && report != nil:
+			percent = from + l.Progress.Percent*(to-from)/100
+			report(percent, progressText(j.Do, *l.Progress))
+		case l.Say != "":
+			r.log.Warn("a repository is tried again", "job", j.Do, "backup", j.ID, "text", l.Say)
+			if report != nil {
+				report(percent, l.Say)
+			}
+		case l.Warning != nil:
+			r.log.Warn("a repository has a fault", "job", j.Do, "backup", j.ID, "code", l.Warning.Code, logkey.Err, l.Warning)
+		case on != nil:
+			delivered = true
+			on(l)
+		}
+	}
+	err := r.runJob(ctx, j, line)
+	for try := 2; try <= workerTries && !delivered && ctx.Err() == nil; try++ {
+		dead, ok := errors.AsType[*node.WorkerError](err)
+		if !ok || dead.Signal == 0 {
+			break
+		}
+		if j.Source != nil {
+			again := *j.Source
+			again.Fresh, j.Source = false, &again
+		}
+		r.log.Warn("a worker was killed, and goes on", "job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
+		err = r.runJob(ctx, j, line)
+	}
+	if f, ok := errors.AsType[*worker.Failure](err); ok && errors.Is(err, backup.ErrNoRepository) {
+		lost := *f // copied to replace its hint
+		lost.Hint, err = lostHint, &lost
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", jobDescriptions[j.Do], err)
+	}
+	return nil
+}
+
+// The hint for an operator if a repository is missing: no new one is ever created in its place.
+const lostHint = "this repository existed before: is its disk mounted, and is the URL the same on all members? " +
+	"If it is lost for good, remove its backups with `roundtable backup rm`; " +
+	"the next backup then creates a new repository"
+
+// jobDescriptions name the jobs in error messages.
+var jobDescriptions = map[string]string{
+	worker.DoBackup:   "upload the backup",
+	worker.DoReadback: "read the backup back",
+	worker.DoCommit:   "commit the backup",
+	worker.DoRestore:  "download the backup",
+	worker.DoVerify:   "verify the backup",
+	worker.DoSweep:    "sweep",
+	worker.DoList:     "list the repository",
+	worker.DoInfo:     "look up the backup",
+	worker.DoImage:    "make a local copy",
+	worker.DoReady:    "test the repository",
+	worker.DoProve:    "check new backups",
+}
+
+func progressText(task string, p backup.Progress) string {
+	text := p.Text
+	switch {
+	case p.Total > 0 && task == worker.DoSweep:
+		text = fmt.Sprintf("%s %d of %d objects", text, p.Done, p.Total)
+	case p.Total > 0:
+		text = strings.TrimSpace(text + " " + meter.FormatSize(p.Done) + " of " + meter.FormatSize(p.Total))
+	}
+	if p.Stored > 0 {
+		text += ", stored " + meter.FormatSize(p.Stored)
+	}
+	return text
+}
+
+// ready checks that a backup could be stored, before anything is done to the node for it.
+func (r *repositories) ready(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+	j, err := r.job(t.Repository, worker.DoReady, t.Backup)
+	if err != nil {
+		return err
+	}
+	j.Create, j.Source = !t.Known, &backup.Source{Meta: backup.Meta{ChainID: t.ChainID}}
+	return r.run(ctx, j, report, 0, 0, nil)
+}
+
+// info reads a backup's description from the repository.
+func (r *repositories) info(ctx context.Context, repository, id string) (info backup.Info, err error) {
+	j, err := r.job(repository, worker.DoInfo, id)
+	if err != nil {
+		return info, err
+	}
+	err = r.run(ctx, j, nil, 0, 0, func(l worker.Line) {
+		if l.Info != nil {
+			info = *l.Info
+		}
+	})
+	if err == nil && info.ID != id {
+		err = fmt.Errorf("the repository does not list %s", id)
+	}
+	return info, err
+}
+
+// list returns all backups in a repository, and those whose manifest cannot be used; with names only the ids of all. If
+// no backups are known, a missing repository counts as empty.
+func (r *repositories) list(
+	ctx context.Context, repository string, known, names bool, report progressFunc,
+) (all []backup.Info, unreadable []*worker.Failure, err error) {
+	j, err := r.job(repository, worker.DoList, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	j.Names = names
+	err = r.run(ctx, j, report, 0, 50, func(l worker.Line) {
+		switch {
+		case l.Info != nil:
+			l.Info.Bases = nil // of no use here, and there may be hundreds of each
+			all = append(all, *l.Info)
+		case l.Damaged != nil:
+			r.log.Warn("a manifest in a repository cannot be read", "repository", repository, "backup", l.Damaged.Backup,
+				logkey.Err, l.Damaged)
+			unreadable = append(unreadable, l.Damaged)
+		}
+	})
+	switch {
+	case err != nil && len(unreadable) > 0 && len(backup.Damages(err)) > 0: // the list is complete except for these
+		return all, unreadable, nil
+	case errors.Is(err, backup.ErrNoRepository) && !known:
+		return nil, nil, nil
+	}
+	return all, unreadable, err
+}
+
+// unreadableText describes the unusable manifests for an operation's result.
+func unreadableText(unreadable []*worker.Failure) (text string) {
+	var damaged []string
+	for _, f := range unreadable {
+		if f.Code == worker.CodeExchanged {
+			text += "; " + f.Error()
+		} else {
+			damaged = append(damaged, f.Backup)
+		}
+	}
+	if len(damaged) > 0 {
+		text += "; damaged, because their manifests cannot be read: " + strings.Join(damaged, ", ")
+	}
+	return text
+}
+
+// damaged marks damage in a backup for the controllers.
+func damaged(err error) error {
+	if d := (*backup.Damage)(nil); err != nil && errors.As(err, &d) {
+		return fmt.Errorf("%w: %w", operations.ErrDamaged, err)
+	}
+	return err
+}
+
+// fetch restores a backup into a folder next to the node's data; chain "" accepts any chain.
+func (r *repositories) fetch(
+	ctx context.Context, repository, id, chain, staging string, report progressFunc,
+) (backup.Info, error) {
+	report(0, "looking up the backup")
+	info, err := r.info(ctx, repository, id)
+	if err != nil {
+		return info, err
+	}
+	if chain != "" && info.Meta.ChainID != chain {
+		return info, fmt.Errorf("%w: backup %s has chain id %s, but this cluster has %s "+
+			"(hint: `roundtable backup list` shows the backups of this chain)",
+			backup.ErrChain, id, info.Meta.ChainID, chain)
+	}
+	if err := durable.MkdirAll(r.cfg().Node.DataDir); err != nil {
+		return info, err
+	}
+	if err := r.space.checkRestore(r.cfg().Node.DataDir, info.Disk, nodedata.SizeOf(staging)); err != nil {
+		return info, err
+	}
+	text := fmt.Sprintf("%s of block #%d", info.Meta.Kind, info.Meta.Head)
+	view, _ := r.node.Monitor.View()
+	if view.Version != "" && info.Meta.NodeVersion != "" && view.Version != info.Meta.NodeVersion {
+		text += fmt.Sprintf(", made by nodeos %s (this node runs %s)", info.Meta.NodeVersion, view.Version)
+		r.log.Warn("a backup of another version of nodeos is restored", "backup", id,
+			"made_by", info.Meta.NodeVersion, "here", view.Version)
+	}
+	report(1, text)
+	if err := os.MkdirAll(staging, 0o755); err != nil { // the mode nodeos gives its own folders
+		return info, err
+	}
+	job, err := r.job(repository, worker.DoRestore, id)
+	if err != nil {
+		return info, err
+	}
+	job.Folder, job.Reserve = staging, r.space.reserve(r.cfg().Node.DataDir)
+	restore := func() error { return r.run(ctx, job, report, 1, 100, nil) }
+	err = restore()
+	if errors.Is(err, backup.ErrFolder) { // the folder holds something else
+		if err = os.RemoveAll(staging); err == nil {
+			err = errors.Join(os.MkdirAll(staging, 0o755), restore())
+		}
+	}
+	if err != nil {
+		return info, err
+	}
+	r.step("restored")
+	return info, nil
+}
+
+// fetchedSnapshot finds the chain snapshot in fetched data; "" for a backup of the node's data.
+func fetchedSnapshot(staging, kind string) (string, error) {
+	if kind != fsm.CopiesSnapshot {
+		if c, err := node.Holds(staging); err != nil {
+			return "", err
+		} else if c.Empty() {
+			return "", errors.New("the backup contains no chain data")
+		}
+		return "", nil
+	}
+	found, err := filepath.Glob(filepath.Join(staging, "*", "*.bin"))
+	if err != nil || len(found) != 1 {
+		return "", fmt.Errorf("the backup contains %d chain snapshots instead of one", len(found))
+	}
+	return found[0], nil
+}
+
+// prove implements Runner.Prove.
+func (r *repositories) prove(ctx context.Context, list []fsm.Backup, report progressFunc) ([]error, error) {
+	job, err := r.job(list[0].Repository, worker.DoProve, "")
+	if err != nil {
+		return nil, err
+	}
+	at, refused := map[string]int{}, make([]error, len(list))
+	for i, b := range list {
+		job.IDs = append(job.IDs, b.ID)
+		at[b.ID] = i
+		refused[i] = fmt.Errorf("%w: the repository does not list it", operations.ErrUnproved)
+	}
+	err = r.run(ctx, job, report, 50, 100, func(l worker.Line) {
+		switch {
+		case l.Info != nil:
+			i := at[l.Info.ID]
+			list[i], refused[i] = foundBackup(*l.Info, list[i].Repository), nil
+		case l.Damaged != nil:
+			refused[at[l.Damaged.Backup]] = fmt.Errorf("%w: %w", operations.ErrUnproved, l.Damaged)
+		}
+	})
+	return refused, err
+}
+
+// foundBackup converts a backup found in a repository to an entry of the catalogue.
+func foundBackup(i backup.Info, repository string) fsm.Backup {
+	return fsm.Backup{
+		ID: i.ID, Copies: i.Meta.Kind, Repository: repository, State: fsm.BackupDone, Of: storedOf(i), Member: i.Meta.Member,
+		Created: i.Meta.Created, Ended: i.Meta.Created,
+	}
+}

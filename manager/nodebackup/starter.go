@@ -1,0 +1,159 @@
+package nodebackup
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/logkey"
+	"roundtable/manager/localnode"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
+)
+
+// starter decides how the node starts: on the data it has, from a bootstrap source, or from a chain snapshot if nodeos
+// cannot load its state.
+type starter struct {
+	node         *localnode.Node
+	cfg          func() *config.Config
+	clusterState func() (*fsm.State, bool)
+	nextProgram  func(context.Context) (node.Program, error) // see Updater.Program
+	paths        nodedata.Paths
+	data         *nodedata.Mover
+	space        diskSpace
+	repos        *repositories
+	unpacker     *unpacker // used only by the bootstrap's goroutine
+	alarm        alarmFunc
+	now          func() time.Time
+	step         func(op string)
+	pause        time.Duration // first delay between attempts to bootstrap
+	log          *slog.Logger
+
+	dirty atomic.Pointer[dirtyState]
+
+	mu              sync.Mutex // taken before the lock of data, never after it
+	blocked         string     // why the node may not start yet; "" if it may
+	failedSnapshots []string   // chain snapshots that nodeos could not load
+	failedProgram   string     // the program that could not load them
+	argSnapshot     string     // the chain snapshot in the program's own arguments
+	replayOrder     string     // the replay that those arguments order
+}
+
+// lock takes s.mu and exclusive access to the node's data, so that neither changes between a decision and its
+// execution.
+func (s *starter) lock() nodedata.Tx {
+	s.mu.Lock()
+	return s.data.Lock()
+}
+
+func (s *starter) unlock(tx nodedata.Tx) {
+	tx.Unlock()
+	s.mu.Unlock()
+}
+
+// run performs bootstraps and follows the node's process until ctx ends.
+func (s *starter) run(ctx context.Context) {
+	if !s.startBlocked() { // a bootstrap that is no longer wanted may have left a download
+		if err := os.RemoveAll(s.paths.Data(nodedata.StagingFolder, downloadFolder)); err != nil {
+			s.log.Warn("cannot delete an unused download", logkey.Err, err)
+		}
+	}
+	var bootstraps sync.WaitGroup
+	defer bootstraps.Wait()
+	bootstraps.Go(func() { s.serveBootstraps(ctx) })
+	s.follow(ctx)
+}
+
+// followInterval is the longest interval between two checks of the node's process.
+const followInterval = time.Hour
+
+// follow handles each change of the node's process, and orders a replay once the wait for a restore is over.
+func (s *starter) follow(ctx context.Context) {
+	for {
+		st, changed := s.node.Supervisor.Watch()
+		s.observe(ctx, st)
+		late := time.NewTimer(followInterval)
+		if left := s.untilReplay(); left >= 0 {
+			late.Reset(left)
+		}
+		select {
+		case <-changed:
+		case <-late.C:
+			if s.untilReplay() == 0 {
+				s.replay()
+			}
+		case <-ctx.Done():
+		}
+		if late.Stop(); ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// observe handles a change of the node's process.
+func (s *starter) observe(ctx context.Context, st node.Status) {
+	d := s.dirty.Load()
+	switch {
+	case st.State == node.StateRunning:
+		if d.reason != "" {
+			s.dirty.Store(new(dirtyState))
+		}
+		s.settleBoot(ctx)
+		s.forgetReplays()
+	case st.LastExit != nil && st.LastExit.Dirty() && d.reason == "":
+		s.dirty.Store(&dirtyState{reason: st.LastExit.String(), since: s.now()})
+	}
+}
+
+// settleBoot records that the node is up with its new data, and keeps what a bootstrap put in place.
+func (s *starter) settleBoot(ctx context.Context) {
+	swap, ok := s.data.Unsettled()
+	if !ok || swap.State != nodedata.InPlace {
+		return
+	}
+	if swap.Snapshot != "" && s.cfg().Node.SnapshotEvery > 0 {
+		if err := keepSnapshot(ctx, s.node.Client, s.data, swap.Snapshot); err != nil {
+			s.log.Warn("cannot keep the chain snapshot that the node started from", "file", swap.Snapshot, logkey.Err, err)
+		}
+	}
+	err := s.data.MarkUp()
+	if err == nil && swap.Operation == 0 {
+		if !swap.Rescue {
+			err = s.bootApplied(swap.Backup)
+		}
+		if err == nil {
+			err = s.data.Settle()
+		}
+		if swap.Rescue {
+			s.log.Info("the node is up with a new state", "from", swap.Backup)
+		} else {
+			s.log.Info("the node is up with what it was to begin with", "from", swap.Backup)
+		}
+	}
+	if err != nil {
+		s.log.Warn("that the node is up with its new data is not noted", logkey.Err, err)
+	}
+}
+
+// startBlocked reports whether the node waits for its bootstrap data.
+func (s *starter) startBlocked() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.blocked != ""
+}
+
+// blockStart sets why the node may not start yet; "" allows the start.
+func (s *starter) blockStart(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.blocked = ""
+	if format != "" {
+		s.blocked = fmt.Sprintf(format, args...)
+	}
+}
