@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"roundtable/config"
+	"roundtable/internal/hint"
 )
 
 const (
@@ -63,7 +64,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 	}
 	defer plain.Close()
 	if bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
-		return errors.New("it is a chain snapshot (hint: use bootstrap.snapshot instead)")
+		return hint.New("it is a chain snapshot", "use bootstrap.snapshot instead")
 	}
 	if err := checkFormat(plain.head); err != nil {
 		return err
@@ -84,8 +85,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case h.Typeflag == tar.TypeXGlobalHeader, name == ".":
 			continue
 		case !filepath.IsLocal(name) || strings.ContainsRune(h.Name, 0):
-			return fmt.Errorf("%.200q points outside the archive "+
-				"(hint: do not use this archive, and find out where it comes from)", h.Name)
+			return hint.With(fmt.Errorf("%.200q points outside the archive", h.Name),
+				"do not use this archive, and find out where it comes from")
 		case strings.Contains("/"+filepath.ToSlash(name)+"/", "/finalizers/"): // facts 38 and 39
 			continue
 		case strings.HasPrefix(filepath.Base(name), "._"), strings.HasPrefix(name, "__MACOSX"): // macOS' attributes
@@ -100,8 +101,8 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		case tar.TypeReg, tar.TypeGNUSparse, tar.TypeCont:
 			err = unpackFile(ctx, t, root, name, take)
 		default:
-			err = fmt.Errorf("the entry %.200q is neither a file nor a folder (hint: create the archive without links)",
-				h.Name)
+			err = hint.With(fmt.Errorf("the entry %.200q is neither a file nor a folder", h.Name),
+				"create the archive without links")
 		}
 		if err != nil {
 			return err

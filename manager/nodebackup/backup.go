@@ -16,6 +16,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -92,7 +93,7 @@ func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir st
 		}
 		name, err := filepath.Rel(layout.Data, f.Path)
 		if err != nil || !filepath.IsLocal(name) {
-			return nil, "", fmt.Errorf("%s is not in the node's data folder (hint: %s)", f.Path, layoutHint)
+			return nil, "", hint.With(fmt.Errorf("%s is not in the node's data folder", f.Path), layoutHint)
 		}
 		files = append(files, filepath.ToSlash(name))
 	}
@@ -272,8 +273,8 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	}
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errSnapshotLate) {
-			err = fmt.Errorf("%w in %s (hint: nodeos waits until the block is irreversible; check that the chain "+
-				"advances, or raise backup.snapshot_timeout)", errSnapshotLate, b.cfg().Backup.SnapshotTimeout)
+			err = hint.With(fmt.Errorf("%w in %s", errSnapshotLate, b.cfg().Backup.SnapshotTimeout),
+				"nodeos waits until the block is irreversible; check that the chain advances, or raise backup.snapshot_timeout")
 		}
 		return fmt.Errorf("chain snapshot: %w", err)
 	}
@@ -322,8 +323,8 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 		return *j.Stored, nil
 	case stageCopied, stageSnapshot, stageWritten:
 	default:
-		return fsm.Stored{}, fmt.Errorf("this member has no data to upload for backup %s "+
-			"(hint: the copy is on the member that made it)", t.Backup)
+		return fsm.Stored{}, hint.With(fmt.Errorf("this member has no data to upload for backup %s", t.Backup),
+			"the copy is on the member that made it")
 	}
 	if j.Stage != stageWritten && j.Folder != "" {
 		if err := b.write(ctx, t, j, j.Folder, report, 0, 60); err != nil {
@@ -419,7 +420,7 @@ const layoutHint = "remove blocks-dir, state-dir and blocks-retained-dir from th
 func (b *backups) layout() (node.Layout, error) {
 	l := b.node.Supervisor.Layout()
 	if d := node.DefaultLayout(l.Data); l.Blocks != d.Blocks || l.State != d.State || l.Retained != d.Retained {
-		return l, fmt.Errorf("the node's blocks are in %s and its state in %s (hint: %s)", l.Blocks, l.State, layoutHint)
+		return l, hint.With(fmt.Errorf("the node's blocks are in %s and its state in %s", l.Blocks, l.State), layoutHint)
 	}
 	return l, nil
 }

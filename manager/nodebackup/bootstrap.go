@@ -19,6 +19,8 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -139,7 +141,8 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 // may be corrected or the network may recover. The node never starts with other data.
 func (s *starter) bootstrap(ctx context.Context) {
 	reported, began := "", s.now()
-	for pause := s.pause; ; pause = min(2*pause, maxBootPause) {
+	pauses := backoff.Backoff{First: s.pause, Max: maxBootPause}
+	for {
 		err := s.boot(ctx)
 		if ctx.Err() != nil {
 			return
@@ -151,7 +154,7 @@ func (s *starter) bootstrap(ctx context.Context) {
 			s.node.Changing.Unlock()
 			return
 		}
-		text := err.Error()
+		text, pause := err.Error(), pauses.Next()
 		s.blockStart("its initial data could not be installed: %s", text)
 		s.log.Error("the node is not started: what it is to begin with could not be put in place", logkey.Err, err,
 			"again", pause)
@@ -255,7 +258,7 @@ func (s *starter) boot(ctx context.Context) error {
 	return nil
 }
 
-var errNoChain = errors.New("the cluster's chain is not known yet (hint: a majority of the members must be reachable)")
+var errNoChain = hint.New("the cluster's chain is not known yet", "a majority of the members must be reachable")
 
 // chain is the cluster's chain id, "" if it has none yet. It fails if the cluster's state is unknown.
 func (s *starter) chain() (string, error) {
@@ -284,8 +287,8 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 		return "", "", err
 	}
 	if snapshot && info.Meta.Kind != fsm.CopiesSnapshot {
-		return "", "", fmt.Errorf("backup %s is a data backup, not a chain snapshot "+
-			"(hint: use bootstrap.backup instead)", id)
+		return "", "", hint.With(fmt.Errorf("backup %s is a data backup, not a chain snapshot", id),
+			"use bootstrap.backup instead")
 	}
 	file, err = fetchedSnapshot(staging, info.Meta.Kind)
 	return staging, file, err
@@ -326,8 +329,8 @@ func (s *starter) latest(ctx context.Context) (string, error) {
 	})
 	for _, i := range all {
 		if i.Meta.ChainID != all[0].Meta.ChainID {
-			return "", fmt.Errorf("repository %q has snapshots of more than one chain, "+
-				"and the cluster has no chain id yet (hint: set bootstrap.snapshot to a backup's id)", repository)
+			return "", hint.With(fmt.Errorf("repository %q has snapshots of more than one chain, "+
+				"and the cluster has no chain id yet", repository), "set bootstrap.snapshot to a backup's id")
 		}
 	}
 	slices.SortFunc(all, func(a, b backup.Info) int {
@@ -384,7 +387,7 @@ func chainRoot(staging string) (string, error) {
 		}
 		below := nodedata.Subfolders(dir)
 		if len(below) != 1 {
-			return "", errors.New("no chain data found (hint: the top level must have a blocks or state folder)")
+			return "", hint.New("no chain data found", "the top level must have a blocks or state folder")
 		}
 		dir = filepath.Join(dir, below[0])
 	}

@@ -22,6 +22,7 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // beside is a rig with an empty home that shares another rig's repository and genesis.
@@ -93,13 +94,7 @@ func TestBootstrap(t *testing.T) {
 		if got := r.begins(); got.HeadNum < shot.Head || got.HeadNum >= at {
 			t.Errorf("#%d, the chain snapshot is of #%d", got.HeadNum, shot.Head)
 		}
-		for deadline := time.Now().Add(noderig.Patience); ; time.Sleep(10 * time.Millisecond) {
-			if _, ok := r.runner.data.Unsettled(); !ok {
-				break
-			} else if time.Now().After(deadline) {
-				t.Fatal("it is not settled")
-			}
-		}
+		r.settled()
 		if aside, _ := filepath.Glob(r.runner.paths.Data(nodedata.AsideFolder, "*", "blocks", "blocks.log")); len(aside) != 1 {
 			t.Errorf("aside: %q", aside)
 		}
@@ -113,7 +108,7 @@ func TestBootstrap(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.RunNode()
-		r.ringsOf("there is no file")
+		r.awaitAlarm("there is no file")
 		if err := r.Supervisor.Start(t.Context()); err == nil || r.Supervisor.Status().LastExit.Cause != node.CauseCannotStart || !strings.Contains(err.Error(), "there is no file") {
 			t.Errorf("a node is started with something else: %v", err)
 		}
@@ -158,7 +153,7 @@ func TestBootstrap(t *testing.T) {
 		var ahead atomic.Int64
 		r.runner.now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		r.RunNode()
-		r.comesTo("not known yet", func() string {
+		r.awaitText("not known yet", func() string {
 			r.runner.starter.mu.Lock()
 			defer r.runner.starter.mu.Unlock()
 			return r.runner.starter.blocked
@@ -167,7 +162,7 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("a manager that has just started rings: %q", alarms)
 		}
 		ahead.Store(int64(2 * time.Minute))
-		r.ringsOf("not known yet")
+		r.awaitAlarm("not known yet")
 		s := fsm.New()
 		s.Cluster.ChainID = data.ChainID
 		r.updater.cluster.Store(s)
@@ -185,9 +180,9 @@ func TestBootstrap(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.RunNode()
-		r.ringsOf("503")
+		r.awaitAlarm("503")
 		broken.Store(false)
-		r.ringsOf("has SHA-256 " + hex.EncodeToString(sum[:]))
+		r.awaitAlarm("has SHA-256 " + hex.EncodeToString(sum[:]))
 		next := *r.Cfg
 		next.Bootstrap.SHA256 = hex.EncodeToString(sum[:])
 		r.updater.Configure(&next)
@@ -220,19 +215,15 @@ func TestBootstrap(t *testing.T) {
 	})
 }
 
-func (r *rig) ringsOf(text string) {
+func (r *rig) awaitAlarm(text string) {
 	r.T.Helper()
-	r.comesTo(text, func() string { return strings.Join(r.Alarms(), "\n") })
+	r.awaitText(text, func() string { return strings.Join(r.Alarms(), "\n") })
 }
 
-// comesTo waits until the output of said contains text.
-func (r *rig) comesTo(text string, said func() string) {
+// awaitText waits until the result of output contains text.
+func (r *rig) awaitText(text string, output func() string) {
 	r.T.Helper()
-	for deadline := time.Now().Add(noderig.Patience); !strings.Contains(said(), text); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.T.Fatalf("no %q in %q", text, said())
-		}
-	}
+	poll.Value(r.T, noderig.Patience, text, output, func(got string) bool { return strings.Contains(got, text) })
 }
 
 // packed returns a folder as .tar.zst.

@@ -15,6 +15,7 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -91,8 +92,8 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 	})
 	switch {
 	case err != nil && bounded.Err() != nil && ctx.Err() == nil:
-		return "", fmt.Errorf("the trial node did not start within %s (hint: raise backup.trial_limit): %w",
-			b.cfg().Backup.TrialLimit, err)
+		return "", hint.With(fmt.Errorf("the trial node did not start within %s: %w", b.cfg().Backup.TrialLimit, err),
+			"raise backup.trial_limit")
 	case err != nil:
 		return "", err
 	case got.ChainID != info.Meta.ChainID:

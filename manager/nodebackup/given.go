@@ -15,6 +15,7 @@ import (
 	"roundtable/config"
 	"roundtable/download"
 	"roundtable/inflate"
+	"roundtable/internal/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 )
@@ -55,16 +56,12 @@ func redacted(name string) string {
 	return name
 }
 
-// withHint adds the hint of a problem to its text.
+// withHint adds the hint for a failed download or decompression.
 func withHint(err error) error {
-	hint := download.Hint(err)
 	if errors.Is(err, inflate.ErrMemory) {
-		hint = "decompress it yourself, and use the resulting file"
+		return hint.With(err, "decompress it yourself, and use the resulting file")
 	}
-	if hint != "" {
-		return fmt.Errorf("%w (hint: %s)", err, hint)
-	}
-	return err
+	return hint.With(err, download.Hint(err))
 }
 
 // openSource fetches a file if it is on a server, and checks it: no part of it is used before that.
@@ -78,7 +75,8 @@ func (u *unpacker) openSource(ctx context.Context, name, sum string) (*sourceFil
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("there is no file %s (hint: put it there, readable by the user that runs roundtable)", path)
+		return nil, hint.With(fmt.Errorf("there is no file %s", path),
+			"put it there, readable by the user that runs roundtable")
 	} else if err != nil {
 		return nil, err
 	}
@@ -93,8 +91,8 @@ func (u *unpacker) openSource(ctx context.Context, name, sum string) (*sourceFil
 	if sum != "" && !fetched {
 		have, _, err := download.Sum(ctx, f, u.progress(name))
 		if err == nil && !strings.EqualFold(have, sum) {
-			err = fmt.Errorf("it has SHA-256 %s, not %s (hint: check bootstrap.sha256, or get the file again)",
-				have, strings.ToLower(sum))
+			err = hint.With(fmt.Errorf("it has SHA-256 %s, not %s", have, strings.ToLower(sum)),
+				"check bootstrap.sha256, or get the file again")
 		}
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)

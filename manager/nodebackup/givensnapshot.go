@@ -3,7 +3,6 @@ package nodebackup
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/inflate"
+	"roundtable/internal/hint"
 )
 
 // chainSnapshot returns a chain snapshot as nodeos reads it: the file that bootstrap.snapshot names or, if that is on a
@@ -32,7 +32,7 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 				return "", err
 			}
 			if strings.HasSuffix(redacted(b.Snapshot), ".br") && !bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
-				return "", errors.New("it seems to be packed with brotli (hint: unpack it, and use the resulting file)") // no magic
+				return "", hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file") // no magic
 			}
 			if !in.fetched && !plain.Packed {
 				return b.Snapshot, nil

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/worker"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -86,8 +87,8 @@ func (b *backups) checkNotPruned(j *journal) error {
 	}
 	for _, f := range files {
 		if _, linked := j.Sizes[f.Name]; linked && f.Kind == node.FileChanged {
-			return fmt.Errorf("%w: the node has pruned %s since it restarted (hint: make another backup)",
-				backup.ErrChanged, f.Name)
+			return hint.With(fmt.Errorf("%w: the node has pruned %s since it restarted", backup.ErrChanged, f.Name),
+				"make another backup")
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
@@ -95,7 +96,7 @@ func TestWithoutAnImage(t *testing.T) {
 	}{
 		{"not enough disk space", func() { r.runner.free = func(string) (uint64, error) { return 1 << 20, nil } }},
 		{"cross-device link", func() {
-			r.runner.free = freeBytes
+			r.runner.free = fsutil.Available
 			r.runner.runJob = func(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 				err := work(ctx, j, on)
 				if j.Do == worker.DoImage {
@@ -108,7 +109,7 @@ func TestWithoutAnImage(t *testing.T) {
 		clear(seen)
 		c.spoil()
 		id := dataID + strings.Repeat("x", n)
-		made := r.backUp(task(uint64(n+1), fsm.KindBackup, fsm.CopiesData, id)) //nolint:gosec // small
+		made := r.backUp(task(uint64(n+1), fsm.KindBackup, fsm.CopiesData, id))
 		if seen[worker.DoBackup] != node.StateStopped || made.Files < 4 {
 			t.Errorf("%s: %v, %+v", c.why, seen, made)
 		}

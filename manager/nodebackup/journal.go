@@ -11,6 +11,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 // journal is a member's record of its part in an operation: its progress and what it has to clean up. It is stored in
@@ -80,7 +81,7 @@ func readJournal(path string) (*journal, error) {
 	}
 	j := new(journal)
 	if err := json.Unmarshal(text, j); err != nil {
-		return nil, fmt.Errorf("%s: %w (hint: remove this file; the operation then starts over)", path, err)
+		return nil, hint.With(fmt.Errorf("%s: %w", path, err), "remove this file; the operation then starts over")
 	}
 	return j, nil
 }

@@ -40,6 +40,9 @@ func TestOptionsForOneStart(t *testing.T) {
 		{late, "--snapshot /gone --replay-blockchain", "", ""},
 		{whole, "--replay", "--replay-blockchain", ""},
 		{whole, "--hard-replay --truncate-at-block=9", "--hard-replay-blockchain --truncate-at-block 9", ""},
+		{whole, "--rep --ha --trun 9", "--replay-blockchain --hard-replay-blockchain --truncate-at-block 9", ""},
+		{whole, "--delete-s --print-g --print-b --extract-g x --extract-b=x --genesis-t now", "", ""},
+		{whole, "--rep=1 -e --re", "--rep=1 -e --re", "--rep=1 -e --re"},
 		{whole, "--genesis-json FILE", "--genesis-json FILE", "--genesis-json FILE"},
 		{whole, "--genesis-json /gone", "", ""},
 		{whole, "--genesis-json FILE --genesis-timestamp now", "", ""},
@@ -109,7 +112,7 @@ func TestBootstrapNamedLater(t *testing.T) {
 	}
 	r.RunNode()
 	r.Until("held", func() bool { return strings.Contains(r.Supervisor.Status().Reason, "no chain data") })
-	if c := r.lies(); !c.Empty() {
+	if c := r.nodeContents(); !c.Empty() {
 		t.Fatalf("nodeos has run: %+v", c)
 	}
 	next := *r.Cfg
@@ -125,7 +128,7 @@ func TestAutomaticRestoreKeepsTheBlockLog(t *testing.T) {
 	r.head(3)
 	shot := r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, shotID))
 	r.Produce()
-	r.Until("in the log", func() bool { return r.lies().Last > shot.Head })
+	r.Until("in the log", func() bool { return r.nodeContents().Last > shot.Head })
 	history := r.File("state-history/trace_history.log", "history", r.Cfg.Node.DataDir)
 	for op, inPlace := range []bool{true, false} {
 		if err := r.Supervisor.Stop(t.Context()); err != nil {
@@ -138,7 +141,7 @@ func TestAutomaticRestoreKeepsTheBlockLog(t *testing.T) {
 		restore := task(uint64(2+op), fsm.KindRestore, "", shotID)
 		restore.Auto = true
 		r.restore(restore)
-		if c := r.lies(); c.First == 1 != inPlace || nodedata.Exists(history) != inPlace {
+		if c := r.nodeContents(); c.First == 1 != inPlace || nodedata.Exists(history) != inPlace {
 			t.Errorf("in place: want %v, have %+v", inPlace, c)
 		}
 	}

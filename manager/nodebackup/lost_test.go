@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 	"roundtable/node"
 	"roundtable/test/noderig"
 )
@@ -50,7 +51,7 @@ func TestALostRepository(t *testing.T) {
 	refused("prepare", v.Prepare(ctx, known(2, fsm.KindBackup, fsm.CopiesData, "two"), quiet))
 	v.free = func(string) (uint64, error) { return 0, nil } // no image: the data is stored at once
 	refused("copy", v.Copy(ctx, known(2, fsm.KindBackup, fsm.CopiesData, "two"), quiet))
-	v.free = freeBytes
+	v.free = fsutil.Available
 	if err := v.Copy(ctx, known(2, fsm.KindBackup, fsm.CopiesData, "two"), quiet); err != nil {
 		t.Error(err)
 	}

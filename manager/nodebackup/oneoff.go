@@ -2,12 +2,13 @@ package nodebackup
 
 import (
 	"encoding/json"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"roundtable/durable"
+	"roundtable/internal/hint"
+	"roundtable/internal/nodeargs"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -26,51 +27,31 @@ const (
 	optNoHistory  = "--delete-state-history"
 )
 
-// oneOffOptions are those options, with the shortest abbreviation that nodeos accepts.
-var oneOffOptions = []struct {
-	name, shortest string
-	takesValue     bool
-}{
-	{optSnapshot, optSnapshot, true},
-	{optGenesis, "--genesis-j", true},
-	{optTimestamp, "--genesis-t", true},
-	{optReplay, "--rep", false},
-	{optHardReplay, "--ha", false},
-	{optTruncate, "--trun", true},
-	{optNoHistory, "--delete-s", false},
-	{"--print-genesis-json", "--print-g", false},
-	{"--print-build-info", "--print-b", false},
-	{"--extract-genesis-json", "--extract-g", true},
-	{"--extract-build-info", "--extract-b", true},
-}
+// The options for one start, by their names in package nodeargs.
+var (
+	oneOffSwitches = []string{
+		"replay-blockchain", "hard-replay-blockchain", "delete-state-history", "print-genesis-json", "print-build-info",
+	}
+	oneOffsWithValue = []string{
+		"snapshot", "genesis-json", "genesis-timestamp", "truncate-at-block", "extract-genesis-json", "extract-build-info",
+	}
+)
 
 // oneOff is such an option under its full name.
 type oneOff struct{ name, value string }
 
 type oneOffs []oneOff
 
-// splitOneOffs separates the options for one start from the other arguments.
+// splitOneOffs separates the options for one start from the other arguments. A switch with a value is left among the
+// others, for nodeos to refuse.
 func splitOneOffs(args []string) (plain []string, once oneOffs) {
-next:
-	for i := 0; i < len(args); i++ {
-		name, value, joined := strings.Cut(args[i], "=")
-		for _, o := range oneOffOptions {
-			if !strings.HasPrefix(o.name, name) || !strings.HasPrefix(name, o.shortest) {
-				continue
-			}
-			if o.takesValue && !joined && i+1 < len(args) && !strings.HasPrefix(args[i+1], "--") {
-				i++
-				value = args[i]
-			}
-			if !o.takesValue && joined {
-				break // nodeos refuses it
-			}
-			once = append(once, oneOff{o.name, value})
-			continue next
-		}
-		plain = append(plain, args[i])
+	matching, rest := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool {
+		return o.Is(oneOffsWithValue...) || o.Is(oneOffSwitches...) && len(o.Values) == 0
+	})
+	for _, o := range matching {
+		once = append(once, oneOff{"--" + o.Name, o.Value()})
 	}
-	return plain, once
+	return rest.Args(), once
 }
 
 func (all oneOffs) has(name string) bool {
@@ -80,7 +61,11 @@ func (all oneOffs) has(name string) bool {
 // path returns the file that an option names, "" without the option.
 func (all oneOffs) path(name string) string {
 	for _, o := range all {
-		if path, err := filepath.Abs(strings.Trim(o.value, `"`)); o.name == name && o.value != "" && err == nil {
+		file, err := nodeargs.Path(o.value)
+		if err != nil {
+			file = o.value // nodeos will say what is wrong
+		}
+		if path, err := filepath.Abs(file); o.name == name && o.value != "" && err == nil {
 			return path
 		}
 	}
@@ -206,7 +191,7 @@ func (s *starter) replaysPath() string { return s.paths.Journal("replays.json") 
 
 func (s *starter) readReplays() (done []string, err error) {
 	if err := readJSON(s.replaysPath(), &done); err != nil {
-		return nil, fmt.Errorf("%w (hint: remove this file, and the replay option in node.args)", err)
+		return nil, hint.With(err, "remove this file, and the replay option in node.args")
 	}
 	return done, nil
 }

@@ -18,6 +18,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
@@ -88,7 +89,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	if !errors.Is(err, errNoRoom) {
 		t.Error(err)
 	}
-	v.free = freeBytes
+	v.free = fsutil.Available
 
 	right := *r.Cfg
 	r.key("wrong")
@@ -338,7 +339,7 @@ func TestADiskThatIsFull(t *testing.T) {
 	r.Produce()
 	r.head(5)
 	made := r.backUp(task(1, fsm.KindBackup, fsm.CopiesData, dataID))
-	left := noderig.Must[uint64](t)(freeBytes(disk))
+	left := noderig.Must[uint64](t)(fsutil.Available(disk))
 	if err := os.WriteFile(filepath.Join(disk, "ballast"), make([]byte, left-256<<10), 0o600); err != nil {
 		t.Fatal(err)
 	}

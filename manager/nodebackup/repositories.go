@@ -22,6 +22,8 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
+	"roundtable/internal/proc"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -44,9 +46,6 @@ type repositories struct {
 // jobFunc runs a job, and passes each line of its output to on.
 type jobFunc func(ctx context.Context, j worker.Job, on func(worker.Line)) error
 
-// ownProgram is the program that this process runs, also after its file was replaced by another version.
-const ownProgram = "/proc/self/exe"
-
 // runWorker runs a job in a child process and passes each line of its output to on. The error is the one the worker
 // reported, otherwise its exit status.
 func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
@@ -56,7 +55,7 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	}
 	var reported, broken error
 	err = node.RunWorker(ctx, node.WorkerConfig{
-		Path: ownProgram, Args: []string{"worker"}, Stdin: bytes.NewReader(text), Nice: true,
+		Path: proc.OwnProgram, Args: []string{"worker"}, Stdin: bytes.NewReader(text), Nice: true,
 		Line: func(text []byte) {
 			l, err := worker.ReadLine(text)
 			switch {
@@ -90,9 +89,8 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	b := r.cfg().Backup
 	conf, ok := b.Repositories[repository]
 	if !ok {
-		return worker.Job{}, fmt.Errorf("repository %q is not configured on this member "+
-			"(hint: add it to config.toml; configured here: %s)",
-			repository, strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
+		return worker.Job{}, hint.Withf(fmt.Errorf("repository %q is not configured on this member", repository),
+			"add it to config.toml; configured here: %s", strings.Join(slices.Sorted(maps.Keys(b.Repositories)), ", "))
 	}
 	j := worker.Job{
 		Do: do, ID: id, Parallel: b.Parallel, Outage: outage, Cache: r.paths.Journal("cache", repository),
@@ -111,15 +109,15 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	if conf.EnvFile != "" {
 		env, err := store.ReadEnv(conf.EnvFile)
 		if err != nil {
-			return j, fmt.Errorf("repository %q: %w (hint: %s)", repository, err, store.Hint(err))
+			return j, hint.With(fmt.Errorf("repository %q: %w", repository, err), store.Hint(err))
 		}
 		j.Repository.Env = env
 	}
 	if conf.EncryptionKeyFile != "" {
 		text, err := config.ReadKey(conf.EncryptionKeyFile)
 		if _, ok := errors.AsType[*fs.PathError](err); ok {
-			err = fmt.Errorf("%w (hint: the user that runs roundtable must be able to read this file; "+
-				"no backup can be read without it)", err)
+			err = hint.With(err,
+				"the user that runs roundtable must be able to read this file; no backup can be read without it")
 		}
 		if err != nil {
 			return j, fmt.Errorf("repository %q: encryption_key_file: %w", repository, err)
@@ -304,9 +302,9 @@ func (r *repositories) fetch(
 		return info, err
 	}
 	if chain != "" && info.Meta.ChainID != chain {
-		return info, fmt.Errorf("%w: backup %s has chain id %s, but this cluster has %s "+
-			"(hint: `roundtable backup list` shows the backups of this chain)",
-			backup.ErrChain, id, info.Meta.ChainID, chain)
+		return info, hint.With(fmt.Errorf("%w: backup %s has chain id %s, but this cluster has %s",
+			backup.ErrChain, id, info.Meta.ChainID, chain),
+			"`roundtable backup list` shows the backups of this chain")
 	}
 	if err := durable.MkdirAll(r.cfg().Node.DataDir); err != nil {
 		return info, err

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"roundtable/config"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // fromSnapshot is a producing node that started from a chain snapshot and has no older blocks.
@@ -33,13 +33,13 @@ func fromSnapshot(t *testing.T, change func(*rig)) *rig {
 	r.settled()
 	r.Produce()
 	r.head(s.HeadNum + 3)
-	if c := r.lies(); c.First < s.HeadNum {
+	if c := r.nodeContents(); c.First < s.HeadNum {
 		t.Fatalf("it has blocks from #%d on, and was started from #%d", c.First, s.HeadNum)
 	}
 	return r
 }
 
-func (r *rig) lies() node.Contents {
+func (r *rig) nodeContents() node.Contents {
 	r.T.Helper()
 	return noderig.Must[node.Contents](r.T)(r.runner.paths.Contents())
 }
@@ -47,14 +47,12 @@ func (r *rig) lies() node.Contents {
 // settled waits until no data is being replaced.
 func (r *rig) settled() {
 	r.T.Helper()
-	for deadline := time.Now().Add(noderig.Patience); ; time.Sleep(10 * time.Millisecond) {
-		if _, ok := r.runner.data.Unsettled(); !ok {
-			return
+	poll.Until(r.T, noderig.Patience, "the swap to be settled", func() error {
+		if s, ok := r.runner.data.Unsettled(); ok {
+			return fmt.Errorf("unsettled: %+v", s)
 		}
-		if time.Now().After(deadline) {
-			r.T.Fatal("it is not settled")
-		}
-	}
+		return nil
+	})
 }
 
 // comesBack waits until the node is up with another process, and returns its head.
@@ -72,7 +70,7 @@ func TestRescue(t *testing.T) {
 	r := fromSnapshot(t, nil)
 	r.File("finalizers/safety.dat", "votes", r.Cfg.Node.DataDir+"/")
 	kill := func() (last uint32, pid int) {
-		last, pid = r.lies().Last, r.Supervisor.Status().PID
+		last, pid = r.nodeContents().Last, r.Supervisor.Status().PID
 		r.Supervisor.Kill()
 		return last, pid
 	}
@@ -121,7 +119,7 @@ func TestRescue(t *testing.T) {
 	if kept, _ := filepath.Glob(r.runner.paths.Data(nodedata.AsideFolder, "*-"+nodedata.SuffixBlocks, "blocks", "blocks.log")); len(kept) != 1 {
 		t.Errorf("the block log is not kept: %q", kept)
 	}
-	r.ringsOf("block log cannot be used")
+	r.awaitAlarm("block log cannot be used")
 	if text := noderig.Must[[]byte](t)(os.ReadFile(filepath.Join(r.Cfg.Node.DataDir, "finalizers", "safety.dat"))); string(text) != "votes" {
 		t.Error("finalizers were touched")
 	}
@@ -131,7 +129,7 @@ func TestRescue(t *testing.T) {
 func TestRescueOfAStateInMemory(t *testing.T) {
 	t.Parallel()
 	r := fromSnapshot(t, func(r *rig) { elsewhere(r.T, filepath.Join(r.Cfg.Node.DataDir, "state"), true) })
-	last := r.lies().Last
+	last := r.nodeContents().Last
 	r.End()
 	for _, file := range noderig.Must[[]string](t)(filepath.Glob(filepath.Join(r.Cfg.Node.DataDir, "state", "*"))) {
 		if err := os.RemoveAll(file); err != nil {
@@ -163,7 +161,7 @@ func TestFirstStartThatFails(t *testing.T) {
 		t.Fatal("it started")
 	}
 	r.End()
-	if c := r.lies(); !c.Memory || c.Last > 1 {
+	if c := r.nodeContents(); !c.Memory || c.Last > 1 {
 		t.Fatalf("%+v: the case is not as recorded", c)
 	}
 	r.Template("")

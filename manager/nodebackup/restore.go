@@ -7,6 +7,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -74,7 +75,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	}
 	staging := b.paths.Data(nodedata.StagingFolder, t.Backup)
 	if id, done, _ := backup.Restored(staging); j.Stage != stageFetched || !done || id != t.Backup {
-		return fmt.Errorf("backup %s has not been downloaded completely (hint: start the restore again)", t.Backup)
+		return hint.With(fmt.Errorf("backup %s has not been downloaded completely", t.Backup), "start the restore again")
 	}
 	snapshot, err := fetchedSnapshot(staging, j.Meta.Kind)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"roundtable/internal/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
@@ -18,9 +19,9 @@ func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uin
 	from, ok := nodedata.NewestBefore(snapshots, first)
 	switch {
 	case c.First > first:
-		return from, fmt.Errorf("its block log begins at block %d (hint: restore an older backup)", c.First)
+		return from, hint.With(fmt.Errorf("its block log begins at block %d", c.First), "restore an older backup")
 	case !ok && !c.Replayable():
-		return from, fmt.Errorf("it has no chain snapshot from before block %d (hint: put one in snapshots/)", first)
+		return from, hint.With(fmt.Errorf("it has no chain snapshot from before block %d", first), "put one in snapshots/")
 	case !ok:
 		from.Num = 1
 	}

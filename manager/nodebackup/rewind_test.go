@@ -74,7 +74,7 @@ func TestRetentionKeepsWhatAReaderNeeds(t *testing.T) {
 func TestRewind(t *testing.T) {
 	t.Parallel()
 	r := fromSnapshot(t, nil)
-	before, pid := r.lies(), r.Supervisor.Status().PID
+	before, pid := r.nodeContents(), r.Supervisor.Status().PID
 	if _, err := r.runner.Rewind(t.Context(), 2, 1000); err == nil || r.Supervisor.Status().PID != pid {
 		t.Fatalf("to a block that the node lacks: %v", err)
 	}
@@ -83,7 +83,7 @@ func TestRewind(t *testing.T) {
 	if err != nil || from != shots[0].Num+1 {
 		t.Fatalf("from block %d: %v; snapshots %+v", from, err, shots)
 	}
-	if info := r.comesBack(pid); info.HeadNum < before.Last || r.lies().First != before.First {
-		t.Errorf("its head is %d, its blocks are %+v and were %+v", info.HeadNum, r.lies(), before)
+	if info := r.comesBack(pid); info.HeadNum < before.Last || r.nodeContents().First != before.First {
+		t.Errorf("its head is %d, its blocks are %+v and were %+v", info.HeadNum, r.nodeContents(), before)
 	}
 }

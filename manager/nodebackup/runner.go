@@ -11,6 +11,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -51,7 +52,7 @@ type system struct {
 
 func realSystem(now func() time.Time) system {
 	return system{
-		now: now, free: freeBytes, rename: os.Rename, sync: durable.Sync, runJob: runWorker, step: func(string) {},
+		now: now, free: fsutil.Available, rename: os.Rename, sync: durable.Sync, runJob: runWorker, step: func(string) {},
 		bootPause: bootPause,
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // repository configures a repository in a folder.
@@ -41,18 +42,15 @@ func task(op uint64, kind, copies, id string) operations.BackupTask {
 }
 
 // head lets the node produce until its head is past a block.
-func (r *rig) head(beyond uint32) node.Info {
+func (r *rig) head(past uint32) (info node.Info) {
 	r.T.Helper()
-	for deadline := time.Now().Add(noderig.Patience); ; {
-		info, err := r.Client.Info(r.T.Context())
-		if err == nil && info.HeadNum > beyond {
-			return info
+	poll.Until(r.T, noderig.Patience, fmt.Sprintf("a head past block %d", past), func() (err error) {
+		if info, err = r.Client.Info(r.T.Context()); err == nil && info.HeadNum <= past {
+			err = fmt.Errorf("the head is %d", info.HeadNum)
 		}
-		if time.Now().After(deadline) {
-			r.T.Fatalf("the head is %d: %v", info.HeadNum, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return err
+	})
+	return info
 }
 
 func (r *rig) backUp(t operations.BackupTask) fsm.Stored {

@@ -261,8 +261,8 @@ func startingOver(t *testing.T) (r *rig, made fsm.Stored) {
 	if err := errors.Join(r.Supervisor.Stop(t.Context()), os.Remove(r.runner.paths.Data("state", "chain_head.dat"))); err != nil { // as after a kill
 		t.Fatal(err)
 	}
-	if _, err := r.runner.starter.launchArgs(); err != nil || !r.lies().Empty() {
-		t.Fatalf("%v, %+v", err, r.lies())
+	if _, err := r.runner.starter.launchArgs(); err != nil || !r.nodeContents().Empty() {
+		t.Fatalf("%v, %+v", err, r.nodeContents())
 	}
 	return r, made
 }

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"roundtable/inflate"
+	"roundtable/internal/hint"
 )
 
 // A file's format is detected from its content. Names only help to choose among the entries of a .tar.
@@ -47,20 +48,20 @@ func decompress(r io.Reader) (opened, error) {
 // checkFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
 func checkFormat(head []byte) error {
 	if format := inflate.Foreign(head); format != "" {
-		return fmt.Errorf("it is packed with %s, which is not supported "+
-			"(hint: unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly)", format)
+		return hint.With(fmt.Errorf("it is packed with %s, which is not supported", format),
+			"unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly")
 	}
 	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
 	binary := bytes.ContainsFunc(text, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
 	switch {
 	case binary:
 	case len(text) == 0 || text[0] == '<':
-		return errors.New("it is a web page (HTML or XML), or empty (hint: use the file's direct download link)")
+		return hint.New("it is a web page (HTML or XML), or empty", "use the file's direct download link")
 	case bytes.HasPrefix(text, []byte("version https://git-lfs")):
-		return errors.New("it is a Git LFS pointer (hint: use the file's direct download link)")
+		return hint.New("it is a Git LFS pointer", "use the file's direct download link")
 	case len(head) < headSize:
-		return errors.New("it is a short text, such as a server's error message " +
-			"(hint: read it, and use the file's direct download link)")
+		return hint.New("it is a short text, such as a server's error message",
+			"read it, and use the file's direct download link")
 	}
 	return nil
 }
@@ -74,7 +75,7 @@ func (f opened) unwrap(layers int, use func(io.Reader) error) error {
 		}
 		return use(f)
 	case layers == 0:
-		return errors.New("it is packed too many times (hint: unpack it, and use the resulting file)")
+		return hint.New("it is packed too many times", "unpack it, and use the resulting file")
 	case format == inflate.Tar:
 		return onlySnapshot(f, func(entry opened) error { return entry.unwrap(layers-1, use) })
 	}
@@ -103,7 +104,7 @@ func onlySnapshot(r io.Reader, use func(opened) error) error {
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
 			return fmt.Errorf("it cannot be read: %w", err)
 		case path.Base(h.Name) == "shared_memory.bin":
-			return errors.New("it is a copy of a node's data folder (hint: use bootstrap.archive instead)")
+			return hint.New("it is a copy of a node's data folder", "use bootstrap.archive instead")
 		case !regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
 			continue
 		}

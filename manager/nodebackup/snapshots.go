@@ -106,7 +106,7 @@ func (b *backups) currentTurn(takes time.Duration) snapshotTurn {
 		out.up = st.Since
 	}
 	if takes == 0 {
-		out.takes = time.Duration(view.DB.Used/snapshotRate) * time.Second //nolint:gosec // the size of a state
+		out.takes = time.Duration(view.DB.Used/snapshotRate) * time.Second
 	}
 	if list := b.paths.LocalSnapshots(); len(list) > 0 {
 		if info, err := os.Stat(list[0].Path); err == nil {
@@ -204,7 +204,7 @@ func (b *backups) makeRoomForSnapshot() error {
 	view, _ := b.node.Monitor.View()
 	need := view.DB.Used // a snapshot is smaller than the state
 	if list := b.paths.LocalSnapshots(); len(list) > 0 {
-		need = max(uint64(list[0].Size), 1<<20) / 4 * 5 //nolint:gosec // a file's size
+		need = max(uint64(list[0].Size), 1<<20) / 4 * 5
 	}
 	tight := func() (found node.Space, is bool) {
 		dir := b.paths.Layout().Snapshots
@@ -223,7 +223,7 @@ func (b *backups) makeRoomForSnapshot() error {
 		case !is:
 			return nil
 		case n <= 1:
-			return fmt.Errorf("%w: a chain snapshot needs %s, and %s", errNoRoom, meter.FormatSize(int64(need)), s) //nolint:gosec // a file's size
+			return fmt.Errorf("%w: a chain snapshot needs %s, and %s", errNoRoom, meter.FormatSize(int64(need)), s)
 		}
 		b.data.ExpireSnapshots(n - 1)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/fsutil"
 	"roundtable/test/noderig"
 )
 
@@ -86,7 +87,7 @@ func TestLocalSnapshots(t *testing.T) {
 		if full.Load() {
 			return 1 << 20, nil
 		}
-		return freeBytes(dir)
+		return fsutil.Available(dir)
 	}
 	r.RunNode()
 	if err := r.Supervisor.Start(t.Context()); err != nil {

@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/download"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/internal/nodeargs"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
@@ -23,15 +25,6 @@ type diskSpace struct {
 	free  func(dir string) (uint64, error) // bytes available to this user
 }
 
-// freeBytes is the space available to this user on the file system of a folder.
-func freeBytes(dir string) (uint64, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
-	}
-	return s.Bavail * uint64(s.Bsize), nil //nolint:gosec // a block's size is positive
-}
-
 // headroom is the free space required for written data, in tenths of its size: a restored node grows.
 const headroom = 22
 
@@ -40,7 +33,7 @@ func (d diskSpace) reserve(dir string) int64 {
 	if d.node.Supervisor == nil || d.unknownThreshold() { // nothing runs, as in tests of files alone
 		return 0
 	}
-	return int64(min(d.node.Supervisor.Reserved(dir), 1<<62)) //nolint:gosec // bounded
+	return int64(min(d.node.Supervisor.Reserved(dir), 1<<62))
 }
 
 // checkRestore refuses to restore data of a size into a folder that has less than 2.2 times that space free, or if
@@ -51,10 +44,11 @@ func (d diskSpace) checkRestore(dir string, bytes, have int64) error {
 		return err
 	}
 	need := max(bytes/10*headroom+bytes%10*headroom/10, bytes+d.reserve(dir))
-	if missing := need - have - int64(min(free, 1<<62)); missing > 0 { //nolint:gosec // bounded
-		return fmt.Errorf("%w: %s of data need %s of space in %s, but only %s are free: %s are missing "+
-			"(hint: free some space there; data that an earlier restore moved aside is in %s)",
-			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)), meter.FormatSize(missing), d.paths.Data(nodedata.AsideFolder)) //nolint:gosec // the same
+	if missing := need - have - int64(min(free, 1<<62)); missing > 0 {
+		return hint.Withf(fmt.Errorf("%w: %s of data need %s of space in %s, but only %s are free: %s are missing",
+			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)),
+			meter.FormatSize(missing)),
+			"free some space there; data that an earlier restore moved aside is in %s", d.paths.Data(nodedata.AsideFolder))
 	}
 	return nil
 }
@@ -64,7 +58,7 @@ var errNoRoom = errors.New("not enough disk space")
 // available returns how many bytes may be written into a folder while enough space stays free.
 func (d diskSpace) available(dir string) (int64, error) {
 	free, err := d.free(dir)
-	return int64(min(free, 1<<62)) - max(minFree, d.reserve(dir)), err //nolint:gosec // bounded
+	return int64(min(free, 1<<62)) - max(minFree, d.reserve(dir)), err
 }
 
 // unknownThreshold reports whether the operator has set nodeos' threshold of free space, but no config.ini shows it
@@ -76,7 +70,9 @@ func (d diskSpace) unknownThreshold() bool {
 	}
 	file, _ := d.paths.Config().Template()
 	template, _ := os.ReadFile(file)
-	return strings.Contains(string(template)+strings.Join(c.Args, " "), "resource-monitor-")
+	const prefix = "resource-monitor-"
+	inArgs := func(o nodeargs.Option) bool { return strings.HasPrefix(o.Name, prefix) }
+	return strings.Contains(string(template), prefix) || slices.ContainsFunc(nodeargs.Parse(c.Args), inArgs)
 }
 
 // checkAvailable returns an error if a folder's disk cannot take that many bytes.
@@ -104,12 +100,13 @@ func (d diskSpace) stateShortage() string {
 		return ""
 	}
 	free, ferr := d.free(dir)
-	if err != nil || ferr != nil || uint64(nodedata.Allocated(info)) <= free { //nolint:gosec // a file's size
+	if err != nil || ferr != nil || uint64(nodedata.Allocated(info)) <= free {
 		return ""
 	}
-	return fmt.Sprintf("nodeos cannot load its state, and there is not enough space for a new one: "+
-		"%s of the %s needed are free in %s (hint: free some space, or delete the unusable state)",
-		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(nodedata.Allocated(info)), dir) //nolint:gosec // bounded
+	return hint.Format(fmt.Sprintf("nodeos cannot load its state, and there is not enough space for a new one: "+
+		"%s of the %s needed are free in %s",
+		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(nodedata.Allocated(info)), dir),
+		"free some space, or delete the unusable state")
 }
 
 // imageHeadroom is the free space required for the copies, in tenths of their size.
@@ -119,16 +116,16 @@ const imageHeadroom = 11
 // system is free (fact 15). Clones need no space at first but may need all of it in the end, because the node writes to
 // its state while the image exists.
 func (d diskSpace) checkImage(copied int64) error {
-	var s unix.Statfs_t
-	if err := unix.Statfs(d.paths.Data(), &s); err != nil {
-		return &os.PathError{Op: "statfs", Path: d.paths.Data(), Err: err}
+	disk, err := fsutil.SpaceOf(d.paths.Data())
+	if err != nil {
+		return err
 	}
 	free, err := d.free(d.paths.Data())
 	if err != nil {
 		return err
 	}
-	need, keep := copied/10*imageHeadroom, int64(s.Blocks/10)*s.Bsize //nolint:gosec // a disk's size
-	if have := int64(min(free, 1<<62)); have < need+keep {            //nolint:gosec // bounded
+	need, keep := copied/10*imageHeadroom, int64(disk.Total/10)
+	if have := int64(min(free, 1<<62)); have < need+keep {
 		return fmt.Errorf("%w: a local copy needs %s in %s, besides the %s that must stay free for nodeos; %s are free",
 			errNoRoom, meter.FormatSize(need), d.paths.Data(), meter.FormatSize(keep), meter.FormatSize(have))
 	}

@@ -2,11 +2,11 @@ package nodebackup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 
 	"roundtable/cluster/control/operations"
+	"roundtable/internal/hint"
 	"roundtable/node"
 )
 
@@ -55,7 +55,7 @@ func (b *backups) freshSnapshot(ctx context.Context) (node.SnapshotFile, error) 
 	}
 	list := b.paths.LocalSnapshots()
 	if len(list) == 0 || list[0].Num < info.LIBNum {
-		return node.SnapshotFile{}, errors.New("nodeos made no new chain snapshot (hint: try again)")
+		return node.SnapshotFile{}, hint.New("nodeos made no new chain snapshot", "try again")
 	}
 	return list[0], nil
 }

@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 
+	"roundtable/internal/hint"
+	"roundtable/internal/nodedirs"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -47,14 +48,14 @@ func (b *backups) checkVolumeImage(folder string) error {
 		if err != nil {
 			break
 		}
-		var real string
-		if real, err = filepath.EvalSymlinks(filepath.Join(folder, f)); err == nil && !strings.HasPrefix(real, top+"/") {
-			err = fmt.Errorf("%s links to %s, outside the snapshot", f, real)
+		var target string
+		if target, err = filepath.EvalSymlinks(filepath.Join(folder, f)); err == nil && !nodedirs.Within(target, top) {
+			err = fmt.Errorf("%s links to %s, outside the snapshot", f, target)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("the volume snapshot in %s does not have all of the node's data: %w "+
-			"(hint: the driver must snapshot every volume that holds blocks or state)", folder, err)
+		return hint.With(fmt.Errorf("the volume snapshot in %s does not have all of the node's data: %w", folder, err),
+			"the driver must snapshot every volume that holds blocks or state")
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/nodedirs"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -145,7 +146,7 @@ func (m *Mover) asides() []string {
 		l.State, l.Blocks,
 		m.paths.Data("state"), m.paths.Data("blocks"), m.paths.Data("state-history"), m.paths.LocalFolder(),
 	} {
-		if dir = filepath.Join(resolved(dir), innerAsideFolder); !slices.Contains(all, dir) {
+		if dir = filepath.Join(nodedirs.Resolve(dir), innerAsideFolder); !slices.Contains(all, dir) {
 			all = append(all, dir)
 		}
 	}

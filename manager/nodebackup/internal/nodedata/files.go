@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"roundtable/internal/nodedirs"
 )
 
 // Exists reports whether there is anything at a path. A link is not followed.
@@ -16,19 +18,8 @@ func Exists(path string) bool {
 	return err == nil
 }
 
-// within reports whether a path is below a folder.
-func within(path, folder string) bool {
-	rel, err := filepath.Rel(folder, path)
-	return err == nil && rel != "." && filepath.IsLocal(rel)
-}
-
-// resolved is a path without links, if it exists.
-func resolved(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	return path
-}
+// within reports whether a path is below a folder, and not the folder itself.
+func within(path, folder string) bool { return path != folder && nodedirs.Within(path, folder) }
 
 // file is anything but a folder. Links are not followed.
 type file struct {
@@ -79,7 +70,7 @@ func Allocated(info fs.FileInfo) int64 {
 func Fingerprint(dirs ...string) string {
 	var b strings.Builder
 	for _, dir := range dirs {
-		for _, f := range filesIn(resolved(dir)) {
+		for _, f := range filesIn(nodedirs.Resolve(dir)) {
 			if b.WriteString(f.path); f.info != nil {
 				fmt.Fprintln(&b, f.info.Size(), Allocated(f.info), f.info.ModTime().UnixNano())
 			}

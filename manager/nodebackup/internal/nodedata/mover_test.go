@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/internal/nodedirs"
 	"roundtable/test/files"
 )
 
@@ -26,7 +27,7 @@ type recorder struct {
 
 func newRecorder(t *testing.T) *recorder {
 	t.Helper()
-	r := &recorder{t: t, home: resolved(t.TempDir())}
+	r := &recorder{t: t, home: nodedirs.Resolve(t.TempDir())}
 	c := config.Default()
 	c.Manager.Home, c.Node.DataDir, c.Node.ConfigDir = r.home, r.home+"/data", r.home+"/config"
 	var err error
@@ -124,5 +125,19 @@ func TestOpenRefusesADamagedJournal(t *testing.T) {
 	path := files.Write(t, r.swapPath(), "{")
 	if _, err := Open(Options{Paths: r.paths}); err == nil || !strings.Contains(err.Error(), path) || !Exists(path) {
 		t.Errorf("error %v, the journal exists: %v", err, Exists(path))
+	}
+}
+
+// TestFinalizersStayInALinkedFolder, even if nodeos creates them there only after the swap has begun.
+func TestFinalizersStayInALinkedFolder(t *testing.T) {
+	r := newRecorder(t)
+	r.paths.Config().Node.Args = []string{"--finalizers-dir", "state/finalizers"}
+	r.put("restore/x/state/shared_memory.bin")
+	r.must(os.Symlink(files.Mkdir(t, r.home, "disk"), r.paths.Data("state")))
+	r.must(r.Replace(7, "x", r.paths.Data("restore/x"), "", ""))
+	r.put("state/finalizers/safety.dat")
+	r.must(r.PutBack())
+	if !Exists(r.paths.Data("state/finalizers/safety.dat")) {
+		t.Errorf("the rollback moved safety.dat: %q", files.Names(t, r.home))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"roundtable/durable"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 )
 
@@ -90,7 +91,8 @@ func (m *Mover) readSwap() error {
 		err = json.Unmarshal(text, s)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w (hint: do not remove this file; it records which data the node has)", m.swapPath(), err)
+		return hint.With(fmt.Errorf("%s: %w", m.swapPath(), err),
+			"do not remove this file; it records which data the node has")
 	}
 	m.swap = s
 	return nil
@@ -255,8 +257,8 @@ func (m *Mover) undoInterrupted() error {
 	}
 	s := *m.swap
 	if err := m.moveBack(); err != nil {
-		return fmt.Errorf("cannot put all of the node's former data back: %w "+
-			"(hint: the data is in %s; the node stays stopped until it is back)", err, s.Aside)
+		return hint.Withf(fmt.Errorf("cannot put all of the node's former data back: %w", err),
+			"the data is in %s; the node stays stopped until it is back", s.Aside)
 	}
 	m.log.Warn("the node's former data was put back: its replacement was not finished", "backup", s.Backup)
 	return nil
@@ -327,7 +329,7 @@ func (m *Mover) PutBack() error {
 	}
 	s := *m.swap
 	if err := m.moveBack(); err != nil {
-		return fmt.Errorf("%w (hint: the node's former data is in %s)", err, s.Aside)
+		return hint.Withf(err, "the node's former data is in %s", s.Aside)
 	}
 	m.log.Warn("the node's former data was put back", "backup", s.Backup)
 	return nil

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
 )
 
@@ -38,7 +39,7 @@ func (m *Mover) locate(s *Swap) {
 		m.paths.Data(node.LockName),
 	} {
 		if path != "" {
-			s.Spared = append(s.Spared, resolved(path))
+			s.Spared = append(s.Spared, nodedirs.Resolve(path))
 		}
 	}
 	for _, name := range s.names() {
@@ -48,9 +49,9 @@ func (m *Mover) locate(s *Swap) {
 			dir = configured
 		}
 		all, _ := contentsOf(dir) // the move reports an error
-		own, _ := s.contents(name, resolved(dir))
+		own, _ := s.contents(name, nodedirs.Resolve(dir))
 		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
-			s.fixAt(name, resolved(dir))
+			s.fixAt(name, nodedirs.Resolve(dir))
 		}
 	}
 }
