@@ -71,7 +71,8 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 	err = b.repos.run(ctx, job, report, 0, 100, nil)
 	// nodeos began a new stride, or there is too little to store in advance.
 	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) {
-		b.log.Info("not all could be stored ahead", logkey.Reason, err)
+		b.log.Info("not all could be stored ahead", logkey.Text, "some files could not be uploaded before the node's stop",
+			logkey.Reason, err)
 		return nil
 	}
 	return err
@@ -176,7 +177,8 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
 	}
 	if err := b.data.DropLeftovers(b.node.Supervisor.Layout()); err != nil {
-		b.log.Warn("what a chain snapshot left is still there", logkey.Err, err)
+		b.log.Warn("what a chain snapshot left is still there", logkey.Text, "cannot delete unfinished chain snapshots",
+			logkey.Err, err)
 	}
 	files, dir, err := b.files(func(node.DataFile) bool { return true })
 	if err != nil {
@@ -392,12 +394,13 @@ func (b *backups) dropSnapshot(j *journal) {
 		return
 	}
 	if err := b.data.DeleteSnapshot(j.File); err != nil && !errors.Is(err, os.ErrNotExist) {
-		b.log.Warn("the chain snapshot of a backup is still there", "file", j.File, logkey.Err, err)
+		b.log.Warn("the chain snapshot of a backup is still there",
+			logkey.Text, "cannot delete the backup's temporary chain snapshot", "file", j.File, logkey.Err, err)
 		return
 	}
 	j.File = ""
 	if err := b.save(j, "drop the chain snapshot"); err != nil {
-		b.log.Warn("what a backup left is not noted", logkey.Err, err)
+		b.log.Warn("what a backup left is not noted", logkey.Text, "cannot update the backup journal", logkey.Err, err)
 	}
 }
 

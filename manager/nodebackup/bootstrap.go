@@ -156,7 +156,8 @@ func (s *starter) bootstrap(ctx context.Context) {
 		}
 		text, pause := err.Error(), pauses.Next()
 		s.blockStart("its initial data could not be installed: %s", text)
-		s.log.Error("the node is not started: what it is to begin with could not be put in place", logkey.Err, err,
+		s.log.Error("the node is not started: what it is to begin with could not be put in place",
+			logkey.Text, "cannot install the node's initial data", logkey.Err, err,
 			"again", pause)
 		// A new manager does not know the chain yet.
 		if text != reported && (!errors.Is(err, errNoChain) || s.now().Sub(began) > time.Minute) {
@@ -254,7 +255,8 @@ func (s *starter) boot(ctx context.Context) error {
 		}
 		return begin("bootstrap.genesis is set, and no other source applies", "", "", b.Genesis)
 	}
-	s.log.Info("the node begins without data: nothing of what the configuration says applies")
+	s.log.Info("the node begins without data: nothing of what the configuration says applies",
+		logkey.Text, "no bootstrap source applies")
 	return nil
 }
 

@@ -31,7 +31,8 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 		for _, path := range kinds {
 			j, err := readJournal(path)
 			if err != nil {
-				b.log.Warn("what an operation left here is not known", logkey.Err, err)
+				b.log.Warn("what an operation left here is not known", logkey.Text, "cannot read an operation's journal",
+					logkey.Err, err)
 				continue
 			}
 			b.release(ctx, j)
@@ -69,7 +70,8 @@ func (b *backups) settleAbandoned(ctx context.Context, s nodedata.Swap) error {
 		b.node.OrderStart()
 		return err
 	default:
-		b.log.Info("the node is not up with its new data yet: whether that is kept is seen later", "backup", s.Backup,
+		b.log.Info("the node is not up with its new data yet: whether that is kept is seen later",
+			logkey.Text, "the restore is kept or rolled back once the node has started or failed", "backup", s.Backup,
 			"state", st.State)
 		return nil
 	}

@@ -39,7 +39,8 @@ func (b *backups) postHook(ctx context.Context, j *journal, outcome string) {
 	}
 	j.Over = true
 	if err := b.save(j, "note the last hook"); err != nil {
-		b.log.Warn("a hook is not run", logkey.Err, err)
+		b.log.Warn("a hook is not run", logkey.Text, "cannot update the backup journal, so backup.post_hook is skipped",
+			logkey.Err, err)
 		return
 	}
 	lines, err := b.runHook(context.WithoutCancel(ctx), hook, j, outcome)

@@ -43,9 +43,11 @@ func (b *backups) takeImage(ctx context.Context, dir string, j *journal, report 
 	if ctx.Err() != nil {
 		return false, err // Forget or the next attempt removes it
 	}
-	b.log.Warn("no image of the node's data: it is stopped until all is stored", logkey.Reason, err)
+	b.log.Warn("no image of the node's data: it is stopped until all is stored",
+		logkey.Text, "cannot make a local copy, so the node stays stopped during the upload", logkey.Reason, err)
 	if err := b.dropImage(j); err != nil {
-		b.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
+		b.log.Warn("the image of a backup is still there", logkey.Text, "cannot delete the backup's local copy",
+			"folder", j.Image, logkey.Err, err)
 	}
 	return false, nil
 }

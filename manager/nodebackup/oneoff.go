@@ -182,7 +182,7 @@ func (s *starter) forgetReplays() {
 		err = s.writeReplays(left)
 	}
 	if err != nil {
-		s.log.Warn("the record of replays is not up to date", logkey.Err, err)
+		s.log.Warn("cannot update the record of replays", logkey.Err, err)
 	}
 }
 

@@ -164,7 +164,8 @@ func (r *repositories) run(
 			again := *j.Source
 			again.Fresh, j.Source = false, &again
 		}
-		r.log.Warn("a worker was killed, and goes on", "job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
+		r.log.Warn("a worker was killed, and goes on", logkey.Text, "restarting the worker",
+			"job", j.Do, "backup", j.ID, "try", try, logkey.Err, err)
 		err = r.runJob(ctx, j, line)
 	}
 	if f, ok := errors.AsType[*worker.Failure](err); ok && errors.Is(err, backup.ErrNoRepository) {

@@ -133,11 +133,13 @@ func (s *starter) settleBoot(ctx context.Context) {
 		if swap.Rescue {
 			s.log.Info("the node is up with a new state", "from", swap.Backup)
 		} else {
-			s.log.Info("the node is up with what it was to begin with", "from", swap.Backup)
+			s.log.Info("the node is up with what it was to begin with", logkey.Text, "the bootstrap is complete",
+				"from", swap.Backup)
 		}
 	}
 	if err != nil {
-		s.log.Warn("that the node is up with its new data is not noted", logkey.Err, err)
+		s.log.Warn("that the node is up with its new data is not noted",
+			logkey.Text, "cannot record that the node started with its new data", logkey.Err, err)
 	}
 }
 

@@ -64,7 +64,8 @@ func (b *backups) checkVolumeImage(folder string) error {
 // journal.
 func (b *backups) release(ctx context.Context, j *journal) {
 	if err := b.dropImage(j); err != nil {
-		b.log.Warn("the image of a backup is still there", "folder", j.Image, logkey.Err, err)
+		b.log.Warn("the image of a backup is still there", logkey.Text, "cannot delete the backup's local copy",
+			"folder", j.Image, logkey.Err, err)
 	}
 	driver := b.cfg().Backup.VolumeDriver
 	switch {
@@ -83,12 +84,13 @@ func (b *backups) release(ctx context.Context, j *journal) {
 		err = node.Volume{Path: driver}.Release(ctx, j.Volume)
 	}
 	if err != nil {
-		b.log.Warn("the image of a volume is still there", "image", j.Volume, logkey.Err, err)
+		b.log.Warn("the image of a volume is still there", logkey.Text, "cannot release the volume snapshot",
+			"image", j.Volume, logkey.Err, err)
 		return
 	}
 	j.Volume = ""
 	if err := b.save(j, "release the image"); err != nil {
-		b.log.Warn("what a backup left is not noted", logkey.Err, err)
+		b.log.Warn("what a backup left is not noted", logkey.Text, "cannot update the backup journal", logkey.Err, err)
 	}
 }
 

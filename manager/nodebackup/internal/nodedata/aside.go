@@ -214,7 +214,8 @@ func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 func (m *Mover) drop(dir string) {
 	before := len(filesIn(dir))
 	if err := m.prune(dir, false); err != nil {
-		m.log.Warn("the node's former data is still there", "folder", dir, logkey.Err, err)
+		m.log.Warn("the node's former data is still there", logkey.Text, "cannot delete the expired data",
+			"folder", dir, logkey.Err, err)
 	} else if left := len(filesIn(dir)); left < before {
 		m.log.Info("the node's former data is dropped", "folder", dir, "files_kept", left)
 	}

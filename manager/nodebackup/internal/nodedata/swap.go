@@ -235,7 +235,8 @@ func (m *Mover) moveBack() error {
 	}
 	for _, name := range Subfolders(discard) {
 		if err := m.prune(filepath.Join(discard, name), s.reproducible(name)); err != nil {
-			m.log.Warn("what was thrown away is still there", "folder", s.Aside, logkey.Err, err)
+			m.log.Warn("what was thrown away is still there", logkey.Text, "cannot delete the data that was rolled back",
+				"folder", s.Aside, logkey.Err, err)
 		}
 	}
 	_, _ = os.Remove(discard), os.Remove(s.Aside) // only if empty
@@ -306,7 +307,8 @@ func (m *Mover) settle() error {
 	// An operation's folder is left to its owner: the next operation may have fetched the same backup into it.
 	if s.Operation == 0 && s.Staging != "" && within(s.Staging, m.paths.Data(StagingFolder)) {
 		if err := os.RemoveAll(s.Staging); err != nil {
-			m.log.Warn("what a backup was fetched to is still there", "folder", s.Staging, logkey.Err, err)
+			m.log.Warn("what a backup was fetched to is still there", logkey.Text, "cannot delete the downloaded data",
+				"folder", s.Staging, logkey.Err, err)
 		}
 	}
 	m.wakePruner()
