@@ -20,7 +20,7 @@ import (
 	"roundtable/fsm"
 )
 
-// raftLog is what a member that has ended left in its raft folder.
+// raftLog is the content of a stopped member's raft folder.
 type raftLog struct {
 	dir       string
 	entries   map[uint64]raft.Log
@@ -33,19 +33,21 @@ type raftLog struct {
 type baseState struct {
 	index uint64
 	state *fsm.State
-	bytes []byte // as it lay on the disk; nil for the empty one
+	bytes []byte // as stored on disk; nil for the empty one
 }
 
-// readRaftLog reads a raft folder. The database is copied first: a living manager would have it locked, and opening it must
-// leave no trace. The copy of a database that is being written may be torn, so the manager must have ended.
+// readRaftLog reads a raft folder. It opens a copy of the database, because a running manager locks the original, and
+// reading must not change it. A copy made during a write may be torn, so the manager must have stopped.
 func readRaftLog(dir string) (raftLog, error) {
 	l := raftLog{dir: dir, entries: map[uint64]raft.Log{}}
-	copied, err := copyAside(filepath.Join(dir, "raft.db"))
+	copied, err := copyToTemp(filepath.Join(dir, "raft.db"))
 	if err != nil {
 		return l, fmt.Errorf("replay: raft log of %s: %w", dir, err)
 	}
 	defer os.Remove(copied) //nolint:errcheck // a temporary file
-	db, err := raftboltdb.New(raftboltdb.Options{Path: copied, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second}})
+	db, err := raftboltdb.New(raftboltdb.Options{
+		Path: copied, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second},
+	})
 	if err != nil {
 		return l, fmt.Errorf("replay: raft log of %s: %w", dir, err)
 	}
@@ -68,7 +70,7 @@ func readRaftLog(dir string) (raftLog, error) {
 	return l, err
 }
 
-func copyAside(name string) (string, error) {
+func copyToTemp(name string) (string, error) {
 	in, err := os.Open(name)
 	if err != nil {
 		return "", err
@@ -85,8 +87,8 @@ func copyAside(name string) (string, error) {
 	return out.Name(), nil
 }
 
-// readSnapshots reads raft's file snapshots: a folder each, with meta.json and state.bin. One that was never finished
-// (.tmp) is left out, as raft does.
+// readSnapshots reads raft's file snapshots, each a folder with meta.json and state.bin. Like raft, it skips unfinished
+// ones (.tmp).
 func readSnapshots(dir string) ([]baseState, error) {
 	folders, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -118,8 +120,9 @@ func readSnapshots(dir string) ([]baseState, error) {
 	return list, nil
 }
 
-// mustMatch checks raft's log matching between two logs: where both hold an entry with the same index and term, they are
-// the same, and so is every entry before it that both hold. What differs only at the end was never committed on one side.
+// mustMatch checks raft's log matching property: if two logs hold an entry with the same index and term, the entries
+// are equal, and so are all earlier ones that both hold. Logs may differ at the end, where one side's entries were
+// never committed.
 func mustMatch(a, b raftLog) error {
 	agreed := false
 	for i := min(a.last, b.last); i > 0 && i >= max(a.first, b.first); i-- {
@@ -132,15 +135,16 @@ func mustMatch(a, b raftLog) error {
 		case x.Term == y.Term:
 			agreed = true
 		case agreed:
-			return fmt.Errorf("replay: entry %d is of term %d in %s and of term %d in %s, and later ones agree", i, x.Term, a.dir, y.Term, b.dir)
+			return fmt.Errorf("replay: entry %d is of term %d in %s and of term %d in %s, and later ones agree",
+				i, x.Term, a.dir, y.Term, b.dir)
 		}
 	}
 	return nil
 }
 
-// committed merges the logs to the entries that more than half of them hold: every entry that any member applied is among
-// them. A folder whose log no longer reaches back to an entry has it in its snapshot, and counts. Where that leaves two
-// terms to choose from it is the higher one: its leader would have had a committed entry of the lower.
+// committed returns the entries that more than half of the logs hold, which include every entry that any member
+// applied. A log that has compacted an entry into its snapshot counts as holding it. If that gives two terms a
+// majority, the higher one wins: had the lower entry been committed, the later leader would have had it.
 func committed(logs []raftLog) (entries map[uint64]raft.Log, last uint64) {
 	entries = map[uint64]raft.Log{}
 	var highest uint64

@@ -1,5 +1,5 @@
-// Package replay reads the raft logs of a cluster that has ended and replays them: who could sign, for which slots, and
-// whether all members came to the same state. It imports fsm and, for the log's format, raft. Read Logs first.
+// Package replay replays the raft logs of a stopped cluster, to find who could sign for which slots, and whether all
+// members reached the same state. It imports fsm and, for the log's format, raft. Read Logs first.
 package replay
 
 import (
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Epoch is one epoch of the lease as the raft logs have it: who could sign, and for which slots.
+// Epoch is one epoch of the lease according to the raft logs: who could sign, and for which slots.
 type Epoch struct {
 	Epoch       uint64    `json:"epoch"`
 	Holder      string    `json:"holder"`
@@ -23,14 +24,14 @@ type Epoch struct {
 	First       uint64    `json:"first"`
 	Last        uint64    `json:"last"` // after every extension and the release
 	Released    bool      `json:"released"`
-	By          string    `json:"by"`    // kind of the entry that granted it; "" where only a snapshot knows of it
+	By          string    `json:"by"`    // kind of the entry that granted it; "" if it is known only from a snapshot
 	Index       uint64    `json:"index"` // of that entry
 	At          time.Time `json:"at,omitzero"`
 	Reason      string    `json:"reason,omitempty"` // the leader's, for a grant
 	Extensions  int       `json:"extensions"`
 }
 
-// Result is that of replaying a cluster's raft logs.
+// Result is the outcome of replaying a cluster's raft logs.
 type Result struct {
 	Epochs []Epoch
 	Base   uint64   // where the replay began: 0, or the index of a snapshot
@@ -41,13 +42,14 @@ type Result struct {
 	Refused map[string]int
 }
 
-// Logs replays the raft folders of a cluster's members and compares: the logs must match as raft promises, each log
-// must replay to the same bytes as the others' at its own last index and at the lowest one that all have, and every
-// snapshot must be what the entries before it make. Any difference is an error.
+// Logs replays and compares the raft folders of a cluster's members. The logs must match as raft promises. Each log
+// must replay to the same state as the others, both at its own last index and at the last index that all have. Every
+// snapshot must equal the result of the entries before it. Any difference is an error, except in the wording of a
+// refusal.
 //
-// Entries that no majority of the folders holds are not replayed: no member can have applied them. All managers must have
-// ended. It shares the rules (fsm) with the product, on purpose: it shows that the members agree, not that the rules are
-// right. Overlapping and Outside judge what the rules led to, without them.
+// Entries that no majority of the folders holds are not replayed, since no member can have applied them. All managers
+// must have stopped. Logs deliberately shares the rules (fsm) with the product: it shows that the members agree, not
+// that the rules are right. The drill's checker judges the outcome of the rules without using them.
 func Logs(dirs []string) (Result, error) {
 	if len(dirs) == 0 {
 		return Result{}, errors.New("replay: no raft folder to replay")
@@ -75,8 +77,8 @@ func replay(logs []raftLog) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	r := Result{Base: base.index, Last: last, Common: last, Epochs: known(base.state), Refused: map[string]int{}}
-	// The reference: all that the logs have together. Its state is kept where a member's is to be compared with it.
+	r := Result{Base: base.index, Last: last, Common: last, Epochs: snapshotEpochs(base.state), Refused: map[string]int{}}
+	// The reference is the merged log. want collects its states at the indexes where a member's state is compared.
 	own := make([]span, len(logs))
 	want := map[uint64]string{}
 	for i, l := range logs {
@@ -102,7 +104,7 @@ func replay(logs []raftLog) (Result, error) {
 	return r, nil
 }
 
-// oldestBase is the earliest state from which the entries run on to the last without a hole.
+// oldestBase returns the earliest state from which the entries continue to last without a hole.
 func oldestBase(logs []raftLog, entries map[uint64]raft.Log, last uint64) (baseState, error) {
 	bases := []baseState{{0, fsm.New(), nil}}
 	for _, l := range logs {
@@ -110,14 +112,14 @@ func oldestBase(logs []raftLog, entries map[uint64]raft.Log, last uint64) (baseS
 	}
 	slices.SortStableFunc(bases, func(a, b baseState) int { return int(int64(a.index) - int64(b.index)) })
 	for _, b := range bases {
-		if whole(entries, b.index+1, last) {
+		if contiguous(entries, b.index+1, last) {
 			return b, nil
 		}
 	}
 	return baseState{}, fmt.Errorf("replay: the raft logs have holes before entry %d, and no snapshot covers them", last)
 }
 
-func whole(entries map[uint64]raft.Log, from, to uint64) bool {
+func contiguous(entries map[uint64]raft.Log, from, to uint64) bool {
 	for i := from; i <= to; i++ {
 		if _, ok := entries[i]; !ok {
 			return false
@@ -126,7 +128,7 @@ func whole(entries map[uint64]raft.Log, from, to uint64) bool {
 	return true
 }
 
-// span is what one log can be replayed from, and how far.
+// span is the part of one log that can be replayed: from a base up to an index.
 type span struct {
 	base baseState
 	last uint64
@@ -145,7 +147,7 @@ func (l raftLog) span(committed map[uint64]raft.Log, last uint64) (span, error) 
 			return s, fmt.Errorf("replay: the raft log %s lacks entry %d", l.dir, i)
 		}
 		if e.Term != committed[i].Term {
-			break // the rest never came to anything
+			break // the rest was never committed
 		}
 		s.last = i
 	}
@@ -162,15 +164,23 @@ func (l raftLog) compare(s span, common, base uint64, reference map[uint64]strin
 		return fmt.Errorf("%s: %w", l.dir, err)
 	}
 	for _, snap := range l.snapshots {
-		mine[snap.index] = string(snap.bytes)
+		mine[snap.index] = withoutRefusalTexts(snap.bytes)
 	}
 	for _, i := range slices.Sorted(maps.Keys(mine)) {
-		// What lies before the reference's own beginning, or beyond what is committed, cannot be compared.
+		// States before the reference's base, or beyond the committed entries, cannot be compared.
 		if theirs := reference[i]; theirs != "" && i >= base && mine[i] != theirs {
-			return fmt.Errorf("replay: %s gives another state at index %d than the others: %s", l.dir, i, firstDifference(mine[i], theirs))
+			return fmt.Errorf("replay: the state of %s at index %d differs from the others': %s",
+				l.dir, i, firstDifference(mine[i], theirs))
 		}
 	}
 	return nil
+}
+
+var refusalText = regexp.MustCompile(`("refusal":\{"rule":"[^"]*")(?:,"(?:message|hint)":"(?:[^"\\]|\\.)*")+`)
+
+// withoutRefusalTexts reduces the refusals in an encoded state to their rules, since versions word them differently.
+func withoutRefusalTexts(state []byte) string {
+	return string(refusalText.ReplaceAll(state, []byte("$1")))
 }
 
 func firstDifference(a, b string) string {
@@ -195,7 +205,7 @@ func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint
 			entry.Index = i
 			next, result := state.Apply(entry)
 			if r != nil {
-				r.Epochs = follow(r.Epochs, state, next, entry)
+				r.Epochs = trackEpochs(r.Epochs, state, next, entry)
 				if refusal := (*fsm.Refusal)(nil); errors.As(result.Err, &refusal) {
 					r.Refused[refusal.Rule]++
 				}
@@ -207,7 +217,7 @@ func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint
 			if err != nil {
 				return fmt.Errorf("replay: state at %d: %w", i, err)
 			}
-			keep[i] = string(bytes.TrimSpace(b))
+			keep[i] = withoutRefusalTexts(bytes.TrimSpace(b))
 		}
 		if i >= last {
 			return nil
@@ -215,15 +225,15 @@ func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint
 	}
 }
 
-// follow keeps the list of epochs in step with an entry.
-func follow(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
+// trackEpochs updates the list of epochs after an entry.
+func trackEpochs(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
 	if after.Lease == before.Lease {
 		return list
 	}
 	if n := len(list); n > 0 && before.Lease.Epoch == list[n-1].Epoch {
 		old := before.Lease
 		if p := len(after.Past); after.Lease.Epoch != before.Lease.Epoch && p > 0 {
-			old = after.Past[p-1] // with what a transfer shrank it to
+			old = after.Past[p-1] // a transfer may have shortened its range
 		} else if after.Lease.Epoch == before.Lease.Epoch {
 			old = after.Lease
 		}
@@ -233,7 +243,7 @@ func follow(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
 		list[n-1].Last, list[n-1].Released = uint64(old.Last), old.Released
 	}
 	if after.Lease.Epoch != before.Lease.Epoch {
-		s := spanOf(after.Lease)
+		s := epochOf(after.Lease)
 		s.By, s.Index, s.At = e.Command.Kind(), e.Index, time.UnixMilli(e.At).UTC()
 		if g, ok := e.Command.(fsm.Grant); ok {
 			s.Reason = g.Reason
@@ -243,18 +253,21 @@ func follow(list []Epoch, before, after *fsm.State, e fsm.Entry) []Epoch {
 	return list
 }
 
-func spanOf(l fsm.Lease) Epoch {
-	return Epoch{Epoch: l.Epoch, Holder: l.Holder, Incarnation: l.Incarnation, First: uint64(l.First), Last: uint64(l.Last), Released: l.Released}
+func epochOf(l fsm.Lease) Epoch {
+	return Epoch{
+		Epoch: l.Epoch, Holder: l.Holder, Incarnation: l.Incarnation,
+		First: uint64(l.First), Last: uint64(l.Last), Released: l.Released,
+	}
 }
 
-// known lists the epochs that a snapshot remembers.
-func known(s *fsm.State) []Epoch {
+// snapshotEpochs lists the epochs that a snapshot records.
+func snapshotEpochs(s *fsm.State) []Epoch {
 	var list []Epoch
 	for _, l := range s.Past {
-		list = append(list, spanOf(l))
+		list = append(list, epochOf(l))
 	}
 	if s.Lease.Epoch > 0 {
-		list = append(list, spanOf(s.Lease))
+		list = append(list, epochOf(s.Lease))
 	}
 	return list
 }

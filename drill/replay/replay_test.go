@@ -94,7 +94,7 @@ func stateAt(t *testing.T, log []raft.Log, n uint64) baseState {
 
 func TestReplay(t *testing.T) {
 	h := history(t)
-	stale := func(from int, term uint64) []raft.Log { // entries of a leader that nobody followed
+	stale := func(from int, term uint64) []raft.Log { // entries of a leader without followers
 		list := slices.Clone(h)
 		for i := from; i < len(list); i++ {
 			list[i].Term, list[i].Type, list[i].Data = term, raft.LogNoop, nil
@@ -110,7 +110,7 @@ func TestReplay(t *testing.T) {
 	good, wrong := stateAt(t, h, 11), stateAt(t, h, 11)
 	wrong.bytes = bytes.Replace(wrong.bytes, []byte(`"last":112`), []byte(`"last":113`), 1)
 	if bytes.Equal(good.bytes, wrong.bytes) {
-		t.Fatal("the wrong snapshot is right")
+		t.Fatal("the snapshot was not corrupted")
 	}
 	other := stateAt(t, append(slices.Clone(h[:10]), changed[8]), 11) // a state that other entries made
 	other.index = 11
@@ -125,7 +125,7 @@ func TestReplay(t *testing.T) {
 		{"equal logs", []raftLog{logOf("m1", h), logOf("m2", h), logOf("m3", h)}, 0, n, n, 3, ""},
 		{"one alone", []raftLog{logOf("m1", h)}, 0, n, n, 3, ""},
 		{"one lags", []raftLog{logOf("m1", h), logOf("m2", h[:9]), logOf("m3", h)}, 0, n, 9, 3, ""},
-		{"one had begun nothing", []raftLog{logOf("m1", h), logOf("m2", nil), logOf("m3", h)}, 0, n, 0, 3, ""},
+		{"one log is empty", []raftLog{logOf("m1", h), logOf("m2", nil), logOf("m3", h)}, 0, n, 0, 3, ""},
 		{"the end is on one only", []raftLog{logOf("m1", h), logOf("m2", h[:9]), logOf("m3", h[:10])}, 0, 10, 9, 2, ""},
 		{"an old leader's end", []raftLog{logOf("m1", stale(9, 7)), logOf("m2", h), logOf("m3", h)}, 0, n, 9, 3, ""},
 		{"a snapshot and the rest", []raftLog{logOf("m1", h[11:], good), logOf("m2", h), logOf("m3", h)}, 0, n, n, 3, ""},
@@ -135,9 +135,9 @@ func TestReplay(t *testing.T) {
 		{"the same entry with other data", []raftLog{logOf("m1", h), logOf("m2", changed), logOf("m3", h)}, 0, 0, 0, 0, "entry 9 of term 1 is not the same in m1 and m2"},
 		{"another term in the middle", []raftLog{logOf("m1", h), logOf("m2", h), logOf("m3", elsewhere)}, 0, 0, 0, 0, "and later ones agree"},
 		{"a hole", []raftLog{logOf("m1", append(slices.Clone(h[:5]), h[6:]...)), logOf("m2", append(slices.Clone(h[:5]), h[6:]...))}, 0, 0, 0, 0, "holes"},
-		{"an entry nobody can read", []raftLog{logOf("m1", garbage)}, 0, 0, 0, 0, "entry 9"},
-		{"a snapshot that is not what the log makes", []raftLog{logOf("m1", h), logOf("m2", h, wrong), logOf("m3", h)}, 0, 0, 0, 0, "m2 gives another state at index 11"},
-		{"a replay from a wrong snapshot", []raftLog{logOf("m1", h), logOf("m2", h[11:], other), logOf("m3", h)}, 0, 0, 0, 0, "m2 gives another state"},
+		{"an unreadable entry", []raftLog{logOf("m1", garbage)}, 0, 0, 0, 0, "entry 9"},
+		{"a snapshot that is not what the log makes", []raftLog{logOf("m1", h), logOf("m2", h, wrong), logOf("m3", h)}, 0, 0, 0, 0, "the state of m2 at index 11 differs"},
+		{"a replay from a wrong snapshot", []raftLog{logOf("m1", h), logOf("m2", h[11:], other), logOf("m3", h)}, 0, 0, 0, 0, "the state of m2 at index"},
 	} {
 		r, err := replay(c.logs)
 		if c.err != "" {
@@ -152,7 +152,7 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-func TestReplayTellsTheEpochs(t *testing.T) {
+func TestReplayListsTheEpochs(t *testing.T) {
 	h := history(t)
 	r, err := replay([]raftLog{logOf("m1", h)})
 	if err != nil {
@@ -204,7 +204,7 @@ func TestLogsReadsFolders(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		t.Cleanup(func() { _ = db.Close() }) // open meanwhile, as under a manager that hangs
+		t.Cleanup(func() { _ = db.Close() }) // stays open, as if its manager hung
 		return dir
 	}
 	snap := stateAt(t, h, 8)
@@ -233,11 +233,29 @@ func TestLogsReadsFolders(t *testing.T) {
 	}
 }
 
-func TestTermsThatNobodyFollowed(t *testing.T) {
+func TestTheHigherTermWins(t *testing.T) {
 	a, b := raft.Log{Index: 1, Term: 1}, raft.Log{Index: 1, Term: 2}
 	snap := baseState{index: 3}
 	entries, last := committed([]raftLog{logOf("a", []raft.Log{a}), logOf("b", []raft.Log{b}), logOf("c", nil, snap)})
 	if last != 1 || entries[1].Term != 2 {
 		t.Errorf("entry 1 is of term %d, last %d: want the higher term", entries[1].Term, last)
+	}
+}
+
+// A snapshot that an older version wrote caches refusals in its own wording.
+func TestOnlyTheRuleOfARefusalIsCompared(t *testing.T) {
+	encode := func(r fsm.Refusal) string {
+		b, err := (&fsm.State{Requests: []fsm.Request{{Key: "k", Refusal: &r}}}).Marshal()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return withoutRefusalTexts(b)
+	}
+	old := encode(fsm.Refusal{Rule: "plan.invalid", Message: `old "text"`, Hint: "old"})
+	if got := encode(*fsm.ErrPlan); got != old {
+		t.Errorf("the wording matters: %s", firstDifference(got, old))
+	}
+	if encode(*fsm.ErrNoPlan) == old {
+		t.Error("the rule does not matter")
 	}
 }
