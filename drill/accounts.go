@@ -72,7 +72,7 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 // DeployToken gives a real chain whose only producer is eosio what the stand-in has for transfers: eosio.token from a
 // folder like Options.Contracts, tokens, the account alice, and the permission of JobKeyFile. The members must run.
 func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
-	ctx, cancel := context.WithTimeout(ctx, systemBootTime)
+	ctx, cancel := context.WithTimeout(ctx, systemBootTimeout)
 	defer cancel()
 	key, err := newKeyFile(s.JobKeyFile())
 	if err != nil {

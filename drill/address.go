@@ -13,23 +13,23 @@ import (
 	"roundtable/manager/localnode"
 )
 
-// Without a wire everything is at 127.0.0.1. With one, member i listens at 127.a.b.(10+i), and the others use
-// 127.a.b.(110+i), where the wire listens: the same ports at both. With namespaces the member listens, in its own, at an
-// address that all know it by, its API as well.
+// Without a wire, everything uses 127.0.0.1. With one, member i listens at 127.a.b.(10+i), and the others dial
+// 127.a.b.(110+i), where the wire listens on the same ports. With namespaces, each member listens in its own namespace,
+// at the address that the others dial; so does its API.
 const (
-	hostBase  = 10
-	frontBase = 110
-	mostEnds  = 90
+	hostBase     = 10
+	frontBase    = 110
+	maxEndpoints = 90
 )
 
-// libLag is how many blocks a chain with a wire needs to make one irreversible; a real one needs some 330 (or the votes of
-// most finalizers). A single producer would else make irreversible what it signed while it was cut off, and its node could
-// never follow the others again.
+// libLag is how many blocks it takes for one to become irreversible on a simulated chain with a wire; a real chain
+// takes about 330, or the votes of most finalizers. Without the lag, a single producer would make the blocks that it
+// signed while cut off irreversible, and its node could never follow the others again.
 const libLag = 200
 
 func join(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// raftBind is where a member listens for raft; raftAddress where the others find it. The same goes for the rest.
+// raftBind is where a member listens for raft, and raftAddress is what the others dial. The pairs below are alike.
 func (m *Member) raftBind() string    { return join(m.host, m.raft) }
 func (m *Member) raftAddress() string { return join(m.front, m.raft) }
 
@@ -39,16 +39,17 @@ func (m *Member) gossipAddress() string { return join(m.front, m.gossip) }
 func (m *Member) p2pBind() string    { return join(m.host, m.p2p) }
 func (m *Member) p2pAddress() string { return join(m.front, m.p2p) }
 
-// httpBind is where the member's node serves its API: the wire does not reach it.
+// httpBind is where the member's node serves its API. The wire does not proxy it.
 func (m *Member) httpBind() string { return local(m.http) }
 
-// apiBind is where the manager serves its API; "" for the rest, which has none. The drill asks there; the other members ask through the wire.
+// apiBind is where the manager serves its API; "" for the rest of the chain, which has no manager. The drill dials it
+// directly; the other members go through the wire.
 func (m *Member) apiBind() string {
 	_, address, _ := strings.Cut(m.API, "//")
 	return address
 }
 
-// advertise is the host that the other members use, if it is not the one listened on; "" otherwise.
+// advertise is the host that the other members dial, or "" if that is the one that the member listens on.
 func (m *Member) advertise() string {
 	if m.front == m.host {
 		return ""
@@ -59,7 +60,7 @@ func (m *Member) advertise() string {
 // peerAddresses are the p2p addresses of all nodes but the member's own.
 func (m *Member) peerAddresses(s *Sandbox) []string {
 	var list []string
-	for _, o := range s.ends() {
+	for _, o := range s.endpoints() {
 		if o != m && o.p2p != 0 { // a witness has no node
 			list = append(list, o.p2pAddress())
 		}
@@ -75,7 +76,7 @@ func (m *Member) nodeArgs(s *Sandbox) []string {
 	}
 	ledger := ledgerFile
 	if s.rest != nil {
-		args = append(args, s.rest.keys()...)
+		args = append(args, s.rest.keyArgs()...)
 		if m == s.rest.Member {
 			ledger = "others.jsonl"
 		}
@@ -84,22 +85,27 @@ func (m *Member) nodeArgs(s *Sandbox) []string {
 	if s.opts.Savanna {
 		args = append(args, "--sim-savanna", "--sim-finalizers", s.policyFile())
 	}
-	args = append(args, "--sim-space-file", m.spaceFile(), "--sim-clock-file", m.clockFile(), "--sim-control", "--sim-schedule-file", s.ScheduleFile())
+	args = append(args, "--sim-space-file", m.spaceFile(), "--sim-clock-file", m.clockFile(),
+		"--sim-control", "--sim-schedule-file", s.ScheduleFile())
 	if s.opts.Wire {
 		args = append(args, "--sim-lib-lag", strconv.Itoa(libLag))
 	}
 	return args
 }
 
-// OutsideArgs are the arguments of a node on this chain outside of the cluster. home is the folder of its ledger, where it keeps one.
+// OutsideArgs returns the arguments of a node on this chain that is outside the cluster. home is the folder for its
+// ledger, if it keeps one.
 func (s *Sandbox) OutsideArgs(home string) []string { return (&Member{Home: home}).nodeArgs(s) }
 
-// ScheduleFile takes changes of a simulated chain's schedule, for all nodes at once (--sim-schedule-file).
+// ScheduleFile is the file that changes a simulated chain's schedule on all nodes at once (--sim-schedule-file).
 func (s *Sandbox) ScheduleFile() string { return filepath.Join(s.Dir, "schedule") }
 
-// env is what is added to the environment of the member's process.
+// env returns the additional environment of the member's process.
 func (m *Member) env(s *Sandbox) []string {
-	env := []string{manager.EnvClock + "=" + m.clockFile(), manager.EnvStall + "=" + m.stallFile(), manager.EnvHold + "=" + m.holdFile(), localnode.EnvDisk + "=" + m.spaceFile()}
+	env := []string{
+		manager.EnvClock + "=" + m.clockFile(), manager.EnvStall + "=" + m.stallFile(),
+		manager.EnvHold + "=" + m.holdFile(), localnode.EnvDisk + "=" + m.spaceFile(),
+	}
 	if !s.simulated() {
 		env = append(env, localnode.EnvLedger+"="+filepath.Join(m.Home, ledgerFile))
 	}
@@ -112,14 +118,14 @@ func (m *Member) stallFile() string { return filepath.Join(m.Home, "stall") }
 
 // setHosts gives every member its addresses.
 func (s *Sandbox) setHosts() error {
-	ends := s.ends()
+	ends := s.endpoints()
 	for _, m := range ends {
 		m.host, m.front = "127.0.0.1", "127.0.0.1"
 	}
 	if !s.opts.Wire {
 		return nil
 	}
-	if len(ends) > mostEnds {
+	if len(ends) > maxEndpoints {
 		return fmt.Errorf("drill: %d members are too many for a wire", len(ends))
 	}
 	if s.opts.Namespaces {
@@ -134,19 +140,19 @@ func (s *Sandbox) setHosts() error {
 		for i, m := range ends {
 			m.host, m.front = net+strconv.Itoa(hostBase+i), net+strconv.Itoa(frontBase+i)
 		}
-		if free(ends) {
+		if addressesFree(ends) {
 			return nil
 		}
 	}
-	return errors.New("drill: no network of loopback (127.x.y.0) to listen on: a wire needs one")
+	return errors.New("drill: a wire needs a free loopback network (127.x.y.0), and none was found")
 }
 
-// free reports whether all addresses of the members can be listened on.
-func free(ends []*Member) bool {
+// addressesFree reports whether all addresses of the members can be listened on.
+func addressesFree(ends []*Member) bool {
 	for _, m := range ends {
 		for _, host := range []string{m.host, m.front} {
 			for _, port := range []int{m.raft, m.gossip, m.p2p} {
-				if !listens("tcp", host, port) || !listens("udp", host, port) {
+				if !canListen("tcp", host, port) || !canListen("udp", host, port) {
 					return false
 				}
 			}

@@ -17,16 +17,17 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// attachTime bounds each of the commands attach and detach, beside the rounds that they wait for the gap.
-const attachTime = 3 * time.Minute
+// attachTimeout bounds each of the commands attach and detach, apart from the rounds that they wait for the gap.
+const attachTimeout = 3 * time.Minute
 
-// withOutside is what the scenario attach needs: two members, and a node of our producer's that its operator runs.
+// withOutside sets up the scenario attach: two members, and a node of our producer that its operator runs.
 func withOutside(o *Options) {
 	o.Managers, o.Secure, o.Outside = 2, true, true
 	o.Producers = max(o.Producers, 3)
 }
 
-// yieldAtFirst lets the cluster leave production to the operator's node, once that produces and before it is attached.
+// yieldAtFirst makes the cluster leave production to the operator's node, once that node produces and before it is
+// attached.
 func (s *Sandbox) yieldAtFirst(ctx context.Context) error {
 	if s.outside == nil {
 		return nil
@@ -44,7 +45,8 @@ func (s *Sandbox) yieldAtFirst(ctx context.Context) error {
 	})
 }
 
-// attach makes the operator's node a member, hands production over, and gives the node back: as an operator does it, by the commands.
+// attach makes the operator's node a member, hands production over, and detaches the node again. It uses the commands
+// that an operator would.
 func (d *drill) attach(ctx context.Context) (Event, error) {
 	o := d.outside
 	e := Event{What: "attach, handoff and detach", From: plainNode, At: time.Now()}
@@ -53,7 +55,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	if err := d.command(ctx, "attach", join, "attach", "--pid", strconv.Itoa(o.pid("nodeos")),
+	if err := d.runLogged(ctx, "attach", join, "attach", "--pid", strconv.Itoa(o.pid("nodeos")),
 		"--start-command", filepath.Join(o.dir, startNode), "--stop-command", filepath.Join(o.dir, stopNode),
 		"--manager-start", filepath.Join(o.dir, startManager), "--manager-stop", filepath.Join(o.dir, stopManager),
 		"--home", o.Home, "--join", "-", "--advertise", "127.0.0.1",
@@ -63,7 +65,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	d.Members = append(d.Members, o.Member)
 	defer func() { d.Members = slices.DeleteFunc(d.Members, func(m *Member) bool { return m == o.Member }) }()
 	if err := d.settle(ctx); err != nil {
-		return e, fmt.Errorf("it is attached, and: %w", err)
+		return e, fmt.Errorf("after the attach: %w", err)
 	}
 	if err := d.pause(ctx, d.roundTime()); err != nil {
 		return e, err
@@ -81,7 +83,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err := d.pause(ctx, d.roundTime()); err != nil {
 		return e, err
 	}
-	if err := d.command(ctx, "detach", "", "detach", "--home", o.Home, "--yes"); err != nil {
+	if err := d.runLogged(ctx, "detach", "", "detach", "--home", o.Home, "--yes"); err != nil {
 		return e, err
 	}
 	e.Took = time.Since(e.At)
@@ -89,17 +91,17 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err != nil {
 		return e, fmt.Errorf("drill: %w", err)
 	}
-	if !bytes.Equal(now, o.plain) {
-		return e, errors.New("it is detached, and its config.ini is not as it was")
+	if !bytes.Equal(now, o.originalConfig) {
+		return e, errors.New("the detach did not restore the node's config.ini")
 	}
 	return e, nil
 }
 
-// invite asks for the string that a member joins with, on a member's own machine: so it gets its vote at once.
+// invite returns a join string. It runs the command on a member's own machine, so the new member gets its vote at once.
 func (d *drill) invite(ctx context.Context, id string) (string, error) {
 	out, err := d.roundtable(ctx, "", "members", "add", id, "--home", d.Members[0].Home, "--output", "json").Output()
 	if err != nil {
-		return "", fmt.Errorf("drill: members add: %w", withWords(err))
+		return "", fmt.Errorf("drill: members add: %w", withStderr(err))
 	}
 	var invited apiwire.Invited
 	if json.Unmarshal(out, &invited) != nil || invited.Join == "" {
@@ -108,7 +110,8 @@ func (d *drill) invite(ctx context.Context, id string) (string, error) {
 	return invited.Join, nil
 }
 
-// roundtable is a command of the program. Nothing of the drill's own environment may lead it to another cluster.
+// roundtable builds a command of the program. It drops the drill's ROUNDTABLE_ variables, which could point at another
+// cluster.
 func (d *drill) roundtable(ctx context.Context, input string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, d.opts.Roundtable, args...)
 	c.Stdin = strings.NewReader(input)
@@ -116,9 +119,10 @@ func (d *drill) roundtable(ctx context.Context, input string, args ...string) *e
 	return c
 }
 
-// command runs a command to its end. What it says is kept in the sandbox's folder, and its last lines are in the error.
-func (d *drill) command(ctx context.Context, name, input string, args ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, attachTime+3*d.roundTime())
+// runLogged runs a command of the program and saves its output in the sandbox's folder. An error includes the last
+// lines.
+func (d *drill) runLogged(ctx context.Context, name, input string, args ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, attachTimeout+3*d.roundTime())
 	defer cancel()
 	file := filepath.Join(d.Dir, name+".log")
 	log, err := os.Create(file)
@@ -129,15 +133,15 @@ func (d *drill) command(ctx context.Context, name, input string, args ...string)
 	c := d.roundtable(ctx, input, args...)
 	c.Stdout, c.Stderr = log, log
 	if err := c.Run(); err != nil {
-		said, _ := os.ReadFile(file)
-		lines := strings.Split(strings.TrimSpace(string(said)), "\n")
+		output, _ := os.ReadFile(file)
+		lines := strings.Split(strings.TrimSpace(string(output)), "\n")
 		return fmt.Errorf("drill: %s: %w: %s (see %s)", name, err, strings.Join(lines[max(0, len(lines)-3):], " / "), file)
 	}
 	return nil
 }
 
-// withWords adds what a command wrote to standard error.
-func withWords(err error) error {
+// withStderr adds what a command wrote to standard error.
+func withStderr(err error) error {
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
 		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(ended.Stderr))
 	}

@@ -11,12 +11,12 @@ import (
 	"roundtable/fsm"
 )
 
-// taskTime bounds an operation on a backup, the wait for the gap not counted.
-const taskTime = 2 * time.Minute
+// backupTimeout bounds a backup operation, apart from the wait for the gap.
+const backupTimeout = 2 * time.Minute
 
-// backup has a backup of each kind made, in either order. Which standby makes them is the cluster's choice.
+// backup makes one backup of each kind, in random order. The cluster chooses the standby that makes them.
 func (d *drill) backup(ctx context.Context) (Event, error) {
-	return d.task(ctx, "backup of each kind", func(ctx context.Context, v View, e *Event) error {
+	return d.backupOperation(ctx, "backup of each kind", func(ctx context.Context, v View, e *Event) error {
 		kinds := []string{fsm.CopiesSnapshot, fsm.CopiesData}
 		d.rand.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 		for _, kind := range kinds {
@@ -33,9 +33,9 @@ func (d *drill) backup(ctx context.Context) (Event, error) {
 	})
 }
 
-// restore has a backup of one kind made and restored to a standby.
+// restore makes a backup of a random kind and restores it to a standby.
 func (d *drill) restore(ctx context.Context) (Event, error) {
-	return d.task(ctx, "backup and restore", func(ctx context.Context, v View, e *Event) error {
+	return d.backupOperation(ctx, "backup and restore", func(ctx context.Context, v View, e *Event) error {
 		kind := []string{fsm.CopiesSnapshot, fsm.CopiesData}[d.rand.IntN(2)]
 		m := d.other(v.Holder)
 		e.What = fmt.Sprintf("backup (%s) and restore to %s", kind, m.ID)
@@ -53,13 +53,14 @@ func (d *drill) restore(ctx context.Context) (Event, error) {
 			return err
 		}
 		if now, err := d.NodePID(m); err != nil || now == before {
-			return errors.Join(fmt.Errorf("it is done, and the node of %s was process %d before, and is %d", m.ID, before, now), err)
+			return errors.Join(fmt.Errorf("the restore did not restart the node of %s: its pid was %d, and is %d",
+				m.ID, before, now), err)
 		}
 		return nil
 	})
 }
 
-// makeBackup has a backup made, and checks that the catalogue has it.
+// makeBackup makes a backup and checks that the catalogue lists it.
 func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, err error) {
 	o, err := operate(ctx, d.anyMember(), func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.CreateBackup(ctx, apiwire.BackupRequest{Kind: kind})
@@ -71,16 +72,18 @@ func (d *drill) makeBackup(ctx context.Context, kind string) (b apiwire.Backup, 
 		return b, err
 	}
 	if b.State != fsm.BackupDone || b.Kind != kind || b.Head == 0 {
-		return b, fmt.Errorf("the operation is done, but in the catalogue %s, a %s up to block %d, is %s", b.ID, b.Kind, b.Head, b.State)
+		return b, fmt.Errorf("the operation is done, but the catalogue lists %s (a %s up to block %d) as %s",
+			b.ID, b.Kind, b.Head, b.State)
 	}
 	return b, nil
 }
 
-// task does what moves no production. It wants the holder's node left alone.
-func (d *drill) task(ctx context.Context, what string, do func(context.Context, View, *Event) error) (Event, error) {
-	return d.operation(ctx, what, taskTime, do, func(v View, m *Member, kept bool) error {
+// backupOperation runs an operation that must neither move production nor restart the holder's node.
+func (d *drill) backupOperation(ctx context.Context, what string,
+	do func(context.Context, View, *Event) error) (Event, error) {
+	return d.operation(ctx, what, backupTimeout, do, func(v View, m *Member, kept bool) error {
 		if m.ID == v.Holder && !kept {
-			return fmt.Errorf("the node of %s, which held, was restarted", m.ID)
+			return fmt.Errorf("the node of the holder, %s, was restarted", m.ID)
 		}
 		return nil
 	})

@@ -14,26 +14,28 @@ import (
 	"roundtable/node/tx"
 )
 
-// A real nodeos begins a chain with one producer, eosio, and without instant finality. Everything else is the work of transactions,
-// which are signed here with the key of the genesis.
+// A real nodeos starts a chain with one producer, eosio, and without instant finality. Transactions set up everything
+// else; they are signed here with the genesis key.
 
-// systemAccount has the genesis' key, and may do what changes the chain.
+// systemAccount is the privileged account. The genesis key controls it.
 const systemAccount = "eosio"
 
-// bootstrapTime bounds the bootstrap of a chain. Producers change with a round, which takes 6 s.
-const bootstrapTime = 60 * time.Second
+// bootstrapTimeout bounds the bootstrap of a chain. Producers change with a round, which takes 6 s.
+const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
-// bootstrap gives the chain of the sandbox its producers and, with instant finality, its finalizers. It asks the rest's node, which produces alone until then.
+// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the node of the rest of
+// the chain, which is the only producer until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
-	ctx, cancel := context.WithTimeout(parent, bootstrapTime)
+	ctx, cancel := context.WithTimeout(parent, bootstrapTimeout)
 	defer cancel()
 	first, others, err := s.features(ctx)
 	if err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
-	if err := s.post(ctx, s.rest.NodeHTTP()+"/v1/producer/schedule_protocol_feature_activations", fmt.Sprintf(`{"protocol_features_to_activate":[%q]}`, first), new(any)); err != nil {
+	if err := s.post(ctx, s.rest.NodeHTTP()+"/v1/producer/schedule_protocol_feature_activations",
+		fmt.Sprintf(`{"protocol_features_to_activate":[%q]}`, first), new(any)); err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
 	begin := []tx.Action{setCode(bootCode), {Account: systemAccount, Name: "activate", Auth: systemAuth, Data: others}}
@@ -48,15 +50,17 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := Poll(ctx, 100*time.Millisecond, s.active("PREACTIVATE_FEATURE")); err != nil {
+	if err := Poll(ctx, 100*time.Millisecond, s.featureActive("PREACTIVATE_FEATURE")); err != nil {
 		return fmt.Errorf("drill: bootstrap: %w", err)
 	}
 	if s.opts.Contracts != "" {
 		steps = steps[:1]
 	}
 	for _, step := range steps {
-		// Not more often than once a block: nodeos shuts out accounts whose transactions fail. On a busy machine they run out of time.
-		err := Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error { return s.push(ctx, s.rest.Member, step.actions...) })
+		// At most once a block: nodeos blocks accounts whose transactions fail, and on a busy machine they time out.
+		err := Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
+			return s.push(ctx, s.rest.Member, step.actions...)
+		})
 		if err == nil {
 			err = Poll(ctx, 100*time.Millisecond, step.done)
 		}
@@ -77,7 +81,8 @@ type bootStep struct {
 	done    func(context.Context) error
 }
 
-// bootSteps returns the steps of the bootstrap, which begins with these actions. Each needs what the one before it made active.
+// bootSteps returns the steps of the bootstrap; the first sends the actions in begin. Each step depends on the one
+// before it.
 func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 	producers, err := s.producersAction(s.Schedule())
 	if err != nil {
@@ -85,20 +90,20 @@ func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 	}
 	if !s.opts.Savanna {
 		return []bootStep{
-			{"protocol features", begin, s.active("WTMSIG_BLOCK_SIGNATURES")},
-			{"producers", []tx.Action{setCode(producersCode), producers}, s.scheduled(s.Schedule())},
+			{"protocol features", begin, s.featureActive("WTMSIG_BLOCK_SIGNATURES")},
+			{"producers", []tx.Action{setCode(producersCode), producers}, s.scheduleActive(s.Schedule())},
 		}, nil
 	}
 	finality, err := s.finalityActions()
 	return []bootStep{
-		{"protocol features", begin, s.active("SAVANNA")},
-		{"finalizers", finality, s.finalized},
-		{"producers", []tx.Action{producers}, s.scheduled(s.Schedule())},
+		{"protocol features", begin, s.featureActive("SAVANNA")},
+		{"finalizers", finality, s.finalityActive},
+		{"producers", []tx.Action{producers}, s.scheduleActive(s.Schedule())},
 	}, err
 }
 
-// features asks for the protocol features: the digest of the one that allows to activate the others, and theirs, in an order that
-// their dependencies allow.
+// features returns the digest of PREACTIVATE_FEATURE, which allows the other protocol features to be activated, and the
+// digests of those in dependency order.
 func (s *Sandbox) features(ctx context.Context) (first string, others []byte, err error) {
 	var list []node.Feature
 	if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
@@ -118,19 +123,19 @@ func (s *Sandbox) features(ctx context.Context) (first string, others []byte, er
 		others = append(others, digest...)
 	}
 	if first == "" {
-		return "", nil, errors.New("the node knows no PREACTIVATE_FEATURE")
+		return "", nil, errors.New("the node does not support PREACTIVATE_FEATURE")
 	}
 	return first, others, nil
 }
 
-// finalizer is one of a policy: who votes, by what key.
+// finalizer is an entry of a finalizer policy.
 type finalizer struct {
-	description string // nodeos takes it for the name of a producer
+	description string // nodeos treats it as a producer's name
 	key         finalizerKey
 }
 
-// policy packs a finalizer policy whose members weigh the same. Two thirds of them make a block final.
-func policy(finalizers []finalizer) ([]byte, error) {
+// packPolicy packs a finalizer policy whose members have equal weight. Two thirds of them make a block final.
+func packPolicy(finalizers []finalizer) ([]byte, error) {
 	var p tx.Packer
 	p.Uint64(uint64((2*len(finalizers) + 2) / 3))
 	p.Len(len(finalizers))
@@ -142,7 +147,7 @@ func policy(finalizers []finalizer) ([]byte, error) {
 	return p.Bytes()
 }
 
-// finalizers are the nodes with a finalizer key of our producer's, the one first that votes from the beginning.
+// finalizers returns the nodes that have a finalizer key of our producer. The first one's key is active at the start.
 func (s *Sandbox) finalizers() []*Member {
 	if s.outside == nil {
 		return s.Members
@@ -150,12 +155,12 @@ func (s *Sandbox) finalizers() []*Member {
 	return append([]*Member{s.outside.Member}, s.Members...)
 }
 
-// finalityActions set the system contract and the first finalizer policy, in which the first of our keys is active. The others are
-// registered, so that actfinkey can make one of them active.
+// finalityActions set the system contract and the first finalizer policy, in which the first of our keys is active. The
+// others are registered, so that actfinkey can make one of them active.
 func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	actions := []tx.Action{setCode(systemCode)}
 	for i, m := range s.finalizers() {
-		data, err := policy(append([]finalizer{{s.Producer, m.finalizer}}, s.rest.finalizers...))
+		data, err := packPolicy(append([]finalizer{{s.Producer, m.finalizer}}, s.rest.finalizers...))
 		if err != nil {
 			return nil, err
 		}
@@ -163,16 +168,17 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 			actions = append(actions, tx.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: data})
 		}
 		id := strings.TrimPrefix(m.finalizer.public, "PUB_BLS_")[:8]
-		actions = append(actions, tx.Action{Account: systemAccount, Name: "regfinkey", Auth: systemAuth, Data: slices.Concat([]byte(id), data)})
+		actions = append(actions,
+			tx.Action{Account: systemAccount, Name: "regfinkey", Auth: systemAuth, Data: slices.Concat([]byte(id), data)})
 	}
 	permission, err := s.permitActivation()
 	return append(actions, permission...), err
 }
 
-// activationName is the permission of our producer that may make another finalizer key the active one, and nothing else.
+// activationName is the permission of our producer that may activate another finalizer key, and do nothing else.
 const activationName = "finkey"
 
-// permitActivation makes that permission, with a key of its own.
+// permitActivation returns the actions that create that permission, with a key of its own.
 func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	producer := tx.Name(s.Producer)
 	var update, link tx.Packer
@@ -195,7 +201,7 @@ func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 
 // SetSchedule changes the schedule of a real chain, and waits until the new one is in force.
 func (s *Sandbox) SetSchedule(ctx context.Context, names []string) error {
-	ctx, cancel := context.WithTimeout(ctx, bootstrapTime)
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
 	action, err := s.producersAction(names)
 	if err != nil {
@@ -204,16 +210,16 @@ func (s *Sandbox) SetSchedule(ctx context.Context, names []string) error {
 	if err := s.push(ctx, s.rest.Member, action); err != nil {
 		return err
 	}
-	return Poll(ctx, 100*time.Millisecond, s.scheduled(names))
+	return Poll(ctx, 100*time.Millisecond, s.scheduleActive(names))
 }
 
-// producersAction sets the schedule.
+// producersAction returns the action that sets the schedule.
 func (s *Sandbox) producersAction(names []string) (tx.Action, error) {
 	var p tx.Packer
 	p.Len(len(names))
 	for _, name := range names {
 		p.Name(tx.Name(name))
-		p.Len(0) // the only kind of authority there is
+		p.Len(0) // the only variant of a block signing authority
 		p.Uint32(1)
 		p.Len(1)
 		p.Key(s.keyOf(name))
@@ -231,13 +237,14 @@ func (s *Sandbox) keyOf(producer string) k1.PublicKey {
 	return s.rest.key.Public()
 }
 
-// active reports whether a protocol feature is active.
-func (s *Sandbox) active(feature string) func(context.Context) error {
+// featureActive returns a check that a protocol feature is active.
+func (s *Sandbox) featureActive(feature string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var now struct {
 			Features []node.Feature `json:"activated_protocol_features"`
 		}
-		if err := s.post(ctx, s.rest.NodeHTTP()+"/v1/chain/get_activated_protocol_features", `{"limit":1000}`, &now); err != nil {
+		if err := s.post(ctx, s.rest.NodeHTTP()+"/v1/chain/get_activated_protocol_features",
+			`{"limit":1000}`, &now); err != nil {
 			return err
 		}
 		if !slices.ContainsFunc(now.Features, func(f node.Feature) bool { return f.Name() == feature }) {
@@ -247,14 +254,14 @@ func (s *Sandbox) active(feature string) func(context.Context) error {
 	}
 }
 
-// finalized reports whether the finalizer policy is in force.
-func (s *Sandbox) finalized(ctx context.Context) error {
-	_, err := s.policy(ctx)
+// finalityActive returns nil once a finalizer policy is in force.
+func (s *Sandbox) finalityActive(ctx context.Context) error {
+	_, err := s.activePolicy(ctx)
 	return err
 }
 
-// scheduled reports whether the producers are these.
-func (s *Sandbox) scheduled(want []string) func(context.Context) error {
+// scheduleActive returns a check that the active schedule is want.
+func (s *Sandbox) scheduleActive(want []string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var now node.Schedules
 		if err := s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_producer_schedule", &now); err != nil {
@@ -273,7 +280,7 @@ func setCode(code []byte) tx.Action {
 	p.Name(systemAccount)
 	p.Uint16(0) // type and version of the virtual machine
 	p.Blob(code)
-	data, _ := p.Bytes() // the name is one
+	data, _ := p.Bytes() // the name is valid
 	return tx.Action{Account: systemAccount, Name: "setcode", Auth: systemAuth, Data: data}
 }
 

@@ -23,7 +23,7 @@ import (
 	"roundtable/node/tx"
 )
 
-// The assembled contracts are those of the source beside them.
+// The assembled contracts must match their sources.
 func TestContractsAreAssembled(t *testing.T) {
 	assembler, err := exec.LookPath("wat2wasm")
 	if err != nil {
@@ -44,7 +44,7 @@ func TestContractsAreAssembled(t *testing.T) {
 	}
 }
 
-// TestNewAccountAsRecorded compares with an action that a real nodeos took.
+// TestNewAccountAsRecorded compares with an action that a real nodeos accepted.
 func TestNewAccountAsRecorded(t *testing.T) {
 	const recorded = "0000000000ea3055000000008048af4101000000010002c0ded2bc1f1305fb0faac5e6c03ee3a1924234985427b6167ca569d13df435cf0100000001000000010002c0ded2bc1f1305fb0faac5e6c03ee3a1924234985427b6167ca569d13df435cf01000000"
 	key, err := k1.ParsePublic("EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV")
@@ -57,7 +57,7 @@ func TestNewAccountAsRecorded(t *testing.T) {
 	}
 }
 
-// TestBootstrap looks at what a node is asked for, one that makes nothing active at once.
+// TestBootstrap checks the requests sent to a node on which no change takes effect at once.
 func TestBootstrap(t *testing.T) {
 	s := realSandbox(t, Options{Producers: 3})
 	var activated string
@@ -119,7 +119,7 @@ func TestBootstrap(t *testing.T) {
 	}
 	// Each policy has the member's own key and the rest's two, of which two are enough.
 	for i, m := range s.Members {
-		want, err := policy([]finalizer{{"mybp", m.finalizer}, s.rest.finalizers[0], s.rest.finalizers[1]})
+		want, err := packPolicy([]finalizer{{"mybp", m.finalizer}, s.rest.finalizers[0], s.rest.finalizers[1]})
 		if err != nil || want[0] != 2 {
 			t.Fatal(want[0], err)
 		}
@@ -140,7 +140,7 @@ func TestBootstrap(t *testing.T) {
 	}
 }
 
-// realSandbox lays out a sandbox for a program that is not the stand-in.
+// realSandbox creates a sandbox for a program that is not the stand-in.
 func realSandbox(t *testing.T, o Options) *Sandbox {
 	t.Helper()
 	o.Dir = t.TempDir()
@@ -177,7 +177,7 @@ func TestChooseChain(t *testing.T) {
 // envNodeos names the environment variable with the path of a real nodeos, for the tests that need one.
 const envNodeos = "ROUNDTABLE_TEST_NODEOS"
 
-// TestBootstrapNodeos makes a chain on a real nodeos, and then another finalizer key the active one, as a manager would.
+// TestBootstrapNodeos bootstraps a chain on a real nodeos, and then activates another finalizer key as a manager would.
 func TestBootstrapNodeos(t *testing.T) {
 	path := os.Getenv(envNodeos)
 	if path == "" {
@@ -216,7 +216,7 @@ func TestBootstrapNodeos(t *testing.T) {
 		t.Fatal(err)
 	}
 	act := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{{Actor: tx.Name(s.Producer), Name: activationName}}, Data: packed}
-	if err := s.pushBy(t.Context(), s.rest.activation, s.rest.Member, act); err != nil {
+	if err := s.pushWithKey(t.Context(), s.rest.activation, s.rest.Member, act); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -230,7 +230,7 @@ func TestBootstrapNodeos(t *testing.T) {
 		t.Error(err)
 	}
 	act.Name = "setfinalizer"
-	if err := s.pushBy(t.Context(), s.rest.activation, s.rest.Member, act); err == nil {
-		t.Error("the permission is good for more than actfinkey")
+	if err := s.pushWithKey(t.Context(), s.rest.activation, s.rest.Member, act); err == nil {
+		t.Error("the permission allows more than actfinkey")
 	}
 }

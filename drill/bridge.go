@@ -12,29 +12,31 @@ import (
 	"time"
 )
 
-// bridgeHost is where member i is, with 10+i at its end, in each sandbox: it is not visible outside. It is of loopback, for
-// only there managers and nodes go without TLS; the kernel takes such an address on another link where it is told to.
+// bridgeHost followed by 10+i is the address of member i. Every sandbox uses it, since it is not visible outside. It is
+// a loopback address because managers and nodes run without TLS only there; route_localnet makes the kernel accept it
+// on another link.
 const bridgeHost = "127.77.0."
 
 var (
 	errNoRoot  = errors.New("drill: network namespaces need root (or leave --netns out to use proxies)")
-	errNoDelay = errors.New("drill: latency in network namespaces needs netem in the kernel (CONFIG_NET_SCH_NETEM) and tc; without --netns proxies delay")
+	errNoDelay = errors.New("drill: latency in network namespaces needs netem in the kernel (CONFIG_NET_SCH_NETEM) " +
+		"and tc (or leave --netns out to use proxies)")
 )
 
-// bridge is the network between the members, in the kernel: each has a namespace of its own, with one link to a bridge in
-// another one. What is cut, or lost, the bridge's filter drops between two of its ports: the sender hears neither a reset
-// nor an error, and TCP has its own timers to find out. The drill itself enters a member's namespace to talk to it and never
-// crosses the bridge. Needed of the kernel: veth, bridge, nf_tables with its bridge family; for latency netem.
+// bridge connects the members in the kernel: each has its own namespace, with one link to a bridge in a further
+// namespace. The bridge's filter drops the packets that are cut or lost, so the sender gets neither a reset nor an
+// error, and only TCP's timers detect the fault. The drill enters a member's namespace to talk to it, and never crosses
+// the bridge. The kernel needs veth, bridge, nf_tables with the bridge family, and netem for latency.
 type bridge struct {
-	ends  []*Member
-	own   *namespace
-	mu    sync.Mutex
-	cuts  map[link]bool
-	loss  float64
-	delay time.Duration
+	endpoints []*Member
+	namespace *namespace
+	mu        sync.Mutex
+	cuts      map[link]bool
+	loss      float64
+	delay     time.Duration
 }
 
-// checkBridge returns an error for what a bridge needs and is missing.
+// checkBridge returns an error if this machine lacks something that a bridge needs.
 func checkBridge() error {
 	for tool, from := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -55,11 +57,11 @@ func checkDelay() error {
 		return err
 	}
 	defer func() { _ = n.close() }()
-	return delay(n, time.Millisecond, "lo")
+	return setLinkDelay(n, time.Millisecond, "lo")
 }
 
-// delay sets the latency of what leaves a namespace by these links.
-func delay(n *namespace, d time.Duration, links ...string) error {
+// setLinkDelay delays the packets that leave a namespace through the given links.
+func setLinkDelay(n *namespace, d time.Duration, links ...string) error {
 	var script strings.Builder
 	for _, link := range links {
 		if d > 0 {
@@ -68,15 +70,15 @@ func delay(n *namespace, d time.Duration, links ...string) error {
 			fmt.Fprintf(&script, "qdisc del dev %s root\n", link)
 		}
 	}
-	if err := n.tool(script.String(), "tc", "-batch", "-"); err != nil {
+	if err := n.runTool(script.String(), "tc", "-batch", "-"); err != nil {
 		return fmt.Errorf("%w: %w", errNoDelay, err)
 	}
 	return nil
 }
 
-// openBridge makes everything and gives each member its namespace.
+// openBridge creates the bridge and a namespace for each member.
 func openBridge(ends []*Member, latency time.Duration, loss float64) (*bridge, error) {
-	b := &bridge{ends: ends, cuts: map[link]bool{}}
+	b := &bridge{endpoints: ends, cuts: map[link]bool{}}
 	if err := b.open(latency, loss); err != nil {
 		b.close()
 		return nil, err
@@ -85,49 +87,51 @@ func openBridge(ends []*Member, latency time.Duration, loss float64) (*bridge, e
 }
 
 func (b *bridge) open(latency time.Duration, loss float64) (err error) {
-	if b.own, err = newNamespace(); err != nil {
+	if b.namespace, err = newNamespace(); err != nil {
 		return err
 	}
-	if err := b.own.tool("link add bridge type bridge\nlink set bridge up\n", "ip", "-batch", "-"); err != nil {
+	if err := b.namespace.runTool("link add bridge type bridge\nlink set bridge up\n", "ip", "-batch", "-"); err != nil {
 		return err
 	}
-	for i, m := range b.ends {
+	for i, m := range b.endpoints {
 		n, err := newNamespace()
 		if err != nil {
 			return err
 		}
 		m.namespace.Store(n)
-		if err := b.connect(port(i), n, m.host); err != nil {
+		if err := b.connect(bridgePort(i), n, m.host); err != nil {
 			return err
 		}
 	}
-	if err := b.filter(); err != nil {
+	if err := b.applyRules(); err != nil {
 		return err
 	}
 	return errors.Join(b.setLoss(loss), b.setLatency(latency))
 }
 
-// port is the name of a member's link at the bridge; at the member it is "eth0".
-func port(i int) string { return fmt.Sprintf("port%d", i) }
+// bridgePort is the name of a member's link at the bridge. The member's end is eth0.
+func bridgePort(i int) string { return fmt.Sprintf("port%d", i) }
 
-// connect links a namespace to the bridge and gives it its addresses: with 127.0.0.1 alone on lo, all others of loopback are
-// remote.
+// connect links a namespace to the bridge and assigns its addresses. lo gets only 127.0.0.1, so all other loopback
+// addresses are remote.
 func (b *bridge) connect(port string, n *namespace, host string) error {
-	there := fmt.Sprintf("link add %s type veth peer name eth0 netns %s\nlink set %[1]s master bridge up\n", port, n.path())
-	if err := b.own.tool(there, "ip", "-batch", "-"); err != nil {
+	there := fmt.Sprintf("link add %s type veth peer name eth0 netns %s\nlink set %[1]s master bridge up\n",
+		port, n.path())
+	if err := b.namespace.runTool(there, "ip", "-batch", "-"); err != nil {
 		return err
 	}
-	if err := n.write("ipv4/conf/eth0/route_localnet", "1"); err != nil {
+	if err := n.setSysctl("ipv4/conf/eth0/route_localnet", "1"); err != nil {
 		return err
 	}
-	here := fmt.Sprintf("addr add 127.0.0.1/32 dev lo\nlink set lo up\naddr add %s/24 dev eth0 scope global\nlink set eth0 up\n", host)
-	return n.tool(here, "ip", "-batch", "-")
+	here := fmt.Sprintf("addr add 127.0.0.1/32 dev lo\nlink set lo up\n"+
+		"addr add %s/24 dev eth0 scope global\nlink set eth0 up\n", host)
+	return n.runTool(here, "ip", "-batch", "-")
 }
 
-// close releases everything: the kernel removes it with the last process in it.
+// close releases the namespaces. The kernel removes each one when its last process ends.
 func (b *bridge) close() {
-	_ = b.own.close()
-	for _, m := range b.ends {
+	_ = b.namespace.close()
+	for _, m := range b.endpoints {
 		_ = m.namespace.Swap(nil).close()
 	}
 }
@@ -136,7 +140,7 @@ func (b *bridge) change(f func(cuts map[link]bool)) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f(b.cuts)
-	return b.filter()
+	return b.applyRules()
 }
 
 func (b *bridge) setLoss(p float64) error {
@@ -146,45 +150,47 @@ func (b *bridge) setLoss(p float64) error {
 		return nil
 	}
 	b.loss = p
-	return b.filter()
+	return b.applyRules()
 }
 
-// setLatency delays what leaves the bridge.
+// setLatency delays the packets that leave the bridge.
 func (b *bridge) setLatency(d time.Duration) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if d == b.delay {
 		return nil
 	}
-	links := make([]string, len(b.ends))
+	links := make([]string, len(b.endpoints))
 	for i := range links {
-		links[i] = port(i)
+		links[i] = bridgePort(i)
 	}
-	if err := delay(b.own, d, links...); err != nil {
+	if err := setLinkDelay(b.namespace, d, links...); err != nil {
 		return err
 	}
 	b.delay = d
 	return nil
 }
 
-// filter puts the rules in force, all at once.
-func (b *bridge) filter() error { return b.own.tool(rules(b.cuts, b.loss), "nft", "-f", "-") }
+// applyRules replaces the filter's rules atomically.
+func (b *bridge) applyRules() error {
+	return b.namespace.runTool(nftRules(b.cuts, b.loss), "nft", "-f", "-")
+}
 
-// rules are a script for nft.
-func rules(cuts map[link]bool, loss float64) string {
+// nftRules returns the filter as a script for nft.
+func nftRules(cuts map[link]bool, loss float64) string {
 	var list []string
 	for l, cut := range cuts {
 		way := fmt.Sprintf("ip saddr %s ip daddr %s", l.from.host, l.to.host)
 		switch {
 		case !cut:
-		case l.p2p: // whoever of the two has dialled
+		case l.p2p: // either node may have dialled
 			list = append(list, fmt.Sprintf("%s tcp dport %d", way, l.to.p2p), fmt.Sprintf("%s tcp sport %d", way, l.from.p2p))
 		default:
 			list = append(list, way)
 		}
 	}
 	slices.SortFunc(list, cmp.Compare[string])
-	const all = "meta protocol ip" // addresses are asked for (ARP) without loss
+	const all = "meta protocol ip" // ARP is never dropped
 	switch {
 	case loss >= 1:
 		list = append(list, all)
@@ -192,7 +198,8 @@ func rules(cuts map[link]bool, loss float64) string {
 		list = append(list, fmt.Sprintf("%s numgen random mod 1000000 < %d", all, int(loss*1e6)))
 	}
 	var script strings.Builder
-	script.WriteString("table bridge drill\ndelete table bridge drill\ntable bridge drill {\n\tchain between {\n\t\ttype filter hook forward priority 0\n")
+	script.WriteString("table bridge drill\ndelete table bridge drill\ntable bridge drill {\n" +
+		"\tchain between {\n\t\ttype filter hook forward priority 0\n")
 	for _, rule := range list {
 		fmt.Fprintf(&script, "\t\t%s drop\n", rule)
 	}

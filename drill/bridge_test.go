@@ -21,10 +21,10 @@ import (
 
 func TestRules(t *testing.T) {
 	a, b := &Member{host: "127.77.0.10", p2p: 1001}, &Member{host: "127.77.0.11", p2p: 1002}
-	golden(t, "rules.nft", rules(map[link]bool{{a, b, false}: true, {b, a, true}: true, {a, b, true}: false}, 0.25))
+	golden(t, "rules.nft", nftRules(map[link]bool{{a, b, false}: true, {b, a, true}: true, {a, b, true}: false}, 0.25))
 }
 
-// needBridge skips a test where no bridge can be.
+// needBridge skips the test if this machine cannot create a bridge.
 func needBridge(t *testing.T) {
 	t.Helper()
 	if err := checkBridge(); err != nil {
@@ -33,8 +33,8 @@ func needBridge(t *testing.T) {
 	t.Cleanup(func() { goleak.VerifyNone(t) }) // after everything else
 }
 
-// bridged are members without processes.
-func bridged(t *testing.T) (*bridge, []*Member) {
+// newTestBridge connects two members that have no processes.
+func newTestBridge(t *testing.T) (*bridge, []*Member) {
 	t.Helper()
 	list := []*Member{{ID: "a", host: bridgeHost + "10", p2p: 1010}, {ID: "b", host: bridgeHost + "11", p2p: 1011}}
 	b, err := openBridge(list, 0, 0)
@@ -58,12 +58,12 @@ func (b *bridge) cut(t *testing.T, links ...link) {
 
 // Timeouts of a dial. Only the one that is expected to expire can be short on a busy machine.
 const (
-	whenOpen = 30 * time.Second
-	whenCut  = 400 * time.Millisecond
+	openDialTimeout = 30 * time.Second
+	cutDialTimeout  = 400 * time.Millisecond
 )
 
-// through connects two members, to this port of the second one; nil if the dial times out.
-func through(t *testing.T, from, to *Member, port int, timeout time.Duration) (client, server net.Conn) {
+// connectMembers connects one member to a port of another. It returns nil if the dial times out.
+func connectMembers(t *testing.T, from, to *Member, port int, timeout time.Duration) (client, server net.Conn) {
 	t.Helper()
 	l, err := to.namespace.Load().listen(join(to.host, port))
 	if err != nil {
@@ -77,35 +77,35 @@ func through(t *testing.T, from, to *Member, port int, timeout time.Duration) (c
 		return nil, nil
 	}
 	if err != nil {
-		t.Fatalf("a dial was not left to hang: %v", err)
+		t.Fatalf("the dial failed instead of hanging: %v", err)
 	}
-	t.Cleanup(func() { hangUp(client) })
+	t.Cleanup(func() { closeQuietly(client) })
 	if server, err = l.Accept(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { hangUp(server) })
+	t.Cleanup(func() { closeQuietly(server) })
 	return client, server
 }
 
 func TestBridgeCuts(t *testing.T) {
 	needBridge(t)
-	x, list := bridged(t)
+	x, list := newTestBridge(t)
 	t.Cleanup(x.close)
 	a, b := list[0], list[1]
 	const other = 2000 // a port that is not the nodes'
-	c, s := through(t, a, b, other, whenOpen)
+	c, s := connectMembers(t, a, b, other, openDialTimeout)
 	if c == nil {
-		t.Fatal("nothing goes through a whole bridge")
+		t.Fatal("cannot connect through a bridge without cuts")
 	}
 	send(t, c, "one")
 	expect(t, s, "one")
 	x.cut(t, link{a, b, false})
 	send(t, c, "two") // no error for the sender
-	silent(t, s)
-	if c, _ := through(t, a, b, other, whenCut); c != nil {
+	expectSilence(t, s)
+	if c, _ := connectMembers(t, a, b, other, cutDialTimeout); c != nil {
 		t.Error("a connection came through a cut link")
 	}
-	if c, _ := through(t, b, a, other, whenCut); c != nil {
+	if c, _ := connectMembers(t, b, a, other, cutDialTimeout); c != nil {
 		t.Error("a connection was answered over a cut link")
 	}
 	x.cut(t)
@@ -115,21 +115,21 @@ func TestBridgeCuts(t *testing.T) {
 	send(t, c, "three")
 	expect(t, s, "three")
 	send(t, s, "back")
-	silent(t, c)
+	expectSilence(t, c)
 	x.cut(t)
 	expect(t, c, "back")
 
-	p, q := through(t, a, b, b.p2p, whenOpen)
+	p, q := connectMembers(t, a, b, b.p2p, openDialTimeout)
 	if p == nil {
 		t.Fatal("no p2p")
 	}
 	x.cut(t, link{a, b, true})
 	send(t, p, "held")
-	silent(t, q)
-	if c, _ := through(t, b, a, a.p2p, whenCut); c != nil {
+	expectSilence(t, q)
+	if c, _ := connectMembers(t, b, a, a.p2p, cutDialTimeout); c != nil {
 		t.Error("a node was answered over a cut link")
 	}
-	send(t, c, "four") // the managers' is whole
+	send(t, c, "four") // the managers' link is not cut
 	expect(t, s, "four")
 	x.cut(t)
 	expect(t, q, "held")
@@ -137,17 +137,17 @@ func TestBridgeCuts(t *testing.T) {
 
 func TestBridgeLosesAndDelays(t *testing.T) {
 	needBridge(t)
-	x, list := bridged(t)
+	x, list := newTestBridge(t)
 	t.Cleanup(x.close)
-	c, s := through(t, list[0], list[1], 2000, whenOpen)
+	c, s := connectMembers(t, list[0], list[1], 2000, openDialTimeout)
 	if c == nil {
-		t.Fatal("nothing goes through a whole bridge")
+		t.Fatal("cannot connect through a bridge without cuts")
 	}
 	if err := x.setLoss(1); err != nil {
 		t.Fatal(err)
 	}
 	send(t, c, "lost")
-	silent(t, s)
+	expectSilence(t, s)
 	if err := x.setLoss(0); err != nil {
 		t.Fatal(err)
 	}
@@ -170,9 +170,9 @@ func TestBridgeLosesAndDelays(t *testing.T) {
 	}
 }
 
-// witness is a member's namespace that is kept from outside of its bridge. Its link goes when the kernel has removed the
-// bridge at the other end of it.
-func witness(t *testing.T, path string) *namespace {
+// holdNamespace keeps a member's namespace open after its bridge has been closed. Its link disappears when the kernel
+// has removed the bridge at the other end.
+func holdNamespace(t *testing.T, path string) *namespace {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
@@ -182,9 +182,9 @@ func witness(t *testing.T, path string) *namespace {
 	return &namespace{file: f}
 }
 
-// gone waits until the kernel has removed what is at the other end of the witness's link, and looks for other traces of
-// the namespaces of these names.
-func (n *namespace) gone(t *testing.T, names ...string) {
+// expectRemoved waits until the kernel has removed the other end of the namespace's link, and checks that no trace of
+// the named namespaces is left.
+func (n *namespace) expectRemoved(t *testing.T, names ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -219,17 +219,17 @@ func (n *namespace) link() (i *net.Interface, err error) {
 	return i, err
 }
 
-// names are those of a bridge's namespaces, for gone.
+// names returns the names of a bridge's namespaces, for expectRemoved.
 func (b *bridge) names() []string {
-	names := []string{b.own.name}
-	for _, m := range b.ends {
+	names := []string{b.namespace.name}
+	for _, m := range b.endpoints {
 		names = append(names, m.namespace.Load().name)
 	}
 	return names
 }
 
-// outside lists what a drill could leave in the network of the machine.
-func outside(t *testing.T) []string {
+// hostInterfaces lists the links and named namespaces that a drill could leave on the machine.
+func hostInterfaces(t *testing.T) []string {
 	t.Helper()
 	links, err := net.Interfaces()
 	if err != nil {
@@ -250,33 +250,33 @@ func outside(t *testing.T) []string {
 
 func TestBridgeLeavesNothing(t *testing.T) {
 	needBridge(t)
-	x, list := bridged(t)
-	w, names := witness(t, list[0].namespace.Load().path()), x.names()
+	x, list := newTestBridge(t)
+	w, names := holdNamespace(t, list[0].namespace.Load().path()), x.names()
 	if _, err := w.link(); err != nil {
 		t.Fatalf("there was nothing to remove: %v", err)
 	}
 	x.close()
-	w.gone(t, names...)
-	runtime.KeepAlive(x) // the collector would close for it
+	w.expectRemoved(t, names...)
+	runtime.KeepAlive(x) // otherwise a finalizer could close the files
 }
 
 func TestBridgeThatCannotOpen(t *testing.T) {
 	needBridge(t)
 	list := []*Member{{host: bridgeHost + "10"}, {host: "nowhere"}}
-	before := descriptors(t)
+	before := countOpenNamespaces(t)
 	if _, err := openBridge(list, 0, 0); err == nil {
-		t.Fatal("a member is at no address, and nobody minded")
+		t.Fatal("an invalid address was accepted")
 	}
-	if got := descriptors(t); got != before {
+	if got := countOpenNamespaces(t); got != before {
 		t.Errorf("%d namespaces are held open, there were %d", got, before)
 	}
 	if list[0].namespace.Load() != nil {
-		t.Error("a member has a namespace of a bridge that never was")
+		t.Error("a member kept its namespace after the bridge failed to open")
 	}
 }
 
-// descriptors counts the namespaces that this process holds.
-func descriptors(t *testing.T) int {
+// countOpenNamespaces counts the namespaces that this process holds.
+func countOpenNamespaces(t *testing.T) int {
 	t.Helper()
 	files, err := filepath.Glob("/proc/self/fd/*")
 	if err != nil {
@@ -291,14 +291,14 @@ func descriptors(t *testing.T) int {
 	return n
 }
 
-// asHelper tells the test program that it is to hold a bridge until it is killed.
+// asHelper makes the test binary hold a bridge until it is killed.
 const asHelper = "DRILL_BRIDGE_HELPER"
 
 func TestBridgeHelper(t *testing.T) {
 	if os.Getenv(asHelper) == "" {
 		t.Skip("only for TestKilledDrillLeavesNothing")
 	}
-	_, list := bridged(t)
+	_, list := newTestBridge(t)
 	n := list[0].namespace.Load()
 	p, err := startProcess(list[1].namespace.Load(), "cat", []string{"/dev/zero"}, t.TempDir(), os.DevNull, nil)
 	if err != nil {
@@ -323,7 +323,7 @@ func TestKilledDrillLeavesNothing(t *testing.T) {
 	var name string
 	for lines := bufio.NewScanner(out); w == nil && lines.Scan(); {
 		if fields := strings.Fields(lines.Text()); len(fields) == 3 && fields[0] == asHelper {
-			w, name = witness(t, fields[1]), fields[2]
+			w, name = holdNamespace(t, fields[1]), fields[2]
 		}
 	}
 	if w != nil {
@@ -337,5 +337,5 @@ func TestKilledDrillLeavesNothing(t *testing.T) {
 	if err != nil || w == nil {
 		t.Fatalf("the helper held no bridge (%v)", err)
 	}
-	w.gone(t, name)
+	w.expectRemoved(t, name)
 }

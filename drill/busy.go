@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// busy keeps every core of the machine busy with processes that compete with the cluster's as equals.
-var busy = fault{name: "load", least: 30 * time.Second, most: 30 * time.Second, draw: plain(
+// busy loads every core with processes that have the same priority as the cluster's.
+var busy = fault{name: "load", least: 30 * time.Second, most: 30 * time.Second, draw: fixedFault(
 	func(d *drill, _ context.Context, _ *Member) error { return d.keepBusy() },
 	func(d *drill, _ context.Context, _ *Member) error { return d.calm() })}
 
 // keepBusy starts the load.
 func (d *drill) keepBusy() error {
 	for range runtime.NumCPU() {
-		p, err := startProcess(nil, "/bin/sh", []string{"-c", "while :; do :; done"}, d.Dir, filepath.Join(d.Dir, "load.log"), nil)
+		p, err := startProcess(nil, "/bin/sh", []string{"-c", "while :; do :; done"},
+			d.Dir, filepath.Join(d.Dir, "load.log"), nil)
 		if err != nil {
 			return errors.Join(fmt.Errorf("drill: load: %w", err), d.calm())
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// ReadChain reads a node's chain by its HTTP API, from a block number on to the head that it has now.
+// ReadChain reads a node's chain through its HTTP API, from a block number up to its current head.
 func ReadChain(ctx context.Context, client *http.Client, url string, from uint32) ([]ChainBlock, error) {
 	head, err := headOf(ctx, client, url)
 	if err != nil {
@@ -39,83 +39,85 @@ func readChain(ctx context.Context, client *http.Client, url string, from, head 
 		if err != nil {
 			return nil, fmt.Errorf("drill: block %d: %w", num, err)
 		}
-		list = append(list, ChainBlock{Num: b.Num, Slot: slotAt(at), ID: b.ID, Previous: b.Previous, Producer: b.Producer, Signature: b.Signature})
+		list = append(list, ChainBlock{
+			Num: b.Num, Slot: slotAt(at), ID: b.ID, Previous: b.Previous, Producer: b.Producer, Signature: b.Signature,
+		})
 	}
 	return list, nil
 }
 
 // headOf is the number of a node's head block.
 func headOf(ctx context.Context, client *http.Client, url string) (uint32, error) {
-	t, err := tipOf(ctx, client, url)
+	t, err := chainRangeOf(ctx, client, url)
 	return t.Head, err
 }
 
-// tip is where a node's chain begins and ends.
-type tip struct {
-	First        uint32 `json:"earliest_available_block_num"` // more than 1: it began with a snapshot
+// chainRange is the range of blocks that a node has.
+type chainRange struct {
+	First        uint32 `json:"earliest_available_block_num"` // above 1 if it started from a snapshot
 	Irreversible uint32 `json:"last_irreversible_block_num"`
 	Head         uint32 `json:"head_block_num"`
 }
 
-func tipOf(ctx context.Context, client *http.Client, url string) (t tip, err error) {
+func chainRangeOf(ctx context.Context, client *http.Client, url string) (t chainRange, err error) {
 	err = get(ctx, client, url+"/v1/chain/get_info", &t)
 	return t, err
 }
 
-// Chain reads the chain of ours from the node whose head is best of those that have it, from a block number on. What Remember kept
-// is taken from there.
+// Chain reads the chain from a block number on. Blocks that Remember saved come from memory, and the others from the
+// member's node with the highest head among those that have them.
 func (s *Sandbox) Chain(ctx context.Context, from uint32) ([]ChainBlock, error) {
-	list, _, err := s.read(ctx, from)
+	list, _, err := s.readBestChain(ctx, from)
 	return list, err
 }
 
-// read reads the chain, and returns up to where it is irreversible.
-func (s *Sandbox) read(ctx context.Context, from uint32) ([]ChainBlock, uint32, error) {
+// readBestChain is Chain, and also returns the last irreversible block number.
+func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock, uint32, error) {
 	var list []ChainBlock
-	if n := len(s.kept); n > 0 && s.kept[0].Num <= from && from <= s.kept[n-1].Num {
-		list = slices.Clone(s.kept[from-s.kept[0].Num:])
-		from = s.kept[n-1].Num + 1
+	if n := len(s.savedBlocks); n > 0 && s.savedBlocks[0].Num <= from && from <= s.savedBlocks[n-1].Num {
+		list = slices.Clone(s.savedBlocks[from-s.savedBlocks[0].Num:])
+		from = s.savedBlocks[n-1].Num + 1
 	}
 	var best *Member
-	var end tip
+	var end chainRange
 	for _, m := range s.Members {
-		if t, err := tipOf(ctx, s.http, m.NodeHTTP()); err == nil && t.Head > end.Head && t.First <= from {
+		if t, err := chainRangeOf(ctx, s.http, m.NodeHTTP()); err == nil && t.Head > end.Head && t.First <= from {
 			best, end = m, t
 		}
 	}
 	if best == nil {
-		return nil, 0, fmt.Errorf("drill: no node answers that has block %d", from)
+		return nil, 0, fmt.Errorf("drill: no reachable node has block %d", from)
 	}
 	more, err := readChain(ctx, s.http, best.NodeHTTP(), from, end.Head)
 	return append(list, more...), end.Irreversible, err
 }
 
-// Remember keeps the irreversible part of the chain: a node that is restored from a snapshot has no older blocks, and the checker
-// counts them all.
+// Remember saves the irreversible part of the chain. The checker counts every block, but a node that is restored from a
+// snapshot has no older ones.
 func (s *Sandbox) Remember(ctx context.Context) error {
-	list, end, err := s.read(ctx, 2) // block 1 is the genesis
+	list, end, err := s.readBestChain(ctx, 2) // block 1 is the genesis
 	if err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(list, func(b ChainBlock) bool { return b.Num > end }); i >= 0 {
 		list = list[:i]
 	}
-	s.kept = list
+	s.savedBlocks = list
 	return nil
 }
 
-// chains reads the end of each member's chain; whole is one of them. Where all must be well a node that does not answer is
-// an error.
-func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, well bool) ([][]ChainBlock, error) {
-	const end = 100 // blocks: a fork that lasts reaches to the head
+// chains returns whole, followed by the newest blocks of each member's chain. With requireAll, a node that does not
+// answer is an error.
+func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
+	const end = 100 // blocks; a fork that persists extends to the head
 	chains := [][]ChainBlock{whole}
 	for _, m := range s.Members {
-		t, err := tipOf(ctx, s.http, m.NodeHTTP())
+		t, err := chainRangeOf(ctx, s.http, m.NodeHTTP())
 		if err != nil {
-			if well {
+			if requireAll {
 				return nil, fmt.Errorf("the chain of %s: %w", m.ID, err)
 			}
-			continue // a node that does not run has no chain to ask for
+			continue // the node may be down
 		}
 		c, err := readChain(ctx, s.http, m.NodeHTTP(), max(2, t.Head-min(end, t.Head), t.First), t.Head)
 		if err != nil {
@@ -126,7 +128,7 @@ func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, well bool) ([]
 	return chains, nil
 }
 
-// get asks for JSON.
+// get fetches and decodes JSON.
 func get(ctx context.Context, client *http.Client, url string, v any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

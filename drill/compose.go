@@ -20,15 +20,15 @@ import (
 	"roundtable/internal/child"
 )
 
-// Compose is a cluster of real containers, as docker-compose.yml describes it: the managers m1, m2, m3 on a network of their
-// own, a one-shot service "init" that lays out their homes and the tokens.
+// Compose is the cluster of containers that docker-compose.yml describes: the managers m1, m2 and m3 on their own
+// network, and a one-shot service "init" that creates their homes and the tokens.
 type Compose struct {
 	File    string // docker-compose.yml
-	Project string // of compose: its containers, networks and volumes have it in their names
-	Image   string // of the managers; it is never pulled
-	Dir     string // for what is copied out of the containers
+	Project string // the Compose project, which names its containers, networks and volumes
+	Image   string // the managers' image; it is never pulled
+	Dir     string // for files copied out of the containers
 
-	tool       []string          // the command of compose: docker compose, or docker-compose
+	tool       []string          // docker compose, or docker-compose
 	containers map[string]string // ids by service
 }
 
@@ -51,7 +51,7 @@ func (c *Compose) open(ctx context.Context) error {
 	c.tool = []string{"docker", "compose"}
 	if _, err := c.docker(ctx, "compose", "version"); err != nil {
 		c.tool = []string{"docker-compose"}
-		if _, err := run1(ctx, nil, "docker-compose", "version"); err != nil {
+		if _, err := commandOutput(ctx, nil, "docker-compose", "version"); err != nil {
 			return fmt.Errorf("drill: neither docker compose nor docker-compose is installed: %w", err)
 		}
 	}
@@ -59,8 +59,8 @@ func (c *Compose) open(ctx context.Context) error {
 	return nil
 }
 
-// run1 runs a program and returns what it wrote to stdout; its error has what it wrote to stderr.
-func run1(ctx context.Context, env []string, name string, args ...string) (string, error) {
+// commandOutput runs a program and returns its stdout. An error includes its stderr.
+func commandOutput(ctx context.Context, env []string, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), env...)
 	var out, errs bytes.Buffer
@@ -72,17 +72,17 @@ func run1(ctx context.Context, env []string, name string, args ...string) (strin
 }
 
 func (c *Compose) docker(ctx context.Context, args ...string) (string, error) {
-	return run1(ctx, nil, "docker", args...)
+	return commandOutput(ctx, nil, "docker", args...)
 }
 
-// command runs a command of compose on the project. The API's ports are any that are free.
+// command runs a Compose command on the project. The APIs are published on any free ports.
 func (c *Compose) command(ctx context.Context, args ...string) (string, error) {
 	env := []string{"ROUNDTABLE_IMAGE=" + c.Image, "ROUNDTABLE_PORT_1=", "ROUNDTABLE_PORT_2=", "ROUNDTABLE_PORT_3="}
 	all := append(append(append([]string{}, c.tool[1:]...), "-f", c.File, "-p", c.Project), args...)
-	return run1(ctx, env, c.tool[0], all...)
+	return commandOutput(ctx, env, c.tool[0], all...)
 }
 
-// up starts everything. Where that failed, what was made of it is known all the same, for its logs.
+// up starts all containers. Even if that fails, it records those that were created, so that their logs can be saved.
 func (c *Compose) up(ctx context.Context) error {
 	_, all := c.command(ctx, "up", "-d")
 	for _, service := range append([]string{"init"}, services...) {
@@ -105,7 +105,7 @@ func (c *Compose) down(ctx context.Context) error {
 	return err
 }
 
-// inspect looks at a service's container.
+// inspect returns the state of a service's container.
 func (c *Compose) inspect(ctx context.Context, service string) (v struct {
 	RestartCount int
 	State        struct {
@@ -140,12 +140,13 @@ func (c *Compose) url(ctx context.Context, service string) (string, error) {
 func (c *Compose) healthy(ctx context.Context, service string) error {
 	v, err := c.inspect(ctx, service)
 	if err == nil && v.State.Health.Status != "healthy" {
-		err = fmt.Errorf("drill: the container of %s is %s, %s", service, v.State.Status, cmp.Or(v.State.Health.Status, "without a health check"))
+		err = fmt.Errorf("drill: the container of %s is %s, %s",
+			service, v.State.Status, cmp.Or(v.State.Health.Status, "without a health check"))
 	}
 	return err
 }
 
-// renew removes the containers of all members, in order, and makes new ones on the same volumes, in this order.
+// renew stops and removes the containers of all members, and recreates them on the same volumes in the given order.
 func (c *Compose) renew(ctx context.Context, order []string) error {
 	if _, err := c.command(ctx, append([]string{"rm", "--stop", "--force"}, order...)...); err != nil {
 		return err
@@ -163,7 +164,7 @@ func (c *Compose) renew(ctx context.Context, order []string) error {
 	return nil
 }
 
-// address is where a member is on its network.
+// address returns a member's IP address on its network.
 func (c *Compose) address(ctx context.Context, service string) (netip.Addr, error) {
 	v, err := c.inspect(ctx, service)
 	for _, n := range v.NetworkSettings.Networks {
@@ -184,8 +185,7 @@ func (c *Compose) network(ctx context.Context, service string) (string, error) {
 	return "", fmt.Errorf("drill: the container of %s is in no network", service)
 }
 
-// cut takes a member off the network, so that it is a running machine without a link; the returned function brings it back
-// under its name.
+// cut disconnects a running member from the network. The returned function reconnects it under its name.
 func (c *Compose) cut(ctx context.Context, service string) (heal func(context.Context) error, err error) {
 	name, err := c.network(ctx, service)
 	if err == nil {
@@ -197,9 +197,10 @@ func (c *Compose) cut(ctx context.Context, service string) (heal func(context.Co
 	}, err
 }
 
-// chain reads the chain of a member's node, which can only be asked inside of the container.
+// chain reads the chain of a member's node, whose API is reachable only inside the container.
 func (c *Compose) chain(ctx context.Context, service string) ([]ChainBlock, error) {
-	text, err := c.docker(ctx, "exec", c.containers[service], "/usr/bin/roundtable", "drill", "chain", "--node", "http://127.0.0.1:8888")
+	text, err := c.docker(ctx, "exec", c.containers[service],
+		"/usr/bin/roundtable", "drill", "chain", "--node", "http://127.0.0.1:8888")
 	if err != nil {
 		return nil, err
 	}
@@ -210,10 +211,11 @@ func (c *Compose) chain(ctx context.Context, service string) ([]ChainBlock, erro
 	return chain, nil
 }
 
-// collect copies what the checker reads out of a member's container to a folder.
+// collect copies the checker's input from a member's container to a folder.
 func (c *Compose) collect(ctx context.Context, service, home string) error {
 	for _, name := range []string{"raft", ledgerFile} {
-		if _, err := c.docker(ctx, "cp", c.containers[service]+":"+memberHome+"/"+name, filepath.Join(home, name)); err != nil {
+		if _, err := c.docker(ctx, "cp", c.containers[service]+":"+memberHome+"/"+name,
+			filepath.Join(home, name)); err != nil {
 			return err
 		}
 	}
@@ -233,7 +235,7 @@ func (c *Compose) logs(ctx context.Context) error {
 	return all
 }
 
-// client asks the members as an operator does: with a token, over TLS by the cluster's CA.
+// client returns a client like an operator's: it sends a token, and trusts the cluster's CA.
 func (c *Compose) client(ctx context.Context) (*http.Client, error) {
 	ca := filepath.Join(c.Dir, "ca.pem")
 	if _, err := c.docker(ctx, "cp", c.containers["m1"]+":"+memberHome+"/tls/ca.pem", ca); err != nil {
@@ -255,6 +257,6 @@ func (c *Compose) client(ctx context.Context) (*http.Client, error) {
 	if err = errors.Join(err, os.Remove(file)); err != nil { // the folder may be kept
 		return nil, fmt.Errorf("drill: %w", err)
 	}
-	transport := withToken{strings.TrimSpace(string(token)), &http.Transport{TLSClientConfig: config}}
+	transport := tokenTransport{strings.TrimSpace(string(token)), &http.Transport{TLSClientConfig: config}}
 	return &http.Client{Timeout: 10 * time.Second, Transport: transport}, nil
 }

@@ -2,7 +2,8 @@ package drill
 
 import _ "embed" // the contracts
 
-// The contracts of a sandbox' chain, assembled by wat2wasm of wabt. The source beside them has the arguments of their actions.
+// The contracts of a sandbox's chain, assembled by wabt's wat2wasm. Their sources describe the arguments of their
+// actions.
 //
 //go:generate wat2wasm contract/boot.wat -o contract/boot.wasm
 //go:generate wat2wasm contract/system.wat -o contract/system.wasm

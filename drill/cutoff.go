@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	leastCut = 500 * time.Millisecond
-	mostCut  = 20 * time.Second
+	minFaultLength = 500 * time.Millisecond
+	maxFaultLength = 20 * time.Second
 )
 
 func needWire(o *Options) { o.Wire = true }
@@ -18,37 +18,54 @@ func needWire(o *Options) { o.Wire = true }
 // needChain adds a node outside the cluster to the wire.
 func needChain(o *Options) { o.Wire, o.needsRest = true, true }
 
-// The faults of the network.
+// The network faults.
 var (
-	partition = fault{name: "partition", least: leastCut, most: mostCut, needs: needWire, draw: plain(func(d *drill, _ context.Context, m *Member) error {
-		return d.cutOff(m, true, true)
-	}, (*drill).healAll)}
-	splitBrain = fault{name: "split brain", least: leastCut, most: mostCut, needs: needChain, draw: plain(func(d *drill, _ context.Context, m *Member) error {
-		return d.cutLinks(m, d.voters(), true, true, false)
-	}, (*drill).healAll)}
-	oneway = fault{name: "partition one way", least: leastCut, most: mostCut, needs: needWire, draw: func(r *rand.Rand) hurt {
-		out, text := r.IntN(2) == 0, "nothing gets in"
-		if out {
-			text = "nothing gets out"
-		}
-		return hurt{text: text, do: func(d *drill, _ context.Context, m *Member) error { return d.cutOff(m, out, !out) }, undo: (*drill).healAll}
-	}}
-	lossy = fault{name: "packet loss", least: leastCut, most: mostCut, needs: needWire, draw: func(r *rand.Rand) hurt {
-		loss, latency := 0.05+0.25*r.Float64(), time.Duration(r.IntN(80))*time.Millisecond
-		return hurt{text: fmt.Sprintf("%.0f %%, %s everywhere", 100*loss, latency), do: func(d *drill, _ context.Context, _ *Member) error {
-			return errors.Join(d.SetLoss(loss), d.delay(latency))
-		}, undo: func(d *drill, _ context.Context, _ *Member) error {
-			return errors.Join(d.SetLoss(0), d.delay(d.opts.Latency))
-		}}
-	}}
-	lonely = fault{name: "p2p cut", least: leastCut, most: mostCut, needs: needWire, draw: plain(func(d *drill, _ context.Context, m *Member) error {
-		return d.cutLinks(m, d.ends(), true, true, true)
-	}, (*drill).healAll)}
+	partition = fault{name: "partition", least: minFaultLength, most: maxFaultLength, needs: needWire,
+		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+			return d.cutOff(m, true, true)
+		}, (*drill).healAll)}
+	splitBrain = fault{name: "split brain", least: minFaultLength, most: maxFaultLength, needs: needChain,
+		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+			return d.cutLinks(m, d.voters(), true, true, false)
+		}, (*drill).healAll)}
+	p2pCut = fault{name: "p2p cut", least: minFaultLength, most: maxFaultLength, needs: needWire,
+		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+			return d.cutLinks(m, d.endpoints(), true, true, true)
+		}, (*drill).healAll)}
+	oneway = fault{name: "partition one way", least: minFaultLength, most: maxFaultLength, needs: needWire,
+		draw: drawOneWay}
+	packetLoss = fault{name: "packet loss", least: minFaultLength, most: maxFaultLength, needs: needWire,
+		draw: drawPacketLoss}
 )
 
-// cutOff cuts a member's links to the other members and to the rest of the chain: what it sends, what it is sent, or both.
+func drawOneWay(r *rand.Rand) injectedFault {
+	out, detail := r.IntN(2) == 0, "nothing gets in"
+	if out {
+		detail = "nothing gets out"
+	}
+	return injectedFault{
+		detail: detail,
+		do:     func(d *drill, _ context.Context, m *Member) error { return d.cutOff(m, out, !out) },
+		undo:   (*drill).healAll,
+	}
+}
+
+func drawPacketLoss(r *rand.Rand) injectedFault {
+	loss, latency := 0.05+0.25*r.Float64(), time.Duration(r.IntN(80))*time.Millisecond
+	return injectedFault{
+		detail: fmt.Sprintf("%.0f %%, %s everywhere", 100*loss, latency),
+		do: func(d *drill, _ context.Context, _ *Member) error {
+			return errors.Join(d.SetLoss(loss), d.setLatencyIfSupported(latency))
+		},
+		undo: func(d *drill, _ context.Context, _ *Member) error {
+			return errors.Join(d.SetLoss(0), d.setLatencyIfSupported(d.opts.Latency))
+		},
+	}
+}
+
+// cutOff cuts a member's links to the other members and to the rest of the chain: outgoing, incoming, or both.
 func (d *drill) cutOff(m *Member, out, in bool) error {
-	return d.cutLinks(m, d.ends(), out, in, false)
+	return d.cutLinks(m, d.endpoints(), out, in, false)
 }
 
 // cutLinks cuts the links between m and others atomically: all traffic, or only p2p.
@@ -68,8 +85,9 @@ func (d *drill) cutLinks(m *Member, others []*Member, out, in, p2p bool) error {
 	})
 }
 
-// delay sets the latency; a kernel that cannot delay leaves a fault that needs it its other half.
-func (d *drill) delay(latency time.Duration) error {
+// setLatencyIfSupported sets the latency. If the kernel cannot delay packets, the fault is left with only its packet
+// loss.
+func (d *drill) setLatencyIfSupported(latency time.Duration) error {
 	if err := d.SetLatency(latency); !errors.Is(err, errNoDelay) {
 		return err
 	}

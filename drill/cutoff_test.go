@@ -2,12 +2,13 @@ package drill
 
 import "testing"
 
-// TestCutsAndTheRestOfTheChain: a node that still reaches the rest of the chain loses no block, so only a split brain may leave that link up.
+// TestCutsAndTheRestOfTheChain: a node that still reaches the rest of the chain loses no block, so only a split brain
+// may leave that link up.
 func TestCutsAndTheRestOfTheChain(t *testing.T) {
 	for _, tc := range []struct {
 		fault    fault
 		isolated bool
-	}{{partition, true}, {lonely, true}, {splitBrain, false}} {
+	}{{partition, true}, {p2pCut, true}, {splitBrain, false}} {
 		t.Run(tc.fault.name, func(t *testing.T) {
 			holder, standby, other := &Member{ID: "holder"}, &Member{ID: "standby"}, &Member{ID: "rest"}
 			w := newWire(nil, 0, 0)
@@ -22,7 +23,7 @@ func TestCutsAndTheRestOfTheChain(t *testing.T) {
 				{other, holder, true}:   tc.isolated,
 				{standby, other, true}:  false,
 			} {
-				if cut, _ := w.broken(l); cut != want {
+				if cut, _ := w.isCut(l); cut != want {
 					t.Errorf("%s to %s: cut is %v, want %v", l.from.ID, l.to.ID, cut, want)
 				}
 			}

@@ -6,37 +6,37 @@ import (
 	"time"
 )
 
-// fault is a kind of trouble. least and most bound how long it lasts.
+// fault is a kind of failure that a drill can inject.
 type fault struct {
 	name        string
-	least, most time.Duration
-	standIn     bool // only simnodeos can do it
-	within      bool // the manager injects it itself, only in a sandbox without TLS
-	heals       bool // the manager undoes it, in its own time
+	least, most time.Duration // bounds of its length
+	standIn     bool          // only simnodeos can simulate it
+	within      bool          // the manager injects it itself, only in a sandbox without TLS
+	heals       bool          // the manager recovers from it without the drill
 	needs       func(*Options)
-	draw        func(r *rand.Rand) hurt
+	draw        func(r *rand.Rand) injectedFault
 }
 
-// hurt is a fault with all its choices made: what is done to a member, and undone.
-type hurt struct {
-	text     string // describes the choices
+// injectedFault is a fault whose random choices have been made: how to inject it into a member, and how to undo it.
+type injectedFault struct {
+	detail   string // describes the choices
 	do, undo func(d *drill, ctx context.Context, m *Member) error
 }
 
-func (h hurt) describe(name string) string {
-	if h.text == "" {
+func (f injectedFault) describe(name string) string {
+	if f.detail == "" {
 		return name
 	}
-	return name + " (" + h.text + ")"
+	return name + " (" + f.detail + ")"
 }
 
-// plain is a fault without choices.
-func plain(do, undo func(d *drill, ctx context.Context, m *Member) error) func(*rand.Rand) hurt {
-	return func(*rand.Rand) hurt { return hurt{do: do, undo: undo} }
+// fixedFault returns the draw function of a fault that has no random choices.
+func fixedFault(do, undo func(d *drill, ctx context.Context, m *Member) error) func(*rand.Rand) injectedFault {
+	return func(*rand.Rand) injectedFault { return injectedFault{do: do, undo: undo} }
 }
 
-// running does it to a member that runs: an earlier fault may have ended this one.
-func running(do func(*drill, context.Context, *Member) error) func(*drill, context.Context, *Member) error {
+// ifRunning skips a member that is down, as it may be after an earlier fault.
+func ifRunning(do func(*drill, context.Context, *Member) error) func(*drill, context.Context, *Member) error {
 	return func(d *drill, ctx context.Context, m *Member) error {
 		if !m.Running() {
 			return nil
@@ -46,37 +46,43 @@ func running(do func(*drill, context.Context, *Member) error) func(*drill, conte
 }
 
 const (
-	leastFreeze = 100 * time.Millisecond
-	mostFreeze  = 60 * time.Second
-	leastDown   = time.Second // between a kill and the restart
-	mostDown    = 8 * time.Second
+	minFreeze   = 100 * time.Millisecond
+	maxFreeze   = 60 * time.Second
+	minDowntime = time.Second // between a kill and the restart
+	maxDowntime = 8 * time.Second
 )
 
-func (d *drill) startAgain(_ context.Context, m *Member) error {
+func (d *drill) restartIfStopped(_ context.Context, m *Member) error {
 	if m.Running() {
 		return nil
 	}
 	return d.StartMember(m)
 }
 
-// leave undoes nothing: the manager does.
-func (*drill) leave(context.Context, *Member) error { return nil }
+// noUndo is the undo of a fault that needs none, because the member recovers by itself.
+func (*drill) noUndo(context.Context, *Member) error { return nil }
 
 var (
-	killBoth    = fault{name: "kill", least: leastDown, most: mostDown, draw: plain(running((*drill).KillMember), (*drill).startAgain)}
-	killManager = fault{name: "kill of the manager", least: leastDown, most: mostDown, draw: plain(func(d *drill, _ context.Context, m *Member) error {
-		return d.KillManager(m)
-	}, (*drill).startAgain)}
-	killNode      = fault{name: "kill of the node", heals: true, least: leastDown, most: mostDown, draw: plain(running((*drill).KillNode), (*drill).leave)}
+	killBoth = fault{name: "kill", least: minDowntime, most: maxDowntime,
+		draw: fixedFault(ifRunning((*drill).KillMember), (*drill).restartIfStopped)}
+	killManager = fault{name: "kill of the manager", least: minDowntime, most: maxDowntime,
+		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+			return d.KillManager(m)
+		}, (*drill).restartIfStopped)}
+	killNode = fault{name: "kill of the node", heals: true, least: minDowntime, most: maxDowntime,
+		draw: fixedFault(ifRunning((*drill).KillNode), (*drill).noUndo)}
 	freezeManager = freeze("freeze of the manager", Manager)
 	freezeNode    = freeze("freeze of the node", Node)
 	freezeBoth    = freeze("freeze", Both)
 )
 
-// faults are what mix draws from.
-var faults = []fault{killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneway, lossy, lonely, diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits}
+// faults are those that the scenario mix draws from.
+var faults = []fault{
+	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneway, packetLoss, p2pCut,
+	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,
+}
 
-// needsOf is what a sandbox must have for all of these.
+// needsOf combines the sandbox options that the faults need.
 func needsOf(list []fault) func(*Options) {
 	return func(o *Options) {
 		for _, f := range list {
@@ -88,7 +94,7 @@ func needsOf(list []fault) func(*Options) {
 }
 
 func freeze(name string, what What) fault {
-	return fault{name: name, least: leastFreeze, most: mostFreeze, draw: plain(
+	return fault{name: name, least: minFreeze, most: maxFreeze, draw: fixedFault(
 		func(d *drill, _ context.Context, m *Member) error {
 			if m.witness {
 				return d.Freeze(m, what&Manager)

@@ -17,8 +17,8 @@ import (
 	"roundtable/internal/proc"
 )
 
-// ErrNoTarget is of a fault that found nothing to fall on: an earlier one had ended it, or froze it.
-var ErrNoTarget = errors.New("nothing to do it to")
+// ErrNoTarget means that a fault found no process to hit, because an earlier fault had ended or frozen it.
+var ErrNoTarget = errors.New("no target for the fault")
 
 // What selects the processes of a member that a fault hits.
 type What int
@@ -27,7 +27,7 @@ type What int
 const (
 	Manager What = 1 << iota
 	Node
-	Workers // what stores or reads a backup; Thaw takes them for the node
+	Workers // the processes that store or read a backup; Thaw counts them as part of the node
 	Both    = Manager | Node
 	All     = Both | Workers
 )
@@ -48,12 +48,12 @@ func (w What) String() string {
 	return "What(" + strconv.Itoa(int(w)) + ")"
 }
 
-// frozenTime bounds the wait until a process has stopped; one that writes to a slow disk takes its time.
-const frozenTime = 5 * time.Second
+// freezeTimeout bounds the wait for a process to stop, which can take a while if it is writing to a slow disk.
+const freezeTimeout = 5 * time.Second
 
-// Freeze stops a member's manager, its node, or both with SIGSTOP, and returns when they have stopped. What is frozen
-// already stays so. The manager of a frozen node may kill it; the node of a frozen manager goes on, and blocks once its
-// pipes are full.
+// Freeze stops a member's manager, its node, or both with SIGSTOP, and returns when they have stopped. Processes that
+// are already frozen stay frozen. The manager of a frozen node may kill it; the node of a frozen manager keeps running
+// until its pipes are full.
 func (s *Sandbox) Freeze(m *Member, what What) error {
 	if !m.Running() {
 		return fmt.Errorf("drill: freeze %s: %w: it does not run", m.ID, ErrNoTarget)
@@ -76,7 +76,7 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 		}
 		pids = append(pids, workers...)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), frozenTime)
+	ctx, cancel := context.WithTimeout(context.Background(), freezeTimeout)
 	defer cancel()
 	if err := m.freeze(ctx, pids...); err != nil || what&Manager == 0 {
 		return err
@@ -84,9 +84,9 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 	return s.freezeKeepalived(ctx, m, m.process.child.PID())
 }
 
-// freeze stops processes of the member, notes them for Thaw, and waits until they have stopped.
+// freeze stops processes of the member, records them for Thaw, and waits until they have stopped.
 func (m *Member) freeze(ctx context.Context, pids ...int) error {
-	for _, pid := range pids { // all at once, as far as one can
+	for _, pid := range pids { // signal all before waiting for any
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 			return fmt.Errorf("drill: freeze %s: pid %d: %w", m.ID, pid, err)
 		}
@@ -97,15 +97,15 @@ func (m *Member) freeze(ctx context.Context, pids ...int) error {
 		m.mu.Unlock()
 	}
 	for _, pid := range pids {
-		if err := Poll(ctx, time.Millisecond, func(context.Context) error { return stopped(pid) }); err != nil {
+		if err := Poll(ctx, time.Millisecond, func(context.Context) error { return checkStopped(pid) }); err != nil {
 			return fmt.Errorf("drill: freeze %s: %w", m.ID, err)
 		}
 	}
 	return nil
 }
 
-// stopped returns nil if the process has been stopped by a signal, or has ended.
-func stopped(pid int) error {
+// checkStopped returns nil if the process has been stopped by a signal, or has ended.
+func checkStopped(pid int) error {
 	switch stat, err := proc.Default.Stat(pid); {
 	case errors.Is(err, proc.ErrGone): // the fault came too late, which is allowed
 		return nil
@@ -117,14 +117,14 @@ func stopped(pid int) error {
 	return nil
 }
 
-// Thaw lets what Freeze stopped go on: those processes and no others. One that has died in the meantime is no error.
+// Thaw resumes the processes that Freeze stopped, and no others. One that has died meanwhile is not an error.
 func (s *Sandbox) Thaw(m *Member, what What) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all error
 	var still []int
 	for _, pid := range m.frozen {
-		manager := m.process != nil && pid == m.process.child.PID() || s.ofKeepalived(pid)
+		manager := m.process != nil && pid == m.process.child.PID() || s.belongsToKeepalived(pid)
 		if manager && what&Manager == 0 || !manager && what&Node == 0 {
 			still = append(still, pid)
 			continue
@@ -137,8 +137,8 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	return all
 }
 
-// StepClock sets a member's wall clock, its manager's and its simulated node's, off from the machine's by so much, at
-// once: further steps do not add up.
+// StepClock offsets the wall clock of a member's manager and simulated node from the machine's, at once. Repeated steps
+// do not add up.
 func (s *Sandbox) StepClock(m *Member, offset time.Duration) error {
 	if s.opts.Secure {
 		return errSandboxOnly
@@ -146,8 +146,8 @@ func (s *Sandbox) StepClock(m *Member, offset time.Duration) error {
 	return clock.Write(m.clockFile(), offset, 0)
 }
 
-// SkewClock lets a member's wall clock run fast by so many parts per million from now on, or slow; it begins at the
-// machine's time.
+// SkewClock makes a member's wall clock run fast by ppm parts per million, or slow if ppm is negative. It starts from
+// the machine's current time.
 func (s *Sandbox) SkewClock(m *Member, ppm int) error {
 	if s.opts.Secure {
 		return errSandboxOnly
@@ -155,11 +155,11 @@ func (s *Sandbox) SkewClock(m *Member, ppm int) error {
 	return clock.Write(m.clockFile(), 0, int64(ppm)*1000)
 }
 
-// ResetClock puts a member's wall clock right: a step back, unless it was right.
+// ResetClock steps a member's wall clock back to the machine's time.
 func (s *Sandbox) ResetClock(m *Member) error { return clock.Write(m.clockFile(), 0, 0) }
 
-// StallDisk lets every write that a member's manager wants on disk hang, until UnstallDisk; a manager that starts meanwhile
-// hangs, too.
+// StallDisk blocks every durable write of a member's manager until UnstallDisk. A manager that starts meanwhile blocks
+// too.
 func (s *Sandbox) StallDisk(m *Member) error {
 	if s.opts.Secure {
 		return errSandboxOnly
@@ -170,7 +170,7 @@ func (s *Sandbox) StallDisk(m *Member) error {
 	return nil
 }
 
-// UnstallDisk lets the writes go on.
+// UnstallDisk resumes the writes.
 func (s *Sandbox) UnstallDisk(m *Member) error {
 	if err := os.Remove(m.stallFile()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("drill: %w", err)
@@ -183,7 +183,7 @@ func (s *Sandbox) HangNode(ctx context.Context, m *Member, length time.Duration)
 	return s.control(ctx, m, "hang", length.String())
 }
 
-// NodeExit ends a member's simulated node from within, at once and without cleaning up; its manager starts it again.
+// NodeExit makes a member's simulated node exit at once, without cleaning up. Its manager restarts it.
 func (s *Sandbox) NodeExit(ctx context.Context, m *Member) error {
 	err := s.control(ctx, m, "exit", "")
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
@@ -192,7 +192,7 @@ func (s *Sandbox) NodeExit(ctx context.Context, m *Member) error {
 	return err
 }
 
-// control asks simnodeos itself (--sim-control).
+// control sends a command to simnodeos (--sim-control).
 func (s *Sandbox) control(ctx context.Context, m *Member, what, body string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.NodeHTTP()+"/sim/"+what, strings.NewReader(body))
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 type finalizerKey struct {
 	secret string // PVT_BLS_...
 	public string // PUB_BLS_...
-	proof  string // SIG_BLS_...: the proof of possession that regfinkey asks for
+	proof  string // SIG_BLS_...: the proof of possession that regfinkey requires
 	point  []byte // the public key as set_finalizers takes it: x and y, 48 bytes each, little endian
 }
 
-// newFinalizerKey makes a key of 32 bytes from r.
+// newFinalizerKey derives a key from 32 bytes of r.
 func newFinalizerKey(r io.Reader) (finalizerKey, error) {
 	b := make([]byte, bls12381.ScalarSize)
 	if _, err := io.ReadFull(r, b); err != nil {
@@ -42,8 +42,8 @@ func finalizerKeyOf(scalar *bls12381.Scalar) (finalizerKey, error) {
 	hash.Hash(point, []byte("BLS_POP_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_"))
 	proof.ScalarMult(scalar, &hash)
 	return finalizerKey{
-		secret: "PVT_BLS_" + summed(secret), public: "PUB_BLS_" + summed(point), point: point,
-		proof: "SIG_BLS_" + summed(littleEndian(proof.Bytes())),
+		secret: "PVT_BLS_" + withChecksum(secret), public: "PUB_BLS_" + withChecksum(point), point: point,
+		proof: "SIG_BLS_" + withChecksum(littleEndian(proof.Bytes())),
 	}, nil
 }
 
@@ -55,8 +55,8 @@ func littleEndian(point []byte) []byte {
 	return point
 }
 
-// summed is base64 of the data and the first 4 bytes of its RIPEMD-160.
-func summed(data []byte) string {
+// withChecksum encodes data, followed by the first 4 bytes of its RIPEMD-160, in base64.
+func withChecksum(data []byte) string {
 	h := ripemd160.New()
 	h.Write(data)
 	return base64.RawURLEncoding.EncodeToString(h.Sum(slices.Clone(data))[:len(data)+4])

@@ -51,7 +51,9 @@ func TestForks(t *testing.T) {
 		{"equal", []string{"abcd", "abcd"}, nil},
 		{"one lags", []string{"abcd", "ab"}, nil},
 		{"the lower head alone differs", []string{"abcd", "abx"}, nil},
-		{"parted", []string{"abcd", "axcdef", "abcdef"}, []Fork{{0, 1, 3, "b", "x", 3}, {1, 2, 3, "x", "b", 5}}},
+		{"parted", []string{"abcd", "axcdef", "abcdef"}, []Fork{
+			{A: 0, B: 1, Num: 3, AID: "b", BID: "x", Depth: 3}, {A: 1, B: 2, Num: 3, AID: "x", BID: "b", Depth: 5},
+		}},
 		{"one node answers nothing", []string{"abcd", ""}, nil},
 	} {
 		var chains [][]ChainBlock
@@ -62,9 +64,9 @@ func TestForks(t *testing.T) {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}
-	cut := chain("abcd")[1:] // read from another number on
+	cut := chain("abcd")[1:] // starts at a later block
 	if got := Forks([][]ChainBlock{cut, chain("axcd")}); len(got) != 1 || got[0].Num != 3 {
-		t.Errorf("read from different numbers on: %+v", got)
+		t.Errorf("chains that start at different blocks: %+v", got)
 	}
 }
 

@@ -9,17 +9,18 @@ import (
 // A node signs a full block at once and begins the next, so it runs ahead of the clock until its window ends.
 
 const (
-	// On a real chain each transaction is billed so much that a block has room for onblock and one more. The nodes get twice
-	// as many as fit, so that a window's worth is always waiting; they expire soon, which bounds the queue.
-	fullCPU   = 70_000
-	fullEvery = time.Second / 4
-	fullLife  = 12 * time.Second
+	// On a real chain, each transaction is billed so much CPU that a block has room for only onblock and one more. The
+	// nodes get twice as many as fit, so that a window's worth is always waiting; they expire soon, which bounds the
+	// queue.
+	fullCPU      = 70_000
+	fullInterval = time.Second / 4
+	fullExpiry   = 12 * time.Second
 
-	// leastAhead tells full blocks from others, which are signed less than a slot before their time.
+	// leastAhead separates full blocks from others, which are signed less than a slot before their time.
 	leastAhead = 750 * time.Millisecond
 )
 
-// fullArgs are the arguments that make a node's blocks full, where the sandbox is to have such blocks.
+// fullArgs returns the arguments that make a node's blocks full, if Options.FullBlocks is set.
 func (s *Sandbox) fullArgs() []string {
 	switch {
 	case !s.opts.FullBlocks:
@@ -30,15 +31,15 @@ func (s *Sandbox) fullArgs() []string {
 	return []string{"--max-block-cpu-usage-threshold-us", strconv.Itoa(fullCPU)}
 }
 
-// leastCPU returns the least bill for a transaction on the sandbox's chain.
-func (s *Sandbox) leastCPU() int {
+// minBilledCPU returns the minimum CPU that the sandbox's chain bills for a transaction.
+func (s *Sandbox) minBilledCPU() int {
 	if s.opts.FullBlocks && !s.simulated() {
 		return fullCPU
 	}
-	return leastTransactionCPU
+	return minTransactionCPU
 }
 
-// observeAhead notes how long before its time each block of the counted slots was signed.
+// observeAhead records how long before its time each block of the counted slots was signed.
 func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 	for _, m := range inTime(ledger) {
 		if first <= m.slot && m.slot <= last {

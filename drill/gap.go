@@ -10,10 +10,11 @@ import (
 	"roundtable/drill/replay"
 )
 
-// Of a chain with several producers the lap of the schedule is a round, and what is not our window is the gap.
+// On a chain with several producers, a round is one pass through the schedule, and the gap is the part of it outside
+// our window.
 
-// margin is how long before our window a fault comes at the latest: 4 s, in which another member must be ready to sign.
-const margin = 8 // slots
+// windowMargin is the least time between a fault and our window: 4 s, in which another member must get ready to sign.
+const windowMargin = 8 // slots
 
 // due reports whether a slot is ours.
 func (s *Sandbox) due(slot uint64) bool {
@@ -21,23 +22,25 @@ func (s *Sandbox) due(slot uint64) bool {
 	return schedule[slot/12%uint64(len(schedule))] == s.Producer
 }
 
-// round is how many slots a lap has.
-func (s *Sandbox) round() uint64 { return uint64(12 * len(s.Schedule())) }
+// roundSlots is the number of slots in a round.
+func (s *Sandbox) roundSlots() uint64 { return uint64(12 * len(s.Schedule())) }
 
 // roundTime is how long a round lasts.
-func (s *Sandbox) roundTime() time.Duration { return time.Duration(s.round()) * 500 * time.Millisecond }
+func (s *Sandbox) roundTime() time.Duration {
+	return time.Duration(s.roundSlots()) * 500 * time.Millisecond
+}
 
-// moment draws when an event comes, uniformly over the next round's slots that suit it and within the slot. On a chain
-// without gaps, and for what is planned, all slots do; a fault comes in the gap. With inWindow it comes while a block of
-// ours is being built.
+// moment draws the time of an event, uniformly over the eligible slots of the next round and within the slot. A fault
+// comes in the gap; for planned events, and on a chain without gaps, every slot is eligible. With inWindow, the event
+// comes while one of our blocks is being built.
 func (d *drill) moment(now time.Time, planned bool) time.Time {
 	var slots []uint64
-	for s := slotAt(now) + 2; s < slotAt(now)+2+d.round(); s++ {
-		suits := planned || !d.due(s) && !d.due(s+margin)
+	for s := slotAt(now) + 2; s < slotAt(now)+2+d.roundSlots(); s++ {
+		eligible := planned || !d.due(s) && !d.due(s+windowMargin)
 		if d.inWindow || !d.gapped() {
-			suits = d.due(s)
+			eligible = d.due(s)
 		}
-		if suits {
+		if eligible {
 			slots = append(slots, s)
 		}
 	}
@@ -45,14 +48,14 @@ func (d *drill) moment(now time.Time, planned bool) time.Time {
 	return slotTime(slots[d.rand.IntN(len(slots))] - 1).Add(time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
 }
 
-// What a sandbox takes from its layout until it is settled, with some to spare. If it takes longer, the run waits a round.
+// The time from creating a sandbox until it has settled, with some to spare. If it takes longer, the run waits a round.
 const (
 	standInStart = 12 * time.Second
 	nodeosStart  = 45 * time.Second // with the bootstrap of its chain
 )
 
-// takePlace puts our producer at that place of the schedule whose window is the first to come after the start.
-func (s *Sandbox) takePlace() {
+// chooseSchedulePosition puts our producer at the position whose window is the first after the sandbox has settled.
+func (s *Sandbox) chooseSchedulePosition() {
 	if !s.opts.windowSoon {
 		return
 	}
@@ -60,10 +63,10 @@ func (s *Sandbox) takePlace() {
 	if s.simulated() {
 		start = standInStart
 	}
-	s.place = int((slotAt(time.Now().Add(start))/12 + 1) % uint64(s.opts.Producers))
+	s.schedulePosition = int((slotAt(time.Now().Add(start))/12 + 1) % uint64(s.opts.Producers))
 }
 
-// turnOfOurs waits for the third slot of our next window: what befalls the holder then costs slots.
+// turnOfOurs waits for the third slot of our next window, when a fault of the holder costs slots.
 func (d *drill) turnOfOurs(ctx context.Context) error {
 	s := slotAt(time.Now()) + 1
 	for !d.due(s) || s%12 != 2 {
@@ -72,7 +75,7 @@ func (d *drill) turnOfOurs(ctx context.Context) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// window waits until the first window of ours that has a slot after a time is over.
+// window waits for the end of our first window that has a slot after from.
 func (d *drill) window(ctx context.Context, from time.Time) error {
 	s := slotAt(from) + 1
 	for !d.due(s) {
@@ -88,7 +91,8 @@ func (d *drill) window(ctx context.Context, from time.Time) error {
 func (s *Sandbox) outOfGap(epochs []replay.Epoch) (list []string) {
 	for _, e := range epochs {
 		if e.By == "lease.transfer" && s.due(e.First) && s.due(e.First-1) {
-			list = append(list, fmt.Sprintf("the handoff to %s, epoch %d, fell into our window, at its slot %d of 12", e.Holder, e.Epoch, e.First%12+1))
+			list = append(list, fmt.Sprintf("the handoff to %s, epoch %d, fell into our window, at its slot %d of 12",
+				e.Holder, e.Epoch, e.First%12+1))
 		}
 	}
 	return slices.Clip(list)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func among(producers int) *Sandbox {
+func sandboxWithProducers(producers int) *Sandbox {
 	return &Sandbox{Producer: "mybp", opts: Options{Producers: producers}, rest: &rest{names: otherNames[:producers-1]}}
 }
 
@@ -14,7 +14,7 @@ func among(producers int) *Sandbox {
 func TestFaultsAreUniformInOurWindow(t *testing.T) {
 	const draws, bins = 4800, 24
 	for _, producers := range []int{1, 3, 21} {
-		d := drill{Sandbox: among(producers), rand: rand.New(rand.NewPCG(1, 2)), inWindow: producers > 1}
+		d := drill{Sandbox: sandboxWithProducers(producers), rand: rand.New(rand.NewPCG(1, 2)), inWindow: producers > 1}
 		now := slotTime(252_005).Add(130 * time.Millisecond)
 		var count [bins]int
 		for range draws {
@@ -34,10 +34,10 @@ func TestFaultsAreUniformInOurWindow(t *testing.T) {
 }
 
 func TestOurWindowComesSoonAfterTheStart(t *testing.T) {
-	s := among(21)
+	s := sandboxWithProducers(21)
 	s.opts.windowSoon = true
 	earliest := slotAt(time.Now().Add(standInStart))
-	s.takePlace()
+	s.chooseSchedulePosition()
 	latest := slotAt(time.Now().Add(standInStart)) + 12
 	first := slotAt(time.Now())
 	for !s.due(first) {

@@ -6,25 +6,37 @@ import (
 	"time"
 )
 
-// leastTransactionCPU is what a transaction is billed at least, in microseconds of a block's 200,000.
-const leastTransactionCPU = 100
+// minTransactionCPU is the minimum that a transaction is billed, in microseconds. A block has 200,000.
+const minTransactionCPU = 100
 
-// Genesis is the first state of a chain for trying things out, which begins now: one key makes every block. It is what
-// nodeos' --genesis-json reads.
+// Genesis returns the file for nodeos' --genesis-json of a test chain that starts at now. One key signs every block.
 func Genesis(key string, now time.Time) ([]byte, error) {
-	return genesisBilling(leastTransactionCPU, key, now)
+	return genesisWithMinCPU(minTransactionCPU, key, now)
 }
 
-// genesisBilling is Genesis with another least bill for a transaction.
-func genesisBilling(leastCPU int, key string, now time.Time) ([]byte, error) {
+// genesisWithMinCPU is Genesis with another minimum bill for a transaction.
+func genesisWithMinCPU(minCPU int, key string, now time.Time) ([]byte, error) {
 	genesis := map[string]any{
 		"initial_timestamp": slotTime(slotAt(now)).Format("2006-01-02T15:04:05.000"),
 		"initial_key":       key,
 		"initial_configuration": map[string]any{
-			"max_block_net_usage": 1048576, "target_block_net_usage_pct": 1000, "max_transaction_net_usage": 524288, "base_per_transaction_net_usage": 12,
-			"net_usage_leeway": 500, "context_free_discount_net_usage_num": 20, "context_free_discount_net_usage_den": 100, "max_block_cpu_usage": 200000,
-			"target_block_cpu_usage_pct": 1000, "max_transaction_cpu_usage": min(150000, 199999-leastCPU), "min_transaction_cpu_usage": leastCPU, "max_transaction_lifetime": 3600,
-			"deferred_trx_expiration_window": 600, "max_transaction_delay": 3888000, "max_inline_action_size": 4096, "max_inline_action_depth": 4, "max_authority_depth": 6,
+			"max_block_net_usage":                 1048576,
+			"target_block_net_usage_pct":          1000,
+			"max_transaction_net_usage":           524288,
+			"base_per_transaction_net_usage":      12,
+			"net_usage_leeway":                    500,
+			"context_free_discount_net_usage_num": 20,
+			"context_free_discount_net_usage_den": 100,
+			"max_block_cpu_usage":                 200000,
+			"target_block_cpu_usage_pct":          1000,
+			"max_transaction_cpu_usage":           min(150000, 199999-minCPU),
+			"min_transaction_cpu_usage":           minCPU,
+			"max_transaction_lifetime":            3600,
+			"deferred_trx_expiration_window":      600,
+			"max_transaction_delay":               3888000,
+			"max_inline_action_size":              4096,
+			"max_inline_action_depth":             4,
+			"max_authority_depth":                 6,
 		},
 	}
 	b, err := json.MarshalIndent(genesis, "", "  ")

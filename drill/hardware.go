@@ -7,38 +7,61 @@ import (
 	"time"
 )
 
-// The faults of a machine's disk, clock and key.
+// The faults of a member's disk, clock, signer and node.
 var (
-	diskStall = fault{name: "disk stall", within: true, least: leastCut, most: mostCut, draw: plain(
+	diskStall = fault{name: "disk stall", within: true, least: minFaultLength, most: maxFaultLength, draw: fixedFault(
 		func(d *drill, _ context.Context, m *Member) error { return d.StallDisk(m) },
 		func(d *drill, _ context.Context, m *Member) error { return d.UnstallDisk(m) })}
-	clockStep = fault{name: "clock step", within: true, least: leastCut, most: mostCut, draw: func(r *rand.Rand) hurt {
-		step := either(r, time.Duration(300+r.IntN(20000))*time.Millisecond)
-		return hurt{text: fmt.Sprintf("%+.1f s", step.Seconds()), do: func(d *drill, _ context.Context, m *Member) error { return d.StepClock(m, step) }, undo: (*drill).resetClock}
-	}}
-	clockSkew = fault{name: "clock skew", within: true, least: leastCut, most: mostCut, draw: func(r *rand.Rand) hurt {
-		ppm := either(r, 200+r.IntN(50000))
-		return hurt{text: fmt.Sprintf("%+d ppm", ppm), do: func(d *drill, _ context.Context, m *Member) error { return d.SkewClock(m, ppm) }, undo: (*drill).resetClock}
-	}}
-	signerSlow = fault{name: "signer", least: leastCut, most: mostCut, needs: needSigner, draw: func(r *rand.Rand) hurt {
-		switch delay := time.Duration(50+r.IntN(2000)) * time.Millisecond; r.IntN(4) {
-		case 0:
-			return hurt{text: "dead", do: (*drill).killSigner, undo: (*drill).healSigner}
-		case 1:
-			return hurt{text: "hangs", do: (*drill).hangSigner, undo: (*drill).healSigner}
-		default:
-			return hurt{text: "answers after " + delay.String(), do: func(d *drill, _ context.Context, m *Member) error { return d.SlowSigner(m, delay) }, undo: (*drill).healSigner}
-		}
-	}}
-	signerHangs = fault{name: "hanging signer", least: leastCut, most: mostCut, needs: needSigner,
-		draw: plain((*drill).hangSigner, (*drill).healSigner)}
-	signerDead = fault{name: "dead signer", least: leastCut, most: mostCut, needs: needSigner,
-		draw: plain((*drill).killSigner, (*drill).healSigner)}
-	nodeHangs = fault{name: "node hangs", standIn: true, least: leastCut, most: mostCut, draw: plain(running(func(d *drill, ctx context.Context, m *Member) error {
-		return d.HangNode(ctx, m, d.lasting)
-	}), (*drill).leave)}
-	nodeExits = fault{name: "node exits", heals: true, standIn: true, least: leastDown, most: mostDown, draw: plain(running((*drill).NodeExit), (*drill).leave)}
+	clockStep = fault{name: "clock step", within: true, least: minFaultLength, most: maxFaultLength,
+		draw: drawClockStep}
+	clockSkew = fault{name: "clock skew", within: true, least: minFaultLength, most: maxFaultLength,
+		draw: drawClockSkew}
+	signerSlow = fault{name: "signer", least: minFaultLength, most: maxFaultLength, needs: needSigner,
+		draw: drawSignerFault}
+	signerHangs = fault{name: "hanging signer", least: minFaultLength, most: maxFaultLength, needs: needSigner,
+		draw: fixedFault((*drill).hangSigner, (*drill).healSigner)}
+	signerDead = fault{name: "dead signer", least: minFaultLength, most: maxFaultLength, needs: needSigner,
+		draw: fixedFault((*drill).killSigner, (*drill).healSigner)}
+	nodeHangs = fault{name: "node hangs", standIn: true, least: minFaultLength, most: maxFaultLength,
+		draw: fixedFault(ifRunning(func(d *drill, ctx context.Context, m *Member) error {
+			return d.HangNode(ctx, m, d.lasting)
+		}), (*drill).noUndo)}
+	nodeExits = fault{name: "node exits", heals: true, standIn: true, least: minDowntime, most: maxDowntime,
+		draw: fixedFault(ifRunning((*drill).NodeExit), (*drill).noUndo)}
 )
+
+func drawClockStep(r *rand.Rand) injectedFault {
+	step := randomSign(r, time.Duration(300+r.IntN(20000))*time.Millisecond)
+	return injectedFault{
+		detail: fmt.Sprintf("%+.1f s", step.Seconds()),
+		do:     func(d *drill, _ context.Context, m *Member) error { return d.StepClock(m, step) },
+		undo:   (*drill).resetClock,
+	}
+}
+
+func drawClockSkew(r *rand.Rand) injectedFault {
+	ppm := randomSign(r, 200+r.IntN(50000))
+	return injectedFault{
+		detail: fmt.Sprintf("%+d ppm", ppm),
+		do:     func(d *drill, _ context.Context, m *Member) error { return d.SkewClock(m, ppm) },
+		undo:   (*drill).resetClock,
+	}
+}
+
+func drawSignerFault(r *rand.Rand) injectedFault {
+	switch delay := time.Duration(50+r.IntN(2000)) * time.Millisecond; r.IntN(4) {
+	case 0:
+		return injectedFault{detail: "dead", do: (*drill).killSigner, undo: (*drill).healSigner}
+	case 1:
+		return injectedFault{detail: "hangs", do: (*drill).hangSigner, undo: (*drill).healSigner}
+	default:
+		return injectedFault{
+			detail: "answers after " + delay.String(),
+			do:     func(d *drill, _ context.Context, m *Member) error { return d.SlowSigner(m, delay) },
+			undo:   (*drill).healSigner,
+		}
+	}
+}
 
 func needSigner(o *Options) { o.Keosd = true }
 
@@ -46,8 +69,8 @@ func (d *drill) hangSigner(_ context.Context, m *Member) error { return d.HangSi
 func (d *drill) killSigner(_ context.Context, m *Member) error { return d.KillSigner(m) }
 func (d *drill) healSigner(_ context.Context, m *Member) error { return d.HealSigner(m) }
 
-// either is the value or its opposite.
-func either[T int | time.Duration](r *rand.Rand, v T) T {
+// randomSign returns v or -v.
+func randomSign[T int | time.Duration](r *rand.Rand, v T) T {
 	if r.IntN(2) == 0 {
 		return -v
 	}

@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// Hold lets a member's manager wait where it comes to a step of an operation (manager.EnvHold), until Release.
+// Hold makes a member's manager pause when it reaches a step of an operation (manager.EnvHold), until Release.
 func (s *Sandbox) Hold(m *Member, step string) error {
 	if s.opts.Secure {
 		return errSandboxOnly
@@ -20,7 +20,7 @@ func (s *Sandbox) Hold(m *Member, step string) error {
 	return nil
 }
 
-// Release lets it go on.
+// Release ends a Hold.
 func (s *Sandbox) Release(m *Member) error {
 	for _, file := range []string{m.holdFile(), m.heldFile()} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -30,7 +30,7 @@ func (s *Sandbox) Release(m *Member) error {
 	return nil
 }
 
-// Held reports whether a member's manager waits at a step.
+// Held reports whether a member's manager is paused at a step.
 func (m *Member) Held(step string) bool {
 	held, err := os.ReadFile(m.heldFile())
 	return err == nil && string(held) == step

@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/proc"
 )
 
-// MeasureIdle prints what each manager costs while nothing happens but a live lease: share of one core, and resident
-// memory, from /proc.
+// MeasureIdle prints the share of a core and the resident memory that each manager uses while the cluster does nothing
+// but extend the lease.
 func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Duration) error {
 	return s.up(ctx, func(d *drill) error {
 		if err := clock.Sleep(ctx, 10*time.Second); err != nil { // starting costs more
@@ -44,7 +44,8 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "one idle manager, over %s (the target is at most 1%% of a core and 64 MiB):\n", time.Since(since).Round(time.Second))
+		fmt.Fprintf(w, "one idle manager, over %s (the target is at most 1%% of a core and 64 MiB):\n",
+			time.Since(since).Round(time.Second))
 		for i, m := range s.Managers() {
 			role := "standby"
 			if m.ID == o.Holder() {
@@ -60,7 +61,8 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 				role += ", leader"
 			}
 			share := 100 * (now[i].CPU - before[i].CPU).Seconds() / time.Since(since).Seconds()
-			fmt.Fprintf(w, "  %s  %5.2f %% of a core  %5.1f MiB resident  (%s)\n", m.ID, share, float64(now[i].Resident)/(1<<20), role)
+			fmt.Fprintf(w, "  %s  %5.2f %% of a core  %5.1f MiB resident  (%s)\n",
+				m.ID, share, float64(now[i].Resident)/(1<<20), role)
 		}
 		return nil
 	})

@@ -17,9 +17,9 @@ func (s *Sandbox) JobsDir() string { return filepath.Join(s.Dir, jobsFolder) }
 // JobsDir returns the member's folder of job files. It starts out as a link to the sandbox's.
 func (m *Member) JobsDir() string { return filepath.Join(m.Home, jobsFolder) }
 
-// layJobs creates the shared folder and links each home to it. A link, unlike the setting jobs.dir, also suits a
+// setUpJobs creates the shared folder and links each home to it. A link, unlike the setting jobs.dir, also suits a
 // member that runs a release without jobs.
-func (s *Sandbox) layJobs() error {
+func (s *Sandbox) setUpJobs() error {
 	if err := os.MkdirAll(s.JobsDir(), 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
@@ -49,7 +49,7 @@ run = ["date"]
 `
 )
 
-// exampleJobs returns the files of those that work on this chain, by name.
+// exampleJobs returns the example job files that work on this chain, by name.
 func (s *Sandbox) exampleJobs() map[string]string {
 	jobs := map[string]string{"date": exampleCommand}
 	if s.simulated() {

@@ -22,9 +22,10 @@ var keepalivedTools = []struct{ program, from string }{
 
 var keepalivedBanner = regexp.MustCompile(`(?m)^Keepalived v(\S+)`)
 
-// keepalivedVersion is the version of the installed keepalived. The error says why it cannot run in a sandbox with these options.
+// keepalivedVersion is the version of the installed keepalived. The error says why it cannot run in a sandbox with
+// these options.
 func keepalivedVersion(ctx context.Context, o Options) (string, error) {
-	if os.Geteuid() != 0 { // before the programs: another user's PATH lacks some that are installed
+	if os.Geteuid() != 0 { // checked first: another user's PATH lacks some that are installed
 		return "", errors.New("it runs in network namespaces, which need root")
 	}
 	var missing []string
@@ -50,12 +51,12 @@ func keepalivedVersion(ctx context.Context, o Options) (string, error) {
 	}
 	found := keepalivedBanner.FindSubmatch(out)
 	if found == nil {
-		return "", errors.New("keepalived --version names no version")
+		return "", errors.New("keepalived --version printed no version")
 	}
 	return string(found[1]), nil
 }
 
-// keepalivedNote tells the reader of a report which keepalived ran, and where its conditions were not Roundtable's.
+// keepalivedNote is the report's note on which keepalived ran, and how its conditions differed from Roundtable's.
 func keepalivedNote(version string, p Plan) string {
 	note := "keepalived is version " + version
 	if !p.Sandbox.Namespaces {
@@ -66,7 +67,8 @@ func keepalivedNote(version string, p Plan) string {
 	}
 	note += "; a freeze of the manager stops keepalived and its scripts, and a kill of the manager ends nodeos too"
 	if p.Scenario == "mix" {
-		note += "; a stalled disk and a slow signer do nothing to either baseline, and a wrong clock reaches only their nodeos"
+		note += "; a stalled disk and a slow signer do nothing to either baseline, " +
+			"and a wrong clock reaches only their nodeos"
 	}
 	return note
 }
@@ -77,9 +79,9 @@ func vrrpPriority(s *Sandbox, m *Member) int {
 	return 250 - 240*slices.Index(s.Members, m)/max(1, len(s.Members)-1)
 }
 
-// ofKeepalived reports whether a process is a member's keepalived or was started by it: those have a PID namespace of
-// their own. For the faults they are part of the manager.
-func (s *Sandbox) ofKeepalived(pid int) bool {
+// belongsToKeepalived reports whether a process is a member's keepalived or was started by it; these have their own PID
+// namespace. Faults treat them as part of the manager.
+func (s *Sandbox) belongsToKeepalived(pid int) bool {
 	if s.opts.Baseline != Keepalived {
 		return false
 	}
@@ -88,8 +90,8 @@ func (s *Sandbox) ofKeepalived(pid int) bool {
 	return err == nil && its != own
 }
 
-// freezeKeepalived stops what there is of keepalived below a process that has stopped. Parents come first: one that
-// has stopped starts no more children.
+// freezeKeepalived stops keepalived's processes below a stopped parent. It stops parents first, so that they cannot
+// start more children.
 func (s *Sandbox) freezeKeepalived(ctx context.Context, m *Member, parent int) error {
 	if s.opts.Baseline != Keepalived {
 		return nil
@@ -99,7 +101,7 @@ func (s *Sandbox) freezeKeepalived(ctx context.Context, m *Member, parent int) e
 		return err
 	}
 	for _, pid := range pids {
-		if !s.ofKeepalived(pid) {
+		if !s.belongsToKeepalived(pid) {
 			continue
 		}
 		if err := m.freeze(ctx, pid); errors.Is(err, syscall.ESRCH) {

@@ -18,12 +18,12 @@ var errNoSigner = errors.New("drill: the sandbox has no signers (Options.Keosd)"
 
 // keySigner is a stand-in for the keosd of one member: it holds the producer's key and can be slow, hang, or be dead.
 type keySigner struct {
-	address string
-	where   func() *namespace
-	key     *k1.PrivateKey
+	address   string
+	namespace func() *namespace
+	key       *k1.PrivateKey
 
 	mu      sync.Mutex
-	server  *http.Server // nil while it is dead
+	server  *http.Server // nil while it is down
 	served  chan struct{}
 	delay   time.Duration
 	hangs   bool
@@ -31,17 +31,17 @@ type keySigner struct {
 }
 
 func newKeySigner(address string, where func() *namespace, key *k1.PrivateKey) *keySigner {
-	return &keySigner{address: address, where: where, key: key, changed: make(chan struct{})}
+	return &keySigner{address: address, namespace: where, key: key, changed: make(chan struct{})}
 }
 
-// open serves, unless it does already.
+// open starts the server unless it is running.
 func (k *keySigner) open() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.server != nil {
 		return nil
 	}
-	l, err := k.where().listen(k.address)
+	l, err := k.namespace().listen(k.address)
 	if err != nil {
 		return fmt.Errorf("drill: signer: %w", err)
 	}
@@ -54,7 +54,7 @@ func (k *keySigner) open() error {
 	return nil
 }
 
-// close ends it and every connection: new ones are refused.
+// close stops the server and closes its connections. New ones are refused.
 func (k *keySigner) close() {
 	k.mu.Lock()
 	server, served := k.server, k.served
@@ -66,7 +66,7 @@ func (k *keySigner) close() {
 	}
 }
 
-// set changes how it behaves.
+// set changes the injected fault.
 func (k *keySigner) set(delay time.Duration, hangs bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -78,34 +78,34 @@ func (k *keySigner) set(delay time.Duration, hangs bool) {
 func (k *keySigner) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/wallet/get_public_keys", func(w http.ResponseWriter, r *http.Request) {
-		if k.pause(r.Context()) {
-			answer(w, []string{k.key.Public().String()})
+		if k.waitForFault(r.Context()) {
+			writeJSON(w, []string{k.key.Public().String()})
 		}
 	})
 	mux.HandleFunc("POST /v1/wallet/sign_digest", func(w http.ResponseWriter, r *http.Request) {
-		var ask [2]string
+		var params [2]string
 		var digest [32]byte
-		if err := json.NewDecoder(r.Body).Decode(&ask); err != nil {
+		if err := json.NewDecoder(r.Body).Decode(&params); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		if b, err := hex.DecodeString(ask[0]); err != nil || copy(digest[:], b) != len(digest) || len(b) != len(digest) {
+		if b, err := hex.DecodeString(params[0]); err != nil || copy(digest[:], b) != len(digest) || len(b) != len(digest) {
 			http.Error(w, "no digest", http.StatusBadRequest)
 			return
 		}
-		if key, err := k1.ParsePublic(ask[1]); err != nil || key != k.key.Public() {
+		if key, err := k1.ParsePublic(params[1]); err != nil || key != k.key.Public() {
 			http.Error(w, "no such key", http.StatusInternalServerError)
 			return
 		}
-		if k.pause(r.Context()) {
-			answer(w, k.key.Sign(digest).String())
+		if k.waitForFault(r.Context()) {
+			writeJSON(w, k.key.Sign(digest).String())
 		}
 	})
 	return mux
 }
 
-// pause takes the time that the fault asks for; false if the client has gone.
-func (k *keySigner) pause(ctx context.Context) bool {
+// waitForFault blocks for as long as the injected fault demands. It returns false if the client has gone.
+func (k *keySigner) waitForFault(ctx context.Context) bool {
 	k.mu.Lock()
 	delay, hangs, changed := k.delay, k.hangs, k.changed
 	k.mu.Unlock()
@@ -122,12 +122,12 @@ func (k *keySigner) pause(ctx context.Context) bool {
 	return clock.Sleep(ctx, delay) == nil
 }
 
-func answer(w http.ResponseWriter, v any) {
+func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(v) // the client may have gone
 }
 
-// signerURL is where the member's signer is asked; "" without one.
+// signerURL is the URL of the member's signer, or "" if it has none.
 func (m *Member) signerURL() string {
 	if m.signer == nil {
 		return ""
@@ -137,7 +137,7 @@ func (m *Member) signerURL() string {
 
 // openSigners starts the signers, once.
 func (s *Sandbox) openSigners() error {
-	if !s.opts.Keosd || s.signing {
+	if !s.opts.Keosd || s.signersOpen {
 		return nil
 	}
 	for _, m := range s.Members {
@@ -145,7 +145,7 @@ func (s *Sandbox) openSigners() error {
 			return err
 		}
 	}
-	s.signing = true
+	s.signersOpen = true
 	return nil
 }
 
@@ -155,16 +155,18 @@ func (s *Sandbox) closeSigners() {
 			m.signer.close()
 		}
 	}
-	s.signing = false
+	s.signersOpen = false
 }
 
-// SlowSigner lets a member's signer take so long for each answer.
-func (s *Sandbox) SlowSigner(m *Member, delay time.Duration) error { return m.sign(delay, false) }
+// SlowSigner delays each answer of a member's signer.
+func (s *Sandbox) SlowSigner(m *Member, delay time.Duration) error {
+	return m.setSignerFault(delay, false)
+}
 
 // HangSigner stops a member's signer from answering.
-func (s *Sandbox) HangSigner(m *Member) error { return m.sign(0, true) }
+func (s *Sandbox) HangSigner(m *Member) error { return m.setSignerFault(0, true) }
 
-func (m *Member) sign(delay time.Duration, hangs bool) error {
+func (m *Member) setSignerFault(delay time.Duration, hangs bool) error {
 	if m.signer == nil {
 		return errNoSigner
 	}
@@ -181,7 +183,7 @@ func (s *Sandbox) KillSigner(m *Member) error {
 	return nil
 }
 
-// HealSigner starts a member's signer again, as good as new.
+// HealSigner clears the faults of a member's signer, and restarts it if it was killed.
 func (s *Sandbox) HealSigner(m *Member) error {
 	if m.signer == nil {
 		return errNoSigner

@@ -11,7 +11,8 @@ import (
 	"roundtable/manager"
 )
 
-// writeConfig writes a member's config.toml. The first member founds the cluster; the others join by its gossip address.
+// writeConfig writes a member's config.toml. The first member founds the cluster; the others join through its gossip
+// address.
 func (ours) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	for _, dir := range []string{m.Home, s.Repository()} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -51,8 +52,8 @@ log_level = %q
 name = "sandbox"
 producers = [%q]
 
-%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), list(first), s.opts.LogLevel,
-		role, s.Producer, sections)
+%s`, !s.opts.Secure, m.ID, m.Home, m.apiBind(), m.raftBind(), m.gossipBind(), m.advertise(), tomlArray(first),
+		s.opts.LogLevel, role, s.Producer, sections)
 	if err := os.WriteFile(filepath.Join(m.Home, "config.toml"), []byte(config), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
@@ -61,7 +62,8 @@ producers = [%q]
 
 const raftSection = "[raft]\ntrailing_logs = 1048576 # the checker replays all of it\n"
 
-// nodeSections returns what the config.toml of a member with a node has: its line in [manager], and its own sections.
+// nodeSections returns the parts of config.toml that only a member with a node has: its line in [manager], and its
+// sections.
 func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string, err error) {
 	own := fmt.Sprintf("[signer]\nkind = \"file\"\nkey_file = %q\n", keyFile)
 	if url := m.signerURL(); url != "" {
@@ -92,15 +94,17 @@ crash_budget = 1000
 [backup.repositories.default]
 url = %q
 
-%s%s`, s.opts.Nodeos, list(append(m.nodeArgs(s), s.fullArgs()...)), template, m.httpBind(), m.p2pBind(),
-		list(m.peerAddresses(s)), raftSection, (&url.URL{Scheme: "file", Path: s.Repository()}).String(), own, activation), nil
+%s%s`, s.opts.Nodeos, tomlArray(append(m.nodeArgs(s), s.fullArgs()...)), template, m.httpBind(), m.p2pBind(),
+		tomlArray(m.peerAddresses(s)), raftSection, (&url.URL{Scheme: "file", Path: s.Repository()}).String(),
+		own, activation), nil
 }
 
-// ledgerFile is what a member's node signed, in its home: written by the stand-in itself, and by the gate of a real nodeos.
+// ledgerFile, in a member's home, lists the blocks that its node signed. The stand-in writes it itself; for a real
+// nodeos the gate does.
 const ledgerFile = "ledger.jsonl"
 
-// list writes a TOML array of strings.
-func list(items []string) string {
+// tomlArray writes a TOML array of strings.
+func tomlArray(items []string) string {
 	quoted := make([]string, len(items))
 	for i, s := range items {
 		quoted[i] = strconv.Quote(s)

@@ -22,18 +22,18 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 	if err := m.process.signal(syscall.SIGKILL); err != nil {
 		return err
 	}
-	for _, pid := range nodes { // the manager's death takes it along; that is not relied on here
+	for _, pid := range nodes { // do not rely on the parent-death signal
 		err = errors.Join(err, killPid(ctx, pid))
 	}
 	<-m.process.done
 	return err
 }
 
-// KillManager kills a manager alone with SIGKILL and waits for its end. Its node is left to the kernel, which ends it by
-// the parent-death signal.
+// KillManager kills only the manager, with SIGKILL, and waits for it. The kernel ends its node with the parent-death
+// signal.
 func (s *Sandbox) KillManager(m *Member) error { return m.process.kill() }
 
-// StopManager asks a manager to end in order with SIGTERM and waits for it; an exit code other than 0 is an error.
+// StopManager stops a manager with SIGTERM and waits for it. A nonzero exit code is an error.
 func (s *Sandbox) StopManager(ctx context.Context, m *Member) error {
 	if err := m.process.stop(ctx); err != nil {
 		return err
@@ -57,12 +57,13 @@ func (s *Sandbox) NodePID(m *Member) (int, error) {
 		return 0, err
 	}
 	if len(nodes) != 1 {
-		return 0, fmt.Errorf("drill: %w: %s has %d child processes that are nodes, not one (of %d)", ErrNoTarget, m.ID, len(nodes), len(nodes)+len(others))
+		return 0, fmt.Errorf("drill: %w: %s runs %d nodes instead of one, among %d child processes",
+			ErrNoTarget, m.ID, len(nodes), len(nodes)+len(others))
 	}
 	return nodes[0], nil
 }
 
-// KillWorkers kills with SIGKILL what else a manager has started: what stores or reads a backup for it.
+// KillWorkers sends SIGKILL to a manager's children other than its node: the processes that store or read a backup.
 func (s *Sandbox) KillWorkers(ctx context.Context, m *Member) error {
 	_, workers, err := s.childrenOf(m)
 	if err == nil && len(workers) == 0 {
@@ -74,7 +75,7 @@ func (s *Sandbox) KillWorkers(ctx context.Context, m *Member) error {
 	return err
 }
 
-// childrenOf are the processes that a manager has started: nodes, and others.
+// childrenOf returns a manager's child processes, split into nodes and others.
 func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	if m.process == nil {
 		return nil, nil, fmt.Errorf("drill: %w: %s was not started", ErrNoTarget, m.ID)
@@ -91,9 +92,10 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("drill: %w", err)
 	}
-	for _, pid := range list { // a child may also be a check's script, or not be nodeos yet
-		is, err := os.Stat(proc.Default.Path(pid, "exe"))
-		if err == nil && slices.ContainsFunc(programs, func(p os.FileInfo) bool { return os.SameFile(p, is) }) && (!os.SameFile(manager, is) || isStandIn(pid)) {
+	for _, pid := range list { // a child may also be a check's script, or may not have executed nodeos yet
+		exe, err := os.Stat(proc.Default.Path(pid, "exe"))
+		if err == nil && slices.ContainsFunc(programs, func(p os.FileInfo) bool { return os.SameFile(p, exe) }) &&
+			(!os.SameFile(manager, exe) || isStandIn(pid)) {
 			nodes = append(nodes, pid)
 		} else {
 			others = append(others, pid)
@@ -102,7 +104,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	return nodes, others, nil
 }
 
-// programs are the binaries that a member's node may be.
+// programs returns the binaries that a member's node may run.
 func (s *Sandbox) programs(m *Member) ([]os.FileInfo, error) {
 	files, err := filepath.Glob(filepath.Join(m.Home, "versions", "*", "*"))
 	if err != nil {
@@ -121,14 +123,14 @@ func (s *Sandbox) programs(m *Member) ([]os.FileInfo, error) {
 	return programs, nil
 }
 
-// Kill ends whatever still runs of the sandbox, without ceremony. For cleaning up.
+// Kill kills all remaining processes of the sandbox, for cleanup.
 func (s *Sandbox) Kill() error {
 	defer s.closeNetwork()
 	defer s.closeSigners()
 	s.closeTraffic()
 	s.killOutside()
 	var all error
-	for _, m := range s.ends() {
+	for _, m := range s.endpoints() {
 		if m.process != nil {
 			all = errors.Join(all, m.process.kill())
 		}
@@ -136,15 +138,16 @@ func (s *Sandbox) Kill() error {
 	return all
 }
 
-// Revive restarts every manager that ended without an order, as its machine's service manager would (Restart=always), and
-// returns how many did so on purpose. A manager ends itself where it must not go on: its disk hangs, its clock jumped, its binary is wrong.
+// Revive restarts every manager that exited although the drill did not stop it, as a service manager would
+// (Restart=always). It returns how many of them exited deliberately. A manager does so when it must not continue: its
+// disk hangs, its clock has jumped, or its binary is wrong.
 func (s *Sandbox) Revive() (int, error) {
 	n := 0
 	for _, m := range s.Managers() {
-		if m.process == nil || m.process.running() || m.process.ordered {
+		if m.process == nil || m.process.running() || m.process.stopRequested {
 			continue
 		}
-		crashed := m.crashed()
+		crashed := m.recordCrash()
 		if err := s.StartMember(m); err != nil {
 			return n, err
 		}
@@ -155,24 +158,25 @@ func (s *Sandbox) Revive() (int, error) {
 	return n, nil
 }
 
-// crashed notes how the member's last process ended, if not as one that means to: by a signal that the drill did not send, or
-// with exit code 2, which is a panic's.
-func (m *Member) crashed() bool {
+// recordCrash reports whether the member's last process crashed, and records it if so. A crash is a signal that the
+// drill did not send, or the exit code of a panic.
+func (m *Member) recordCrash() bool {
 	if m.process == nil || m.process.running() {
 		return false
 	}
 	const panicked = 2
-	if code, signal := m.process.child.Exit(); (signal == 0 || m.process.ordered) && code != panicked {
+	if code, signal := m.process.child.Exit(); (signal == 0 || m.process.stopRequested) && code != panicked {
 		return false
 	}
-	m.crashes = append(m.crashes, fmt.Sprintf("the manager of %s crashed: %s (see %s)", m.ID, m.process.cmd.ProcessState, filepath.Join(m.Home, "manager.log")))
+	m.crashes = append(m.crashes, fmt.Sprintf("the manager of %s crashed: %s (see %s)",
+		m.ID, m.process.cmd.ProcessState, filepath.Join(m.Home, "manager.log")))
 	return true
 }
 
-// crashes lists them all, once; the managers that still run are not asked.
+// crashes returns the recorded crashes of all managers and clears them. Running managers add none.
 func (s *Sandbox) crashes() (list []string) {
 	for _, m := range s.Managers() {
-		m.crashed()
+		m.recordCrash()
 		list = append(list, m.crashes...)
 		m.crashes = nil
 	}
@@ -182,27 +186,27 @@ func (s *Sandbox) crashes() (list []string) {
 // Running reports whether the manager's process runs.
 func (m *Member) Running() bool { return m.remote || m.process != nil && m.process.running() }
 
-// PID is the process id of the manager as it was started last; 0 before that.
+// PID is the process id of the most recently started manager, or 0 before the first start.
 func (m *Member) PID() int { return int(m.pid.Load()) }
 
-// P2P is the address of the member's node for other nodes.
+// P2P is the p2p address of the member's node.
 func (m *Member) P2P() string { return m.p2pBind() }
 
 // NodeHTTP is the URL of the member's node.
 func (m *Member) NodeHTTP() string { return "http://" + local(m.http) }
 
-// FreePort finds a port of loopback, TCP and UDP, that no sandbox of this process has.
+// FreePort returns a loopback port that is free for TCP and UDP, and that no sandbox uses.
 func FreePort() (int, error) { return freePort() }
 
-// Settle waits until every member is fit, one of them holds, and its blocks come.
+// Settle waits until every member is fit, one of them holds the lease, and its blocks arrive.
 func (s *Sandbox) Settle(ctx context.Context) error { return (&drill{Sandbox: s}).settle(ctx) }
 
-// Check lets the checker count what happened from slot first to last.
+// Check runs the checker on the slots from first to last.
 func (s *Sandbox) Check(ctx context.Context, first, last uint64) (Report, error) {
 	var r Report
 	err := (&drill{Sandbox: s}).check(ctx, &r, first, last, nil)
 	return r, err
 }
 
-// SlotNow is the chain's slot now.
+// SlotNow is the chain's current slot.
 func SlotNow() uint64 { return slotAt(time.Now()) }

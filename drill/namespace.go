@@ -18,15 +18,15 @@ import (
 	"roundtable/internal/proc"
 )
 
-// namespace is a network namespace that has no name: it is there as long as a process in it, a socket made in it, or our
-// file of it. So the kernel removes it, and all links in it, however the drill ends, and no other one can be mistaken for
-// it. A nil one is the network that the drill was started in.
+// namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it. So the
+// kernel removes it and its links however the drill ends, and it cannot be confused with another one. nil is the
+// namespace in which the drill was started.
 type namespace struct {
 	file *os.File
-	name string // net:[INODE], as links in /proc have it
+	name string // net:[INODE], as in the links of /proc
 }
 
-// ownNamespace is that of the calling thread.
+// ownNamespace is the calling thread's network namespace.
 const ownNamespace = "/proc/thread-self/ns/net"
 
 func newNamespace() (*namespace, error) {
@@ -53,7 +53,7 @@ func (n *namespace) close() error {
 	return n.file.Close()
 }
 
-// run calls f on a thread that is in the namespace: a socket made by f, and a process started by it, are in it for good.
+// run calls f on a thread inside the namespace. Sockets and processes that f creates stay in the namespace.
 func (n *namespace) run(f func() error) error {
 	if n == nil {
 		return f()
@@ -66,7 +66,7 @@ func (n *namespace) run(f func() error) error {
 	})
 }
 
-// onThread calls f, which may change the thread's namespace, and then puts the thread back to where it was.
+// onThread calls f, which may change the thread's namespace, and then restores the namespace.
 func onThread(f func() error) error {
 	runtime.LockOSThread()
 	before, err := os.Open(ownNamespace)
@@ -77,7 +77,7 @@ func onThread(f func() error) error {
 	defer before.Close()
 	err = f()
 	if back := setNamespace(before); back != nil {
-		return errors.Join(err, back) // and the thread stays locked: it ends with this goroutine
+		return errors.Join(err, back) // the thread stays locked, so it ends with this goroutine
 	}
 	runtime.UnlockOSThread()
 	return err
@@ -96,15 +96,15 @@ func setNamespace(file *os.File) error {
 	return nil
 }
 
-// path is a name of the namespace for other programs.
+// path returns a path by which other programs can open the namespace.
 func (n *namespace) path() string {
 	return proc.Default.Path(os.Getpid(), fmt.Sprintf("fd/%d", n.file.Fd()))
 }
 
-// tool runs a program in the namespace, with a script for its standard input.
-func (n *namespace) tool(script, name string, args ...string) error {
+// runTool runs a program in the namespace, with a script for its standard input.
+func (n *namespace) runTool(script, name string, args ...string) error {
 	var out bytes.Buffer
-	cmd := exec.Command(name, args...) //nolint:noctx // it takes milliseconds, and half of it is useless
+	cmd := exec.Command(name, args...) //nolint:noctx // it takes milliseconds, and must not stop halfway
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(script), &out, &out
 	p, err := child.Start(cmd, child.Options{Around: n.run})
 	if err != nil {
@@ -116,9 +116,11 @@ func (n *namespace) tool(script, name string, args ...string) error {
 	return nil
 }
 
-// write sets one of the namespace's parameters below /proc/sys/net.
-func (n *namespace) write(name, value string) error {
-	if err := n.run(func() error { return os.WriteFile(filepath.Join("/proc/sys/net", name), []byte(value), 0) }); err != nil {
+// setSysctl sets one of the namespace's parameters below /proc/sys/net.
+func (n *namespace) setSysctl(name, value string) error {
+	if err := n.run(func() error {
+		return os.WriteFile(filepath.Join("/proc/sys/net", name), []byte(value), 0)
+	}); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
 	return nil
@@ -133,7 +135,7 @@ func (n *namespace) listen(address string) (l net.Listener, err error) {
 	return l, err
 }
 
-// dial dials from the namespace. The address must be of numbers: then nothing of it happens on another thread.
+// dial dials from the namespace. The address must be numeric: a name would be resolved on another thread.
 func (n *namespace) dial(ctx context.Context, address string) (c net.Conn, err error) {
 	err = n.run(func() error {
 		c, err = (&net.Dialer{}).DialContext(ctx, "tcp", address)

@@ -22,11 +22,11 @@ func closeSandbox(t *testing.T, s *Sandbox) {
 	}
 }
 
-// TestNamespaces cuts the holder off in the kernel: another one takes over, after the heal everybody is well, nothing was
-// signed twice, and nothing is left.
+// TestNamespaces cuts the holder off in the kernel. Another member must take over, all must recover after the heal,
+// nothing may be signed twice, and nothing may be left behind.
 func TestNamespaces(t *testing.T) {
 	needBridge(t)
-	bin, before := binaries.Build(t, "cmd/roundtable", "cmd/"+StandIn), outside(t)
+	bin, before := binaries.Build(t, "cmd/roundtable", "cmd/"+StandIn), hostInterfaces(t)
 	s, err := NewSandbox(Options{Dir: t.TempDir(), Roundtable: filepath.Join(bin, "roundtable"), Nodeos: filepath.Join(bin, "simnodeos"), Namespaces: true, Keosd: true})
 	if err != nil {
 		t.Fatal(err)
@@ -44,10 +44,10 @@ func TestNamespaces(t *testing.T) {
 	if err := d.settle(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := outside(t); !slices.Equal(got, before) {
+	if got := hostInterfaces(t); !slices.Equal(got, before) {
 		t.Errorf("the sandbox shows in the machine's network: %v, there were %v", got, before)
 	}
-	w, names := witness(t, s.Members[0].namespace.Load().path()), s.network.(*bridge).names()
+	w, names := holdNamespace(t, s.Members[0].namespace.Load().path()), s.network.(*bridge).names()
 	first := slotAt(time.Now()) + 1
 	m, err := d.holder(t.Context())
 	if err != nil {
@@ -65,20 +65,20 @@ func TestNamespaces(t *testing.T) {
 			return err
 		}
 		if v.Holder == "" || v.Holder == m.ID || v.Heads[v.Holder] <= slotAt(cut)+2 {
-			return errors.New("nobody has taken over")
+			return errors.New("no member has taken over")
 		}
 		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("another one produced %v after %s was cut off", time.Since(cut).Round(time.Millisecond), m.ID)
+	t.Logf("another member produced %v after %s was cut off", time.Since(cut).Round(time.Millisecond), m.ID)
 	if err := s.Heal(); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.settle(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("all were well %v after that began", time.Since(cut).Round(time.Millisecond))
+	t.Logf("all had recovered %v after the cut", time.Since(cut).Round(time.Millisecond))
 	r, err := s.Check(t.Context(), first, slotAt(time.Now())-1)
 	if err != nil {
 		t.Fatal(err)
@@ -90,13 +90,13 @@ func TestNamespaces(t *testing.T) {
 	}
 	closed = true
 	closeSandbox(t, s)
-	w.gone(t, names...)
-	if got := outside(t); !slices.Equal(got, before) {
+	w.expectRemoved(t, names...)
+	if got := hostInterfaces(t); !slices.Equal(got, before) {
 		t.Errorf("in the machine's network are %v, there were %v", got, before)
 	}
 }
 
-// TestNamespacesOfAFailedStart: a sandbox whose network and other producers run, and whose managers cannot start.
+// TestNamespacesOfAFailedStart closes a sandbox whose network and other producers run, but whose managers cannot start.
 func TestNamespacesOfAFailedStart(t *testing.T) {
 	needBridge(t)
 	bin := binaries.Build(t, "cmd/"+StandIn)
@@ -109,12 +109,12 @@ func TestNamespacesOfAFailedStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.Start(); err == nil {
-		t.Error("what is no program was started")
+		t.Error("a file that is not a program was started")
 	}
 	if !s.Rest().Running() {
 		t.Error("there was no process to end")
 	}
-	w, names := witness(t, s.Members[0].namespace.Load().path()), s.network.(*bridge).names()
+	w, names := holdNamespace(t, s.Members[0].namespace.Load().path()), s.network.(*bridge).names()
 	closeSandbox(t, s)
-	w.gone(t, names...)
+	w.expectRemoved(t, names...)
 }

@@ -18,7 +18,7 @@ import (
 
 var errNoWire = errors.New("drill: the sandbox has no wire (Options.Wire)")
 
-// network is what is between the members and can fail: a wire of proxies, or a bridge in the kernel.
+// network connects the members and injects faults between them: a wire of proxies, or a bridge in the kernel.
 type network interface {
 	change(f func(cuts map[link]bool)) error
 	setLatency(d time.Duration) error
@@ -26,7 +26,7 @@ type network interface {
 	close()
 }
 
-// openNetwork puts it between the members, once.
+// openNetwork starts the network unless it is running.
 func (s *Sandbox) openNetwork() error {
 	if !s.opts.Wire || s.network != nil {
 		return nil
@@ -34,7 +34,7 @@ func (s *Sandbox) openNetwork() error {
 	if !s.opts.Namespaces {
 		return s.openWire()
 	}
-	b, err := openBridge(s.ends(), s.opts.Latency, s.opts.Loss)
+	b, err := openBridge(s.endpoints(), s.opts.Latency, s.opts.Loss)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (s *Sandbox) openNetwork() error {
 func (s *Sandbox) openWire() error {
 	w := newWire(s.caller, s.opts.Latency, s.opts.Loss)
 	var all error
-	for _, m := range s.ends() {
+	for _, m := range s.endpoints() {
 		if m.raft != 0 {
 			all = errors.Join(all,
 				w.tcp(m, false, m.raftAddress(), m.raftBind()),
@@ -66,7 +66,7 @@ func (s *Sandbox) openWire() error {
 	return nil
 }
 
-// closeNetwork takes it away.
+// closeNetwork shuts the network down.
 func (s *Sandbox) closeNetwork() {
 	s.http.CloseIdleConnections() // a socket keeps its namespace alive
 	if s.network != nil {
@@ -75,11 +75,12 @@ func (s *Sandbox) closeNetwork() {
 	}
 }
 
-// client asks the members' APIs and nodes. Where they have namespaces it dials from within: no fault comes between.
+// client returns the drill's client for the members' APIs and nodes. With namespaces it dials from inside them, so no
+// fault affects it.
 func (s *Sandbox) client() *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-		for _, m := range s.ends() {
+		for _, m := range s.endpoints() {
 			if address == m.apiBind() || address == m.httpBind() {
 				return m.namespace.Load().dial(ctx, address)
 			}
@@ -89,10 +90,10 @@ func (s *Sandbox) client() *http.Client {
 	return &http.Client{Timeout: 10 * time.Second, Transport: s.credentials(t)}
 }
 
-// Cut lets nothing of what a member sends reach another one any more, manager and node; the other direction stays as it is.
+// Cut blocks all traffic from one member's manager and node to another member. The opposite direction is unchanged.
 func (s *Sandbox) Cut(from, to *Member) error { return s.cut(link{from, to, false}) }
 
-// CutP2P is Cut for the nodes alone.
+// CutP2P is like Cut, but only for the traffic between the nodes.
 func (s *Sandbox) CutP2P(from, to *Member) error { return s.cut(link{from, to, true}) }
 
 func (s *Sandbox) cut(l link) error {
@@ -121,7 +122,7 @@ func (s *Sandbox) change(f func(cuts map[link]bool)) error {
 	return s.network.change(f)
 }
 
-// SetLatency changes the one-way latency of all that goes between the members, for what is sent from now on.
+// SetLatency sets the one-way latency between the members, for data that is sent from now on.
 func (s *Sandbox) SetLatency(d time.Duration) error {
 	if s.network == nil {
 		return errNoWire
@@ -129,8 +130,8 @@ func (s *Sandbox) SetLatency(d time.Duration) error {
 	return s.network.setLatency(d)
 }
 
-// SetLoss changes which part (0..1) of what is sent gets lost: of the datagrams, and of what TCP sends at once; that comes
-// again 200 ms later (with namespaces: of the packets, and TCP does what it does).
+// SetLoss sets the fraction (0..1) of traffic that is lost. The wire drops datagrams, and delivers a lost TCP chunk 200
+// ms late. With namespaces, the kernel drops packets and TCP retransmits them.
 func (s *Sandbox) SetLoss(p float64) error {
 	if s.network == nil {
 		return errNoWire
@@ -138,13 +139,13 @@ func (s *Sandbox) SetLoss(p float64) error {
 	return s.network.setLoss(p)
 }
 
-// sender finds who sends a datagram: gossip sends from the socket it listens on.
-func (s *Sandbox) sender(a *net.UDPAddr) *Member { return s.at(a.IP) }
+// sender returns the member that sent a datagram. Gossip sends from the socket that it listens on.
+func (s *Sandbox) sender(a *net.UDPAddr) *Member { return s.memberAt(a.IP) }
 
-// at is the member that listens at an address.
-func (s *Sandbox) at(ip net.IP) *Member {
+// memberAt is the member that listens at an address.
+func (s *Sandbox) memberAt(ip net.IP) *Member {
 	host := ip.String()
-	for _, m := range s.ends() {
+	for _, m := range s.endpoints() {
 		if m.host == host && m.front != host {
 			return m
 		}
@@ -152,30 +153,30 @@ func (s *Sandbox) at(ip net.IP) *Member {
 	return nil
 }
 
-// caller finds who dialled: whose address it is, or else the member whose process has the other end of the connection: a
-// nodeos cannot be asked to dial from an address of its own.
+// caller returns the member that dialled a connection. It goes by the source address, or else by the process that has
+// the other end open, because nodeos cannot be given a source address.
 func (s *Sandbox) caller(c net.Conn) *Member {
 	remote, ok1 := c.RemoteAddr().(*net.TCPAddr)
 	here, ok2 := c.LocalAddr().(*net.TCPAddr)
 	if !ok1 || !ok2 {
 		return nil
 	}
-	if m := s.at(remote.IP); m != nil {
-		return m // a manager of ours dials from where it listens
+	if m := s.memberAt(remote.IP); m != nil {
+		return m // our managers dial from the address that they listen on
 	}
 	inode, err := socketInode(remote, here)
 	if err != nil {
 		return nil // it has closed already
 	}
 	name := "socket:[" + inode + "]"
-	for _, m := range s.ends() {
+	for _, m := range s.endpoints() {
 		for _, pid := range []int64{m.nodePid.Load(), m.pid.Load()} {
-			if pid != 0 && holds(int(pid), name) {
+			if pid != 0 && hasOpen(int(pid), name) {
 				return m
 			}
 		}
 	}
-	for _, m := range s.ends() {
+	for _, m := range s.endpoints() {
 		pid := int(m.pid.Load())
 		if pid == 0 {
 			continue
@@ -185,8 +186,8 @@ func (s *Sandbox) caller(c net.Conn) *Member {
 			continue
 		}
 		for _, node := range nodes {
-			if holds(node, name) {
-				m.nodePid.Store(int64(node)) // looking through all processes costs milliseconds
+			if hasOpen(node, name) {
+				m.nodePid.Store(int64(node)) // scanning all processes takes milliseconds
 				return m
 			}
 		}
@@ -194,15 +195,16 @@ func (s *Sandbox) caller(c net.Conn) *Member {
 	return nil
 }
 
-// holds reports whether a process is known to have a file with this name open.
-func holds(pid int, name string) bool {
+// hasOpen reports whether a process is known to have a file with this name open.
+func hasOpen(pid int, name string) bool {
 	files, _ := proc.Default.Files(pid)
 	return slices.ContainsFunc(files, func(f proc.File) bool { return f.Target == name })
 }
 
 // socketInode finds the inode of the IPv4 socket with these addresses.
 func socketInode(own, peer *net.TCPAddr) (string, error) {
-	for _, file := range []string{"/proc/net/tcp", "/proc/net/tcp6"} { // 6: a program that dials 127.0.0.1 from a socket of both families
+	// tcp6 lists a dual-stack socket, even if it has dialled 127.0.0.1.
+	for _, file := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		table, err := os.ReadFile(file)
 		if err != nil {
 			continue
@@ -220,7 +222,7 @@ func socketInode(own, peer *net.TCPAddr) (string, error) {
 	return "", fmt.Errorf("drill: no socket from %s to %s", own, peer)
 }
 
-// procAddress writes an address as /proc/net/tcp does: words in the machine's order, then the port.
+// procAddress formats an address as /proc/net/tcp does: 32-bit words in native byte order, then the port.
 func procAddress(a *net.TCPAddr, file string) string {
 	ip := a.IP.To4()
 	if strings.HasSuffix(file, "6") {

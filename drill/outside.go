@@ -24,15 +24,15 @@ import (
 	"roundtable/manager/localnode"
 )
 
-// outsider is a node that its operator runs with scripts, without Roundtable and with the producer's key in its own config.ini. It produces
-// for the account while no member does.
-type outsider struct {
-	*Member        // as which it can be attached; its ports are the node's
-	dir     string // of the node, its configuration and the scripts
-	plain   []byte // the config.ini as its operator wrote it
+// outsideNode is a node that its operator runs with scripts, without Roundtable and with the producer's key in its
+// config.ini. It produces for the account while no member does.
+type outsideNode struct {
+	*Member               // the member that it becomes when attached; it has the node's ports
+	dir            string // holds the node's data, its configuration and the scripts
+	originalConfig []byte // the config.ini as its operator wrote it
 }
 
-// plainNode is how the node calls itself while its operator runs it. A member's node has the member's id.
+// plainNode is the node's agent name while its operator runs it. A member's node uses the member's id.
 const plainNode = "plain"
 
 // The operator's scripts, in the node's folder.
@@ -43,17 +43,20 @@ const (
 	stopManager  = "stop-manager"
 )
 
-// layOutside prepares the node, where there is to be one.
-func (s *Sandbox) layOutside() (err error) {
+// setUpOutside prepares the node if Options.Outside is set.
+func (s *Sandbox) setUpOutside() (err error) {
 	if !s.opts.Outside {
 		return nil
 	}
 	if !s.opts.Secure || s.opts.Producers < 2 || s.opts.Wire {
-		return errors.New("drill: a node outside of the cluster needs TLS, a chain with other producers, and no faults of the network")
+		return errors.New("drill: a node outside the cluster needs TLS, several producers, and no network faults")
 	}
 	id := "m" + strconv.Itoa(len(s.Members)+1)
-	o := &outsider{Member: &Member{ID: id, Home: filepath.Join(s.Dir, id), remote: true}, dir: filepath.Join(s.Dir, plainNode)}
-	if err := takePorts(&o.raft, &o.gossip, &o.http, &o.p2p, &o.api); err != nil {
+	o := &outsideNode{
+		Member: &Member{ID: id, Home: filepath.Join(s.Dir, id), remote: true},
+		dir:    filepath.Join(s.Dir, plainNode),
+	}
+	if err := reservePorts(&o.raft, &o.gossip, &o.http, &o.p2p, &o.api); err != nil {
 		return err
 	}
 	o.API = "https://" + local(o.api)
@@ -96,16 +99,18 @@ func (s *Sandbox) writeOutside() error {
 		}
 		args = others.Args()
 	}
-	o.plain = []byte(b.String())
+	o.originalConfig = []byte(b.String())
 	if err := os.MkdirAll(filepath.Join(o.dir, "config"), 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
 	files := map[string][]byte{
-		filepath.Join("config", "config.ini"): o.plain,
-		startNode:                             script("nodeos", "", append([]string{s.opts.Nodeos, "--config-dir", "config", "--data-dir", "data"}, args...)),
-		stopNode:                              stopScript("nodeos"),
-		startManager:                          script("manager", localnode.EnvLedger+"="+shellWord(filepath.Join(o.dir, ledgerFile)), []string{s.opts.Roundtable, "run", "--home", o.Home}),
-		stopManager:                           stopScript("manager"),
+		filepath.Join("config", "config.ini"): o.originalConfig,
+		startNode: startScript("nodeos", "",
+			append([]string{s.opts.Nodeos, "--config-dir", "config", "--data-dir", "data"}, args...)),
+		stopNode: stopScript("nodeos"),
+		startManager: startScript("manager", localnode.EnvLedger+"="+shellWord(filepath.Join(o.dir, ledgerFile)),
+			[]string{s.opts.Roundtable, "run", "--home", o.Home}),
+		stopManager: stopScript("manager"),
 	}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(o.dir, name), text, 0o700); err != nil {
@@ -115,16 +120,17 @@ func (s *Sandbox) writeOutside() error {
 	return nil
 }
 
-// script starts a program in the background, with its pid and its log in the node's folder.
-func script(name, env string, command []string) []byte {
+// startScript returns a script that starts a program in the background, with its pid file and log in the node's folder.
+func startScript(name, env string, command []string) []byte {
 	words := make([]string, len(command))
 	for i, w := range command {
 		words[i] = shellWord(w)
 	}
-	return fmt.Appendf(nil, "#!/bin/sh\ncd \"$(dirname \"$0\")\" || exit 1\n%s nohup %s >>%s.log 2>&1 &\necho $! >%s.pid\n", env, strings.Join(words, " "), name, name)
+	return fmt.Appendf(nil, "#!/bin/sh\ncd \"$(dirname \"$0\")\" || exit 1\n%s nohup %s >>%s.log 2>&1 &\necho $! >%s.pid\n",
+		env, strings.Join(words, " "), name, name)
 }
 
-// stopScript ends it, and waits until all its threads have ended.
+// stopScript returns a script that stops that program and waits until all its threads have ended.
 func stopScript(name string) []byte {
 	return fmt.Appendf(nil, `#!/bin/sh
 cd "$(dirname "$0")" || exit 1
@@ -134,7 +140,7 @@ while grep -qs '^State:.[^ZX]' "/proc/$pid"/task/*/status; do sleep 0.05; done
 }
 
 // run runs one of the operator's scripts.
-func (o *outsider) run(ctx context.Context, script string) error {
+func (o *outsideNode) run(ctx context.Context, script string) error {
 	c := exec.CommandContext(ctx, filepath.Join(o.dir, script))
 	if text, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("drill: %s: %w: %s", script, err, text)
@@ -142,8 +148,8 @@ func (o *outsider) run(ctx context.Context, script string) error {
 	return nil
 }
 
-// pid is the process that a script started, 0 where it does not run.
-func (o *outsider) pid(name string) int {
+// pid returns the process that a script started, or 0 if it is not running.
+func (o *outsideNode) pid(name string) int {
 	text, err := os.ReadFile(filepath.Join(o.dir, name+".pid"))
 	pid, bad := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || bad != nil {
@@ -155,8 +161,8 @@ func (o *outsider) pid(name string) int {
 	return pid
 }
 
-// openOutside starts the node as its operator does, and waits for a window of it on the chain: members that knew of no other node would
-// produce as well.
+// openOutside starts the node as its operator would, and waits until a window of its blocks is on the chain. Members
+// that had not seen it produce would produce as well.
 func (s *Sandbox) openOutside() error {
 	if s.outside == nil {
 		return nil
@@ -170,7 +176,7 @@ func (s *Sandbox) openOutside() error {
 		return err
 	}
 	return Poll(ctx, 200*time.Millisecond, func(ctx context.Context) error {
-		n, err := s.accepted(ctx)
+		n, err := s.acceptedOutsideBlocks(ctx)
 		if err == nil && n < 12 {
 			err = fmt.Errorf("drill: %d blocks of the operator's node are on the chain", n)
 		}
@@ -178,13 +184,14 @@ func (s *Sandbox) openOutside() error {
 	})
 }
 
-// accepted counts the blocks of the last round that the operator's node signed and that the rest of the chain has.
-func (s *Sandbox) accepted(ctx context.Context) (n int, err error) {
-	t, err := tipOf(ctx, s.http, s.rest.NodeHTTP())
+// acceptedOutsideBlocks counts the blocks of the last round that the operator's node signed and that the rest of the
+// chain has.
+func (s *Sandbox) acceptedOutsideBlocks(ctx context.Context) (n int, err error) {
+	t, err := chainRangeOf(ctx, s.http, s.rest.NodeHTTP())
 	if err != nil {
 		return 0, err
 	}
-	chain, err := readChain(ctx, s.http, s.rest.NodeHTTP(), max(2, t.Head-min(uint32(s.round()), t.Head)), t.Head)
+	chain, err := readChain(ctx, s.http, s.rest.NodeHTTP(), max(2, t.Head-min(uint32(s.roundSlots()), t.Head)), t.Head)
 	if err != nil {
 		return 0, err
 	}
@@ -197,7 +204,7 @@ func (s *Sandbox) accepted(ctx context.Context) (n int, err error) {
 	return n, err
 }
 
-// closeOutside ends whatever the scripts started.
+// closeOutside stops the processes that the scripts started.
 func (s *Sandbox) closeOutside(ctx context.Context) error {
 	if s.outside == nil {
 		return nil
@@ -211,7 +218,7 @@ func (s *Sandbox) closeOutside(ctx context.Context) error {
 	return all
 }
 
-// killOutside does so without ceremony.
+// killOutside kills the processes that the scripts started.
 func (s *Sandbox) killOutside() {
 	if s.outside == nil {
 		return
@@ -223,15 +230,15 @@ func (s *Sandbox) killOutside() {
 	}
 }
 
-// producesOutside reports whether the operator's node produces, and every member is fit and leaves it alone.
-func (s *Sandbox) producesOutside(ctx context.Context) error {
+// checkOutsideProduces returns nil if the operator's node produces, every member is fit, and none holds the lease.
+func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 	if s.outside.pid("nodeos") == 0 {
 		return errors.New("the operator's nodeos does not run")
 	}
 	if s.outside.pid("manager") != 0 {
 		return errors.New("the manager of the operator's node still runs")
 	}
-	switch n, err := s.accepted(ctx); {
+	switch n, err := s.acceptedOutsideBlocks(ctx); {
 	case err != nil:
 		return err
 	case n == 0:
@@ -246,20 +253,22 @@ func (s *Sandbox) producesOutside(ctx context.Context) error {
 			return fmt.Errorf("%s holds the lease while the operator's node runs", holder)
 		}
 		for _, p := range s.Members {
-			if err := o.well(p, true); err != nil {
+			if err := o.checkHealthy(p, true); err != nil {
 				return fmt.Errorf("%w, as %s reports", err, m.ID)
 			}
 		}
 	}
-	return s.votes(ctx, s.Members[0].ID)
+	return s.checkAllVote(ctx, s.Members[0].ID)
 }
 
-// produced is a line of nodeos' log about a block that it signed.
-var produced = regexp.MustCompile(`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
+// producedLine matches nodeos' log line for a block that it signed.
+var producedLine = regexp.MustCompile(
+	`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
 
-// signed lists what the node signed while its operator ran it, from its log: with the key in its own configuration there is no gate that
-// keeps a ledger. It may build a slot's block several times, which is no business of the cluster's: the last one counts.
-func (o *outsider) signed(producer string) ([]Signature, error) {
+// signed lists the blocks that the node signed while its operator ran it. They come from its log, since a node with its
+// own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's doing, so
+// only the last one counts.
+func (o *outsideNode) signed(producer string) ([]Signature, error) {
 	text, err := os.ReadFile(filepath.Join(o.dir, "nodeos.log"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -271,7 +280,7 @@ func (o *outsider) signed(producer string) ([]Signature, error) {
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		m := produced.FindStringSubmatch(lines.Text())
+		m := producedLine.FindStringSubmatch(lines.Text())
 		if m == nil || m[5] != producer {
 			continue
 		}
@@ -283,7 +292,9 @@ func (o *outsider) signed(producer string) ([]Signature, error) {
 			return nil, fmt.Errorf("drill: %s: %w", lines.Text(), err)
 		}
 		slot := slotAt(at)
-		by[slot] = Signature{Slot: slot, Num: uint32(num), ID: m[2], Node: plainNode, SignedAt: logged.UTC().Format(time.RFC3339Nano)}
+		by[slot] = Signature{
+			Slot: slot, Num: uint32(num), ID: m[2], Node: plainNode, SignedAt: logged.UTC().Format(time.RFC3339Nano),
+		}
 	}
 	list := make([]Signature, 0, len(by))
 	for _, l := range by {

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// stop is an error that ends a poll at once.
+// stop wraps an error that makes Poll return at once.
 type stop struct{ error }
 
-// Poll calls f until it gives no error or a stop, or ctx ends; then it returns f's last error, or the one before it where
-// the last is only about ctx's end.
+// Poll calls f until it returns nil or a permanent error, or ctx ends. When ctx ends, Poll returns f's last error from
+// before that, if there is one, since a later error may only report the cancellation.
 func Poll(ctx context.Context, every time.Duration, f func(context.Context) error) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

@@ -13,11 +13,11 @@ import (
 
 var ports struct {
 	sync.Mutex
-	given []net.PacketConn // the reservations, held for as long as this process lives
+	reserved []net.PacketConn // held for as long as this process lives
 }
 
-// takePorts sets each variable to a free port.
-func takePorts(list ...*int) (err error) {
+// reservePorts sets each variable to a free port.
+func reservePorts(list ...*int) (err error) {
 	for _, port := range list {
 		if *port, err = freePort(); err != nil {
 			return err
@@ -26,34 +26,35 @@ func takePorts(list ...*int) (err error) {
 	return nil
 }
 
-// freePort finds a TCP and UDP port of loopback that is free and was not given out before, to this process or another one that lives:
-// a member that was killed listens nowhere, and wants its port again. It looks below the range from which the kernel takes the ports of
-// outgoing connections: one of those would be taken again by chance.
+// freePort finds a loopback port that is free for TCP and UDP, and that no living process has reserved: a killed member
+// does not listen, but needs its port again. It looks below the kernel's range of ephemeral ports, where an outgoing
+// connection could take the port.
 func freePort() (int, error) {
 	ports.Lock()
 	defer ports.Unlock()
 	for range 1000 {
 		port := 12000 + rand.IntN(20000)
-		// An abstract socket has the scope of the port itself, belongs to no user and ends with its process.
-		reservation, err := net.ListenPacket("unixgram", "@roundtable-port-"+strconv.Itoa(port)) //nolint:noctx // never blocks
+		// An abstract socket has the same scope as the port, belongs to no user, and disappears with its process.
+		name := "@roundtable-port-" + strconv.Itoa(port)
+		reservation, err := net.ListenPacket("unixgram", name) //nolint:noctx // never blocks
 		if errors.Is(err, syscall.EADDRINUSE) {
 			continue
 		} else if err != nil {
 			return 0, fmt.Errorf("drill: reserve a port: %w", err)
 		}
-		if !listens("tcp", "127.0.0.1", port) || !listens("udp", "127.0.0.1", port) {
+		if !canListen("tcp", "127.0.0.1", port) || !canListen("udp", "127.0.0.1", port) {
 			_ = reservation.Close()
 			continue
 		}
-		ports.given = append(ports.given, reservation)
+		ports.reserved = append(ports.reserved, reservation)
 		return port, nil
 	}
 	return 0, errors.New("drill: no free port on loopback")
 }
 
-// listens reports whether one can listen there. No process is started meanwhile: the child would have the socket until it
+// canListen reports whether an address is free. It blocks forks meanwhile: a child would inherit the socket until it
 // execs, and the next listener would find the address in use.
-func listens(network, host string, port int) bool {
+func canListen(network, host string, port int) bool {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	address := net.JoinHostPort(host, strconv.Itoa(port))

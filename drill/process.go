@@ -16,11 +16,11 @@ import (
 
 // process is a child of the sandbox, such as a manager, that logs to a file.
 type process struct {
-	cmd     *exec.Cmd
-	child   *child.Process
-	started time.Time
-	done    <-chan struct{} // closed when it has been reaped
-	ordered bool            // the drill killed it or asked it to stop
+	cmd           *exec.Cmd
+	child         *child.Process
+	started       time.Time
+	done          <-chan struct{} // closed when it has been reaped
+	stopRequested bool            // the drill killed it or asked it to stop
 }
 
 // startProcess starts a command in a network namespace and in its own process group. It is killed if the sandbox dies.
@@ -45,7 +45,7 @@ func (p *process) running() bool { return p.child.Running() }
 
 // signal sends a signal to the process, but not to its group.
 func (p *process) signal(sig syscall.Signal) error {
-	p.ordered = p.ordered || sig == syscall.SIGKILL || sig == syscall.SIGTERM
+	p.stopRequested = p.stopRequested || sig == syscall.SIGKILL || sig == syscall.SIGTERM
 	if err := p.child.Signal(sig); err != nil {
 		return fmt.Errorf("drill: signal %s: %w", sig, err)
 	}

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestAPortThatWasLookedAtIsFree: sandboxes of other lanes start processes while one looks for its ports.
-func TestAPortThatWasLookedAtIsFree(t *testing.T) {
+// TestProbedPortStaysFree: other sandboxes start processes while one probes for its ports.
+func TestProbedPortStaysFree(t *testing.T) {
 	port, err := freePort()
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func TestAPortThatWasLookedAtIsFree(t *testing.T) {
 	defer wg.Wait()
 	defer close(over)
 	for range 400 {
-		if !listens("tcp", "127.0.0.1", port) {
+		if !canListen("tcp", "127.0.0.1", port) {
 			t.Fatal("the port is not free")
 		}
 		syscall.ForkLock.RLock()
@@ -43,7 +43,7 @@ func TestAPortThatWasLookedAtIsFree(t *testing.T) {
 		if err == nil {
 			err = l.Close()
 		}
-		syscall.ForkLock.RUnlock() // this socket is not what is tried
+		syscall.ForkLock.RUnlock() // this socket must not leak into a child either
 		if err != nil {
 			t.Fatal(err)
 		}

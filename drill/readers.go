@@ -12,8 +12,8 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// layReaders adds the members with the role reader, as r1, r2 and so on.
-func (s *Sandbox) layReaders() error {
+// setUpReaders adds the members with the role reader, as r1, r2 and so on.
+func (s *Sandbox) setUpReaders() error {
 	switch {
 	case s.opts.Readers < 0:
 		return fmt.Errorf("drill: the number of readers cannot be %d", s.opts.Readers)
@@ -23,7 +23,7 @@ func (s *Sandbox) layReaders() error {
 	for i := range s.opts.Readers {
 		m := &Member{ID: "r" + strconv.Itoa(i+1)}
 		m.Home = filepath.Join(s.Dir, m.ID)
-		if err := takePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api, &m.firehose); err != nil {
+		if err := reservePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api, &m.firehose); err != nil {
 			return err
 		}
 		m.API = "http://" + local(m.api)
@@ -62,7 +62,7 @@ func (s *Sandbox) SettleReaders(ctx context.Context) error {
 				return fmt.Errorf("it is %s and does not listen", r.State)
 			}
 			if head < 2 { // block 1 is the genesis
-				t, err := tipOf(ctx, s.http, m.NodeHTTP())
+				t, err := chainRangeOf(ctx, s.http, m.NodeHTTP())
 				if err != nil {
 					return err
 				}

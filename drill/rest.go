@@ -13,35 +13,37 @@ import (
 	"roundtable/node/k1"
 )
 
-// maxProducers is what a schedule takes.
+// maxProducers is the maximum length of a schedule.
 const maxProducers = 21
 
-// rest is the rest of the chain: one node that signs for all producers but ours, and votes with the keys of all finalizers but ours. It is
-// on the wire as a member is, and no manager's business. Its ledger has another name, so that it is not counted as ours.
+// rest is the rest of the chain: one node that signs for all other producers, and votes with all other finalizer keys.
+// It is on the wire like a member, but has no manager. Its ledger has a different name, so that its blocks are not
+// counted as ours.
 type rest struct {
 	*Member
 	names      []string
-	key        *k1.PrivateKey // of its producers, and of a real chain's genesis
+	key        *k1.PrivateKey // its producers' key, and the genesis key of a real chain
 	finalizers []finalizer    // of a real chain
-	activation *k1.PrivateKey // of the permission to make another finalizer key of our producer active
+	activation *k1.PrivateKey // the key of our producer's permission activationName
 }
 
-// otherNames are those of the chain's other producers.
+// otherNames are the names of the chain's other producers.
 var otherNames = [maxProducers - 1]string{
-	"alder", "aspen", "beech", "birch", "cedar", "elm", "fir", "hazel", "larch", "laurel", "linden", "maple", "oak", "pine", "poplar", "rowan", "spruce", "sycamore", "walnut", "willow",
+	"alder", "aspen", "beech", "birch", "cedar", "elm", "fir", "hazel", "larch", "laurel",
+	"linden", "maple", "oak", "pine", "poplar", "rowan", "spruce", "sycamore", "walnut", "willow",
 }
 
-// leastVoters is how many finalizers the rest has at least: enough for finality without ours.
-const leastVoters = 2
+// minOtherFinalizers is the minimum number of finalizers in the rest of the chain: enough for finality without ours.
+const minOtherFinalizers = 2
 
-// layRest prepares the rest where the chain has more producers than ours, or instant finality.
-func (s *Sandbox) layRest() error {
+// setUpRest prepares the rest of the chain if there are other producers or instant finality.
+func (s *Sandbox) setUpRest() error {
 	n := max(1, s.opts.Producers)
 	if n == 1 && !s.opts.Savanna {
 		return nil
 	}
 	if n > maxProducers {
-		return fmt.Errorf("drill: %d producers: there can be up to %d", n, maxProducers)
+		return fmt.Errorf("drill: %d producers exceed the maximum of %d", n, maxProducers)
 	}
 	key, err := k1.Generate(rand.Reader)
 	if err != nil {
@@ -55,7 +57,7 @@ func (s *Sandbox) layRest() error {
 		return fmt.Errorf("drill: %w", err)
 	}
 	r := &rest{Member: &Member{ID: "rest", Home: filepath.Join(s.Dir, "rest")}, key: key, activation: activation}
-	for i := range max(n-1, leastVoters) {
+	for i := range max(n-1, minOtherFinalizers) {
 		name := otherNames[i]
 		if i < n-1 {
 			r.names = append(r.names, name)
@@ -66,7 +68,7 @@ func (s *Sandbox) layRest() error {
 		}
 		r.finalizers = append(r.finalizers, finalizer{name, vote})
 	}
-	if err := takePorts(&r.http, &r.p2p); err != nil {
+	if err := reservePorts(&r.http, &r.p2p); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Join(r.Home, "config"), 0o700); err != nil {
@@ -79,7 +81,7 @@ func (s *Sandbox) layRest() error {
 // activationFile has the key of the permission to change our active finalizer key.
 func (s *Sandbox) activationFile() string { return filepath.Join(s.Dir, "finalizer.key") }
 
-// Rest is the node that has all producers but ours, as an end of the wire to cut members off from; nil without one.
+// Rest returns the node of all other producers, as an endpoint that members can be cut off from; nil if there is none.
 func (s *Sandbox) Rest() *Member {
 	if s.rest == nil {
 		return nil
@@ -87,21 +89,21 @@ func (s *Sandbox) Rest() *Member {
 	return s.rest.Member
 }
 
-// Schedule is the chain's: its producers in order, twelve slots each.
+// Schedule returns the chain's producers in order. Each has twelve slots.
 func (s *Sandbox) Schedule() []string {
 	var list []string
 	if s.rest != nil {
 		list = slices.Clone(s.rest.names)
 	}
-	list = slices.Insert(list, s.place, s.Producer)
+	list = slices.Insert(list, s.schedulePosition, s.Producer)
 	if s.opts.Contracts != "" {
 		slices.Sort(list) // as the system contract does
 	}
 	return list
 }
 
-// keys lists the producers whose key is not the genesis'.
-func (r *rest) keys() []string {
+// keyArgs returns the stand-in's arguments for the producers that do not use the genesis key.
+func (r *rest) keyArgs() []string {
 	var args []string
 	for _, name := range r.names {
 		args = append(args, "--sim-keys", name+"="+r.key.Public().String())
@@ -112,7 +114,7 @@ func (r *rest) keys() []string {
 // StartRest starts the rest of the chain before any member.
 func (s *Sandbox) StartRest() error { return s.openRest() }
 
-// openRest starts it, once, and lets it make the chain what it is to be.
+// openRest starts the rest of the chain unless it is running. On the first start, it bootstraps a real chain.
 func (s *Sandbox) openRest() error {
 	r := s.rest
 	if r == nil || r.Running() {
@@ -130,7 +132,7 @@ func (s *Sandbox) openRest() error {
 	return s.bootstrap(context.Background())
 }
 
-// config is its config.ini.
+// config returns the node's config.ini.
 func (r *rest) config(s *Sandbox) string {
 	var b strings.Builder
 	set := func(name, value string) { fmt.Fprintf(&b, "%s = %s\n", name, value) }
@@ -143,11 +145,11 @@ func (r *rest) config(s *Sandbox) string {
 		set("producer-name", name)
 	}
 	if !s.simulated() {
-		set("producer-name", systemAccount) // alone until the producers are set
+		set("producer-name", systemAccount) // the only producer until the schedule is set
 		set("verbose-http-errors", "true")
 	}
 	if s.opts.Savanna {
-		set("production-pause-vote-timeout-ms", "0") // it goes on while no member is there to vote
+		set("production-pause-vote-timeout-ms", "0") // keep producing while no member votes
 		for _, f := range r.finalizers {
 			b.WriteString(f.key.provider() + "\n")
 		}
@@ -161,7 +163,7 @@ func (r *rest) config(s *Sandbox) string {
 	return b.String()
 }
 
-// closeRest ends it.
+// closeRest stops the rest of the chain.
 func (s *Sandbox) closeRest(ctx context.Context) error {
 	if s.rest == nil || s.rest.process == nil {
 		return nil
@@ -169,8 +171,8 @@ func (s *Sandbox) closeRest(ctx context.Context) error {
 	return errors.Join(s.Thaw(s.rest.Member, Both), s.rest.process.stop(ctx))
 }
 
-// ends are all that the wire connects.
-func (s *Sandbox) ends() []*Member {
+// endpoints returns everything that the network connects.
+func (s *Sandbox) endpoints() []*Member {
 	all := s.Managers()
 	if s.outside != nil && !slices.Contains(all, s.outside.Member) {
 		all = append(all, s.outside.Member)

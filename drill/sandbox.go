@@ -22,29 +22,29 @@ import (
 	"roundtable/node/k1"
 )
 
-// Options are what a sandbox is made of.
+// Options configure a sandbox.
 type Options struct {
 	Dir        string        // where everything lives; a new temporary folder if empty
 	Managers   int           // default 3
 	Roundtable string        // path of the roundtable binary; default: this program
 	Nodeos     string        // path of nodeos; default: StandIn, which is part of Roundtable
-	NodeosNext string        // path of another version of nodeos; default: see layVersions
+	NodeosNext string        // path of another version of nodeos; default: see setUpVersions
 	Versions   bool          // every member has two versions in its home, to upgrade to
-	Latency    time.Duration // one-way, between the members; makes a wire
-	Loss       float64       // part of what is sent that gets lost, 0..1; makes a wire
+	Latency    time.Duration // one-way, between the members; implies Wire
+	Loss       float64       // the fraction of traffic that is lost, 0..1; implies Wire
 	Keosd      bool          // the drill serves each member's signer, so that it can be slow, hang or die
 	Wire       bool          // proxies between the members, so that Cut, SetLatency and SetLoss work
-	Namespaces bool          // a network namespace for each member does that, in the kernel; needs root
+	Namespaces bool          // like Wire, but in the kernel, with a network namespace for each member; needs root
 	LogLevel   string        // of the managers, default info
 	Env        []string      // NAME=VALUE, added to the managers' environment
-	Baseline   string        // one of the usual ways of doing the job instead of Roundtable: LeaderSigns or Keepalived
-	Secure     bool          // TLS, tokens and encrypted gossip, as an operator has it: faults from within (clock, disk) are not to be had then
-	Producers  int           // on the chain: 1 (default), or more of which one is ours and a node of the sandbox has the others
-	Savanna    bool          // the chain has instant finality, by votes; always so with several producers, or a wire, on a real Spring
-	Outside    bool          // a node that is no member produces for the account, run by its operator's scripts; needs Secure and Producers
+	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
+	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
+	Producers  int           // on the chain, default 1; one is ours, and one further node signs for the others
+	Savanna    bool          // instant finality; always on for a real Spring with several producers or a wire
+	Outside    bool          // a non-member node, run by scripts, produces for the account; needs Secure and Producers
 
-	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a folder of its name.
-	// The chain then runs those. It needs a real nodeos and several Producers.
+	// Contracts is a folder with the compiled eosio.system and eosio.token of public chains, each in a subfolder of that
+	// name. The chain then runs those contracts. It needs a real nodeos and several Producers.
 	Contracts string
 
 	// Readers is the number of further members with the role reader.
@@ -58,27 +58,27 @@ type Options struct {
 	windowSoon bool // our producer gets the place in the schedule whose window comes soon after the start
 }
 
-// Sandbox is a whole cluster on this machine, loopback only: managers as processes of their own, each with its node.
+// Sandbox is a whole cluster on this machine's loopback. Each manager is a separate process with its own node.
 type Sandbox struct {
-	Dir      string
-	Producer string
-	Members  []*Member // those that may sign: faults and the checker know only these
-	Readers  []*Member
-	opts     Options
-	system   system
-	http     *http.Client
-	network  network        // nil without Options.Wire, and while nothing runs
-	rest     *rest          // nil where the members have the whole chain
-	outside  *outsider      // nil without Options.Outside
-	versions []version      // beside genesis; none without Options.Versions
-	signing  bool           // the signers are served
-	secure   *secure        // nil without Options.Secure
-	traffic  *traffic       // of a real chain; nil before the start
-	key      *k1.PrivateKey // our producer's
-	kept     []ChainBlock   // of the chain, from block 2 on: Remember
+	Dir         string
+	Producer    string
+	Members     []*Member // those that may sign: faults and the checker apply only to these
+	Readers     []*Member
+	opts        Options
+	system      system
+	http        *http.Client
+	network     network        // nil without Options.Wire, and while nothing runs
+	rest        *rest          // nil if the members are the whole chain
+	outside     *outsideNode   // nil without Options.Outside
+	versions    []version      // in addition to genesis; none without Options.Versions
+	signersOpen bool           // the signers have been started
+	secure      *secure        // nil without Options.Secure
+	traffic     *traffic       // of a real chain; nil before the start
+	key         *k1.PrivateKey // our producer's
+	savedBlocks []ChainBlock   // from block 2 on; see Remember
 
-	witnesses []*Member
-	place     int // of our producer in the schedule
+	witnesses        []*Member
+	schedulePosition int // of our producer in the schedule
 }
 
 // Member is one manager of a sandbox.
@@ -86,9 +86,9 @@ type Member struct {
 	ID      string
 	Home    string
 	API     string // URL
-	Program string // of its manager from the next start on; "": Options.Roundtable
+	Program string // the manager's binary from its next start on; default: Options.Roundtable
 	host    string // listened on for raft, gossip and p2p
-	front   string // the same as the others know it: the wire's, where there is one
+	front   string // the host that the others dial: the wire's, if there is one
 	api     int
 	raft    int
 	gossip  int
@@ -96,22 +96,22 @@ type Member struct {
 	p2p     int
 	client  *http.Client // of the sandbox
 	process *process
-	remote  bool         // it runs in a container: whoever started it ends it
+	remote  bool         // started and stopped by something else, such as a container
 	pid     atomic.Int64 // of process, for the wire
 	signer  *keySigner   // nil without Options.Keosd
-	nodePid atomic.Int64 // of its node as the wire saw it last
+	nodePid atomic.Int64 // of its node, cached for the wire
 
 	firehose int // a reader's gRPC port; 0 for other members
 	witness  bool
 
-	finalizer finalizerKey // its node votes with it; of a chain with instant finality
+	finalizer finalizerKey // its node's key, on a chain with instant finality
 
 	namespace atomic.Pointer[namespace] // nil without Options.Namespaces
 
 	mu     sync.Mutex
 	frozen []int // processes that Freeze stopped
 
-	crashes []string // managers that ended as none should
+	crashes []string // see recordCrash
 }
 
 // chainEpoch is slot 0 of the chain in Unix milliseconds; the drill counts slots for itself (see doc.go).
@@ -121,7 +121,7 @@ func slotAt(t time.Time) uint64 { return uint64(t.UnixMilli()-chainEpoch) / 500 
 
 func slotTime(slot uint64) time.Time { return time.UnixMilli(int64(slot)*500 + chainEpoch).UTC() }
 
-// NewSandbox lays out the folders, keys and configurations of a cluster; Start starts it.
+// NewSandbox creates the folders, keys and configurations of a cluster. Start starts it.
 func NewSandbox(o Options) (*Sandbox, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -160,10 +160,10 @@ func NewSandbox(o Options) (*Sandbox, error) {
 		return nil, err
 	}
 	s.http = s.client()
-	return s, s.layOut()
+	return s, s.setUp()
 }
 
-// chooseChain settles what kind of chain it is.
+// chooseChain checks the options of the chain, and decides whether it has instant finality.
 func (s *Sandbox) chooseChain() error {
 	if s.opts.Contracts != "" && (s.simulated() || s.opts.Producers < 2) {
 		return errors.New("drill: the system contract needs a real nodeos and several producers")
@@ -177,10 +177,10 @@ func (s *Sandbox) chooseChain() error {
 		return nil
 	}
 	if s.opts.Baseline != "" {
-		return errors.New("drill: the baselines need " + StandIn + ", which keeps a ledger of its own; a real nodeos does not")
+		return errors.New("drill: the baselines need " + StandIn + ", because a real nodeos keeps no ledger")
 	}
-	// Without votes the only producer of a chain makes final what it signs while it is cut off, and its node never finds back. With
-	// several, finality would be some 40 blocks behind, and a restart would go back as far.
+	// Without votes, a chain's only producer finalizes the blocks that it signs while cut off, and its node can never
+	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would go back as far.
 	switch {
 	case !leap:
 		s.opts.Savanna = s.opts.Savanna || s.gapped() || s.opts.Wire
@@ -190,12 +190,12 @@ func (s *Sandbox) chooseChain() error {
 		return hint.New("drill: on Leap, network faults need several producers", "add --producers 3")
 	}
 	if !s.opts.Savanna && !s.gapped() {
-		s.Producer = systemAccount // a chain from a genesis has no other
+		s.Producer = systemAccount // the only producer of a new chain
 	}
 	return nil
 }
 
-func (s *Sandbox) layOut() error {
+func (s *Sandbox) setUp() error {
 	key, err := k1.Generate(rand.Reader)
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)
@@ -211,7 +211,7 @@ func (s *Sandbox) layOut() error {
 	for i := range s.opts.Managers {
 		m := &Member{ID: "m" + strconv.Itoa(i+1)}
 		m.Home = filepath.Join(s.Dir, m.ID)
-		if err := takePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api); err != nil {
+		if err := reservePorts(&m.raft, &m.gossip, &m.http, &m.p2p, &m.api); err != nil {
 			return err
 		}
 		m.API = "http://" + local(m.api)
@@ -229,11 +229,11 @@ func (s *Sandbox) layOut() error {
 		}
 		s.Members = append(s.Members, m)
 	}
-	if err := errors.Join(s.layWitnesses(), s.layReaders(), s.layRest()); err != nil {
+	if err := errors.Join(s.setUpWitnesses(), s.setUpReaders(), s.setUpRest()); err != nil {
 		return err
 	}
-	s.takePlace()
-	if err := errors.Join(s.layOutside(), s.layPolicy()); err != nil {
+	s.chooseSchedulePosition()
+	if err := errors.Join(s.setUpOutside(), s.writePolicy()); err != nil {
 		return err
 	}
 	if err := s.writeGenesis(s.genesisKey().Public().String()); err != nil {
@@ -242,7 +242,7 @@ func (s *Sandbox) layOut() error {
 	if err := s.setHosts(); err != nil {
 		return err
 	}
-	if err := s.laySecurity(); err != nil {
+	if err := s.setUpSecurity(); err != nil {
 		return err
 	}
 	if s.outside != nil {
@@ -250,7 +250,7 @@ func (s *Sandbox) layOut() error {
 			return err
 		}
 	}
-	for _, m := range s.ends() {
+	for _, m := range s.endpoints() {
 		m.client = s.http
 	}
 	for _, m := range s.Managers() {
@@ -258,16 +258,16 @@ func (s *Sandbox) layOut() error {
 			return err
 		}
 	}
-	if err := s.layJobs(); err != nil {
+	if err := s.setUpJobs(); err != nil {
 		return err
 	}
 	if s.opts.Versions {
-		return s.layVersions(context.Background())
+		return s.setUpVersions(context.Background())
 	}
 	return nil
 }
 
-// genesisKey is the key of the chain's first state: our producer's, or the rest's where that is to be no business of ours.
+// genesisKey is the chain's initial key: our producer's, except on a real chain with a rest node, which then owns it.
 func (s *Sandbox) genesisKey() *k1.PrivateKey {
 	if s.rest == nil || s.simulated() {
 		return s.key
@@ -281,7 +281,7 @@ func (s *Sandbox) gapped() bool { return s.opts.Producers > 1 }
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 func (s *Sandbox) writeGenesis(key string) error {
-	b, err := genesisBilling(s.leastCPU(), key, time.Now())
+	b, err := genesisWithMinCPU(s.minBilledCPU(), key, time.Now())
 	if err == nil {
 		b, err = s.withAccounts(b)
 	}
@@ -291,7 +291,7 @@ func (s *Sandbox) writeGenesis(key string) error {
 	return os.WriteFile(filepath.Join(s.Dir, "genesis.json"), b, 0o600)
 }
 
-// Ledgers is the pattern of the nodes' ledgers.
+// Ledgers is a glob pattern that matches the nodes' ledgers.
 func (s *Sandbox) Ledgers() string { return filepath.Join(s.Dir, "*", ledgerFile) }
 
 // Repository is the folder of the members' repository, named "default".
@@ -331,8 +331,8 @@ func (m *Member) start(program string, args []string, log string, env []string) 
 	return nil
 }
 
-// Close ends every manager, cleanly where it can: all at once, for no member needs to take over. The faults of the network end
-// with the managers, not before.
+// Close stops every manager, cleanly if possible. It stops all at once, since no member needs to take over. Network
+// faults stay in force until the managers have ended.
 func (s *Sandbox) Close(ctx context.Context) error {
 	defer s.closeNetwork()
 	defer s.closeSigners()
@@ -344,7 +344,7 @@ func (s *Sandbox) Close(ctx context.Context) error {
 				errs <- nil
 				return
 			}
-			errs <- errors.Join(s.Thaw(m, Both), m.process.stop(ctx)) // a frozen one would not hear the signal
+			errs <- errors.Join(s.Thaw(m, Both), m.process.stop(ctx)) // a frozen one would not handle SIGTERM
 		}()
 	}
 	var all error
@@ -371,7 +371,7 @@ func (s *Sandbox) post(ctx context.Context, url, body string, v any) error {
 	return post(ctx, s.http, url, body, v)
 }
 
-// Overview asks the running members how the cluster is, and takes the answer of the one that has applied most.
+// Overview fetches the cluster's state from the running members, and returns the answer with the highest applied index.
 func (s *Sandbox) Overview(ctx context.Context) (Overview, error) {
 	var best Overview
 	err := errors.New("drill: no manager answers")
@@ -384,7 +384,7 @@ func (s *Sandbox) Overview(ctx context.Context) (Overview, error) {
 	return best, err
 }
 
-// overviewOf asks one member how the cluster is.
+// overviewOf fetches the cluster's state from one member.
 func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err error) {
 	if !m.Running() {
 		return o, fmt.Errorf("drill: %s does not run", m.ID)
@@ -398,8 +398,8 @@ func (s *Sandbox) overviewOf(ctx context.Context, m *Member) (o Overview, err er
 // Overview is the cluster's own view.
 type Overview struct{ apiwire.Overview }
 
-// Holder is who may sign for the slot now; "" for none, also while the holder's range runs out after its restart: the
-// lease is the former process's.
+// Holder returns the member that may sign the current slot, or "". It is also "" while a restarted holder's range runs
+// out, because the lease belongs to its previous process.
 func (o Overview) Holder() string {
 	if o.Lease.Epoch == 0 || o.Lease.Released || o.Lease.SlotsLeft < 0 {
 		return ""

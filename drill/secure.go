@@ -15,19 +15,20 @@ import (
 )
 
 // errSandboxOnly is for faults that a manager only accepts in a sandbox.
-var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sandbox, so the drill cannot move its clocks or stall its disks")
+var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sandbox, " +
+	"so the drill cannot move its clocks or stall its disks")
 
-// secure is what makes a cluster one with TLS, as an operator has it.
+// secure holds the credentials of a cluster with TLS.
 type secure struct {
 	ca     *security.CA
 	tokens map[string]string // text by role
 }
 
-// caAge makes the CA older than its members, as it is in life.
+// caAge makes the CA older than the members' certificates, as in a real cluster.
 const caAge = 24 * time.Hour
 
-// laySecurity makes the cluster's CA and every member's certificate, and leaves the first tokens with the founder.
-func (s *Sandbox) laySecurity() error {
+// setUpSecurity creates the cluster's CA and every member's certificate, and stores the first tokens with the founder.
+func (s *Sandbox) setUpSecurity() error {
 	if !s.opts.Secure {
 		return nil
 	}
@@ -53,10 +54,10 @@ func (s *Sandbox) laySecurity() error {
 	return manager.KeepTokens(s.Members[0].Home, first)
 }
 
-// Files are where a member of a cluster with TLS has its certificates.
+// Files locates a member's certificates in a cluster with TLS.
 func (m *Member) Files() security.Files { return security.InHome(m.Home) }
 
-// CA signs for the members of a cluster with TLS; nil for a plain one.
+// CA returns the cluster's CA, or nil without TLS.
 func (s *Sandbox) CA() *security.CA {
 	if s.secure == nil {
 		return nil
@@ -64,7 +65,7 @@ func (s *Sandbox) CA() *security.CA {
 	return s.secure.ca
 }
 
-// Token is the first token of a role, of a cluster with TLS; "" for a plain one.
+// Token returns the initial token of a role, or "" without TLS.
 func (s *Sandbox) Token(role string) string {
 	if s.secure == nil {
 		return ""
@@ -72,8 +73,8 @@ func (s *Sandbox) Token(role string) string {
 	return s.secure.tokens[role]
 }
 
-// Client asks the member's API and node as an operator does: of a cluster with TLS by its CA, with a token that may do
-// everything where the request has none of its own.
+// Client returns an operator's client for the member's API and node. With TLS it trusts the cluster's CA, and adds an
+// admin token to requests that have none.
 func (m *Member) Client() *http.Client { return m.client }
 
 // APIClient returns a direct client of this member's API (see client.Config.Direct), with the credentials and the
@@ -88,24 +89,24 @@ func (m *Member) APIClient() *client.Client {
 	return c
 }
 
-// credentials makes a client one of a cluster with TLS.
+// credentials adds the CA and the admin token to a transport, if the cluster has TLS.
 func (s *Sandbox) credentials(t *http.Transport) http.RoundTripper {
 	if s.secure == nil {
 		return t
 	}
 	t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13}
 	t.TLSClientConfig.RootCAs.AppendCertsFromPEM(s.secure.ca.Cert())
-	return withToken{s.secure.tokens[fsm.RoleAdmin], t}
+	return tokenTransport{s.secure.tokens[fsm.RoleAdmin], t}
 }
 
-// withToken sends a token to the managers alone.
-type withToken struct {
+// tokenTransport adds a token to HTTPS requests, which go only to the managers.
+type tokenTransport struct {
 	text string
 	*http.Transport
 }
 
 // RoundTrip implements http.RoundTripper.
-func (w withToken) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme == "https" && r.Header.Get("Authorization") == "" {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+w.text)

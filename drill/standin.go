@@ -11,8 +11,8 @@ import (
 	"roundtable/internal/proc"
 )
 
-// StandIn is the name of the program that stands in for nodeos and keeps a ledger. It is part of roundtable, which is it when it is started
-// by this name, and a program of its own.
+// StandIn is the name of the program that simulates nodeos and keeps a ledger. It is a separate program, and also part
+// of roundtable, which acts as the stand-in when it is started under this name.
 const StandIn = "simnodeos"
 
 // simulated reports whether the nodes are the stand-in.
@@ -34,13 +34,13 @@ func ScenariosFor(nodeos string) []string {
 	})
 }
 
-// linkStandIn makes a link by which the program roundtable is the stand-in, and returns its path.
+// linkStandIn creates a link that runs roundtable as the stand-in, and returns its path.
 func linkStandIn(dir, roundtable string) (string, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", fmt.Errorf("drill: %w", err)
 	}
 	link := filepath.Join(dir, StandIn)
-	if err := os.Remove(link); err != nil && !errors.Is(err, fs.ErrNotExist) { // a former sandbox's in the same folder
+	if err := os.Remove(link); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by an earlier sandbox
 		return "", fmt.Errorf("drill: %w", err)
 	}
 	if err := os.Symlink(roundtable, link); err != nil {
@@ -49,7 +49,8 @@ func linkStandIn(dir, roundtable string) (string, error) {
 	return link, nil
 }
 
-// isStandIn reports whether a process was started as the stand-in: its file may also be that of a manager's worker.
+// isStandIn reports whether a process was started as the stand-in. Its binary does not show that, since a manager's
+// workers may run the same file.
 func isStandIn(pid int) bool {
 	args, _ := proc.Default.Args(pid)
 	return len(args) > 0 && filepath.Base(args[0]) == StandIn

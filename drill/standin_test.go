@@ -14,8 +14,8 @@ import (
 	"roundtable/test/binaries"
 )
 
-// TestOneProgram: a copy of roundtable alone, in a folder with nothing else, runs a cluster with its nodes and says how to use it. A node is
-// told from its manager and the manager's workers, which are the same file.
+// TestOneProgram: a lone copy of roundtable runs a cluster with its nodes and prints how to use it. The sandbox
+// distinguishes a node from its manager and the manager's workers, which run the same file.
 func TestOneProgram(t *testing.T) {
 	built := binaries.Build(t, "cmd/roundtable")
 	text, err := os.ReadFile(filepath.Join(built, "roundtable"))
@@ -32,13 +32,13 @@ func TestOneProgram(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	out, said := io.Pipe()
+	out, printed := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- s.Show(ctx, said, 0, func(_ context.Context, servers []string) (string, error) {
+		ended <- s.Show(ctx, printed, 0, func(_ context.Context, servers []string) (string, error) {
 			return "the page of " + strings.Join(servers, ","), nil
 		})
-		_ = said.Close()
+		_ = printed.Close()
 	}()
 	lines := bufio.NewScanner(out)
 	until := func(end string) string {
@@ -50,7 +50,7 @@ func TestOneProgram(t *testing.T) {
 				return all.String()
 			}
 		}
-		t.Fatalf("%q was not said: %v\n%s", end, <-ended, &all)
+		t.Fatalf("%q was not printed: %v\n%s", end, <-ended, &all)
 		return ""
 	}
 	home := filepath.Join(s.Dir, "m1")
@@ -60,7 +60,7 @@ func TestOneProgram(t *testing.T) {
 		"export ROUNDTABLE_CA=" + home + "/tls/ca.pem\n", "export ROUNDTABLE_TOKEN_FILE=" + s.Dir + "/admin.token\n", "roundtable handoff --wait\n",
 	} {
 		if !strings.Contains(intro, want) {
-			t.Errorf("not said: %s", want)
+			t.Errorf("not printed: %s", want)
 		}
 	}
 	m := s.Members[0]
@@ -80,12 +80,12 @@ func TestOneProgram(t *testing.T) {
 	if err := s.KillManager(m); err != nil {
 		t.Fatal(err)
 	}
-	if told := until("run --home"); !strings.Contains(told, "m1 ended: signal: killed") || !strings.Contains(told, program+" run --home "+home) {
-		t.Errorf("the end of a manager: %s", told)
+	if notice := until("run --home"); !strings.Contains(notice, "m1 ended: signal: killed") || !strings.Contains(notice, program+" run --home "+home) {
+		t.Errorf("the end of a manager: %s", notice)
 	}
 	cancel()
 	for lines.Scan() {
-		t.Errorf("said at the end: %s", lines.Text())
+		t.Errorf("printed at the end: %s", lines.Text())
 	}
 	if err := <-ended; err != nil {
 		t.Errorf("at the end: %v", err)

@@ -12,34 +12,34 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// system is what a drill is done to: Roundtable, or one of the usual ways of doing the job to compare it with. Folders,
-// nodes, networks, clocks and faults are the sandbox's and the same for all.
+// system is the subject of a drill: Roundtable, or a baseline to compare it with. The sandbox provides the same
+// folders, nodes, networks, clocks and faults for all.
 type system interface {
-	// name is how the report calls it.
+	// name is its name in the report.
 	name() string
 	// writeConfig writes whatever the member's process reads at its start.
 	writeConfig(s *Sandbox, m *Member, keyFile string) error
-	// command is what runs a member, its node included.
+	// command returns the command that runs a member, including its node.
 	command(s *Sandbox, m *Member) (program string, args []string)
-	// look is the members' present status.
+	// look returns the members' current status.
 	look(ctx context.Context, s *Sandbox) (View, error)
-	// settled is nil if the cluster is whole: all members alive, one producing, blocks coming.
+	// settled returns nil if the cluster is healthy: all members are alive, one produces, and its blocks arrive.
 	settled(ctx context.Context, s *Sandbox) error
-	// handoff moves production to a member as its operator would, and returns when that is over. ask takes the request.
-	handoff(ctx context.Context, s *Sandbox, ask *Member, to string) error
+	// handoff moves production to a member as an operator would, and waits until that is done. The request goes to via.
+	handoff(ctx context.Context, s *Sandbox, via *Member, to string) error
 }
 
 // View is what a drill needs to know of a running system.
 type View struct {
-	Holder  string            // who produces; "" for none, or where two claim it
-	Leader  string            // of the raft group, where there is one
+	Holder  string            // the producing member; "" if there is none, or two claim to be
+	Leader  string            // of the raft group, if there is one
 	Heads   map[string]uint64 // slot of each living member's head block
 	HeadNum uint32            // the highest block number of all
 
-	reserve apiwire.Reserve // of our lease; zero where it is unknown
+	reserve apiwire.Reserve // of our lease; zero if unknown
 }
 
-// look asks the system.
+// look returns the system's current status.
 func (s *Sandbox) look(ctx context.Context) (View, error) { return s.system.look(ctx, s) }
 
 // checkLease returns an error unless the cluster has the kind of lease that it was given.
@@ -54,7 +54,7 @@ func (s *Sandbox) checkLease(ctx context.Context) error {
 	return err
 }
 
-// ours is Roundtable.
+// ours is the system that runs Roundtable.
 type ours struct{}
 
 func (ours) name() string { return "roundtable" }
@@ -81,10 +81,10 @@ func (ours) look(ctx context.Context, s *Sandbox) (View, error) {
 	return v, nil
 }
 
-// settled asks each member, of all: the others' reports of one may be older than its restart.
+// settled checks each member's view of all members, because a report on a member may predate its restart.
 func (ours) settled(ctx context.Context, s *Sandbox) error {
 	if s.outside != nil && !slices.Contains(s.Members, s.outside.Member) {
-		return s.producesOutside(ctx)
+		return s.checkOutsideProduces(ctx)
 	}
 	var o Overview
 	for _, m := range s.Members {
@@ -94,14 +94,14 @@ func (ours) settled(ctx context.Context, s *Sandbox) error {
 		}
 		switch {
 		case own.Holder() == "":
-			return fmt.Errorf("%s knows no holder of the lease", m.ID)
+			return fmt.Errorf("%s does not know who holds the lease", m.ID)
 		case o.Member != "" && own.Holder() != o.Holder():
-			return fmt.Errorf("%s holds for %s, and %s for %s", own.Holder(), m.ID, o.Holder(), o.Member)
+			return fmt.Errorf("%s reports %s as the holder, but %s reports %s", m.ID, own.Holder(), o.Member, o.Holder())
 		case len(own.Operations) > 0:
 			return errors.New("an operation is running")
 		}
 		for _, p := range s.Members {
-			if err := own.well(p, s.gapped()); err != nil {
+			if err := own.checkHealthy(p, s.gapped()); err != nil {
 				return fmt.Errorf("%w, as %s reports", err, m.ID)
 			}
 		}
@@ -110,7 +110,7 @@ func (ours) settled(ctx context.Context, s *Sandbox) error {
 				return fmt.Errorf("%s does not see the witness %s", m.ID, w.ID)
 			}
 		}
-		for _, r := range s.Readers { // no more is asked of them: a reader may have stopped its node on purpose
+		for _, r := range s.Readers { // need not be fit: a reader may have stopped its node on purpose
 			if v, _ := own.member(r.ID); r.Running() && !v.Alive {
 				return fmt.Errorf("%s does not see the reader %s", m.ID, r.ID)
 			}
@@ -119,14 +119,14 @@ func (ours) settled(ctx context.Context, s *Sandbox) error {
 	}
 	for _, w := range s.witnesses {
 		if own, err := s.overviewOf(ctx, w); err != nil || own.Holder() != o.Holder() {
-			return errors.Join(err, fmt.Errorf("%s does not know that %s holds", w.ID, o.Holder()))
+			return errors.Join(err, fmt.Errorf("%s does not know that %s holds the lease", w.ID, o.Holder()))
 		}
 	}
-	return s.votes(ctx, o.Member)
+	return s.checkAllVote(ctx, o.Member)
 }
 
-// well reports whether a member is fit and, on a chain without gaps, has its newest blocks.
-func (o Overview) well(m *Member, gapped bool) error {
+// checkHealthy returns nil if a member is fit and, on a chain without gaps, has the newest blocks.
+func (o Overview) checkHealthy(m *Member, gapped bool) error {
 	now := slotAt(time.Now())
 	v, ok := o.member(m.ID)
 	switch {
@@ -135,16 +135,16 @@ func (o Overview) well(m *Member, gapped bool) error {
 	case !v.Alive || !v.Fit:
 		return fmt.Errorf("%s is not fit: %s", m.ID, v.Reason)
 	case v.Head.Num < 2:
-		return fmt.Errorf("%s has nothing but the genesis", m.ID)
+		return fmt.Errorf("%s has only the genesis block", m.ID)
 	case uint64(v.Head.Slot)+3 < now && !gapped:
-		return fmt.Errorf("%s has its head at slot %d, it is %d now", m.ID, v.Head.Slot, now)
+		return fmt.Errorf("the head of %s is at slot %d, but the current slot is %d", m.ID, v.Head.Slot, now)
 	}
 	return nil
 }
 
-// votes reports whether every member votes: until then the cluster does not survive the loss of one.
-func (s *Sandbox) votes(ctx context.Context, ask string) error {
-	m, err := s.Member(ask)
+// checkAllVote returns nil if every member is a raft voter. Until then, the cluster cannot survive the loss of one.
+func (s *Sandbox) checkAllVote(ctx context.Context, via string) error {
+	m, err := s.Member(via)
 	if err != nil {
 		return err
 	}
@@ -164,8 +164,8 @@ func (s *Sandbox) votes(ctx context.Context, ask string) error {
 	return nil
 }
 
-func (ours) handoff(ctx context.Context, _ *Sandbox, ask *Member, to string) error {
-	_, err := operate(ctx, ask, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+func (ours) handoff(ctx context.Context, _ *Sandbox, via *Member, to string) error {
+	_, err := operate(ctx, via, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.Handoff(ctx, apiwire.HandoffRequest{To: to, When: "safe"})
 	})
 	return err

@@ -13,8 +13,8 @@ import (
 	"roundtable/node/tx"
 )
 
-// With Options.Contracts the chain runs the system contract of public chains instead of the sandbox's own: producers are
-// registered and elected, and a block is final only with the votes of more than two thirds of them.
+// With Options.Contracts the chain runs the system contract of public chains instead of the sandbox's own: producers
+// are registered and elected, and a block is final only with the votes of more than two thirds of them.
 
 const (
 	tokenAccount = "eosio.token"
@@ -25,8 +25,8 @@ const (
 	tokenSupply = 1_000_000_000
 	voterStake  = 100_000_000 // for CPU, and again for NET
 
-	// systemBootTime bounds the bootstrap. The contract holds an election once a minute.
-	systemBootTime = 5 * time.Minute
+	// systemBootTimeout bounds the bootstrap. The contract holds an election once a minute.
+	systemBootTimeout = 5 * time.Minute
 )
 
 // systemAccounts are those that the system contract expects.
@@ -77,7 +77,7 @@ func packTokens(p *tx.Packer, whole uint64) {
 // bootSystemContract deploys the contracts, elects the producers and switches to instant finality. The switch needs our
 // producer's blocks and votes, so it completes only after the members have started.
 func (s *Sandbox) bootSystemContract(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, systemBootTime)
+	ctx, cancel := context.WithTimeout(ctx, systemBootTimeout)
 	defer cancel()
 	accounts := new(batch)
 	for _, name := range append([]tx.Name{voterAccount}, systemAccounts...) {
@@ -191,7 +191,9 @@ func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error 
 // Transact sends a transaction to the rest of a real chain until it is accepted or ctx ends: on a busy machine
 // transactions run out of time. It is signed with the key that controls every account.
 func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
-	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error { return s.push(ctx, s.rest.Member, actions...) })
+	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
+		return s.push(ctx, s.rest.Member, actions...)
+	})
 }
 
 // packABI reads an ABI in JSON and returns it as setabi takes it, without its Ricardian texts and result types.

@@ -14,12 +14,13 @@ import (
 	"roundtable/node/tx"
 )
 
-// On an idle chain two nodes that produce in the same slot make the same block, since signatures are deterministic, and nothing shows
-// that both did. So a chain of real nodes has a steady flow of transactions; the stand-in makes its own.
+// On an idle chain, two nodes that produce in the same slot make the same block, since signatures are deterministic,
+// and nothing shows that both signed. So a chain of real nodes gets a steady flow of transactions; the stand-in
+// generates its own.
 
 const (
-	trafficEvery = time.Second / 15
-	trafficLife  = time.Minute // a transaction is valid for so long
+	trafficInterval = time.Second / 15
+	trafficExpiry   = time.Minute
 )
 
 // traffic sends transactions until it is stopped.
@@ -36,16 +37,16 @@ func (s *Sandbox) openTraffic() {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	every, life := trafficEvery, trafficLife
+	every, life := trafficInterval, trafficExpiry
 	if s.opts.FullBlocks {
-		every, life = fullEvery, fullLife
+		every, life = fullInterval, fullExpiry
 	}
 	t := &traffic{stop: cancel}
 	s.traffic = t
 	t.done.Go(func() {
 		tick := time.NewTicker(every)
 		defer tick.Stop()
-		ends := slices.DeleteFunc(s.ends(), func(m *Member) bool { return m.isReader() || m.witness })
+		ends := slices.DeleteFunc(s.endpoints(), func(m *Member) bool { return m.isReader() || m.witness })
 		for n := uint64(0); ; n++ {
 			select {
 			case <-ctx.Done():
@@ -56,7 +57,7 @@ func (s *Sandbox) openTraffic() {
 			t.done.Go(func() { // one node that hangs must not hold up the others
 				ctx, cancel := context.WithTimeout(ctx, time.Second)
 				defer cancel()
-				if s.pushFor(ctx, life, s.genesisKey(), to, nothing(n)) == nil {
+				if s.pushWithExpiry(ctx, life, s.genesisKey(), to, nonceAction(n)) == nil {
 					t.accepted.Add(1)
 				}
 			})
@@ -72,25 +73,27 @@ func (s *Sandbox) closeTraffic() {
 	}
 }
 
-// nothing is an action that does nothing: its account has no contract. The number makes each transaction another one.
-func nothing(n uint64) tx.Action {
+// nonceAction returns an action without effect: its account has no contract. n makes the transaction unique.
+func nonceAction(n uint64) tx.Action {
 	var p tx.Packer
 	p.Uint64(n)
 	data, _ := p.Bytes()
 	return tx.Action{Account: "eosio.null", Name: "nonce", Auth: systemAuth, Data: data}
 }
 
-// push signs a transaction with the genesis' key and gives it to a node. nil: the node accepted it, which does not mean that a block has it.
+// push signs a transaction with the genesis key and sends it to a node. nil means that the node accepted it, not that
+// it is in a block.
 func (s *Sandbox) push(ctx context.Context, to *Member, actions ...tx.Action) error {
-	return s.pushBy(ctx, s.genesisKey(), to, actions...)
+	return s.pushWithKey(ctx, s.genesisKey(), to, actions...)
 }
 
-func (s *Sandbox) pushBy(ctx context.Context, key *k1.PrivateKey, to *Member, actions ...tx.Action) error {
-	return s.pushFor(ctx, trafficLife, key, to, actions...)
+func (s *Sandbox) pushWithKey(ctx context.Context, key *k1.PrivateKey, to *Member, actions ...tx.Action) error {
+	return s.pushWithExpiry(ctx, trafficExpiry, key, to, actions...)
 }
 
-// pushFor pushes a transaction that is valid for so long.
-func (s *Sandbox) pushFor(ctx context.Context, life time.Duration, key *k1.PrivateKey, to *Member, actions ...tx.Action) error {
+// pushWithExpiry pushes a transaction that expires after life.
+func (s *Sandbox) pushWithExpiry(ctx context.Context, life time.Duration, key *k1.PrivateKey, to *Member,
+	actions ...tx.Action) error {
 	var info node.Info
 	if err := s.get(ctx, to.NodeHTTP()+"/v1/chain/get_info", &info); err != nil {
 		return err

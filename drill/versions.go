@@ -14,19 +14,18 @@ import (
 	"time"
 )
 
-// genesisTag is the version that every home begins with, whatever it is.
+// genesisTag is the tag of the version that a home starts with, whichever nodeos that is.
 const genesisTag = "genesis"
 
-// version is one of the two that every member has in its home, beside genesis.
+// version is one of the two versions that every member has in its home, in addition to genesis.
 type version struct {
 	tag     string
 	reports string // the version that its binary reports
 }
 
-// layVersions puts two versions into every member's home: the nodeos that it has, and another one. Without
-// Options.NodeosNext that is the stand-in again, which reports another version; a real nodeos can only be had again
-// under another tag.
-func (s *Sandbox) layVersions(ctx context.Context) error {
+// setUpVersions installs two versions in every member's home: its current nodeos, and another one. Without
+// Options.NodeosNext, the other is the stand-in reporting a higher version, or the same real nodeos under another tag.
+func (s *Sandbox) setUpVersions(ctx context.Context) error {
 	reported, err := versionOf(ctx, s.opts.Nodeos)
 	if err != nil {
 		return err
@@ -52,18 +51,18 @@ func (s *Sandbox) layVersions(ctx context.Context) error {
 	}
 	s.versions = []version{first, next}
 	for _, m := range slices.Concat(s.Members, s.Readers) {
-		if err := m.layVersion(first, s.opts.Nodeos, ""); err != nil {
+		if err := m.writeVersion(first, s.opts.Nodeos, ""); err != nil {
 			return err
 		}
-		if err := m.layVersion(next, binary, script); err != nil {
+		if err := m.writeVersion(next, binary, script); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// layVersion writes a version's folder, and its binary where it is a script.
-func (m *Member) layVersion(v version, binary, script string) error {
+// writeVersion writes a version's folder, including its binary if that is a script.
+func (m *Member) writeVersion(v version, binary, script string) error {
 	dir := filepath.Join(m.Home, "versions", v.tag)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
@@ -73,16 +72,18 @@ func (m *Member) layVersion(v version, binary, script string) error {
 			return fmt.Errorf("drill: %w", err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, "run.toml"), fmt.Appendf(nil, "name = %q\n\n[node]\nbinary = %q\n", v.tag, binary), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "run.toml"),
+		fmt.Appendf(nil, "name = %q\n\n[node]\nbinary = %q\n", v.tag, binary), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
 	return nil
 }
 
-// nextVersion is the first that a member does not run by its link.
+// nextVersion returns the version to upgrade to: the second one, or the first if the member's link already points to
+// the second.
 func (s *Sandbox) nextVersion(m *Member) (version, error) {
 	if len(s.versions) == 0 {
-		return version{}, errors.New("drill: the sandbox was laid out without versions")
+		return version{}, errors.New("drill: the sandbox was created without Options.Versions")
 	}
 	current, err := os.Readlink(filepath.Join(m.Home, "current"))
 	if err != nil {
@@ -96,7 +97,7 @@ func (s *Sandbox) nextVersion(m *Member) (version, error) {
 	return s.versions[0], nil
 }
 
-// versionOf asks a nodeos for its version.
+// versionOf returns the version that a nodeos binary reports.
 func versionOf(ctx context.Context, binary string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -127,7 +128,7 @@ func (s *Sandbox) Runs(ctx context.Context, m *Member, tag string) error {
 
 var lastNumber = regexp.MustCompile(`\d+$`)
 
-// nextTag counts a version's last number up.
+// nextTag increments the last number of a version.
 func nextTag(tag string) string {
 	return lastNumber.ReplaceAllStringFunc(tag, func(digits string) string {
 		n, _ := strconv.Atoi(digits)
@@ -135,10 +136,10 @@ func nextTag(tag string) string {
 	})
 }
 
-// plainWord is text that means itself to sh.
+// plainWord matches a word that needs no quoting in sh.
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// shellWord quotes a word for sh, where it needs that.
+// shellWord quotes a word for sh if necessary.
 func shellWord(s string) string {
 	if plainWord.MatchString(s) {
 		return s

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// program writes a script that says a version, and with --sim-version another one.
+// program writes a script that reports a version, or another one with --sim-version.
 func program(t *testing.T, name, says string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "it's here", name)
@@ -21,8 +21,8 @@ func program(t *testing.T, name, says string) string {
 	return file
 }
 
-// TestVersions: every member has two versions whose binaries run and say what their tags say, and an upgrade goes from one to the
-// other and back, whatever the link leads to.
+// TestVersions: every member has two versions whose binaries run and report what their tags name, and upgrades
+// alternate between them, wherever the link points at first.
 func TestVersions(t *testing.T) {
 	for _, c := range []struct {
 		name, nodeos, next string

@@ -10,10 +10,10 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// victim chooses the member that is hit, and makes sure that there is one.
+// victim chooses the member that a fault hits, and first makes sure that such a member exists.
 type victim func(d *drill, ctx context.Context) (*Member, error)
 
-// roles waits until it is known who holds the lease and who leads: on a busy machine either may just be changing.
+// roles waits until both the holder and the leader are known. On a busy machine, either may be changing.
 func (d *drill) roles(ctx context.Context) (v View, err error) {
 	ctx, cancel := context.WithTimeout(ctx, handoffTime)
 	defer cancel()
@@ -26,7 +26,7 @@ func (d *drill) roles(ctx context.Context) (v View, err error) {
 	return v, err
 }
 
-// holder is who produces.
+// holder returns the member that produces.
 func (d *drill) holder(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)
 	if err != nil {
@@ -35,8 +35,8 @@ func (d *drill) holder(ctx context.Context) (*Member, error) {
 	return d.Member(v.Holder)
 }
 
-// leader is the raft leader, after a transfer of the leadership if that is the holder. In a system without raft it is
-// any member but the holder.
+// leader returns the raft leader, after transferring the leadership if the holder has it. In a system without raft, it
+// returns any member but the holder.
 func (d *drill) leader(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)
 	if err != nil {
@@ -45,9 +45,9 @@ func (d *drill) leader(ctx context.Context) (*Member, error) {
 	if v.Leader == "" {
 		return d.other(v.Holder), nil
 	}
-	for tries := 0; v.Leader == v.Holder && d.system == (ours{}); tries++ { // with "leader signs" they are one
-		if tries == 3 { // an election may make the holder the leader, but not again and again
-			return nil, errors.New("drill: the raft leader is the holder again")
+	for tries := 0; v.Leader == v.Holder && d.system == (ours{}); tries++ { // with LeaderSigns they are the same
+		if tries == 3 { // an election may make the holder the leader, but not repeatedly
+			return nil, errors.New("drill: the holder keeps becoming the raft leader")
 		}
 		to := d.other(v.Holder)
 		if _, err := to.APIClient().TransferLeadership(ctx, apiwire.TransferRequest{To: to.ID}); err != nil {
@@ -63,29 +63,31 @@ func (d *drill) leader(ctx context.Context) (*Member, error) {
 	return d.Member(v.Leader)
 }
 
-// standby is a member that could take over and, if there is such a one, does not lead.
+// standby returns a member that could take over, preferably one that is not the leader.
 func (d *drill) standby(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)
 	if err != nil {
 		return nil, err
 	}
-	list := slices.DeleteFunc(slices.Clone(d.Members), func(m *Member) bool { return m.ID == v.Holder || m.ID == v.Leader })
+	list := slices.DeleteFunc(slices.Clone(d.Members), func(m *Member) bool {
+		return m.ID == v.Holder || m.ID == v.Leader
+	})
 	if len(list) == 0 {
 		return d.other(v.Holder), nil
 	}
 	return list[d.rand.IntN(len(list))], nil
 }
 
-// apartTime is several times what a leader that holds the lease takes to pass the leadership on [L14].
-const apartTime = 5 * time.Second
+// separationTimeout is several times as long as a leader that holds the lease takes to transfer the leadership [L14].
+const separationTimeout = 5 * time.Second
 
-// apart waits until leader and holder are different members, where the cluster sees to that itself. If they stay one,
-// the drill goes on, and its report says so.
+// apart waits until the leader and the holder are different members, if the cluster separates them by itself. A timeout
+// is not an error here: for faults with a limit, awaitRest waits longer and then fails.
 func (d *drill) apart(parent context.Context) error {
 	if d.system != (ours{}) || d.opts.FixedLease || len(d.voters()) < 3 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(parent, apartTime)
+	ctx, cancel := context.WithTimeout(parent, separationTimeout)
 	defer cancel()
 	_ = Poll(ctx, settlePoll, func(ctx context.Context) error {
 		v, err := d.look(ctx)

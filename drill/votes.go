@@ -12,11 +12,11 @@ import (
 	"roundtable/node"
 )
 
-// policyFile has the finalizers of a simulated chain (--sim-finalizers), which actfinkey changes.
+// policyFile lists the finalizers of a simulated chain (--sim-finalizers). actfinkey changes it.
 func (s *Sandbox) policyFile() string { return filepath.Join(s.Dir, "finalizers") }
 
-// layPolicy makes the first member's key the active one of our producer.
-func (s *Sandbox) layPolicy() error {
+// writePolicy writes that file, with the first member's key as our producer's active one.
+func (s *Sandbox) writePolicy() error {
 	if !s.simulated() || !s.opts.Savanna {
 		return nil
 	}
@@ -34,9 +34,9 @@ func (s *Sandbox) layPolicy() error {
 	return nil
 }
 
-// voter is the member whose finalizer key is active on the chain.
-func (s *Sandbox) voter(ctx context.Context) (*Member, error) {
-	policy, err := s.policy(ctx)
+// activeFinalizer is the member whose finalizer key is active on the chain.
+func (s *Sandbox) activeFinalizer(ctx context.Context) (*Member, error) {
+	policy, err := s.activePolicy(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -50,8 +50,8 @@ func (s *Sandbox) voter(ctx context.Context) (*Member, error) {
 	return nil, errors.New("drill: no member has the active finalizer key")
 }
 
-// policy returns the chain's active finalizer policy.
-func (s *Sandbox) policy(ctx context.Context) (*node.FinalizerPolicy, error) {
+// activePolicy returns the chain's active finalizer policy.
+func (s *Sandbox) activePolicy(ctx context.Context) (*node.FinalizerPolicy, error) {
 	var f node.Finalizers
 	if err := s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f); err != nil {
 		return nil, err
@@ -62,12 +62,12 @@ func (s *Sandbox) policy(ctx context.Context) (*node.FinalizerPolicy, error) {
 	return f.Active, nil
 }
 
-// voteless is how long the voter is away: nodeos pauses itself after 6 s without its votes.
-const voteless = 20 * time.Second
+// voterDowntime is how long the active finalizer stays down. nodeos pauses production after 6 s without its votes.
+const voterDowntime = 20 * time.Second
 
-// missingVotes kills the member with the active finalizer key, and wants another one to vote before it is back.
+// missingVotes kills the member with the active finalizer key, and expects another member to vote before it is back.
 func (d *drill) missingVotes(ctx context.Context) (Event, error) {
-	m, err := d.voter(ctx)
+	m, err := d.activeFinalizer(ctx)
 	if err != nil {
 		return Event{What: "missing votes"}, err
 	}
@@ -78,17 +78,17 @@ func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 			return Event{What: "missing votes"}, err
 		}
 	}
-	e, err := d.begin(ctx, "missing votes of "+m.ID)
+	e, err := d.beginEvent(ctx, "missing votes of "+m.ID)
 	if err != nil {
 		return e, err
 	}
 	if err := d.KillMember(ctx, m); err != nil {
 		return e, err
 	}
-	if err := clock.Sleep(ctx, voteless); err != nil {
+	if err := clock.Sleep(ctx, voterDowntime); err != nil {
 		return e, err
 	}
-	if now, err := d.voter(ctx); err != nil || now == m {
+	if now, err := d.activeFinalizer(ctx); err != nil || now == m {
 		return e, errors.Join(err, fmt.Errorf("drill: the finalizer key of %s is still the active one", m.ID))
 	}
 	e.HealedAt = time.Now()

@@ -13,38 +13,45 @@ import (
 	"roundtable/node"
 )
 
-// Scenarios for manager/watchdog. In each, a node must recover or production must leave it in time, without a missed slot.
+// Scenarios for manager/watchdog. In each, a node must recover, or production must move away from it in time, without a
+// missed slot.
 var watchdogs = []scenario{
-	stalled("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needSilence),
-	stalled("stalled-head", "like silent-peers, but reconnecting does not help", (*drill).stalledHead, needSilence),
-	stalled("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes", (*drill).missingVotes,
+	stallScenario("silent-peers", "the peers of a standby's node stop sending", (*drill).silentPeers, needSilence),
+	stallScenario("stalled-head", "like silent-peers, but reconnecting does not help", (*drill).stalledHead, needSilence),
+	stallScenario("missing-votes", "kill the standby with the active finalizer key, for longer than nodeos waits for votes",
+		(*drill).missingVotes,
 		func(o *Options) { o.Savanna = true }),
-	filling("disk-full", "the disk of the holder's node fills up", (*drill).diskFull),
-	filling("state-full", "the state database of the holder's node fills up", (*drill).stateFull),
+	fullSpaceScenario("disk-full", "the disk of the holder's node fills up", (*drill).diskFull),
+	fullSpaceScenario("state-full", "the state database of the holder's node fills up", (*drill).stateFull),
 }
 
 const noWatchdogs = "they have no watchdogs"
 
-// stalled is a scenario in which the holder keeps producing.
-func stalled(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
-	return scenario{name: name, help: help, act: act, needs: needs, harmless: true, planned: true, free: true, ours: noWatchdogs}
+// stallScenario builds a scenario in which the holder keeps producing.
+func stallScenario(name, help string, act func(*drill, context.Context) (Event, error), needs func(*Options)) scenario {
+	return scenario{
+		name: name, help: help, act: act, needs: needs, harmless: true, planned: true, free: true, ours: noWatchdogs,
+	}
 }
 
-// filling is a scenario in which production must move. Only the stand-in can pretend to run out of space.
-func filling(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
+// fullSpaceScenario builds a scenario in which production must move. Only the stand-in can simulate running out of
+// space.
+func fullSpaceScenario(name, help string, act func(*drill, context.Context) (Event, error)) scenario {
 	return scenario{name: name, help: help, act: act, planned: true, free: true, standIn: true, ours: noWatchdogs}
 }
 
 // needSilence adds a wire for a real nodeos. The stand-in can ignore its peers without one.
 func needSilence(o *Options) { o.Wire = o.Wire || !isSimulated(o.Nodeos) }
 
-// blockTime bounds the wait for a node that was restarted: the watchdog waits a minute before that.
-const blockTime = 2 * time.Minute
+// nextBlockTimeout bounds the wait for a muted node's next block. The watchdog waits a minute before it restarts the
+// node.
+const nextBlockTimeout = 2 * time.Minute
 
 func (d *drill) silentPeers(ctx context.Context) (Event, error) { return d.silence(ctx, false) }
 func (d *drill) stalledHead(ctx context.Context) (Event, error) { return d.silence(ctx, true) }
 
-// mute keeps a node from hearing its current peers; with all, any peer until the node restarts. The caller polls the returned function.
+// mute stops a node from receiving from its current peers; with all, from any peer until it restarts. The caller must
+// call poll regularly.
 func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err error) {
 	if d.simulated() {
 		which := ""
@@ -61,7 +68,7 @@ func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err
 		w.mute(m, time.Now())
 		return func() {}, nil
 	}
-	w.mute(m, time.Now().Add(blockTime))
+	w.mute(m, time.Now().Add(nextBlockTimeout))
 	pid, err := d.NodePID(m)
 	return func() {
 		if now, err := d.NodePID(m); err == nil && now != pid {
@@ -72,11 +79,11 @@ func (d *drill) mute(ctx context.Context, m *Member, all bool) (poll func(), err
 
 // silence mutes the peers of a standby's node and waits for its next block.
 func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
-	m, err := d.dialling(ctx)
+	m, err := d.standbyWithOutboundPeer(ctx)
 	if err != nil {
 		return Event{What: "silent peers"}, err
 	}
-	e, err := d.begin(ctx, "silent peers of "+m.ID)
+	e, err := d.beginEvent(ctx, "silent peers of "+m.ID)
 	if err != nil {
 		return e, err
 	}
@@ -88,13 +95,13 @@ func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, blockTime)
+	ctx, cancel := context.WithTimeout(ctx, nextBlockTimeout)
 	defer cancel()
 	err = Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		poll()
 		head, err := headOf(ctx, d.http, m.NodeHTTP())
-		if err == nil && head <= before+1 { // one may have been on its way
-			err = fmt.Errorf("drill: the node of %s stays at block %d", m.ID, head)
+		if err == nil && head <= before+1 { // one block may have been in flight
+			err = fmt.Errorf("drill: the node of %s is stuck at block %d", m.ID, head)
 		}
 		return err
 	})
@@ -103,8 +110,8 @@ func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 	return e, err
 }
 
-// begin is the event of a trouble that begins now.
-func (d *drill) begin(ctx context.Context, what string) (Event, error) {
+// beginEvent returns the event of a fault that starts now.
+func (d *drill) beginEvent(ctx context.Context, what string) (Event, error) {
 	e := Event{What: what}
 	v, err := d.look(ctx)
 	e.From, e.At = v.Holder, time.Now()
@@ -112,9 +119,9 @@ func (d *drill) begin(ctx context.Context, what string) (Event, error) {
 	return e, err
 }
 
-// dialling is a standby whose node has dialled a peer. Of two nodes with each other's address one connection is left, and only who dialled it
-// can connect again.
-func (d *drill) dialling(ctx context.Context) (*Member, error) {
+// standbyWithOutboundPeer returns a standby whose node has dialled a peer. Two nodes that list each other keep only one
+// connection, and only the node that dialled it can reconnect.
+func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 	v, err := d.look(ctx)
 	if err != nil {
 		return nil, err
@@ -135,22 +142,24 @@ func (d *drill) dialling(ctx context.Context) (*Member, error) {
 	return nil, errors.New("drill: no standby's node has dialled a peer")
 }
 
-// spaceFile has the room that a member's node pretends to have.
+// spaceFile holds the free space that a member's node pretends to have.
 func (m *Member) spaceFile() string { return filepath.Join(m.Home, "space") }
 
 func (d *drill) diskFull(ctx context.Context) (Event, error) {
-	// nodeos stops at 90 %. So much of 1000 GiB, in MiB, is lost in a second that the last percent before it lasts 20.
+	// nodeos stops at 90 % full. Sizes are in MiB: at this rate, the last percent of the 1000 GiB disk before that lasts
+	// 20 s.
 	return d.fill(ctx, "disk", 1024000, 102400+11*1024, 512)
 }
 
 func (d *drill) stateFull(ctx context.Context) (Event, error) {
-	// nodeos stops at 128 MiB. It is asked every 10 s only.
+	// nodeos stops with 128 MiB free. The manager checks only every 10 s.
 	return d.fill(ctx, "state", 10240, 128+110, 3)
 }
 
-// fill takes room from the holder's node until that stops. Production must have moved before.
-func (d *drill) fill(ctx context.Context, what string, size, free, each int) (Event, error) {
-	e, err := d.begin(ctx, what+" full")
+// fill reduces the free space of the holder's node by step MiB a second, until the node stops. Production must have
+// moved by then.
+func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Event, error) {
+	e, err := d.beginEvent(ctx, what+" full")
 	if err != nil {
 		return e, err
 	}
@@ -163,9 +172,10 @@ func (d *drill) fill(ctx context.Context, what string, size, free, each int) (Ev
 	if err != nil {
 		return e, err
 	}
-	for stops := false; !stops && free > 0; free -= each {
+	for stops := false; !stops && free > 0; free -= step {
 		fresh := m.spaceFile() + ".new"
-		if err := errors.Join(os.WriteFile(fresh, fmt.Appendf(nil, "%s %d %d\n", what, size, free), 0o600), os.Rename(fresh, m.spaceFile())); err != nil {
+		if err := errors.Join(os.WriteFile(fresh, fmt.Appendf(nil, "%s %d %d\n", what, size, free), 0o600),
+			os.Rename(fresh, m.spaceFile())); err != nil {
 			return e, fmt.Errorf("drill: %w", err)
 		}
 		if err := d.watch(ctx, time.Second); err != nil {

@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	chunkSize  = 32 << 10
-	chunksHeld = 64 // per direction of a connection; then the sender is held up, as by a full window
-	resend     = 200 * time.Millisecond
+	chunkSize       = 32 << 10
+	maxQueuedChunks = 64 // per direction of a connection; then the sender blocks, as with a full TCP window
+	retransmitDelay = 200 * time.Millisecond
 )
 
-// wire is the network between the members: a proxy before each of their listeners, in the drill's own process. It carries
-// raft, gossip, the managers' requests to each other and the nodes' p2p, and finds the sender by the caller's socket. Each
-// direction between two members can be cut alone: then nothing arrives, connections stay open, and new ones hang.
-// What TCP holds back meanwhile arrives after the heal; a lost piece of it comes a retransmission later, in order.
+// wire is a network of proxies in the drill's own process, one in front of each of the members' listeners. It carries
+// raft, gossip, the managers' requests to each other and the nodes' p2p, and identifies the sender by its socket. Each
+// direction between two members can be cut separately: nothing arrives, connections stay open, and new ones hang. TCP
+// data that was held back arrives after the heal; a lost chunk arrives one retransmission later, in order.
 type wire struct {
-	caller func(net.Conn) *Member // who dialled; nil for a client outside, for which the wire is perfect
+	caller func(net.Conn) *Member // the member that dialled; nil for an outside client, which sees no faults
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -37,30 +37,33 @@ type wire struct {
 	changed chan struct{} // closed at the next change of the cuts
 }
 
-// link is one direction between two members; p2p: of the nodes' connections, not the managers'.
+// link is one direction between two members. With p2p, it covers only the nodes' connections.
 type link struct {
 	from, to *Member
 	p2p      bool
 }
 
-func (l link) back() link { return link{l.to, l.from, l.p2p} }
+func (l link) reverse() link { return link{l.to, l.from, l.p2p} }
 
-// inside reports whether both ends are members: only then the wire has faults.
-func (l link) inside() bool { return l.from != nil && l.to != nil }
+// betweenMembers reports whether both ends are members. Only such links have faults.
+func (l link) betweenMembers() bool { return l.from != nil && l.to != nil }
 
 func newWire(caller func(net.Conn) *Member, latency time.Duration, loss float64) *wire {
-	w := &wire{caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{}, latency: latency, loss: loss, changed: make(chan struct{})}
+	w := &wire{
+		caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{},
+		latency: latency, loss: loss, changed: make(chan struct{}),
+	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	return w
 }
 
-// close ends everything and waits for it.
+// close stops all proxies and waits for them.
 func (w *wire) close() {
 	w.cancel()
 	w.wg.Wait()
 }
 
-// change changes what is cut.
+// change edits the set of cut links.
 func (w *wire) change(f func(cuts map[link]bool)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -91,16 +94,16 @@ func (w *wire) mute(m *Member, before time.Time) {
 	w.muted[m] = before
 }
 
-// broken reports whether a link is cut, with a channel that is closed at the next change.
-func (w *wire) broken(l link) (bool, <-chan struct{}) {
+// isCut reports whether a link is cut, with a channel that is closed at the next change.
+func (w *wire) isCut(l link) (bool, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.cuts[link{l.from, l.to, false}] || l.p2p && w.cuts[link{l.from, l.to, true}], w.changed
 }
 
-// due is when something sent now arrives.
-func (w *wire) due(l link, now time.Time) (at time.Time, lost bool) {
-	if !l.inside() {
+// arrivalTime returns when data that is sent now arrives, and whether it is lost.
+func (w *wire) arrivalTime(l link, now time.Time) (at time.Time, lost bool) {
+	if !l.betweenMembers() {
 		return now, false
 	}
 	w.mu.Lock()
@@ -108,13 +111,14 @@ func (w *wire) due(l link, now time.Time) (at time.Time, lost bool) {
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
-// arrive waits until a time has come and the link is whole; false if the wire was closed, or gone before.
-func (w *wire) arrive(l link, at time.Time, gone <-chan struct{}) bool {
+// waitForArrival waits until the time at has come and the link is not cut. It returns false if the wire or gone is
+// closed first.
+func (w *wire) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
 	late := timer.C
 	for {
-		cut, changed := w.broken(l)
+		cut, changed := w.isCut(l)
 		if late == nil && !cut {
 			return true
 		}
@@ -142,7 +146,7 @@ func (w *wire) tcp(to *Member, p2p bool, front, back string) error {
 			c, err := l.Accept()
 			if err == nil {
 				w.wg.Go(func() { w.connect(c.(*net.TCPConn), to, p2p, back) })
-			} else if clock.Sleep(w.ctx, 10*time.Millisecond) != nil { // such as out of files
+			} else if clock.Sleep(w.ctx, 10*time.Millisecond) != nil { // for example, out of file descriptors
 				return
 			}
 		}
@@ -152,38 +156,38 @@ func (w *wire) tcp(to *Member, p2p bool, front, back string) error {
 
 // connect carries one connection.
 func (w *wire) connect(client *net.TCPConn, to *Member, p2p bool, back string) {
-	defer hangUp(client)
+	defer closeQuietly(client)
 	there := link{w.caller(client), to, p2p}
 	up := w.flow(there)
-	defer close(up.over)
-	defer context.AfterFunc(w.ctx, func() { hangUp(client) })()
+	defer close(up.done)
+	defer context.AfterFunc(w.ctx, func() { closeQuietly(client) })()
 	w.wg.Go(func() { up.read(client) })
 
-	syn, _ := w.due(there, time.Now())
-	if !w.arrive(there, syn, up.ended) {
-		return // given up before it came through: then it never comes
+	syn, _ := w.arrivalTime(there, time.Now())
+	if !w.waitForArrival(there, syn, up.senderClosed) {
+		return // the client gave up first, so the server never sees the connection
 	}
 	server, err := (&net.Dialer{}).DialContext(w.ctx, "tcp", back)
-	answered, _ := w.due(there.back(), time.Now())
+	answered, _ := w.arrivalTime(there.reverse(), time.Now())
 	if err != nil {
-		if w.arrive(there.back(), answered, up.ended) {
+		if w.waitForArrival(there.reverse(), answered, up.senderClosed) {
 			_ = client.SetLinger(0) // refused
 		}
 		return
 	}
 	defer server.Close()
 	defer context.AfterFunc(w.ctx, func() { server.Close() })()
-	down := w.flow(there.back())
-	defer close(down.over)
+	down := w.flow(there.reverse())
+	defer close(down.done)
 	w.wg.Go(func() { down.read(server.(*net.TCPConn)) })
-	up.opened, _ = w.due(there, answered)
+	up.notBefore, _ = w.arrivalTime(there, answered)
 	var both sync.WaitGroup
 	both.Go(func() { up.write(server.(*net.TCPConn)) })
 	both.Go(func() { down.write(client) })
 	both.Wait()
 }
 
-// chunk is what was read at once; the last one of a flow has no data.
+// chunk is the result of one read. The last chunk of a flow has no data.
 type chunk struct {
 	data  []byte
 	due   time.Time
@@ -192,34 +196,37 @@ type chunk struct {
 
 // flow is one direction of a connection.
 type flow struct {
-	w      *wire
-	link   link
-	chunks chan chunk
-	over   chan struct{} // closed when no more chunks are taken
-	born   time.Time     // when the connection was made
-	opened time.Time     // when the first of it can arrive
-	ended  chan struct{} // closed when the sender has closed
+	w            *wire
+	link         link
+	chunks       chan chunk
+	done         chan struct{} // closed when no more chunks are taken
+	created      time.Time     // when the connection was made
+	notBefore    time.Time     // the earliest time at which its data can arrive
+	senderClosed chan struct{} // closed when the sender has closed
 }
 
 func (w *wire) flow(l link) *flow {
-	return &flow{w: w, link: l, born: time.Now(), chunks: make(chan chunk, chunksHeld), over: make(chan struct{}), ended: make(chan struct{})}
+	return &flow{
+		w: w, link: l, created: time.Now(), chunks: make(chan chunk, maxQueuedChunks),
+		done: make(chan struct{}), senderClosed: make(chan struct{}),
+	}
 }
 
 func (f *flow) muted() bool {
 	f.w.mu.Lock()
 	defer f.w.mu.Unlock()
-	return f.link.p2p && f.born.Before(f.w.muted[f.link.to])
+	return f.link.p2p && f.created.Before(f.w.muted[f.link.to])
 }
 
-// read takes what the sender sends.
+// read queues the sender's data.
 func (f *flow) read(from *net.TCPConn) {
 	buf := make([]byte, chunkSize)
 	var last time.Time
 	for {
 		n, err := from.Read(buf)
-		at, lost := f.w.due(f.link, time.Now())
+		at, lost := f.w.arrivalTime(f.link, time.Now())
 		if lost {
-			at = at.Add(resend)
+			at = at.Add(retransmitDelay)
 		}
 		if at.Before(last) {
 			at = last
@@ -229,7 +236,7 @@ func (f *flow) read(from *net.TCPConn) {
 			return
 		}
 		if err != nil {
-			close(f.ended)
+			close(f.senderClosed)
 			f.push(chunk{due: at, reset: !errors.Is(err, io.EOF)})
 			return
 		}
@@ -240,14 +247,14 @@ func (f *flow) push(c chunk) bool {
 	select {
 	case f.chunks <- c:
 		return true
-	case <-f.over:
+	case <-f.done:
 		return false
 	case <-f.w.ctx.Done():
 		return false
 	}
 }
 
-// write brings it to the receiver.
+// write delivers the queued data to the receiver.
 func (f *flow) write(to *net.TCPConn) {
 	gone := false
 	for {
@@ -257,10 +264,10 @@ func (f *flow) write(to *net.TCPConn) {
 		case <-f.w.ctx.Done():
 			return
 		}
-		if c.due.Before(f.opened) {
-			c.due = f.opened
+		if c.due.Before(f.notBefore) {
+			c.due = f.notBefore
 		}
-		if !f.w.arrive(f.link, c.due, nil) {
+		if !f.w.waitForArrival(f.link, c.due, nil) {
 			return
 		}
 		switch {
@@ -278,5 +285,5 @@ func (f *flow) write(to *net.TCPConn) {
 	}
 }
 
-// hangUp closes a connection that is not needed: there is nothing left to lose by an error.
-func hangUp(c io.Closer) { _ = c.Close() }
+// closeQuietly closes a connection that is no longer needed, so an error does not matter.
+func closeQuietly(c io.Closer) { _ = c.Close() }

@@ -12,19 +12,19 @@ import (
 	"go.uber.org/goleak"
 )
 
-// wired is a wire from a to an echo server (TCP and UDP) of b. The test is a; it dials the front.
-type wired struct {
+// testWire is a wire from a to a server of b. The test acts as a, and dials the front.
+type testWire struct {
 	*wire
-	a, b   *Member
-	front  string
-	server net.Listener
-	got    chan net.Conn // accepted by the server
+	a, b     *Member
+	front    string
+	server   net.Listener
+	accepted chan net.Conn // accepted by the server
 }
 
-func newWired(t *testing.T, latency time.Duration, loss float64) *wired {
+func newTestWire(t *testing.T, latency time.Duration, loss float64) *testWire {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) }) // after everything else
-	x := &wired{a: &Member{ID: "a"}, b: &Member{ID: "b"}, got: make(chan net.Conn, 16)}
+	x := &testWire{a: &Member{ID: "a"}, b: &Member{ID: "b"}, accepted: make(chan net.Conn, 16)}
 	x.wire = newWire(func(net.Conn) *Member { return x.a }, latency, loss)
 	var err error
 	if x.server, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
@@ -39,41 +39,41 @@ func newWired(t *testing.T, latency time.Duration, loss float64) *wired {
 		t.Fatal(err)
 	}
 	go func() {
-		defer close(x.got)
+		defer close(x.accepted)
 		for {
 			c, err := x.server.Accept()
 			if err != nil {
 				return
 			}
-			x.got <- c
+			x.accepted <- c
 		}
 	}()
 	t.Cleanup(func() {
 		x.close()
 		x.server.Close()
-		for c := range x.got {
+		for c := range x.accepted {
 			c.Close()
 		}
 	})
 	return x
 }
 
-func (x *wired) dial(t *testing.T) *net.TCPConn {
+func (x *testWire) dial(t *testing.T) *net.TCPConn {
 	t.Helper()
 	c, err := net.Dial("tcp", x.front)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { hangUp(c) })
+	t.Cleanup(func() { closeQuietly(c) })
 	return c.(*net.TCPConn)
 }
 
 // accept takes the next connection that came through to the server.
-func (x *wired) accept(t *testing.T) *net.TCPConn {
+func (x *testWire) accept(t *testing.T) *net.TCPConn {
 	t.Helper()
 	select {
-	case c := <-x.got:
-		t.Cleanup(func() { hangUp(c) })
+	case c := <-x.accepted:
+		t.Cleanup(func() { closeQuietly(c) })
 		return c.(*net.TCPConn)
 	case <-time.After(5 * time.Second):
 		t.Fatal("no connection came through")
@@ -81,11 +81,11 @@ func (x *wired) accept(t *testing.T) *net.TCPConn {
 	}
 }
 
-func (x *wired) cutOff(from, to *Member) {
+func (x *testWire) cutOff(from, to *Member) {
 	_ = x.change(func(cuts map[link]bool) { cuts[link{from, to, false}] = true })
 }
 
-func (x *wired) heal() { _ = x.change(func(cuts map[link]bool) { clear(cuts) }) }
+func (x *testWire) heal() { _ = x.change(func(cuts map[link]bool) { clear(cuts) }) }
 
 func send(t *testing.T, c net.Conn, text string) {
 	t.Helper()
@@ -116,8 +116,8 @@ func transit(t *testing.T, from, to net.Conn, text string) time.Duration {
 	return time.Since(begun)
 }
 
-// silent fails the test if anything comes within a moment.
-func silent(t *testing.T, c net.Conn) {
+// expectSilence fails the test if anything arrives within a moment.
+func expectSilence(t *testing.T, c net.Conn) {
 	t.Helper()
 	_ = c.SetReadDeadline(time.Now().Add(150 * time.Millisecond))
 	n, err := c.Read(make([]byte, 100))
@@ -127,20 +127,20 @@ func silent(t *testing.T, c net.Conn) {
 }
 
 func TestWireCutsOneWay(t *testing.T) {
-	x := newWired(t, 0, 0)
+	x := newTestWire(t, 0, 0)
 	c := x.dial(t)
 	s := x.accept(t)
 	send(t, c, "one")
 	expect(t, s, "one")
 	x.cutOff(x.a, x.b)
 	send(t, c, "two")
-	silent(t, s)
-	send(t, s, "back") // the other way still goes
+	expectSilence(t, s)
+	send(t, s, "back") // the other direction still works
 	expect(t, c, "back")
-	late := x.dial(t) // accepted by the wire, as a connect hangs: nothing comes of it
+	late := x.dial(t) // the wire accepts it but does not pass it on, like a connect that hangs
 	send(t, late, "new")
 	select {
-	case <-x.got:
+	case <-x.accepted:
 		t.Fatal("a new connection came through a cut link")
 	case <-time.After(100 * time.Millisecond):
 	}
@@ -148,15 +148,15 @@ func TestWireCutsOneWay(t *testing.T) {
 	send(t, givenUp, "never")
 	_ = givenUp.CloseWrite()
 	if _, err := givenUp.Read(make([]byte, 1)); err == nil { // until the wire has noticed
-		t.Fatal("an answer from nobody")
+		t.Fatal("an abandoned connection was answered")
 	}
 	x.heal()
 	expect(t, s, "two")
 	s2 := x.accept(t)
 	expect(t, s2, "new")
-	silent(t, s2)
+	expectSilence(t, s2)
 	select {
-	case <-x.got:
+	case <-x.accepted:
 		t.Fatal("a connection that was given up came through")
 	default:
 	}
@@ -164,8 +164,8 @@ func TestWireCutsOneWay(t *testing.T) {
 	send(t, c, "three")
 	expect(t, s, "three")
 	send(t, s, "held")
-	hangUp(s)
-	silent(t, c)
+	closeQuietly(s)
+	expectSilence(t, c)
 	x.heal()
 	expect(t, c, "held")
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
@@ -174,27 +174,27 @@ func TestWireCutsOneWay(t *testing.T) {
 }
 
 func TestWireRefuses(t *testing.T) {
-	x := newWired(t, 0, 0)
+	x := newTestWire(t, 0, 0)
 	x.server.Close()
 	c, err := net.Dial("tcp", x.front)
 	if err != nil {
-		return // so soon
+		return // refused during the dial
 	}
 	defer c.Close()
 	_ = c.SetReadDeadline(time.Now().Add(5 * time.Second))
 	if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("a connection to nobody was not refused: %v", err)
+		t.Fatalf("a connection to a closed port was not refused: %v", err)
 	}
 }
 
 func TestWireLatency(t *testing.T) {
-	x := newWired(t, 80*time.Millisecond, 0)
+	x := newTestWire(t, 80*time.Millisecond, 0)
 	begun := time.Now()
 	c := x.dial(t)
 	send(t, c, "ping")
 	s := x.accept(t)
 	expect(t, s, "ping")
-	if took := time.Since(begun); took < 200*time.Millisecond { // three ways: open, answer, data
+	if took := time.Since(begun); took < 200*time.Millisecond { // three trips: SYN, its answer, data
 		t.Errorf("the first data took %v", took)
 	}
 	fastest := time.Hour // a stall of the machine delays some transits, a wrong latency all of them
@@ -207,10 +207,10 @@ func TestWireLatency(t *testing.T) {
 }
 
 func TestWireLosesAndResendsInOrder(t *testing.T) {
-	x := newWired(t, 0, 1)
+	x := newTestWire(t, 0, 1)
 	c := x.dial(t)
 	s := x.accept(t)
-	if took := transit(t, c, s, "first"); took < resend-20*time.Millisecond {
+	if took := transit(t, c, s, "first"); took < retransmitDelay-20*time.Millisecond {
 		t.Errorf("a lost piece came after %v", took)
 	}
 	x.mu.Lock()
@@ -226,13 +226,13 @@ func TestWireLosesAndResendsInOrder(t *testing.T) {
 }
 
 func TestWireDatagrams(t *testing.T) {
-	x := newWired(t, 0, 0)
+	x := newTestWire(t, 0, 0)
 	open := func() *net.UDPConn {
 		c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { hangUp(c) })
+		t.Cleanup(func() { closeQuietly(c) })
 		return c
 	}
 	server, client := open(), open()
@@ -261,16 +261,16 @@ func TestWireDatagrams(t *testing.T) {
 	expect(t, server, "two")
 	x.cutOff(x.a, x.b)
 	say("lost")
-	silent(t, server)
+	expectSilence(t, server)
 	x.heal()
-	silent(t, server) // nobody sends a datagram again
+	expectSilence(t, server) // datagrams are not retransmitted
 	say("three")
 	expect(t, server, "three")
 	x.mu.Lock()
 	x.loss, x.latency = 1, 0
 	x.mu.Unlock()
 	say("lost")
-	silent(t, server)
+	expectSilence(t, server)
 	x.mu.Lock()
 	x.loss, x.latency = 0, 100*time.Millisecond
 	x.mu.Unlock()
@@ -313,9 +313,9 @@ func TestCallerOfAConnection(t *testing.T) {
 	}
 }
 
-// TestWireMute: a muted node hears nothing on its open connections, but still sends, and hears new ones.
+// TestWireMute: a muted node receives nothing on its open connections, but can still send, and receives on new ones.
 func TestWireMute(t *testing.T) {
-	x := newWired(t, 0, 0)
+	x := newTestWire(t, 0, 0)
 	port, err := freePort()
 	if err != nil {
 		t.Fatal(err)
@@ -330,7 +330,7 @@ func TestWireMute(t *testing.T) {
 	oldEnd := x.accept(t)
 	x.mute(x.b, time.Now())
 	send(t, old, "lost")
-	silent(t, oldEnd)
+	expectSilence(t, oldEnd)
 	send(t, oldEnd, "out")
 	expect(t, old, "out")
 	send(t, manager, "raft")

@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	packetSize  = 64 << 10
-	packetsHeld = 1024 // beyond that they are lost, as in any router
+	packetSize       = 64 << 10
+	maxQueuedPackets = 1024 // further ones are dropped, as in any router
 )
 
-// packet is a datagram under way.
+// packet is a datagram in flight.
 type packet struct {
 	data []byte
 	link link
 	due  time.Time
 }
 
-// udp carries datagrams from front to a member's socket at back. sender finds who sends, by the socket's address. The way
-// back is another proxy's: an answer goes to the address that the sender advertises.
+// udp carries datagrams from front to a member's socket at back. sender identifies the sending member by its socket's
+// address. Replies pass through another proxy, since they go to the address that the sender advertises.
 func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Member) error {
 	target, err := net.ResolveUDPAddr("udp", back)
 	if err != nil {
@@ -32,9 +32,9 @@ func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Me
 	if err != nil {
 		return fmt.Errorf("drill: wire: %w", err)
 	}
-	context.AfterFunc(w.ctx, func() { hangUp(c) })
-	packets := make(chan packet, packetsHeld)
-	w.wg.Go(func() { w.takePackets(c, to, sender, packets) })
+	context.AfterFunc(w.ctx, func() { closeQuietly(c) })
+	packets := make(chan packet, maxQueuedPackets)
+	w.wg.Go(func() { w.readPackets(c, to, sender, packets) })
 	w.wg.Go(func() {
 		for {
 			select {
@@ -44,7 +44,7 @@ func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Me
 				if rest := time.Until(p.due); rest > 0 && clock.Sleep(w.ctx, rest) != nil {
 					return
 				}
-				if cut, _ := w.broken(p.link); !cut {
+				if cut, _ := w.isCut(p.link); !cut {
 					_, _ = c.WriteTo(p.data, target) // lost, if there is no listener
 				}
 			}
@@ -53,7 +53,7 @@ func (w *wire) udp(to *Member, front, back string, sender func(*net.UDPAddr) *Me
 	return nil
 }
 
-func (w *wire) takePackets(c net.PacketConn, to *Member, sender func(*net.UDPAddr) *Member, packets chan<- packet) {
+func (w *wire) readPackets(c net.PacketConn, to *Member, sender func(*net.UDPAddr) *Member, packets chan<- packet) {
 	buf := make([]byte, packetSize)
 	for {
 		n, from, err := c.ReadFrom(buf)
@@ -68,8 +68,8 @@ func (w *wire) takePackets(c net.PacketConn, to *Member, sender func(*net.UDPAdd
 			continue
 		}
 		l := link{from: sender(address), to: to}
-		due, lost := w.due(l, time.Now())
-		if cut, _ := w.broken(l); cut || lost {
+		due, lost := w.arrivalTime(l, time.Now())
+		if cut, _ := w.isCut(l); cut || lost {
 			continue
 		}
 		select {

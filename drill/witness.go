@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// layWitnesses adds the members that vote and have no node, as w1, w2 and so on.
-func (s *Sandbox) layWitnesses() error {
+// setUpWitnesses adds the members that vote and have no node, as w1, w2 and so on.
+func (s *Sandbox) setUpWitnesses() error {
 	switch {
 	case s.opts.Witnesses < 0:
 		return fmt.Errorf("drill: the number of witnesses cannot be %d", s.opts.Witnesses)
@@ -19,7 +19,7 @@ func (s *Sandbox) layWitnesses() error {
 	for i := range s.opts.Witnesses {
 		m := &Member{ID: "w" + strconv.Itoa(i+1), witness: true}
 		m.Home = filepath.Join(s.Dir, m.ID)
-		if err := takePorts(&m.raft, &m.gossip, &m.api); err != nil {
+		if err := reservePorts(&m.raft, &m.gossip, &m.api); err != nil {
 			return err
 		}
 		m.API = "http://" + local(m.api)
