@@ -17,13 +17,13 @@ import (
 // The baselines, as Options.Baseline names them.
 const (
 	LeaderSigns = "leader"     // a raft leader resumes its node, the others pause theirs
-	Keepalived  = "keepalived" // the installed keepalived does so; needs Options.Namespaces
+	Keepalived  = "keepalived" // the installed keepalived does the same; needs Options.Namespaces
 )
 
-// baseline is one of the usual ways of doing the job: package test/baseline, as a program of its own.
+// baseline is a conventional failover setup, implemented by the program in test/baseline.
 type baseline struct{ kind string }
 
-// systemOf is the system that Options.Baseline asks for.
+// systemOf returns the system that Options.Baseline names.
 func systemOf(kind string) system {
 	if kind == "" {
 		return ours{}
@@ -31,7 +31,8 @@ func systemOf(kind string) system {
 	return baseline{kind} // writeConfig refuses an unknown one
 }
 
-// runBaselines does a plan's runs to each baseline and adds their cost to r. The report's note says what was left out.
+// runBaselines repeats a plan's runs on each baseline and adds the results to r. The report's note says which baselines
+// were skipped.
 func runBaselines(ctx context.Context, p Plan, act scenario, r *Report) error {
 	run := func(p Plan, kind string) error {
 		b, err := campaign{Plan: p, scenario: act, baseline: kind}.run(ctx)
@@ -124,7 +125,7 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	return nil
 }
 
-// addresses are where the member listens for the others, and where they find it: VRRP has no ports.
+// addresses returns the address on which the member listens, and the one that the others use. VRRP has no ports.
 func (b baseline) addresses(m *Member) (bind, advertise string) {
 	if b.kind == LeaderSigns {
 		return m.raftBind(), m.raftAddress()
@@ -144,8 +145,8 @@ type baselineStatus struct {
 	Error    string `json:"error"`
 }
 
-// ask asks every member that runs, all at once: some may be frozen. Those without an answer are left out.
-func (baseline) ask(ctx context.Context, s *Sandbox) map[string]baselineStatus {
+// statuses queries all running members concurrently, since some may be frozen. It omits those that do not answer.
+func (baseline) statuses(ctx context.Context, s *Sandbox) map[string]baselineStatus {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	var mu sync.Mutex
@@ -170,14 +171,14 @@ func (baseline) ask(ctx context.Context, s *Sandbox) map[string]baselineStatus {
 }
 
 func (b baseline) look(ctx context.Context, s *Sandbox) (View, error) {
-	answers := b.ask(ctx, s)
+	answers := b.statuses(ctx, s)
 	if len(answers) == 0 {
 		return View{}, errors.New("drill: no manager answers")
 	}
 	return b.view(answers), nil
 }
 
-// view sums up the members' answers.
+// view combines the members' statuses.
 func (b baseline) view(answers map[string]baselineStatus) View {
 	v := View{Heads: map[string]uint64{}}
 	var holders []string
@@ -195,7 +196,7 @@ func (b baseline) view(answers map[string]baselineStatus) View {
 	if len(holders) == 1 {
 		v.Holder = holders[0]
 	}
-	for id, n := range votes { // a majority, or none: a member that is cut off may name an old one
+	for id, n := range votes { // only a majority counts: an isolated member may name an old leader
 		if b.kind == LeaderSigns && id != "" && 2*n > len(answers) {
 			v.Leader = id
 		}
@@ -204,7 +205,7 @@ func (b baseline) view(answers map[string]baselineStatus) View {
 }
 
 func (b baseline) settled(ctx context.Context, s *Sandbox) error {
-	answers := b.ask(ctx, s)
+	answers := b.statuses(ctx, s)
 	holder := b.view(answers).Holder
 	if holder == "" {
 		return errors.New("no member produces, or more than one")
@@ -230,7 +231,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 	return nil
 }
 
-// handoff is one request: the leader pauses its node, waits for its last block, and gives leadership away.
+// handoff sends one request: the leader pauses its node, waits for its last block, and transfers the leadership.
 func (baseline) handoff(ctx context.Context, s *Sandbox, ask *Member, to string) error {
 	var v baselineStatus
 	return s.post(ctx, ask.API+"/handoff", fmt.Sprintf(`{"to":%q}`, to), &v)

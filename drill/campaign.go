@@ -15,7 +15,7 @@ import (
 	"roundtable/drill/stall"
 )
 
-// campaign is all runs of a plan on one system.
+// campaign is the set of a plan's runs on one system.
 type campaign struct {
 	Plan
 	scenario scenario
@@ -23,7 +23,7 @@ type campaign struct {
 	machine  *stall.Monitor // set by run
 }
 
-// run spreads the runs over lanes and puts their reports together.
+// run distributes the runs over parallel workers and merges their reports.
 func (c campaign) run(ctx context.Context) (Report, error) {
 	if err := os.MkdirAll(c.Sandbox.Dir, 0o700); err != nil {
 		return Report{}, fmt.Errorf("drill: %w", err)
@@ -36,14 +36,14 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	defer c.machine.Close()
 	reports, errs := make([]Report, c.Parallel), make([]error, c.Parallel)
 	var wg sync.WaitGroup
-	for lane := range c.Parallel {
+	for worker := range c.Parallel {
 		var runs []int
-		for run := lane + 1; run <= c.Runs; run += c.Parallel {
+		for run := worker + 1; run <= c.Runs; run += c.Parallel {
 			if c.Only == 0 || run == c.Only {
 				runs = append(runs, run)
 			}
 		}
-		wg.Go(func() { reports[lane], errs[lane] = c.lane(ctx, lane, runs) })
+		wg.Go(func() { reports[worker], errs[worker] = c.runWorker(ctx, worker, runs) })
 	}
 	wg.Wait()
 	r := Report{Scenario: c.Scenario, System: cmp.Or(c.baseline, "roundtable"), Runs: c.Runs, Seed: c.Seed, Fence: "gate", LatencyMs: c.Sandbox.Latency.Milliseconds(), Namespaces: c.Sandbox.Namespaces, Dir: c.Sandbox.Dir}
@@ -69,7 +69,7 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	return r, err
 }
 
-// limit is how many slots one run may miss; nil for any number.
+// limit returns how many slots one run may miss, or nil if there is no limit.
 func (c campaign) limit() *int {
 	if c.scenario.limits == nil || c.baseline != "" {
 		return nil
@@ -77,7 +77,7 @@ func (c campaign) limit() *int {
 	return new(c.scenario.limits.in(c.Sandbox))
 }
 
-// setup describes what is not as by default.
+// setup describes the options that differ from the defaults.
 func (p Plan) setup() string {
 	o := p.Sandbox
 	var parts []string
@@ -102,11 +102,11 @@ func (p Plan) setup() string {
 	return strings.Join(parts, ", ")
 }
 
-// longRound is the number of producers from which a new cluster is ready sooner than our next window comes.
+// longRound is the number of producers from which starting a new cluster is quicker than waiting for our next window.
 const longRound = 8
 
-// again is the command that repeats a run.
-func (p Plan) again(run int) string {
+// repeatCommand returns the command that repeats a run.
+func (p Plan) repeatCommand(run int) string {
 	text := fmt.Sprintf("drill %s --seed %d --runs %d --only %d", p.Scenario, p.Seed, p.Runs, run)
 	for _, f := range []struct {
 		name  string
@@ -126,7 +126,7 @@ func (p Plan) again(run int) string {
 	return text
 }
 
-// length bounds what a fault drew.
+// length returns how long a fault lasts, given its randomly drawn length.
 func (p Plan) length(drawn time.Duration) time.Duration {
 	if p.Length > 0 {
 		return p.Length
@@ -137,13 +137,13 @@ func (p Plan) length(drawn time.Duration) time.Duration {
 	return drawn
 }
 
-// lane does its runs one after the other, on one sandbox as long as it recovers each time.
-func (c campaign) lane(ctx context.Context, lane int, runs []int) (Report, error) {
+// runWorker performs its runs in order, and reuses a sandbox for as long as the cluster recovers.
+func (c campaign) runWorker(ctx context.Context, worker int, runs []int) (Report, error) {
 	var all Report
 	for n := 1; len(runs) > 0; n++ {
 		o := c.Sandbox
 		o.Baseline = c.baseline
-		o.Dir = filepath.Join(c.Sandbox.Dir, fmt.Sprintf("%s-%s-%d.%d", c.Scenario, cmp.Or(c.baseline, "roundtable"), lane+1, n))
+		o.Dir = filepath.Join(c.Sandbox.Dir, fmt.Sprintf("%s-%s-%d.%d", c.Scenario, cmp.Or(c.baseline, "roundtable"), worker+1, n))
 		if c.scenario.needs != nil {
 			c.scenario.needs(&o)
 		}
@@ -152,7 +152,7 @@ func (c campaign) lane(ctx context.Context, lane int, runs []int) (Report, error
 		if c.scenario.fresh || o.windowSoon {
 			now = runs[:1]
 		}
-		done, r, err := c.box(ctx, o, now)
+		done, r, err := c.runInSandbox(ctx, o, now)
 		all.add(r)
 		if err != nil {
 			return all, err
@@ -167,13 +167,13 @@ func (c campaign) lane(ctx context.Context, lane int, runs []int) (Report, error
 	return all, nil
 }
 
-// box does runs on a new sandbox, up to the first that it does not recover from, and says how many.
-func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r Report, err error) {
+// runInSandbox performs runs on a new sandbox until the cluster fails to recover, and returns how many it performed.
+func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done int, r Report, err error) {
 	s, err := NewSandbox(o)
 	if err != nil {
 		return 0, Report{}, err
 	}
-	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // with it a promise that was not kept is known, and the logs stay
+	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // so that a broken promise keeps the logs
 	d := &drill{Sandbox: s, machine: c.machine, length: c.length, inWindow: c.InWindow,
 		faultsInWindow: c.InWindow && !c.scenario.planned}
 	closed := false
@@ -203,14 +203,14 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 	var broken error
 	var former Event
 	for _, run := range runs {
-		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run))) //nolint:gosec // a seed to repeat a run with
+		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run)))
 		e, failed := Event{What: "preparation"}, d.clearTraces(ctx, c.scenario, former)
 		if failed == nil {
-			e, failed = d.once(ctx, c.scenario)
+			e, failed = d.runOnce(ctx, c.scenario)
 		}
 		former = e
 		if broken = ctx.Err(); broken != nil {
-			break // what was done is checked all the same
+			break // the completed runs are still checked
 		}
 		done++
 		e.Run = run
@@ -218,7 +218,7 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 		if failed != nil {
 			e.Failure = failed.Error()
 			r.Unrecovered++
-			r.Failures = append(r.Failures, fmt.Sprintf("run %d (repeat it with: %s): %s: %v", run, c.again(run), e.What, failed))
+			r.Failures = append(r.Failures, fmt.Sprintf("run %d (repeat it with: %s): %s: %v", run, c.repeatCommand(run), e.What, failed))
 			line += ": " + e.Failure
 		}
 		r.Events = append(r.Events, e)
@@ -235,7 +235,7 @@ func (c campaign) box(ctx context.Context, o Options, runs []int) (done int, r R
 		stalls = withoutOwnLoad(stalls, r.Events)
 	}
 	r.recordStalls(stalls)
-	if err != nil && c.baseline != "" { // it may well end with no chain that anybody could read; what was signed twice was counted
+	if err != nil && c.baseline != "" { // a baseline may end without a readable chain; its double signatures were still counted
 		r.Failures = append(r.Failures, err.Error())
 		err = nil
 	}

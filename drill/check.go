@@ -14,48 +14,48 @@ import (
 	"roundtable/drill/replay"
 )
 
-// evidence is what a check counts from, beside what the nodes signed and the raft logs.
+// evidence is the checker's input, apart from the ledgers and the raft logs.
 type evidence struct {
-	first, last uint64         // slots that are counted
-	chain       []ChainBlock   // of the node whose head is best, whole but for the genesis
-	chains      [][]ChainBlock // of every node, or the ends of theirs
-	closing     time.Time      // from then on each holder hands over
-	judged      bool           // every manager has ended, so the raft logs can be read
+	first, last uint64         // the slots to count
+	chain       []ChainBlock   // of the node with the best head, without the genesis block
+	chains      [][]ChainBlock // of every node; some may be only the last blocks
+	closing     time.Time      // start of the shutdown, in which each holder hands over
+	hasRaftLogs bool           // every manager has exited, so the raft logs can be read
 }
 
-// check lets the checker count what was done on this sandbox from slot first to last. finish closes the sandbox before the
-// ledgers and the raft logs are read; without it (nil) the sandbox goes on, and the raft logs stay out of it.
+// check runs the checker on the slots from first to last. finish closes the sandbox before the ledgers and the raft
+// logs are read. If it is nil, the sandbox keeps running and the raft logs are not checked.
 func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish func() error) error {
 	// The last slots' blocks must have reached the node whose chain is read.
 	if err := clock.Sleep(ctx, time.Second+2*d.opts.Latency); err != nil {
 		return err
 	}
-	e := evidence{first: first, last: last, judged: finish != nil && d.system == (ours{})}
-	var unread error
-	if e.chain, unread = d.Chain(ctx, 2); unread == nil { // block 1 is the genesis
-		e.chains, unread = d.chains(ctx, e.chain, e.judged && r.Unrecovered == 0)
+	e := evidence{first: first, last: last, hasRaftLogs: finish != nil && d.system == (ours{})}
+	var chainErr error
+	if e.chain, chainErr = d.Chain(ctx, 2); chainErr == nil { // block 1 is the genesis
+		e.chains, chainErr = d.chains(ctx, e.chain, e.hasRaftLogs && r.Unrecovered == 0)
 	}
 	e.closing = time.Now()
 	if finish != nil {
-		unread = errors.Join(unread, finish())
+		chainErr = errors.Join(chainErr, finish())
 		r.Failures = append(r.Failures, d.crashes()...)
 	}
-	return d.count(r, e, unread)
+	return d.count(r, e, chainErr)
 }
 
-// count counts. unread is why the chain could not be read: then only what was signed twice is counted.
-func (d *drill) count(r *Report, e evidence, unread error) error {
-	// What was signed comes first: it stands however the rest ends.
+// count fills in the report. If chainErr says that the chain could not be read, it counts only double signatures.
+func (d *drill) count(r *Report, e evidence, chainErr error) error {
+	// Double signatures are counted first, so that no later error can hide them.
 	all, err := d.signatures()
 	if err != nil {
-		return errors.Join(err, unread)
+		return errors.Join(err, chainErr)
 	}
 	var members []string
 	for _, m := range d.Members {
 		members = append(members, m.ID)
 	}
 	signers := members
-	if d.outside != nil { // it was a member in between
+	if d.outside != nil { // it was a member for part of the drill
 		members = append(members, d.outside.ID)
 		signers = append(slices.Clone(members), plainNode)
 	}
@@ -64,18 +64,18 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 		r.Failures = append(r.Failures, fmt.Sprintf("%d ledger lines belong to no member's node", n))
 	}
 	r.Doubles = Doubles(ledger)
-	if r.Doubled = len(r.Doubles); unread != nil {
-		return unread
+	if r.Doubled = len(r.Doubles); chainErr != nil {
+		return chainErr
 	}
 	checker.Identify(ledger, e.chain)
 	if d.traffic != nil && d.traffic.accepted.Load() == 0 {
 		r.Failures = append(r.Failures, "no node accepted a transaction: on an idle chain double production does not show")
 	}
 	var replayed replay.Result
-	if e.judged {
+	if e.hasRaftLogs {
 		if replayed, err = d.Replay(); err != nil {
 			r.Failures = append(r.Failures, err.Error())
-			e.judged = false
+			e.hasRaftLogs = false
 		}
 	}
 	if err := Linked(e.chain); err != nil {
@@ -90,8 +90,8 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 	r.SlotsDue, r.due = due, checker.Due(d.Schedule(), mine, e.first, e.last)
 	r.observeAhead(ledger, e.first, e.last)
 	r.tally(missed, Lost(e.chain, ledger), ledger)
-	if e.judged {
-		r.judge(replayed, ledger, members, e.closing)
+	if e.hasRaftLogs {
+		r.checkEpochs(replayed, ledger, members, e.closing)
 		if d.gapped() {
 			planned := slices.DeleteFunc(slices.Clone(replayed.Epochs), func(s replay.Epoch) bool {
 				return s.At.After(e.closing) || d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil
@@ -108,9 +108,9 @@ func (d *drill) count(r *Report, e evidence, unread error) error {
 	return nil
 }
 
-// judge compares the ledger with the raft logs: only the holder signed, no two epochs share a slot, and
-// production moved only where something was done.
-func (r *Report) judge(replayed replay.Result, ledger []Signature, members []string, closing time.Time) {
+// checkEpochs compares the ledger with the raft logs: only the holder signed, no two epochs share a slot, and
+// production moved only when the drill did something.
+func (r *Report) checkEpochs(replayed replay.Result, ledger []Signature, members []string, closing time.Time) {
 	r.Epochs = replayed.Epochs
 	if replayed.Base > 0 {
 		r.Failures = append(r.Failures, fmt.Sprintf("the raft logs begin at entry %d: what came before cannot be judged", replayed.Base+1))
@@ -123,11 +123,11 @@ func (r *Report) judge(replayed replay.Result, ledger []Signature, members []str
 	if len(r.Events) == 0 {
 		return
 	}
-	busy := []Interval{{From: closing}} // a holder that ends in order hands over
+	busy := []Interval{{From: closing}} // a holder that shuts down hands over
 	for _, e := range r.Events {
 		to := e.RecoveredAt
 		if e.Harmless {
-			to = e.At // it may have made a handoff first
+			to = e.At // its preparation may have included a handoff
 		}
 		busy = append(busy, Interval{From: e.PreparedAt, To: to})
 	}
@@ -136,7 +136,7 @@ func (r *Report) judge(replayed replay.Result, ledger []Signature, members []str
 	r.CostlyFailovers = len(costly(r.unprovoked, r.MissedSlots))
 }
 
-// Replay replays the members' raft logs. All managers must have ended.
+// Replay replays the members' raft logs. All managers must have exited.
 func (s *Sandbox) Replay() (replay.Result, error) {
 	dirs := make([]string, len(s.voters()))
 	for i, m := range s.voters() {

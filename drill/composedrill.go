@@ -26,23 +26,23 @@ const (
 	composeDown  = time.Minute
 	composeStop  = time.Minute
 	healthyTime  = time.Minute
-	disconnected = 8 * time.Second // for what the cut off member believes to end, and to be missed by the others
+	disconnected = 8 * time.Second // long enough for the isolated member's lease to expire, and for the others to notice
 )
 
-// composed is the drill of the containers.
-type composed struct {
+// composeDrill is the drill on the containers of docker-compose.yml.
+type composeDrill struct {
 	*drill
 	compose *Compose
 	report  Report
 	printf  func(format string, args ...any)
 }
 
-// RunCompose starts the cluster of docker-compose.yml in real containers under a project of its own, does to it what happens to
-// machines (a handoff, docker kill, docker network disconnect, a restart of each), counts from ledgers, chains and raft logs,
-// and removes everything. The error is what did not pass; then the logs and ledgers are left in c.Dir.
+// RunCompose starts the cluster of docker-compose.yml as a separate Compose project. It performs a handoff, docker
+// kill, docker network disconnect and a restart of each container, checks the ledgers, chains and raft logs, and
+// removes the project. Unless the drill passes, it returns an error and leaves the logs and ledgers in c.Dir.
 func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err error) {
 	begun := time.Now()
-	d := &composed{compose: &c, report: Report{Scenario: "compose", Fence: "gate", Nodeos: StandIn, Runs: 1}}
+	d := &composeDrill{compose: &c, report: Report{Scenario: "compose", Fence: "gate", Nodeos: StandIn, Runs: 1}}
 	d.printf = func(format string, args ...any) {
 		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(begun).Seconds(), fmt.Sprintf(format, args...))
 	}
@@ -84,8 +84,8 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 	return d.report, noteOverload(err, machine, begun)
 }
 
-// run does everything and counts.
-func (d *composed) run(ctx context.Context, machine *stall.Monitor) error {
+// run performs all steps and then runs the checker.
+func (d *composeDrill) run(ctx context.Context, machine *stall.Monitor) error {
 	d.printf("docker compose up: project %s, three managers, each with its node, one producer account on every slot", d.compose.Project)
 	if err := d.begin(ctx); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (d *composed) run(ctx context.Context, machine *stall.Monitor) error {
 	for _, s := range steps {
 		d.printf("%s", s.text)
 		act := func(_ *drill, ctx context.Context) (Event, error) { return s.act(ctx) }
-		e, err := d.once(ctx, scenario{name: s.name, act: act, limits: s.limits, planned: true})
+		e, err := d.runOnce(ctx, scenario{name: s.name, act: act, limits: s.limits, planned: true})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.text, err)
 		}
@@ -126,7 +126,7 @@ func (d *composed) run(ctx context.Context, machine *stall.Monitor) error {
 	return d.finish(ctx, first)
 }
 
-// composeStep is one thing that is done to the containers.
+// composeStep is one fault or operation on the containers.
 type composeStep struct {
 	name, text string
 	limits     *limits // nil if it may miss any number of slots
@@ -134,7 +134,7 @@ type composeStep struct {
 }
 
 // begin starts the containers and waits until production runs.
-func (d *composed) begin(ctx context.Context) error {
+func (d *composeDrill) begin(ctx context.Context) error {
 	up, cancel := context.WithTimeout(ctx, composeUp)
 	defer cancel()
 	if err := d.compose.up(up); err != nil {
@@ -152,7 +152,7 @@ func (d *composed) begin(ctx context.Context) error {
 		}
 		s.Members = append(s.Members, m)
 	}
-	d.drill = &drill{Sandbox: s, rand: mrand.New(mrand.NewPCG(uint64(time.Now().UnixNano()), 0))} //nolint:gosec // moments, not secrets
+	d.drill = &drill{Sandbox: s, rand: mrand.New(mrand.NewPCG(uint64(time.Now().UnixNano()), 0))}
 	for _, m := range s.Members {
 		if err := d.locate(up, m); err != nil {
 			return err
@@ -161,8 +161,8 @@ func (d *composed) begin(ctx context.Context) error {
 	return d.settle(up)
 }
 
-// locate finds a member's API anew.
-func (d *composed) locate(ctx context.Context, m *Member) error {
+// locate looks up the current address of a member's API.
+func (d *composeDrill) locate(ctx context.Context, m *Member) error {
 	url, err := d.compose.url(ctx, m.ID)
 	if err == nil {
 		m.API = url
@@ -170,16 +170,16 @@ func (d *composed) locate(ctx context.Context, m *Member) error {
 	return err
 }
 
-// handOver asks any member for a handoff to another one.
-func (d *composed) handOver(ctx context.Context) (Event, error) { return d.handoff(ctx) }
+// handOver requests a handoff from a random member.
+func (d *composeDrill) handOver(ctx context.Context) (Event, error) { return d.handoff(ctx) }
 
 // killContainer kills the holder's container and starts it again when another one has taken over.
-func (d *composed) killContainer(ctx context.Context) (Event, error) {
+func (d *composeDrill) killContainer(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
 		return Event{}, err
 	}
-	e, err := d.taken(ctx, "docker kill", m, func() error {
+	e, err := d.awaitFailover(ctx, "docker kill", m, func() error {
 		_, err := d.compose.docker(ctx, "kill", d.compose.containers[m.ID])
 		return err
 	})
@@ -190,17 +190,17 @@ func (d *composed) killContainer(ctx context.Context) (Event, error) {
 	if _, err := d.compose.docker(ctx, "start", d.compose.containers[m.ID]); err != nil {
 		return e, err
 	}
-	return e, d.back(ctx, m)
+	return e, d.awaitHealthy(ctx, m)
 }
 
 // disconnect takes the holder's container off the network for a while.
-func (d *composed) disconnect(ctx context.Context) (Event, error) {
+func (d *composeDrill) disconnect(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
 		return Event{}, err
 	}
 	var heal func(context.Context) error
-	e, err := d.taken(ctx, "docker network disconnect", m, func() (err error) {
+	e, err := d.awaitFailover(ctx, "docker network disconnect", m, func() (err error) {
 		heal, err = d.compose.cut(ctx, m.ID)
 		return err
 	})
@@ -208,18 +208,18 @@ func (d *composed) disconnect(ctx context.Context) (Event, error) {
 		d.printf("  %s is cut off, %s is the holder; docker network connect in %s", e.From, e.To, disconnected)
 		err = clock.Sleep(ctx, disconnected)
 	}
-	if heal != nil { // whatever went wrong: it must be reached to be looked at
+	if heal != nil { // even after an error: the checker must be able to reach the member
 		err = errors.Join(err, heal(context.WithoutCancel(ctx)))
 	}
 	e.HealedAt = time.Now()
 	if err != nil {
 		return e, err
 	}
-	return e, d.back(ctx, m)
+	return e, d.awaitHealthy(ctx, m)
 }
 
 // restart restarts a container as an operator does: SIGTERM, so a holder hands over first.
-func (d *composed) restart(ctx context.Context, m *Member) (Event, error) {
+func (d *composeDrill) restart(ctx context.Context, m *Member) (Event, error) {
 	v, err := d.look(ctx)
 	if err != nil {
 		return Event{}, err
@@ -232,12 +232,12 @@ func (d *composed) restart(ctx context.Context, m *Member) (Event, error) {
 		return e, err
 	}
 	e.Took = time.Since(e.At)
-	return e, d.back(ctx, m)
+	return e, d.awaitHealthy(ctx, m)
 }
 
-// move removes all containers and makes new ones, in an order that gives each another address than before. The members must
-// find each other again by their names, the founder as well, which has no member to join.
-func (d *composed) move(ctx context.Context) (Event, error) {
+// move recreates all containers in an order that gives each a new address. The members must find each other again by
+// name, including the founder, which has no join address.
+func (d *composeDrill) move(ctx context.Context) (Event, error) {
 	v, err := d.look(ctx)
 	if err != nil {
 		return Event{}, err
@@ -258,7 +258,7 @@ func (d *composed) move(ctx context.Context) (Event, error) {
 		return e, err
 	}
 	for _, m := range d.Members {
-		if err := d.back(ctx, m); err != nil {
+		if err := d.awaitHealthy(ctx, m); err != nil {
 			return e, err
 		}
 		now, err := d.compose.address(ctx, m.ID)
@@ -273,8 +273,8 @@ func (d *composed) move(ctx context.Context) (Event, error) {
 	return e, nil
 }
 
-// back waits until the health check of a member's container succeeds.
-func (d *composed) back(ctx context.Context, m *Member) error {
+// awaitHealthy waits until the health check of a member's container succeeds.
+func (d *composeDrill) awaitHealthy(ctx context.Context, m *Member) error {
 	ctx, cancel := context.WithTimeout(ctx, healthyTime)
 	defer cancel()
 	return Poll(ctx, 200*time.Millisecond, func(ctx context.Context) error {
@@ -282,18 +282,18 @@ func (d *composed) back(ctx context.Context, m *Member) error {
 	})
 }
 
-// finish stops everything in order and counts from what the containers leave.
-func (d *composed) finish(ctx context.Context, first uint64) error {
+// finish stops the containers gracefully and runs the checker on their files.
+func (d *composeDrill) finish(ctx context.Context, first uint64) error {
 	last := slotAt(time.Now()) - 1
 	d.printf("everything was done; reading the chains, stopping the containers, reading ledgers and raft logs")
 	if err := clock.Sleep(ctx, time.Second); err != nil { // the last slots' blocks must have reached every node
 		return err
 	}
-	e := evidence{first: first, last: last, judged: true}
-	var unread error
+	e := evidence{first: first, last: last, hasRaftLogs: true}
+	var chainErr error
 	for _, m := range d.Members {
 		chain, err := d.compose.chain(ctx, m.ID)
-		unread = errors.Join(unread, err)
+		chainErr = errors.Join(chainErr, err)
 		e.chains = append(e.chains, chain)
 		if len(chain) > len(e.chain) {
 			e.chain = chain
@@ -317,10 +317,10 @@ func (d *composed) finish(ctx context.Context, first uint64) error {
 			d.report.Failures = append(d.report.Failures, fmt.Sprintf("the manager of %s ended unexpectedly and was restarted %d times", m.ID, v.RestartCount))
 		}
 	}
-	return d.count(&d.report, e, unread)
+	return d.count(&d.report, e, chainErr)
 }
 
 func portNumber(s string) int {
-	n, _ := strconv.Atoi(s) // docker's own
+	n, _ := strconv.Atoi(s) // Docker prints a valid number
 	return n
 }

@@ -63,8 +63,8 @@ func (r Report) conclude(w io.Writer, what string) error {
 		fmt.Fprintf(w, "\nNo slot was signed twice. %s could not judge the missed slots: run it on an idle machine.\n", what)
 		return excuse.ErrNotJudged
 	case excuses > 0:
-		fmt.Fprintf(w, "\nNo slot was signed twice. %s passed, but this machine stalled: %d of the counts above were excused.\n"+
-			"Run it on an idle machine for exact counts.\n", what, excuses)
+		fmt.Fprintf(w, "\nNo slot was signed twice. %s passed, but this machine stalled, and %d of the counts "+
+			"needed an excuse.\nRun it on an idle machine for exact counts.\n", what, excuses)
 	default:
 		fmt.Fprintf(w, "\nNo slot was signed twice, and no planned operation missed a slot. %s passed.\n", what)
 	}

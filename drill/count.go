@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// tally gives each finding of one sandbox to the event it fell into, finds the first block after each event, and sums up.
-// r.Events must be in the order of time, and r.Doubles set; missed and lost are what Missed and Lost found.
+// tally attributes each finding of one sandbox to its event, finds the first block after each event, and computes the
+// totals. r.Events must be in chronological order, and r.Doubles must be set. missed and lost are the results of Missed
+// and Lost.
 //
-// A slot counts once, for the latest event that had begun; an event without a last slot lasts until the next one.
+// A slot belongs to the latest event that had begun. An event without a last slot lasts until the next one.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 	r.Missed.Total, r.Elsewhere, r.Lost, r.Doubled = len(missed), 0, len(lost), len(r.Doubles)
 	r.MissedSlots = missed
@@ -31,7 +32,7 @@ func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 			e.Doubled++
 		}
 	}
-	moments := inTime(ledger)
+	signings := inTime(ledger)
 	for i := range r.Events {
 		e := &r.Events[i]
 		e.PhaseMs = phase(e.At)
@@ -39,12 +40,12 @@ func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 		if i+1 < len(r.Events) {
 			end = r.Events[i+1].At
 		}
-		e.FirstBlockMs = firstBlockAfter(moments, e.At, end, e.LastSlot)
+		e.FirstBlockMs = firstBlockAfter(signings, e.At, end, e.LastSlot)
 	}
 	r.sum()
 }
 
-// eventAt is the latest event that had begun by the slot, if it had not ended.
+// eventAt returns the latest event that had begun by the slot, or nil if that event had already ended.
 func eventAt(events []Event, slot uint64) *Event {
 	for i := len(events) - 1; i >= 0; i-- {
 		e := &events[i]
@@ -59,7 +60,7 @@ func eventAt(events []Event, slot uint64) *Event {
 	return nil
 }
 
-// phase is how far into its slot a moment is, in milliseconds.
+// phase returns the offset of a time within its slot, in milliseconds.
 func phase(t time.Time) int {
 	if t.IsZero() {
 		return 0
@@ -67,7 +68,7 @@ func phase(t time.Time) int {
 	return int(t.Sub(slotTime(slotAt(t))).Milliseconds())
 }
 
-// sum works out the distributions from the events; the totals stay as they are.
+// sum computes the distributions from the events. It does not change the totals.
 func (r *Report) sum() {
 	var missed, first []int
 	for _, e := range r.Events {
@@ -84,7 +85,7 @@ func (r *Report) sum() {
 	r.AheadMs = Spread{ms.P50, ms.P99, ms.Max}
 }
 
-// add takes over what another sandbox's part of the same scenario found. sum comes after the last one.
+// add merges another sandbox's report of the same scenario. Call sum after the last one.
 func (r *Report) add(part Report) {
 	if r.Nodeos == "" {
 		r.Nodeos = part.Nodeos
@@ -109,46 +110,47 @@ func (r *Report) add(part Report) {
 	sort.SliceStable(r.Events, func(i, j int) bool { return r.Events[i].Run < r.Events[j].Run })
 }
 
-// addBaseline puts the same runs' cost to another system beside ours.
+// addBaseline adds the result of the same runs on a baseline.
 func (r *Report) addBaseline(b Report) {
 	r.Baselines = append(r.Baselines, Baseline{Name: b.System, Runs: b.Runs, Failures: b.Failures, Missed: b.Missed, Doubled: b.Doubled, Unrecovered: b.Unrecovered, Lost: b.Lost, Events: b.Events})
 }
 
-// clean reports whether nothing was found that one would want to look into.
+// clean reports whether the drill found nothing worth investigating.
 func (r Report) clean() bool { return r.Passed() && r.Elsewhere == 0 && r.FalseFailovers == 0 }
 
-// moment is when a node signed.
-type moment struct {
+// signing is a signature with its parsed time.
+type signing struct {
 	at   time.Time
 	node string
 	slot uint64
 }
 
-// inTime orders a ledger by the nodes' clocks. A line without a time is left out.
-func inTime(ledger []Signature) []moment {
-	list := make([]moment, 0, len(ledger))
+// inTime sorts a ledger by the nodes' clocks. It omits lines without a time.
+func inTime(ledger []Signature) []signing {
+	list := make([]signing, 0, len(ledger))
 	for _, s := range ledger {
 		if at, err := time.Parse(time.RFC3339Nano, s.SignedAt); err == nil {
-			list = append(list, moment{at, s.Node, s.Slot})
+			list = append(list, signing{at, s.Node, s.Slot})
 		}
 	}
-	slices.SortStableFunc(list, func(a, b moment) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(list, func(a, b signing) int { return a.at.Compare(b.at) })
 	return list
 }
 
-// firstBlockAfter is the time in ms from the event to the first signature by a node other than the one that signed last
-// before it: the next holder's first block. It must come before end (if any) and be for no slot beyond last (if any): a
-// later event's does not count. 0 where there is none, or where the event never came about.
-func firstBlockAfter(moments []moment, at, end time.Time, last uint64) int {
+// firstBlockAfter returns the milliseconds from an event to the next holder's first block: the first signature by a
+// node other than the one that signed last before the event. A signature at or after end, or for a slot beyond last,
+// belongs to a later event; either bound may be zero. The result is 0 if there is no such signature, or if the event
+// never began.
+func firstBlockAfter(signings []signing, at, end time.Time, last uint64) int {
 	if at.IsZero() {
 		return 0
 	}
-	i := sort.Search(len(moments), func(i int) bool { return !moments[i].at.Before(at) })
+	i := sort.Search(len(signings), func(i int) bool { return !signings[i].at.Before(at) })
 	from := ""
 	if i > 0 {
-		from = moments[i-1].node
+		from = signings[i-1].node
 	}
-	for _, m := range moments[i:] {
+	for _, m := range signings[i:] {
 		if !end.IsZero() && !m.at.Before(end) {
 			return 0
 		}

@@ -34,7 +34,7 @@ func TestTally(t *testing.T) {
 	}{
 		{[]uint64{101, 102}, 1460, 1, 1},
 		{[]uint64{139}, 0, 0, 0}, // nobody signed before the next event
-		{nil, 0, 0, 0},           // its own holder went on: what c signs is the next event's
+		{nil, 0, 0, 0},           // the holder stayed: c's signature belongs to the next event
 		{[]uint64{149, 151}, 5000, 0, 0},
 	} {
 		e := r.Events[i]
@@ -62,9 +62,9 @@ func TestReportsOfSeveralSandboxesAddUp(t *testing.T) {
 	}
 }
 
-// TestFirstBlockOfAnEventThatFailedToBegin: it has no time, so nothing came after it.
+// An event that failed to begin has no time, so no block comes after it.
 func TestFirstBlockOfAnEventThatFailedToBegin(t *testing.T) {
-	if got := firstBlockAfter([]moment{{at: slotTime(100), node: "a", slot: 100}}, time.Time{}, time.Time{}, 0); got != 0 {
+	if got := firstBlockAfter([]signing{{at: slotTime(100), node: "a", slot: 100}}, time.Time{}, time.Time{}, 0); got != 0 {
 		t.Errorf("%d ms", got)
 	}
 }

@@ -17,7 +17,7 @@ const (
 	closeTime         = 30 * time.Second
 )
 
-// up starts the sandbox, runs f once production runs, and closes everything.
+// up starts the sandbox, calls f once the cluster produces, and closes the sandbox.
 func (s *Sandbox) up(ctx context.Context, f func(d *drill) error) (err error) {
 	defer func() {
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
@@ -27,7 +27,7 @@ func (s *Sandbox) up(ctx context.Context, f func(d *drill) error) (err error) {
 	if err := s.Start(); err != nil {
 		return err
 	}
-	d := &drill{Sandbox: s, rand: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))} //nolint:gosec // moments, not secrets
+	d := &drill{Sandbox: s, rand: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))}
 	if err := d.settle(ctx); err != nil {
 		return err
 	}
@@ -37,17 +37,17 @@ func (s *Sandbox) up(ctx context.Context, f func(d *drill) error) (err error) {
 	return f(d)
 }
 
-// killAndTake kills the holder, manager and node, and waits until another one holds and its blocks come.
-func (d *drill) killAndTake(ctx context.Context) (Event, error) {
+// killHolder kills the holder's manager and node, and waits until another member produces.
+func (d *drill) killHolder(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
 		return Event{}, err
 	}
-	return d.taken(ctx, "kill", m, func() error { return d.KillMember(ctx, m) })
+	return d.awaitFailover(ctx, "kill", m, func() error { return d.KillMember(ctx, m) })
 }
 
-// taken does something to the holder that takes production from it, and waits until another one holds and its blocks come.
-func (d *drill) taken(ctx context.Context, what string, m *Member, do func() error) (Event, error) {
+// awaitFailover injects a fault into the holder, and waits until another member produces.
+func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do func() error) (Event, error) {
 	e := Event{What: what, From: m.ID}
 	d.noteLease(ctx, &e)
 	e.At = time.Now()
@@ -70,12 +70,13 @@ func (d *drill) taken(ctx context.Context, what string, m *Member, do func() err
 		return e, err
 	}
 	e.Took = time.Since(e.At)
-	err := clock.Sleep(ctx, after*500*time.Millisecond)
+	err := clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
 	e.LastSlot = slotAt(time.Now())
 	return e, err
 }
 
-// Demo shows the main job: two handoffs, a kill, the return of the killed, and the verdict.
+// Demo performs two handoffs, kills and restarts the holder, and prints the verdict. It returns an error unless the
+// demo passed, which includes the case that the machine was too overloaded to judge the missed slots.
 func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 	begun := time.Now()
 	printf := func(format string, args ...any) {
@@ -135,7 +136,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		printf("kill the holder, manager and node, with SIGKILL")
-		e, err := d.killAndTake(ctx)
+		e, err := d.killHolder(ctx)
 		if err != nil {
 			return err
 		}

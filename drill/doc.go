@@ -1,10 +1,12 @@
-// Package drill proves the cluster: it runs a whole cluster of real processes on this machine, does to it what
-// operations and faults do, and lets an independent checker count what was signed and what was missed.
+// Package drill runs a cluster of real processes on this machine, applies operations and faults to it, and has an
+// independent checker count the slots that were missed or signed twice. Start with scenario.go.
 //
-// It owns the sandbox (sandbox.go), the scenarios (scenario.go), the checker (checker.go) and the report (report.go). The
-// checker shares no code with the gate, nor with the chain's slot arithmetic: it reads the nodes' own ledgers and the chain
-// that a node ends with. Everything listens on loopback only. What is between the members and can fail (network.go) is a wire
-// of proxies in the drill's own process (wire.go), or, where root is there and asks for it, network namespaces and a bridge
-// whose filter drops packets in the kernel (bridge.go, namespace.go): real TCP timers, nothing left behind. A soak (soak.go)
-// compares the two kinds of lease on a busy machine. Read scenario.go first.
+//   - The sandbox (sandbox.go) listens only on loopback. Its members are connected through proxies in the drill's own
+//     process (wire.go) or, with root, through network namespaces and a bridge on which the kernel drops packets
+//     (bridge.go, namespace.go).
+//   - The checker (internal/checker) reads the nodes' ledgers and final chains. It shares no code with the product, not
+//     even the slot arithmetic.
+//   - The verdict (verdict.go) compares the missed slots with limits that depend only on the drill's options
+//     (limits.go). Package stall measures the machine's stalls, which excuse the slots that they overlap.
+//   - A soak (soak.go) compares the adaptive and the fixed lease on a busy machine.
 package drill

@@ -14,17 +14,17 @@ import (
 //go:embed report.html
 var pageText string
 
-// Of each list of runs so many are open, and so many are shown at all before one asks for the rest.
+// In each list of runs, openRuns are expanded and shownRuns are visible; the rest are collapsed.
 const (
 	openRuns  = 2
 	shownRuns = 10
 )
 
-// page is HTML that is being written. It is no template: those look methods up by name, and the linker would keep every method
-// that the program's libraries export, a quarter of the program.
+// page builds HTML. It does not use templates: they look up methods by name, so the linker would keep every method that
+// the program's libraries export, a quarter of the program.
 type page struct{ strings.Builder }
 
-// add formats HTML; texts among the values are escaped.
+// add appends formatted HTML, and escapes the strings among the values.
 func (p *page) add(format string, values ...any) {
 	for i, v := range values {
 		if text, ok := v.(string); ok {
@@ -34,15 +34,15 @@ func (p *page) add(format string, values ...any) {
 	fmt.Fprintf(p, format, values...)
 }
 
-// class is an attribute that marks a cell where something is wrong.
+// class appends the attribute that highlights a cell with a bad value.
 func (p *page) class(wrong bool) {
 	if wrong {
 		p.add(` class="bad"`)
 	}
 }
 
-// WriteHTML writes a page with the tables and the timeline of each run. It needs nothing from elsewhere: data, style and
-// the little script that draws are in it. Runs are folded up and drawn when opened, the worst first.
+// WriteHTML writes a self-contained page with the tables and each run's timeline. The runs are listed worst first, and
+// each timeline is drawn when it is expanded.
 func WriteHTML(w io.Writer, reports []Report) error {
 	var rows, scenarios page
 	plots := []*Timeline{} // in the order of data-plot
@@ -55,7 +55,7 @@ func WriteHTML(w io.Writer, reports []Report) error {
 		}
 		scenarios.add("</section>\n")
 	}
-	data, err := json.Marshal(plots) // it escapes what could end the script
+	data, err := json.Marshal(plots) // it escapes anything that could end the script element
 	if err == nil {
 		_, err = strings.NewReplacer("{{rows}}", rows.String(), "{{scenarios}}", scenarios.String(), "{{plots}}", string(data)).WriteString(w, pageText)
 	}
@@ -65,7 +65,7 @@ func WriteHTML(w io.Writer, reports []Report) error {
 	return nil
 }
 
-// summary is a scenario's row in the table at the top, and its baselines'.
+// summary appends the rows of a scenario and its baselines to the table at the top.
 func (p *page) summary(i int, r Report) {
 	p.add(`<tr><td><a href="#s%d">%s</a></td><td>%d</td><td>%d</td>`, i, r.Scenario, r.Runs, r.SlotsDue)
 	p.add(`<td>%d</td><td>%d</td><td>%d</td><td>%d</td>`, r.Missed.Total, r.Missed.P50, r.Missed.P99, r.Missed.Max)
@@ -88,7 +88,7 @@ func (p *page) summary(i int, r Report) {
 	}
 }
 
-// heading begins a scenario's section with what holds for all of its runs.
+// heading begins a scenario's section with its verdict, options and findings.
 func (p *page) heading(i int, r Report) {
 	class := "bad"
 	if r.Passed() {
@@ -120,7 +120,7 @@ func (p *page) heading(i int, r Report) {
 	}
 }
 
-// runs lists those of one system, the worst first, and adds their timelines to the plots.
+// runs lists one system's runs, worst first, and appends their timelines to plots.
 func (p *page) runs(system string, events []Event, plots []*Timeline) []*Timeline {
 	if len(events) == 0 {
 		return plots
@@ -146,7 +146,7 @@ func (p *page) runs(system string, events []Event, plots []*Timeline) []*Timelin
 	return plots
 }
 
-// run is the line of a folded run.
+// run appends the summary line of a run.
 func (p *page) run(e Event) {
 	p.add("><summary>run %d: %s", e.Run, cmp.Or(e.Fault, e.What))
 	if e.From != "" || e.To != "" {
@@ -169,7 +169,7 @@ func (p *page) run(e Event) {
 	p.add("</summary></details>\n")
 }
 
-// worstFirst orders runs by what one wants to see first: signed twice, not recovered, missed, lost, slow.
+// worstFirst sorts runs by severity: double signatures, failure to recover, missed slots, lost blocks, slowness.
 func worstFirst(events []Event) []Event {
 	list := slices.Clone(events)
 	failed := func(e Event) int {

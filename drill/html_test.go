@@ -14,7 +14,7 @@ import (
 	"roundtable/drill/replay"
 )
 
-// campaignOf makes up reports as a drill with baselines gives them.
+// campaignOf returns fake reports of a drill with baselines.
 func campaignOf(runs int) []Report {
 	event := func(run int, twice bool) Event {
 		first := uint64(1697177000 + 60*run)
@@ -73,7 +73,7 @@ func TestHTMLNeedsNothingFromElsewhere(t *testing.T) {
 	if err := WriteHTML(&b, campaignOf(200)); err != nil {
 		t.Fatal(err)
 	}
-	if name := os.Getenv("DRILL_HTML"); name != "" { // to look at it
+	if name := os.Getenv("DRILL_HTML"); name != "" { // for viewing in a browser
 		if err := os.WriteFile(name, b.Bytes(), 0o600); err != nil {
 			t.Fatal(err)
 		}

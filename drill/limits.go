@@ -10,10 +10,10 @@ type limits struct {
 }
 
 var (
-	holderLost     = &limits{adaptive: 2, fixed: 7, adaptiveFull: 3, fixedFull: 12}
-	holderCannot   = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer fails
-	holderDiskHung = &limits{adaptive: 3, fixed: 4, adaptiveFull: 3, fixedFull: 12}
-	leaderDiskHung = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
+	holderLost       = &limits{adaptive: 2, fixed: 7, adaptiveFull: 3, fixedFull: 12}
+	holderCannotSign = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer fails
+	holderDiskHung   = &limits{adaptive: 3, fixed: 4, adaptiveFull: 3, fixedFull: 12}
+	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
 )
 
 // nearby is the longest one-way latency for which the adaptive limits hold. Beyond it the reserve grows towards the

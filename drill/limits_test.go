@@ -43,7 +43,7 @@ func TestAFalseFailoverFailsADrillOnlyIfItCostsASlot(t *testing.T) {
 	}}
 	for missed, passes := range map[uint64]bool{50: true, 99: false, 100: false, 150: true} {
 		r := Report{Events: []Event{{Harmless: true, PreparedAt: slotTime(10), At: slotTime(10)}}, MissedSlots: []uint64{missed}}
-		r.judge(replayed, nil, nil, slotTime(200))
+		r.checkEpochs(replayed, nil, nil, slotTime(200))
 		if r.FalseFailovers != 1 || r.Passed() != passes {
 			t.Errorf("slot %d missed: %d false failovers, %v", missed, r.FalseFailovers, r.Broken())
 		}

@@ -8,7 +8,7 @@ import (
 	"roundtable/internal/excuse"
 )
 
-// WriteMarkdown writes the table for a page: a row per report, and per baseline beneath it.
+// WriteMarkdown writes the table as Markdown: a row for each report, followed by the rows of its baselines.
 func WriteMarkdown(w io.Writer, reports []Report) error {
 	var b strings.Builder
 	b.WriteString("| scenario | runs | seed | slots due | missed p50 | p99 | max | signed twice | blocks lost | unrecovered | false failovers | elsewhere | first block, ms: p50 | max | verdict |\n")
@@ -43,7 +43,7 @@ func WriteMarkdown(w io.Writer, reports []Report) error {
 	return nil
 }
 
-// findings is the verdict, with the number of what is listed below the terminal's table where there is any.
+// findings returns the number of findings that WriteTable lists, or the verdict if there are none.
 func (r Report) findings() string {
 	if n := len(r.Failures) + len(r.Outside) + len(r.Broken()); n > 0 {
 		return fmt.Sprintf("%d findings", n)

@@ -12,13 +12,13 @@ import (
 	"roundtable/fsm"
 )
 
-// turnTime bounds what a rolling operation may take for one member, handoff and gap not counted.
+// turnTime limits how long a rolling operation may take per member, excluding the handoff and the wait for a gap.
 const turnTime = 60 * time.Second
 
-// errNoOperations is of a system that is not ours.
+// errNoOperations is returned for a baseline.
 var errNoOperations = errors.New("drill: it has no such operation")
 
-// Begin asks a member for an operation and returns its id.
+// Begin starts an operation on a member and returns its ID.
 func (s *Sandbox) Begin(ctx context.Context, ask *Member, path, body string) (string, error) {
 	var started apiwire.Started
 	resp, err := ask.APIClient().Do(ctx, http.MethodPost, path, []byte(body))
@@ -28,7 +28,7 @@ func (s *Sandbox) Begin(ctx context.Context, ask *Member, path, body string) (st
 	return started.Operation, err
 }
 
-// Operation asks a member for an operation.
+// Operation fetches an operation from a member.
 func (s *Sandbox) Operation(ctx context.Context, ask *Member, id string) (apiwire.Operation, error) {
 	return ask.APIClient().Operation(ctx, id)
 }
@@ -59,25 +59,28 @@ func operate(ctx context.Context, m *Member, start starter) (o apiwire.Operation
 	return o, err
 }
 
-// anyMember draws a member, since each of them accepts requests.
+// anyMember picks a random member, since each of them accepts requests.
 func (d *drill) anyMember() *Member { return d.Members[d.rand.IntN(len(d.Members))] }
 
-// turn is a rolling operation: all nodes, one after the other. It wants each of them started anew.
-func (d *drill) turn(ctx context.Context, what string, start starter) (Event, error) {
+// rollingOperation runs an operation on one node after another, and checks that each node was restarted.
+func (d *drill) rollingOperation(ctx context.Context, what string, start starter) (Event, error) {
 	return d.operation(ctx, what, time.Duration(len(d.Members))*turnTime, func(ctx context.Context, _ View, _ *Event) error {
 		_, err := operate(ctx, d.anyMember(), start)
 		return err
 	}, func(_ View, m *Member, kept bool) error {
 		if kept {
-			return fmt.Errorf("it is done, and the node of %s is the one from before", m.ID)
+			return fmt.Errorf("the operation is done, but the node of %s was not restarted", m.ID)
 		}
 		return nil
 	})
 }
 
-// operation does something within a limit, to which the gap between our windows comes, since nothing is stopped near one. It may end no
-// manager; node judges what became of each member's node.
-func (d *drill) operation(ctx context.Context, what string, limit time.Duration, do func(context.Context, View, *Event) error, node func(v View, m *Member, kept bool) error) (Event, error) {
+// operation runs do within a time limit, which is extended by the wait for a gap between our windows. No manager may
+// exit meanwhile. checkNode then checks each member's node; kept means that it was not restarted.
+func (d *drill) operation(
+	ctx context.Context, what string, limit time.Duration, do func(context.Context, View, *Event) error,
+	checkNode func(v View, m *Member, kept bool) error,
+) (Event, error) {
 	e := Event{What: what}
 	v, err := d.look(ctx)
 	if err != nil {
@@ -107,16 +110,16 @@ func (d *drill) operation(ctx context.Context, what string, limit time.Duration,
 	}
 	for i, m := range d.Members {
 		if now[i].manager != before[i].manager {
-			return e, fmt.Errorf("the manager of %s ended meanwhile", m.ID)
+			return e, fmt.Errorf("the manager of %s exited during the operation", m.ID)
 		}
-		if err := node(v, m, now[i].node == before[i].node); err != nil {
+		if err := checkNode(v, m, now[i].node == before[i].node); err != nil {
 			return e, err
 		}
 	}
 	return e, nil
 }
 
-// pids are a member's processes.
+// pids are the IDs of a member's processes.
 type pids struct{ manager, node int }
 
 func (s *Sandbox) pids() ([]pids, error) {
@@ -131,20 +134,20 @@ func (s *Sandbox) pids() ([]pids, error) {
 	return list, nil
 }
 
-// restart restarts every node by one operation.
+// restart restarts every node in one operation.
 func (d *drill) restart(ctx context.Context) (Event, error) {
-	return d.turn(ctx, "restart of all nodes", func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+	return d.rollingOperation(ctx, "restart of all nodes", func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.Restart(ctx, apiwire.RestartRequest{Rolling: true})
 	})
 }
 
-// upgrade brings every node to the other one of the two versions, by one operation.
+// upgrade switches every node to the other of the two versions, in one operation.
 func (d *drill) upgrade(ctx context.Context) (Event, error) {
 	next, err := d.nextVersion(d.Members[0])
 	if err != nil {
 		return Event{What: "upgrade"}, err
 	}
-	e, err := d.turn(ctx, "upgrade to "+next.tag, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
+	e, err := d.rollingOperation(ctx, "upgrade to "+next.tag, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.Upgrade(ctx, apiwire.UpgradeRequest{Tag: next.tag})
 	})
 	if err != nil {
@@ -152,7 +155,7 @@ func (d *drill) upgrade(ctx context.Context) (Event, error) {
 	}
 	for _, m := range d.Members {
 		if err := d.Runs(ctx, m, next.tag); err != nil {
-			return e, fmt.Errorf("it is done, and: %w", err)
+			return e, fmt.Errorf("after the upgrade: %w", err)
 		}
 	}
 	return e, nil

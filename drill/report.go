@@ -11,7 +11,7 @@ import (
 	"roundtable/drill/replay"
 )
 
-// Distribution is of the missed slots per event.
+// Distribution summarizes the missed slots per event.
 type Distribution struct {
 	Total int `json:"total"`
 	P50   int `json:"p50"`
@@ -19,17 +19,17 @@ type Distribution struct {
 	Max   int `json:"max"`
 }
 
-// Spread is of milliseconds.
+// Spread summarizes durations in milliseconds.
 type Spread struct {
 	P50 int `json:"p50"`
 	P99 int `json:"p99"`
 	Max int `json:"max"`
 }
 
-// Report is what a drill found, for one scenario.
+// Report is the result of a drill of one scenario.
 type Report struct {
 	Scenario       string         `json:"scenario"`
-	System         string         `json:"system,omitempty"` // what was drilled, where the report is not about Roundtable alone
+	System         string         `json:"system,omitempty"` // "roundtable", or a baseline
 	Runs           int            `json:"runs"`
 	Seed           int64          `json:"seed"`
 	Fence          string         `json:"fence"`
@@ -40,14 +40,14 @@ type Report struct {
 	Missed         Distribution   `json:"missed"`           // total over the whole drill; the rest per event
 	Elsewhere      int            `json:"missed_elsewhere"` // slots missed outside of every event
 	Doubled        int            `json:"doubled"`
-	Lost           int            `json:"lost"`  // blocks signed and not in the chain that was kept
+	Lost           int            `json:"lost"`  // blocks that were signed, but orphaned
 	Forks          int            `json:"forks"` // pairs of nodes whose chains ended differently
 	Unrecovered    int            `json:"unrecovered"`
 	FalseFailovers int            `json:"false_failovers"`
 	FirstBlockMs   Spread         `json:"first_block_ms"` // from the event to the next holder's first block
 	Baselines      []Baseline     `json:"baselines,omitempty"`
 	Note           string         `json:"note,omitempty"`
-	Revived        int            `json:"revived"` // managers that ended themselves and were started again
+	Revived        int            `json:"revived"` // managers that exited on purpose and were restarted
 	Verdict        string         `json:"verdict"` // set by WriteJSON: "passed", "not judged" or "failed"
 	Failures       []string       `json:"failures,omitempty"`
 	Doubles        []Double       `json:"doubles,omitempty"`
@@ -70,7 +70,7 @@ type Report struct {
 	ahead       []int          // the sample of AheadMs
 }
 
-// Baseline is what the same runs cost one of the usual ways of doing the job.
+// Baseline is the result of the same runs on a conventional setup.
 type Baseline struct {
 	Name        string       `json:"name"`
 	Runs        int          `json:"runs"`
@@ -82,12 +82,12 @@ type Baseline struct {
 	Events      []Event      `json:"-"` // for their timelines
 }
 
-// Event is one run: what was done, and what it cost.
+// Event is one run: the fault or operation, and what it cost.
 type Event struct {
 	Run          int           `json:"run"`
 	At           time.Time     `json:"at"`
 	What         string        `json:"what"`
-	Fault        string        `json:"fault,omitempty"` // in words, with what was drawn
+	Fault        string        `json:"fault,omitempty"` // its description, with the random parameters
 	PhaseMs      int           `json:"phase_ms"`        // of At within its slot
 	From         string        `json:"from"`
 	HolderLed    bool          `json:"holder_led,omitempty"` // From was also the raft leader
@@ -95,7 +95,7 @@ type Event struct {
 	To           string        `json:"to"`
 	Took         time.Duration `json:"took_ns"`              // until the cluster reported the end
 	Harmless     bool          `json:"harmless,omitempty"`   // it must not move production
-	Revived      int           `json:"revived,omitempty"`    // managers that ended themselves and were started again
+	Revived      int           `json:"revived,omitempty"`    // managers that exited on purpose and were restarted
 	PreparedAt   time.Time     `json:"prepared_at,omitzero"` // from then on the drill may have moved production itself
 	HealedAt     time.Time     `json:"healed_at,omitzero"`
 	RecoveredAt  time.Time     `json:"recovered_at,omitzero"`
@@ -113,7 +113,8 @@ type Event struct {
 	restless bool // stalls of the machine kept the cluster from coming to rest before the fault
 }
 
-// distribute sums up a sample but for its total. Percentiles are of the nearest rank: a value that was really seen.
+// distribute computes a sample's distribution, without the total. It uses nearest-rank percentiles, so each is an
+// observed value.
 func distribute(sample []int) Distribution {
 	if len(sample) == 0 {
 		return Distribution{}
@@ -123,10 +124,10 @@ func distribute(sample []int) Distribution {
 	return Distribution{P50: rank(50), P99: rank(99), Max: sorted[len(sorted)-1]}
 }
 
-// Write prints the report for people.
+// Write prints the report as text.
 func (r Report) Write(w io.Writer) { WriteTable(w, []Report{r}) }
 
-// WriteTable prints a row per scenario, those of the baselines beneath it, and then what went wrong. It is 118 columns wide.
+// WriteTable prints a row for each scenario and its baselines, and then the findings. The table is 118 columns wide.
 func WriteTable(w io.Writer, reports []Report) {
 	const row = "%-18s %5v %9v %7v %4v %4v %4v %7v %5v %5v %11v %5v %22v\n"
 	fmt.Fprintf(w, "\n"+row, "scenario", "runs", "slots due", "missed", "p50", "p99", "max", "doubled", "lost", "forks", "unrecovered", "false", "first block, ms")
@@ -154,7 +155,7 @@ func cut(s string, n int) string {
 	return s
 }
 
-// histogram says how many runs missed how many slots, such as "0: 12, 1: 37, 2: 1".
+// histogram returns the number of runs for each count of missed slots, such as "0: 12, 1: 37, 2: 1".
 func (r Report) histogram() string {
 	runs := map[int]int{}
 	for _, e := range r.Events {
@@ -167,7 +168,7 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
-// writeFigures prints what the table has no column for.
+// writeFigures prints the figures that have no column in the table.
 func (r Report) writeFigures(w io.Writer) {
 	if r.Setup != "" {
 		fmt.Fprintf(w, "%s: with %s\n", r.Scenario, r.Setup)
@@ -220,7 +221,7 @@ func (r Report) writeFindings(w io.Writer) {
 		fmt.Fprintf(w, "%s: %s\n", r.Scenario, line)
 	}
 	if r.Revived > 0 {
-		fmt.Fprintf(w, "%s: managers that ended themselves, as they should, and were started again: %d\n", r.Scenario, r.Revived)
+		fmt.Fprintf(w, "%s: managers that exited on purpose and were restarted: %d\n", r.Scenario, r.Revived)
 	}
 	if r.Note != "" {
 		fmt.Fprintf(w, "%s: %s\n", r.Scenario, r.Note)

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// keys lists the field names of JSON, nested ones with their path; of an array its first element's.
+// keys lists the paths of all JSON fields. For an array, it uses the first element.
 func keys(v any, path string) []string {
 	var list []string
 	switch v := v.(type) {
@@ -91,7 +91,7 @@ func TestJSONIsOneObjectOrAnArray(t *testing.T) {
 	if err := WriteJSON(&listed, []Report{{}}); err != nil || listed.String() != alone.String() {
 		t.Errorf("method and function differ: %v", err)
 	}
-	for _, zero := range []string{`"doubled": 0`, `"unrecovered": 0`, `"false_failovers": 0`, `"total": 0`} { // what was not found is said, too
+	for _, zero := range []string{`"doubled": 0`, `"unrecovered": 0`, `"false_failovers": 0`, `"total": 0`} { // zero counts are written too
 		if !strings.Contains(alone.String(), zero) {
 			t.Errorf("%s is left out", zero)
 		}

@@ -20,7 +20,9 @@ func TestAtRest(t *testing.T) {
 	if err := viewOf("m1", "m2", 499).atRest(); err != nil {
 		t.Error(err)
 	}
-	for _, v := range []View{viewOf("m1", "m2", 500), viewOf("m1", "m1", 0), viewOf("m1", "", 0), {Holder: "m1", Leader: "m2"}} {
+	for _, v := range []View{
+		viewOf("m1", "m2", 500), viewOf("m1", "m1", 0), viewOf("m1", "", 0), {Holder: "m1", Leader: "m2"},
+	} {
 		if v.atRest() == nil {
 			t.Errorf("%+v counts as at rest", v)
 		}
@@ -45,9 +47,11 @@ func TestAFaultWaitsForRest(t *testing.T) {
 	}{
 		"at rest":               {want: 6 * time.Second},
 		"a reserve that decays": {unrest: viewOf("m1", "m2", 900), until: 34 * time.Second, want: 36 * time.Second},
-		"unrest at the moment":  {unrest: viewOf("m1", "m1", 0), from: time.Second, until: 7 * time.Second, want: 12 * time.Second},
-		"a stuck reserve":       {unrest: viewOf("m1", "m2", 2000), until: never, wantErr: "quiet: the holder's reserve is 2000 ms"},
-		"a holder that leads":   {unrest: viewOf("m1", "m1", 0), until: never, wantErr: "quiet: the holder m1 is also"},
+		"unrest at the moment": {
+			unrest: viewOf("m1", "m1", 0), from: time.Second, until: 7 * time.Second, want: 12 * time.Second,
+		},
+		"a stuck reserve":     {unrest: viewOf("m1", "m2", 2000), until: never, wantErr: "reserve is 2000 ms"},
+		"a holder that leads": {unrest: viewOf("m1", "m1", 0), until: never, wantErr: "quiet: the holder m1 is also"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -14,40 +14,41 @@ import (
 
 	"roundtable/clock"
 	"roundtable/drill/stall"
+	"roundtable/internal/hint"
 )
 
-// Plan is a drill's order.
+// Plan describes a drill.
 type Plan struct {
 	Scenario  string
 	Runs      int
-	Only      int           // this run alone, to repeat it; 0 for all
-	Seed      int64         // of every choice; run N draws from (Seed, N) alone, whatever ran before it
+	Only      int           // perform only this run, to repeat it; 0 for all
+	Seed      int64         // of all random choices; those of run N depend only on Seed and N
 	Parallel  int           // sandboxes at once, each with its share of the runs; default 1
-	Length    time.Duration // of every fault; 0: each draws its own
-	Longest   time.Duration // no fault lasts longer; 0: as each draws
-	Baselines bool          // do the same to the usual ways of doing the job, too
+	Length    time.Duration // of every fault; 0 for a random length
+	Longest   time.Duration // caps the random length; 0 for no cap
+	Baselines bool          // also run the scenario on the conventional setups
 	InWindow  bool          // with several producers, events come within our window; otherwise faults come in the gap
 	Sandbox   Options
 	Progress  io.Writer // a line per run; nil for none
 }
 
 const (
-	settleTime  = 60 * time.Second // for a cluster to start, or a member to come back
-	steady      = time.Second      // settled for so long is settled
-	settlePoll  = 200 * time.Millisecond
-	handoffTime = 15 * time.Second
-	after       = 4 // slots that are watched after an event has ended
+	settleTime    = 60 * time.Second // for a cluster to start, or a member to come back
+	stableTime    = time.Second      // how long a cluster must stay settled
+	settlePoll    = 200 * time.Millisecond
+	handoffTime   = 15 * time.Second
+	trailingSlots = 4 // slots that are watched after an event has ended
 )
 
-// Run runs a scenario on sandboxes of its own and lets the checker count. The report is whole even where runs failed; the
-// error is for a drill that could not be done at all.
+// Run runs a scenario on new sandboxes and checks the result. Failed runs are part of the report. An error means that
+// the drill could not be completed.
 func Run(ctx context.Context, p Plan) (Report, error) {
 	act, err := scenarioOf(p.Scenario)
 	switch {
 	case err != nil:
 		return Report{}, err
 	case !act.runsOn(p.Sandbox.Nodeos):
-		return Report{}, fmt.Errorf("drill: %s works only with the stand-in (hint: leave --nodeos out)", act.name)
+		return Report{}, hint.With(fmt.Errorf("drill: %s works only with the stand-in", act.name), "leave --nodeos out")
 	case p.Runs < 1:
 		return Report{}, fmt.Errorf("drill: the number of runs must be at least 1, not %d", p.Runs)
 	case p.Length < 0 || p.Longest < 0:
@@ -56,7 +57,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 		return Report{}, fmt.Errorf("drill: there is no run %d of %d", p.Only, p.Runs)
 	}
 	p.Parallel = max(1, min(p.Parallel, p.Runs))
-	p.Progress = &serial{w: cmp.Or[io.Writer](p.Progress, io.Discard)}
+	p.Progress = &lockedWriter{w: cmp.Or[io.Writer](p.Progress, io.Discard)}
 	if p.Sandbox.Dir == "" {
 		if p.Sandbox.Dir, err = os.MkdirTemp("", "roundtable-"); err != nil {
 			return Report{}, fmt.Errorf("drill: %w", err)
@@ -84,38 +85,38 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	return r, err
 }
 
-// serial lets several goroutines write lines.
-type serial struct {
+// lockedWriter lets several goroutines write lines.
+type lockedWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (s *serial) Write(b []byte) (int, error) {
+func (s *lockedWriter) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.w.Write(b)
 }
 
-// drill is a scenario under way on one sandbox.
+// drill is a scenario in progress on one sandbox.
 type drill struct {
 	*Sandbox
 	machine *stall.Monitor // nil where missed slots are not judged
 	rand    *rand.Rand
 	load    []*process
-	revived int                                     // managers that ended themselves and were started again, in this run
-	lasting time.Duration                           // how long the fault is to last that is done now
-	length  func(drawn time.Duration) time.Duration // how long a fault lasts that drew this; nil: so long
+	revived int                                     // managers that exited on purpose and were restarted, in this run
+	lasting time.Duration                           // length of the current fault
+	length  func(drawn time.Duration) time.Duration // overrides a fault's random length; may be nil
 
 	inWindow       bool // Plan.InWindow
 	faultsInWindow bool // and the scenario is not planned: production may have to move within the window
 }
 
-// once does the scenario once and waits until the system is whole again.
-func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
+// runOnce performs the scenario once and waits until the cluster has recovered.
+func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	if err := d.apart(ctx); err != nil {
 		return Event{}, err
 	}
-	if s.who != nil { // what it takes to have a victim must not shift the moment
+	if s.who != nil { // choosing the victim takes time, which must not shift the fault's moment
 		if _, err := s.who(d, ctx); err != nil {
 			return Event{What: s.name}, err
 		}
@@ -146,7 +147,7 @@ func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
 		err = d.window(ctx, from)
 	}
 	if err == nil {
-		err = clock.Sleep(ctx, after*500*time.Millisecond)
+		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
 	}
 	e.LastSlot, e.Revived = slotAt(time.Now()), d.revived
 	if v, lookErr := d.look(ctx); lookErr == nil {
@@ -155,8 +156,8 @@ func (d *drill) once(ctx context.Context, s scenario) (Event, error) {
 	return e, err
 }
 
-// settle waits until every running manager is fit, one of them holds, and its blocks come, for a while: what a manager
-// decided in its trouble (a release, say) may be carried out just after it.
+// settle waits until every running manager is fit and one of them produces. That must hold for a while, because a
+// manager may act on a fault, such as by releasing the lease, just after the fault has ended.
 func (d *drill) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
@@ -172,8 +173,8 @@ func (d *drill) settle(ctx context.Context) error {
 		if since.IsZero() {
 			since = time.Now()
 		}
-		if time.Since(since) < steady {
-			return errors.New("it was settled for a moment only")
+		if time.Since(since) < stableTime {
+			return errors.New("it has not been settled for long enough")
 		}
 		return nil
 	}); err != nil {
@@ -182,14 +183,14 @@ func (d *drill) settle(ctx context.Context) error {
 	return nil
 }
 
-// revive does what a service manager does, and counts it.
+// revive restarts the managers that have exited, as a service manager would, and counts them.
 func (d *drill) revive() error {
 	n, err := d.Revive()
 	d.revived += n
 	return err
 }
 
-// watch waits, and restarts managers that end themselves.
+// watch waits, and meanwhile restarts managers that exit.
 func (d *drill) watch(ctx context.Context, length time.Duration) error {
 	for end := time.Now().Add(length); ; {
 		rest := time.Until(end)
@@ -205,12 +206,12 @@ func (d *drill) watch(ctx context.Context, length time.Duration) error {
 	}
 }
 
-// pause waits for a seeded moment.
+// pause waits for a random time of less than span.
 func (d *drill) pause(ctx context.Context, span time.Duration) error {
 	return clock.Sleep(ctx, time.Duration(d.rand.Int64N(int64(span))))
 }
 
-// other chooses a member that is not this one.
+// other picks a random member other than the given one.
 func (d *drill) other(id string) *Member {
 	list := slices.DeleteFunc(slices.Clone(d.Members), func(m *Member) bool { return m.ID == id })
 	return list[d.rand.IntN(len(list))]

@@ -12,23 +12,23 @@ import (
 	"roundtable/clock"
 )
 
-// scenario is something that is done to a cluster again and again. act does it and undoes it; what follows is the
-// cluster's to settle.
+// scenario is a fault or an operation that a drill repeats. act performs it and undoes it; the cluster must then
+// recover by itself.
 type scenario struct {
 	name   string
 	help   string         // in the command's help
-	needs  func(*Options) // what its sandbox must have
+	needs  func(*Options) // sets the options that it requires
 	act    func(d *drill, ctx context.Context) (Event, error)
 	who    victim  // of its one fault; nil for other scenarios
-	limits *limits // nil where what it costs is not judged
-	// harmless is what must not move production: where it does, that is a false failover.
+	limits *limits // nil if it may miss any number of slots
+	// harmless means that production must not move; if it does, that is a false failover.
 	harmless     bool
 	planned      bool   // it may come at any moment
-	free         bool   // it must cost nothing
+	free         bool   // it must miss no slot
 	fresh        bool   // each run has a cluster of its own
 	standIn      bool   // it works only with the stand-in
 	loadsMachine bool   // it causes stalls itself
-	ours         string // why the usual ways of doing the job are not hit by it; "" where they are
+	ours         string // why it is not run on the baselines; "" if it is
 }
 
 var scenarios = append([]scenario{
@@ -36,22 +36,22 @@ var scenarios = append([]scenario{
 	within(holderLost, on("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
 	within(holderLost, on("kill-manager", "SIGKILL the holder's manager", killManager, (*drill).holder)),
 	on("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
-	costless(harmless(on("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
-	costless(harmless(on("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
+	missesNothing(harmless(on("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
+	missesNothing(harmless(on("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
 	within(holderLost, on("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
-	within(holderCannot, on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
+	within(holderCannotSign, on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
 	within(holderLost, on("freeze-holder",
 		"SIGSTOP the holder's manager and node for 0.1 to 60 s", freezeBoth, (*drill).holder)),
-	costless(harmless(on("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
+	missesNothing(harmless(on("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
 	within(holderLost, on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
 	on("partition-oneway", "cut one direction of the holder's links", oneway, (*drill).holder),
 	on("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
-	within(holderDiskHung, oursAlone(on("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), ourLog)),
-	within(leaderDiskHung, oursAlone(on("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), ourLog)),
+	within(holderDiskHung, notForBaselines(on("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), ourLog)),
+	within(leaderDiskHung, notForBaselines(on("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), ourLog)),
 	on("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep, (*drill).holder),
-	oursAlone(on("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), ourSigner),
-	within(holderCannot, oursAlone(on("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), ourSigner)),
-	within(holderCannot, oursAlone(on("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), ourSigner)),
+	notForBaselines(on("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), ourSigner),
+	within(holderCannotSign, notForBaselines(on("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), ourSigner)),
+	within(holderCannotSign, notForBaselines(on("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), ourSigner)),
 	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling, planned: true, free: true},
 	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true, free: true, ours: noOperations},
 	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run", needs: versions, act: (*drill).upgrade, planned: true, free: true, ours: noOperations},
@@ -62,17 +62,17 @@ var scenarios = append([]scenario{
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: needsOf(faults), act: (*drill).mix},
 }, watchdogs...)
 
-// Why the baselines are spared a scenario.
+// Reasons for not running a scenario on the baselines.
 const (
 	noOperations = "they have no such operation"
-	ourLog       = "what the drill stalls is our raft log"
-	ourSigner    = "nodeos itself has the key there"
+	ourLog       = "the drill stalls only Roundtable's raft log"
+	ourSigner    = "their nodeos holds the key itself"
 )
 
-// versions are what an upgrade needs.
+// versions sets the option that an upgrade needs.
 func versions(o *Options) { o.Versions = true }
 
-// Scenarios lists what Run knows.
+// Scenarios returns the names that Run accepts.
 func Scenarios() []string {
 	names := make([]string, len(scenarios))
 	for i, s := range scenarios {
@@ -81,7 +81,7 @@ func Scenarios() []string {
 	return names
 }
 
-// Describe has a line about each scenario.
+// Describe returns a line of help for each scenario.
 func Describe() string {
 	var b strings.Builder
 	for _, s := range scenarios {
@@ -108,7 +108,7 @@ func loading(s scenario) scenario {
 	return s
 }
 
-func costless(s scenario) scenario {
+func missesNothing(s scenario) scenario {
 	s.free = true
 	return s
 }
@@ -118,31 +118,31 @@ func within(l *limits, s scenario) scenario {
 	return s
 }
 
-func oursAlone(s scenario, why string) scenario {
+func notForBaselines(s scenario, why string) scenario {
 	s.ours = why
 	return s
 }
 
-// on is the scenario of one fault on one kind of member.
+// on returns the scenario of one fault on one kind of member.
 func on(name, help string, f fault, who victim) scenario {
 	return scenario{name: name, help: help, needs: f.needs, who: who, act: func(d *drill, ctx context.Context) (Event, error) {
 		m, err := who(d, ctx)
 		if err != nil {
 			return Event{What: name}, err
 		}
-		return d.suffer(ctx, f, m)
+		return d.inject(ctx, f, m)
 	}}
 }
 
-// suffer does a fault to a member for its time and undoes it.
-func (d *drill) suffer(ctx context.Context, f fault, m *Member) (e Event, err error) {
-	hurt := f.draw(d.rand)
+// inject applies a fault to a member, waits for its length, and undoes it.
+func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err error) {
+	injected := f.draw(d.rand)
 	length := d.logUniform(f.least, f.most)
 	if d.length != nil {
 		length = d.length(length)
 	}
 	d.lasting = length
-	e = Event{What: hurt.describe(f.name) + " of " + m.ID, From: m.ID, At: time.Now()}
+	e = Event{What: injected.describe(f.name) + " of " + m.ID, From: m.ID, At: time.Now()}
 	if f.heals {
 		length = 0
 	} else {
@@ -153,21 +153,21 @@ func (d *drill) suffer(ctx context.Context, f fault, m *Member) (e Event, err er
 	}
 	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
-	if err := hurt.do(d, ctx, m); errors.Is(err, ErrNoTarget) {
-		e.What += ", which came to nothing"
+	if err := injected.do(d, ctx, m); errors.Is(err, ErrNoTarget) {
+		e.What += ", which found no target"
 	} else if err != nil {
 		return e, fmt.Errorf("%s: %w", f.name, err)
 	}
 	waited := d.watch(ctx, length)
 	e.HealedAt = time.Now()
-	if err := hurt.undo(d, context.WithoutCancel(ctx), m); err != nil {
-		return e, fmt.Errorf("%s undone: %w", f.name, err)
+	if err := injected.undo(d, context.WithoutCancel(ctx), m); err != nil {
+		return e, fmt.Errorf("undo %s: %w", f.name, err)
 	}
 	e.Took = time.Since(e.At)
 	return e, waited
 }
 
-// logUniform draws a time so that each order of magnitude is as likely as the next.
+// logUniform returns a random duration for which every order of magnitude is equally likely.
 func (d *drill) logUniform(least, most time.Duration) time.Duration {
 	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), d.rand.Float64()))
 }
@@ -181,14 +181,14 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 	return d.handTo(ctx, d.anyMember(), v.Holder, d.other(v.Holder).ID)
 }
 
-// handTo hands production over and watches a few slots more.
+// handTo hands production over and then watches a few more slots.
 func (d *drill) handTo(ctx context.Context, ask *Member, from, to string) (Event, error) {
 	e := Event{What: "handoff to " + to, From: from, To: to, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
 	err := d.Handoff(ctx, ask, to)
 	e.Took = time.Since(e.At)
 	if err == nil {
-		err = clock.Sleep(ctx, after*500*time.Millisecond)
+		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
 	}
 	e.LastSlot = slotAt(time.Now())
 	return e, err
@@ -205,7 +205,7 @@ func (s *Sandbox) Handoff(ctx context.Context, ask *Member, to string) error {
 	return s.system.handoff(ctx, s, ask, to)
 }
 
-// rolling restarts every member, as an operator does it: standbys first, then production moves, then the old holder.
+// rolling restarts every member as an operator would: first the standbys, then the holder after a handoff.
 func (d *drill) rolling(ctx context.Context) (Event, error) {
 	v, err := d.look(ctx)
 	if err != nil {
@@ -232,7 +232,7 @@ func (d *drill) rolling(ctx context.Context) (Event, error) {
 	return e, nil
 }
 
-// mix draws one or two faults for any members, and sometimes a handoff meanwhile, which may fail.
+// mix injects one or two random faults into random members, sometimes during a handoff, which may fail.
 func (d *drill) mix(ctx context.Context) (Event, error) {
 	v, err := d.look(ctx)
 	if err != nil {
@@ -258,29 +258,29 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.standIn && !d.simulated() || f.within && d.opts.Secure })
 	first := list[d.rand.IntN(len(list))]
 	if d.rand.IntN(3) > 0 {
-		return d.suffer(ctx, first, target)
+		return d.inject(ctx, first, target)
 	}
-	return d.sufferTwo(ctx, first, target, list[d.rand.IntN(len(list))], d.anyMember())
+	return d.injectTwo(ctx, first, target, list[d.rand.IntN(len(list))], d.anyMember())
 }
 
-// sufferTwo does a fault while another one lasts.
-func (d *drill) sufferTwo(ctx context.Context, f fault, m *Member, g fault, n *Member) (Event, error) {
-	hurt := g.draw(d.rand)
-	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // short: no bound is needed
+// injectTwo injects fault f while fault g is in effect.
+func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *Member) (Event, error) {
+	injected := g.draw(d.rand)
+	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // too short to need a cap
 	if m == n && f.name == g.name {
-		return d.suffer(ctx, f, m)
+		return d.inject(ctx, f, m)
 	}
 	at, slot := time.Now(), slotAt(time.Now())
 	d.lasting = overlap
-	if err := hurt.do(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
+	if err := injected.do(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
 		return Event{What: g.name, At: at, FirstSlot: slot}, err
 	}
 	err := clock.Sleep(ctx, overlap)
 	e := Event{}
 	if err == nil {
-		e, err = d.suffer(ctx, f, m)
+		e, err = d.inject(ctx, f, m)
 	}
-	e.What = fmt.Sprintf("%s of %s, then %s", hurt.describe(g.name), n.ID, e.What)
+	e.What = fmt.Sprintf("%s of %s, then %s", injected.describe(g.name), n.ID, e.What)
 	e.At, e.FirstSlot, e.HealedAt = at, slot, time.Now()
-	return e, errors.Join(err, hurt.undo(d, context.WithoutCancel(ctx), n))
+	return e, errors.Join(err, injected.undo(d, context.WithoutCancel(ctx), n))
 }

@@ -13,8 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Show runs the sandbox for people to play with, until ctx ends or for so long (0: no end). page, if there is one, serves the web page of the
-// cluster with these servers, and returns its address.
+// Show runs the sandbox for interactive use until ctx ends or, unless it is 0, length has passed. page is optional: it
+// serves the web page for the given servers and returns its address.
 func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, page func(ctx context.Context, servers []string) (string, error)) error {
 	return s.up(ctx, func(d *drill) error {
 		o, err := d.Overview(ctx)
@@ -42,7 +42,7 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 			return err
 		}
 		fmt.Fprintln(w, "\nIn another terminal:")
-		program, alias := s.call()
+		program, alias := s.invocation()
 		fmt.Fprintf(w, "  %s\n\n", strings.Join(append(alias, exports...), "\n  "))
 		fmt.Fprintf(w, "  %s\n", strings.Join(s.suggestions(o.Holder()), "\n  "))
 		fmt.Fprintln(w, "\nTry a job. It runs every 5 s on the standbys in turn, and goes on if you kill one:")
@@ -56,12 +56,12 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 			ctx, done = context.WithTimeout(ctx, length)
 			defer done()
 		}
-		s.tellEnds(ctx, w, program)
+		s.reportExits(ctx, w, program)
 		return nil
 	})
 }
 
-// exports are lines for a shell whose commands are to ask this cluster.
+// exports returns the shell commands that point the CLI at this cluster.
 func (s *Sandbox) exports() ([]string, error) {
 	var servers []string
 	for _, m := range s.Members {
@@ -79,7 +79,7 @@ func (s *Sandbox) exports() ([]string, error) {
 	return append(lines, "export ROUNDTABLE_CA="+shellWord(s.Members[0].Files().CA), "export ROUNDTABLE_TOKEN_FILE="+shellWord(token)), nil
 }
 
-// suggestions are commands to try.
+// suggestions returns commands to try.
 func (s *Sandbox) suggestions(holder string) []string {
 	lines := []string{"roundtable status --watch", "roundtable handoff --wait"}
 	if n := len(s.versions); n > 0 {
@@ -92,8 +92,8 @@ func (s *Sandbox) suggestions(holder string) []string {
 	return lines
 }
 
-// call is how a shell calls the program, and the alias that makes it short where the program is not on PATH.
-func (s *Sandbox) call() (program string, alias []string) {
+// invocation returns how a shell calls the program, and an alias for it if it is not on PATH.
+func (s *Sandbox) invocation() (program string, alias []string) {
 	found, err := exec.LookPath("roundtable")
 	if err == nil {
 		is, err1 := os.Stat(found)
@@ -106,8 +106,8 @@ func (s *Sandbox) call() (program string, alias []string) {
 	return program, []string{"alias roundtable=" + program}
 }
 
-// tellEnds waits until ctx ends, and says so when a manager ends before that.
-func (s *Sandbox) tellEnds(ctx context.Context, w io.Writer, program string) {
+// reportExits prints a message whenever a manager exits, until ctx ends.
+func (s *Sandbox) reportExits(ctx context.Context, w io.Writer, program string) {
 	ends := make(chan *Member)
 	for _, m := range s.Managers() {
 		go func() {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// SoakPlan is the order for a soak.
+// SoakPlan describes a soak.
 type SoakPlan struct {
 	Length   time.Duration
 	Every    time.Duration // between progress lines; default a minute
@@ -27,8 +27,8 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 		return nil, errors.New("drill: a soak needs a length and a folder")
 	}
 	progress := cmp.Or[io.Writer](p.Progress, io.Discard)
-	pair := []*soaked{{lease: "adaptive"}, {lease: "fixed"}}
-	both := func(f func(*soaked) error) error {
+	pair := []*soakCluster{{lease: "adaptive"}, {lease: "fixed"}}
+	both := func(f func(*soakCluster) error) error {
 		errs := make([]error, len(pair))
 		var wg sync.WaitGroup
 		for i, c := range pair {
@@ -37,8 +37,8 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 		wg.Wait()
 		return errors.Join(errs...)
 	}
-	defer func() { err = errors.Join(err, both(func(c *soaked) error { return c.close(ctx) })) }()
-	if err := both(func(c *soaked) error { return c.start(ctx, p.Sandbox) }); err != nil {
+	defer func() { err = errors.Join(err, both(func(c *soakCluster) error { return c.close(ctx) })) }()
+	if err := both(func(c *soakCluster) error { return c.start(ctx, p.Sandbox) }); err != nil {
 		return nil, err
 	}
 	load := pair[0]
@@ -50,14 +50,14 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 		return nil, err
 	}
 	began := time.Now()
-	if err := both(func(c *soaked) error { return c.begin(ctx, began) }); err != nil {
+	if err := both(func(c *soakCluster) error { return c.begin(ctx, began) }); err != nil {
 		return nil, err
 	}
 	fmt.Fprintf(progress, "both clusters produce; %d processes keep the cores busy for %s\n", len(load.load), p.Length)
 	var broken error
 	for end := began.Add(p.Length); time.Now().Before(end); {
 		length := min(time.Until(end), cmp.Or(p.Every, time.Minute))
-		if broken = both(func(c *soaked) error { return c.watch(ctx, length) }); broken != nil {
+		if broken = both(func(c *soakCluster) error { return c.watch(ctx, length) }); broken != nil {
 			broken = cmp.Or(ctx.Err(), broken) // an interruption ends both, and is one error
 			break
 		}
@@ -67,7 +67,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	}
 	used, err := cpu.usedSince()
 	last := slotAt(time.Now()) - 1
-	err = errors.Join(err, load.calm(), both(func(c *soaked) error { return c.finish(ctx, last, used) }))
+	err = errors.Join(err, load.calm(), both(func(c *soakCluster) error { return c.finish(ctx, last, used) }))
 	for _, c := range pair {
 		if broken != nil {
 			c.report.Note = fmt.Sprintf("broken off after %s", slotTime(last).Sub(began).Round(time.Second))
@@ -77,7 +77,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	return reports, errors.Join(broken, err)
 }
 
-// SoakCounts are what a soak counts besides slots.
+// SoakCounts are a soak's counts other than slots.
 type SoakCounts struct {
 	Failovers  int     `json:"failovers"`   // new epochs of the lease
 	Elections  int     `json:"elections"`   // new terms of raft, also by a transfer of the leadership
@@ -85,14 +85,14 @@ type SoakCounts struct {
 	CPUPercent float64 `json:"cpu_percent"` // of all cores of the machine
 }
 
-// String puts the counts in one line.
+// String formats the counts on one line.
 func (c SoakCounts) String() string {
 	return fmt.Sprintf("failovers %d, elections %d, jobs done %d, machine's CPU %.1f %%",
 		c.Failovers, c.Elections, c.JobsDone, c.CPUPercent)
 }
 
-// soaked is one cluster of a soak.
-type soaked struct {
+// soakCluster is one of a soak's two clusters.
+type soakCluster struct {
 	drill
 	lease  string
 	began  time.Time
@@ -101,7 +101,7 @@ type soaked struct {
 	closed bool
 }
 
-func (c *soaked) start(ctx context.Context, o Options) (err error) {
+func (c *soakCluster) start(ctx context.Context, o Options) (err error) {
 	o.Dir, o.FixedLease = filepath.Join(o.Dir, "soak-"+c.lease), c.lease == "fixed"
 	if c.Sandbox, err = NewSandbox(o); err != nil {
 		return err
@@ -122,14 +122,14 @@ func (c *soaked) start(ctx context.Context, o Options) (err error) {
 	return errors.Join(c.checkLease(ctx), c.apart(ctx))
 }
 
-func (c *soaked) begin(ctx context.Context, at time.Time) (err error) {
+func (c *soakCluster) begin(ctx context.Context, at time.Time) (err error) {
 	c.began = at
 	c.before, err = c.counts(ctx)
 	return err
 }
 
 // counts asks the cluster for its counts since the soak began.
-func (c *soaked) counts(ctx context.Context) (SoakCounts, error) {
+func (c *soakCluster) counts(ctx context.Context) (SoakCounts, error) {
 	o, err := c.Overview(ctx)
 	if err != nil {
 		return SoakCounts{}, err
@@ -149,9 +149,9 @@ func (c *soaked) counts(ctx context.Context) (SoakCounts, error) {
 	return n, err
 }
 
-// progress says what has been counted so far, or why that is unknown.
-func (c *soaked) progress(ctx context.Context, cpu cpuTimes) string {
-	last := slotAt(time.Now()) - after // the newest blocks may be on their way
+// progress describes the counts so far, or why they are unknown.
+func (c *soakCluster) progress(ctx context.Context, cpu cpuTimes) string {
+	last := slotAt(time.Now()) - trailingSlots // the newest blocks may be on their way
 	counts, err1 := c.counts(ctx)
 	ledger, err2 := c.signatures()
 	err3 := c.Remember(ctx)
@@ -165,8 +165,8 @@ func (c *soaked) progress(ctx context.Context, cpu cpuTimes) string {
 	return fmt.Sprintf("missed %d of %d, signed twice %d, %s", len(missed), due, len(Doubles(ledger)), counts)
 }
 
-// finish ends the cluster and lets the checker count.
-func (c *soaked) finish(ctx context.Context, last uint64, cpu float64) error {
+// finish stops the cluster and runs the checker.
+func (c *soakCluster) finish(ctx context.Context, last uint64, cpu float64) error {
 	ctx = context.WithoutCancel(ctx)
 	r, first := &c.report, slotAt(c.began)+1
 	counts, err := c.counts(ctx)
@@ -191,7 +191,7 @@ func (c *soaked) finish(ctx context.Context, last uint64, cpu float64) error {
 	return nil
 }
 
-func (c *soaked) close(ctx context.Context) error {
+func (c *soakCluster) close(ctx context.Context) error {
 	if c.Sandbox == nil || c.closed {
 		return nil
 	}

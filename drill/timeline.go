@@ -8,14 +8,15 @@ import (
 	"roundtable/drill/replay"
 )
 
-// Timeline is one run as a plot: a row per member, and the chain. Slots are counted from First, so that it stays small.
+// Timeline is the plot of one run: a row for each member, and one for the chain. Slots are relative to First, which
+// keeps it small.
 type Timeline struct {
 	First   uint64   `json:"first"` // slot
 	Slots   int      `json:"slots"`
 	Members []string `json:"members"`
 	// Signed has a row per member, a letter per slot: '.' nothing, 's' signed and kept, 'o' signed and orphaned, 'd' signed twice.
 	Signed []string `json:"signed"`
-	// Chain has a letter per slot: '.' no block, '#' a block of theirs, 'f' a block that none of them signed, '!' missed.
+	// Chain has a letter per slot: '.' no block, '#' a member's block, 'f' another signer's block, '!' missed.
 	Chain  string   `json:"chain"`
 	Leases [][4]int `json:"leases,omitempty"` // member (row), epoch, first and last slot
 	Marks  []Mark   `json:"marks,omitempty"`
@@ -27,11 +28,11 @@ type Mark struct {
 	At   float64 `json:"at"`   // in slots from First
 }
 
-// maxTimeline bounds a plot: beyond it nothing is visible, and 200 of them must fit a page.
+// maxTimeline limits a plot's slots: a longer plot is unreadable, and a page must hold 200 plots.
 const maxTimeline = 400
 
-// timeline puts together what one event looks like from slot first to last. The rows are the event's members, and whoever
-// else held or signed at all. tally must have been called: what was missed stands in the event.
+// timeline builds the plot of an event from slot first to last. Its rows are the event's members and any other node
+// that held the lease or signed. tally must have set the event's missed slots.
 func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.Epoch, first, last uint64) Timeline {
 	last = min(max(last, first), first+maxTimeline-1)
 	t := Timeline{First: first, Slots: int(last - first + 1)}
@@ -101,7 +102,7 @@ func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.E
 	return t
 }
 
-// rows names the rows of a timeline.
+// rows returns the names of a timeline's rows.
 func rows(members []string, ledger []Signature, epochs []replay.Epoch) []string {
 	all := map[string]bool{}
 	for _, m := range members {
@@ -129,7 +130,7 @@ func blank(n int) []byte {
 	return b
 }
 
-// mark puts a moment on the timeline, if it is on it.
+// mark adds a mark, unless the time is outside the timeline.
 func (t *Timeline) mark(kind string, at time.Time) {
 	if at.IsZero() {
 		return

@@ -72,7 +72,7 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 	}
 }
 
-// withoutOwnLoad removes the stalls that began while the drill itself kept the cores busy: a fault cannot excuse itself.
+// withoutOwnLoad removes the stalls that began while the drill kept the cores busy: a fault cannot excuse itself.
 func withoutOwnLoad(stalls []excuse.Stall, events []Event) []excuse.Stall {
 	return slices.DeleteFunc(slices.Clone(stalls), func(s excuse.Stall) bool {
 		return slices.ContainsFunc(events, func(e Event) bool { return !s.From.Before(e.At) && s.From.Before(e.HealedAt) })
