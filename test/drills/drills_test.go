@@ -1,5 +1,5 @@
-// Package drills runs a short set of drills on real processes: each scenario once, and a fault that the product withstands on the
-// conventional setups. The long set is `make drill`.
+// Package drills runs each drill once on real processes and holds it to its promise. A drill that could not be judged
+// because the machine was overloaded fails. The long set is `make drill`.
 package drills
 
 import (
@@ -23,9 +23,15 @@ func TestMain(m *testing.M) {
 	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos", "test/baseline/cmd/baseline"))
 }
 
-// do runs a scenario and prints its table.
-func do(t *testing.T, p drill.Plan) drill.Report {
+// faultLength outlasts every limit, so a fault that the cluster merely waits out fails its drill.
+const faultLength = 4 * time.Second
+
+// run runs a drill and fails the test unless it passes. It logs the report, which has a line for each excuse.
+func run(t *testing.T, p drill.Plan) drill.Report {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
 	dir, err := os.MkdirTemp("", "rt-drill-")
 	if err != nil {
 		t.Fatal(err)
@@ -37,54 +43,59 @@ func do(t *testing.T, p drill.Plan) drill.Report {
 	r, err := drill.Run(context.Background(), p)
 	r.Write(&log)
 	t.Logf("seed %d\n%s", p.Seed, log.String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r.OK() && !t.Failed() {
+	switch {
+	case err != nil:
+		t.Fatalf("%v\nlogs and ledgers are left in %s", err, dir)
+	case !r.Passed():
+		t.Errorf("%s did not pass; logs and ledgers are left in %s", p.Scenario, dir)
+	default:
 		_ = os.RemoveAll(dir)
-	} else {
-		t.Logf("logs and ledgers are left in %s", dir)
 	}
 	return r
 }
 
-// TestShort runs every scenario once: no slot may be signed twice, and the cluster must recover. `make drill` measures the cost of faults on
-// an idle machine.
+// ownTest lists the scenarios that have a test of their own below.
+var ownTest = []string{"load", "disk-stall-leader", "freeze-manager"}
+
+// TestShort runs the other scenarios.
 func TestShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
-	}
+	t.Parallel()
 	for _, name := range slices.Backward(drill.Scenarios()) { // the longest are last in the list
-		runs := 1
+		if slices.Contains(ownTest, name) {
+			continue
+		}
+		p := drill.Plan{Scenario: name, Runs: 1, Seed: 1, Length: faultLength}
 		switch name {
 		case "mix":
-			runs = 3
+			p.Runs, p.Length, p.Longest = 3, 0, 5*time.Second
 		case "upgrade": // upgrade and downgrade
-			runs = 2
+			p.Runs = 2
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if r := do(t, drill.Plan{Scenario: name, Runs: runs, Seed: 1, Longest: 5 * time.Second}); !r.OK() {
-				t.Errorf("%s did not pass", name)
-			}
+			run(t, p)
 		})
 	}
 }
 
-// TestTheUsualWayDoubleSigns shows that the drill can detect double signing: a frozen manager whose node keeps running is replaced, and two
-// nodes sign if `if raft.State() == Leader` is the only protection.
-func TestTheUsualWayDoubleSigns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
-	}
+// TestLoad keeps every core busy, so it must run alone.
+func TestLoad(t *testing.T) {
+	run(t, drill.Plan{Scenario: "load", Runs: 1, Seed: 1, Length: 5 * time.Second})
+}
+
+// TestLeaderDiskHangs misses no slot only if the holder has the leader replaced [L15] while its gate waits [L4]. So it
+// checks that the manager connects both rules.
+func TestLeaderDiskHangs(t *testing.T) {
 	t.Parallel()
-	r := do(t, drill.Plan{Scenario: "freeze-manager", Runs: 1, Seed: 1, Length: 5 * time.Second, Baselines: true})
-	if !r.OK() {
-		t.Error("ours did not pass")
-	}
-	for _, b := range r.Baselines {
-		if b.Name == drill.LeaderSigns && b.Doubled == 0 {
-			t.Error("leader signs did not double-sign: the drill is too weak")
-		}
+	run(t, drill.Plan{Scenario: "disk-stall-leader", Runs: 1, Seed: 1, Length: faultLength})
+}
+
+// TestTheUsualWayDoubleSigns shows that the drill can detect double signing: a frozen manager whose node keeps running
+// is replaced, and two nodes sign if `if raft.State() == Leader` is the only protection.
+func TestTheUsualWayDoubleSigns(t *testing.T) {
+	t.Parallel()
+	r := run(t, drill.Plan{Scenario: "freeze-manager", Runs: 1, Seed: 1, Length: 5 * time.Second, Baselines: true})
+	if !slices.ContainsFunc(r.Baselines, func(b drill.Baseline) bool { return b.Name == "leader signs" && b.Doubled > 0 }) {
+		t.Error("the baseline in which the leader signs did not double-sign: the drill is too weak")
 	}
 }

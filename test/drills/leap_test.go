@@ -13,6 +13,7 @@ func TestLeap(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
+	t.Parallel()
 	spring, leap := filepath.Join(built, drill.StandIn), filepath.Join(t.TempDir(), drill.StandIn)
 	if err := os.WriteFile(leap, []byte("#!/bin/sh\nexec '"+spring+"' --sim-leap \"$@\"\n"), 0o700); err != nil {
 		t.Fatal(err)
@@ -22,9 +23,7 @@ func TestLeap(t *testing.T) {
 		o := drill.Options{Nodeos: leap, NodeosNext: spring, FullBlocks: name == "handoff"}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if r := do(t, drill.Plan{Scenario: name, Runs: 1, Seed: 1, Sandbox: o}); !r.OK() {
-				t.Errorf("%s did not pass", name)
-			}
+			run(t, drill.Plan{Scenario: name, Runs: 1, Seed: 1, Sandbox: o})
 		})
 	}
 }
