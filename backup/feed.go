@@ -10,9 +10,6 @@ import (
 	"sync/atomic"
 )
 
-// noFollow: what is opened is no link.
-const noFollow = 0x20000 // unix.O_NOFOLLOW
-
 // batch is how many bytes of a file are read at a time, where its segments are not larger.
 const batch = 1 << 20
 

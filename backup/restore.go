@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -206,7 +207,7 @@ func (s *restorer) make(f *file) error {
 			return err
 		}
 	}
-	o, err := s.root.OpenFile(f.Path, os.O_RDWR|os.O_CREATE|noFollow, 0o600)
+	o, err := s.root.OpenFile(f.Path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return err
 	}
@@ -247,7 +248,7 @@ func (s *restorer) settle(ctx context.Context) error {
 
 // last gives a file or folder its mode and times, and syncs it.
 func (s *restorer) last(f *file) error {
-	o, err := s.root.OpenFile(f.Path, os.O_RDONLY|noFollow, 0)
+	o, err := s.root.OpenFile(f.Path, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}

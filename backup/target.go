@@ -24,7 +24,7 @@ func (t *target) of(s *restorer, index uint32) (*os.File, error) {
 		return t.open, nil
 	}
 	t.close()
-	f, err := s.root.OpenFile(s.m.Files[index].Path, os.O_RDWR|noFollow, 0)
+	f, err := s.root.OpenFile(s.m.Files[index].Path, os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return nil, err
 	}
