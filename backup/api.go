@@ -10,7 +10,7 @@ import (
 	"filippo.io/age"
 )
 
-// Errors of operations on a repository; wrapped, for errors.Is.
+// Errors of operations on a repository. They are wrapped, so use errors.Is.
 var (
 	ErrNoRepository = errors.New("there is no repository")
 	ErrNotEmpty     = errors.New("the store is not empty")
@@ -24,8 +24,8 @@ var (
 	ErrExchanged    = errors.New("the manifest is not the one that was stored") // always in a *Damage
 )
 
-// Damage lists objects of a repository that are missing or have other bytes, and the files of the backup that need them: the
-// first maxDamage of each.
+// Damage lists the missing or corrupt objects of a repository, and the backup's files that need them. Each list has at
+// most maxDamage entries.
 type Damage struct {
 	Backup  string
 	Objects []string // names in the store, sorted
@@ -38,18 +38,18 @@ const maxDamage = 100
 func (d *Damage) Error() string {
 	s := fmt.Sprintf("backup %s is damaged: %v", d.Backup, d.Err)
 	if len(d.Objects) > 0 {
-		s += "; objects " + some(d.Objects)
+		s += "; objects " + abbreviate(d.Objects)
 	}
 	if len(d.Files) > 0 {
-		s += "; files " + some(d.Files)
+		s += "; files " + abbreviate(d.Files)
 	}
 	return s
 }
 
-// Unwrap is what was wrong with the first object.
+// Unwrap returns the error of the first object.
 func (d *Damage) Unwrap() error { return d.Err }
 
-// Damages are those that an error joins, such as one of Repository.List.
+// Damages returns every Damage in a joined error, such as that of Repository.List.
 func Damages(err error) (all []*Damage) {
 	var joined interface{ Unwrap() []error }
 	if d := (*Damage)(nil); errors.As(err, &joined) {
@@ -62,7 +62,7 @@ func Damages(err error) (all []*Damage) {
 	return all
 }
 
-func some(names []string) string {
+func abbreviate(names []string) string {
 	const shown = 3
 	if len(names) <= shown {
 		return strings.Join(names, ", ")
@@ -70,29 +70,29 @@ func some(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
-// Options are how a repository is used. The zero value reads and writes a repository that is there and is not encrypted.
+// Options configure access to a repository. The zero value reads and writes an existing, unencrypted one.
 type Options struct {
-	Identities []age.Identity   // who can read an encrypted repository; with Recipients, or none of both
-	Recipients []age.Recipient  // for whom is encrypted what is written
-	Create     bool             // Open makes the repository if the store is empty
-	Log        *slog.Logger     // nil: no lines
+	Identities []age.Identity   // decrypt an encrypted repository; set both these and Recipients, or neither
+	Recipients []age.Recipient  // new objects are encrypted for these
+	Create     bool             // Open creates the repository if the store is empty
+	Log        *slog.Logger     // nil: no logging
 	Now        func() time.Time // nil: time.Now
-	Parallel   int              // segments worked on, and packs written or read, at a time; 0: by the number of processors
-	PackBytes  int              // how full a pack is made; 0: 16 MiB, which is the most
-	Cache      string           // a folder of this member that makes it quicker to continue after a kill; may be "", may be lost
+	Parallel   int              // segments or packs processed concurrently; 0: depends on the CPU count
+	PackBytes  int              // target size of a pack; 0: 16 MiB, which is the maximum
+	Cache      string           // local folder that speeds up resuming after a kill; optional, may be lost
 	Reserve    int64            // bytes that a restore leaves free on its disk
 
-	// Manifests are the checksums of manifests (Info.Manifest) by the id of their backup, as far as they are known from elsewhere. Nothing uses a backup whose
-	// manifest has another one: ErrExchanged.
+	// Manifests maps backup IDs to the manifest checksums (Info.Manifest) that are known from another source. Any use of a
+	// backup whose manifest does not match fails with ErrExchanged.
 	Manifests map[string]string
 }
 
-// Meta describes a backup. The engine compares ChainID and Member, and keeps the rest for its readers.
+// Meta describes a backup. This package compares ChainID and Member, and only stores the other fields.
 type Meta struct {
 	Kind        string `json:"kind"` // snapshot or data
 	Cluster     string `json:"cluster,omitempty"`
 	ChainID     string `json:"chain_id,omitempty"`
-	Member      string `json:"member,omitempty"` // whose files they are: only then inode numbers mean something
+	Member      string `json:"member,omitempty"` // the files' owner; inode numbers are comparable only within one member
 	NodeVersion string `json:"node_version,omitempty"`
 	First       uint32 `json:"first,omitempty"` // first block in the block log
 	Head        uint32 `json:"head,omitempty"`
@@ -102,64 +102,65 @@ type Meta struct {
 	Created     int64  `json:"created"` // Unix ms
 }
 
-// Source is what a backup is made of.
+// Source specifies what to back up.
 type Source struct {
-	Dir    string   // the folder whose files are stored, by their path in it
-	Files  []string // what of it, as slash paths in it: files, and folders with all below; none: everything
-	Except []string // what not, likewise; patterns of path.Match for the whole path, too
+	Dir    string   // the root folder; files are stored under their paths relative to it
+	Files  []string // slash-separated paths of the files and subtrees to include; empty: everything
+	Except []string // paths to exclude, in the same form or as path.Match patterns for the whole path
 	Meta   Meta
-	Bases  []string // ids of backups that are done: their packs may be referred to. The best two of them are used
-	Fresh  bool     // no run has been behind its last file yet: a manifest that is there is somebody else's
-	Ahead  bool     // the node runs: only append-only and immutable files, as far as they are whole segments, and no manifest
+	Bases  []string // IDs of finished backups whose packs may be reused; the best two are chosen
+	Fresh  bool     // no earlier run got past the last file, so an existing manifest is not ours
+	Ahead  bool     // the node is running: store only whole segments of append-only and immutable files; no manifest
 
-	// Sizes are those of files that only grow, by their path. A backup has so many bytes of each, whatever was written behind them since, and
-	// also when the file was renamed or another link to it removed: its times are not reliable then, and its ctime is recorded as 0. A file that has less is
-	// ErrChanged.
+	// Sizes maps the paths of append-only files to the number of bytes to back up. Data appended later is ignored. Such a
+	// file may be renamed or lose another link meanwhile, so its times are unreliable and its ctime is recorded as 0. A
+	// shorter file causes ErrChanged.
 	Sizes map[string]int64
 }
 
-// Info is what is known of a backup.
+// Info describes a stored backup.
 type Info struct {
 	ID       string   `json:"id"`
 	Meta     Meta     `json:"meta"`
 	Files    int      `json:"files"`
-	Size     int64    `json:"size"`   // bytes of all files, with their holes
-	Data     int64    `json:"data"`   // the same without holes
-	Disk     int64    `json:"disk"`   // bytes that a restore writes at most, in whole pages
+	Size     int64    `json:"size"`   // bytes in all files, including holes
+	Data     int64    `json:"data"`   // Size without the holes
+	Disk     int64    `json:"disk"`   // upper bound of the bytes that a restore writes, in whole pages
 	Stored   int64    `json:"stored"` // bytes of its own objects in the repository
 	Bases    []string `json:"bases,omitempty"`
-	Manifest string   `json:"manifest,omitempty"` // sum of the object, in hex; none for Source.Ahead
+	Manifest string   `json:"manifest,omitempty"` // checksum of the manifest, in hex; empty for Source.Ahead
 }
 
-// Progress is how far an operation is.
+// Progress describes how far an operation has got.
 type Progress struct {
-	Percent int    `json:"percent"` // 0 to 100, never falling
+	Percent int    `json:"percent"` // 0 to 100; never decreases
 	Done    int64  `json:"done"`    // bytes read, or read back; in a sweep, objects
 	Total   int64  `json:"total"`
 	Stored  int64  `json:"stored"` // bytes written into the repository so far
 	Text    string `json:"text,omitempty"`
 }
 
-// Keep is what a sweep knows of the backups. An id in both lists is kept; one in none is unknown: its manifest is never
-// deleted, and what it has without a manifest only once all of it is older than Grace.
+// Keep tells a sweep which backups to keep and which to drop. An ID in both lists is kept. A backup in neither is
+// unknown: its manifest is never deleted, and if it has none, its objects are deleted only once all are older than
+// Grace.
 type Keep struct {
 	Keep  []string      `json:"keep,omitempty"`  // done, damaged and running ones
 	Drop  []string      `json:"drop,omitempty"`  // failed and expired ones
-	Grace time.Duration `json:"grace,omitempty"` // 0: 30 days; longer than any backup takes
+	Grace time.Duration `json:"grace,omitempty"` // 0: 30 days; must be longer than any backup takes
 }
 
-// Swept is what a sweep did.
+// Swept is the result of a sweep.
 type Swept struct {
 	Manifests int      `json:"manifests"`         // manifests deleted
-	Pending   int      `json:"pending"`           // unfinished ones deleted
+	Pending   int      `json:"pending"`           // manifests of unfinished backups deleted
 	Packs     int      `json:"packs"`             // packs and tables deleted
-	Bytes     int64    `json:"bytes"`             // of all that was deleted
+	Bytes     int64    `json:"bytes"`             // total size of the deleted objects
 	Failed    int      `json:"failed"`            // objects that could not be deleted: the next sweep tries again
-	Problem   string   `json:"problem,omitempty"` // why the first of them could not
-	Gone      []string `json:"gone,omitempty"`    // ids of Keep.Drop of which nothing is left but packs that others refer to, sorted
+	Problem   string   `json:"problem,omitempty"` // the error of the first failed deletion
+	Gone      []string `json:"gone,omitempty"`    // sorted IDs from Keep.Drop that are gone, except for shared packs
 }
 
-// validID reports whether an id can be part of an object's name.
+// validID checks that an ID can be part of an object's name.
 func validID(id string) error {
 	if id == "" || len(id) > 100 || strings.HasPrefix(id, ".") || strings.ContainsFunc(id, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.", r)

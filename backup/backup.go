@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// Backup stores a folder: packs and tables, and then pending/<id>. Called again after it has failed or was killed it goes on
-// with the packs that are there; once it is pending or committed, it only returns its Info. With Source.Ahead it leaves
-// packs, tables and ahead/<id>, for the real run with the same id.
+// Backup stores a folder: first packs and tables, then pending/<id>. After a failure or a kill, another call resumes
+// with the packs already stored. If the backup is already pending or committed, it only returns its Info. With
+// Source.Ahead it writes packs, tables and ahead/<id>, for the final run with the same ID to reuse.
 //
-// Errors: ErrSource, ErrChanged where a file was written to meanwhile, ErrChain; others are about the store or the disk, and it
-// may be called again. report may be nil; it is called by one goroutine at a time.
+// It returns ErrSource, ErrChain, or ErrChanged if a file was modified during the backup. Other errors come from the
+// store or the disk, and can be retried. report may be nil, and is never called concurrently.
 func (r *Repository) Backup(ctx context.Context, id string, src Source, report func(Progress)) (Info, error) {
 	if err := validID(id); err != nil {
 		return Info{}, err
@@ -30,7 +30,7 @@ func (r *Repository) Backup(ctx context.Context, id string, src Source, report f
 			return m.info(), nil
 		}
 		if damage := new(Damage); at == pendingAt && errors.As(err, &damage) {
-			if err := r.store.Delete(ctx, pendingAt+id); err != nil { // it is of no use
+			if err := r.store.Delete(ctx, pendingAt+id); err != nil { // it is unusable
 				return Info{}, fmt.Errorf("delete a damaged manifest: %w", err)
 			}
 			continue
@@ -56,35 +56,35 @@ type writer struct {
 	r        *Repository
 	id       string
 	src      Source
-	found    []*found
+	sources  []*sourceFile
 	bases    []*base
-	stock    *stock
+	resumed  *resumeIndex
 	journal  *journal
 	packer   *packer
-	tables   *tables
+	tables   *tableWriter
 	progress *progress
-	young    int64 // Unix ns: a file that was changed after it may change again without another time
+	recent   int64 // Unix ns: a file modified after this may change again and keep its timestamp
 
 	fail  func(error)
 	jobs  chan job
-	files chan *work
+	files chan *fileWork
 	m     *manifest
 }
 
-// youth is how long after a change of a file another one may leave its time as it is, with room for file systems with coarse
-// clocks.
-const youth = 2 * time.Second
+// timestampSlack is how long after a write to a file another write may leave its timestamp unchanged. It allows for
+// file systems with coarse clocks.
+const timestampSlack = 2 * time.Second
 
 func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*writer, error) {
-	w := &writer{r: r, id: id, src: src, young: time.Now().Add(-youth).UnixNano()}
+	w := &writer{r: r, id: id, src: src, recent: time.Now().Add(-timestampSlack).UnixNano()}
 	var err error
-	if w.found, err = walk(src, r.log); err != nil {
+	if w.sources, err = walk(src, r.log); err != nil {
 		return nil, err
 	}
-	w.found = slices.DeleteFunc(w.found, func(f *found) bool {
-		return src.Ahead && !f.Dir && (f.class != grows && f.class != archive || f.Shift.whole(f.Size) == 0)
+	w.sources = slices.DeleteFunc(w.sources, func(f *sourceFile) bool {
+		return src.Ahead && !f.Dir && (f.class != appendOnly && f.class != archive || f.Shift.whole(f.Size) == 0)
 	})
-	if !src.Ahead && !slices.ContainsFunc(w.found, func(f *found) bool { return !f.Dir }) {
+	if !src.Ahead && !slices.ContainsFunc(w.sources, func(f *sourceFile) bool { return !f.Dir }) {
 		return nil, fmt.Errorf("%w: no file in %s", ErrSource, src.Dir)
 	}
 	present := map[string]int64{}
@@ -100,19 +100,19 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	var known map[uint32]record
 	w.journal, known = r.openJournal(id)
 	var highest uint32
-	if w.stock, highest, err = r.stock(ctx, id, present, known); err != nil {
+	if w.resumed, highest, err = r.loadResumeIndex(ctx, id, present, known); err != nil {
 		w.journal.close()
 		return nil, err
 	}
 	w.packer = newPacker(r, id, highest, w.journal, func(n int64) { w.progress.add(0, n) })
-	w.tables = &tables{r: r, id: id}
+	w.tables = &tableWriter{r: r, id: id}
 	return w, nil
 }
 
-// run reads, packs and stores at the same time, and writes the manifest at the end.
+// run reads, packs and stores concurrently, and then writes the manifest.
 func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, error) {
 	var total int64
-	for _, f := range w.found {
+	for _, f := range w.sources {
 		total += min(f.Size, f.blocks)
 	}
 	w.progress = newProgress(report, "storing", total)
@@ -123,13 +123,13 @@ func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, err
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	w.fail = func(err error) { cancel(err) }
-	w.jobs, w.files = make(chan job, 2*w.r.parallel), make(chan *work, 256)
+	w.jobs, w.files = make(chan job, 2*w.r.parallel), make(chan *fileWork, 256)
 
 	var readers, writers, collector sync.WaitGroup
 	for range w.r.parallel {
 		readers.Go(func() { w.read(ctx) })
 	}
-	for range putters {
+	for range uploaders {
 		writers.Go(func() { w.packer.store(ctx, w.fail) })
 	}
 	collector.Go(func() { w.collect(ctx) })
@@ -190,7 +190,7 @@ func (w *writer) collect(ctx context.Context) {
 	}
 }
 
-// finish writes the manifest. Everything it refers to is stored.
+// finish writes the manifest. Everything that it refers to must already be stored.
 func (w *writer) finish(ctx context.Context) error {
 	m := w.m
 	m.Packs, m.Tables, m.Entries = append(m.Packs, w.packer.all()...), append(m.Tables, w.tables.refs...), w.tables.count
@@ -215,13 +215,14 @@ func (w *writer) finish(ctx context.Context) error {
 	} else {
 		err = w.r.store.Put(ctx, pendingAt+w.id, object)
 	}
-	if errors.Is(err, ErrExists) { // another writer has made the same backup meanwhile, or an error hid that this one was stored
+	// Another writer has finished the same backup, or our Put succeeded although it reported an error.
+	if errors.Is(err, ErrExists) {
 		at := pendingAt
 		if m.Ahead {
 			at = aheadAt
 		}
 		if w.m, err = w.r.manifest(ctx, at, w.id); err == nil && !m.Ahead {
-			err = w.r.alike(ctx, m, w.m)
+			err = w.r.checkSameContent(ctx, m, w.m)
 		}
 	}
 	if err != nil {
@@ -230,19 +231,20 @@ func (w *writer) finish(ctx context.Context) error {
 	return nil
 }
 
-// foreign is the error for a manifest that no writer of ours has made.
+// foreign returns the error for a manifest that none of our writers created.
 func (m *manifest) foreign() error {
 	return &Damage{Backup: m.ID, Objects: []string{m.name}, Err: ErrExchanged}
 }
 
-// alike checks that a manifest that is there has the same content as one that was made now, wherever that is stored: ErrExchanged.
-func (r *Repository) alike(ctx context.Context, made, there *manifest) error {
+// checkSameContent returns ErrExchanged unless an existing manifest describes the same content as the one just built.
+// Their segments may be in different packs.
+func (r *Repository) checkSameContent(ctx context.Context, made, there *manifest) error {
 	if !slices.EqualFunc(made.Files, there.Files, func(a, b file) bool {
 		return a.Path == b.Path && a.Dir == b.Dir && a.Size == b.Size && a.Shift == b.Shift
 	}) {
 		return there.foreign()
 	}
-	for i := range made.Tables { // as many, for the same files
+	for i := range made.Tables { // equal files imply an equal number of tables
 		a, err := r.table(ctx, made, i)
 		if err != nil {
 			return err

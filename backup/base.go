@@ -11,24 +11,24 @@ import (
 	"strings"
 )
 
-// base is an earlier backup that a new one may refer to. Its methods are for one goroutine, but for has.
+// base is an earlier backup that a new one may refer to. Only its method has is safe for concurrent use.
 type base struct {
-	reader
-	local   bool // its inode numbers are of the machine that the new one is made on
-	byPath  map[string]*file
-	byInode map[uint64]*file
-	gone    []bool // by pack: it is not in the store, or not with the size it must have, or too little of it is needed
-	broken  bool   // its tables cannot be read
+	entryReader
+	local    bool // it was made on this machine, so its inode numbers are comparable
+	byPath   map[string]*file
+	byInode  map[uint64]*file
+	unusable []bool // by pack: it is missing, has the wrong size, or is mostly unused
+	broken   bool   // its tables cannot be read
 }
 
-// basesTried is how many of Source.Bases are looked at, and basesUsed how many of them are used.
+// basesTried is how many of Source.Bases are examined, and basesUsed how many of those are used.
 const (
 	basesTried = 4
 	basesUsed  = 2
 )
 
 func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) *base {
-	b := &base{reader: reader{r: r, m: m}, local: m.Meta.Member == src.Meta.Member, byPath: map[string]*file{}, byInode: map[uint64]*file{}, gone: make([]bool, len(m.Packs))}
+	b := &base{entryReader: entryReader{r: r, m: m}, local: m.Meta.Member == src.Meta.Member, byPath: map[string]*file{}, byInode: map[uint64]*file{}, unusable: make([]bool, len(m.Packs))}
 	for i := range m.Files {
 		f := &m.Files[i]
 		if f.Dir {
@@ -40,18 +40,19 @@ func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) 
 		}
 	}
 	for i, p := range m.Packs {
-		b.gone[i] = present[numbered(packsAt, p.Of, p.Number)] != p.Size
+		b.unusable[i] = present[numbered(packsAt, p.Of, p.Number)] != p.Size
 	}
 	return b
 }
 
-// has reports whether a segment of the base can be referred to, without reading it. Zeros are in no pack.
+// has reports whether a segment of the base can be referenced without reading it. Zero segments are in no pack.
 func (b *base) has(e entry) bool {
-	return !e.hole() && int(e.pack) < len(b.gone) && !b.gone[e.pack]
+	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
 
-// dropSparsePacks gives up the packs of which the base needs less than half: what it needs of them is stored anew. A pack stays as long as a backup
-// refers to one segment in it; of a state that is written to all over nearly none would ever go, and a restore would read them all.
+// dropSparsePacks excludes the packs of which the base uses less than half, so that their segments are stored again. A
+// pack is kept while any backup refers to one of its segments. With a state file that is modified all over, almost no
+// pack would otherwise be deleted, and a restore would have to read them all.
 func (b *base) dropSparsePacks(ctx context.Context) error {
 	needed := make([]int64, len(b.m.Packs)) // bytes
 	for from := int64(0); from < b.m.Entries; from += tableEntries {
@@ -66,13 +67,13 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 		}
 	}
 	for i, p := range b.m.Packs {
-		b.gone[i] = b.gone[i] || needed[i] < p.Size/2
+		b.unusable[i] = b.unusable[i] || needed[i] < p.Size/2
 	}
 	return nil
 }
 
-// bases loads what the new backup may refer to: what an earlier run of its own has left first, then the best of the others.
-// One that is damaged is not used.
+// bases loads the backups that the new one may refer to: first its own Source.Ahead run, then the best of the others.
+// Damaged ones are skipped.
 func (r *Repository) bases(ctx context.Context, id string, src Source, present map[string]int64) ([]*base, error) {
 	var own, others []*base
 	load := func(at, of string) (*base, error) {
@@ -87,7 +88,7 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 		case err != nil:
 			return nil, err
 		}
-		return r.newBase(m, src, present), m.ofChain(src.Meta.ChainID)
+		return r.newBase(m, src, present), m.checkChain(src.Meta.ChainID)
 	}
 	b, err := load(aheadAt, id)
 	if err != nil {
@@ -96,7 +97,7 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	if b != nil {
 		own = append(own, b)
 	}
-	if len(src.Bases) == 0 { // what is there may be another cluster's
+	if len(src.Bases) == 0 { // the existing backups may belong to another cluster
 		if err := r.sameChain(ctx, src.Meta.ChainID); err != nil {
 			return nil, err
 		}
@@ -134,7 +135,8 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	return own, nil
 }
 
-// sameChain looks at one of the backups that are there; all others are of the same chain: ErrChain.
+// sameChain returns ErrChain if the repository holds another chain's backups. All its backups are of one chain, so it
+// checks only one.
 func (r *Repository) sameChain(ctx context.Context, chainID string) error {
 	for object, err := range r.store.List(ctx, manifestsAt) {
 		if err != nil {
@@ -147,13 +149,13 @@ func (r *Repository) sameChain(ctx context.Context, chainID string) error {
 		if err != nil {
 			return err
 		}
-		return m.ofChain(chainID)
+		return m.checkChain(chainID)
 	}
 	return nil
 }
 
-// ofChain refuses a manifest of another chain, as far as both are known: ErrChain.
-func (m *manifest) ofChain(chainID string) error {
+// checkChain returns ErrChain if both chain IDs are known and differ.
+func (m *manifest) checkChain(chainID string) error {
 	if m.Meta.ChainID != "" && chainID != "" && m.Meta.ChainID != chainID {
 		return fmt.Errorf("%w: backup %s has chain id %.16s, but this node has %.16s",
 			ErrChain, m.ID, m.Meta.ChainID, chainID)
@@ -168,16 +170,16 @@ func boolInt(b bool) int {
 	return 0
 }
 
-// match is a file of a base that may have what a file of the new backup has.
+// match is a file in a base that may share content with a file of the new backup.
 type match struct {
 	base  *base
 	file  *file
-	grown bool // and the new one begins with its content, as far as the metadata shows
-	same  bool // nothing was written into it since
+	grown bool // judging by the metadata, the new file starts with its content
+	same  bool // it has not been modified since
 }
 
-// matches gives those for one file.
-func matches(bases []*base, f *found) []match {
+// matches returns the matches for one file.
+func matches(bases []*base, f *sourceFile) []match {
 	var all []match
 	for _, b := range bases {
 		if b.broken {
@@ -187,8 +189,8 @@ func matches(bases []*base, f *found) []match {
 		if i := b.byInode[f.Inode]; i != nil && i != of && f.class == archive && (of == nil || of.Inode != f.Inode) {
 			of = i // it was renamed when the stride was closed
 		}
-		if name, ok := live(path.Base(f.Path)); of == nil && ok {
-			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // of another member's
+		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
+			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // the base is another member's
 				if of == nil {
 					of = b.byPath[path.Join(folder, name)]
 				}
@@ -200,15 +202,14 @@ func matches(bases []*base, f *found) []match {
 		mine := b.local && of.Inode == f.Inode && f.Inode != 0
 		all = append(all, match{
 			base: b, file: of,
-			grown: mine && (f.class == grows || f.class == archive) && f.Size >= of.Size && f.MTime >= of.MTime,
-			same:  mine && f.class != state && !b.m.Ahead && same(of, &f.file),
+			grown: mine && (f.class == appendOnly || f.class == archive) && f.Size >= of.Size && f.MTime >= of.MTime,
+			same:  mine && f.class != state && !b.m.Ahead && sameMetadata(of, &f.file),
 		})
 	}
 	return all
 }
 
-// entries gives those of the base's file from segment i on, at most n; none where they cannot be read because the base is
-// damaged.
+// entries returns up to n entries of the base's file, starting at segment i. It returns none if the base is damaged.
 func (m match) entries(ctx context.Context, i, n int64) ([]entry, error) {
 	n = min(n, m.file.count()-i)
 	if n <= 0 || m.base.broken {
@@ -224,13 +225,13 @@ func (m match) entries(ctx context.Context, i, n int64) ([]entry, error) {
 	return all, err
 }
 
-// stock is what earlier runs of the same backup have put into packs, sorted by the sum of the segment.
-type stock struct {
-	entries []entry // with an index in refs as their pack
+// resumeIndex lists the segments that earlier runs of the same backup have packed, sorted by checksum.
+type resumeIndex struct {
+	entries []entry // their pack field is an index into refs
 	refs    []packRef
 }
 
-func (s *stock) find(of sum) (entry, packRef, bool) {
+func (s *resumeIndex) find(of sum) (entry, packRef, bool) {
 	i, ok := slices.BinarySearchFunc(s.entries, of, func(e entry, of sum) int { return bytes.Compare(e.sum[:], of[:]) })
 	if !ok {
 		return entry{}, packRef{}, false
@@ -238,12 +239,12 @@ func (s *stock) find(of sum) (entry, packRef, bool) {
 	return s.entries[i], s.refs[s.entries[i].pack], true
 }
 
-// stock finds the packs of earlier runs, and gives the highest number that is taken. A pack that cannot be read is left to the
-// sweep.
-func (r *Repository) stock(ctx context.Context, id string, present map[string]int64, known map[uint32]record) (*stock, uint32, error) {
-	s, highest := &stock{}, uint32(0)
+// loadResumeIndex indexes the packs of earlier runs, and returns the highest pack number in use. An unreadable pack is
+// left for the sweep.
+func (r *Repository) loadResumeIndex(ctx context.Context, id string, present map[string]int64, known map[uint32]record) (*resumeIndex, uint32, error) {
+	s, highest := &resumeIndex{}, uint32(0)
 	for name, size := range present {
-		at, of, number, ok := numberOf(name)
+		at, of, number, ok := parseNumbered(name)
 		if !ok || at != packsAt || of != id {
 			continue
 		}

@@ -19,30 +19,31 @@ type piece struct {
 	segment uint32 // of the file
 }
 
-// check is one reading of a backup, pack by pack: every pack is read once, and a bounded number of entries is in memory.
+// check is one pass over a backup, pack by pack. It reads each pack once and keeps a bounded number of entries in
+// memory.
 type check struct {
 	r        *Repository
 	m        *manifest
 	want     func(packRef) bool                              // whether to read this pack
-	need     func(piece) (bool, error)                       // nil: all; whether to visit a segment. By one goroutine
-	visit    func(h *checker, p piece, segment []byte) error // nil: none; by several goroutines
-	first    bool                                            // end with the first damage
+	need     func(piece) (bool, error)                       // selects the segments to visit, from one goroutine; nil: all
+	visit    func(h *checker, p piece, segment []byte) error // called concurrently; may be nil
+	failFast bool                                            // stop at the first damage
 	progress *progress
 
-	loaded [][]entry // the tables, if they are few
+	loaded [][]entry // cached tables, if there are few
 	mu     sync.Mutex
 	damage *Damage
 	names  [2]map[string]bool // of damaged objects and files
 }
 
-// checker is what one goroutine of a check works with.
+// checker holds the state of one goroutine of a check.
 type checker struct {
 	decoder *zstd.Decoder
 	buffer  []byte
-	target  target // where a restore writes to
+	target  target // the file that a restore is writing
 }
 
-// damaged records damage. An error ends the check.
+// damaged records damage. It returns an error if the check must stop.
 func (c *check) damaged(object string, err error, files ...uint32) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,13 +61,13 @@ func (c *check) damaged(object string, err error, files ...uint32) error {
 			c.damage.Files = append(c.damage.Files, p)
 		}
 	}
-	if c.first {
+	if c.failFast {
 		return c.damage
 	}
 	return nil
 }
 
-// result is the damage in the order that is promised, or nil.
+// result returns the damage with its lists sorted, or nil.
 func (c *check) result() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +79,7 @@ func (c *check) result() error {
 	return c.damage
 }
 
-// run reads the backup: *Damage, or an error about the way to the store.
+// run reads the backup. It returns a *Damage, or an error in reaching the store.
 func (c *check) run(ctx context.Context) error {
 	counts, err := c.count(ctx)
 	if err != nil {
@@ -87,8 +88,8 @@ func (c *check) run(ctx context.Context) error {
 	return c.read(ctx, counts)
 }
 
-// count gives how many segments of the backup each pack has, from the tables alone. They must come to the bytes that the manifest names: room was made
-// for those.
+// count returns the number of the backup's segments in each pack, reading only the tables. Their sizes must add up to
+// the manifest's total, for which disk space was reserved.
 func (c *check) count(ctx context.Context) ([]int64, error) {
 	c.progress.total(c.packBytes())
 	counts, data := make([]int64, len(c.m.Packs)), int64(0)
@@ -102,12 +103,12 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 	})
 	if err == nil && data != c.m.Data && c.result() == nil {
 		_ = c.damaged(c.m.name, fmt.Errorf("the manifest names %d bytes of data, its tables %d", c.m.Data, data))
-		err = c.result() // there is no point in reading what it refers to
+		err = c.result() // reading the packs would be pointless
 	}
 	return counts, err
 }
 
-// read reads all packs, as many at a time as have a bounded number of segments; one with more is read again for the rest.
+// read reads all packs, in batches with a bounded number of segments. A pack that exceeds the bound is read repeatedly.
 func (c *check) read(ctx context.Context, counts []int64) error {
 	pass := int64(c.r.pass)
 	for from := 0; from < len(counts); {
@@ -126,13 +127,13 @@ func (c *check) read(ctx context.Context, counts []int64) error {
 	return c.result()
 }
 
-// span is where a segment is in its file, and how many bytes it has.
+// span returns the offset of a segment in its file, and its length.
 func (c *check) span(p piece) (offset, n int64) {
 	f := &c.m.Files[p.file]
 	return f.Shift.span(int64(p.segment), f.Size)
 }
 
-// packBytes is how many bytes there are to read.
+// packBytes returns the number of bytes to read.
 func (c *check) packBytes() (n int64) {
 	for _, p := range c.m.Packs {
 		if c.want == nil || c.want(p) {
@@ -159,7 +160,7 @@ func (c *check) entries(ctx context.Context, visit func(piece) error) error {
 				}
 			}
 			if table == nil {
-				continue // damaged, and noted
+				continue // the damage is already recorded
 			}
 			e := table[(f.First+s)%tableEntries]
 			_, n := f.Shift.span(s, f.Size)
@@ -203,7 +204,7 @@ func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
 	return entries, nil
 }
 
-// packs reads the packs from one to another, and the n segments in them that come after the first so many.
+// packs reads the packs in [from, to), and processes n of their segments after skipping the first skip.
 func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error {
 	pieces := make([]piece, 0, n)
 	err := c.entries(ctx, func(p piece) error {
@@ -272,7 +273,7 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 	return nil
 }
 
-// pack reads one pack, and the segments in it, which are sorted by their place.
+// pack reads one pack and processes the given segments, which are sorted by offset.
 func (c *check) pack(ctx context.Context, h *checker, ref packRef, pieces []piece) error {
 	name := numbered(packsAt, ref.Of, ref.Number)
 	body, err := c.r.object(ctx, c.m, packsAt, ref)
@@ -305,14 +306,14 @@ func (c *check) pack(ctx context.Context, h *checker, ref packRef, pieces []piec
 	return nil
 }
 
-// segment takes one of n bytes out of a pack.
+// segment extracts a segment of n bytes from a pack.
 func (h *checker) segment(body []byte, e entry, n int64) ([]byte, error) {
 	end := int64(e.off) + int64(e.len)
 	if end > int64(len(body)) {
 		return nil, errors.New("a segment is outside of its pack")
 	}
 	if int64(cap(h.buffer)) < n {
-		h.buffer = make([]byte, 0, max(n, batch))
+		h.buffer = make([]byte, 0, max(n, readBatch))
 	}
 	segment, err := inflate(h.decoder, body[e.off:end], n, h.buffer)
 	if err != nil {

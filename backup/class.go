@@ -9,15 +9,15 @@ import (
 type class int
 
 const (
-	plain   class = iota // written as a whole
-	grows                // only ever longer, but for its end, and for holes that are punched into a pruned one
-	archive              // a stride of a log that was closed: it never changes
-	state                // rewritten in place, through mapped memory: its times are not reliable
+	plain      class = iota // rewritten as a whole
+	appendOnly              // append-only, except that its tail may be rewritten and pruning punches holes
+	archive                 // a closed stride of a log, which never changes
+	state                   // modified in place through mmap, so its timestamps are unreliable
 )
 
 var stride = regexp.MustCompile(`^([A-Za-z_]+)-\d+-\d+\.(log|index)$`)
 
-// classOf finds the class by the path in the data folder.
+// classOf classifies a file by its path in the data folder.
 func classOf(p string) class {
 	name := p[strings.LastIndexByte(p, '/')+1:]
 	log := strings.HasSuffix(name, ".log") || strings.HasSuffix(name, ".index")
@@ -27,9 +27,9 @@ func classOf(p string) class {
 	case stride.MatchString(name):
 		return archive
 	case name == "blocks.log" || name == "blocks.index":
-		return grows
+		return appendOnly
 	case log && (strings.Contains(name, "_history.") || below(p, "state-history") || below(p, "state_history")):
-		return grows
+		return appendOnly
 	}
 	return plain
 }
@@ -41,8 +41,8 @@ func (c class) segmentSize() segmentSize {
 	return shiftPlain
 }
 
-// live gives the name of the log that a stride was part of before it was closed.
-func live(name string) (string, bool) {
+// activeLogName returns the name that a stride had before it was closed.
+func activeLogName(name string) (string, bool) {
 	m := stride.FindStringSubmatch(name)
 	if m == nil {
 		return "", false
@@ -50,11 +50,11 @@ func live(name string) (string, bool) {
 	return m[1] + "." + m[2], true
 }
 
-// below reports whether a path leads through a folder with this name.
+// below reports whether a path contains a folder with this name.
 func below(p, folder string) bool { return strings.Contains("/"+p, "/"+folder+"/") }
 
-// passing reports whether a name is of no use elsewhere: locks, sockets, unfinished files.
-func passing(name string) bool {
+// isTransient reports whether a name is that of a lock, a socket or an unfinished file, which are useless in a backup.
+func isTransient(name string) bool {
 	if name == "LOCK" || name == "lost+found" || strings.HasPrefix(name, Marker) || strings.HasPrefix(name, "."+Marker) {
 		return true
 	}

@@ -71,14 +71,14 @@ func TestLayout(t *testing.T) {
 		n := l.count(size)
 		from := rapid.Int64Range(0, n-1).Draw(rt, "from")
 		to := rapid.Int64Range(from, n).Draw(rt, "to")
-		var got []part
+		var got []extentKind
 		next := from
-		if err := layout(f, l, from, to, size, func(p part, first, n int64) error {
+		if err := walkExtents(f, l, from, to, size, func(p extentKind, first, n int64) error {
 			if first != next || n <= 0 {
 				rt.Fatalf("%d segments from %d, after %d", n, first, next)
 			}
 			next += n
-			got = append(got, slices.Repeat([]part{p}, int(n))...)
+			got = append(got, slices.Repeat([]extentKind{p}, int(n))...)
 			return nil
 		}); err != nil {
 			rt.Fatal(err)
@@ -234,8 +234,8 @@ func TestRestoreStaysInside(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &restorer{m: sample(), root: root, again: true}
-		if err := s.layOut(t.Context()); !errors.Is(err, ErrFolder) {
+		s := &restorer{m: sample(), root: root, resuming: true}
+		if err := s.createAll(t.Context()); !errors.Is(err, ErrFolder) {
 			t.Errorf("%s: %v", at, err)
 		}
 		_ = root.Close()
@@ -252,7 +252,7 @@ func TestNames(t *testing.T) {
 		"packs//00000001": false, "packs/00000001": false, "packs/one/two/00000001": false, "other/one/00000001": false, "packs/.one/00000001": false,
 		"packs/one/-0000001": false, "packs/one/99999999999": false,
 	} {
-		if _, _, _, ok := numberOf(name); ok != want {
+		if _, _, _, ok := parseNumbered(name); ok != want {
 			t.Errorf("%s: %v", name, ok)
 		}
 	}
@@ -260,9 +260,9 @@ func TestNames(t *testing.T) {
 
 func TestClasses(t *testing.T) {
 	for p, want := range map[string]class{
-		"blocks/blocks.log": grows, "blocks/blocks.index": grows, "blocks/reversible/fork_db.dat": plain, "blocks/retained/blocks-1-500.log": archive,
+		"blocks/blocks.log": appendOnly, "blocks/blocks.index": appendOnly, "blocks/reversible/fork_db.dat": plain, "blocks/retained/blocks-1-500.log": archive,
 		"state/shared_memory.bin": state, "state/chain_head.dat": state, "shared_memory.bin": state, "elsewhere/code_cache.bin": plain,
-		"state-history/trace_history.log": grows, "history/chain_state_history.index": grows, "state-history/retained/trace_history-1-2.log": archive,
+		"state-history/trace_history.log": appendOnly, "history/chain_state_history.index": appendOnly, "state-history/retained/trace_history-1-2.log": archive,
 		"snapshots/snapshot-0a.bin": plain, "nodeos.log": plain, "config/config.ini": plain,
 	} {
 		if got := classOf(p); got != want {

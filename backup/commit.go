@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// Readback reads the packs and tables that a pending or committed backup has written itself, and compares every sum; of those of
-// other backups that it refers to it only checks that they are there with the size they must have. *Damage, ErrNoBackup.
+// Readback verifies the checksums of the packs and tables that a pending or committed backup wrote itself. For those of
+// other backups, it only checks that they exist and have the right size. It returns a *Damage or ErrNoBackup.
 func (r *Repository) Readback(ctx context.Context, id string, report func(Progress)) error {
 	m, err := r.find(ctx, id, pendingAt, manifestsAt)
 	if err != nil {
@@ -21,14 +21,15 @@ func (r *Repository) Readback(ctx context.Context, id string, report func(Progre
 	if err := c.run(ctx); err != nil {
 		return err
 	}
-	if err := r.present(ctx, m); err != nil {
+	if err := r.checkPresent(ctx, m); err != nil {
 		return err
 	}
 	c.progress.end("read back")
 	return nil
 }
 
-// Verify reads every byte of every object that a committed backup needs, and compares every sum: *Damage, ErrNoBackup.
+// Verify reads every object that a committed backup needs, and verifies every checksum. It returns a *Damage or
+// ErrNoBackup.
 func (r *Repository) Verify(ctx context.Context, id string, report func(Progress)) error {
 	m, err := r.find(ctx, id, manifestsAt)
 	if err != nil {
@@ -42,17 +43,17 @@ func (r *Repository) Verify(ctx context.Context, id string, report func(Progress
 	return nil
 }
 
-// Whole checks, without reading them, that all objects of a committed backup are there: *Damage, ErrNoBackup.
+// Whole checks that all objects of a committed backup exist, without reading them. It returns a *Damage or ErrNoBackup.
 func (r *Repository) Whole(ctx context.Context, id string) error {
 	m, err := r.find(ctx, id, manifestsAt)
 	if err != nil {
 		return err
 	}
-	return r.present(ctx, m)
+	return r.checkPresent(ctx, m)
 }
 
-// present checks that all objects that a manifest refers to are there, with their size.
-func (r *Repository) present(ctx context.Context, m *manifest) error {
+// checkPresent checks that all objects that a manifest refers to exist and have the right size.
+func (r *Repository) checkPresent(ctx context.Context, m *manifest) error {
 	var folders []string
 	for _, p := range runsOf(m.Packs) {
 		folders = append(folders, packsAt+p.Of+"/")
@@ -65,14 +66,14 @@ func (r *Repository) present(ctx context.Context, m *manifest) error {
 	if err != nil {
 		return err
 	}
-	return m.among(sizes)
+	return m.checkListed(sizes)
 }
 
 // sizes lists the objects in folders, with their sizes.
 func (r *Repository) sizes(ctx context.Context, folders []string) (map[string]int64, error) {
 	var mu sync.Mutex
 	sizes := map[string]int64{}
-	return sizes, each(ctx, requests, folders, func(ctx context.Context, at string) error {
+	return sizes, forEach(ctx, maxRequests, folders, func(ctx context.Context, at string) error {
 		for object, err := range r.store.List(ctx, at) {
 			if err != nil {
 				return fmt.Errorf("list %s: %w", at, err)
@@ -85,8 +86,8 @@ func (r *Repository) sizes(ctx context.Context, folders []string) (map[string]in
 	})
 }
 
-// among checks that all objects that the manifest refers to are there, with their size: *Damage.
-func (m *manifest) among(sizes map[string]int64) error {
+// checkListed returns a *Damage unless all objects that the manifest refers to are in sizes, with the right size.
+func (m *manifest) checkListed(sizes map[string]int64) error {
 	c := &check{m: m}
 	for at, refs := range map[string][]packRef{packsAt: m.Packs, tablesAt: m.Tables} {
 		for _, ref := range refs {
@@ -103,8 +104,8 @@ func (m *manifest) among(sizes map[string]int64) error {
 	return c.result()
 }
 
-// Commit finishes a pending backup: pending/<id> becomes manifests/<id>. Readback comes before it. It may be
-// repeated. ErrNoBackup, and *Damage where something that the backup needs is not there.
+// Commit finishes a pending backup: pending/<id> becomes manifests/<id>. Call Readback first. Commit is idempotent. It
+// returns ErrNoBackup, or a *Damage if an object that the backup needs is missing.
 func (r *Repository) Commit(ctx context.Context, id string) (Info, error) {
 	if err := validID(id); err != nil {
 		return Info{}, err
@@ -138,7 +139,7 @@ func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.present(ctx, m); err != nil {
+	if err := r.checkPresent(ctx, m); err != nil {
 		return nil, err
 	}
 	err = r.store.Put(ctx, manifestsAt+id, object)
@@ -148,9 +149,9 @@ func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("write the manifest of backup %s: %w", id, err)
 	}
-	// A writer that was frozen before this may have been given up, and swept, meanwhile.
+	// If this process was frozen, the backup may have been abandoned and swept in the meantime.
 	var damage *Damage
-	if err := r.present(ctx, m); errors.As(err, &damage) {
+	if err := r.checkPresent(ctx, m); errors.As(err, &damage) {
 		return nil, errors.Join(err, r.store.Delete(ctx, manifestsAt+id))
 	} else if err != nil {
 		return nil, err
@@ -158,7 +159,7 @@ func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
 	return m, nil
 }
 
-// find reads the manifest of a backup where it is found first: ErrNoBackup.
+// find reads a backup's manifest from the first of the prefixes that has it, or returns ErrNoBackup.
 func (r *Repository) find(ctx context.Context, id string, ats ...string) (*manifest, error) {
 	if err := validID(id); err != nil {
 		return nil, err
@@ -172,7 +173,7 @@ func (r *Repository) find(ctx context.Context, id string, ats ...string) (*manif
 	return nil, fmt.Errorf("%w: %s", ErrNoBackup, id)
 }
 
-// Info describes a committed backup: ErrNoBackup, *Damage.
+// Info describes a committed backup. It returns ErrNoBackup or a *Damage.
 func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
 	m, err := r.find(ctx, id, manifestsAt)
 	if err != nil {
@@ -181,8 +182,9 @@ func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
 	return m.info(), nil
 }
 
-// List gives all committed backups, oldest first. Where some manifests are damaged it gives the others, and an error that
-// joins a *Damage for each. A manifest with a summary is not read: Verify finds what has become of it.
+// List returns all committed backups, oldest first. If some manifests are damaged, it returns the other backups and an
+// error that joins a *Damage for each. It does not read a manifest that has a summary, so only Verify detects damage to
+// that.
 func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	manifests, summaries, err := r.committed(ctx)
 	if err != nil {
@@ -191,7 +193,7 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	var mu sync.Mutex
 	var all []Info
 	var damages []*Damage
-	if err := each(ctx, requests, manifests, func(ctx context.Context, o Object) error {
+	if err := forEach(ctx, maxRequests, manifests, func(ctx context.Context, o Object) error {
 		s, err := r.summarize(ctx, o, summaries[strings.TrimPrefix(o.Name, manifestsAt)])
 		mu.Lock()
 		defer mu.Unlock()
@@ -220,7 +222,7 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	return all, errors.Join(errs...)
 }
 
-// IDs gives the ids of all committed backups, sorted. It reads none of them.
+// IDs returns the sorted IDs of all committed backups, without reading their manifests.
 func (r *Repository) IDs(ctx context.Context) ([]string, error) {
 	manifests, _, err := r.committed(ctx)
 	ids := make([]string, len(manifests))

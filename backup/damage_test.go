@@ -50,17 +50,17 @@ func TestEveryBitCounts(t *testing.T) {
 				}
 				bad := slices.Clone(body)
 				bad[i] ^= 1 << rand.IntN(8)
-				if !found(t, whole, name, bad, o) {
+				if !sourceFile(t, whole, name, bad, o) {
 					t.Errorf("%s: nobody sees that byte %d of %d has changed", name, i, len(body))
 				}
 				tries++
 			}
 			for _, bad := range [][]byte{body[:len(body)-1], append(slices.Clone(body), 0), {}, body[:len(body)/2]} {
-				if !found(t, whole, name, bad, o) {
+				if !sourceFile(t, whole, name, bad, o) {
 					t.Errorf("%s: nobody sees that it has %d of %d bytes", name, len(bad), len(body))
 				}
 			}
-			if !found(t, whole, name, nil, o) {
+			if !sourceFile(t, whole, name, nil, o) {
 				t.Errorf("%s: nobody misses it", name)
 			}
 		}
@@ -68,8 +68,8 @@ func TestEveryBitCounts(t *testing.T) {
 	})
 }
 
-// found reports whether Verify and Restore both see what has become of an object.
-func found(t *testing.T, whole *backuptest.Memory, name string, bad []byte, o backup.Options) bool {
+// sourceFile reports whether Verify and Restore both see what has become of an object.
+func sourceFile(t *testing.T, whole *backuptest.Memory, name string, bad []byte, o backup.Options) bool {
 	t.Helper()
 	s := whole.Clone()
 	s.Set(name, bad)

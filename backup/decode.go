@@ -10,8 +10,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Bounds of a manifest. Whoever can write into the store can write one, and it is read beside nodeos, by a process that has to stay below
-// its memory limit. A node has far less: 1 TiB of blocks fills 65,536 packs.
+// Limits of a manifest. Anyone with write access to the store can create one, and it is read on nodeos' host by a
+// process with a memory limit. Real backups are far smaller: 1 TiB of blocks fills 65,536 packs.
 const (
 	maxFiles    = 1 << 18  // files and folders
 	maxNames    = 16 << 20 // bytes of all paths together
@@ -20,14 +20,14 @@ const (
 	maxOrigins  = 1 << 13 // other backups that it refers to
 	maxManifest = 1 << 28 // bytes of JSON
 	maxValue    = 64 << 10
-	maxWindow   = 8 << 20 // of its compression
+	maxWindow   = 8 << 20 // the zstd window
 )
 
 var errValue = errors.New("a JSON value is too long")
 
-// parseManifest reads what encode wrote. The result is consistent in itself.
+// parseManifest decodes the output of encode, and checks that it is consistent.
 func parseManifest(body []byte) (*manifest, error) {
-	compressed, err := checked("manifest", manifestMagic, body)
+	compressed, err := verifiedPayload("manifest", manifestMagic, body)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func parseManifest(body []byte) (*manifest, error) {
 		return nil, fmt.Errorf("decompress the manifest: %w", err)
 	}
 	defer plain.Close()
-	d := &manifestDecoder{in: &metered{r: io.LimitReader(plain, maxManifest)}, origins: map[string]string{}}
+	d := &manifestDecoder{in: &valueLimiter{r: io.LimitReader(plain, maxManifest)}, origins: map[string]string{}}
 	d.Decoder = json.NewDecoder(d.in)
 	d.DisallowUnknownFields()
 	m := new(manifest)
@@ -52,18 +52,18 @@ func parseManifest(body []byte) (*manifest, error) {
 // manifestDecoder reads a manifest element by element: its JSON is never in memory as a whole.
 type manifestDecoder struct {
 	*json.Decoder
-	in      *metered
+	in      *valueLimiter
 	names   int               // bytes of paths so far
-	origins map[string]string // one copy of each backup's id
+	origins map[string]string // interned backup IDs
 }
 
-// metered fails where a single value is too long: a json.Decoder keeps all of one.
-type metered struct {
+// valueLimiter fails if a single JSON value is too long, because json.Decoder buffers a whole value.
+type valueLimiter struct {
 	r    io.Reader
 	left int
 }
 
-func (m *metered) Read(b []byte) (int, error) {
+func (m *valueLimiter) Read(b []byte) (int, error) {
 	if m.left <= 0 {
 		return 0, errValue
 	}
@@ -78,7 +78,7 @@ func (d *manifestDecoder) next() (json.Token, error) {
 	return d.Token()
 }
 
-// more is More with room for what it has to read.
+// more calls More with a fresh read limit.
 func (d *manifestDecoder) more() bool {
 	d.in.left = maxValue
 	return d.More()
@@ -109,13 +109,13 @@ func (d *manifestDecoder) read(m *manifest) error {
 				return nil
 			})
 		case key == "packs":
-			m.Packs, err = list(d, key, maxPacks, d.origin)
+			m.Packs, err = list(d, key, maxPacks, d.internID)
 		case key == "tables":
-			m.Tables, err = list(d, key, maxTables, d.origin)
+			m.Tables, err = list(d, key, maxTables, d.internID)
 		default:
 			err = fmt.Errorf("unknown field %.40q", key)
 		}
-		if m.Version > formatVersion { // it comes first, and may explain all else
+		if m.Version > formatVersion { // the version comes first, and may explain any other error
 			return fmt.Errorf("%w: it has format version %d, and this program supports up to %d",
 				ErrNewer, m.Version, formatVersion)
 		}
@@ -132,8 +132,8 @@ func (d *manifestDecoder) read(m *manifest) error {
 	return nil
 }
 
-// origin keeps one copy of the id of each backup that packs and tables are of.
-func (d *manifestDecoder) origin(p *packRef) error {
+// internID interns the ID of the backup that wrote a pack or table.
+func (d *manifestDecoder) internID(p *packRef) error {
 	id, ok := d.origins[p.Of]
 	if !ok {
 		if len(d.origins) > maxOrigins {

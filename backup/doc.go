@@ -1,12 +1,13 @@
-// Package backup keeps what a node needs to come back: repositories of backups, and what is written into and read out of them.
+// Package backup implements backup repositories: it writes, verifies, restores and deletes the backups of a node.
 //
-// A file is cut into segments by offset (segment.go). A segment that no earlier backup has at its place is compressed and put into
-// a pack, an object of about 16 MiB (pack.go). Tables have the pack of each segment of each file (entry.go, table.go),
-// and the manifest of a backup lists its files, tables and packs (manifest.go). It is written last: pending/<id>, and after it
-// was read back manifests/<id>. Nothing is ever changed, so a writer or a sweeper that was frozen and goes on later does no
-// harm: each backup writes packs under its own id, and refers to others' only through manifests of backups that are done.
-// docs/reference/backup-format.md describes all of it byte by byte.
+// A file is split into segments at fixed offsets (segment.go). A segment that no earlier backup has at the same
+// position is compressed and added to a pack, an object of about 16 MiB (pack.go). Tables map each segment of each file
+// to its pack (entry.go, table.go), and a backup's manifest lists its files, tables and packs (manifest.go). The
+// manifest is written last: as pending/<id>, and as manifests/<id> once the backup has been read back. Objects are
+// immutable, so a writer or sweeper that resumes after being frozen does no harm: each backup writes packs under its
+// own ID, and refers to other packs only through the manifests of finished backups. docs/reference/backup-format.md
+// specifies the format byte by byte.
 //
-// The package neither starts processes nor knows where a store is; subpackages open them. Read backup.go first, then check.go,
-// restore.go and sweep.go.
+// The package starts no processes and does not know where a store is; its subpackages handle both. Read backup.go
+// first, then check.go, restore.go and sweep.go.
 package backup

@@ -9,18 +9,18 @@ import (
 	"lukechampine.com/blake3"
 )
 
-// sum is a BLAKE3 of 32 bytes. Each byte of a backup is summed at least twice, and with SHA-256 or BLAKE2b that took as long as
-// all else together; this one takes a tenth of it. b3sum prints it.
+// sum is a 32-byte BLAKE3 checksum, as b3sum prints it. Every byte of a backup is hashed at least twice. With SHA-256
+// or BLAKE2b that took as long as all other work together; BLAKE3 takes a tenth of the time.
 type sum [32]byte
 
 func sumOf(b []byte) sum { return blake3.Sum256(b) }
 
 func (s sum) String() string { return hex.EncodeToString(s[:]) }
 
-// MarshalText writes it in hex.
+// MarshalText encodes the checksum as hex.
 func (s sum) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, s[:]), nil }
 
-// UnmarshalText reads it from hex.
+// UnmarshalText decodes the checksum from hex.
 func (s *sum) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(s)) {
 		return errors.New("a checksum must have 64 hex digits")
@@ -29,12 +29,12 @@ func (s *sum) UnmarshalText(text []byte) error {
 	return err
 }
 
-// entry is where a segment is stored. Its zero value is a segment of zeros, which is in no pack.
+// entry locates a stored segment. The zero value is a segment of zeros, which is in no pack.
 type entry struct {
 	sum  sum    // of the segment
-	pack uint32 // index in the manifest's packs; in a pack's directory: how many bytes the segment has
-	off  uint32 // where it is in the pack, in bytes
-	len  uint32 // how many bytes it has there: compressed by zstd if fewer than the segment, else as it is
+	pack uint32 // index into the manifest's packs; in a pack's directory, the segment's uncompressed size
+	off  uint32 // byte offset in the pack
+	len  uint32 // stored size; the segment is zstd-compressed if this is less than its own size
 }
 
 // entryBytes is the size of an entry in a table, or in a pack's directory: sum, pack, off, len, little endian.
@@ -58,7 +58,7 @@ func entryAt(b []byte) (e entry) {
 	return e
 }
 
-// check refuses a wrong entry for a segment of n bytes, in a manifest with these packs.
+// check validates the entry of a segment of n bytes against the manifest's packs.
 func (e entry) check(n int64, packs []packRef) error {
 	switch {
 	case e.hole() && e != (entry{}):

@@ -10,38 +10,38 @@ import (
 	"sync/atomic"
 )
 
-// batch is how many bytes of a file are read at a time, where its segments are not larger.
-const batch = 1 << 20
+// readBatch is how many bytes of a file are read at a time, unless a single segment is larger.
+const readBatch = 1 << 20
 
-// work is a file in the pipeline.
-type work struct {
-	*found
-	file    file // as the manifest will have it
+// fileWork is a file in the pipeline.
+type fileWork struct {
+	*sourceFile
+	file    file // as it will appear in the manifest
 	entries []entry
-	open    *os.File // nil: the reader of its only job opens it
+	open    *os.File // nil if the file has only one job, whose reader opens it
 	left    atomic.Int64
 	done    chan struct{}
 }
 
 // job is a run of segments that must be read.
 type job struct {
-	*work
+	*fileWork
 	first, n   int64
 	candidates []candidate
 }
 
-// candidate is what a base has at the place of a job's segments; there may be fewer.
+// candidate holds a base's entries at the positions of a job's segments. It may have fewer entries than the job.
 type candidate struct {
 	base    *base
 	entries []entry
 }
 
-// feed plans file by file, and gives what must be read to the readers.
+// feed plans each file in turn, and sends the readers the segments that must be read.
 func (w *writer) feed(ctx context.Context) error {
-	for _, f := range w.found {
-		k := &work{found: f, file: f.file, done: make(chan struct{})}
+	for _, f := range w.sources {
+		k := &fileWork{sourceFile: f, file: f.file, done: make(chan struct{})}
 		k.left.Store(1)
-		if f.CTime > w.young || f.MTime > w.young {
+		if f.CTime > w.recent || f.MTime > w.recent {
 			k.file.CTime = 0
 		}
 		if w.src.Ahead && !f.Dir {
@@ -72,11 +72,11 @@ func (w *writer) feed(ctx context.Context) error {
 }
 
 // plan finds the segments of a file that must be read.
-func (w *writer) plan(ctx context.Context, k *work) error {
+func (w *writer) plan(ctx context.Context, k *fileWork) error {
 	if len(k.entries) == 0 {
 		return nil
 	}
-	all := matches(w.bases, k.found)
+	all := matches(w.bases, k.sourceFile)
 	for _, m := range all {
 		if m.same {
 			if ok, err := w.reuse(ctx, k, m); ok || err != nil {
@@ -84,22 +84,22 @@ func (w *writer) plan(ctx context.Context, k *work) error {
 			}
 		}
 	}
-	if k.file.Size <= batch && k.file.Size >= 0 && !w.src.Ahead {
+	if k.file.Size <= readBatch && k.file.Size >= 0 && !w.src.Ahead {
 		return w.send(ctx, k, all, 0, int64(len(k.entries)))
 	}
-	f, err := os.Open(k.real)
+	f, err := os.Open(k.diskPath)
 	if err != nil {
 		return err
 	}
 	k.open = f
-	if err := k.unchanged(w.src.Ahead); err != nil {
+	if err := k.checkUnchanged(w.src.Ahead); err != nil {
 		return err
 	}
 	var grown *match
-	var kept int64 // segments that are taken from the base
+	var kept int64 // segments reused from the base
 	for i := range all {
 		if all[i].grown && grown == nil {
-			if kept, err = w.prefix(ctx, k, all[i]); err != nil {
+			if kept, err = w.commonPrefix(ctx, k, all[i]); err != nil {
 				return err
 			}
 			if kept > 0 {
@@ -108,17 +108,17 @@ func (w *writer) plan(ctx context.Context, k *work) error {
 		}
 	}
 	if grown != nil {
-		if err := w.keep(ctx, k, all, *grown, kept); err != nil {
+		if err := w.reusePrefix(ctx, k, all, *grown, kept); err != nil {
 			return err
 		}
 	}
-	return w.rest(ctx, k, all, kept)
+	return w.sendRest(ctx, k, all, kept)
 }
 
-// rest sends all segments from one on to the readers, but for holes.
-func (w *writer) rest(ctx context.Context, k *work, all []match, from int64) error {
-	var first, n int64 // adjacent ones go together
-	err := layout(k.open, k.Shift, from, int64(len(k.entries)), k.Size, func(p part, at, count int64) error {
+// sendRest sends the readers all segments starting at from, except holes.
+func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from int64) error {
+	var first, n int64 // adjacent segments are sent together
+	err := walkExtents(k.open, k.Shift, from, int64(len(k.entries)), k.Size, func(p extentKind, at, count int64) error {
 		if p == holes {
 			return nil
 		}
@@ -140,10 +140,10 @@ func (w *writer) rest(ctx context.Context, k *work, all []match, from int64) err
 	return err
 }
 
-// keep takes the first segments of a file from a base, but for those that cannot be had from there, and for those that lie at the edge of a
-// hole, which may be another one than it was: they are read. So are those that were zeros and are none now.
-func (w *writer) keep(ctx context.Context, k *work, all []match, m match, kept int64) error {
-	return layout(k.open, k.Shift, 0, kept, k.Size, func(p part, at, count int64) error {
+// reusePrefix reuses a file's first segments from a base. It still reads the segments that the base cannot supply,
+// those at the edge of a hole, which may have moved, and those that were zeros and no longer are.
+func (w *writer) reusePrefix(ctx context.Context, k *fileWork, all []match, m match, kept int64) error {
+	return walkExtents(k.open, k.Shift, 0, kept, k.Size, func(p extentKind, at, count int64) error {
 		switch p {
 		case holes:
 			return nil
@@ -158,9 +158,9 @@ func (w *writer) keep(ctx context.Context, k *work, all []match, m match, kept i
 			if len(entries) == 0 { // the base turned out to be damaged
 				return w.send(ctx, k, all, at, end-at)
 			}
-			n := runOf(entries, m.base.has)
+			n := runLength(entries, m.base.has)
 			if m.base.has(entries[0]) {
-				w.take(k, m, at, entries[:n])
+				w.copyEntries(k, m, at, entries[:n])
 			} else if err := w.send(ctx, k, all, at, int64(n)); err != nil {
 				return err
 			}
@@ -170,8 +170,8 @@ func (w *writer) keep(ctx context.Context, k *work, all []match, m match, kept i
 	})
 }
 
-// runOf is how many entries from the first one on are all in a pack that can be used, or all not.
-func runOf(entries []entry, has func(entry) bool) int {
+// runLength counts the leading entries for which has gives the same result.
+func runLength(entries []entry, has func(entry) bool) int {
 	first := has(entries[0])
 	if n := slices.IndexFunc(entries, func(e entry) bool { return has(e) != first }); n > 0 {
 		return n
@@ -179,18 +179,18 @@ func runOf(entries []entry, has func(entry) bool) int {
 	return len(entries)
 }
 
-// reuse takes all of a file from a base, if it can be had from there.
-func (w *writer) reuse(ctx context.Context, k *work, m match) (bool, error) {
+// reuse reuses a whole file from a base, if the base can supply all of it.
+func (w *writer) reuse(ctx context.Context, k *fileWork, m match) (bool, error) {
 	entries, err := m.entries(ctx, 0, int64(len(k.entries)))
 	if err != nil || len(entries) != len(k.entries) || slices.ContainsFunc(entries, func(e entry) bool { return !e.hole() && !m.base.has(e) }) {
 		return false, err
 	}
-	w.take(k, m, 0, entries)
+	w.copyEntries(k, m, 0, entries)
 	return true, nil
 }
 
-// take takes entries of a base, from segment at on, as they are.
-func (w *writer) take(k *work, m match, at int64, entries []entry) {
+// copyEntries copies entries of a base into the file, starting at segment at.
+func (w *writer) copyEntries(k *fileWork, m match, at int64, entries []entry) {
 	var bytes int64
 	last, index := packRef{}, uint32(0)
 	for i, e := range entries {
@@ -208,27 +208,27 @@ func (w *writer) take(k *work, m match, at int64, entries []entry) {
 	w.progress.add(bytes, 0)
 }
 
-// prefix gives how many segments a file that grows has in common with a base: all that were whole then, if the first and the
-// last of them are what they were. A log whose end was written again, because the chain has switched to another fork, has
-// fewer: what was written again goes from one segment up to the end.
-func (w *writer) prefix(ctx context.Context, k *work, m match) (int64, error) {
+// commonPrefix returns how many segments a growing file shares with a base. If the first and last of the base's
+// complete segments are unchanged, it shares them all. A log whose tail was rewritten after a fork switch shares fewer;
+// such a rewrite always extends to the end of the file.
+func (w *writer) commonPrefix(ctx context.Context, k *fileWork, m match) (int64, error) {
 	n := min(k.Shift.whole(m.file.Size), int64(len(k.entries)))
 	if n == 0 {
 		return 0, nil
 	}
-	if ok, err := w.compare(ctx, k, m, 0); !ok || err != nil {
+	if ok, err := w.sameSegment(ctx, k, m, 0); !ok || err != nil {
 		return 0, err
 	}
 	for ; n > 1; n-- {
-		if ok, err := w.compare(ctx, k, m, n-1); ok || err != nil {
+		if ok, err := w.sameSegment(ctx, k, m, n-1); ok || err != nil {
 			return n, err
 		}
 	}
 	return n, nil
 }
 
-// compare reads a whole segment, and reports whether it is that of the base.
-func (w *writer) compare(ctx context.Context, k *work, m match, i int64) (bool, error) {
+// sameSegment reads a whole segment and reports whether it equals the base's.
+func (w *writer) sameSegment(ctx context.Context, k *fileWork, m match, i int64) (bool, error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
@@ -241,24 +241,24 @@ func (w *writer) compare(ctx context.Context, k *work, m match, i int64) (bool, 
 	if err := readFull(k.open, b, off); err != nil {
 		return false, err
 	}
-	if zeros(b) {
+	if allZero(b) {
 		return entries[0].hole(), nil
 	}
 	return sumOf(b) == entries[0].sum, nil
 }
 
-// send gives segments to the readers, in batches.
-func (w *writer) send(ctx context.Context, k *work, all []match, first, n int64) error {
+// send sends segments to the readers, in batches.
+func (w *writer) send(ctx context.Context, k *fileWork, all []match, first, n int64) error {
 	for n > 0 {
 		count, bytes := int64(0), int64(0)
 		for count < n {
 			_, size := k.Shift.span(first+count, k.file.Size)
-			if count > 0 && bytes+size > batch {
+			if count > 0 && bytes+size > readBatch {
 				break
 			}
 			count, bytes = count+1, bytes+size
 		}
-		j := job{work: k, first: first, n: count}
+		j := job{fileWork: k, first: first, n: count}
 		for _, m := range all {
 			entries, err := m.entries(ctx, first, count)
 			if err != nil {
@@ -280,13 +280,13 @@ func (w *writer) send(ctx context.Context, k *work, all []match, first, n int64)
 	return nil
 }
 
-// release is called once for each job, and once by the feeder. The last one closes the file.
-func (w *writer) release(k *work) {
+// release is called once for each job and once by feed. The last call closes the file.
+func (w *writer) release(k *fileWork) {
 	if k.left.Add(-1) > 0 {
 		return
 	}
 	if k.open != nil {
-		if err := k.unchanged(w.src.Ahead); err != nil {
+		if err := k.checkUnchanged(w.src.Ahead); err != nil {
 			w.fail(err)
 		}
 		k.open.Close()
@@ -294,19 +294,20 @@ func (w *writer) release(k *work) {
 	close(k.done)
 }
 
-// unchanged reports whether the file is as the walk saw it; for one that may grow, whether it has the wanted length.
-func (k *work) unchanged(ahead bool) error {
+// checkUnchanged returns ErrChanged if the file has changed since the walk. A file that may grow only has to be long
+// enough.
+func (k *fileWork) checkUnchanged(ahead bool) error {
 	ahead = ahead || k.capped
 	info, err := k.open.Stat()
 	if err != nil {
 		return err
 	}
-	now, err := factsOf(info)
+	now, err := fromFileInfo(info)
 	if err != nil {
 		return err
 	}
 	changed := func(what string) error {
-		return fmt.Errorf("%w: %s %s (hint: stop the node, or whatever else writes there)", ErrChanged, k.real, what)
+		return fmt.Errorf("%w: %s %s (hint: stop the node, or whatever else writes there)", ErrChanged, k.diskPath, what)
 	}
 	switch {
 	case now.Inode != k.Inode:

@@ -12,14 +12,15 @@ import (
 	"strings"
 )
 
-// formatVersion is the newest one that this program reads, and the one that it writes.
+// formatVersion is the version that this program writes, and the newest that it reads.
 const formatVersion = 1
 
-// format is the object that makes a store a repository: a few lines of text, the last with the sum of those before.
+// format is the object that marks a store as a repository: a few lines of text, the last of which is a checksum of the
+// others.
 type format struct {
 	version int
 	id      string // 32 hex digits
-	check   []byte // where it is encrypted: the id, as an age file that opens for those who can read the repository
+	check   []byte // if encrypted: the ID as an age file, which any key of the repository decrypts
 }
 
 const (
@@ -38,7 +39,7 @@ func (f format) encode() []byte {
 	return b.Bytes()
 }
 
-// parseFormat reads what encode wrote, and nothing else.
+// parseFormat accepts only the exact output of encode.
 func parseFormat(object []byte) (format, error) {
 	damaged := errors.New(`the repository's "format" object is damaged`)
 	rest, ok := bytes.CutPrefix(object, []byte(formatTitle))
@@ -86,7 +87,7 @@ func parseFormat(object []byte) (format, error) {
 	return f, nil
 }
 
-// newFormat is for a repository that is about to be made.
+// newFormat returns the format object for a new repository.
 func newFormat(k keys) (format, error) {
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // never fails
@@ -102,8 +103,8 @@ func newFormat(k keys) (format, error) {
 	return f, nil
 }
 
-// fits checks that the keys are those of the repository.
-func (f format) fits(k keys) error {
+// checkKeys checks that the keys belong to the repository.
+func (f format) checkKeys(k keys) error {
 	switch {
 	case f.check == nil && !k.encrypted():
 		return nil
@@ -121,7 +122,7 @@ func (f format) fits(k keys) error {
 			ErrKey, errors.Join(err, errors.New(`the key check in its "format" object failed`)))
 	}
 	if len(k.recipients) == 0 {
-		return nil // good for reading
+		return nil // sufficient for reading
 	}
 	var b bytes.Buffer
 	sealed, err := k.seal([]byte(f.id), &b)
@@ -135,7 +136,7 @@ func (f format) fits(k keys) error {
 	return nil
 }
 
-// readFormat finds it: ErrNotFound.
+// readFormat reads the format object, or returns ErrNotFound.
 func readFormat(ctx context.Context, s Store) (format, error) {
 	object, err := s.Get(ctx, formatName)
 	if err != nil {

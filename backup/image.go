@@ -17,13 +17,13 @@ import (
 	"roundtable/durable"
 )
 
-// Image lays out a folder that Backup can read while the files of the source are written to again. Those of Source.Sizes are hard links,
-// which stay what they are when a file is renamed or deleted; what is written behind their size belongs to no backup. All others are
-// copies: clones where the file system has them, else with their holes. Until it returns no process may write to the source. All of it is on
-// disk then, for the machine may end before it is read.
+// Image builds a folder that Backup can read while the source is being modified again. The files in Source.Sizes become
+// hard links, which survive a rename or deletion; data appended beyond the given size is not part of the backup. All
+// other files are cloned if the file system supports it, or else copied with their holes. No process may write to the
+// source until Image returns. By then everything is synced, because the machine may crash before the image is read.
 //
-// The links come first, so that a folder on another file system (EXDEV) costs no copy. Called again after it has failed or was killed it
-// makes each file anew. It removes nothing else: that is for the caller, whose folder it is.
+// The links are created first, so that a folder on another file system (EXDEV) fails before anything is copied. After a
+// failure or a kill, another call recreates every file. It removes nothing else: the caller owns the folder.
 func Image(ctx context.Context, src Source, folder string, report func(Progress)) error {
 	all, err := walk(src, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -39,8 +39,8 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 		}
 	}
 	p := newProgress(report, "making a local copy", total)
-	for _, step := range []func(f *found, to string) error{ // one after the other for all
-		func(f *found, to string) error {
+	for _, step := range []func(f *sourceFile, to string) error{ // each step runs on all files before the next
+		func(f *sourceFile, to string) error {
 			if !f.Dir {
 				return nil
 			}
@@ -49,19 +49,19 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 			}
 			return os.Chmod(to, fs.FileMode(f.Mode))
 		},
-		func(f *found, to string) error {
+		func(f *sourceFile, to string) error {
 			if f.Dir || !f.capped {
 				return nil
 			}
-			return link(f.real, to)
+			return link(f.diskPath, to)
 		},
-		func(f *found, to string) error {
+		func(f *sourceFile, to string) error {
 			if f.Dir || f.capped {
 				return nil
 			}
-			return duplicate(ctx, f, to, func(n int64) { p.add(n, 0) })
+			return copyFile(ctx, f, to, func(n int64) { p.add(n, 0) })
 		},
-		func(f *found, to string) error {
+		func(f *sourceFile, to string) error {
 			if !f.Dir {
 				return nil
 			}
@@ -84,13 +84,13 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 	return nil
 }
 
-// link gives a file another name. What was written last may be in no disk yet: the size that is promised must be.
+// link creates a hard link and syncs it: the latest writes may still be cached, and the promised size must be on disk.
 func link(from, to string) error {
-	from, err := filepath.EvalSymlinks(from) // else the link would be one to a name
+	from, err := filepath.EvalSymlinks(from) // otherwise the hard link would point to the symlink
 	if err != nil {
 		return err
 	}
-	if err := anew(to); err != nil {
+	if err := removeIfExists(to); err != nil {
 		return err
 	}
 	if err := os.Link(from, to); err != nil {
@@ -99,14 +99,14 @@ func link(from, to string) error {
 	return durable.Sync(to)
 }
 
-// duplicate copies a file with its holes, its mode and its time.
-func duplicate(ctx context.Context, f *found, to string, done func(n int64)) error {
-	in, err := os.Open(f.real)
+// copyFile copies a file, preserving its holes, mode and modification time.
+func copyFile(ctx context.Context, f *sourceFile, to string, done func(n int64)) error {
+	in, err := os.Open(f.diskPath)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	if err := anew(to); err != nil {
+	if err := removeIfExists(to); err != nil {
 		return err
 	}
 	out, err := os.OpenFile(to, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
@@ -114,7 +114,7 @@ func duplicate(ctx context.Context, f *found, to string, done func(n int64)) err
 		return err
 	}
 	defer out.Close()
-	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) != nil { // few file systems can
+	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) != nil { // few file systems support cloning
 		if err := copyData(ctx, out, in, f.Size, done); err != nil {
 			return err
 		}
@@ -122,16 +122,16 @@ func duplicate(ctx context.Context, f *found, to string, done func(n int64)) err
 	return errors.Join(out.Chmod(fs.FileMode(f.Mode)), setTime(f, to), out.Sync(), out.Close())
 }
 
-// setTime gives a copy the time of what it is of.
-func setTime(f *found, to string) error {
+// setTime gives a copy the modification time of its original.
+func setTime(f *sourceFile, to string) error {
 	at := time.Unix(0, f.MTime)
 	return os.Chtimes(to, at, at)
 }
 
-// stretch is how much is copied before it is had on disk. More at a time would delay all other writes, a raft log's too.
-const stretch = 64 << 20
+// syncChunk is how many bytes are copied between syncs. More would delay all other writes, including raft's.
+const syncChunk = 64 << 20
 
-// copyData copies what is no hole, into a file that is empty.
+// copyData copies everything but the holes into an empty file.
 func copyData(ctx context.Context, out, in *os.File, size int64, done func(n int64)) error {
 	if err := out.Truncate(size); err != nil {
 		return err
@@ -145,8 +145,8 @@ func copyData(ctx context.Context, out, in *os.File, size int64, done func(n int
 			end, err = in.Seek(at, unix.SEEK_HOLE)
 		}
 		for err == nil && at < end {
-			n := min(end-at, stretch)
-			err = copyStretch(ctx, out, in, at, n)
+			n := min(end-at, syncChunk)
+			err = copyChunk(ctx, out, in, at, n)
 			at += n
 			done(n)
 		}
@@ -157,7 +157,7 @@ func copyData(ctx context.Context, out, in *os.File, size int64, done func(n int
 	return nil
 }
 
-func copyStretch(ctx context.Context, out, in *os.File, at, n int64) error {
+func copyChunk(ctx context.Context, out, in *os.File, at, n int64) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -166,18 +166,19 @@ func copyStretch(ctx context.Context, out, in *os.File, at, n int64) error {
 	if err := errors.Join(ierr, oerr); err != nil {
 		return err
 	}
-	if _, err := io.CopyN(out, in, n); err != nil { // by the kernel, where it can
+	if _, err := io.CopyN(out, in, n); err != nil { // in the kernel, if possible
 		return err
 	}
 	if err := out.Sync(); err != nil {
 		return err
 	}
-	_ = unix.Fadvise(int(out.Fd()), at, n, unix.FADV_DONTNEED) // the memory is for the node's own file, which it is about to read
+	// Leave the page cache to the node's own file, which the node is about to read.
+	_ = unix.Fadvise(int(out.Fd()), at, n, unix.FADV_DONTNEED)
 	return nil
 }
 
-// anew removes what an earlier try left.
-func anew(path string) error {
+// removeIfExists removes the leftover of an earlier attempt.
+func removeIfExists(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

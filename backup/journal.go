@@ -13,23 +13,25 @@ import (
 	"time"
 )
 
-// journal is a file on this machine with the packs that a backup has written and their contents, so that they need not be
-// read back to continue after a kill. Whatever is lost or torn of it is read from the store instead. Records: the sum of what
-// follows, its length as 4 bytes, the pack's number as 4 and its size as 8 bytes, its sum, its directory; all little endian.
+// journal is a local file that lists the packs that a backup has written and their contents, so that resuming after a
+// kill need not read them back. Packs whose records are lost or torn are read from the store instead.
+//
+// A record consists of: the checksum of the rest, the record's length (4 bytes), and the pack's number (4 bytes), size
+// (8 bytes), checksum and directory. Numbers are little endian.
 type journal struct {
 	log  *slog.Logger
 	mu   sync.Mutex
-	file *os.File // nil: there is none
+	file *os.File // nil: no journal is kept
 }
 
 const (
 	journalHead  = 32 + 4
 	journalFixed = 4 + 8 + 32
 	journalEnd   = ".journal"
-	journalAge   = defaultGrace // what is older belongs to an abandoned backup
+	journalAge   = defaultGrace // an older journal belongs to an abandoned backup
 )
 
-// record is a pack in a journal.
+// record describes one pack in a journal.
 type record struct {
 	number    uint32
 	size      int64
@@ -41,13 +43,14 @@ func (r *Repository) journalPath(id string) string {
 	return filepath.Join(r.cache, r.format.id+"-"+id+journalEnd)
 }
 
-// openJournal returns an earlier run's records, and a journal to continue with. Failing to open it is no error.
+// openJournal opens the journal for appending, and returns an earlier run's records. If it cannot be opened, the backup
+// runs without one.
 func (r *Repository) openJournal(id string) (*journal, map[uint32]record) {
 	j := &journal{log: r.log}
 	if r.cache == "" {
 		return j, nil
 	}
-	r.forgetJournals()
+	r.removeOldJournals()
 	f, err := openCache(r.cache, r.journalPath(id))
 	if err != nil {
 		r.log.Warn("cannot open the backup's journal; resuming the backup would be slower", "error", err)
@@ -56,7 +59,7 @@ func (r *Repository) openJournal(id string) (*journal, map[uint32]record) {
 	content, err := os.ReadFile(f.Name())
 	known, good := parseJournal(content)
 	if err == nil {
-		err = f.Truncate(int64(good)) // what is torn is written again
+		err = f.Truncate(int64(good)) // drop a torn record
 	}
 	if err != nil {
 		r.log.Warn("cannot open the backup's journal; resuming the backup would be slower", "error", err)
@@ -74,8 +77,8 @@ func openCache(dir, path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND|syscall.O_NOFOLLOW, 0o600)
 }
 
-// forgetJournals removes old ones of this repository.
-func (r *Repository) forgetJournals() {
+// removeOldJournals removes this repository's abandoned journals.
+func (r *Repository) removeOldJournals() {
 	names, err := os.ReadDir(r.cache)
 	if err != nil {
 		return
@@ -90,7 +93,7 @@ func (r *Repository) forgetJournals() {
 	}
 }
 
-// dropJournal is for a backup that is done.
+// dropJournal removes the journal of a finished backup.
 func (r *Repository) dropJournal(id string) {
 	if r.cache == "" {
 		return
@@ -100,7 +103,7 @@ func (r *Repository) dropJournal(id string) {
 	}
 }
 
-// parseJournal gives the records by number, and how many bytes of the journal are good.
+// parseJournal returns the records by pack number, and the length of the journal's valid prefix.
 func parseJournal(b []byte) (known map[uint32]record, good int) {
 	known = map[uint32]record{}
 	for rest := b; len(rest) >= journalHead; {
@@ -141,7 +144,7 @@ func encodeRecord(ref packRef, directory []entry) []byte {
 	return b
 }
 
-// add notes a pack that was stored. The first error ends the journal.
+// add records a stored pack. The first error disables the journal.
 func (j *journal) add(ref packRef, directory []entry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -9,18 +9,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// part is what a run of segments is to the file system.
-type part int
+// extentKind says how a run of segments is allocated in the file system.
+type extentKind int
 
 const (
-	holes part = iota // nothing but holes
-	data              // no hole
-	mixed             // both
+	holes extentKind = iota // only holes
+	data                    // no holes
+	mixed                   // both
 )
 
-// layout visits the segments from one to another, of a file of this size, in runs. What lies between two holes is data, zeros
-// or not.
-func layout(f *os.File, l segmentSize, from, to, size int64, visit func(p part, first, n int64) error) error {
+// walkExtents visits the segments in [from, to) of a file of the given size, in runs of one kind. Everything between
+// two holes counts as data, even zeros.
+func walkExtents(f *os.File, l segmentSize, from, to, size int64, visit func(p extentKind, first, n int64) error) error {
 	for next := from; next < to; {
 		start, _ := l.at(next)
 		d, err := f.Seek(start, unix.SEEK_DATA)
@@ -32,7 +32,7 @@ func layout(f *os.File, l segmentSize, from, to, size int64, visit func(p part, 
 		}
 		h, err := f.Seek(d, unix.SEEK_HOLE)
 		if errors.Is(err, syscall.ENXIO) {
-			return io.ErrUnexpectedEOF // cut off between the two
+			return io.ErrUnexpectedEOF // truncated between the two seeks
 		}
 		if err != nil {
 			return err

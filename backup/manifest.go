@@ -12,42 +12,42 @@ import (
 	"unicode/utf8"
 )
 
-// manifest is what a backup is: its files, and which objects their segments are in. As an object it is manifestMagic, the sum
-// of what follows, and the JSON of it, compressed by zstd.
+// manifest defines a backup: its files, and the objects that hold their segments. It is stored as manifestMagic, the
+// checksum of the rest, and its zstd-compressed JSON.
 type manifest struct {
 	Version    int       `json:"version"`
 	Repository string    `json:"repository"`
 	ID         string    `json:"id"`
-	Ahead      bool      `json:"ahead,omitempty"` // what Source.Ahead leaves: the files are not all there, and not whole
+	Ahead      bool      `json:"ahead,omitempty"` // written for Source.Ahead: files may be missing or incomplete
 	Meta       Meta      `json:"meta"`
 	Size       int64     `json:"size"`
 	Data       int64     `json:"data"`
-	Entries    int64     `json:"entries"` // of all files together
-	Files      []file    `json:"files"`   // sorted by path, folders as well
+	Entries    int64     `json:"entries"` // total for all files
+	Files      []file    `json:"files"`   // sorted by path; includes folders
 	Packs      []packRef `json:"packs"`
 	Tables     []packRef `json:"tables"`
 
 	name   string // of the object it was read from
-	object sum    // that object's
+	object sum    // that object's checksum
 	bytes  int64  // that object's size
 }
 
 // file is a file or a folder in a manifest.
 type file struct {
-	Path  string      `json:"path"` // slashes
+	Path  string      `json:"path"` // slash-separated
 	Dir   bool        `json:"dir,omitempty"`
 	Mode  uint32      `json:"mode"`            // permissions
 	MTime int64       `json:"mtime"`           // Unix ns
-	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if so recent that another change may leave it the same
+	CTime int64       `json:"ctime,omitempty"` // Unix ns; 0 if so recent that another write may not change it
 	Inode uint64      `json:"inode,omitempty"`
 	Size  int64       `json:"size,omitempty"`
-	Shift segmentSize `json:"shift,omitempty"` // how it is cut
-	First int64       `json:"first,omitempty"` // its first entry in the tables; the others follow
+	Shift segmentSize `json:"shift,omitempty"` // determines the segment size
+	First int64       `json:"first,omitempty"` // index of its first table entry; the rest follow
 }
 
 func (f *file) count() int64 { return f.Shift.count(f.Size) }
 
-// packRef names a pack or a table, with its size and sum.
+// packRef identifies a pack or a table, with its size and checksum.
 type packRef struct {
 	Of     string `json:"of"` // the backup that wrote it
 	Number uint32 `json:"number"`
@@ -122,7 +122,7 @@ func (m *manifest) check() error {
 	return nil
 }
 
-// refs are the packs and tables that it refers to.
+// refs yields the packs and tables that the manifest refers to.
 func (m *manifest) refs() iter.Seq[*packRef] {
 	return func(yield func(*packRef) bool) {
 		for _, all := range [][]packRef{m.Packs, m.Tables} {
@@ -135,22 +135,22 @@ func (m *manifest) refs() iter.Seq[*packRef] {
 	}
 }
 
-// validPath reports whether a path may be in a backup: below the folder, and nothing that is never in one.
+// validPath checks that a path may appear in a backup: it stays inside the folder and has no forbidden name.
 func validPath(p string) error {
 	if !fs.ValidPath(p) || p == "." || len(p) > maxPath || !utf8.ValidString(p) || strings.ContainsAny(p, "\x00\\") {
 		return fmt.Errorf("%.200q is not a valid path in a backup", p)
 	}
 	for name := range strings.SplitSeq(p, "/") {
-		if secret(name) {
+		if isVoteRecord(name) {
 			return fmt.Errorf("%.200q is not allowed in a backup", p)
 		}
 	}
 	return nil
 }
 
-// secret reports whether a name is left out of every backup, and never touched by a restore: the record of a finalizer's
-// votes. With an old one it votes twice.
-func secret(name string) bool { return name == "finalizers" || name == "safety.dat" }
+// isVoteRecord reports whether a name is that of a finalizer's vote record, which is never backed up and never touched
+// by a restore. A finalizer with an outdated record votes twice.
+func isVoteRecord(name string) bool { return name == "finalizers" || name == "safety.dat" }
 
 // info describes the manifest's backup.
 func (m *manifest) info() Info {
@@ -178,7 +178,7 @@ func (m *manifest) info() Info {
 	return i
 }
 
-// manifest reads one, which is at one of manifestsAt, pendingAt and aheadAt: ErrNotFound, *Damage.
+// manifest reads a manifest under manifestsAt, pendingAt or aheadAt. It returns ErrNotFound or a *Damage.
 func (r *Repository) manifest(ctx context.Context, at, id string) (*manifest, error) {
 	object, err := r.store.Get(ctx, at+id)
 	if errors.Is(err, ErrUnreadable) {
@@ -190,7 +190,7 @@ func (r *Repository) manifest(ctx context.Context, at, id string) (*manifest, er
 	return r.parse(at, id, object)
 }
 
-// parse is manifest for an object that was read already. The object may be gone afterwards.
+// parse is like manifest, for an object that was already read. It may overwrite object.
 func (r *Repository) parse(at, id string, object []byte) (*manifest, error) {
 	s, size := sumOf(object), int64(len(object))
 	damaged := func(err error) (*manifest, error) {

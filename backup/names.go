@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Where objects are. Below packs/ and tables/ are folders by the id of the backup that wrote them.
+// Names and prefixes of objects. packs/ and tables/ have a subfolder for each backup, named after its ID.
 const (
 	formatName  = "format"
 	packsAt     = "packs/"
@@ -18,14 +18,15 @@ const (
 	summariesAt = "summaries/"
 	clockAt     = "clock/"
 
-	// CheckAt is where store.Check writes: what it left, where nothing may be deleted, is no part of a repository.
+	// CheckAt is the prefix that store.Check writes under. Its leftovers in a store that forbids deletion are not part of
+	// a repository.
 	CheckAt = "check/"
 )
 
 func numbered(at, id string, number uint32) string { return fmt.Sprintf("%s%s/%08d", at, id, number) }
 
-// numberOf reads a name that numbered has made.
-func numberOf(name string) (at, id string, number uint32, ok bool) {
+// parseNumbered parses a name that numbered returned.
+func parseNumbered(name string) (at, id string, number uint32, ok bool) {
 	folder, last := path.Split(name)
 	for _, at := range []string{packsAt, tablesAt} {
 		id, under := strings.CutPrefix(strings.TrimSuffix(folder, "/"), at)

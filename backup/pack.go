@@ -6,17 +6,17 @@ import (
 	"fmt"
 )
 
-// A pack is: packMagic, the segments one after the other, a directory with one entry for each (in its pack field: the bytes of
-// the segment), the number of segments as 4 bytes little endian, packEnd. The directory serves a writer that goes on after a
-// kill and has no more than the packs.
+// A pack consists of: packMagic, the segments, a directory with one entry per segment (whose pack field holds the
+// segment's uncompressed size), the number of segments (4 bytes, little endian), and packEnd. The directory lets a
+// writer resume after a kill from the packs alone.
 const (
 	packMagic    = "RTPACK1\n"
 	packEnd      = "RTPEND1\n"
-	maxPackBytes = 16 << 20             // how full one is made, and how much a reader of one needs in memory
-	maxObject    = maxPackBytes + 1<<20 // with its ends, encrypted; of a table as well
+	maxPackBytes = 16 << 20             // the target size, and so the memory that reading a pack needs
+	maxObject    = maxPackBytes + 1<<20 // including framing and encryption; also applies to tables
 )
 
-// pack is one that is being filled.
+// pack is a pack that is being filled.
 type pack struct {
 	body      []byte
 	directory []entry
@@ -28,7 +28,7 @@ func (p *pack) reset() {
 	p.directory = p.directory[:0]
 }
 
-// add appends a segment of n bytes with this sum, as it is stored.
+// add appends the stored form of a segment of n bytes with checksum s.
 func (p *pack) add(s sum, stored []byte, n int) entry {
 	e := entry{sum: s, pack: uint32(n), off: uint32(len(p.body)), len: uint32(len(stored))}
 	p.body = append(p.body, stored...)
@@ -37,7 +37,7 @@ func (p *pack) add(s sum, stored []byte, n int) entry {
 	return e
 }
 
-// finish writes the directory behind the segments, and gives the whole pack.
+// finish appends the directory and returns the whole pack.
 func (p *pack) finish() []byte {
 	for _, e := range p.directory {
 		p.body = e.append(p.body)
@@ -47,7 +47,7 @@ func (p *pack) finish() []byte {
 	return p.body
 }
 
-// parsePack gives the directory of a pack. It does not look at the segments.
+// parsePack returns the directory of a pack, without checking the segments.
 func parsePack(body []byte) ([]entry, error) {
 	const trailer = 4 + len(packEnd)
 	if len(body) < len(packMagic)+trailer || string(body[:len(packMagic)]) != packMagic || string(body[len(body)-len(packEnd):]) != packEnd {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// packer fills packs with segments, stores them, and knows which packs the manifest in the making refers to. Its methods are
-// safe for concurrent use. There are a few packs in memory, and add waits while all of them are being stored.
+// packer fills packs with segments, stores them, and tracks the packs that the new manifest refers to. It is safe for
+// concurrent use. It keeps a few packs in memory, and add blocks while all of them are being stored.
 type packer struct {
 	r       *Repository
 	id      string
@@ -25,7 +25,7 @@ type packer struct {
 	index   map[packKey]uint32
 	current *pack
 
-	muOwn sync.Mutex // not mu, which is held while waiting for a pack to be stored
+	muOwn sync.Mutex // separate from mu, which is held while waiting for a pack to be stored
 	own   map[uint32]packRef
 }
 
@@ -34,13 +34,13 @@ type packKey struct {
 	number uint32
 }
 
-// putters is how many packs are on their way into the store at a time.
-const putters = 2
+// uploaders is how many packs are uploaded concurrently.
+const uploaders = 2
 
 func newPacker(r *Repository, id string, next uint32, j *journal, stored func(int64)) *packer {
-	p := &packer{r: r, id: id, journal: j, stored: stored, index: map[packKey]uint32{}, own: map[uint32]packRef{}, full: make(chan *pack), free: make(chan *pack, putters+1)}
+	p := &packer{r: r, id: id, journal: j, stored: stored, index: map[packKey]uint32{}, own: map[uint32]packRef{}, full: make(chan *pack), free: make(chan *pack, uploaders+1)}
 	p.next.Store(next)
-	for range putters + 1 {
+	for range uploaders + 1 {
 		p.free <- &pack{}
 	}
 	return p
@@ -60,7 +60,7 @@ func (p *packer) refer(ref packRef) uint32 {
 	return i
 }
 
-// all returns the packs of the manifest, once everything is stored.
+// all returns the manifest's packs. Call it once everything is stored.
 func (p *packer) all() []packRef {
 	p.muOwn.Lock()
 	defer p.muOwn.Unlock()
@@ -72,7 +72,7 @@ func (p *packer) all() []packRef {
 	return p.refs
 }
 
-// add puts a segment of n bytes into a pack, as it is stored.
+// add adds the stored form of a segment of n bytes to a pack.
 func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +87,7 @@ func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, e
 		case <-ctx.Done():
 			return entry{}, context.Cause(ctx)
 		}
-		if p.current.body == nil { // at once: to let it grow costs a twentieth of a backup's processor time
+		if p.current.body == nil { // preallocate: growing it costs 5 % of a backup's CPU time
 			p.current.body = make([]byte, 0, p.r.pack+len(packMagic)+len(packEnd)+4)
 		}
 		p.current.reset()
@@ -97,7 +97,7 @@ func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, e
 	return p.current.add(s, stored, n), nil
 }
 
-// flush sends the last pack off.
+// flush queues the last pack for upload.
 func (p *packer) flush(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -117,7 +117,8 @@ func (p *packer) send(ctx context.Context) error {
 	}
 }
 
-// store takes the packs that are full until there are no more; the first error goes to fail, and nothing is stored after it.
+// store uploads full packs until the channel is closed. It passes the first error to fail, and uploads nothing after
+// that.
 func (p *packer) store(ctx context.Context, fail func(error)) {
 	var sealed bytes.Buffer
 	for c := range p.full {

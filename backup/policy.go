@@ -6,27 +6,28 @@ import (
 	"time"
 )
 
-// Policy selects the backups to keep. Each rule keeps some of every kind, and what no rule keeps has expired; without any rule
-// everything is kept. Then the oldest expire until the rest fits into Bytes.
+// Policy selects the backups to keep. Each rule applies to each kind of backup separately, and a backup that no rule
+// keeps expires; without any rule, all are kept. The oldest then expire until the rest fit into Bytes.
 type Policy struct {
-	Last    int           // so many, the newest
-	Daily   int           // the newest of each of so many days (UTC) that have one
+	Last    int           // keep this many of the newest
+	Daily   int           // keep the newest backup of each of the last Daily days (UTC) that have one
 	Weekly  int           // likewise for ISO weeks
 	Monthly int           // likewise for months
-	Within  time.Duration // all that are not older
-	Bytes   int64         // no more bytes than this, of all kinds together
+	Within  time.Duration // keep all backups up to this age
+	Bytes   int64         // limit of the total size of all kinds
 }
 
-// Kept is a good backup as a Policy looks at it.
+// Kept is what a Policy needs to know about an intact backup.
 type Kept struct {
 	ID      string
 	Kind    string
 	Created int64 // Unix ms
 	Stored  int64 // bytes
-	Pinned  bool  // never expires, and counts for no rule but Bytes
+	Pinned  bool  // never expires, and counts only towards Bytes
 }
 
-// Expired returns the ids that no rule keeps, oldest first. The newest of each kind never expires, nor does a pinned one.
+// Expired returns the ids that no rule keeps, oldest first. The newest of each kind never expires, nor does a pinned
+// one.
 func (p Policy) Expired(all []Kept, now time.Time) []string {
 	sorted := slices.Clone(all)
 	slices.SortFunc(sorted, func(a, b Kept) int {
@@ -56,7 +57,8 @@ func (p Policy) Expired(all []Kept, now time.Time) []string {
 	return expired
 }
 
-// rules gives the newest of each kind, and all that a rule other than Bytes keeps. The newest come first in sorted.
+// rules returns the newest backup of each kind, and the backups that a rule other than Bytes keeps. sorted must have
+// the newest first.
 func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]bool) {
 	newest, keep = map[string]bool{}, map[string]bool{}
 	kinds := map[string]*tally{}
@@ -88,7 +90,7 @@ func (p Policy) rules(sorted []Kept, now time.Time) (newest, keep map[string]boo
 	return newest, keep
 }
 
-// tally is what the rules have kept of one kind so far.
+// tally counts what the rules have kept of one kind so far.
 type tally struct {
 	last             int
 	day, week, month period
@@ -99,7 +101,7 @@ type period struct {
 	count, latest int
 }
 
-// first reports whether a backup of this period is the newest of one of the latest n that have any.
+// first reports whether this is the newest backup of its period, and the period is among the latest n that have one.
 func (p *period) first(n, of int) bool {
 	if p.count > 0 && p.latest == of {
 		return false

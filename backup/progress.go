@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// progress reports how far an operation is, a few times a second. Its methods are safe for concurrent use,
-// and report is called by one goroutine at a time.
+// progress reports an operation's progress a few times a second. It is safe for concurrent use, and never calls report
+// concurrently.
 type progress struct {
 	mu       sync.Mutex
 	report   func(Progress)
 	p        Progress
 	reported time.Time
-	last     bool // the next one is reported whatever the time
+	last     bool // send the next report regardless of the interval
 }
 
 const reportEvery = 200 * time.Millisecond
@@ -35,14 +35,14 @@ func (p *progress) add(done, stored int64) {
 	p.send(time.Now())
 }
 
-// total sets how much there is to do, once that is known.
+// total sets the amount of work, once it is known.
 func (p *progress) total(n int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.p.Total = n
 }
 
-// end reports that it is done, whatever was counted.
+// end reports completion, regardless of the counts.
 func (p *progress) end(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

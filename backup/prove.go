@@ -13,15 +13,16 @@ import (
 	"sync"
 )
 
-// Prove checks backups that nobody vouches for, without reading all of them: their objects are there, and a chain snapshot has a header that nodeos
-// accepts, of the chain that the manifest names. visit gets what came of each, one after another: ErrChain, *Damage, ErrNoBackup. Any other error ends it.
+// Prove checks backups of unknown origin without reading them in full: their objects must exist, and a chain snapshot
+// must have a header that nodeos accepts and belong to the manifest's chain. It calls visit for each backup, one at a
+// time, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error stops it.
 func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id string, i Info, err error)) error {
 	sizes, err := r.sizes(ctx, []string{packsAt, tablesAt})
 	if err != nil {
 		return err
 	}
 	var one sync.Mutex
-	return each(ctx, r.parallel, ids, func(ctx context.Context, id string) error {
+	return forEach(ctx, r.parallel, ids, func(ctx context.Context, id string) error {
 		i, err := r.prove(ctx, id, sizes)
 		if damage := (*Damage)(nil); err != nil && !errors.As(err, &damage) && !errors.Is(err, ErrChain) && !errors.Is(err, ErrNoBackup) {
 			return err
@@ -33,10 +34,11 @@ func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id stri
 	})
 }
 
-// largeManifest is how many files and packs make a manifest one of which there is room for a single one in memory: 10 MiB.
+// largeManifest is the number of files and packs, about 10 MiB, from which only one manifest is kept in memory at a
+// time.
 const largeManifest = 1 << 17
 
-// prove checks one of them; sizes are those of all packs and tables.
+// prove checks one backup. sizes lists all packs and tables.
 func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int64) (Info, error) {
 	if err := r.reading.Acquire(ctx, manifestBytes); err != nil {
 		return Info{}, context.Cause(ctx)
@@ -48,9 +50,9 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 		return Info{}, err
 	}
 	if len(m.Files)+len(m.Packs) < largeManifest {
-		done() // others may be read beside it
+		done() // other manifests may be read concurrently
 	}
-	if err := m.among(sizes); err != nil {
+	if err := m.checkListed(sizes); err != nil {
 		return Info{}, err
 	}
 	if m.Meta.Kind != "snapshot" {
@@ -69,7 +71,7 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 	if file == nil {
 		return Info{}, &Damage{Backup: id, Err: errors.New("it contains no chain snapshot")}
 	}
-	reader := &fileReader{reader: reader{r: r, m: m}, file: file, checker: checker{decoder: newDecoder(maxSegment)}}
+	reader := &fileReader{entryReader: entryReader{r: r, m: m}, file: file, checker: checker{decoder: newDecoder(maxSegment)}}
 	defer reader.decoder.Close()
 	err = reader.snapshot(ctx)
 	if damage := (*Damage)(nil); errors.Is(err, errSnapshot) && !errors.As(err, &damage) {
@@ -83,14 +85,14 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 
 // fileReader reads parts of one file of a backup.
 type fileReader struct {
-	reader
+	entryReader
 	checker
 	file *file
-	pack int // index in the manifest's packs, plus one, of body
+	pack int // one more than the index of body in the manifest's packs
 	body []byte
 }
 
-// at gives the n bytes from an offset on.
+// at returns n bytes starting at off.
 func (f *fileReader) at(ctx context.Context, off, n int64) ([]byte, error) {
 	if off < 0 || n < 0 || off > f.file.Size-n {
 		return nil, fmt.Errorf("%w: the file is truncated", errSnapshot)
@@ -136,24 +138,25 @@ func (f *fileReader) segmentAt(ctx context.Context, i, size int64) ([]byte, erro
 	return segment, nil
 }
 
-// A chain snapshot of nodeos: snapshotMagic and snapshotVersion, then sections; all numbers are little endian. A section has the number of bytes that
-// follow, in 8 bytes, the number of its rows, in 8, its name and a zero byte, and the rows. The first one has the version of its content. The chain's id is
-// in the only row of the one of the global properties, at no fixed place.
+// A nodeos chain snapshot consists of snapshotMagic, snapshotVersion and sections; numbers are little endian. A section
+// has the length of the rest (8 bytes), its row count (8 bytes), its NUL-terminated name, and the rows. The first
+// section holds the content version. The chain ID is at a variable offset in the single row of the global properties
+// section.
 const (
 	snapshotMagic   = 0x30510550
 	snapshotVersion = 1
 	sectionHeader   = "eosio::chain::chain_snapshot_header"
 	sectionGlobal   = "eosio::chain::global_property_object"
 
-	leastContent  = 2 // the oldest version that any nodeos of today reads
-	namesChain    = 3 // from this one on the chain's id is in it
-	maxSections   = 100
-	maxGlobalSize = 1 << 20
+	minContentVersion = 2 // the oldest version that a current nodeos reads
+	chainIDVersion    = 3 // the first version that contains the chain ID
+	maxSections       = 100
+	maxGlobalSize     = 1 << 20
 )
 
 var errSnapshot = errors.New("nodeos would not load this chain snapshot")
 
-// snapshot checks the header, and the sections up to the one with the chain's id.
+// snapshot checks the header, and the sections up to the one with the chain ID.
 func (f *fileReader) snapshot(ctx context.Context) error {
 	refuse := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", errSnapshot, fmt.Sprintf(format, args...))
@@ -177,10 +180,10 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 		if size == math.MaxUint64 {
 			break
 		}
-		if size > uint64(f.file.Size) { //nolint:gosec // positive
+		if size > uint64(f.file.Size) {
 			return refuse("a section has an invalid size of %d bytes", size)
 		}
-		section, err := f.at(ctx, at+8, min(int64(size), 200)) //nolint:gosec // checked
+		section, err := f.at(ctx, at+8, min(int64(size), 200))
 		if err != nil {
 			return err
 		}
@@ -192,14 +195,14 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 			return refuse("its first section, %.100q, is not a valid header", name)
 		case n == 0:
 			content := binary.LittleEndian.Uint32(row)
-			if content < leastContent {
+			if content < minContentVersion {
 				return refuse("its format version %d is too old", content)
 			}
-			if content < namesChain {
+			if content < chainIDVersion {
 				return nil
 			}
 		case string(name) == sectionGlobal:
-			all, err := f.at(ctx, at+8, min(int64(size), maxGlobalSize)) //nolint:gosec // checked
+			all, err := f.at(ctx, at+8, min(int64(size), maxGlobalSize))
 			if err != nil {
 				return err
 			}
@@ -209,7 +212,7 @@ func (f *fileReader) snapshot(ctx context.Context) error {
 			}
 			return nil
 		}
-		at += 8 + int64(size) //nolint:gosec // checked
+		at += 8 + int64(size)
 	}
 	return refuse("it contains no chain id")
 }

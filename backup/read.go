@@ -11,14 +11,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// buffers are what a reader works with.
+// buffers holds the state of one reader goroutine.
 type buffers struct {
 	encoder *zstd.Encoder
 	buffer  []byte
 	packed  []byte
 }
 
-// read does jobs until there are no more; after the first error of any reader it only discards them.
+// read runs jobs until the channel is closed. Once any reader has failed, it discards them.
 func (w *writer) read(ctx context.Context) {
 	h := &buffers{encoder: newEncoder()}
 	defer func() { _ = h.encoder.Close() }()
@@ -28,13 +28,13 @@ func (w *writer) read(ctx context.Context) {
 				w.fail(err)
 			}
 		}
-		w.release(j.work)
+		w.release(j.fileWork)
 	}
 }
 
 func (w *writer) do(ctx context.Context, h *buffers, j job) error {
 	if j.open == nil {
-		f, err := os.Open(j.real)
+		f, err := os.Open(j.diskPath)
 		if errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("%w: %w", ErrChanged, err)
 		}
@@ -42,7 +42,7 @@ func (w *writer) do(ctx context.Context, h *buffers, j job) error {
 			return err
 		}
 		j.open = f // it is the only job; release closes it
-		if err := j.unchanged(w.src.Ahead); err != nil {
+		if err := j.checkUnchanged(w.src.Ahead); err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func (w *writer) do(ctx context.Context, h *buffers, j job) error {
 	last, n := j.Shift.span(j.first+j.n-1, j.file.Size)
 	size := int(last + n - start)
 	if cap(h.buffer) < size {
-		h.buffer = make([]byte, max(size, batch))
+		h.buffer = make([]byte, max(size, readBatch))
 	}
 	all := h.buffer[:size]
 	if err := readFull(j.open, all, start); err != nil {
@@ -59,7 +59,7 @@ func (w *writer) do(ctx context.Context, h *buffers, j job) error {
 	for i := range j.n {
 		off, n := j.Shift.span(j.first+i, j.file.Size)
 		segment := all[off-start:][:n]
-		if !zeros(segment) {
+		if !allZero(segment) {
 			e, err := w.segment(ctx, h, segment, j.candidates, i)
 			if err != nil {
 				return err
@@ -71,7 +71,7 @@ func (w *writer) do(ctx context.Context, h *buffers, j job) error {
 	return nil
 }
 
-// segment finds the segment in a candidate, as number i of its entries, or packs it.
+// segment reuses entry i of a candidate if it matches the segment, and otherwise adds the segment to a pack.
 func (w *writer) segment(ctx context.Context, h *buffers, segment []byte, candidates []candidate, i int64) (entry, error) {
 	s := sumOf(segment)
 	for _, candidate := range candidates {
@@ -83,7 +83,7 @@ func (w *writer) segment(ctx context.Context, h *buffers, segment []byte, candid
 			return e, nil
 		}
 	}
-	if e, ref, ok := w.stock.find(s); ok {
+	if e, ref, ok := w.resumed.find(s); ok {
 		e.pack = w.packer.refer(ref)
 		return e, nil
 	}
@@ -95,7 +95,7 @@ func (w *writer) segment(ctx context.Context, h *buffers, segment []byte, candid
 	return w.packer.add(ctx, s, stored, len(segment))
 }
 
-// readFull reads what a file must have.
+// readFull fills b, and returns ErrChanged if the file is too short.
 func readFull(f *os.File, b []byte, off int64) error {
 	n, err := f.ReadAt(b, off)
 	if n < len(b) && (err == nil || errors.Is(err, io.EOF)) {
@@ -107,15 +107,15 @@ func readFull(f *os.File, b []byte, off int64) error {
 	return nil
 }
 
-var nothing [4096]byte
+var zeroPage [4096]byte
 
-// zeros reports whether b has only zeros.
-func zeros(b []byte) bool {
-	for len(b) > len(nothing) {
-		if !bytes.Equal(b[:len(nothing)], nothing[:]) {
+// allZero reports whether b contains only zeros.
+func allZero(b []byte) bool {
+	for len(b) > len(zeroPage) {
+		if !bytes.Equal(b[:len(zeroPage)], zeroPage[:]) {
 			return false
 		}
-		b = b[len(nothing):]
+		b = b[len(zeroPage):]
 	}
-	return bytes.Equal(b, nothing[:len(b)])
+	return bytes.Equal(b, zeroPage[:len(b)])
 }

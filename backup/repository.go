@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Repository is a store with backups in it. It is safe for concurrent use; a backup is written by one at a time, and two
-// that write the same one do each other no harm.
+// Repository is a store that holds backups. It is safe for concurrent use. A backup normally has one writer at a time,
+// but two writers of the same backup do not harm each other.
 type Repository struct {
 	store    Store
 	format   format
@@ -25,16 +25,16 @@ type Repository struct {
 	pack     int // bytes
 	cache    string
 	pass     int                 // how many entries a check holds in memory
-	reading  *semaphore.Weighted // bytes of manifests
+	reading  *semaphore.Weighted // limits the bytes of manifests being read
 	reserve  int64
 
 	manifests map[string]string // see Options
 }
 
-// passEntries bounds the memory of a check: about 52 bytes for each.
+// passEntries bounds the memory of a check, at about 52 bytes per entry.
 const passEntries = 1 << 19
 
-// Init makes a repository in an empty store: ErrExists where there is one, ErrNotEmpty.
+// Init creates a repository in an empty store. It returns ErrExists if there already is one, or ErrNotEmpty.
 func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 	r := newRepository(s, o)
 	if _, err := readFormat(ctx, s); !errors.Is(err, ErrNotFound) {
@@ -61,7 +61,7 @@ func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the repository: %w", err)
 	}
-	if err := f.fits(r.keys); err != nil { // before anything is written that could not be read
+	if err := f.checkKeys(r.keys); err != nil { // so that nothing unreadable is written
 		return nil, fmt.Errorf("create the repository: %w", err)
 	}
 	if err := s.Put(ctx, formatName, f.encode()); err != nil {
@@ -71,7 +71,8 @@ func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 	return r, nil
 }
 
-// Open finds the repository in a store: ErrNoRepository, ErrKey, ErrNewer. With Options.Create it makes one in an empty store.
+// Open opens the repository in a store. It returns ErrNoRepository, ErrKey or ErrNewer. With Options.Create, it creates
+// a repository in an empty store.
 func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 	f, err := readFormat(ctx, s)
 	if errors.Is(err, ErrNotFound) {
@@ -90,7 +91,7 @@ func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 		return nil, fmt.Errorf("open the repository: %w", err)
 	}
 	r := newRepository(s, o)
-	if err := f.fits(r.keys); err != nil {
+	if err := f.checkKeys(r.keys); err != nil {
 		return nil, fmt.Errorf("open the repository: %w", err)
 	}
 	r.format = f
@@ -99,7 +100,7 @@ func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 
 func newRepository(s Store, o Options) *Repository {
 	r := &Repository{
-		store: s, keys: keys{o.Identities, o.Recipients}.complete(), log: o.Log, now: o.Now, parallel: o.Parallel,
+		store: s, keys: keys{o.Identities, o.Recipients}.withRecipients(), log: o.Log, now: o.Now, parallel: o.Parallel,
 		pack: o.PackBytes, cache: o.Cache, pass: passEntries, reading: semaphore.NewWeighted(manifestBytes), reserve: o.Reserve, manifests: o.Manifests,
 	}
 	if r.log == nil {
@@ -117,14 +118,14 @@ func newRepository(s Store, o Options) *Repository {
 	return r
 }
 
-// ID is the repository's own, 32 hex digits, given when it was made.
+// ID returns the 32 hex digits that were assigned to the repository at its creation.
 func (r *Repository) ID() string { return r.format.id }
 
 // Encrypted reports whether the repository is encrypted.
 func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 
-// Ready checks that a backup could be stored, before it costs a node anything: the store takes an object, and holds no backup of another chain.
-// ErrChain.
+// Ready checks that a backup could be stored, before a node is disturbed for it: the store must accept an object, and
+// must hold no backup of another chain (ErrChain).
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	name := CheckAt + rand.Text()
 	if err := r.store.Put(ctx, name, []byte("a backup begins\n")); err != nil {

@@ -17,10 +17,11 @@ import (
 	"roundtable/durable"
 )
 
-// Marker is the file in a folder that a restore has made or is making. Settle removes it once the folder is put in place.
+// Marker is the name of the file that marks a folder as restored or being restored. Settle removes it once the folder
+// has been moved into place.
 const Marker = ".roundtable-restore"
 
-// mark is what is in the marker.
+// mark is the content of the Marker file.
 type mark struct {
 	Repository string `json:"repository"`
 	Backup     string `json:"backup"`
@@ -28,12 +29,12 @@ type mark struct {
 	Done       bool   `json:"done"`
 }
 
-// Restore writes a committed backup into a folder, which is missing, empty, or one that Restore of the same backup has begun:
-// then what is there already is compared, and what is missing is fetched. Every segment is verified before it is written; the
-// first damage is an error. Holes are holes, and what has only zeros may be one. All is on disk when it returns. The Marker
-// stays in the folder.
+// Restore writes a committed backup into a folder, which must be missing, empty, or left by an earlier Restore of the
+// same backup. In the last case it checks the existing data and fetches what is missing. Every segment is verified
+// before it is written, and the first damage is an error. Holes are preserved, and runs of zeros may become holes.
+// Everything is synced when it returns. The Marker stays in the folder.
 //
-// Errors: ErrNoBackup, *Damage, ErrFolder; after others it may be called again.
+// It returns ErrNoBackup, a *Damage or ErrFolder. Other errors can be retried.
 func (r *Repository) Restore(ctx context.Context, id, dir string, report func(Progress)) (Info, error) {
 	m, err := r.find(ctx, id, manifestsAt)
 	if err != nil {
@@ -45,13 +46,13 @@ func (r *Repository) Restore(ctx context.Context, id, dir string, report func(Pr
 	return m.info(), nil
 }
 
-// Restored reports whether a folder was made by Restore, from which backup, and whether that is complete.
+// Restored reports whether Restore created a folder, from which backup, and whether it finished.
 func Restored(dir string) (id string, done, ok bool) {
 	m, err := readMark(dir)
 	return m.Backup, m.Done, err == nil
 }
 
-// Settle removes the Marker. Without one it does nothing.
+// Settle removes the Marker, if there is one.
 func Settle(dir string) error {
 	if err := os.Remove(filepath.Join(dir, Marker)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
@@ -81,20 +82,20 @@ func writeMark(dir string, m mark) error {
 
 // restorer is one run of Restore.
 type restorer struct {
-	m     *manifest
-	root  *os.Root // nothing outside of it can be reached
-	again bool     // there may be something in the folder already
-	room  room
+	m        *manifest
+	root     *os.Root // confines all access to the folder
+	resuming bool     // the folder may already contain data
+	space    spaceGuard
 }
 
 func (r *Repository) restore(ctx context.Context, m *manifest, dir string, report func(Progress)) error {
 	marked := mark{Repository: r.format.id, Backup: m.ID, Manifest: m.object.String()}
-	again, err := ready(dir, marked)
+	again, err := prepareFolder(dir, marked)
 	if err != nil {
 		return err
 	}
-	s := &restorer{m: m, again: again, room: room{dir: dir, least: r.reserve}}
-	c := &check{r: r, m: m, first: true, visit: s.write, progress: newProgress(report, "restoring", 0)}
+	s := &restorer{m: m, resuming: again, space: spaceGuard{dir: dir, reserve: r.reserve}}
+	c := &check{r: r, m: m, failFast: true, visit: s.write, progress: newProgress(report, "restoring", 0)}
 	counts, err := c.count(ctx) // before anything is written
 	if err != nil {
 		return err
@@ -106,13 +107,13 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 		return err
 	}
 	defer func() { _ = s.root.Close() }()
-	if err := s.layOut(ctx); err != nil {
+	if err := s.createAll(ctx); err != nil {
 		return err
 	}
 	var have target
 	defer have.close()
 	if again {
-		if err := c.entries(ctx, func(p piece) error { return s.empty(ctx, &have, p) }); err != nil {
+		if err := c.entries(ctx, func(p piece) error { return s.punchIfHole(ctx, &have, p) }); err != nil {
 			return err
 		}
 		c.need = func(p piece) (bool, error) {
@@ -126,7 +127,7 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 	if err := c.read(ctx, counts); err != nil {
 		return err
 	}
-	if err := s.settle(ctx); err != nil {
+	if err := s.finish(ctx); err != nil {
 		return err
 	}
 	marked.Done = true
@@ -137,8 +138,8 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 	return nil
 }
 
-// ready makes the folder, or checks that an existing one can be continued.
-func ready(dir string, want mark) (again bool, err error) {
+// prepareFolder creates the folder, or checks that the restore in an existing one can be resumed.
+func prepareFolder(dir string, want mark) (again bool, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return false, err
 	}
@@ -147,7 +148,7 @@ func ready(dir string, want mark) (again bool, err error) {
 		return false, err
 	}
 	for _, d := range names {
-		if strings.HasPrefix(d.Name(), "."+Marker) { // of a marker that was being written
+		if strings.HasPrefix(d.Name(), "."+Marker) { // temporary file of an interrupted write
 			if err := os.Remove(filepath.Join(dir, d.Name())); err != nil {
 				return false, err
 			}
@@ -171,20 +172,20 @@ func ready(dir string, want mark) (again bool, err error) {
 	return true, nil
 }
 
-// layOut makes all folders, and all files with their size and nothing in them.
-func (s *restorer) layOut(ctx context.Context) error {
+// createAll creates all folders, and all files as holes of their final size.
+func (s *restorer) createAll(ctx context.Context) error {
 	for i := range s.m.Files {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := s.make(&s.m.Files[i]); err != nil {
+		if err := s.create(&s.m.Files[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *restorer) make(f *file) error {
+func (s *restorer) create(f *file) error {
 	info, err := s.root.Lstat(f.Path)
 	there := err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -224,21 +225,21 @@ func (s *restorer) make(f *file) error {
 // syncs that wait together share one flush, so the number does not depend on the cores.
 const concurrentSyncs = 32
 
-// settle gives files and folders their modes and times, and makes all of it durable.
-func (s *restorer) settle(ctx context.Context) error {
+// finish sets the modes and times of all files and folders, and syncs them.
+func (s *restorer) finish(ctx context.Context) error {
 	syncs, running := errgroup.WithContext(ctx)
 	syncs.SetLimit(concurrentSyncs)
 	for i := range s.m.Files {
 		if f := &s.m.Files[i]; !f.Dir && running.Err() == nil {
-			syncs.Go(func() error { return s.last(f) })
+			syncs.Go(func() error { return s.finishFile(f) })
 		}
 	}
 	if err := syncs.Wait(); err != nil {
 		return err
 	}
-	for i := len(s.m.Files) - 1; i >= 0 && ctx.Err() == nil; i-- { // what is in a folder comes after it
+	for i := len(s.m.Files) - 1; i >= 0 && ctx.Err() == nil; i-- { // a folder's contents follow it in the list
 		if f := &s.m.Files[i]; f.Dir {
-			if err := s.last(f); err != nil {
+			if err := s.finishFile(f); err != nil {
 				return err
 			}
 		}
@@ -246,8 +247,8 @@ func (s *restorer) settle(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// last gives a file or folder its mode and times, and syncs it.
-func (s *restorer) last(f *file) error {
+// finishFile sets the mode and times of a file or folder, and syncs it.
+func (s *restorer) finishFile(f *file) error {
 	o, err := s.root.OpenFile(f.Path, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err

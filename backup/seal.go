@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// keys encrypt and decrypt objects; without any they are stored as they are.
+// keys encrypt and decrypt objects. Without keys, objects are stored in the clear.
 type keys struct {
 	identities []age.Identity
 	recipients []age.Recipient
@@ -18,8 +18,8 @@ type keys struct {
 
 func (k keys) encrypted() bool { return len(k.identities) > 0 || len(k.recipients) > 0 }
 
-// complete adds the recipients that follow from the identities, where none were given.
-func (k keys) complete() keys {
+// withRecipients derives the recipients from the identities, if none were given.
+func (k keys) withRecipients() keys {
 	if len(k.recipients) > 0 {
 		return k
 	}
@@ -34,7 +34,7 @@ func (k keys) complete() keys {
 	return k
 }
 
-// seal gives the object to store, in buffer where it is another one than the body.
+// seal returns the object to store: body itself, or its encryption in buffer.
 func (k keys) seal(body []byte, buffer *bytes.Buffer) ([]byte, error) {
 	if !k.encrypted() {
 		return body, nil
@@ -43,7 +43,8 @@ func (k keys) seal(body []byte, buffer *bytes.Buffer) ([]byte, error) {
 		return nil, fmt.Errorf("%w: no encryption recipient is configured", ErrKey)
 	}
 	buffer.Reset()
-	buffer.Grow(cap(body) + cap(body)/1024 + 4096) // the capacity of packs is the same, their length is not: one buffer serves all
+	// Packs differ in length but not in capacity, so one allocation serves them all.
+	buffer.Grow(cap(body) + cap(body)/1024 + 4096)
 	w, err := age.Encrypt(buffer, k.recipients...)
 	if err != nil {
 		return nil, fmt.Errorf("encrypt: %w", err)
@@ -57,7 +58,7 @@ func (k keys) seal(body []byte, buffer *bytes.Buffer) ([]byte, error) {
 	return buffer.Bytes(), nil
 }
 
-// open is the opposite of seal. The object is gone afterwards: what it gives is in the same memory.
+// open reverses seal. It decrypts in place, overwriting object.
 func (k keys) open(object []byte) ([]byte, error) {
 	if !k.encrypted() {
 		return object, nil
@@ -70,7 +71,7 @@ func (k keys) open(object []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decrypt: %w", err)
 	}
-	// What is plain takes the place of what was read for it, which is longer: no second buffer of a pack's size.
+	// The plaintext overwrites the longer ciphertext that was already consumed, which saves a second pack-sized buffer.
 	for n := 0; ; {
 		more, err := r.Read(object[n : len(object)-source.Len()])
 		n += more
@@ -83,7 +84,7 @@ func (k keys) open(object []byte) ([]byte, error) {
 	}
 }
 
-// newEncoder is for EncodeAll, one call at a time.
+// newEncoder returns an encoder for one EncodeAll call at a time.
 func newEncoder() *zstd.Encoder {
 	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true))
 	if err != nil {
@@ -92,7 +93,7 @@ func newEncoder() *zstd.Encoder {
 	return e
 }
 
-// newDecoder is for DecodeAll, one call at a time; it gives no more than limit bytes.
+// newDecoder returns a decoder for one DecodeAll call at a time, of at most limit bytes.
 func newDecoder(limit uint64) *zstd.Decoder {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(limit), zstd.WithDecoderLowmem(true))
 	if err != nil {
@@ -101,7 +102,7 @@ func newDecoder(limit uint64) *zstd.Decoder {
 	return d
 }
 
-// inflate gives what was compressed, which must have exactly n bytes; buffer is used if it is large enough.
+// inflate decompresses a segment that must have exactly n bytes. It uses buffer if that is large enough.
 func inflate(d *zstd.Decoder, stored []byte, n int64, buffer []byte) ([]byte, error) {
 	if int64(len(stored)) == n {
 		return stored, nil

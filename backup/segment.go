@@ -1,23 +1,23 @@
 package backup
 
-// A file is cut into segments at offsets that follow from nothing but its class, so that what did not change keeps its place:
-// segments have 1<<shift bytes, and after every runSegments of them twice as many, up to maxSegment. A file of any size has a
-// bounded number of segments, and one that grows never gets others where it had some already.
+// Segment boundaries depend only on a file's class, so unchanged data keeps its position. Segments start at 1<<shift
+// bytes and double in size after every runSegments segments, up to maxSegment. This bounds the number of segments, and
+// the existing boundaries of a growing file never move.
 const (
 	runSegments = 1 << 17
 	maxSegment  = 8 << 20
 
-	shiftState = 14 // files that are rewritten in place, a page here and there
+	shiftState = 14 // files in which scattered pages are rewritten in place
 	shiftPlain = 20 // all others
 	minShift   = 12
 	maxShift   = 23
-	maxSize    = 1 << 56 // bytes of a file in a manifest, at most
+	maxSize    = 1 << 56 // maximum size of a file in a manifest
 )
 
-// segmentSize is how files of a class are cut, as a shift.
+// segmentSize is the base-2 logarithm of the size of a file's first segments.
 type segmentSize uint8
 
-// at returns where segment i begins, and its length if the file does not end in it.
+// at returns the offset and full length of segment i.
 func (l segmentSize) at(i int64) (offset, size int64) {
 	size = 1 << l
 	for i >= runSegments && size < maxSegment {
@@ -28,7 +28,7 @@ func (l segmentSize) at(i int64) (offset, size int64) {
 	return offset + i*size, size
 }
 
-// index is the segment that a byte is in.
+// index returns the segment that contains a byte offset.
 func (l segmentSize) index(offset int64) (i int64) {
 	size := int64(1) << l
 	for size < maxSegment && offset >= runSegments*size {
@@ -39,7 +39,7 @@ func (l segmentSize) index(offset int64) (i int64) {
 	return i + offset/size
 }
 
-// count is how many segments a file of this size has; the last may be cut short.
+// count returns the number of segments in a file of this size. The last may be short.
 func (l segmentSize) count(size int64) int64 {
 	if size <= 0 {
 		return 0
@@ -47,10 +47,10 @@ func (l segmentSize) count(size int64) int64 {
 	return l.index(size-1) + 1
 }
 
-// whole is how many of its segments are complete.
+// whole returns the number of complete segments in a file of this size.
 func (l segmentSize) whole(size int64) int64 { return l.index(max(size, 0)) }
 
-// span returns where segment i of a file of this size begins, and how many bytes it has.
+// span returns the offset and actual length of segment i in a file of this size.
 func (l segmentSize) span(i, size int64) (offset, n int64) {
 	offset, n = l.at(i)
 	return offset, min(n, size-offset)

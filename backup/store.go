@@ -7,24 +7,25 @@ import (
 	"time"
 )
 
-// Errors of a Store; wrapped, for errors.Is. Other errors are about the connection to the store, and may be retried.
+// Errors of a Store. They are wrapped, so use errors.Is. Other errors concern the connection and can be retried.
 var (
 	ErrExists     = errors.New("the object already exists")
 	ErrNotFound   = errors.New("the object does not exist")
-	ErrUnreadable = errors.New("the disk cannot read the object") // a retry gets the same
+	ErrUnreadable = errors.New("the disk cannot read the object") // retrying does not help
 )
 
-// Store keeps objects by name. It is safe for concurrent use. Names are made of a-z A-Z 0-9 . _ - and slashes between.
+// Store holds objects by name. It is safe for concurrent use. Names consist of a-z A-Z 0-9 . _ - with slashes as
+// separators.
 type Store interface {
-	// Put writes a whole object; it lasts once Put returns. It never replaces one: ErrExists, and nothing was changed. The body
-	// is the caller's again when Put returns.
+	// Put writes a whole object, which is durable once Put returns. It never replaces an object: it returns ErrExists and
+	// changes nothing. It does not retain body.
 	Put(ctx context.Context, name string, body []byte) error
-	// Get reads a whole object: ErrNotFound, ErrUnreadable. What it returns is the caller's.
+	// Get reads a whole object, or returns ErrNotFound or ErrUnreadable. The caller owns the result.
 	Get(ctx context.Context, name string) ([]byte, error)
-	// List shows all objects whose name begins with the prefix, in no certain order. It ends with the first error, and then
-	// the list is incomplete.
+	// List yields all objects whose names start with prefix, in no particular order. It stops at the first error, in which
+	// case the list is incomplete.
 	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
-	// Delete removes an object. One that is gone already is no error.
+	// Delete removes an object. A missing object is not an error.
 	Delete(ctx context.Context, name string) error
 }
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// summary has what a list and a sweep need of a manifest, which has megabytes where the backup has terabytes. It is stored beside the
-// manifest, at summariesAt, and is optional: where there is none that fits, the manifest is read.
+// summary holds what listing and sweeping need from a manifest, which takes megabytes for a backup of terabytes. It is
+// stored under summariesAt and is optional: without a matching summary, the manifest is read.
 type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`
@@ -23,11 +23,11 @@ type summary struct {
 	Packs      []run  `json:"packs"`
 	Tables     []run  `json:"tables"`
 
-	made bool // from the manifest: none that fits is stored
+	computed bool // computed from the manifest, because no matching summary is stored
 }
 
-// run is packs or tables of one backup with consecutive numbers. Incremental backups have most of their packs in common, so that a few runs
-// stand for tens of thousands.
+// run is a range of consecutively numbered packs or tables of one backup. Incremental backups share most of their
+// packs, so a few runs describe tens of thousands.
 type run struct {
 	Of    string `json:"of"`
 	First uint32 `json:"first"`
@@ -36,16 +36,17 @@ type run struct {
 
 const (
 	summaryMagic = "RTSUMM1\n"
-	maxSummary   = 1 << 18 // bytes of JSON, and of the object: of a larger one the manifest is read
+	maxSummary   = 1 << 18 // limit of both the JSON and the object; beyond it, the manifest is read
 
-	// requests is how many small requests are under way at a time: a remote store answers each after tens of milliseconds.
-	requests = 32
-	// manifestBytes bounds the manifests that are read at a time, as they are stored; no more than two, for a small one can be large in memory.
+	// maxRequests is how many small requests run concurrently. A remote store takes tens of milliseconds for each.
+	maxRequests = 32
+	// manifestBytes limits the stored size of the manifests that are read concurrently. At most two are, because a small
+	// manifest can be large in memory.
 	manifestBytes = 8 << 20
 )
 
-// each calls do for all of a list, some at a time, and ends with the first error.
-func each[T any](ctx context.Context, some int, list []T, do func(context.Context, T) error) error {
+// forEach calls do for every element of list with limited concurrency, and stops at the first error.
+func forEach[T any](ctx context.Context, some int, list []T, do func(context.Context, T) error) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(some)
 	for _, v := range list {
@@ -59,7 +60,7 @@ func each[T any](ctx context.Context, some int, list []T, do func(context.Contex
 	return all.Wait()
 }
 
-// runsOf sorts references and joins those that follow one another.
+// runsOf sorts references and merges consecutive ones.
 func runsOf(refs []packRef) []run {
 	sorted := make([]run, len(refs))
 	for i, p := range refs {
@@ -77,12 +78,13 @@ func runsOf(refs []packRef) []run {
 	return slices.Clip(runs)
 }
 
-// summary describes the manifest, which was read from the store.
+// summary summarizes a manifest that was read from the store.
 func (m *manifest) summary() *summary {
-	return &summary{Version: formatVersion, Repository: m.Repository, Size: m.bytes, Info: m.info(), Packs: runsOf(m.Packs), Tables: runsOf(m.Tables), made: true}
+	return &summary{Version: formatVersion, Repository: m.Repository, Size: m.bytes, Info: m.info(), Packs: runsOf(m.Packs), Tables: runsOf(m.Tables), computed: true}
 }
 
-// summarize describes the backup of a listed manifest. stored: it has a summary. ErrNotFound, *Damage.
+// summarize describes the backup of a listed manifest; stored says whether it has a summary. It returns ErrNotFound or
+// a *Damage.
 func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*summary, error) {
 	at, id, _ := strings.Cut(o.Name, "/")
 	if stored {
@@ -90,7 +92,7 @@ func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*sum
 		if err == nil {
 			return s, nil
 		}
-		r.log.Debug("a summary is not used", "backup", id, "error", err) // the manifest has all of it
+		r.log.Debug("a summary is not used", "backup", id, "error", err) // fall back to the manifest
 	}
 	size := min(max(o.Size, manifestBytes/2), manifestBytes)
 	if err := r.reading.Acquire(ctx, size); err != nil {
@@ -104,7 +106,7 @@ func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*sum
 	return m.summary(), nil
 }
 
-// readSummary reads the summary of a committed backup, whose manifest has so many bytes.
+// readSummary reads the summary of a committed backup whose manifest has the given size.
 func (r *Repository) readSummary(ctx context.Context, id string, size int64) (*summary, error) {
 	object, err := r.store.Get(ctx, summariesAt+id)
 	if err != nil {
@@ -136,7 +138,7 @@ func (s summary) encode() ([]byte, error) {
 	return encodeJSON(summaryMagic, s)
 }
 
-// encodeJSON gives the magic, the sum of what follows, and the value as JSON, compressed by zstd.
+// encodeJSON returns the magic, the checksum of the rest, and v as zstd-compressed JSON.
 func encodeJSON(magic string, v any) ([]byte, error) {
 	plain, err := json.Marshal(v)
 	if err != nil {
@@ -149,8 +151,9 @@ func encodeJSON(magic string, v any) ([]byte, error) {
 	return slices.Concat([]byte(magic), s[:], compressed), nil
 }
 
-// checked gives the compressed part of what encodeJSON wrote, if its checksum matches. what names it in errors.
-func checked(what, magic string, body []byte) ([]byte, error) {
+// verifiedPayload returns the compressed part of encodeJSON's output, if its checksum matches. what names the object in
+// errors.
+func verifiedPayload(what, magic string, body []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(body, []byte(magic))
 	if !ok || len(rest) < len(sum{}) {
 		return nil, fmt.Errorf("the object is not a valid %s", what)
@@ -163,7 +166,7 @@ func checked(what, magic string, body []byte) ([]byte, error) {
 
 // decodeJSON reads a summary as encodeJSON wrote it, at most limit bytes of JSON.
 func decodeJSON(magic string, body []byte, limit uint64, v any) error {
-	compressed, err := checked("summary", magic, body)
+	compressed, err := verifiedPayload("summary", magic, body)
 	if err != nil {
 		return err
 	}
@@ -176,7 +179,7 @@ func decodeJSON(magic string, body []byte, limit uint64, v any) error {
 	return json.Unmarshal(plain, v)
 }
 
-// writeSummary stores the summary of a committed backup. Without one all works, only slower.
+// writeSummary stores the summary of a committed backup. Everything works without one, only more slowly.
 func (r *Repository) writeSummary(ctx context.Context, s *summary) {
 	var sealed bytes.Buffer
 	object, err := s.encode()

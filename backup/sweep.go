@@ -26,14 +26,14 @@ type sweep struct {
 	now      time.Time // by the store's clock
 
 	items     []item               // sorted
-	roots     map[string][]string  // id -> where it has a manifest, pending and ahead among them
-	newest    map[string]time.Time // id -> when its youngest object was written
+	roots     map[string][]string  // ID -> prefixes under which it has a manifest, including pending and ahead
+	newest    map[string]time.Time // ID -> when its newest object was written
 	sizes     map[string]int64     // of the roots and summaries, by name
-	summaries map[string]bool      // ids that have one
+	summaries map[string]bool      // IDs that have a summary
 
-	mu    sync.Mutex // for what follows, and item.needed
+	mu    sync.Mutex // guards the fields below, and item.needed
 	swept Swept
-	left  map[string]bool // ids that have something left
+	left  map[string]bool // IDs with objects that could not be deleted
 }
 
 // item is a pack or a table in the store.
@@ -49,12 +49,12 @@ func (p item) compare(o item) int {
 	return cmp.Or(cmp.Compare(p.at, o.at), cmp.Compare(p.of, o.of), cmp.Compare(p.number, o.number))
 }
 
-// Sweep deletes the backups of Keep.Drop, then packs and tables that no manifest refers to. It leaves alone what belongs
-// to a backup of Keep.Keep that has no manifest yet, what is unknown and has one, and what is unknown and younger than the
-// grace. A manifest that should be kept and cannot be read is an error, and then nothing but Keep.Drop was deleted: what it
-// refers to is not known. Called again after a kill it goes on.
+// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It spares the objects
+// of a backup in Keep.Keep that has no manifest yet, of an unknown backup that has a manifest, and of an unknown backup
+// that is younger than Keep.Grace. If a manifest that must be kept is unreadable, its references are unknown, so Sweep
+// fails after deleting only Keep.Drop. After a kill, another call resumes the work.
 //
-// Keep.Keep must have every backup that is done or running, and the bases of the running ones.
+// Keep.Keep must list every finished or running backup, and the bases of the running ones.
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
 	s := &sweep{
 		r: r, keep: map[string]bool{}, drop: map[string]bool{}, grace: keep.Grace, progress: newProgress(report, "sweeping", 0),
@@ -83,10 +83,10 @@ func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)
 }
 
 func (s *sweep) run(ctx context.Context) error {
-	if err := s.clock(ctx); err != nil {
+	if err := s.readStoreTime(ctx); err != nil {
 		return err
 	}
-	// The packs first: a manifest that comes after them refers to nothing that was not there for it.
+	// List the packs before the manifests, so that every manifest that refers to a listed pack is seen.
 	if err := s.list(ctx); err != nil {
 		return err
 	}
@@ -99,20 +99,20 @@ func (s *sweep) run(ctx context.Context) error {
 	}
 	garbage := s.items[:0]
 	for _, p := range s.items {
-		if !p.needed && s.garbage(p.of) {
+		if !p.needed && s.mayCollect(p.of) {
 			garbage = append(garbage, p)
 		}
 	}
 	s.progress.add(int64(len(s.items)-len(garbage)), 0)
-	return each(ctx, requests, garbage, func(ctx context.Context, p item) error {
+	return forEach(ctx, maxRequests, garbage, func(ctx context.Context, p item) error {
 		s.delete(ctx, numbered(p.at, p.of, p.number), p.of, p.size, &s.swept.Packs)
 		s.progress.add(1, 0)
 		return nil
 	})
 }
 
-// clock asks the store for its time, with an object that is deleted again: its clock need not be ours.
-func (s *sweep) clock(ctx context.Context) error {
+// readStoreTime gets the store's time, which may differ from ours, by writing and deleting an object.
+func (s *sweep) readStoreTime(ctx context.Context) error {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
 	own := clockAt + hex.EncodeToString(b[:])
@@ -128,7 +128,7 @@ func (s *sweep) clock(ctx context.Context) error {
 			s.now = o.Modified
 		}
 	}
-	for _, name := range others { // those of sweeps that were killed, too
+	for _, name := range others { // including leftovers of killed sweeps
 		if err := s.r.store.Delete(ctx, name); err != nil {
 			return fmt.Errorf("delete %s: %w", name, err)
 		}
@@ -145,12 +145,12 @@ func (s *sweep) list(ctx context.Context) error {
 			s.newest[id] = o.Modified
 		}
 	}
-	if err := each(ctx, requests, []string{packsAt, tablesAt}, func(ctx context.Context, at string) error {
+	if err := forEach(ctx, maxRequests, []string{packsAt, tablesAt}, func(ctx context.Context, at string) error {
 		for o, err := range s.r.store.List(ctx, at) {
 			if err != nil {
 				return fmt.Errorf("list %s: %w", at, err)
 			}
-			if at, id, number, ok := numberOf(o.Name); ok {
+			if at, id, number, ok := parseNumbered(o.Name); ok {
 				s.mu.Lock()
 				s.items = append(s.items, item{at: at, of: id, number: number, size: o.Size})
 				note(id, o)
@@ -162,7 +162,8 @@ func (s *sweep) list(ctx context.Context) error {
 		return err
 	}
 	slices.SortFunc(s.items, item.compare)
-	// A backup goes this way: none is missed. Its summary comes after its manifest: one that is listed here without is left over.
+	// A manifest moves through these prefixes in this order, so none is missed. A summary is written after its manifest,
+	// so one that is listed without a manifest is a leftover.
 	for _, at := range []string{summariesAt, aheadAt, pendingAt, manifestsAt} {
 		for o, err := range s.r.store.List(ctx, at) {
 			if err != nil {
@@ -184,8 +185,8 @@ func (s *sweep) list(ctx context.Context) error {
 	return nil
 }
 
-// garbage reports whether a backup's objects without a reference may be deleted.
-func (s *sweep) garbage(id string) bool {
+// mayCollect reports whether a backup's unreferenced objects may be deleted.
+func (s *sweep) mayCollect(id string) bool {
 	switch {
 	case s.drop[id] || slices.Contains(s.roots[id], manifestsAt):
 		return true // it is abandoned
@@ -195,7 +196,7 @@ func (s *sweep) garbage(id string) bool {
 	return s.now.Sub(s.newest[id]) > s.grace
 }
 
-// root is where a backup has a manifest.
+// root locates one manifest of a backup.
 type root struct{ at, id string }
 
 // dropRoots deletes the manifests of dropped backups, the remains of unfinished ones, and summaries without a manifest.
@@ -205,7 +206,7 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 		committed := slices.Contains(ats, manifestsAt)
 		var stay []string
 		for _, at := range ats {
-			if !s.drop[id] && (at == manifestsAt || !committed && !s.garbage(id)) {
+			if !s.drop[id] && (at == manifestsAt || !committed && !s.mayCollect(id)) {
 				stay = append(stay, at)
 			} else {
 				gone = append(gone, root{at, id})
@@ -219,7 +220,7 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 		}
 	}
 	s.progress.add(int64(len(s.sizes)-len(gone)), 0)
-	return each(ctx, requests, gone, func(ctx context.Context, g root) error {
+	return forEach(ctx, maxRequests, gone, func(ctx context.Context, g root) error {
 		s.progress.add(1, 0)
 		count := &s.swept.Pending
 		switch g.at {
@@ -253,10 +254,10 @@ func (s *sweep) mark(ctx context.Context) error {
 			all = append(all, root{at, id})
 		}
 	}
-	return each(ctx, requests, all, func(ctx context.Context, m root) error {
-		err := s.need(ctx, m)
+	return forEach(ctx, maxRequests, all, func(ctx context.Context, m root) error {
+		err := s.markRoot(ctx, m)
 		if errors.Is(err, ErrNotFound) && m.at != manifestsAt { // it was committed, or failed, since the listing
-			err = s.need(ctx, root{manifestsAt, m.id})
+			err = s.markRoot(ctx, root{manifestsAt, m.id})
 		}
 		var damage *Damage
 		switch {
@@ -270,14 +271,14 @@ func (s *sweep) mark(ctx context.Context) error {
 	})
 }
 
-// need marks what a manifest refers to.
-func (s *sweep) need(ctx context.Context, m root) error {
+// markRoot marks the objects that a manifest refers to.
+func (s *sweep) markRoot(ctx context.Context, m root) error {
 	of, err := s.r.summarize(ctx, Object{Name: m.at + m.id, Size: s.sizes[m.at+m.id]}, m.at == manifestsAt && s.summaries[m.id] && s.sizes[summariesAt+m.id] <= maxSummary)
 	if err != nil {
 		return err
 	}
-	if of.made && m.at == manifestsAt {
-		if s.summaries[m.id] { // it is of no use; if it stays, nothing is lost
+	if of.computed && m.at == manifestsAt {
+		if s.summaries[m.id] { // it is unusable, but harmless if it cannot be deleted
 			_ = s.r.store.Delete(ctx, summariesAt+m.id)
 		}
 		s.r.writeSummary(ctx, of)
@@ -299,7 +300,7 @@ func (s *sweep) need(ctx context.Context, m root) error {
 	return nil
 }
 
-// delete removes an object of a backup, and counts it; an error is noted.
+// delete removes an object of a backup and counts it, or records the error.
 func (s *sweep) delete(ctx context.Context, name, of string, size int64, count *int) bool {
 	err := s.r.store.Delete(ctx, name)
 	s.mu.Lock()

@@ -10,11 +10,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A table is tableEntries entries, in the manifest's last one what is left, compressed by zstd.
+// A table holds tableEntries entries, compressed with zstd. A manifest's last table may have fewer.
 const tableEntries = 1 << 16
 
-// tables writes them, one after the other; by one goroutine.
-type tables struct {
+// tableWriter writes the tables of a backup in order. It is not safe for concurrent use.
+type tableWriter struct {
 	r       *Repository
 	id      string
 	encoder *zstd.Encoder
@@ -26,7 +26,7 @@ type tables struct {
 	count   int64
 }
 
-func (t *tables) add(ctx context.Context, entries []entry) error {
+func (t *tableWriter) add(ctx context.Context, entries []entry) error {
 	for _, e := range entries {
 		t.plain = e.append(t.plain)
 		t.count++
@@ -39,7 +39,7 @@ func (t *tables) add(ctx context.Context, entries []entry) error {
 	return nil
 }
 
-func (t *tables) flush(ctx context.Context) error {
+func (t *tableWriter) flush(ctx context.Context) error {
 	if len(t.plain) == 0 {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (r *Repository) putNumbered(ctx context.Context, at, id string, next *atomi
 	}
 }
 
-// object reads one that a manifest refers to, and compares it: *Damage, without the files.
+// object reads and verifies an object that a manifest refers to. Its *Damage lists no files.
 func (r *Repository) object(ctx context.Context, m *manifest, at string, ref packRef) ([]byte, error) {
 	name := numbered(at, ref.Of, ref.Number)
 	damaged := func(err error) ([]byte, error) {
@@ -122,16 +122,16 @@ func parseTable(body []byte, n int64) ([]entry, error) {
 	return entries, nil
 }
 
-// reader gives the entries of a manifest; it keeps the latest tables. By one goroutine.
-type reader struct {
+// entryReader reads the entries of a manifest, caching the two latest tables. It is not safe for concurrent use.
+type entryReader struct {
 	r      *Repository
 	m      *manifest
-	number [2]int // of the tables, plus one
+	number [2]int // one more than the index of each cached table
 	table  [2][]entry
 }
 
-// entries appends those from the given one on, of all files counted together.
-func (t *reader) entries(ctx context.Context, to []entry, from, n int64) ([]entry, error) {
+// entries appends n entries to to, starting at index from, which counts across all files.
+func (t *entryReader) entries(ctx context.Context, to []entry, from, n int64) ([]entry, error) {
 	for n > 0 {
 		i := int(from / tableEntries)
 		if t.number[0] != i+1 {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// target is the file that a goroutine of a restore works on; segments of the same file mostly come together.
+// target caches the file that one goroutine of a restore is writing. Segments of one file mostly arrive together.
 type target struct {
 	open   *os.File
 	index  uint32
@@ -42,37 +42,37 @@ func (t *target) close() {
 // page is the unit in which zeros become holes, in bytes. Segments begin at multiples of it.
 const page = 4096
 
-// room watches the free space of a disk that a restore writes to: nodeos and raft write there, too.
-type room struct {
+// spaceGuard watches the free space of the disk that a restore writes to, which nodeos and raft also use.
+type spaceGuard struct {
 	dir     string
-	least   int64 // bytes that must stay free; 0: it does not matter
+	reserve int64 // bytes that must stay free; 0: no check
 	written atomic.Int64
 }
 
-// roomEvery is after how many bytes it looks.
-const roomEvery = 16 << 20
+// spaceCheckEvery is the number of bytes written between two checks.
+const spaceCheckEvery = 16 << 20
 
-// take is called before n bytes are written.
-func (r *room) take(n int64) error {
-	if r.least <= 0 {
+// take returns ENOSPC if writing n more bytes would leave too little free.
+func (r *spaceGuard) take(n int64) error {
+	if r.reserve <= 0 {
 		return nil
 	}
-	if after := r.written.Add(n); after > n && after/roomEvery == (after-n)/roomEvery {
+	if after := r.written.Add(n); after > n && after/spaceCheckEvery == (after-n)/spaceCheckEvery {
 		return nil
 	}
 	var disk unix.Statfs_t
 	if err := unix.Statfs(r.dir, &disk); err != nil {
 		return &os.PathError{Op: "statfs", Path: r.dir, Err: err}
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; free < r.least+n { //nolint:gosec // a disk's size
-		return fmt.Errorf("%w: %d bytes are free in %s, and %d must stay free for the node", syscall.ENOSPC, free, r.dir, r.least)
+	if free := int64(disk.Bavail) * disk.Bsize; free < r.reserve+n {
+		return fmt.Errorf("%w: %d bytes are free in %s, and %d must stay free for the node", syscall.ENOSPC, free, r.dir, r.reserve)
 	}
 	return nil
 }
 
-// write puts a verified segment in its place.
+// write writes a verified segment to its file.
 func (s *restorer) write(h *checker, p piece, segment []byte) error {
-	if err := s.room.take(int64(len(segment))); err != nil {
+	if err := s.space.take(int64(len(segment))); err != nil {
 		return err
 	}
 	f, err := h.target.of(s, p.file)
@@ -80,19 +80,19 @@ func (s *restorer) write(h *checker, p piece, segment []byte) error {
 		return err
 	}
 	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
-	if s.again {
+	if s.resuming {
 		if err := punch(f, off, n); err != nil {
 			return err
 		}
 	}
 	for len(segment) > 0 {
 		n := 0
-		for n < len(segment) && zeros(segment[n:min(n+page, len(segment))]) {
+		for n < len(segment) && allZero(segment[n:min(n+page, len(segment))]) {
 			n = min(n+page, len(segment))
 		}
 		segment, off = segment[n:], off+int64(n)
 		n = 0
-		for n < len(segment) && !zeros(segment[n:min(n+page, len(segment))]) {
+		for n < len(segment) && !allZero(segment[n:min(n+page, len(segment))]) {
 			n = min(n+page, len(segment))
 		}
 		if _, err := f.WriteAt(segment[:n], off); err != nil {
@@ -103,8 +103,8 @@ func (s *restorer) write(h *checker, p piece, segment []byte) error {
 	return nil
 }
 
-// empty makes a segment of zeros a hole, whatever was there.
-func (s *restorer) empty(ctx context.Context, t *target, p piece) error {
+// punchIfHole turns a segment that must be zeros into a hole, discarding any existing data.
+func (s *restorer) punchIfHole(ctx context.Context, t *target, p piece) error {
 	if !p.hole() {
 		return nil
 	}
@@ -116,13 +116,13 @@ func (s *restorer) empty(ctx context.Context, t *target, p piece) error {
 	return punch(f, off, n)
 }
 
-// punch makes a hole, or writes zeros where the file system has none.
+// punch punches a hole, or writes zeros if the file system does not support holes.
 func punch(f *os.File, off, n int64) error {
 	err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, n)
 	if !errors.Is(err, syscall.EOPNOTSUPP) && !errors.Is(err, syscall.ENOSYS) {
 		return err
 	}
-	for zero := make([]byte, min(n, batch)); n > 0; {
+	for zero := make([]byte, min(n, readBatch)); n > 0; {
 		k, err := f.WriteAt(zero[:min(n, int64(len(zero)))], off)
 		if err != nil {
 			return err
@@ -132,7 +132,7 @@ func punch(f *os.File, off, n int64) error {
 	return nil
 }
 
-// has reports whether the segment is in its place already.
+// has reports whether the file already contains the segment.
 func (t *target) has(s *restorer, p piece) (bool, error) {
 	f, err := t.of(s, p.file)
 	if err != nil {
@@ -140,7 +140,7 @@ func (t *target) has(s *restorer, p piece) (bool, error) {
 	}
 	off, n := s.m.Files[p.file].Shift.span(int64(p.segment), s.m.Files[p.file].Size)
 	if int64(cap(t.buffer)) < n {
-		t.buffer = make([]byte, max(n, batch))
+		t.buffer = make([]byte, max(n, readBatch))
 	}
 	b := t.buffer[:n]
 	if k, err := f.ReadAt(b, off); int64(k) < n {

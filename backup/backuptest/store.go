@@ -1,4 +1,5 @@
-// Package backuptest has stores for tests of what uses package backup: one in memory that fails on demand, and a plain folder.
+// Package backuptest provides stores for testing code that uses package backup: an in-memory one that fails on demand,
+// and a plain folder.
 package backuptest
 
 import (
@@ -17,17 +18,17 @@ import (
 	"roundtable/backup"
 )
 
-// ErrKilled is what a Memory says after its last operation.
+// ErrKilled is the error of a Memory once its KillAfter limit is reached.
 var ErrKilled = errors.New("the store is gone")
 
-// Memory is a store in memory. The zero value is empty and works. It is safe for concurrent use.
+// Memory is an in-memory store. The zero value is empty and ready to use. It is safe for concurrent use.
 type Memory struct {
 	mu      sync.Mutex
 	objects map[string]object
 	now     time.Time
-	left    int  // operations until it is gone; negative: it stays
-	killing bool // left means something
-	lost    bool // the operation that comes last is done, but answers with an error
+	left    int  // operations left before it fails
+	killing bool // KillAfter is in effect
+	lost    bool // the first failing operation still takes effect
 	hook    func(operation, name string) error
 	counts  map[string]int
 }
@@ -37,50 +38,51 @@ type object struct {
 	modified time.Time
 }
 
-// KillAfter lets n more operations through; each after them fails with ErrKilled. With lost the first of those is done and its
-// answer is lost. A negative n lets all through again.
+// KillAfter allows n more operations; later ones fail with ErrKilled. If lost is true, the first of those still takes
+// effect, as if its response was lost. A negative n removes the limit.
 func (m *Memory) KillAfter(n int, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.left, m.killing, m.lost = n, n >= 0, lost
 }
 
-// Hook is called before each operation, which is one of put, get, list and delete; its error is the operation's. It may block.
+// Hook sets a function to call before each operation: put, get, list or delete. Its error fails the operation. It may
+// block.
 func (m *Memory) Hook(hook func(operation, name string) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.hook = hook
 }
 
-// SetNow sets what is the time when something is written from now on; the zero Time is that of the machine.
+// SetNow sets the modification time of objects written from now on. The zero Time selects the real clock.
 func (m *Memory) SetNow(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.now = now
 }
 
-// Counts gives how many operations there were of each kind.
+// Counts returns the number of operations of each kind.
 func (m *Memory) Counts() map[string]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.counts)
 }
 
-// Names gives the names of all objects, sorted.
+// Names returns the sorted names of all objects.
 func (m *Memory) Names() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Sorted(maps.Keys(m.objects))
 }
 
-// Body gives an object's bytes, nil if there is none.
+// Body returns an object's content, or nil if it does not exist.
 func (m *Memory) Body(name string) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.objects[name].body)
 }
 
-// Set replaces an object, or with nil deletes it, whatever the rules.
+// Set replaces an object, or deletes it if body is nil, bypassing the rules of a store.
 func (m *Memory) Set(name string, body []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -91,7 +93,7 @@ func (m *Memory) Set(name string, body []byte) {
 	m.set(name, body)
 }
 
-// Clone gives a store with the same objects, and no faults.
+// Clone returns a store with the same objects and no faults.
 func (m *Memory) Clone() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,7 +111,7 @@ func (m *Memory) set(name string, body []byte) {
 	m.objects[name] = object{slices.Clone(body), at}
 }
 
-// begin counts an operation; done says whether its effect happens.
+// begin counts an operation. done reports whether it takes effect.
 func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, err error) {
 	m.mu.Lock()
 	hook := m.hook
@@ -141,7 +143,7 @@ func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, 
 	return false, ErrKilled
 }
 
-// Put writes an object: backup.ErrExists.
+// Put writes an object, or returns backup.ErrExists.
 func (m *Memory) Put(ctx context.Context, name string, body []byte) error {
 	done, err := m.begin(ctx, "put", name)
 	if !done {
@@ -156,7 +158,7 @@ func (m *Memory) Put(ctx context.Context, name string, body []byte) error {
 	return err
 }
 
-// Get reads an object: backup.ErrNotFound.
+// Get reads an object, or returns backup.ErrNotFound.
 func (m *Memory) Get(ctx context.Context, name string) ([]byte, error) {
 	if _, err := m.begin(ctx, "get", name); err != nil {
 		return nil, err
@@ -170,7 +172,7 @@ func (m *Memory) Get(ctx context.Context, name string) ([]byte, error) {
 	return slices.Clone(o.body), nil
 }
 
-// List shows the objects that are there when it begins.
+// List yields the objects that exist when the iteration starts.
 func (m *Memory) List(ctx context.Context, prefix string) iter.Seq2[backup.Object, error] {
 	return func(yield func(backup.Object, error) bool) {
 		if _, err := m.begin(ctx, "list", prefix); err != nil {
@@ -205,10 +207,10 @@ func (m *Memory) Delete(ctx context.Context, name string) error {
 	return err
 }
 
-// Folder is a store in a folder of files with the objects' names. It does not make them last. It is safe for concurrent use.
+// Folder is a store that keeps each object in a file of the same name, without syncing. It is safe for concurrent use.
 type Folder string
 
-// Put writes an object: backup.ErrExists.
+// Put writes an object, or returns backup.ErrExists.
 func (f Folder) Put(_ context.Context, name string, body []byte) error {
 	path := filepath.Join(string(f), filepath.FromSlash(name))
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -225,7 +227,7 @@ func (f Folder) Put(_ context.Context, name string, body []byte) error {
 	return errors.Join(err, o.Close())
 }
 
-// Get reads an object: backup.ErrNotFound.
+// Get reads an object, or returns backup.ErrNotFound.
 func (f Folder) Get(_ context.Context, name string) ([]byte, error) {
 	body, err := os.ReadFile(filepath.Join(string(f), filepath.FromSlash(name)))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -234,7 +236,7 @@ func (f Folder) Get(_ context.Context, name string) ([]byte, error) {
 	return body, err
 }
 
-// List shows the objects whose names begin with the prefix.
+// List yields the objects whose names start with prefix.
 func (f Folder) List(_ context.Context, prefix string) iter.Seq2[backup.Object, error] {
 	return func(yield func(backup.Object, error) bool) {
 		stopped := errors.New("stopped")

@@ -19,13 +19,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
-// awsConfig determines region and credentials: from the URL, then the variables, then the default locations of Amazon's tools.
+// awsConfig determines region and credentials: from the URL, then the variables, then the default locations of Amazon's
+// tools.
 func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint bool, client *http.Client) (cfg aws.Config, err error) {
 	on := func(parameter, variable string) bool {
 		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.own(variable)))
 		return v
 	}
-	// The Bucket retries itself, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no effect.
+	// The Bucket retries itself, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no
+	// effect.
 	if v := q.Get("rate_limiter_capacity"); v != "" {
 		if _, err := strconv.ParseInt(v, 10, 32); err != nil {
 			return cfg, problem(BadURL, errors.New("rate_limiter_capacity must be a number"), "")
@@ -43,15 +45,15 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 		}
 	}
 	anonymous, _ := strconv.ParseBool(q.Get("anonymous"))
-	who, err := awsIdentity(env, anonymous)
+	creds, err := awsIdentity(env, anonymous)
 	if err != nil {
 		return cfg, err
 	}
 	cfg, err = config.LoadDefaultConfig(ctx, func(l *config.LoadOptions) error {
 		l.Region = cmp.Or(q.Get("region"), env.get("AWS_REGION", "AWS_DEFAULT_REGION"))
-		l.SharedConfigProfile = cmp.Or(q.Get("profile"), who.profile)
-		l.SharedCredentialsFiles, l.SharedConfigFiles = who.credentialsFiles, who.configFiles
-		l.Credentials = who.static
+		l.SharedConfigProfile = cmp.Or(q.Get("profile"), creds.profile)
+		l.SharedCredentialsFiles, l.SharedConfigFiles = creds.credentialsFiles, creds.configFiles
+		l.Credentials = creds.static
 		if on("dualstack", "AWS_USE_DUALSTACK_ENDPOINT") {
 			l.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 		}
@@ -97,15 +99,15 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 			}
 		}), nil
 	}
-	if who.tokenFile != "" {
+	if creds.tokenFile != "" {
 		c, err := tokens()
 		if err != nil {
 			return cfg, err
 		}
-		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewWebIdentityRoleProvider(c, who.role, stscreds.IdentityTokenFile(who.tokenFile),
-			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = who.session }))
+		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewWebIdentityRoleProvider(c, creds.role, stscreds.IdentityTokenFile(creds.tokenFile),
+			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = creds.session }))
 	}
-	if role != "" && !who.keys { // the repository's own keys are used directly
+	if role != "" && !creds.keys { // the repository's own keys are used directly
 		c, err := tokens()
 		if err != nil {
 			return cfg, err
@@ -115,7 +117,8 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	return cfg, nil
 }
 
-// awsCredentials are the credentials that a repository's own variables name. The zero value stands for the default locations.
+// awsCredentials are the credentials that a repository's own variables name. The zero value selects the default
+// locations.
 type awsCredentials struct {
 	static aws.CredentialsProvider
 	keys   bool // static has keys
@@ -126,9 +129,9 @@ type awsCredentials struct {
 	credentialsFiles, configFiles []string
 }
 
-// awsIdentity looks for credentials in the order of Amazon's tools. The process's environment only counts if the repository's own variables
-// name none: half of one and half of the other would be nobody's.
-func awsIdentity(env *environment, anonymous bool) (who awsCredentials, err error) {
+// awsIdentity looks for credentials in the same order as Amazon's tools. It uses the process's environment only if the
+// repository's own variables name none, because a mix of the two would not be a valid identity.
+func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err error) {
 	if anonymous {
 		return awsCredentials{static: aws.AnonymousCredentials{}}, nil
 	}
@@ -137,21 +140,21 @@ func awsIdentity(env *environment, anonymous bool) (who awsCredentials, err erro
 		return awsCredentials{static: credentials.NewStaticCredentialsProvider(id, secret, token), keys: true}, nil
 	}
 	if file := env.own("AWS_WEB_IDENTITY_TOKEN_FILE"); file != "" {
-		who = awsCredentials{tokenFile: file, role: env.own("AWS_ROLE_ARN"), session: env.own("AWS_ROLE_SESSION_NAME")}
-		if who.role == "" {
+		creds = awsCredentials{tokenFile: file, role: env.own("AWS_ROLE_ARN"), session: env.own("AWS_ROLE_SESSION_NAME")}
+		if creds.role == "" {
 			err = problem(Credentials, errors.New("AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN"), "")
 		}
-		return who, err
+		return creds, err
 	}
 	if file := env.own("AWS_SHARED_CREDENTIALS_FILE"); file != "" {
-		who.credentialsFiles = []string{file}
+		creds.credentialsFiles = []string{file}
 	}
 	if file := env.own("AWS_CONFIG_FILE"); file != "" {
-		who.configFiles = []string{file}
+		creds.configFiles = []string{file}
 	}
-	who.profile = env.get("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
-	if who.profile == "" && len(who.credentialsFiles)+len(who.configFiles) > 0 {
-		who.profile = "default" // a profile that is named comes before keys in the process's environment
+	creds.profile = env.get("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
+	if creds.profile == "" && len(creds.credentialsFiles)+len(creds.configFiles) > 0 {
+		creds.profile = "default" // an explicit profile takes precedence over keys in the process's environment
 	}
-	return who, nil
+	return creds, nil
 }

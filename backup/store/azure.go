@@ -21,18 +21,18 @@ import (
 )
 
 func openAzure(u *url.URL, prefix string, env *environment, o Options) (driver, error) {
-	travel, err := newTransport(o, env.get("SSL_CERT_FILE"))
+	rt, err := newTransport(o, env.get("SSL_CERT_FILE"))
 	if err != nil {
 		return nil, problem(TLS, err, "")
 	}
 	client, err := azureContainer(u, env, policy.ClientOptions{
-		Transport: travel.client(),
+		Transport: rt.client(),
 		Retry:     policy.RetryOptions{MaxRetries: -1}, // the Bucket retries
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &cloud{remote: azureBucket{client}, prefix: prefix, travel: travel}, nil
+	return &cloud{remote: azureBucket{client}, prefix: prefix, transport: rt}, nil
 }
 
 type azureBucket struct{ container *container.Client }
@@ -42,13 +42,13 @@ func (b azureBucket) create(ctx context.Context, name string, body []byte) error
 	_, err := b.container.NewBlockBlobClient(name).Upload(ctx, streaming.NopCloser(bytes.NewReader(body)), &blockblob.UploadOptions{
 		AccessConditions: &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: &none}},
 	})
-	return needs("blobs/write (in a shared access signature: create)", err)
+	return withPermission("blobs/write (in a shared access signature: create)", err)
 }
 
 func (b azureBucket) read(ctx context.Context, name string) (io.ReadCloser, int64, error) {
 	out, err := b.container.NewBlobClient(name).DownloadStream(ctx, nil)
 	if err != nil {
-		return nil, 0, needs("blobs/read", err)
+		return nil, 0, withPermission("blobs/read", err)
 	}
 	return out.Body, value(out.ContentLength), nil
 }
@@ -61,7 +61,7 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 	}
 	out, err := b.container.NewListBlobsFlatPager(options).NextPage(ctx)
 	if err != nil {
-		return nil, "", needs("blobs/read (in a shared access signature: list)", err)
+		return nil, "", withPermission("blobs/read (in a shared access signature: list)", err)
 	}
 	if out.Segment == nil {
 		return nil, "", errors.New("the response is not a list")
@@ -78,7 +78,7 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 
 func (b azureBucket) erase(ctx context.Context, name string) error {
 	_, err := b.container.NewBlobClient(name).Delete(ctx, nil)
-	return needs("blobs/delete", err)
+	return withPermission("blobs/delete", err)
 }
 
 // value dereferences a pointer; nil gives the zero value.
@@ -120,7 +120,7 @@ var azureCodes = map[bloberror.Code]verdict{
 	bloberror.LeaseIDMissing: {code: Refused, hint: "the blob is leased: break the lease"},
 }
 
-func (azureBucket) know(err error) (verdict, bool) {
+func (azureBucket) classify(err error) (verdict, bool) {
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok {
 		v, found := azureCodes[bloberror.Code(answer.ErrorCode)]
 		if !found {

@@ -26,7 +26,8 @@ type azureAccount struct {
 	emulator               bool
 }
 
-// url puts the account's name in the path instead of the host if there is no DNS name: on this machine and for an emulator.
+// url puts the account's name in the path instead of the host if there is no DNS name: on this machine and for an
+// emulator.
 func (a azureAccount) url() (string, error) {
 	domain, protocol := cmp.Or(a.domain, "blob.core.windows.net"), cmp.Or(a.protocol, "https")
 	if protocol != "http" && protocol != "https" {
@@ -38,13 +39,14 @@ func (a azureAccount) url() (string, error) {
 	return protocol + "://" + a.name + "." + domain, nil
 }
 
-// azureSecrets are the variables of which one is enough to get access. If the repository's own variables have one, those of the process do not
-// count.
+// azureSecrets are the variables that each grant access on their own. If the repository's variables include one, those
+// of the process are ignored.
 var azureSecrets = []string{
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING", "AZURE_CLIENT_ID",
 }
 
-// azureContainer determines the account and its credentials: a shared key, a shared access signature, a connection string, or a principal.
+// azureContainer determines the account and its credentials: a shared key, a shared access signature, a connection
+// string, or a principal.
 func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*container.Client, error) {
 	account := azureAccount{name: env.get("AZURE_STORAGE_ACCOUNT"), domain: env.get("AZURE_STORAGE_DOMAIN"), protocol: env.get("AZURE_STORAGE_PROTOCOL")}
 	account.emulator, _ = strconv.ParseBool(env.get("AZURE_STORAGE_IS_LOCAL_EMULATOR"))
@@ -100,7 +102,8 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 	return container.NewClient(where, identity, options)
 }
 
-// azurePrincipal signs in as the principal that the repository's own variables name, otherwise from the default sources of Azure's tools.
+// azurePrincipal signs in as the principal that the repository's own variables name, otherwise from the default sources
+// of Azure's tools.
 func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCredential, error) {
 	client := env.own("AZURE_CLIENT_ID")
 	if client == "" {
@@ -142,10 +145,10 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 	return azidentity.NewManagedIdentityCredential(&azidentity.ManagedIdentityCredentialOptions{ClientOptions: o, ID: azidentity.ClientID(client)})
 }
 
-// azureOffline matches errors of the network in the text of an error that has lost them.
+// azureOffline matches network errors that the library has flattened into text.
 var azureOffline = regexp.MustCompile(`dial tcp|connection re|EOF|no bytes for too long|[Tt]imeout`)
 
-// azureRefusal interprets an error of signing in.
+// azureRefusal interprets a sign-in error.
 func azureRefusal(err error) (verdict, bool) {
 	failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err)
 	switch {
@@ -163,12 +166,12 @@ func azureRefusal(err error) (verdict, bool) {
 		v = s
 		v.after = retryAfter(failed.RawResponse.Header)
 	}
-	var said struct {
+	var details struct {
 		Code        string `json:"error"`
 		Description string `json:"error_description"`
 	}
-	if body, err := runtime.Payload(failed.RawResponse); err == nil && json.Unmarshal(body, &said) == nil {
-		v.text = strings.TrimSpace(said.Code + " " + said.Description)
+	if body, err := runtime.Payload(failed.RawResponse); err == nil && json.Unmarshal(body, &details) == nil {
+		v.text = strings.TrimSpace(details.Code + " " + details.Description)
 	}
 	return v, true
 }

@@ -15,7 +15,8 @@ import (
 	"roundtable/clock"
 )
 
-// Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context ends, except on a file system that hangs.
+// Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context ends, except on a
+// file system that hangs.
 type Bucket struct {
 	url     string // without secrets
 	driver  driver
@@ -34,7 +35,7 @@ func (b *Bucket) String() string { return b.url }
 // Unused returns the names in Options.Env that have no effect on this store.
 func (b *Bucket) Unused() []string { return b.unused }
 
-// withUnused adds them to a hint, if they may be the reason for the problem.
+// withUnused adds the unused variables to a hint, if they may have caused the problem.
 func (b *Bucket) withUnused(code Code, hint string) string {
 	if len(b.unused) == 0 || code != Credentials && code != Permission && code != Region {
 		return hint
@@ -45,8 +46,8 @@ func (b *Bucket) withUnused(code Code, hint string) string {
 // Close closes the connections.
 func (b *Bucket) Close() error { return b.driver.close() }
 
-// Put writes a complete object, which is durable once Put returns. It never replaces one: backup.ErrExists. If a response was lost, it
-// compares the stored object with the body.
+// Put writes a complete object, which is durable once Put returns. It never replaces one: backup.ErrExists. If a
+// response was lost, it compares the stored object with the body.
 func (b *Bucket) Put(ctx context.Context, name string, body []byte) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -108,13 +109,13 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 }
 
 const (
-	firstPause = 250 * time.Millisecond
-	lastPause  = 15 * time.Second
-	maxAfter   = time.Minute // a store may ask for a longer pause, but is not given it
+	firstPause    = 250 * time.Millisecond
+	maxPause      = 15 * time.Second
+	maxRetryAfter = time.Minute // caps the pause that a store can request
 )
 
-// try repeats an operation until it succeeds, fails permanently, or runs out of time. The delays double, with jitter, so that many clients do
-// not retry together.
+// try repeats an operation until it succeeds, fails permanently, or runs out of time. The delays double, with jitter,
+// so that many clients do not retry together.
 func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 	var since time.Time // time of the first failure
 	pause := firstPause
@@ -134,14 +135,14 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 		if since.IsZero() {
 			since = time.Now()
 		}
-		wait, patience := max(pause/2, min(v.after, maxAfter))+rand.N(pause/2), b.options.Patience
+		wait, patience := max(pause/2, min(v.after, maxRetryAfter))+rand.N(pause/2), b.options.Patience
 		if b.answered.Load() {
 			patience = b.options.Outage
 		}
 		if !v.temporary || time.Since(since)+wait > patience {
 			return p
 		}
-		pause = min(2*pause, lastPause)
+		pause = min(2*pause, maxPause)
 		if b.options.Retry != nil {
 			b.options.Retry(Retry{What: what, Err: p, Pause: wait})
 		}

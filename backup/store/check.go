@@ -11,11 +11,12 @@ import (
 	"roundtable/backup"
 )
 
-// checkOver is the age at which an object written by a check counts as a leftover: no check takes that long.
-const checkOver = time.Hour
+// leftoverAge is the age at which an object written by a check counts as a leftover: no check takes that long.
+const leftoverAge = time.Hour
 
-// Check tests everything a repository needs: it writes an object, writes it again, which the store must refuse, then reads, lists and deletes
-// it. It retries only briefly. It also deletes leftovers of earlier checks, for example those without permission to delete.
+// Check tests everything a repository needs: it writes an object, writes it again, which the store must refuse, then
+// reads, lists and deletes it. It retries only briefly. It also deletes leftovers of earlier checks, for example those
+// without permission to delete.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := &Bucket{url: b.url, driver: b.driver, options: b.options, secrets: b.secrets}
 	quick.options.Patience = min(b.options.Patience, 3*time.Second)
@@ -79,7 +80,7 @@ func (b *Bucket) checkObject(ctx context.Context, name string, body []byte) (lef
 			b.url, backup.CheckAt)
 	}
 	for _, o := range others {
-		if own.Modified.Sub(o.Modified) > checkOver {
+		if own.Modified.Sub(o.Modified) > leftoverAge {
 			left = append(left, o.Name)
 		}
 	}

@@ -24,14 +24,14 @@ type remote interface {
 	// list returns some objects, starting at from; next is "" at the end.
 	list(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error)
 	erase(ctx context.Context, name string) error
-	know(err error) (v verdict, ok bool) // interprets the API's errors
+	classify(err error) (v verdict, ok bool) // interprets the API's errors
 }
 
 // cloud stores objects below a prefix of a bucket.
 type cloud struct {
 	remote
-	prefix string
-	travel *transport
+	prefix    string
+	transport *transport
 }
 
 func (c *cloud) put(ctx context.Context, name string, body []byte) error {
@@ -76,7 +76,7 @@ func (c *cloud) page(ctx context.Context, prefix, from string) ([]backup.Object,
 	var objects []backup.Object
 	for _, o := range all {
 		o.Name = strings.TrimPrefix(o.Name, c.prefix)
-		if named(o.Name) { // others are folder markers, not Roundtable's
+		if validName(o.Name) { // others are folder markers, not Roundtable's
 			objects = append(objects, o)
 		}
 	}
@@ -89,7 +89,7 @@ func (c *cloud) diagnose(err error) verdict {
 	if errors.Is(err, errTooBig) {
 		return verdict{code: TooBig}
 	}
-	v, ok := c.know(err)
+	v, ok := c.classify(err)
 	if errors.Is(err, errNoBucket) {
 		v.code = NoBucket
 	}
@@ -100,12 +100,12 @@ func (c *cloud) diagnose(err error) verdict {
 		v.code = Refused
 	}
 	if v.code == Permission && v.hint == "" {
-		v.hint = missingRight(err, v.text)
+		v.hint = permissionHint(err, v.text)
 	}
-	return c.travel.skewed(v)
+	return c.transport.skewed(v)
 }
 
 func (c *cloud) close() error {
-	c.travel.base.CloseIdleConnections()
+	c.transport.base.CloseIdleConnections()
 	return nil
 }

@@ -19,8 +19,9 @@ const maxEnv = 64 << 10
 // envNames are the variables that a credentials file may contain: those of the clouds' libraries.
 var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_CERT)_[A-Z0-9_]+$`)
 
-// ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and export.
-// The file must belong to the process's user or root and be readable only by its owner. Errors never contain a value.
+// ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and
+// export. The file must belong to the process's user or root and be readable only by its owner. Errors never contain a
+// value.
 func ReadEnv(path string) ([]string, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe must not block
 	if err != nil {
@@ -56,11 +57,12 @@ func ReadEnv(path string) ([]string, error) {
 	return env, nil
 }
 
-// environment looks up variables: those of the list, otherwise the process's own. The list stays here: the process's environment is also that of
-// other repositories and of child processes. What is never asked for has no effect.
+// environment looks up variables in a list, and then in the process's environment. The list is never exported to the
+// process's environment, which other repositories and child processes share. A variable that is never looked up has no
+// effect.
 type environment struct {
-	list  []string
-	asked map[string]bool
+	list []string
+	used map[string]bool
 }
 
 func newEnvironment(list []string) *environment { return &environment{list, map[string]bool{}} }
@@ -78,10 +80,10 @@ func (e *environment) get(names ...string) string {
 	return ""
 }
 
-// own looks only in the list, where the last one counts.
+// own looks only in the list, where the last assignment wins.
 func (e *environment) own(names ...string) (value string) {
 	for _, name := range names {
-		e.asked[name] = true
+		e.used[name] = true
 	}
 	for _, name := range names {
 		for _, pair := range e.list {
@@ -96,15 +98,15 @@ func (e *environment) own(names ...string) (value string) {
 	return ""
 }
 
-// has reports whether the list has a value for one of the names, without asking for any.
+// has reports whether the list has a value for one of the names, without marking any as used.
 func (e *environment) has(names ...string) bool {
 	return (&environment{e.list, map[string]bool{}}).own(names...) != ""
 }
 
-// unused returns the names in the list that were not asked for.
+// unused returns the names in the list that were never looked up.
 func (e *environment) unused() (names []string) {
 	for _, pair := range e.list {
-		if name, _, _ := strings.Cut(pair, "="); !e.asked[name] && !slices.Contains(names, name) {
+		if name, _, _ := strings.Cut(pair, "="); !e.used[name] && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

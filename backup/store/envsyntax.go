@@ -7,17 +7,18 @@ import (
 	"strings"
 )
 
-// A credentials file is read as a shell reads assignments, but nothing in it is ever run. Beyond that, blanks around
-// the = are allowed, and ; & | < > ( ) within a value are text: connection strings and signatures are full of them.
+// A credentials file is parsed like shell assignments, but nothing in it is ever run. Unlike in a shell, spaces around
+// the = are allowed, and ; & | < > ( ) within a value are literal, because connection strings and signatures are full
+// of them.
 
 var (
-	// skipped is what may stand before or between assignments.
+	// skipped matches what may appear before or between assignments.
 	skipped = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
-	// assigned is a name with its =, if it has one.
+	// assigned matches a name and its =, if it has one.
 	assigned = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[ \t]*(=)|[ \t;\n]|$)`)
-	// nextStatement follows a value.
+	// nextStatement matches what may follow a value.
 	nextStatement = regexp.MustCompile(`^(?:$|[\n#;]|[A-Za-z_]\w*=)`)
-	// separator is a semicolon that ends a value.
+	// separator matches a semicolon that ends a value.
 	separator = regexp.MustCompile(`^;(?:$|[ \t\n]|export\b|(?:AWS|AZURE|GOOGLE)_\w+=)`)
 	variable  = regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
 )
@@ -45,7 +46,7 @@ func parseEnv(data []byte) (env []string, line int, err error) {
 	if len(data) > maxEnv {
 		return nil, 1, errors.New("the file is larger than 64 KiB")
 	}
-	// Editors and web pages bring other line ends, and no-break spaces.
+	// Editors and web pages introduce other line endings and no-break spaces.
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "").Replace(string(data))
 	p := envParser{rest: text}
 	for p.rest != "" {
@@ -140,7 +141,7 @@ func (p *envParser) value() (string, error) {
 	return b.String(), nil
 }
 
-// expand reads what begins with a dollar sign or a backquote.
+// expand parses an expression that starts with a dollar sign or a backquote.
 func (p *envParser) expand(quoted bool) (string, error) {
 	if m := variable.FindStringSubmatch(p.rest); m != nil {
 		value := p.lookUp(m[1] + m[2])

@@ -22,8 +22,8 @@ import (
 	"roundtable/durable"
 )
 
-// unfinished is the folder, within the store, of files being written. They are renamed once they are complete and synced. Each writer locks
-// its file: an unlocked one was left by a dead process, and the next Open removes it.
+// unfinished is the folder, within the store, of files being written. They are renamed once they are complete and
+// synced. Each writer locks its file: an unlocked one was left by a dead process, and the next Open removes it.
 const unfinished = ".unfinished"
 
 // folder is a store in a local or mounted file system. Only the owner has access to its files and folders, unless
@@ -34,10 +34,10 @@ type folder struct {
 	shared fs.FileMode // read permissions for others, whatever the umask
 }
 
-// readers are the values of readable_by.
+// readers maps the values of readable_by to permission bits.
 var readers = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
 
-// share lets the readers into a new folder. It keeps the setgid bit, by which files get the readers' group.
+// share gives the readers access to a new folder. It keeps the setgid bit, which gives new files the readers' group.
 func (f *folder) share(dir string) error {
 	if f.shared == 0 {
 		return nil
@@ -57,7 +57,7 @@ func openFile(u *url.URL, o Options) (driver, error) {
 	create, _ := strconv.ParseBool(u.Query().Get("create_dir"))
 	f := &folder{root: root, limits: o.Limits, shared: readers[u.Query().Get("readable_by")]}
 	if create {
-		missing := f.present() != nil
+		missing := f.checkRoot() != nil
 		err := durable.MkdirAll(f.root)
 		if err == nil && missing {
 			err = f.share(f.root)
@@ -83,7 +83,7 @@ func (f *folder) path(name string) string { return filepath.Join(f.root, filepat
 
 // put writes a file under a temporary name, syncs it, and renames it if its final name is free.
 func (f *folder) put(ctx context.Context, name string, body []byte) (err error) {
-	if err := f.present(); err != nil {
+	if err := f.checkRoot(); err != nil {
 		return err
 	}
 	final := f.path(name)
@@ -115,11 +115,11 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 			_ = os.Remove(file.Name())
 		}
 	}()
-	_ = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB) // without locks, only the age counts
-	limiter := f.limits.upwards()
+	_ = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB) // if locks are unsupported, sweep goes by age
+	limiter := f.limits.upload()
 	for rest := body; len(rest) > 0; {
-		n := step(limiter, len(rest))
-		if err := pay(ctx, limiter, n); err != nil {
+		n := chunkSize(limiter, len(rest))
+		if err := waitForQuota(ctx, limiter, n); err != nil {
 			return err
 		}
 		if _, err := file.Write(rest[:n]); err != nil {
@@ -138,14 +138,15 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 	if err := ctx.Err(); err != nil {
 		return context.Cause(ctx)
 	}
-	if err := name(file.Name(), final); err != nil {
+	if err := renameNoReplace(file.Name(), final); err != nil {
 		return err
 	}
 	return durable.Sync(filepath.Dir(final))
 }
 
-// name renames a file without replacing another. Some file systems cannot do that atomically, and some have no links.
-func name(from, to string) error {
+// renameNoReplace renames a file without replacing another. Some file systems cannot do that atomically, and some have
+// no hard links.
+func renameNoReplace(from, to string) error {
 	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
 	switch {
 	case err == nil:
@@ -187,10 +188,11 @@ func (f *folder) mkdir(dir string) error {
 	return durable.Sync(parent)
 }
 
-// errNoRoot means that the store's folder is missing. It is not created automatically, because it may be an unmounted disk.
+// errNoRoot means that the store's folder is missing. It is not created automatically, because it may be an unmounted
+// disk.
 var errNoRoot = errors.New("the folder does not exist")
 
-func (f *folder) present() error {
+func (f *folder) checkRoot() error {
 	info, err := os.Stat(f.root)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -207,7 +209,7 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 	file, err := os.Open(f.path(name))
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			if err := f.present(); err != nil {
+			if err := f.checkRoot(); err != nil {
 				return nil, err
 			}
 		}
@@ -224,10 +226,10 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 		return nil, fmt.Errorf("%d bytes: %w", info.Size(), errTooBig)
 	}
 	body := make([]byte, info.Size())
-	limiter := f.limits.downwards()
+	limiter := f.limits.download()
 	for rest := body; len(rest) > 0; {
-		n := step(limiter, len(rest))
-		if err := pay(ctx, limiter, n); err != nil {
+		n := chunkSize(limiter, len(rest))
+		if err := waitForQuota(ctx, limiter, n); err != nil {
 			return nil, err
 		}
 		if _, err := io.ReadFull(file, rest[:n]); err != nil {
@@ -243,7 +245,7 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 
 // page lists everything at once.
 func (f *folder) page(ctx context.Context, prefix, _ string) (objects []backup.Object, next string, err error) {
-	if err := f.present(); err != nil {
+	if err := f.checkRoot(); err != nil {
 		return nil, "", err
 	}
 	top := f.root + "/" // WalkDir does not follow a root that is a link, except with a slash
@@ -252,7 +254,7 @@ func (f *folder) page(ctx context.Context, prefix, _ string) (objects []backup.O
 	}
 	err = filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // no name begins with that, or the folder was just deleted
+			return nil // no object has this prefix, or the folder was just deleted
 		}
 		if err != nil {
 			return err
@@ -266,13 +268,13 @@ func (f *folder) page(ctx context.Context, prefix, _ string) (objects []backup.O
 		}
 		name = filepath.ToSlash(name)
 		if d.IsDir() {
-			hidden := name != "." && !named(name) || name == "lost+found" // files of the file system itself
+			hidden := name != "." && !validName(name) || name == "lost+found" // files of the file system itself
 			if hidden || name != "." && !strings.HasPrefix(name, prefix) && !strings.HasPrefix(prefix, name) {
 				return fs.SkipDir
 			}
 			return nil
 		}
-		if !d.Type().IsRegular() || !strings.HasPrefix(name, prefix) || !named(name) {
+		if !d.Type().IsRegular() || !strings.HasPrefix(name, prefix) || !validName(name) {
 			return nil
 		}
 		info, err := d.Info()
@@ -292,7 +294,7 @@ func (f *folder) page(ctx context.Context, prefix, _ string) (objects []backup.O
 func (f *folder) remove(_ context.Context, name string) error {
 	if err := os.Remove(f.path(name)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			if err := f.present(); err != nil {
+			if err := f.checkRoot(); err != nil {
 				return err
 			}
 		}
@@ -304,8 +306,8 @@ func (f *folder) remove(_ context.Context, name string) error {
 	return nil
 }
 
-// swept is the minimum age of an unfinished file to remove on a file system without locks.
-const swept = 24 * time.Hour
+// abandonedAge is the age at which an unfinished file is removed on a file system without locks.
+const abandonedAge = 24 * time.Hour
 
 // sweep removes leftovers of dead processes. What cannot be removed is left to the next sweep.
 func (f *folder) sweep() {
@@ -324,7 +326,7 @@ func (f *folder) sweep() {
 		if err == nil && info.Mode().IsRegular() {
 			err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 			locks := err == nil || errors.Is(err, unix.EWOULDBLOCK)
-			if err == nil || !locks && time.Since(info.ModTime()) > swept {
+			if err == nil || !locks && time.Since(info.ModTime()) > abandonedAge {
 				_ = os.Remove(path)
 			}
 		}

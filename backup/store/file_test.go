@@ -108,7 +108,7 @@ func TestFolderThatIsNotThere(t *testing.T) {
 func TestCheckTidiesUp(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, "file://"+dir, now)
-	for name, age := range map[string]time.Duration{"check/old": 2 * checkOver, "check/young": 0, "packs/old": 2 * checkOver} {
+	for name, age := range map[string]time.Duration{"check/old": 2 * leftoverAge, "check/young": 0, "packs/old": 2 * leftoverAge} {
 		at := time.Now().Add(-age)
 		if err := errors.Join(b.Put(t.Context(), name, []byte("x")), os.Chtimes(filepath.Join(dir, name), at, at)); err != nil {
 			t.Fatal(err)
@@ -251,7 +251,7 @@ func TestFolderOfSomebodyElse(t *testing.T) {
 
 // TestNameWithoutRenames covers file systems that cannot rename without replacing.
 func TestNameWithoutRenames(t *testing.T) {
-	for _, f := range []func(string, string) error{name, link} {
+	for _, f := range []func(string, string) error{renameNoReplace, link} {
 		dir := t.TempDir()
 		at := func(n string) string { return filepath.Join(dir, n) }
 		for _, n := range []string{"a", "b"} {

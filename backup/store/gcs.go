@@ -29,31 +29,32 @@ func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o
 	if err := checkEndpoint(endpoint); err != nil { // also one from the environment
 		return nil, problem(BadURL, err, "")
 	}
-	travel, err := newTransport(o, env.get("SSL_CERT_FILE"))
+	rt, err := newTransport(o, env.get("SSL_CERT_FILE"))
 	if err != nil {
 		return nil, problem(TLS, err, "")
 	}
-	client := travel.client()
+	client := rt.client()
 	if endpoint == "" {
 		endpoint = "https://storage." + cmp.Or(env.get("GOOGLE_CLOUD_UNIVERSE_DOMAIN"), "googleapis.com")
 		if !anonymous {
-			if client.Transport, err = googleSigned(ctx, travel, env); err != nil {
+			if client.Transport, err = googleSigned(ctx, rt, env); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return &cloud{remote: &gcsBucket{client: client, endpoint: strings.TrimSuffix(endpoint, "/"), name: u.Host}, prefix: prefix, travel: travel}, nil
+	return &cloud{remote: &gcsBucket{client: client, endpoint: strings.TrimSuffix(endpoint, "/"), name: u.Host}, prefix: prefix, transport: rt}, nil
 }
 
-// gcsBucket is a bucket on Google Storage, accessed by the JSON API: https://cloud.google.com/storage/docs/json_api/v1/objects.
+// gcsBucket is a bucket on Google Storage, accessed by the JSON API:
+// https://cloud.google.com/storage/docs/json_api/v1/objects.
 type gcsBucket struct {
 	client   *http.Client
 	endpoint string // without a trailing slash
 	name     string
 }
 
-// ask sends a request about the bucket's objects or the named one. An unsuccessful response is a *gcsError.
-func (b *gcsBucket) ask(ctx context.Context, method, api, object string, q url.Values, body []byte) (*http.Response, error) {
+// request sends a request about the bucket's objects or the named one. An unsuccessful response is a *gcsError.
+func (b *gcsBucket) request(ctx context.Context, method, api, object string, q url.Values, body []byte) (*http.Response, error) {
 	at := b.endpoint + api + "/b/" + url.PathEscape(b.name) + "/o"
 	if object != "" {
 		at += "/" + url.PathEscape(object)
@@ -84,17 +85,17 @@ const (
 func (b *gcsBucket) create(ctx context.Context, name string, body []byte) error {
 	// Generation 0 means that the object must not exist.
 	q := url.Values{"uploadType": {"media"}, "name": {name}, "ifGenerationMatch": {"0"}}
-	resp, err := b.ask(ctx, http.MethodPost, gcsUpload, "", q, body)
+	resp, err := b.request(ctx, http.MethodPost, gcsUpload, "", q, body)
 	if err != nil {
-		return needs("storage.objects.create", err)
+		return withPermission("storage.objects.create", err)
 	}
 	return drain(resp)
 }
 
 func (b *gcsBucket) read(ctx context.Context, name string) (io.ReadCloser, int64, error) {
-	resp, err := b.ask(ctx, http.MethodGet, gcsObjects, name, url.Values{"alt": {"media"}}, nil)
+	resp, err := b.request(ctx, http.MethodGet, gcsObjects, name, url.Values{"alt": {"media"}}, nil)
 	if err != nil {
-		return nil, 0, needs("storage.objects.get", err)
+		return nil, 0, withPermission("storage.objects.get", err)
 	}
 	return resp.Body, resp.ContentLength, nil
 }
@@ -104,9 +105,9 @@ func (b *gcsBucket) list(ctx context.Context, prefix, from string) (objects []ba
 	if from != "" {
 		q.Set("pageToken", from)
 	}
-	resp, err := b.ask(ctx, http.MethodGet, gcsObjects, "", q, nil)
+	resp, err := b.request(ctx, http.MethodGet, gcsObjects, "", q, nil)
 	if err != nil {
-		return nil, "", needs("storage.objects.list", err)
+		return nil, "", withPermission("storage.objects.list", err)
 	}
 	defer resp.Body.Close()
 	var page struct {
@@ -127,9 +128,9 @@ func (b *gcsBucket) list(ctx context.Context, prefix, from string) (objects []ba
 }
 
 func (b *gcsBucket) erase(ctx context.Context, name string) error {
-	resp, err := b.ask(ctx, http.MethodDelete, gcsObjects, name, nil, nil)
+	resp, err := b.request(ctx, http.MethodDelete, gcsObjects, name, nil, nil)
 	if err != nil {
-		return needs("storage.objects.delete", err)
+		return withPermission("storage.objects.delete", err)
 	}
 	return drain(resp)
 }
@@ -157,7 +158,8 @@ func newGCSError(resp *http.Response) *gcsError {
 		}
 	}
 	e := &gcsError{status: resp.StatusCode, after: retryAfter(resp.Header)}
-	if json.Unmarshal(body, &answer) != nil || answer.Error.Message == "" { // errors about an object's content are plain text
+	if json.Unmarshal(body, &answer) != nil || answer.Error.Message == "" {
+		// errors about an object's content are plain text
 		e.message = strings.TrimSpace(string(body))
 		return e
 	}
@@ -172,9 +174,9 @@ func (e *gcsError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("%d %s", e.status, cmp.Or(e.message, http.StatusText(e.status))))
 }
 
-func (*gcsBucket) know(err error) (verdict, bool) {
+func (*gcsBucket) classify(err error) (verdict, bool) {
 	if token, ok := errors.AsType[*tokenError](err); ok {
-		return token.know(), true
+		return token.classify(), true
 	}
 	answer, ok := errors.AsType[*gcsError](err)
 	if !ok {
@@ -184,8 +186,8 @@ func (*gcsBucket) know(err error) (verdict, bool) {
 	v.text = answer.message
 	switch {
 	case answer.status == http.StatusNotFound && !strings.Contains(answer.message, "No such object"):
-		// For a request about an object the message is "No such object: bucket/name"; for one about a bucket, or about an object in a missing
-		// bucket, "The specified bucket does not exist." An emulator may only return Not Found.
+		// For a request about an object the message is "No such object: bucket/name"; for one about a bucket, or about an
+		// object in a missing bucket, "The specified bucket does not exist." An emulator may only return Not Found.
 		if strings.Contains(strings.ToLower(answer.message), "bucket") {
 			v.code = NoBucket
 		}

@@ -124,10 +124,10 @@ func googleBucket(t *testing.T, server string, credentials map[string]any, o Opt
 	env := newEnvironment(append(o.Env, "GOOGLE_APPLICATION_CREDENTIALS="+writeFile(t, filepath.Join(t.TempDir(), "credentials"), string(data))))
 	b := open(t, "gs://kept?endpoint="+url.QueryEscape(server), o)
 	c := b.driver.(*cloud) //nolint:forcetypeassert // it is one
-	if c.travel, err = newTransport(b.options, env.get("SSL_CERT_FILE")); err != nil {
+	if c.transport, err = newTransport(b.options, env.get("SSL_CERT_FILE")); err != nil {
 		t.Fatal(err)
 	}
-	signed, err := googleSigned(t.Context(), c.travel, env)
+	signed, err := googleSigned(t.Context(), c.transport, env)
 	if err != nil {
 		t.Fatal(err)
 	}

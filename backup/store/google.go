@@ -19,15 +19,16 @@ import (
 const googleScope = "https://www.googleapis.com/auth/devstorage.read_write"
 
 // googleSigned adds a token to each request.
-func googleSigned(ctx context.Context, travel *transport, env *environment) (http.RoundTripper, error) {
-	found, err := googleCredentials(context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, travel.client()), env)
+func googleSigned(ctx context.Context, rt *transport, env *environment) (http.RoundTripper, error) {
+	found, err := googleCredentials(context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, rt.client()), env)
 	if err != nil {
 		return nil, err
 	}
-	return &oauth2.Transport{Base: travel, Source: tokens{found.TokenSource}}, nil
+	return &oauth2.Transport{Base: rt, Source: taggedTokenSource{found.TokenSource}}, nil
 }
 
-// googleCredentials are those that the repository's own variables name, or those in the default locations of Google's tools.
+// googleCredentials are those that the repository's own variables name, or those in the default locations of Google's
+// tools.
 func googleCredentials(ctx context.Context, env *environment) (*google.Credentials, error) {
 	path := env.own("GOOGLE_APPLICATION_CREDENTIALS")
 	if path == "" {
@@ -46,11 +47,11 @@ func googleCredentials(ctx context.Context, env *environment) (*google.Credentia
 	return google.CredentialsFromJSONWithType(ctx, data, kind.Type, googleScope)
 }
 
-// tokens marks errors of a token source, to tell them from those of the bucket.
-type tokens struct{ oauth2.TokenSource }
+// taggedTokenSource marks the errors of a token source, to distinguish them from those of the bucket.
+type taggedTokenSource struct{ oauth2.TokenSource }
 
 // Token implements oauth2.TokenSource.
-func (t tokens) Token() (*oauth2.Token, error) {
+func (t taggedTokenSource) Token() (*oauth2.Token, error) {
 	token, err := t.TokenSource.Token()
 	if err != nil {
 		return nil, &tokenError{err}
@@ -62,25 +63,27 @@ type tokenError struct{ error }
 
 func (e *tokenError) Unwrap() error { return e.error }
 
-// tokenStatus matches the only trace of a status in some errors of the library, which also turns errors of the network into text.
+// tokenStatus extracts the HTTP status from the library's errors that have it only in their text. The library also
+// flattens network errors.
 var tokenStatus = regexp.MustCompile(`status code (\d{3})|cannot fetch token: `)
 
-func (e *tokenError) know() verdict {
+func (e *tokenError) classify() verdict {
 	v := verdict{code: Credentials}
 	if answer, ok := errors.AsType[*oauth2.RetrieveError](e.error); ok {
-		said := struct {
+		details := struct {
 			Code        string `json:"error"`
 			Description string `json:"error_description"`
 		}{answer.ErrorCode, answer.ErrorDescription}
-		if said.Code == "" {
-			_ = json.Unmarshal(answer.Body, &said) // the status is enough
+		if details.Code == "" {
+			_ = json.Unmarshal(answer.Body, &details) // the status is enough
 		}
 		if s := status(answer.Response.StatusCode); s.temporary {
 			v = s
 			v.after = retryAfter(answer.Response.Header)
 		}
-		v.text = cmp.Or(strings.TrimSpace(said.Code+" "+said.Description), answer.Response.Status)
-		if strings.Contains(said.Description, "iat") { // "Token must be a short-lived token ... Check your iat and exp values"
+		v.text = cmp.Or(strings.TrimSpace(details.Code+" "+details.Description), answer.Response.Status)
+		if strings.Contains(details.Description, "iat") {
+			// "Token must be a short-lived token ... Check your iat and exp values"
 			v.code = Clock
 		}
 		return v

@@ -16,21 +16,21 @@ import (
 	"roundtable/clock"
 )
 
-// guard is how a bucket is kept from replacing an object. A repository rests on that: two processes may make the same repository or the same
-// backup at a time, and one that was frozen may go on much later.
+// guard is the mechanism that keeps a bucket from replacing an object. A repository depends on this: two processes may
+// create the same repository or backup at once, and a frozen one may resume much later.
 type guard int32
 
 const (
 	byCondition guard = iota // If-None-Match, as on Amazon
-	byHeader                 // Alibaba's own header, which has no effect in a bucket with versions
-	byVersion                // a bucket with versions replaces nothing: who finds another's version beside its own takes its own back
-	untried                  // the bucket has no conditions; which of the others it has is found out before the first write
+	byHeader                 // Alibaba's own header, which has no effect in a versioned bucket
+	byVersion                // versioning: a writer that finds another's version deletes its own
+	untried                  // no conditional writes; the other guards are probed before the first write
 )
 
 var (
-	errThere     = errors.New("the object already has a version")
-	errContended = errors.New("another process is writing the same object")
-	errUnguarded = errors.New("the bucket has neither conditional writes nor versioning")
+	errVersionExists = errors.New("the object already has a version")
+	errContended     = errors.New("another process is writing the same object")
+	errUnguarded     = errors.New("the bucket has neither conditional writes nor versioning")
 )
 
 func (b *s3Bucket) create(ctx context.Context, name string, body []byte) error {
@@ -49,7 +49,7 @@ func (b *s3Bucket) create(ctx context.Context, name string, body []byte) error {
 	}
 }
 
-// notImplemented reports whether a store refuses a header.
+// notImplemented reports whether a store rejected a header.
 func notImplemented(err error) bool {
 	api, ok := errors.AsType[smithy.APIError](err)
 	return ok && api.ErrorCode() == "NotImplemented"
@@ -69,12 +69,12 @@ func (b *s3Bucket) put(ctx context.Context, name string, body []byte, g guard) (
 	}
 	out, err := b.client.PutObject(ctx, in, options...)
 	if err != nil {
-		return "", needs("s3:PutObject", err)
+		return "", withPermission("s3:PutObject", err)
 	}
 	return aws.ToString(out.VersionId), nil
 }
 
-// choose returns the bucket's guard, after a trial on an object of its own if need be.
+// choose returns the bucket's guard, probing for it with a test object if necessary.
 func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
 	if g := guard(b.guard.Load()); g != untried {
 		return g, nil
@@ -88,9 +88,9 @@ func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
 	if g := guard(b.guard.Load()); g != untried {
 		return g, nil
 	}
-	name := b.trialAt + rand.Text()
+	name := b.probePrefix + rand.Text()
 	var versions []string
-	defer func() { // what is left is removed by a check
+	defer func() { // Check removes any leftovers
 		for _, v := range versions {
 			_ = b.eraseVersion(ctx, name, v)
 		}
@@ -101,7 +101,7 @@ func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
 			versions = append(versions, v)
 			continue
 		}
-		known, _ := b.know(err)
+		known, _ := b.classify(err)
 		switch {
 		case known.code == Exists:
 			b.guard.Store(int32(byHeader))
@@ -111,35 +111,36 @@ func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
 		}
 		g = byVersion
 	}
-	if versions[0] == versions[1] { // none, or the one of a bucket whose versions are suspended
+	if versions[0] == versions[1] { // versioning is off or suspended
 		return untried, errUnguarded
 	}
 	b.guard.Store(int32(byVersion))
 	return byVersion, nil
 }
 
-// createVersion writes an object and looks for versions of others before and after it. It succeeds only if its own is alone, which at most one of
-// several writers at the same time can find. The oldest version stays until the others have taken theirs back; a reader may get one of those.
+// createVersion writes an object, and looks for other versions before and after doing so. It succeeds only if its own
+// version is the only one, which at most one of several concurrent writers can observe. The oldest version stays until
+// the other writers have withdrawn theirs; until then, a reader may get one of those.
 func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) error {
 	there, err := b.versions(ctx, name)
 	switch {
 	case err != nil:
 		return err
 	case len(there) == 1:
-		return errThere
-	case len(there) > 1: // writers were cut off before they took theirs back, or are about to
+		return errVersionExists
+	case len(there) > 1: // other writers are about to withdraw their versions, or were interrupted first
 		for _, newer := range there[:len(there)-1] {
 			if err := b.withdraw(ctx, name, newer); err != nil {
 				return err
 			}
 		}
-		return errThere
+		return errVersionExists
 	}
 	own, err := b.put(ctx, name, body, byVersion)
 	if err != nil {
 		return err
 	}
-	for pause := firstPause / 4; pause < lastPause/4; pause *= 2 {
+	for pause := firstPause / 4; pause < maxPause/4; pause *= 2 {
 		there, err := b.versions(ctx, name)
 		if err != nil || len(there) == 1 && there[0] == own {
 			return err
@@ -167,11 +168,12 @@ func (b *s3Bucket) withdraw(ctx context.Context, name, version string) error {
 	return err
 }
 
-// versions returns those of an object since it was last deleted, the newest first.
+// versions returns an object's versions since it was last deleted, newest first.
 func (b *s3Bucket) versions(ctx context.Context, name string) (ids []string, err error) {
-	out, err := b.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: b.name, Prefix: &name}) // the object itself comes first
+	// the object itself comes first
+	out, err := b.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: b.name, Prefix: &name})
 	if err != nil {
-		return nil, needs("s3:ListBucketVersions", err)
+		return nil, withPermission("s3:ListBucketVersions", err)
 	}
 	var deleted time.Time
 	for _, m := range out.DeleteMarkers {
@@ -193,5 +195,5 @@ func (b *s3Bucket) eraseVersion(ctx context.Context, name, version string) error
 		in.VersionId = &version
 	}
 	_, err := b.client.DeleteObject(ctx, in)
-	return needs("s3:DeleteObjectVersion", err)
+	return withPermission("s3:DeleteObjectVersion", err)
 }

@@ -26,30 +26,30 @@ func NewLimits(up, down int64) *Limits {
 	return &Limits{up: limiter(up), down: limiter(down)}
 }
 
-func (l *Limits) upwards() *rate.Limiter {
+func (l *Limits) upload() *rate.Limiter {
 	if l == nil {
 		return nil
 	}
 	return l.up
 }
 
-func (l *Limits) downwards() *rate.Limiter {
+func (l *Limits) download() *rate.Limiter {
 	if l == nil {
 		return nil
 	}
 	return l.down
 }
 
-// step is the number of bytes to move next.
-func step(l *rate.Limiter, left int) int {
+// chunkSize returns the number of bytes to transfer next.
+func chunkSize(l *rate.Limiter, left int) int {
 	if l == nil {
 		return min(left, chunk)
 	}
 	return min(left, l.Burst())
 }
 
-// pay waits until n more bytes, at most one step, may be moved.
-func pay(ctx context.Context, l *rate.Limiter, n int) error {
+// waitForQuota waits until n more bytes, at most one chunk, may be transferred.
+func waitForQuota(ctx context.Context, l *rate.Limiter, n int) error {
 	if l == nil {
 		return ctx.Err()
 	}
@@ -57,13 +57,13 @@ func pay(ctx context.Context, l *rate.Limiter, n int) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		return context.DeadlineExceeded // it would end before that
+		return context.DeadlineExceeded // the deadline would pass first
 	}
 	return nil
 }
 
-// paced is a rate-limited reader that reports activity.
-type paced struct {
+// pacedReader is a rate-limited reader that reports activity.
+type pacedReader struct {
 	ctx     context.Context
 	r       io.ReadCloser
 	limiter *rate.Limiter
@@ -71,11 +71,11 @@ type paced struct {
 	closed  func() // may be nil
 }
 
-func (p *paced) Read(b []byte) (int, error) {
-	n, err := p.r.Read(b[:step(p.limiter, len(b))])
+func (p *pacedReader) Read(b []byte) (int, error) {
+	n, err := p.r.Read(b[:chunkSize(p.limiter, len(b))])
 	if n > 0 {
 		p.moved()
-		if e := pay(p.ctx, p.limiter, n); e != nil {
+		if e := waitForQuota(p.ctx, p.limiter, n); e != nil {
 			return n, e
 		}
 		p.moved()
@@ -83,7 +83,7 @@ func (p *paced) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (p *paced) Close() error {
+func (p *pacedReader) Close() error {
 	if p.closed != nil {
 		defer p.closed()
 	}

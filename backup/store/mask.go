@@ -63,7 +63,7 @@ type secrets []string
 // secretNames are suffixes of variables with secret values.
 var secretNames = []string{"KEY", "SECRET", "TOKEN", "PASSWORD", "STRING", "KEY_ID"}
 
-// newSecrets collects them from a store's credentials and the process's environment.
+// newSecrets collects the secrets in a store's credentials and in the process's environment.
 func newSecrets(env []string) secrets {
 	var all secrets
 	for _, pair := range slices.Concat(env, os.Environ()) {

@@ -16,10 +16,11 @@ import (
 	"time"
 )
 
-// Maximum difference between the clocks: S3 and Azure refuse requests after 15 min, Google after 5 to 10.
+// maxSkew is the largest tolerated clock difference. S3 and Azure reject requests at 15 min, Google at 5 to 10.
 const maxSkew = 4 * time.Minute
 
-// interrupted matches errors whose types net/http does not export: a reset HTTP/2 stream, a GOAWAY, a closed connection.
+// interrupted matches errors whose types net/http does not export: a reset HTTP/2 stream, a GOAWAY, a closed
+// connection.
 var interrupted = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
 
 // network interprets errors below HTTP; ok is false for others.

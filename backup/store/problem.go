@@ -27,9 +27,9 @@ const (
 	Server      Code = "server"      // an internal error of the store
 	NoSpace     Code = "no_space"    // a disk or a quota is full
 	ReadOnly    Code = "read_only"   // a file system is read-only
-	Unreadable  Code = "unreadable"  // lost by a disk, or in an archive tier: backup.ErrUnreadable, too
-	NotFound    Code = "not_found"   // an object: backup.ErrNotFound, too
-	Exists      Code = "exists"      // an object: backup.ErrExists, too
+	Unreadable  Code = "unreadable"  // disk error or archive tier; also matches backup.ErrUnreadable
+	NotFound    Code = "not_found"   // the object is missing; also matches backup.ErrNotFound
+	Exists      Code = "exists"      // the object exists; also matches backup.ErrExists
 	TooBig      Code = "too_big"     // an object is larger than Options.MaxObject
 	Replaces    Code = "replaces"    // the store cannot prevent objects from being replaced
 	Wrong       Code = "wrong"       // the store returns something other than what was written
@@ -82,8 +82,8 @@ const archived = "a lifecycle rule has moved the object to an archive tier: remo
 // Error returns the description.
 func (c Code) Error() string { return meanings[c].text }
 
-// Problem is an error with a hint for the operator. Every error of this package is one, except those of an ended context and of an invalid
-// name. It never contains a secret.
+// Problem is an error with a hint for the operator. Every error of this package is one, except those of an ended
+// context and of an invalid name. It never contains a secret.
 type Problem struct {
 	Code    Code
 	Message string // the operation and its object

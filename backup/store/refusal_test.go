@@ -107,7 +107,7 @@ func TestRetryAfter(t *testing.T) {
 			"0":    {0, firstPause},
 			"junk": {0, firstPause},
 			"7":    {7 * time.Second, 7*time.Second + firstPause},
-			"3600": {maxAfter, maxAfter + firstPause},
+			"3600": {maxRetryAfter, maxRetryAfter + firstPause},
 			at.Add(9 * time.Second).UTC().Format(http.TimeFormat): {9 * time.Second, 9*time.Second + firstPause},
 		} {
 			t.Run(scheme+" "+after, func(t *testing.T) {

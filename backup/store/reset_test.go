@@ -69,7 +69,7 @@ func TestHTTP2Errors(t *testing.T) {
 		"connection error: PROTOCOL_ERROR",
 	} {
 		err := errors.New(text)
-		if v, _ := network(err); !v.temporary || !(&tokenError{err}).know().temporary {
+		if v, _ := network(err); !v.temporary || !(&tokenError{err}).classify().temporary {
 			t.Errorf("%s: %+v", text, v)
 		}
 	}

@@ -5,35 +5,36 @@ import (
 	"regexp"
 )
 
-// refusable is an error of a request, with the right that the request takes.
-type refusable struct {
+// requestError is the error of a request, with the permission that the request needs.
+type requestError struct {
 	error
-	right string
+	permission string
 }
 
-func (r *refusable) Unwrap() error { return r.error }
+func (r *requestError) Unwrap() error { return r.error }
 
-func needs(right string, err error) error {
+func withPermission(permission string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &refusable{err, right}
+	return &requestError{err, permission}
 }
 
-// refusedAction matches the right that a store names itself: it may be another one, for example for the key that a bucket is encrypted with.
+// refusedAction matches the permission that a store names in its error. It may differ from ours, for example if the
+// bucket's encryption key needs one.
 var refusedAction = regexp.MustCompile(`(?:authorized to perform:? |not have )([a-z0-9]+[.:][A-Za-z.]*[A-Za-z])`)
 
-// missingRight is the hint for a request that was refused; "" if it is not known which right it takes.
-func missingRight(err error, text string) string {
-	right := ""
-	if r, ok := errors.AsType[*refusable](err); ok {
-		right = r.right
+// permissionHint returns the hint for a denied request, or "" if the required permission is unknown.
+func permissionHint(err error, text string) string {
+	permission := ""
+	if r, ok := errors.AsType[*requestError](err); ok {
+		permission = r.permission
 	}
 	if named := refusedAction.FindStringSubmatch(text); named != nil {
-		right = named[1]
+		permission = named[1]
 	}
-	if right == "" {
+	if permission == "" {
 		return ""
 	}
-	return "allow " + right + "; " + meanings[Permission].hint
+	return "allow " + permission + "; " + meanings[Permission].hint
 }

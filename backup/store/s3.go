@@ -21,8 +21,8 @@ import (
 	"roundtable/backup"
 )
 
-// openS3 adds defaults for stores other than Amazon's: with an endpoint, buckets in the path instead of the host name, no checksums that only
-// Amazon supports, and a region if none is given.
+// openS3 adds defaults for stores other than Amazon's: with an endpoint, buckets in the path instead of the host name,
+// no checksums that only Amazon supports, and a region if none is given.
 func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {
 	q := u.Query()
 	endpoint := cmp.Or(q.Get("endpoint"), env.get("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"))
@@ -35,11 +35,11 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 			pathStyle, _ = strconv.ParseBool(v)
 		}
 	}
-	travel, err := newTransport(o, env.get("AWS_CA_BUNDLE", "SSL_CERT_FILE"))
+	rt, err := newTransport(o, env.get("AWS_CA_BUNDLE", "SSL_CERT_FILE"))
 	if err != nil {
 		return nil, problem(TLS, err, "")
 	}
-	cfg, err := awsConfig(ctx, q, env, endpoint != "", travel.client())
+	cfg, err := awsConfig(ctx, q, env, endpoint != "", rt.client())
 	if err != nil {
 		return nil, err
 	}
@@ -48,17 +48,19 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 	}
 	client := s3.NewFromConfig(cfg, func(s *s3.Options) {
 		s.UsePathStyle = pathStyle
-		s.DisableLogOutputChecksumValidationSkipped = true // readers have their own checksums, and the library must not write to stderr
-		s.ContinueHeaderThresholdBytes = 64 << 10          // ask before sending a body: a server that refuses it may just close the connection
+		// readers have their own checksums, and the library must not write to stderr
+		s.DisableLogOutputChecksumValidationSkipped = true
+		// ask before sending a body: a server that refuses it may just close the connection
+		s.ContinueHeaderThresholdBytes = 64 << 10
 	})
-	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")), trialAt: prefix + backup.CheckAt, choosing: make(chan struct{}, 1)}
+	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")), probePrefix: prefix + backup.CheckAt, choosing: make(chan struct{}, 1)}
 	if conditions, err := strconv.ParseBool(q.Get("conditional_writes")); err == nil && !conditions {
 		bucket.guard.Store(int32(untried))
 	}
 	if kms := q.Get("kmskeyid"); kms != "" {
 		bucket.kms = &kms
 	}
-	return &cloud{remote: bucket, prefix: prefix, travel: travel}, nil
+	return &cloud{remote: bucket, prefix: prefix, transport: rt}, nil
 }
 
 // s3Bucket is a bucket on S3 or a compatible store.
@@ -68,15 +70,15 @@ type s3Bucket struct {
 	encryption types.ServerSideEncryption
 	kms        *string
 
-	guard    atomic.Int32  // a guard
-	choosing chan struct{} // a lock
-	trialAt  string        // the beginning of the names of objects that guards are tried on
+	guard       atomic.Int32  // a guard
+	choosing    chan struct{} // serializes the probe in choose
+	probePrefix string        // name prefix of the test objects that guards are probed with
 }
 
 func (b *s3Bucket) read(ctx context.Context, name string) (io.ReadCloser, int64, error) {
 	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: b.name, Key: &name})
 	if err != nil {
-		return nil, 0, needs("s3:GetObject", err)
+		return nil, 0, withPermission("s3:GetObject", err)
 	}
 	return out.Body, aws.ToInt64(out.ContentLength), nil
 }
@@ -88,7 +90,7 @@ func (b *s3Bucket) list(ctx context.Context, prefix, from string) (objects []bac
 	}
 	out, err := b.client.ListObjectsV2(ctx, in)
 	if err != nil {
-		return nil, "", needs("s3:ListBucket", err)
+		return nil, "", withPermission("s3:ListBucket", err)
 	}
 	for _, o := range out.Contents {
 		objects = append(objects, backup.Object{Name: aws.ToString(o.Key), Size: aws.ToInt64(o.Size), Modified: aws.ToTime(o.LastModified)})
@@ -98,7 +100,7 @@ func (b *s3Bucket) list(ctx context.Context, prefix, from string) (objects []bac
 
 func (b *s3Bucket) erase(ctx context.Context, name string) error {
 	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b.name, Key: &name})
-	return needs("s3:DeleteObject", err)
+	return withPermission("s3:DeleteObject", err)
 }
 
 // checkEndpoint refuses invalid addresses and those with a password.
@@ -158,12 +160,12 @@ var s3Codes = map[string]verdict{
 		"support: ssetype, kmskeyid or request_checksum_calculation"},
 }
 
-// expected matches the region that a message names.
-var expected = regexp.MustCompile(`expecting '([a-z0-9-]+)'`)
+// expectedRegion matches the region that a message names.
+var expectedRegion = regexp.MustCompile(`expecting '([a-z0-9-]+)'`)
 
-func (*s3Bucket) know(err error) (verdict, bool) {
+func (*s3Bucket) classify(err error) (verdict, bool) {
 	switch {
-	case errors.Is(err, errThere):
+	case errors.Is(err, errVersionExists):
 		return verdict{code: Exists}, true
 	case errors.Is(err, errContended):
 		return verdict{code: Server, temporary: true, hint: "if this persists, " +
@@ -179,7 +181,7 @@ func (*s3Bucket) know(err error) (verdict, bool) {
 	v.after = retryAfter(answer.Response.Header)
 	if v.code == Region {
 		region := answer.Response.Header.Get("X-Amz-Bucket-Region")
-		if named := expected.FindStringSubmatch(v.text); region == "" && named != nil {
+		if named := expectedRegion.FindStringSubmatch(v.text); region == "" && named != nil {
 			region = named[1]
 		}
 		if region != "" {

@@ -1,8 +1,10 @@
-// Package store stores the objects of a repository: in a folder, on S3 or a compatible store, on Google Storage, or on Azure.
+// Package store stores the objects of a repository: in a folder, on S3 or a compatible store, on Google Storage, or on
+// Azure.
 //
-// It handles transfers: conditions, so that no object is ever replaced; bandwidth limits; detection of stalled transfers; retries of
-// temporary errors only; and errors with hints. It does not interpret objects, and keeps only the current one in memory. It deletes nothing
-// on its own except unfinished files of dead processes. Errors never contain secrets. Read bucket.go first, then one driver: file.go.
+// It handles transfers: conditions, so that no object is ever replaced; bandwidth limits; detection of stalled
+// transfers; retries of temporary errors only; and errors with hints. It does not interpret objects, and keeps only the
+// current one in memory. It deletes nothing on its own except unfinished files of dead processes. Errors never contain
+// secrets. Read bucket.go first, then one driver: file.go.
 package store
 
 import (
@@ -19,13 +21,15 @@ import (
 
 // Options configure a store. The zero value is suitable for most uses.
 type Options struct {
-	Env       []string      // NAME=value variables for this store only; they take precedence over the process's environment
-	Limits    *Limits       // shared by all stores with the same value; nil: none
-	Stall     time.Duration // time without data after which a transfer is aborted and retried; 0: 1 min
-	Patience  time.Duration // how long temporary errors are retried; 0: 2 min, negative: not at all
-	Outage    time.Duration // the same once the store has responded: its URL is right, and the transfer so far is worth keeping; 0: as Patience
-	MaxObject int64         // bytes; Get refuses larger ones; 0: 1 GiB
-	Retry     func(Retry)   // called before each retry, by its goroutine; nil: ignored
+	Env      []string      // NAME=value variables for this store only; they take precedence over the process's environment
+	Limits   *Limits       // shared by all stores with the same value; nil: none
+	Stall    time.Duration // time without data after which a transfer is aborted and retried; 0: 1 min
+	Patience time.Duration // how long temporary errors are retried; 0: 2 min, negative: not at all
+	// Outage replaces Patience once the store has responded: its URL is then known to be right, and the transfer so far is
+	// worth keeping. 0: the same as Patience.
+	Outage    time.Duration
+	MaxObject int64       // bytes; Get refuses larger ones; 0: 1 GiB
+	Retry     func(Retry) // called before each retry, by its goroutine; nil: ignored
 }
 
 // Retry describes the next attempt.
@@ -41,7 +45,7 @@ type driver interface {
 	get(ctx context.Context, name string, limit int64) ([]byte, error)
 	// page returns some objects, starting at from; next is "" at the end.
 	page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error)
-	remove(ctx context.Context, name string) error // may return errGone
+	remove(ctx context.Context, name string) error
 	diagnose(err error) verdict
 	close() error
 }
@@ -83,7 +87,7 @@ func Open(ctx context.Context, raw string, o Options) (*Bucket, error) {
 		return nil, err
 	}
 	env := newEnvironment(o.Env)
-	b.driver, err = find(ctx, u, prefix, env, o)
+	b.driver, err = openDriver(ctx, u, prefix, env, o)
 	b.unused = env.unused()
 	if err != nil {
 		if ctx.Err() != nil {
@@ -103,8 +107,8 @@ func Open(ctx context.Context, raw string, o Options) (*Bucket, error) {
 	return b, nil
 }
 
-// find opens the driver for a URL.
-func find(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {
+// openDriver opens the driver for a URL.
+func openDriver(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {
 	switch u.Scheme {
 	case "s3":
 		return openS3(ctx, u, prefix, env, o)
@@ -142,7 +146,7 @@ func checkName(name string) error {
 	return nil
 }
 
-func named(name string) bool { return checkName(name) == nil }
+func validName(name string) bool { return checkName(name) == nil }
 
 // listing converts pages into a sequence.
 func listing(page func(from string) ([]backup.Object, string, error)) iter.Seq2[backup.Object, error] {

@@ -18,7 +18,8 @@ import (
 // errStalled aborts a transfer without progress.
 var errStalled = errors.New("no bytes for too long")
 
-// transport sends all requests: with bandwidth limits, and aborted if no data moves. That includes the wait for the response.
+// transport sends all requests: with bandwidth limits, and aborted if no data moves. That includes the wait for the
+// response.
 type transport struct {
 	base   *http.Transport
 	limits *Limits
@@ -57,13 +58,13 @@ func (t *transport) client() *http.Client {
 // RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
-	dog := time.AfterFunc(t.stall, func() { cancel(errStalled) })
-	moved := func() { dog.Reset(t.stall) }
-	end := func() { dog.Stop(); cancel(nil) }
+	watchdog := time.AfterFunc(t.stall, func() { cancel(errStalled) })
+	moved := func() { watchdog.Reset(t.stall) }
+	end := func() { watchdog.Stop(); cancel(nil) }
 
 	req = req.WithContext(ctx)
 	if req.Body != nil && req.Body != http.NoBody {
-		req.Body = &paced{ctx: ctx, r: req.Body, limiter: t.limits.upwards(), moved: moved}
+		req.Body = &pacedReader{ctx: ctx, r: req.Body, limiter: t.limits.upload(), moved: moved}
 		req.GetBody = nil // the Bucket retries
 	}
 	resp, err := t.base.RoundTrip(req)
@@ -77,12 +78,12 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
 		t.skew.Store(int64(time.Since(at)))
 	}
-	resp.Body = &paced{ctx: ctx, r: stalling{resp.Body, ctx}, limiter: t.limits.downwards(), moved: moved, closed: end}
+	resp.Body = &pacedReader{ctx: ctx, r: stallReader{resp.Body, ctx}, limiter: t.limits.download(), moved: moved, closed: end}
 	return resp, nil
 }
 
-// stalling is a body that returns errStalled if it was aborted for lack of progress.
-type stalling struct {
+// stallReader is a body that returns errStalled if it was aborted for lack of progress.
+type stallReader struct {
 	body interface {
 		Read([]byte) (int, error)
 		Close() error
@@ -90,7 +91,7 @@ type stalling struct {
 	ctx context.Context
 }
 
-func (s stalling) Read(b []byte) (int, error) {
+func (s stallReader) Read(b []byte) (int, error) {
 	n, err := s.body.Read(b)
 	if err != nil && context.Cause(s.ctx) == errStalled { //nolint:errorlint // the cause is ours as it is
 		err = errStalled
@@ -98,4 +99,4 @@ func (s stalling) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (s stalling) Close() error { return s.body.Close() }
+func (s stallReader) Close() error { return s.body.Close() }

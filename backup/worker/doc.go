@@ -1,7 +1,9 @@
-// Package worker is what the child process `roundtable worker` does: one job on a repository, or an image of what is to be stored there,
-// read from stdin as JSON, with its progress and its result as JSON lines on stdout.
+// Package worker implements the child process `roundtable worker`. It runs one job on a repository, or builds an image
+// of the data to be stored. It reads the job from stdin as JSON, and writes progress and the result to stdout as JSON
+// lines.
 //
-// It keeps the heavy work out of the manager, which hosts the signing gate and must never lose its processor to compression. It knows
-// the engine (package backup) and the stores, and nothing of nodes, clusters and configurations. Secrets come by stdin alone, and none
-// goes out. Read job.go first, then run.go. ReadLine reads a worker's output, on the other side of the pipe.
+// It keeps the heavy work out of the manager, which hosts the signing gate and must never be starved of CPU by
+// compression. It depends on package backup and the stores, and knows nothing about nodes, clusters or configurations.
+// Secrets arrive only on stdin, and are never written out. Read job.go first, then run.go. The parent parses a worker's
+// output with ReadLine.
 package worker

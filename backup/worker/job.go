@@ -9,22 +9,25 @@ import (
 	"roundtable/backup"
 )
 
-// What a job may be.
+// The kinds of job.
 const (
-	DoBackup   = "backup"   // Source is stored; with Source.Ahead only what can be while the node runs
-	DoReadback = "readback" // what a backup has stored is read and compared
+	DoBackup   = "backup"   // store Source; with Source.Ahead, only what can be read while the node runs
+	DoReadback = "readback" // read back and verify what a backup has stored
 	DoCommit   = "commit"
 	DoRestore  = "restore" // into Folder
 	DoVerify   = "verify"
 	DoSweep    = "sweep"
-	DoList     = "list" // all that are committed, one Line.Info or Line.Damaged for each; where there is one of these it fails, with CodeDamaged
-	DoInfo     = "info"
-	DoReady    = "ready" // whether a backup could be stored, of the chain in Source.Meta
-	DoProve    = "prove" // what can be told of IDs, for which nobody vouches, without reading all of them: one Line.Info or Line.Damaged for each
-	DoImage    = "image" // of Source, in Folder: see backup.Image. No repository is needed
+	// DoList sends a Line.Info or Line.Damaged for each committed backup. If any is damaged, it fails with CodeDamaged.
+	DoList  = "list"
+	DoInfo  = "info"
+	DoReady = "ready" // check that a backup of the chain in Source.Meta could be stored
+	// DoProve checks the backups in IDs, whose origin is unknown, without reading them in full. It sends a Line.Info or
+	// Line.Damaged for each.
+	DoProve = "prove"
+	DoImage = "image" // build an image of Source in Folder (see backup.Image); needs no repository
 )
 
-// Job is a worker's task. It is one JSON object, and holds secrets: it is for stdin only.
+// Job is a worker's task, as one JSON object. It contains secrets, so it must only be passed on stdin.
 type Job struct {
 	Do         string         `json:"do"`
 	Repository Repository     `json:"repository"`
@@ -32,57 +35,57 @@ type Job struct {
 	IDs        []string       `json:"ids,omitempty"`
 	Source     *backup.Source `json:"source,omitempty"`
 	Folder     string         `json:"folder,omitempty"`
-	Names      bool           `json:"names,omitempty"` // of a list: only the ids, which is quick whatever the backups hold
+	Names      bool           `json:"names,omitempty"` // DoList: only the IDs, which is fast for backups of any size
 	Keep       *backup.Keep   `json:"keep,omitempty"`
-	Create     bool           `json:"create,omitempty"` // the repository is made if the store is empty
+	Create     bool           `json:"create,omitempty"` // create the repository if the store is empty
 	Parallel   int            `json:"parallel,omitempty"`
 	Cache      string         `json:"cache,omitempty"`  // see backup.Options
-	Memory     int64          `json:"memory,omitempty"` // bytes that the Go runtime is to keep to; 0: 200 MiB
+	Memory     int64          `json:"memory,omitempty"` // the Go runtime's memory limit in bytes; 0: 200 MiB
 	Outage     time.Duration  `json:"outage,omitempty"` // see store.Options
 	Reserve    int64          `json:"reserve,omitempty"`
 
-	Manifests map[string]string `json:"manifests,omitempty"` // what the cluster's catalogue knows: see backup.Options
+	Manifests map[string]string `json:"manifests,omitempty"` // checksums from the cluster's catalogue: see backup.Options
 }
 
-// Repository is where a repository is, with its credentials and keys.
+// Repository is the location of a repository, with its credentials and keys.
 type Repository struct {
 	URL        string   `json:"url"`
 	Env        []string `json:"env,omitempty"`        // NAME=value, the credentials
-	Key        string   `json:"key,omitempty"`        // text of a file of age identities
-	Recipients []string `json:"recipients,omitempty"` // besides
-	Upload     int64    `json:"upload,omitempty"`     // bytes a second; 0: no limit
+	Key        string   `json:"key,omitempty"`        // content of an age identity file
+	Recipients []string `json:"recipients,omitempty"` // in addition to those of Key
+	Upload     int64    `json:"upload,omitempty"`     // bytes per second; 0: no limit
 	Download   int64    `json:"download,omitempty"`
 }
 
-// Line is one line of a worker's stdout: one of its fields is set.
+// Line is one line of a worker's stdout. Exactly one field is set.
 type Line struct {
 	Progress *backup.Progress `json:"progress,omitempty"`
-	Say      string           `json:"say,omitempty"`     // for the log: what is retried
-	Info     *backup.Info     `json:"info,omitempty"`    // of the backup, or of one of a list
-	Damaged  *Failure         `json:"damaged,omitempty"` // of a list: a backup whose manifest cannot be read
-	Warning  *Failure         `json:"warning,omitempty"` // for the log: what did not end the job
+	Say      string           `json:"say,omitempty"`     // for the log: a retry
+	Info     *backup.Info     `json:"info,omitempty"`    // the backup, or one element of a list
+	Damaged  *Failure         `json:"damaged,omitempty"` // in a list: a backup whose manifest cannot be read
+	Warning  *Failure         `json:"warning,omitempty"` // for the log: an error that did not end the job
 	Swept    *backup.Swept    `json:"swept,omitempty"`
 	Failed   *Failure         `json:"failed,omitempty"`
 }
 
-// Failure is an error of the engine or a store that went through a pipe. errors.Is finds the sentinels of package backup in it that
-// were in the original one, and errors.As a *backup.Damage.
+// Failure is an error of package backup or a store, as sent through the pipe. errors.Is still matches the original's
+// sentinel errors of package backup, and errors.As still finds a *backup.Damage.
 type Failure struct {
-	Code    string   `json:"code"` // what kind it is: of codes, or a store.Code
+	Code    string   `json:"code"` // one of codes, or a store.Code
 	Text    string   `json:"text"`
 	Hint    string   `json:"hint,omitempty"`
-	Objects []string `json:"objects,omitempty"` // those damaged
-	Files   []string `json:"files,omitempty"`   // and the files that it costs
+	Objects []string `json:"objects,omitempty"` // the damaged objects
+	Files   []string `json:"files,omitempty"`   // the files that need them
 	Backup  string   `json:"backup,omitempty"`
 }
 
-// Codes of a *backup.Damage. The second one is also backup.ErrExchanged.
+// Codes of a *backup.Damage. CodeExchanged also matches backup.ErrExchanged.
 const (
 	CodeDamaged   = "damaged"
 	CodeExchanged = "exchanged"
 )
 
-// codes name the engine's errors, each with a hint.
+// codes maps the errors of package backup to codes and hints.
 var codes = []struct {
 	err        error
 	code, hint string
@@ -104,7 +107,7 @@ var codes = []struct {
 	{backup.ErrNotFound, "not_found", "`roundtable backup verify` lists what is damaged"},
 }
 
-// Error is the text with its hint.
+// Error returns the text with its hint.
 func (f *Failure) Error() string {
 	if f.Hint != "" {
 		return fmt.Sprintf("%s (hint: %s)", f.Text, f.Hint)
@@ -112,7 +115,7 @@ func (f *Failure) Error() string {
 	return f.Text
 }
 
-// Is finds the engine's error that it was.
+// Is matches the original error of package backup.
 func (f *Failure) Is(target error) bool {
 	for _, c := range codes {
 		if c.code == f.Code {
@@ -122,7 +125,7 @@ func (f *Failure) Is(target error) bool {
 	return false
 }
 
-// As finds the damage.
+// As converts the failure to a *backup.Damage, if it was one.
 func (f *Failure) As(target any) bool {
 	d, ok := target.(**backup.Damage)
 	if !ok || f.Code != CodeDamaged && f.Code != CodeExchanged {

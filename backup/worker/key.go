@@ -9,7 +9,7 @@ import (
 	"filippo.io/age"
 )
 
-// NewKey makes the text of a file of age identities with one identity in it, as age-keygen does, and its recipient.
+// NewKey generates an age identity file with one identity, as age-keygen does, and returns it with its recipient.
 func NewKey(now time.Time) (text []byte, recipient string, err error) {
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -19,10 +19,10 @@ func NewKey(now time.Time) (text []byte, recipient string, err error) {
 	return fmt.Appendf(nil, "# created: %s\n# public key: %s\n%s\n", now.UTC().Format(time.RFC3339), recipient, id), recipient, nil
 }
 
-// errKey quotes nothing of the file: it may hold a key with a typing error.
+// errKey does not quote the file, which may hold a mistyped key.
 var errKey = errors.New("it is not an age identity file")
 
-// keys reads the text of a file of identities: those that decrypt, and the recipients to encrypt for.
+// keys parses the identity file, and returns the identities to decrypt with and the recipients to encrypt for.
 func (r Repository) keys() (all []age.Identity, recipients []age.Recipient, err error) {
 	if r.Key != "" {
 		if all, err = age.ParseIdentities(strings.NewReader(r.Key)); err != nil {

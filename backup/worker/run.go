@@ -18,12 +18,12 @@ import (
 
 const (
 	defaultMemory = 200 << 20
-	maxJob        = 16 << 20               // bytes of a job: names of many files
-	maxObject     = 32 << 20               // bytes of an object, each of which is read as a whole
-	reportEvery   = 200 * time.Millisecond // between two reports of progress, at least
+	maxJob        = 16 << 20               // bytes; a job may list many files
+	maxObject     = 32 << 20               // bytes; each object is read into memory whole
+	reportEvery   = 200 * time.Millisecond // minimum interval between progress reports
 )
 
-// Run does the job that it reads from in and reports on out. An error is also reported there. It ends with ctx.
+// Run reads a job from in, runs it until it finishes or ctx ends, and reports on out. It also reports any error there.
 func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	w := &worker{out: json.NewEncoder(out)}
 	err := w.run(ctx, in)
@@ -39,7 +39,7 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	return w.failed
 }
 
-// worker writes the lines.
+// worker runs a job and writes its output lines.
 type worker struct {
 	mu       sync.Mutex
 	out      *json.Encoder
@@ -56,7 +56,7 @@ func (w *worker) put(l Line) {
 	}
 }
 
-// progress reports from time to time.
+// progress sends progress reports at a limited rate.
 func (w *worker) progress(p backup.Progress) {
 	w.mu.Lock()
 	if p.Percent == w.last.Percent && p.Text == w.last.Text && p.Percent < 100 && time.Since(w.reported) < 5*reportEvery || time.Since(w.reported) < reportEvery && p.Percent < 100 {
@@ -78,7 +78,8 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return fmt.Errorf("worker: the job is larger than %d bytes", maxJob)
 	}
 	if err := json.Unmarshal(text, &j); err != nil {
-		return errors.New("worker: stdin is not a valid job (hint: only the manager runs this command)") // the text may hold a secret
+		// the parser's error might quote a secret
+		return errors.New("worker: stdin is not a valid job (hint: only the manager runs this command)")
 	}
 	debug.SetMemoryLimit(max(j.Memory, defaultMemory))
 	if j.Do == DoImage && j.Source != nil && j.Folder != "" {
@@ -175,7 +176,7 @@ func (w *worker) prove(ctx context.Context, r *backup.Repository, ids []string) 
 	})
 }
 
-// warnings is a slog.Handler that reports what the engine warns of.
+// warnings is a slog.Handler that forwards the warnings of package backup.
 type warnings struct{ *worker }
 
 func (warnings) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelWarn }
@@ -195,7 +196,7 @@ func (h warnings) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// failure makes an error ready for the pipe.
+// failure converts an error for the pipe.
 func failure(err error) *Failure {
 	var f *Failure
 	if errors.As(err, &f) {
@@ -208,7 +209,7 @@ func failure(err error) *Failure {
 		if !errors.Is(err, backup.ErrExchanged) {
 			return f
 		}
-		f.Code = "" // found below, with its hint
+		f.Code = "" // set below, together with its hint
 	}
 	for _, c := range codes {
 		if errors.Is(err, c.err) && (f.Code == "" || f.Code == string(store.NotFound) || f.Code == string(store.Exists)) {

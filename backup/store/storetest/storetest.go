@@ -1,4 +1,5 @@
-// Package storetest contains the test suite for all implementations of backup.Store. open must return a new, empty store in each call.
+// Package storetest contains the test suite for all implementations of backup.Store. open must return a new, empty
+// store in each call.
 package storetest
 
 import (
@@ -22,14 +23,14 @@ func Suite(t *testing.T, open func(t *testing.T) backup.Store) {
 		"whole objects come back":         wholeObjects,
 		"nothing is replaced":             nothingReplaced,
 		"one of many writers wins":        oneWins,
-		"what is not there":               notThere,
+		"what is not there":               missingObjects,
 		"delete":                          deletes,
 		"list":                            lists,
 		"a long list":                     longList,
-		"many at a time":                  many,
-		"a context that ended":            ended,
+		"many at a time":                  concurrentUse,
+		"a context that ended":            canceledContext,
 		"names that are none":             badNames,
-		"a body is the caller's after it": bodies,
+		"a body is the caller's after it": bodiesAreNotShared,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
 	}
@@ -50,7 +51,7 @@ func put(t *testing.T, s backup.Store, name string, body []byte) {
 	}
 }
 
-func holds(t *testing.T, s backup.Store, name string, want []byte) {
+func expectBody(t *testing.T, s backup.Store, name string, want []byte) {
 	t.Helper()
 	got, err := s.Get(t.Context(), name)
 	if err != nil || !bytes.Equal(got, want) {
@@ -76,7 +77,7 @@ func wholeObjects(t *testing.T, s backup.Store) {
 	for i, size := range []int{0, 1, 4095, 100_000, 1 << 20, 17<<20 + 3} {
 		name, body := fmt.Sprintf("packs/backup-1/%06d", i), noise(uint64(i), size)
 		put(t, s, name, body)
-		holds(t, s, name, body)
+		expectBody(t, s, name, body)
 	}
 }
 
@@ -87,7 +88,7 @@ func nothingReplaced(t *testing.T, s backup.Store) {
 			t.Errorf("the second time: %v", err)
 		}
 	}
-	holds(t, s, "manifests/a", []byte("one"))
+	expectBody(t, s, "manifests/a", []byte("one"))
 }
 
 func oneWins(t *testing.T, s backup.Store) {
@@ -114,10 +115,10 @@ func oneWins(t *testing.T, s backup.Store) {
 	if winner < 0 {
 		t.Fatal("nobody wrote it")
 	}
-	holds(t, s, "manifests/one", noise(uint64(winner), 300_000))
+	expectBody(t, s, "manifests/one", noise(uint64(winner), 300_000))
 }
 
-func notThere(t *testing.T, s backup.Store) {
+func missingObjects(t *testing.T, s backup.Store) {
 	if _, err := s.Get(t.Context(), "manifests/none"); !errors.Is(err, backup.ErrNotFound) {
 		t.Errorf("read: %v", err)
 	}
@@ -142,12 +143,12 @@ func deletes(t *testing.T, s backup.Store) {
 	if _, err := s.Get(t.Context(), "packs/a/1"); !errors.Is(err, backup.ErrNotFound) {
 		t.Errorf("read after delete: %v", err)
 	}
-	holds(t, s, "packs/a/2", []byte("two"))
+	expectBody(t, s, "packs/a/2", []byte("two"))
 	if got := names(t, s, ""); !slices.Equal(got, []string{"packs/a/2"}) {
 		t.Errorf("left: %v", got)
 	}
 	put(t, s, "packs/a/1", []byte("three"))
-	holds(t, s, "packs/a/1", []byte("three"))
+	expectBody(t, s, "packs/a/1", []byte("three"))
 }
 
 func lists(t *testing.T, s backup.Store) {
@@ -216,7 +217,7 @@ func longList(t *testing.T, s backup.Store) {
 	}
 }
 
-func many(t *testing.T, s backup.Store) {
+func concurrentUse(t *testing.T, s backup.Store) {
 	var group sync.WaitGroup
 	for w := range 8 {
 		group.Go(func() {
@@ -243,7 +244,7 @@ func many(t *testing.T, s backup.Store) {
 	}
 }
 
-func ended(t *testing.T, s backup.Store) {
+func canceledContext(t *testing.T, s backup.Store) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := s.Put(ctx, "config", []byte("x")); !errors.Is(err, context.Canceled) {
@@ -280,7 +281,7 @@ func badNames(t *testing.T, s backup.Store) {
 	}
 }
 
-func bodies(t *testing.T, s backup.Store) {
+func bodiesAreNotShared(t *testing.T, s backup.Store) {
 	body := bytes.Repeat([]byte("a"), 1000)
 	put(t, s, "config", body)
 	clear(body)
@@ -289,5 +290,5 @@ func bodies(t *testing.T, s backup.Store) {
 		t.Fatal(err)
 	}
 	clear(got)
-	holds(t, s, "config", bytes.Repeat([]byte("a"), 1000))
+	expectBody(t, s, "config", bytes.Repeat([]byte("a"), 1000))
 }
