@@ -15,13 +15,14 @@ import (
 	"roundtable/durable"
 )
 
-// OpenError means that a file is open to users other than its owner and root.
+// OpenError reports that users other than its owner and root have access to a file.
 type OpenError struct {
-	Path   string // of the file, or of a folder on the way to it
-	Mode   fs.FileMode
-	Reads  bool // they may read it; otherwise change it
-	Hint   string
-	Volume bool // a mounted volume's own folder, which only root can close: some drivers make it so in containers
+	Path  string // the file, or one of the folders that lead to it
+	Mode  fs.FileMode
+	Reads bool // others may read it; if false, they may modify it
+	Hint  string
+	// Volume marks the root of a mounted volume, which only root can restrict. Some container drivers leave it open.
+	Volume bool
 }
 
 // Error names the file and its mode.
@@ -37,10 +38,11 @@ const (
 	mayWrite = 0o2
 )
 
-// OpenToWriters lists where users other than the owner and root may change what a path leads to: the file itself, and folders on the way to it,
-// where they could put another one in its place. What is missing, or cannot be looked at, is left out.
+// OpenToWriters lists the places where users other than the owner and root could change what a path refers to: the file
+// itself, and the folders that lead to it, in which they could replace it. Paths that are missing or cannot be examined
+// are skipped.
 func OpenToWriters(path string) (open []*OpenError) {
-	shared := false // the folder before has the sticky bit: who owns something in it may replace that, nobody else
+	shared := false // the parent has the sticky bit, so only an entry's owner may replace it
 	_ = durable.Walk(path, func(at string, info fs.FileInfo) error {
 		mode, before := info.Mode(), shared
 		shared = false
@@ -48,8 +50,9 @@ func OpenToWriters(path string) (open []*OpenError) {
 			open = append(open, &OpenError{Path: at, Mode: mode, Hint: fmt.Sprintf("it belongs to user %d, in a folder that all may write into: choose another folder", owner)})
 			return nil
 		}
-		seen := slices.ContainsFunc(open, func(o *OpenError) bool { return o.Path == at }) // links can lead through a folder twice
-		if seen || mode.Type() == fs.ModeSymlink || !openTo(at, info, mayWrite) {
+		// symlinks can pass through a folder twice
+		seen := slices.ContainsFunc(open, func(o *OpenError) bool { return o.Path == at })
+		if seen || mode.Type() == fs.ModeSymlink || !othersHave(at, info, mayWrite) {
 			return nil
 		}
 		if shared = mode.IsDir() && mode&fs.ModeSticky != 0; shared {
@@ -61,19 +64,20 @@ func OpenToWriters(path string) (open []*OpenError) {
 	return open
 }
 
-// ClosedToReaders returns an *OpenError if users other than its owner and root may read a file. Pipes and terminals pass.
+// ClosedToReaders returns an *OpenError if users other than its owner and root may read a file. Pipes and terminals
+// pass.
 func ClosedToReaders(file string) error {
 	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() || !openTo(file, info, mayRead) {
+	if err != nil || !info.Mode().IsRegular() || !othersHave(file, info, mayRead) {
 		return err
 	}
 	return &OpenError{Path: file, Mode: info.Mode(), Reads: true, Hint: "chmod 600 " + file}
 }
 
-// openTo reports whether users other than root, its owner and this process's user have a permission for a file. Members of groups that only a
-// directory service knows are not seen. On a container's read-only mounts, such as a Secret in Kubernetes, nobody can change anything, modes
-// included.
-func openTo(file string, info fs.FileInfo, permission uint16) bool {
+// othersHave reports whether a user other than root, the owner and this process's user has a permission on a file. It
+// does not see group members that only a directory service knows. A container's read-only mount, such as a Kubernetes
+// Secret, always passes, because not even its modes can be changed.
+func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	mode := uint16(info.Mode().Perm())
 	if mode&(permission<<3|permission) == 0 {
 		return false
@@ -92,13 +96,13 @@ func openTo(file string, info fs.FileInfo, permission uint16) bool {
 	who := accounts{trusted: []uint32{0, s.Uid, uint32(os.Geteuid())}}
 	acl := make([]byte, 4096)
 	if n, err := unix.Getxattr(file, "system.posix_acl_access", acl); err == nil {
-		return who.inACL(acl[:n], permission, s.Gid) // the group's bits of the mode are only its mask
+		return who.inACL(acl[:n], permission, s.Gid) // with an ACL, the mode's group bits are only a mask
 	}
 	return who.inGroup(s.Gid)
 }
 
-// inService reports whether systemd started this process. Its units make mounts of the whole machine for one service, read-only ones too, which
-// other users see as they are.
+// inService reports whether systemd started this process. A unit's read-only mounts apply to that service alone, so
+// other users can still write to those paths.
 func inService() bool { return os.Getenv("INVOCATION_ID") != "" }
 
 func ownerOf(info fs.FileInfo) uint32 {
@@ -108,21 +112,22 @@ func ownerOf(info fs.FileInfo) uint32 {
 	return 0
 }
 
-// isMountPoint reports whether a folder is the top of a mount.
+// isMountPoint reports whether a folder is the root of a mount.
 func isMountPoint(dir string) bool {
 	var s unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, dir, unix.AT_SYMLINK_NOFOLLOW, 0, &s)
 	return err == nil && s.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
 }
 
-// accounts looks for users who are not trusted.
+// accounts finds untrusted users.
 type accounts struct {
 	trusted       []uint32
-	passwd, group []byte // the texts of /etc/passwd and /etc/group, once read
+	passwd, group []byte // contents of /etc/passwd and /etc/group, read on first use
 }
 
-// inGroup reports whether one of them is in a group. A user's private group, the usual one for files made with umask 002, has no other member.
-// The group of root has administrators and, on some distributions, accounts without a login.
+// inGroup reports whether a group has an untrusted member. A user's private group, which is usual for files created
+// with umask 002, has no other members. root's group is trusted: it has administrators and, on some distributions,
+// accounts without a login.
 func (a *accounts) inGroup(gid uint32) bool {
 	if gid == 0 {
 		return false
@@ -152,7 +157,7 @@ func (a *accounts) inGroup(gid uint32) bool {
 	return false
 }
 
-// Tags of a POSIX ACL's entries.
+// Tags of a POSIX ACL's entries, from linux/posix_acl.h. x/sys/unix lacks them; they are the same on all architectures.
 const (
 	aclUser        = 0x02
 	aclOwningGroup = 0x04
@@ -160,8 +165,8 @@ const (
 	aclMask        = 0x10
 )
 
-// inACL reports whether a POSIX ACL gives one of them a permission. It is a version of 4 bytes, then entries of a tag and permissions of 2 bytes
-// each and an id of 4.
+// inACL reports whether a POSIX ACL grants a permission to an untrusted user. An ACL is a version (4 bytes) followed by
+// entries of a tag (2 bytes), permissions (2 bytes) and an ID (4 bytes).
 func (a *accounts) inACL(acl []byte, permission uint16, owningGroup uint32) bool {
 	type entry struct {
 		tag, perm uint16

@@ -26,18 +26,18 @@ type CA struct {
 
 const (
 	caLife = 20 * 365 * 24 * time.Hour
-	// MemberLife is how long a member's certificate is good for; a running manager renews it when a third is left.
+	// MemberLife is the lifetime of a member's certificate. A running manager renews it when a third is left.
 	MemberLife = 90 * 24 * time.Hour
-	// backdated covers clocks that are behind the signer's.
+	// backdated allows for clocks that are behind the signer's.
 	backdated = 5 * time.Minute
-	// disagreement is how far the clocks of two signers may be apart.
-	disagreement = time.Minute
+	// maxClockSkew is the largest tolerated difference between the clocks of two signers.
+	maxClockSkew = time.Minute
 )
 
-// ErrNoCA is returned where this member does not have the CA's key.
+// ErrNoCA is returned if this member does not have the CA's key.
 var ErrNoCA = errors.New("security: the key of the cluster's CA is not here")
 
-// NewCA draws the CA of a cluster.
+// NewCA generates a cluster's CA.
 func NewCA(cluster string, now time.Time) (*CA, error) {
 	key, err := newKey()
 	if err != nil {
@@ -50,7 +50,7 @@ func newCA(key *ecdsa.PrivateKey, cluster string, now time.Time) (*CA, error) {
 	serial := newSerial()
 	template := &x509.Certificate{
 		SerialNumber: serial, NotBefore: now.Add(-backdated), NotAfter: now.Add(caLife),
-		// An old CA and its successor stand side by side for a while: their names differ by the serial number.
+		// An old CA and its successor coexist for a while, so the serial number keeps their names distinct.
 		Subject: pkix.Name{CommonName: "roundtable " + cluster, SerialNumber: hex.EncodeToString(serial.Bytes()[:4])},
 		IsCA:    true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
@@ -65,7 +65,7 @@ func newCA(key *ecdsa.PrivateKey, cluster string, now time.Time) (*CA, error) {
 	return &CA{cert, key}, nil
 }
 
-// LoadCA takes the certificate that the key belongs to out of a bundle, which may hold the certificates of several CAs.
+// LoadCA returns the CA that a key belongs to, from a bundle that may hold the certificates of several CAs.
 func LoadCA(bundlePEM, keyPEM []byte) (*CA, error) {
 	certs, err := ParseCertificates(bundlePEM)
 	if err != nil {
@@ -83,22 +83,23 @@ func LoadCA(bundlePEM, keyPEM []byte) (*CA, error) {
 	return nil, errors.New("security: the CA's key belongs to none of the CA certificates beside it")
 }
 
-// Cert is the CA's certificate, as PEM.
+// Cert returns the CA's certificate as PEM.
 func (c *CA) Cert() []byte { return certPEM(c.cert.Raw) }
 
-// Key is the CA's key, as PEM. Whoever has it can make members.
+// Key returns the CA's key as PEM. Anyone who has it can issue member certificates.
 func (c *CA) Key() ([]byte, error) { return keyPEM(c.key) }
 
-// Fingerprint is the SHA-256 of a certificate in lower-case hex, as `openssl x509 -fingerprint -sha256` has it.
+// Fingerprint returns the SHA-256 of a certificate in lowercase hex: the digest that `openssl x509 -fingerprint
+// -sha256` prints.
 func Fingerprint(cert *x509.Certificate) string {
 	sum := sha256.Sum256(cert.Raw)
 	return hex.EncodeToString(sum[:])
 }
 
-// Sign makes a member's certificate from its request (NewRequest), for so long or until the CA itself ends. Of the request
-// only the key and the hosts count: the member's name, and what the certificate is good for, are set by the caller and by us.
-// The answer is the chain as PEM, with the CA's certificate in it: a member that joins knows the CA by its fingerprint
-// alone and must see it in the handshake.
+// Sign issues a member's certificate for a request from NewRequest. It is valid for life, or until the CA expires. Only
+// the key and the hosts are taken from the request: the caller sets the member's name, and the key usages are fixed.
+// The result is a PEM chain that includes the CA's certificate, because a joining member knows only the CA's
+// fingerprint and must receive the certificate in the handshake.
 func (c *CA) Sign(request []byte, member string, life time.Duration, now time.Time) ([]byte, error) {
 	r, err := parseRequest(request)
 	if err != nil {
@@ -124,7 +125,7 @@ func (c *CA) Sign(request []byte, member string, life time.Duration, now time.Ti
 	return append(certPEM(der), c.Cert()...), nil
 }
 
-// newSerial draws a positive number of 127 random bits whose highest byte is never 0.
+// newSerial returns a random positive 127-bit number, whose top byte is never 0.
 func newSerial() *big.Int {
 	b := make([]byte, 16)
 	_, _ = rand.Read(b) // never fails
@@ -158,7 +159,7 @@ func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: der}), nil
 }
 
-// ParseCertificates reads every certificate of a PEM file; there must be one at least.
+// ParseCertificates parses all certificates in a PEM file, which must have at least one.
 func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	var list []*x509.Certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
@@ -177,7 +178,7 @@ func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	return list, nil
 }
 
-// parseKey reads a private key as we write it, or as openssl ecparam does.
+// parseKey parses a private key in our format or that of openssl ecparam.
 func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		var key crypto.PrivateKey
@@ -191,7 +192,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 			continue
 		}
 		if err != nil {
-			return nil, errors.New("it is damaged") // the cause might quote it
+			return nil, errors.New("it is damaged") // the parser's error might quote the key
 		}
 		if ec, ok := key.(*ecdsa.PrivateKey); ok && ec.Curve == elliptic.P256() {
 			return ec, nil
@@ -201,8 +202,8 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	return nil, errors.New("it holds no private key (PEM)")
 }
 
-// splitHosts sorts hosts into names and addresses, each once. A member's id that is no host name is left out: it stands in
-// the common name, which is what members go by.
+// splitHosts separates hosts into names and addresses, without duplicates. A member ID that is not a valid host name is
+// omitted: members identify each other by the common name, which has it.
 func splitHosts(hosts []string) (names []string, addresses []net.IP) {
 	seen := map[string]bool{}
 	for _, h := range hosts {

@@ -14,33 +14,33 @@ import (
 	"time"
 )
 
-// Config is what a CertManager is made of.
+// Config configures a CertManager.
 type Config struct {
 	Files
 	Member string   // this member's id
-	Hosts  []string // by which others reach it: a certificate that lacks one of them is renewed at once
-	Renew  bool     // renew automatically; else only changed files are read again
-	// Ask has another member sign a request, where the CA's key is not here; nil: there is no other member.
+	Hosts  []string // this member's host names and addresses; a certificate that lacks one is renewed at once
+	Renew  bool     // renew automatically; if false, only reload changed files
+	// Ask gets a request signed by another member if this one lacks the CA's key. It is nil if there are no other members.
 	Ask func(ctx context.Context, request []byte) (Issued, error)
 	Now func() time.Time
 	Log *slog.Logger
 }
 
-// CertManager keeps a running manager's certificate and the CAs that it believes. Files that change are read again, and the
-// certificate is renewed in time; either counts from the next handshake on, and streams that exist go on as they are.
-// Open makes it, Run keeps it; all methods may be called from any goroutine.
+// CertManager maintains a running manager's certificate and its trusted CAs. It reloads files that change, and renews
+// the certificate before it expires. Both take effect with the next handshake and leave existing streams alone. Create
+// it with Open and call Run. It is safe for concurrent use.
 type CertManager struct {
-	cfg    Config
-	log    *slog.Logger
-	loaded atomic.Pointer[material]
-	hosts  atomic.Pointer[[]string] // the certificate's hosts
-	moved  chan struct{}            // the hosts changed
-	known  atomic.Pointer[func(member string) int64]
-	jitter float64 // 0..1: members that were made together do not all renew together
+	cfg          Config
+	log          *slog.Logger
+	loaded       atomic.Pointer[credentials]
+	hosts        atomic.Pointer[[]string] // the certificate's hosts
+	hostsChanged chan struct{}            // the hosts changed
+	admittedAt   atomic.Pointer[func(member string) int64]
+	jitter       float64 // 0..1: keeps members that were created together from renewing together
 
 	mu      sync.Mutex
-	refused map[string]uint64 // by raft's side
-	problem string            // what is wrong with the files or a renewal
+	refused map[string]uint64 // handshakes that raft's listener refused, by reason
+	problem string            // the current problem with the files or the renewal
 	renewed uint64
 }
 
@@ -49,8 +49,8 @@ type CertManager struct {
 // Deprecated: use CertManager.
 type Keeper = CertManager
 
-// Open reads the files. A certificate that has expired is no error: it may be renewed; one of another member, or of
-// another cluster's CA, is.
+// Open loads the files. An expired certificate is not an error, because it can be renewed. A certificate of another
+// member, or from another cluster's CA, is an error.
 func Open(cfg Config) (*CertManager, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -58,7 +58,7 @@ func Open(cfg Config) (*CertManager, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	k := &CertManager{cfg: cfg, log: cfg.Log, jitter: rand.Float64(), moved: make(chan struct{}, 1), refused: map[string]uint64{}} //nolint:gosec // no secret
+	k := &CertManager{cfg: cfg, log: cfg.Log, jitter: rand.Float64(), hostsChanged: make(chan struct{}, 1), refused: map[string]uint64{}}
 	k.hosts.Store(&cfg.Hosts)
 	for _, reason := range Reasons {
 		k.refused[reason] = 0
@@ -72,16 +72,17 @@ func Open(cfg Config) (*CertManager, error) {
 		if !cfg.Now().After(m.leaf().NotAfter) {
 			return nil, err
 		}
-		k.troubled("the certificate has expired", err)
+		k.reportProblem("the certificate has expired", err)
 	}
 	return k, nil
 }
 
-// Server is the side of a stream that was dialed: the client must show a certificate of the cluster's CA.
+// Server returns the TLS configuration for incoming streams. The client must present a certificate from the cluster's
+// CA.
 func (k *CertManager) Server() *tls.Config { return k.server(true, k.count) }
 
-// API is the same for the API, where a certificate is not needed (there are tokens); one that is shown must be of the
-// cluster's CA. Peer returns the member's id of a connection verified so. refused is called for each refusal.
+// API is like Server, but a client certificate is optional, because the API also accepts tokens. If one is presented,
+// it must be from the cluster's CA, and Peer returns its member's ID. refused is called for each refused handshake.
 func (k *CertManager) API(refused func(reason string)) *tls.Config { return k.server(false, refused) }
 
 func (k *CertManager) server(needed bool, refused func(reason string)) *tls.Config {
@@ -91,25 +92,25 @@ func (k *CertManager) server(needed bool, refused func(reason string)) *tls.Conf
 			m := k.loaded.Load()
 			return &tls.Config{
 				MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{m.pair}, Time: k.cfg.Now,
-				ClientAuth: tls.RequestClientCert, ClientCAs: m.pool, // VerifyConnection requires and checks: so refusals are counted
-				SessionTicketsDisabled: true, // a resumed session would rest on the CAs of the first one
+				ClientAuth: tls.RequestClientCert, ClientCAs: m.pool, // VerifyConnection enforces it, to count refusals
+				SessionTicketsDisabled: true, // a resumed session would rely on the CAs trusted at its first handshake
 				VerifyConnection:       func(s tls.ConnectionState) error { return k.admit(s, needed, refused) },
 			}, nil
 		},
 	}
 }
 
-// Client is the side that dials a member: it must be that one ("": any member of this cluster). Host names play no part:
-// members are known by id and move between addresses.
+// Client returns the TLS configuration for dialing the given member, or any member of this cluster if member is empty.
+// Host names are not checked: members are identified by ID, and their addresses change.
 func (k *CertManager) Client(member string) *tls.Config {
 	m := k.loaded.Load()
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Time: k.cfg.Now,
-		// whatever CAs the server asks for: the alert of a foreign one shows why it refuses us
+		// Send our certificate whichever CAs the server requests, so that a foreign server's alert says why it refuses us.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.pair, nil },
-		InsecureSkipVerify:   true, // VerifyConnection does it, by id
+		InsecureSkipVerify:   true, // VerifyConnection checks the member's ID instead
 		VerifyConnection: func(s tls.ConnectionState) error {
-			err := peerIs(s, member, m.pool, k.cfg.Now())
+			err := verifyServer(s, member, m.pool, k.cfg.Now())
 			if err == nil && Predates(s.PeerCertificates[0], k.admitted(Peer(&s))) {
 				err = errPredecessor
 			}
@@ -118,10 +119,10 @@ func (k *CertManager) Client(member string) *tls.Config {
 	}
 }
 
-// Sign signs a member's request with the CA's key, or returns ErrNoCA. The key is read for it and not kept in memory. The
-// caller has made sure that the asker is that member.
+// Sign signs a member's request with the CA's key, or returns ErrNoCA. The key is read on each call and not kept in
+// memory. The caller must have verified that the request comes from that member.
 func (k *CertManager) Sign(request []byte, member string) (Issued, error) {
-	ca, bundle, err := k.cfg.ca() // as the files are now: a request just after a change must see it
+	ca, bundle, err := k.cfg.ca() // read the files, so that a request right after a change sees it
 	if err != nil {
 		return Issued{}, err
 	}
@@ -132,7 +133,7 @@ func (k *CertManager) Sign(request []byte, member string) (Issued, error) {
 	return Issued{Cert: chain, CA: bundle}, nil
 }
 
-// CAs are the fingerprints of the CAs that are believed.
+// CAs returns the fingerprints of the trusted CAs.
 func (k *CertManager) CAs() []string {
 	var list []string
 	for _, c := range k.loaded.Load().cas {
@@ -144,11 +145,11 @@ func (k *CertManager) CAs() []string {
 // Status is the state of a member's certificate.
 type Status struct {
 	Info
-	Renewed uint64 // times, by this process
-	Problem string // what is wrong; "" for nothing
+	Renewed uint64 // renewals by this process
+	Problem string // empty if there is none
 }
 
-// Status is for metrics and alarms.
+// Status returns the certificate's state, for metrics and alarms.
 func (k *CertManager) Status() Status {
 	m := k.loaded.Load()
 	k.mu.Lock()
@@ -156,15 +157,15 @@ func (k *CertManager) Status() Status {
 	return Status{Info: m.info(), Renewed: k.renewed, Problem: k.problem}
 }
 
-// Refused counts the handshakes that raft's side refused, by reason.
+// Refused returns the number of handshakes that raft's listener refused, by reason.
 func (k *CertManager) Refused() map[string]uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return maps.Clone(k.refused)
 }
 
-// troubled records a problem; a repeated one is logged once.
-func (k *CertManager) troubled(what string, err error) {
+// reportProblem records a problem; a repeated one is logged once.
+func (k *CertManager) reportProblem(what string, err error) {
 	k.mu.Lock()
 	text := fmt.Sprintf("%s: %v", what, err)
 	again := k.problem == text
@@ -175,13 +176,13 @@ func (k *CertManager) troubled(what string, err error) {
 	}
 }
 
-func (k *CertManager) well() {
+func (k *CertManager) clearProblem() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.problem = ""
 }
 
-// Reload reads the files again. On an error, what was loaded before stays.
+// Reload reads the files again. On an error, the previous certificates stay in use.
 func (k *CertManager) Reload() error {
 	before := k.loaded.Load()
 	m, err := k.cfg.read()
@@ -199,7 +200,7 @@ func (k *CertManager) Reload() error {
 	return nil
 }
 
-// Renew gets a new certificate and puts it in place.
+// Renew obtains and installs a new certificate.
 func (k *CertManager) Renew(ctx context.Context) error {
 	unlock, err := k.cfg.lock()
 	if err != nil {
@@ -232,15 +233,15 @@ func (k *CertManager) Renew(ctx context.Context) error {
 	return nil
 }
 
-// accept checks what was issued before anything is replaced by it. CAs are added and never taken away: an old CA goes when
-// the operator removes it from the file, after every member has a certificate of the new one.
+// accept validates an issued certificate before any file is replaced. It adds CAs but never removes one: the operator
+// removes an old CA from the file once every member has a certificate from the new one.
 func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 	before := k.loaded.Load()
 	pair, err := tls.X509KeyPair(issued.Cert, key)
 	if err != nil {
 		return issued, fmt.Errorf("security: what was issued: %w", err)
 	}
-	m := &material{pair: pair, cas: before.cas, pool: before.pool}
+	m := &credentials{pair: pair, cas: before.cas, pool: before.pool}
 	if err := m.check(k.cfg.Member, k.cfg.Now()); err != nil {
 		return issued, err
 	}

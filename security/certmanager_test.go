@@ -244,7 +244,7 @@ func TestInterruptedInstall(t *testing.T) {
 	issue(t, f, ca, "m1", MemberLife)
 	issue(t, young, ca, "m1", MemberLife)
 	before := must(Open(Config{Files: f, Member: "m1"}))(t).Status().Serial
-	copyFile(t, young.Key, f.next())
+	copyFile(t, young.Key, f.nextKey())
 	if k := must(Open(Config{Files: f, Member: "m1"}))(t); k.Status().Serial != before {
 		t.Error("a key that waits alone changed something")
 	}
@@ -255,7 +255,7 @@ func TestInterruptedInstall(t *testing.T) {
 			t.Error("not the new certificate")
 		}
 	}
-	if _, err := os.Stat(f.next()); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(f.nextKey()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the waiting key is left: %v", err)
 	}
 }

@@ -1,9 +1,10 @@
-// Package security holds what members and operators identify each other by: the cluster's CA, the members' certificates and
-// their renewal, tokens, invites, and the strings that join a member to a cluster.
+// Package security implements the credentials of members and operators: the cluster's CA, the members' certificates and
+// their renewal, tokens, invites and join strings.
 //
-// It owns the files below a home's tls folder and the TLS configurations made from them. It decides nothing about roles,
-// and never prints a key, a token or an invite. What it checks is by the CA and by the member's id: host names matter to
-// operators' browsers and tools alone, since members move between addresses.
+// It owns the files in a home's tls folder and the TLS configurations built from them. It makes no decisions about
+// roles, and never prints a key, a token or an invite. It authenticates peers by CA and member ID. Host names matter
+// only to operators' browsers and tools, because members change addresses.
 //
-// Read ca.go first (what is in a certificate), then certmanager.go (how a running manager uses and renews its own).
+// Read ca.go first (the contents of a certificate), then certmanager.go (how a running manager uses and renews its
+// own).
 package security

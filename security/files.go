@@ -20,8 +20,8 @@ import (
 	"roundtable/durable"
 )
 
-// Files are the paths of a member's files. CAKey is on the member that founded the cluster, and wherever else the operator
-// put it: members without it ask those with it.
+// Files holds the paths of a member's files. CAKey exists on the member that founded the cluster, and wherever the
+// operator copied it. Members without it have their certificates signed by one that has it.
 type Files struct {
 	CA    string // certificates of the trusted CAs: two while one CA replaces another
 	CAKey string // may be missing
@@ -31,27 +31,27 @@ type Files struct {
 	GossipKey string
 }
 
-// InHome is where init puts them.
+// InHome returns the paths that init uses.
 func InHome(home string) Files {
 	dir := filepath.Join(home, "tls")
 	return Files{CA: filepath.Join(dir, "ca.pem"), CAKey: filepath.Join(dir, "ca.key"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), GossipKey: filepath.Join(dir, "gossip.key")}
 }
 
-// next is where a new key waits until the certificate for it is in place.
-func (f Files) next() string { return f.Key + ".next" }
+// nextKey is the path of a new key until its certificate is installed.
+func (f Files) nextKey() string { return f.Key + ".next" }
 
-// GossipKeySize is what memberlist takes for AES-256.
+// GossipKeySize is the key size that selects AES-256 in memberlist.
 const GossipKeySize = 32
 
-// NewGossipKey draws the key that gossip is encrypted with, as its file holds it.
+// NewGossipKey generates a gossip encryption key, in the format of its file.
 func NewGossipKey() []byte {
 	b := make([]byte, GossipKeySize)
 	_, _ = rand.Read(b) // never fails
 	return append([]byte(base64.StdEncoding.EncodeToString(b)), '\n')
 }
 
-// ParseGossipKeys reads such a file. Where it has several lines, the key is being changed: what is sent is encrypted with the
-// first, and all of them are understood.
+// ParseGossipKeys parses a gossip key file. It has several lines during a key rotation: the first key encrypts, and all
+// of them decrypt.
 func ParseGossipKeys(text []byte) ([][]byte, error) {
 	var keys [][]byte
 	for _, line := range strings.Fields(string(text)) {
@@ -67,20 +67,20 @@ func ParseGossipKeys(text []byte) ([][]byte, error) {
 	return keys, nil
 }
 
-// material is the content of a member's files: a matching pair, and the trusted CAs.
-type material struct {
-	text [3][]byte // of CA, Cert, Key: to see whether anything changed
+// credentials is the content of a member's files: a matching key pair, and the trusted CAs.
+type credentials struct {
+	text [3][]byte // contents of CA, Cert and Key, to detect changes
 	pair tls.Certificate
 	cas  []*x509.Certificate
 	pool *x509.CertPool
 }
 
-func (m *material) leaf() *x509.Certificate { return m.pair.Leaf }
+func (m *credentials) leaf() *x509.Certificate { return m.pair.Leaf }
 
-// read reads a member's files. A key that waits for the certificate beside it is put in place first: writing both was
-// interrupted between the two.
-func (f Files) read() (*material, error) {
-	m := &material{}
+// read reads a member's files. If an installation was interrupted after writing the certificate, it first moves the
+// matching key into place.
+func (f Files) read() (*credentials, error) {
+	m := &credentials{}
 	for i, file := range []string{f.CA, f.Cert, f.Key} {
 		b, err := os.ReadFile(file)
 		if err != nil {
@@ -90,10 +90,10 @@ func (f Files) read() (*material, error) {
 	}
 	pair, err := tls.X509KeyPair(m.text[1], m.text[2])
 	if err != nil {
-		if b, missing := os.ReadFile(f.next()); missing == nil {
+		if b, missing := os.ReadFile(f.nextKey()); missing == nil {
 			if pair, err = tls.X509KeyPair(m.text[1], b); err == nil {
 				m.text[2] = b
-				if err := os.Rename(f.next(), f.Key); err != nil {
+				if err := os.Rename(f.nextKey(), f.Key); err != nil {
 					return nil, fmt.Errorf("security: %w", err)
 				}
 			}
@@ -103,11 +103,11 @@ func (f Files) read() (*material, error) {
 		return nil, fmt.Errorf("security: %s and %s: %w", f.Cert, f.Key, err)
 	}
 	m.pair = pair
-	return m, m.believe(f.CA)
+	return m, m.parseCAs(f.CA)
 }
 
-// believe reads the CAs of the bundle.
-func (m *material) believe(name string) (err error) {
+// parseCAs parses the bundle of trusted CAs.
+func (m *credentials) parseCAs(name string) (err error) {
 	if m.cas, err = ParseCertificates(m.text[0]); err != nil {
 		return fmt.Errorf("security: %s: %w", name, err)
 	}
@@ -119,26 +119,26 @@ func (m *material) believe(name string) (err error) {
 }
 
 // same reports whether the files have not changed.
-func (m *material) same(o *material) bool {
+func (m *credentials) same(o *credentials) bool {
 	return slices.EqualFunc(m.text[:], o.text[:], bytes.Equal)
 }
 
-// check refuses a certificate that is not this member's, not of the cluster's CA, or not good at this time.
-func (m *material) check(member string, now time.Time) error {
+// check verifies that the certificate is this member's, is from the cluster's CA, and is valid now.
+func (m *credentials) check(member string, now time.Time) error {
 	if cn := m.leaf().Subject.CommonName; cn != member {
 		return fmt.Errorf("security: the certificate is of member %q, not of %q", cn, member)
 	}
 	return verify([]*x509.Certificate{m.leaf()}, m.pool, x509.ExtKeyUsageClientAuth, now)
 }
 
-// Bounds of what a peer may show: its certificate and a few CAs'.
+// Limits of what a peer may present: its own certificate and those of a few CAs.
 const (
 	maxChain       = 8
 	maxCertificate = 8 << 10 // bytes
 )
 
-// verify checks a peer's chain, its own certificate first. Nothing between that and a CA that is believed is looked at: our CAs
-// sign members and nothing else, and a stranger's certificates could keep us busy.
+// verify checks a peer's chain, which starts with the peer's own certificate. Intermediates are ignored: our CAs sign
+// only members, and verifying a stranger's certificates could exhaust our CPU.
 func verify(chain []*x509.Certificate, pool *x509.CertPool, usage x509.ExtKeyUsage, now time.Time) error {
 	if len(chain) > maxChain {
 		return fmt.Errorf("security: a chain of %d certificates, at most %d are looked at", len(chain), maxChain)
@@ -151,22 +151,22 @@ func verify(chain []*x509.Certificate, pool *x509.CertPool, usage x509.ExtKeyUsa
 	return err
 }
 
-// Issued is what the CA gives a member.
+// Issued is the CA's response to a member's request.
 type Issued struct {
 	Cert []byte // the chain, as PEM
-	CA   []byte // the bundle of CAs to believe, as PEM; empty: as before
+	CA   []byte // the bundle of CAs to trust, as PEM; empty: unchanged
 }
 
-// Check refuses what was issued where it is not this member's certificate for this key, or not of one of these CAs
-// (fingerprints; none: of any CA that came with it).
+// Check verifies that the certificate is for this member and key, and is from one of the CAs with these fingerprints.
+// If there are none, any CA in the accompanying bundle is accepted.
 func (i Issued) Check(key []byte, member string, cas []string, now time.Time) error {
 	pair, err := tls.X509KeyPair(i.Cert, key)
 	if err != nil {
 		return fmt.Errorf("security: what was issued: %w", err)
 	}
-	m := &material{pair: pair}
+	m := &credentials{pair: pair}
 	m.text[0] = i.CA
-	if err := m.believe("what was issued"); err != nil {
+	if err := m.parseCAs("what was issued"); err != nil {
 		return err
 	}
 	if len(cas) > 0 {
@@ -180,20 +180,21 @@ func (i Issued) Check(key []byte, member string, cas []string, now time.Time) er
 	return m.check(member, now)
 }
 
-// install puts a new key and what was issued for it in place, so that a crash at any point leaves a pair that works.
+// install writes a new key and its certificate. A crash at any point leaves a working pair.
 func (f Files) install(key []byte, issued Issued) error {
 	if len(issued.CA) > 0 {
 		if err := durable.Write(f.CA, issued.CA); err != nil {
 			return err
 		}
 	}
-	if err := durable.Write(f.next(), key); err != nil {
+	if err := durable.Write(f.nextKey(), key); err != nil {
 		return err
 	}
 	if err := durable.Write(f.Cert, issued.Cert); err != nil {
 		return err
 	}
-	if err := os.Rename(f.next(), f.Key); err != nil && !errors.Is(err, fs.ErrNotExist) { // read has put it in place already
+	if err := os.Rename(f.nextKey(), f.Key); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		// read may already have moved it
 		return fmt.Errorf("security: %w", err)
 	}
 	return durable.Sync(filepath.Dir(f.Key))
@@ -212,7 +213,7 @@ func (f Files) lock() (unlock func(), err error) {
 	return func() { dir.Close() }, nil
 }
 
-// ca loads the CA with its key, and the bundle of those that are believed.
+// ca loads the CA with its key, and the bundle of trusted CAs.
 func (f Files) ca() (ca *CA, bundle []byte, err error) {
 	key, err := os.ReadFile(f.CAKey)
 	if errors.Is(err, fs.ErrNotExist) || f.CAKey == "" {

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// NoCoreDumps keeps what this process has in memory to itself: the kernel writes no core file of it or of its children, and
-// no other process of the same user may read its memory or attach to it. (root may; root may everything.) A child that
-// executes another program can be attached to again.
+// NoCoreDumps protects this process's memory: the kernel writes no core file for it or its children, and other
+// processes of the same user cannot read its memory or attach to it. root still can. A child that executes another
+// program can be attached to again.
 func NoCoreDumps() error {
 	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
 		return fmt.Errorf("security: no limit of core dumps: %w", err)

@@ -9,7 +9,7 @@ import (
 // Info describes a certificate, for people and metrics.
 type Info struct {
 	Member    string
-	Hosts     []string // it is good for
+	Hosts     []string // that it is valid for
 	Serial    string
 	NotBefore time.Time
 	NotAfter  time.Time
@@ -24,7 +24,7 @@ type Root struct {
 	NotAfter    time.Time
 }
 
-// RenewAt is when a running manager renews the certificate, give or take.
+// RenewAt returns the approximate time at which a running manager renews the certificate.
 func (i Info) RenewAt() time.Time { return i.NotAfter.Add(-i.NotAfter.Sub(i.NotBefore) / renewShare) }
 
 // Inspect describes a member's files, and what is wrong with them, if anything.
@@ -36,7 +36,7 @@ func Inspect(f Files, member string, now time.Time) (info Info, problem, err err
 	return m.info(), m.check(member, now), nil
 }
 
-func (m *material) info() Info {
+func (m *credentials) info() Info {
 	c := m.leaf()
 	i := Info{Member: c.Subject.CommonName, Serial: fmt.Sprintf("%x", c.SerialNumber), NotBefore: c.NotBefore, NotAfter: c.NotAfter, Hosts: hostsOf(c)}
 	for _, ca := range m.cas {

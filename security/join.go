@@ -11,37 +11,37 @@ import (
 	"strings"
 )
 
-// joinPrefix begins a join string.
+// joinPrefix is the start of every join string.
 const joinPrefix = "rtj1_"
 
 const (
 	maxJoin     = 8 << 10 // characters
-	joinSumSize = 4       // bytes of a checksum, for a string that was not copied whole
+	joinSumSize = 4       // bytes of the checksum that detects an incomplete copy
 )
 
-// Join is all that a new member needs to find the cluster, to know it for the right one, and to be let in: `roundtable
-// members add` prints it as one string. It holds the invite, so it is a secret until it was used.
+// Join has everything that a new member needs to find the cluster, authenticate it, and be admitted. `roundtable
+// members add` prints it as one string. It contains the invite, so it is secret until it has been used.
 type Join struct {
-	Member string   `json:"m"` // who may join with it
-	APIs   []string `json:"u"` // URLs of members' APIs, any of which takes the request
-	CAs    []string `json:"f"` // fingerprints of the CAs that the cluster believes (Fingerprint)
+	Member string   `json:"m"` // the member that may join
+	APIs   []string `json:"u"` // URLs of members' APIs; any of them accepts the request
+	CAs    []string `json:"f"` // fingerprints of the cluster's trusted CAs (Fingerprint)
 	Invite string   `json:"i"` // text of the invite (NewInvite)
 }
 
-// ErrJoin is returned for a text that is no join string.
+// ErrJoin is returned for a text that is not a join string.
 var ErrJoin = errors.New("security: not a join string")
 
-// Text is the join as one string of letters, digits, dashes and underscores.
+// Text encodes the join as one string of letters, digits, dashes and underscores.
 func (j Join) Text() string {
 	b, _ := json.Marshal(j) // strings only: it cannot fail
 	sum := sha256.Sum256(b)
 	return joinPrefix + base64.RawURLEncoding.EncodeToString(append(b, sum[:joinSumSize]...))
 }
 
-// String hides the invite, so that no log has it by accident.
+// String omits the invite, so that it cannot be logged by accident.
 func (j Join) String() string { return fmt.Sprintf("join of %s through %v", j.Member, j.APIs) }
 
-// ParseJoin reads a join string; blanks around it, which a copy may have brought along, do not matter.
+// ParseJoin parses a join string, ignoring any whitespace that was copied along with it.
 func ParseJoin(text string) (Join, error) {
 	var j Join
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), joinPrefix)
@@ -62,7 +62,7 @@ func ParseJoin(text string) (Join, error) {
 	return j, j.check()
 }
 
-// check refuses what could lead anywhere but to a cluster over TLS.
+// check rejects a join that could lead anywhere but to a cluster over TLS.
 func (j Join) check() error {
 	if j.Member == "" || len(j.APIs) == 0 || len(j.CAs) == 0 {
 		return fmt.Errorf("%w: it names no member, no address or no CA", ErrJoin)

@@ -10,15 +10,16 @@ import (
 	"roundtable/durable"
 )
 
-// Found makes a cluster's CA and gossip key in its first member's home, and Admit a member's files, signed by that CA. Both
-// replace nothing: what is there from a try that was interrupted is used, and what does not fit is an error.
+// Found creates a cluster's CA and gossip key in the home of its first member, and returns the CA and the content of
+// the gossip key file. Like Admit, it replaces nothing: it reuses the files of an interrupted attempt, and fails if
+// they are inconsistent.
 
 // Found gives the CA and the file of the gossip key.
 func Found(f Files, cluster string, now time.Time) (ca *CA, gossipKey []byte, err error) {
 	if ca, err = f.found(cluster, now); err != nil {
 		return nil, nil, err
 	}
-	gossipKey, err = keepOrMake(f.GossipKey, func() ([]byte, error) { return NewGossipKey(), nil })
+	gossipKey, err = readOrCreate(f.GossipKey, func() ([]byte, error) { return NewGossipKey(), nil })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -36,7 +37,7 @@ func (f Files) found(cluster string, now time.Time) (*CA, error) {
 		}
 		return ca, err
 	}
-	keyText, err := keepOrMake(f.CAKey, func() ([]byte, error) {
+	keyText, err := readOrCreate(f.CAKey, func() ([]byte, error) {
 		key, err := newKey()
 		if err != nil {
 			return nil, err
@@ -57,13 +58,14 @@ func (f Files) found(cluster string, now time.Time) (*CA, error) {
 	return ca, durable.Create(f.CA, ca.Cert())
 }
 
-// Admit makes a member's key and certificate, good for the hosts, and writes the CA and the gossip key beside them.
+// Admit creates a member's key and a certificate for the given hosts, and writes the CA's certificate and the gossip
+// key next to them.
 func (c *CA) Admit(f Files, member string, hosts []string, gossipKey []byte, now time.Time) error {
 	key, err := f.MemberKey()
 	if err != nil {
 		return err
 	}
-	cert, err := keepOrMake(f.Cert, func() ([]byte, error) {
+	cert, err := readOrCreate(f.Cert, func() ([]byte, error) {
 		request, err := RequestFor(key, member, hosts)
 		if err != nil {
 			return nil, err
@@ -76,16 +78,16 @@ func (c *CA) Admit(f Files, member string, hosts []string, gossipKey []byte, now
 	if err := (Issued{Cert: cert, CA: c.Cert()}).Check(key, member, nil, now); err != nil {
 		return fmt.Errorf("%s: %w", f.Cert, err)
 	}
-	if _, err := keepOrMake(f.CA, func() ([]byte, error) { return c.Cert(), nil }); err != nil {
+	if _, err := readOrCreate(f.CA, func() ([]byte, error) { return c.Cert(), nil }); err != nil {
 		return err
 	}
-	_, err = keepOrMake(f.GossipKey, func() ([]byte, error) { return gossipKey, nil })
+	_, err = readOrCreate(f.GossipKey, func() ([]byte, error) { return gossipKey, nil })
 	return err
 }
 
-// MemberKey is the member's key; it is drawn where there is none.
+// MemberKey returns the member's key, generating it if there is none.
 func (f Files) MemberKey() ([]byte, error) {
-	return keepOrMake(f.Key, func() ([]byte, error) {
+	return readOrCreate(f.Key, func() ([]byte, error) {
 		key, err := newKey()
 		if err != nil {
 			return nil, err
@@ -94,14 +96,13 @@ func (f Files) MemberKey() ([]byte, error) {
 	})
 }
 
-// Put writes what was issued to a member that joins. Files that are there from another try are replaced: they came to
-// nothing.
+// Put writes the files issued to a joining member, replacing any that a failed attempt left.
 func (f Files) Put(issued Issued, gossipKey []byte) error {
 	return errors.Join(durable.Write(f.CA, issued.CA), durable.Write(f.GossipKey, gossipKey), durable.Write(f.Cert, issued.Cert))
 }
 
-// keepOrMake reads a file, or makes it.
-func keepOrMake(file string, make func() ([]byte, error)) ([]byte, error) {
+// readOrCreate reads a file, creating it if it is missing.
+func readOrCreate(file string, make func() ([]byte, error)) ([]byte, error) {
 	switch b, err := os.ReadFile(file); {
 	case err == nil:
 		return b, nil

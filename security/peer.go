@@ -12,22 +12,22 @@ import (
 	"time"
 )
 
-// Why a peer's certificate is refused.
+// Reasons for refusing a peer's certificate.
 const (
 	ReasonNone    = "no_certificate"
-	ReasonForeign = "foreign_certificate" // of no CA of this cluster
+	ReasonForeign = "foreign_certificate" // not from one of this cluster's CAs
 	ReasonExpired = "expired_certificate"
-	// ReasonPredecessor: of another machine, which had the member's id before.
+	// ReasonPredecessor means that the certificate belongs to another machine, which had the member's ID before.
 	ReasonPredecessor = "predecessor_certificate"
 	ReasonOther       = "bad_certificate"
 )
 
-// Reasons are all of them.
+// Reasons lists all reasons.
 var Reasons = []string{ReasonNone, ReasonForeign, ReasonExpired, ReasonPredecessor, ReasonOther}
 
 var errNoCertificate = errors.New("security: the peer shows no certificate")
 
-// admit checks a client, and reports refusals.
+// admit verifies a client, and reports refusals.
 func (k *CertManager) admit(s tls.ConnectionState, needed bool, refused func(reason string)) error {
 	var err error
 	switch {
@@ -67,8 +67,8 @@ func reason(err error) string {
 	return ReasonOther
 }
 
-// Peer is the member at the other end of a connection that a CertManager's configuration has verified; "" where it showed no
-// certificate, or there is no TLS.
+// Peer returns the member at the other end of a connection that was verified with a CertManager's configuration. It is
+// empty if the peer presented no certificate, or the connection has no TLS.
 func Peer(s *tls.ConnectionState) string {
 	if s == nil || len(s.PeerCertificates) == 0 {
 		return ""
@@ -78,25 +78,26 @@ func Peer(s *tls.ConnectionState) string {
 
 var errPredecessor = errors.New("security: the certificate is older than its member: another machine had the id before")
 
-// Know sets when (Unix ms) members were let in by their newest invite; 0: they came without one.
-func (k *CertManager) Know(admitted func(member string) int64) { k.known.Store(&admitted) }
+// Know sets the function that returns when a member was admitted by its latest invite, in Unix ms, or 0 if it joined
+// without one.
+func (k *CertManager) Know(admitted func(member string) int64) { k.admittedAt.Store(&admitted) }
 
 func (k *CertManager) admitted(member string) int64 {
-	if f := k.known.Load(); f != nil {
+	if f := k.admittedAt.Load(); f != nil {
 		return (*f)(member)
 	}
 	return 0
 }
 
-// Predates reports whether a certificate was made before its member was let in by an invite (Unix ms; 0: it was not): it is of
-// another machine that had the member's id before.
+// Predates reports whether a certificate was issued before its member was admitted by an invite (Unix ms; 0 if it was
+// not). Such a certificate belongs to another machine, which had the member's ID before.
 func Predates(c *x509.Certificate, admitted int64) bool {
-	return admitted != 0 && c.NotBefore.Add(backdated+disagreement).Before(time.UnixMilli(admitted))
+	return admitted != 0 && c.NotBefore.Add(backdated+maxClockSkew).Before(time.UnixMilli(admitted))
 }
 
-// peerIs checks a server's chain, and that it is the member that was meant. Only the common name counts: hosts are
-// whatever the request had.
-func peerIs(s tls.ConnectionState, member string, pool *x509.CertPool, now time.Time) error {
+// verifyServer verifies a server's chain, and that the server is the intended member. Only the common name is compared,
+// because the requester chose the hosts.
+func verifyServer(s tls.ConnectionState, member string, pool *x509.CertPool, now time.Time) error {
 	if len(s.PeerCertificates) == 0 {
 		return errNoCertificate
 	}
@@ -109,11 +110,12 @@ func peerIs(s tls.ConnectionState, member string, pool *x509.CertPool, now time.
 	return nil
 }
 
-// dialTime bounds dialing a member's API, handshake included.
-const dialTime = 3 * time.Second
+// dialTimeout limits dialing a member's API, including the handshake.
+const dialTimeout = 3 * time.Second
 
-// Transport reaches the other members' APIs as this member. who returns the member at an address (host:port); an address of
-// no member is not dialed. Each request has its own connection: they are rare, and a kept one may be dead.
+// Transport returns a transport that calls other members' APIs as this member. who returns the member at an address
+// (host:port); other addresses are not dialed. Each request uses a new connection: requests are rare, and an idle
+// connection may be dead.
 func (k *CertManager) Transport(who func(address string) (member string, ok bool)) *http.Transport {
 	return &http.Transport{
 		DisableKeepAlives: true,
@@ -122,17 +124,17 @@ func (k *CertManager) Transport(who func(address string) (member string, ok bool
 			if !ok {
 				return nil, fmt.Errorf("security: no member is at %s", address)
 			}
-			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: k.Client(member)}).DialContext(ctx, network, address)
+			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: k.Client(member)}).DialContext(ctx, network, address)
 		},
 	}
 }
 
-// Introduction is the TLS of a machine that is not in the cluster yet: it trusts certificates of a CA with
-// one of these fingerprints. The server sends its CA along for this.
+// Introduction returns the TLS configuration for a machine that has not joined the cluster yet. It trusts certificates
+// from a CA with one of these fingerprints, which is why servers send their CA's certificate.
 func Introduction(cas []string, now func() time.Time) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Time: now,
-		InsecureSkipVerify: true, // VerifyConnection does it, by fingerprint
+		InsecureSkipVerify: true, // VerifyConnection checks the fingerprint instead
 		VerifyConnection: func(s tls.ConnectionState) error {
 			pool := x509.NewCertPool()
 			for _, c := range s.PeerCertificates {
@@ -140,7 +142,7 @@ func Introduction(cas []string, now func() time.Time) *tls.Config {
 					pool.AddCert(c)
 				}
 			}
-			if err := peerIs(s, "", pool, now()); err != nil {
+			if err := verifyServer(s, "", pool, now()); err != nil {
 				return fmt.Errorf("security: the server does not belong to the cluster of this join string: %w", err)
 			}
 			return nil

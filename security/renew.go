@@ -8,49 +8,49 @@ import (
 	"time"
 )
 
-// When a certificate is renewed: a third of its life before it ends, spread over a further thirtieth.
+// A certificate is renewed when a third of its lifetime is left, or up to a further thirtieth earlier.
 const (
 	renewShare  = 3
 	spreadShare = 30
 )
 
-// How often a renewal that failed is tried again: from a minute on, doubling, to six hours; more often when the end is
-// near. firstRetry and all below shrink with the certificate's life, so that a short one is treated the same.
+// A failed renewal is retried after a minute, doubling up to six hours, and more often close to expiry. The lower limit
+// is proportional to the certificate's lifetime, so that a short-lived one behaves the same way.
 const (
-	firstRetry = time.Minute
-	lastRetry  = 6 * time.Hour
-	leftShare  = 10 // of what is left of the life, at the most
-	least      = MemberLife / (100 * time.Millisecond)
+	firstRetry     = time.Minute
+	maxRetry       = 6 * time.Hour
+	remainingShare = 10 // wait at most this fraction of the remaining lifetime
+	minRetryShare  = MemberLife / (100 * time.Millisecond)
 )
 
-// renewAt is when a certificate is to be renewed. jitter is 0..1.
+// renewAt returns when a certificate should be renewed. jitter is 0..1.
 func renewAt(c *x509.Certificate, jitter float64) time.Time {
 	life := c.NotAfter.Sub(c.NotBefore)
 	return c.NotAfter.Add(-life/renewShare - time.Duration(jitter*float64(life/spreadShare)))
 }
 
-// retryAfter is how long to wait after so many failures in a row. jitter is 0..1.
+// retryAfter returns the delay after the given number of consecutive failures. jitter is 0..1.
 func retryAfter(failures int, c *x509.Certificate, now time.Time, jitter float64) time.Duration {
-	wait := lastRetry
+	wait := maxRetry
 	if failures < 10 {
-		wait = min(firstRetry<<max(failures-1, 0), lastRetry)
+		wait = min(firstRetry<<max(failures-1, 0), maxRetry)
 	}
 	if left := c.NotAfter.Sub(now); left > 0 {
-		wait = min(wait, left/leftShare)
+		wait = min(wait, left/remainingShare)
 	} else {
 		wait = min(wait, firstRetry)
 	}
-	wait = max(wait, c.NotAfter.Sub(c.NotBefore)/least)
+	wait = max(wait, c.NotAfter.Sub(c.NotBefore)/minRetryShare)
 	return wait + time.Duration(jitter*float64(wait/5))
 }
 
-// lacks reports whether a certificate is not good for one of the hosts.
-func lacks(c *x509.Certificate, hosts []string) bool {
+// lacksHost reports whether a certificate is not valid for one of the hosts.
+func lacksHost(c *x509.Certificate, hosts []string) bool {
 	return slices.ContainsFunc(hosts, func(h string) bool { return c.VerifyHostname(h) != nil })
 }
 
-// renewWait bounds one renewal.
-const renewWait = 20 * time.Second
+// renewTimeout limits one renewal.
+const renewTimeout = 20 * time.Second
 
 // renewal is the state of the certificate's renewal.
 type renewal struct {
@@ -58,13 +58,13 @@ type renewal struct {
 	at       time.Time // when to try next
 }
 
-// plan sets the time of the next try, after the files changed, a renewal or its failure.
+// plan schedules the next attempt after a change of the files, a renewal or a failure.
 func (k *CertManager) plan(r renewal) renewal {
 	c, now := k.loaded.Load().leaf(), k.cfg.Now()
 	switch {
 	case r.failures > 0:
-		r.at = now.Add(retryAfter(r.failures, c, now, rand.Float64())) //nolint:gosec // no secret
-	case k.cfg.Renew && lacks(c, *k.hosts.Load()):
+		r.at = now.Add(retryAfter(r.failures, c, now, rand.Float64()))
+	case k.cfg.Renew && lacksHost(c, *k.hosts.Load()):
 		r.at = now
 	default:
 		r.at = renewAt(c, k.jitter)
@@ -72,26 +72,26 @@ func (k *CertManager) plan(r renewal) renewal {
 	return r
 }
 
-// due renews, or reports that the operator must.
-func (k *CertManager) due(ctx context.Context, r renewal) renewal {
+// renewIfDue renews the certificate if it is time, or reports that the operator must.
+func (k *CertManager) renewIfDue(ctx context.Context, r renewal) renewal {
 	c := k.loaded.Load().leaf()
-	if k.cfg.Now().Before(r.at) { // woken for something else
+	if k.cfg.Now().Before(r.at) { // woken early
 		return r
 	}
 	err := errNotRenewed
 	if k.cfg.Renew {
-		ctx, cancel := context.WithTimeout(ctx, renewWait)
+		ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 		defer cancel()
 		err = k.Renew(ctx)
 	}
 	if err == nil {
-		k.well()
+		k.clearProblem()
 		k.log.Info("tls: certificate renewed", "until", k.loaded.Load().leaf().NotAfter.UTC().Format(time.RFC3339))
 		return k.plan(renewal{})
 	}
 	if ctx.Err() != nil {
 		return r
 	}
-	k.troubled("the certificate ends at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
+	k.reportProblem("the certificate ends at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
 	return k.plan(renewal{failures: r.failures + 1})
 }

@@ -87,11 +87,11 @@ func TestAnotherHostIsAsked(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	f := founder(t, ca, "m1", MemberLife)
 	k := keep(t, Config{Files: f, Member: "m1", Renew: true, Hosts: []string{"10.9.8.7", "lb.example"}})
-	eventually(t, "the hosts", func() bool { return !lacks(k.loaded.Load().leaf(), []string{"10.9.8.7", "lb.example"}) })
+	eventually(t, "the hosts", func() bool { return !lacksHost(k.loaded.Load().leaf(), []string{"10.9.8.7", "lb.example"}) })
 	before := k.Status().Serial
 	k.SetHosts([]string{"lb.example"}) // it has it: nothing to do
 	k.SetHosts([]string{"lb.example", "bp.example"})
-	eventually(t, "the further host", func() bool { return !lacks(k.loaded.Load().leaf(), []string{"lb.example", "bp.example"}) })
+	eventually(t, "the further host", func() bool { return !lacksHost(k.loaded.Load().leaf(), []string{"lb.example", "bp.example"}) })
 	eventually(t, "the count of both", func() bool { return k.Status().Renewed >= 2 }) // it is counted when all is done
 	if s := k.Status(); s.Serial == before || s.Renewed != 2 {
 		t.Errorf("%+v", s)

@@ -23,7 +23,7 @@ const (
 // ErrRequest is returned for a certificate request that must not be signed.
 var ErrRequest = errors.New("security: the certificate request is refused")
 
-// NewRequest draws a key and writes the request for a certificate that is good for the hosts, both as PEM.
+// NewRequest generates a key and a certificate request for the given hosts, and returns both as PEM.
 func NewRequest(member string, hosts []string) (key, request []byte, err error) {
 	private, err := newKey()
 	if err != nil {
@@ -36,7 +36,7 @@ func NewRequest(member string, hosts []string) (key, request []byte, err error) 
 	return key, request, err
 }
 
-// RequestFor writes the request for a key that is there already.
+// RequestFor returns a certificate request for an existing key.
 func RequestFor(key []byte, member string, hosts []string) ([]byte, error) {
 	for _, h := range hosts {
 		if err := CheckHost(h); err != nil {
@@ -56,14 +56,14 @@ func RequestFor(key []byte, member string, hosts []string) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: csrBlock, Bytes: der}), nil
 }
 
-// request is what counts of a certificate request.
+// request holds the parts of a certificate request that are used.
 type request struct {
 	key   *ecdsa.PublicKey
 	hosts []string
 }
 
-// CheckRequest refuses a certificate request that Sign would refuse, and returns the hosts it asks for. An invite must not be
-// used up by a request that comes to nothing.
+// CheckRequest rejects a certificate request that Sign would reject, and returns the requested hosts. It keeps a bad
+// request from using up an invite.
 func CheckRequest(text []byte) (hosts []string, err error) {
 	r, err := parseRequest(text)
 	return r.hosts, err
@@ -81,11 +81,11 @@ func parseRequest(text []byte) (request, error) {
 	if err != nil {
 		return request{}, fmt.Errorf("%w: %w", ErrRequest, err)
 	}
-	key, ok := p256(csr.PublicKey) // first: a large RSA key would keep us busy with its signature
+	key, ok := p256(csr.PublicKey) // checked first: the signature of a large RSA key is expensive to verify
 	if !ok {
 		return request{}, fmt.Errorf("%w: the key must be an ECDSA key on P-256", ErrRequest)
 	}
-	if err := csr.CheckSignature(); err != nil { // the client has the key
+	if err := csr.CheckSignature(); err != nil { // proves that the client has the key
 		return request{}, fmt.Errorf("%w: %w", ErrRequest, err)
 	}
 	r := request{key: key}
@@ -104,14 +104,14 @@ func parseRequest(text []byte) (request, error) {
 	return r, nil
 }
 
-// p256 is the only kind of key that members have.
+// p256 returns the key if it is an ECDSA key on P-256, the only kind that members have.
 func p256(key any) (*ecdsa.PublicKey, bool) {
 	k, ok := key.(*ecdsa.PublicKey)
 	return k, ok && k.Curve == elliptic.P256()
 }
 
-// CheckHost refuses what is no host that a certificate should be good for: a wildcard, an address that means every host,
-// anything that is neither a name nor an address.
+// CheckHost rejects hosts that must not be in a certificate: wildcards, addresses that do not identify a single host,
+// and anything that is neither a name nor an address.
 func CheckHost(host string) error {
 	if ip := net.ParseIP(host); ip != nil {
 		if ip.IsUnspecified() || ip.IsMulticast() {

@@ -13,15 +13,15 @@ import (
 	"roundtable/durable"
 )
 
-// A cluster changes its CA in three steps, while any two members can talk all the time: NewCA makes one member trust a
-// new one, and renewals spread it; UseCA signs with it; ForgetCAs takes the old one away, member by member, when
-// every certificate is of the new one. A running manager follows its files.
+// A cluster rotates its CA in three steps, during which any two members can always connect. NewCA makes one member
+// trust a new CA, and renewals spread that trust. UseCA starts signing with it. ForgetCAs removes the old CA, member by
+// member, once every certificate is from the new one. A running manager picks up the changed files.
 
-// nextCA and lastCA are the keys of the CA that is to come and of the one before.
+// nextCA and lastCA are the paths of the keys of the next and the previous CA.
 func (f Files) nextCA() string { return f.CAKey + ".next" }
 func (f Files) lastCA() string { return f.CAKey + ".last" }
 
-// LastCA is the file of the key of the CA before, where it is still there; "" otherwise.
+// LastCA returns the path of the previous CA's key, or "" if there is none.
 func (f Files) LastCA() string {
 	if _, err := os.Stat(f.lastCA()); err != nil {
 		return ""
@@ -29,13 +29,13 @@ func (f Files) LastCA() string {
 	return f.lastCA()
 }
 
-// NewCA draws the next CA beside the one that signs, and adds it to those that are trusted here. A repeat changes nothing.
+// NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent.
 func (f Files) NewCA(cluster string, now time.Time) error {
 	_, bundle, err := f.ca()
 	if err != nil {
 		return err
 	}
-	text, err := keepOrMake(f.nextCA(), func() ([]byte, error) {
+	text, err := readOrCreate(f.nextCA(), func() ([]byte, error) {
 		key, err := newKey()
 		if err != nil {
 			return nil, err
@@ -46,7 +46,7 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 		return err
 	}
 	if _, err := LoadCA(bundle, text); err == nil {
-		return nil // it is in the bundle
+		return nil // it is already in the bundle
 	}
 	key, err := parseKey(text)
 	if err != nil {
@@ -59,7 +59,7 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 	return durable.Write(f.CA, append(bundle, ca.Cert()...))
 }
 
-// UseCA lets the next CA sign from now on. The key of the one before is kept beside it.
+// UseCA makes the next CA the signing one. The previous CA's key is kept next to it.
 func (f Files) UseCA() error {
 	next, err := os.ReadFile(f.nextCA())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -88,8 +88,8 @@ func (f Files) UseCA() error {
 	return durable.Sync(filepath.Dir(f.CAKey))
 }
 
-// ForgetCAs keeps trust only in the CA that signed this member's certificate, and returns the fingerprints of
-// those that went. It is refused where the CA that signs here is one of them.
+// ForgetCAs stops trusting every CA except the issuer of this member's certificate, and returns the fingerprints of the
+// removed ones. It fails if this member signs with one of those.
 func (f Files) ForgetCAs() (gone []string, err error) {
 	m, err := f.read()
 	if err != nil {

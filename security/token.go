@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Tokens and invites are texts of a prefix that names the kind (secret scanners look for one), an id that is
-// no secret, and 160 random bits. The cluster knows the id and the hash only.
+// Tokens and invites consist of a prefix that identifies the kind (for secret scanners), a public ID, and 160 random
+// bits. The cluster stores only the ID and the hash.
 const (
 	tokenPrefix  = "rt1_"
 	invitePrefix = "rti1_"
@@ -19,26 +19,26 @@ const (
 	secretBytes = 20
 )
 
-// letters is base32 in lower case: no character in it needs quoting anywhere, and a double click selects all of it.
-var letters = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
+// tokenEncoding is lowercase base32: it never needs quoting, and a double click selects all of it.
+var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-// ErrToken is returned for a text that is no token, or no invite.
+// ErrToken is returned for a malformed token or invite.
 var ErrToken = errors.New("security: not a token")
 
-// NewToken draws a bearer token, rt1_ID_SECRET. The text is shown once; id and hash are kept.
+// NewToken generates a bearer token, rt1_ID_SECRET. The text is shown once; only id and hash are stored.
 func NewToken() (text, id, hash string) { return newText(tokenPrefix) }
 
-// NewInvite draws an invite for one member, rti1_ID_SECRET. It travels in a join string.
+// NewInvite generates an invite for one member, rti1_ID_SECRET. It is passed on in a join string.
 func NewInvite() (text, id, hash string) { return newText(invitePrefix) }
 
-// ParseToken finds the id in a token's text; only the hash proves that the token is good.
+// ParseToken returns the ID in a token's text. Only the hash proves that the token is valid.
 func ParseToken(text string) (id string, err error) { return parseText(tokenPrefix, text) }
 
-// ParseInvite finds the id in an invite's text.
+// ParseInvite returns the ID in an invite's text.
 func ParseInvite(text string) (id string, err error) { return parseText(invitePrefix, text) }
 
-// HashToken is what is kept of a token or an invite: the SHA-256 of its whole text in lower-case hex. The text has 160
-// random bits, so nothing slower is needed.
+// HashToken returns the stored form of a token or an invite: the SHA-256 of its whole text in lowercase hex. The text
+// has 160 random bits, so a slow hash is not needed.
 func HashToken(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
@@ -47,18 +47,18 @@ func HashToken(text string) string {
 func newText(prefix string) (text, id, hash string) {
 	random := make([]byte, idBytes+secretBytes)
 	_, _ = rand.Read(random) // never fails: crypto/rand aborts the program instead
-	id = letters.EncodeToString(random[:idBytes])
-	text = prefix + id + "_" + letters.EncodeToString(random[idBytes:])
+	id = tokenEncoding.EncodeToString(random[:idBytes])
+	text = prefix + id + "_" + tokenEncoding.EncodeToString(random[idBytes:])
 	return text, id, HashToken(text)
 }
 
 func parseText(prefix, text string) (id string, err error) {
 	rest, ok := strings.CutPrefix(text, prefix)
 	id, secret, two := strings.Cut(rest, "_")
-	if !ok || !two || len(id) != letters.EncodedLen(idBytes) || len(secret) != letters.EncodedLen(secretBytes) {
+	if !ok || !two || len(id) != tokenEncoding.EncodedLen(idBytes) || len(secret) != tokenEncoding.EncodedLen(secretBytes) {
 		return "", ErrToken
 	}
-	if _, err := letters.DecodeString(id + secret); err != nil {
+	if _, err := tokenEncoding.DecodeString(id + secret); err != nil {
 		return "", ErrToken
 	}
 	return id, nil

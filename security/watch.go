@@ -12,25 +12,26 @@ import (
 var errNotRenewed = errors.New("security: tls.renew is off")
 
 const (
-	lookAgain = 2 * time.Second // before files that do not fit together are a problem
-	lookEvery = time.Minute     // while they are one: a certificate may become valid with time
+	reloadGrace    = 2 * time.Second // how long inconsistent files are tolerated before they are reported
+	reloadInterval = time.Minute     // interval while they are reported: a certificate may become valid later
 )
 
-// Run reads the files again when they change and renews the certificate in time, until ctx ends.
+// Run reloads the files when they change and renews the certificate when it is due, until ctx ends.
 func (k *CertManager) Run(ctx context.Context) error {
-	changes := watch.Files(ctx, k.log, k.cfg.CA, k.cfg.Cert, k.cfg.Key) // the first message comes at once: they may have changed since Open
+	// The first notification comes at once, because the files may have changed since Open.
+	changes := watch.Files(ctx, k.log, k.cfg.CA, k.cfg.Cert, k.cfg.Key)
 	r := k.plan(renewal{})
 	next := time.NewTimer(0)
 	defer next.Stop()
-	var again <-chan time.Time // where the files could not be used
+	var again <-chan time.Time // set while the files are unusable
 	unfit := 0
 	for {
 		next.Reset(max(r.at.Sub(k.cfg.Now()), 0))
 		select {
 		case <-next.C:
-			r = k.due(ctx, r)
+			r = k.renewIfDue(ctx, r)
 			continue
-		case <-k.moved:
+		case <-k.hostsChanged:
 			r = k.plan(renewal{})
 			continue
 		case <-again:
@@ -48,25 +49,25 @@ func (k *CertManager) Run(ctx context.Context) error {
 		switch {
 		case err == nil:
 			if k.loaded.Load() != before || unfit > 0 {
-				k.well()
+				k.clearProblem()
 			}
 			unfit = 0
 		case unfit == 0:
 			unfit++
-			again = time.After(lookAgain)
+			again = time.After(reloadGrace)
 		default:
-			k.troubled("the files in the tls folder cannot be used", err)
-			again = time.After(lookEvery)
+			k.reportProblem("the files in the tls folder cannot be used", err)
+			again = time.After(reloadInterval)
 		}
 	}
 }
 
-// SetHosts changes the hosts by which others reach this member: a certificate that lacks one of them is renewed at once.
+// SetHosts changes this member's host names and addresses. A certificate that lacks one of them is renewed at once.
 func (k *CertManager) SetHosts(hosts []string) {
 	hosts = slices.Clone(hosts)
 	k.hosts.Store(&hosts)
 	select {
-	case k.moved <- struct{}{}:
-	default: // it will look
+	case k.hostsChanged <- struct{}{}:
+	default: // a notification is already pending
 	}
 }
