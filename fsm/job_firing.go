@@ -253,7 +253,7 @@ func (c FireJob) take(j *Job, e Entry) (Trigger, error) {
 	}
 	t := Trigger{Kind: TriggerSchedule, At: j.Due}
 	if when.ByBlock() {
-		t.At, t.Block = e.At, uint32(j.Due) //nolint:gosec // G115: a block number
+		t.At, t.Block = e.At, uint32(j.Due)
 	}
 	j.Fired, j.Due = j.Due, c.Next
 	return t, nil

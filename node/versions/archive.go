@@ -28,8 +28,8 @@ type entry struct {
 
 const archiveHint = "a version is a .zip, .tar, .tar.gz, .tar.zst, .tar.xz, .deb or a bare binary"
 
-// walk visits all entries of an asset in order. The first bytes determine its type, because a name may be wrong and a URL may have none. A
-// bare binary is visited as a file with the name bare.
+// walk visits all entries of an asset in order. The first bytes determine its type, because a name may be wrong and a
+// URL may have none. A bare binary is visited as a file with the name bare.
 func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return damaged(err)
@@ -50,7 +50,7 @@ func walk(f *os.File, size int64, bare string, visit func(entry) error) error {
 	return walkTar(r, visit)
 }
 
-// damaged is the problem for an unreadable archive; errors from visit are passed on.
+// damaged returns the Problem for an unreadable archive. Errors from visit are passed through.
 func damaged(err error) error {
 	var p *Problem
 	if err == nil || errors.As(err, &p) {
@@ -92,7 +92,7 @@ func walkTar(r io.Reader, visit func(entry) error) error {
 		default:
 			return problem(ErrUnsafe, unsafeHint, "%.200q in the archive is neither a file, a folder nor a link", h.Name)
 		}
-		if err := damagedBody(visit(e)); err != nil {
+		if err := visitError(visit(e)); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func walkZip(f *os.File, size int64, visit func(entry) error) error {
 	if err := checkZip64(f, size); err != nil {
 		return err
 	}
-	index := &metered{f, maxZipIndex}
+	index := &limitedReaderAt{f, maxZipIndex}
 	z, err := zip.NewReader(index, size)
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return damaged(err)
@@ -125,33 +125,36 @@ func walkZip(f *os.File, size int64, visit func(entry) error) error {
 		}
 		err = visit(e)
 		_ = body.Close()
-		if err := damagedBody(err); err != nil {
+		if err := visitError(err); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// archive/zip keeps the whole index in memory, so it is bounded before: 4 MiB have about 20,000 entries with the usual names.
+// maxZipIndex limits a .zip's index, which archive/zip keeps in memory. 4 MiB hold about 20,000 entries with typical
+// names.
 const maxZipIndex = 4 << 20
 
-// metered ends a read of the index that takes too long.
-type metered struct {
+// limitedReaderAt fails once too many bytes of the index have been read.
+type limitedReaderAt struct {
 	io.ReaderAt
 	left int64
 }
 
 // ReadAt implements io.ReaderAt.
-func (m *metered) ReadAt(p []byte, at int64) (int, error) {
+func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
 	if m.left -= int64(len(p)); m.left < 0 {
 		return 0, refuse("the index of the .zip has more than %d MiB", maxZipIndex>>20)
 	}
 	return m.ReaderAt.ReadAt(p, at)
 }
 
-// checkZip64 refuses a .zip whose zip64 record claims too many entries: archive/zip allocates room for as many as could be in a file of its size.
+// checkZip64 refuses a .zip whose zip64 record claims too many entries: archive/zip allocates room for as many as could
+// be in a file of its size.
 func checkZip64(f io.ReaderAt, size int64) error {
-	tail := make([]byte, min(size, 66<<10)) // archive/zip looks for the end record in the last 65 KiB; its locator is in front of that
+	// archive/zip looks for the end record in the last 65 KiB; its locator is in front of that
+	tail := make([]byte, min(size, 66<<10))
 	if _, err := f.ReadAt(tail, size-int64(len(tail))); err != nil {
 		return damaged(err)
 	}
@@ -161,22 +164,23 @@ func checkZip64(f io.ReaderAt, size int64) error {
 		}
 		var record [56]byte
 		at := binary.LittleEndian.Uint64(tail[i+8:])
-		if at > uint64(size) { //nolint:gosec // a file's size
+		if at > uint64(size) {
 			continue
 		}
-		_, _ = f.ReadAt(record[:], int64(at))                                           //nolint:gosec // below the size
-		if n := binary.LittleEndian.Uint64(record[32:]); n > uint64(standard.entries) { //nolint:gosec // a constant
-			return refuse("the .zip has %d entries, more than %d", n, standard.entries)
+		_, _ = f.ReadAt(record[:], int64(at))
+		if n := binary.LittleEndian.Uint64(record[32:]); n > uint64(defaultLimits.entries) {
+			return refuse("the .zip has %d entries, more than %d", n, defaultLimits.entries)
 		}
 	}
 	return nil
 }
 
-// damagedBody is damaged for errors from a visit: a system error concerns this machine, an error from reading the body concerns the archive.
-func damagedBody(err error) error {
+// visitError classifies an error from a visit: a system error concerns this machine, while an error from reading the
+// body means that the archive is damaged.
+func visitError(err error) error {
 	var path *fs.PathError
 	var link *os.LinkError
-	if errors.As(err, &path) || errors.As(err, &link) || errors.Is(err, errEnded) {
+	if errors.As(err, &path) || errors.As(err, &link) || errors.Is(err, errInterrupted) {
 		return err
 	}
 	return damaged(err)

@@ -311,7 +311,7 @@ func FuzzArchivePath(f *testing.F) {
 			return tr.finish()
 		}
 		nothing := func(int64) {}
-		look := newTree(t.Context(), standard, 1000, nil, func(string) {}, nothing)
+		look := newTree(t.Context(), defaultLimits, 1000, nil, func(string) {}, nothing)
 		accepted := all(look)
 		if accepted != nil {
 			wantKind(t, accepted, ErrUnsafe)
@@ -321,7 +321,7 @@ func FuzzArchivePath(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer func() { _ = root.Close() }()
-		if err := all(newTree(t.Context(), standard, 1000, root, func(string) {}, nothing)); (err == nil) != (accepted == nil) {
+		if err := all(newTree(t.Context(), defaultLimits, 1000, root, func(string) {}, nothing)); (err == nil) != (accepted == nil) {
 			t.Fatalf("looked through: %v, unpacked: %v", accepted, err)
 		}
 		if b, err := os.ReadFile(canary); err != nil || string(b) != "alive" {

@@ -47,7 +47,7 @@ func readToken(name string) (string, error) {
 	return token, nil
 }
 
-// request is what to ask a server for to get the asset.
+// request returns the request that downloads the asset.
 func (a Asset) request() download.Request {
 	r := download.Request{URL: a.url}
 	if a.raw {
@@ -56,8 +56,8 @@ func (a Asset) request() download.Request {
 	return r
 }
 
-// small reads a small document from a file or a server.
-func small(ctx context.Context, c *download.Client, r download.Request) ([]byte, error) {
+// fetchSmall reads a small document from a file or a server.
+func fetchSmall(ctx context.Context, c *download.Client, r download.Request) ([]byte, error) {
 	switch r.URL.Scheme {
 	case "http", "https":
 		return c.Small(ctx, r)

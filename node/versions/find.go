@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// only is the archive's only folder, if there is nothing next to it and it contains a run.toml: that folder is the version.
-func (t *tree) only() string {
+// versionFolder returns the archive's top-level folder if it is the only top-level entry and contains a run.toml.
+func (t *tree) versionFolder() string {
 	var top string
 	for name := range t.seen {
 		first, _, _ := strings.Cut(name, "/")
@@ -19,7 +19,7 @@ func (t *tree) only() string {
 		}
 		top = first
 	}
-	if t.seen[top+"/"+runName] != file {
+	if t.seen[top+"/"+runName] != entryFile {
 		return ""
 	}
 	return top
@@ -29,16 +29,16 @@ func (t *tree) only() string {
 func (t *tree) binary(want string) (string, error) {
 	if strings.Contains(want, "/") {
 		name, err := cleanName(want)
-		if err == nil && t.seen[name] == file {
+		if err == nil && t.seen[name] == entryFile {
 			return name, nil
 		}
-		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.some(), "there is no %s in the archive", want)
+		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(), "there is no %s in the archive", want)
 	}
 	var all, executable []string
 	for _, f := range t.files {
 		if path.Base(f) == want {
 			all = append(all, f)
-			if t.runs[f] {
+			if t.executable[f] {
 				executable = append(executable, f)
 			}
 		}
@@ -48,21 +48,21 @@ func (t *tree) binary(want string) (string, error) {
 	}
 	switch len(all) {
 	case 0:
-		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.some(), "there is no %s in the archive", want)
+		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(), "there is no %s in the archive", want)
 	case 1:
 		return all[0], nil
 	}
 	return "", problem(ErrNoBinary, "name one of them by its path", "the archive has %d files called %s: %s", len(all), want, strings.Join(all[:min(len(all), 10)], ", "))
 }
 
-// some lists the archive's first files, executables first.
-func (t *tree) some() string {
+// sampleFiles lists the archive's first files, executables first.
+func (t *tree) sampleFiles() string {
 	list := slices.Clone(t.files)
 	slices.SortStableFunc(list, func(a, b string) int {
 		switch {
-		case t.runs[a] == t.runs[b]:
+		case t.executable[a] == t.executable[b]:
 			return 0
-		case t.runs[a]:
+		case t.executable[a]:
 			return -1
 		}
 		return 1

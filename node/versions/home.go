@@ -52,13 +52,15 @@ type Config struct {
 
 	Transport *http.Transport                  // nil: a copy of http.DefaultTransport
 	Free      func(dir string) (uint64, error) // bytes available to this user on a folder's file system; nil: statfs
-	Reserved  func(dir string) uint64          // bytes that must stay free on a folder's disk, if more than 64 MiB; nil: none
-	Stall     time.Duration                    // a download without data for this long is abandoned; 0: 30 s
-	OS, Arch  string                           // values for {os} and {arch}; "": this machine's
-	Release   string                           // base URL of the API for github.com/OWNER/REPO; "": https://api.github.com
+	// bytes that must stay free on a folder's disk, if more than 64 MiB; nil: none
+	Reserved func(dir string) uint64
+	Stall    time.Duration // a download without data for this long is abandoned; 0: 30 s
+	OS, Arch string        // values for {os} and {arch}; "": this machine's
+	Release  string        // base URL of the API for github.com/OWNER/REPO; "": https://api.github.com
 }
 
-// Home is the versions part of a manager's home. It is safe for concurrent use, also by several processes: every change takes a lock.
+// Home is the versions part of a manager's home. It is safe for concurrent use, also by several processes: every change
+// takes a lock.
 type Home struct {
 	cfg    Config
 	dir    string
@@ -91,7 +93,7 @@ func Open(cfg Config) (*Home, error) {
 	cfg.OS = cmp.Or(cfg.OS, runtime.GOOS)
 	cfg.Arch = cmp.Or(cfg.Arch, runtime.GOARCH)
 	cfg.Release = cmp.Or(cfg.Release, "https://api.github.com")
-	return &Home{cfg: cfg, dir: dir, step: func(string) {}, pause: download.Pause, limits: standard}, nil
+	return &Home{cfg: cfg, dir: dir, step: func(string) {}, pause: download.Pause, limits: defaultLimits}, nil
 }
 
 func (h *Home) versions() string          { return filepath.Join(h.dir, versionsName) }
@@ -100,16 +102,17 @@ func (h *Home) link() string              { return filepath.Join(h.dir, currentN
 func (h *Home) downloads(t string) string { return filepath.Join(h.dir, downloadsName, t) }
 func (h *Home) staging(tag string) string { return h.folder(stagingPrefix + tag) }
 
-// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, which then leads to genesis. It may be repeated, and
-// interrupted at any point. It removes what a killed process left unfinished, except downloads, which resume.
+// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, which then leads to genesis. It
+// may be repeated, and interrupted at any point. It removes what a killed process left unfinished, except downloads,
+// which resume.
 //
-// It repairs only a missing link. A link that leads nowhere, or to a broken version, was set by a switch or an operator: replacing it with
-// genesis would run an older nodeos on newer data. In that case Ensure succeeds, Current reports the problem, and Switch fixes it: the caller
-// knows from the cluster's state which version to run. If something other than a link is in its place, an operator has to remove it: Switch
-// cannot replace it.
+// It repairs only a missing link. A link that leads nowhere, or to a broken version, was set by a switch or an
+// operator: replacing it with genesis would run an older nodeos on newer data. In that case Ensure succeeds, Current
+// reports the problem, and Switch fixes it: the caller knows from the cluster's state which version to run. If
+// something other than a link is in its place, an operator has to remove it: Switch cannot replace it.
 func (h *Home) Ensure() error {
 	if err := durable.MkdirAll(h.versions()); err != nil {
-		return broken(h.dir, err)
+		return homeError(h.dir, err)
 	}
 	h.step("mkdir versions")
 	unlock, err := h.lock()
@@ -118,11 +121,11 @@ func (h *Home) Ensure() error {
 	}
 	defer unlock()
 	if err := durable.Create(filepath.Join(h.folder(Genesis), runName), []byte(genesisText)); err != nil && !errors.Is(err, fs.ErrExist) {
-		return broken(h.folder(Genesis), err)
+		return homeError(h.folder(Genesis), err)
 	}
 	h.step("create genesis/run.toml")
 	if err := durable.Sync(h.versions()); err != nil {
-		return broken(h.versions(), err)
+		return homeError(h.versions(), err)
 	}
 	h.step("sync versions")
 	if err := h.tidy(); err != nil {
@@ -131,7 +134,7 @@ func (h *Home) Ensure() error {
 	if _, err := os.Lstat(h.link()); errors.Is(err, fs.ErrNotExist) {
 		return h.swap(Genesis)
 	} else if err != nil {
-		return broken(h.link(), err)
+		return homeError(h.link(), err)
 	}
 	return nil
 }
@@ -140,7 +143,7 @@ func (h *Home) Ensure() error {
 func (h *Home) tidy() error {
 	entries, err := os.ReadDir(h.versions())
 	if err != nil {
-		return broken(h.versions(), err)
+		return homeError(h.versions(), err)
 	}
 	var rest []string
 	for _, e := range entries {
@@ -155,7 +158,7 @@ func (h *Home) tidy() error {
 			err = os.RemoveAll(h.folder(e.Name()))
 			unlock()
 			if err != nil {
-				return broken(h.folder(e.Name()), err)
+				return homeError(h.folder(e.Name()), err)
 			}
 			h.step("remove " + e.Name())
 		}
@@ -167,19 +170,19 @@ func (h *Home) tidy() error {
 		rest = append(rest, filepath.Join(h.dir, freshLink))
 	}
 	if left, err := filepath.Glob(filepath.Join(h.folder(Genesis), "."+runName+".*")); err == nil {
-		rest = append(rest, left...) // from durable
+		rest = append(rest, left...) // temporary files of durable.Create
 	}
 	for _, path := range rest {
 		if err := os.RemoveAll(path); err != nil {
-			return broken(path, err)
+			return homeError(path, err)
 		}
 		h.step("remove " + filepath.Base(path))
 	}
 	return nil
 }
 
-// Current is the version that `current` leads to, checked as by Load. ErrCurrent if there is no link, or if it leads nowhere or outside this
-// home's versions. Even with an error the result has the Tag if the link names one.
+// Current returns the version that `current` points to, checked as by Load. It returns ErrCurrent if the link is
+// missing, dangling, or points outside this home's versions. Even then, the result has the Tag if the link names one.
 func (h *Home) Current() (Version, error) {
 	tag, err := h.current()
 	if err != nil {
@@ -187,7 +190,7 @@ func (h *Home) Current() (Version, error) {
 	}
 	v, err := h.Load(tag)
 	if errors.Is(err, ErrUnknown) {
-		return v, h.nowhere(tag)
+		return v, h.danglingError(tag)
 	}
 	return v, err
 }
@@ -197,11 +200,11 @@ func (h *Home) current() (string, error) {
 	target, err := os.Readlink(h.link())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "", problem(ErrCurrent, h.relink(), "there is no %s: it says which version to run", h.link())
+		return "", problem(ErrCurrent, h.relinkHint(), "there is no %s: it says which version to run", h.link())
 	case errors.Is(err, unix.EINVAL):
-		return "", problem(ErrCurrent, "a copy may have followed the link; move it away and restart, or "+h.relink(), "%s is not a symbolic link", h.link())
+		return "", problem(ErrCurrent, "a copy may have followed the link; move it away and restart, or "+h.relinkHint(), "%s is not a symbolic link", h.link())
 	case err != nil:
-		return "", broken(h.link(), err)
+		return "", homeError(h.link(), err)
 	}
 	full := target
 	if !filepath.IsAbs(full) {
@@ -209,13 +212,13 @@ func (h *Home) current() (string, error) {
 	}
 	tag := filepath.Base(full)
 	if !sameFolder(filepath.Dir(full), h.versions()) || CheckTag(tag) != nil {
-		return "", problem(ErrCurrent, h.relink(), "%s leads to %s: that is none of the versions in %s", h.link(), target, h.versions())
+		return "", problem(ErrCurrent, h.relinkHint(), "%s leads to %s: that is none of the versions in %s", h.link(), target, h.versions())
 	}
 	return tag, nil
 }
 
-func (h *Home) nowhere(tag string) error {
-	return problem(ErrCurrent, h.relink(), "%s leads to %s, which is not there", h.link(), h.folder(tag))
+func (h *Home) danglingError(tag string) error {
+	return problem(ErrCurrent, h.relinkHint(), "%s leads to %s, which is not there", h.link(), h.folder(tag))
 }
 
 // sameFolder compares folders with all links in their paths resolved.
@@ -231,12 +234,13 @@ func sameFolder(a, b string) bool {
 	return err == nil && os.SameFile(x, y)
 }
 
-// relink is the hint for an invalid link.
-func (h *Home) relink() string {
+// relinkHint returns the hint for an invalid link.
+func (h *Home) relinkHint() string {
 	return "link it to the version that was running: ln -sfn versions/TAG " + h.link()
 }
 
-// Load reads an installed version and checks the files that its run.toml names; it runs nothing. ErrUnknown if there is no such version.
+// Load reads an installed version and checks the files that its run.toml names, without running anything. It returns
+// ErrUnknown if there is no such version.
 func (h *Home) Load(tag string) (Version, error) {
 	if err := CheckTag(tag); err != nil {
 		return Version{}, err
@@ -255,7 +259,7 @@ type Listed struct {
 func (h *Home) List() ([]Listed, error) {
 	entries, err := os.ReadDir(h.versions())
 	if err != nil {
-		return nil, broken(h.versions(), err)
+		return nil, homeError(h.versions(), err)
 	}
 	current, _ := h.current() // if the link is broken, no version is current
 	var all []Listed
@@ -279,8 +283,8 @@ func (h *Home) List() ([]Listed, error) {
 	return all, nil
 }
 
-// Remove deletes a version. ErrInUse for genesis and the current version, and for every version while the link is broken, because the current
-// one is unknown then.
+// Remove deletes a version. It returns ErrInUse for genesis and the current version, and for every version while the
+// link is broken, because the current one is then unknown.
 func (h *Home) Remove(tag string) error {
 	if err := CheckTag(tag); err != nil {
 		return err
@@ -293,7 +297,7 @@ func (h *Home) Remove(tag string) error {
 	current, err := h.current()
 	if err == nil {
 		if _, stat := os.Stat(h.folder(current)); stat != nil {
-			err = h.nowhere(current)
+			err = h.danglingError(current)
 		}
 	}
 	switch {
@@ -309,32 +313,32 @@ func (h *Home) Remove(tag string) error {
 	}
 	gone := h.folder(removedPrefix + tag)
 	if err := os.RemoveAll(gone); err != nil {
-		return broken(gone, err)
+		return homeError(gone, err)
 	}
 	h.step("remove " + filepath.Base(gone))
 	if err := os.Rename(h.folder(tag), gone); err != nil { // atomic: a partial version is never visible
-		return broken(h.folder(tag), err)
+		return homeError(h.folder(tag), err)
 	}
 	h.step("rename " + tag)
 	if err := durable.Sync(h.versions()); err != nil {
-		return broken(h.versions(), err)
+		return homeError(h.versions(), err)
 	}
 	h.step("sync versions")
 	if err := os.RemoveAll(gone); err != nil {
-		return broken(gone, err)
+		return homeError(gone, err)
 	}
 	h.step("remove " + filepath.Base(gone))
 	return nil
 }
 
-// Switch makes a version the current one. It checks the version as Load does and changes nothing if that fails. `current` always leads to
-// either the old or the new version, and after a successful return the change is on disk.
+// Switch makes a version the current one. It checks the version as Load does and changes nothing if that fails.
+// `current` always leads to either the old or the new version, and after a successful return the change is on disk.
 func (h *Home) Switch(tag string) error {
 	if _, err := h.Load(tag); err != nil {
 		return err
 	}
 	if err := durable.MkdirAll(h.versions()); err != nil {
-		return broken(h.dir, err)
+		return homeError(h.dir, err)
 	}
 	unlock, err := h.lock()
 	if err != nil {
@@ -347,15 +351,16 @@ func (h *Home) Switch(tag string) error {
 	return h.swap(tag)
 }
 
-// swap points the link to a version. The caller holds the lock. The link is relative, because a home may be moved or mounted elsewhere.
+// swap points the link to a version. The caller holds the lock. The link is relative, because a home may be moved or
+// mounted elsewhere.
 func (h *Home) swap(tag string) error {
 	fresh := filepath.Join(h.dir, freshLink)
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return broken(fresh, err)
+		return homeError(fresh, err)
 	}
 	h.step("remove " + freshLink)
 	if err := os.Symlink(filepath.Join(versionsName, tag), fresh); err != nil {
-		return broken(fresh, err)
+		return homeError(fresh, err)
 	}
 	h.step("symlink " + freshLink)
 	if err := os.Rename(fresh, h.link()); err != nil {
@@ -363,11 +368,11 @@ func (h *Home) swap(tag string) error {
 		if info, stat := os.Lstat(h.link()); stat == nil && info.IsDir() {
 			return problem(ErrCurrent, "a copy may have followed the link; move it away and restart", "%s is a folder, not a symbolic link", h.link())
 		}
-		return broken(h.link(), err)
+		return homeError(h.link(), err)
 	}
 	h.step("rename " + freshLink)
 	if err := durable.Sync(h.dir); err != nil {
-		return broken(h.dir, err)
+		return homeError(h.dir, err)
 	}
 	h.step("sync home")
 	return nil

@@ -257,7 +257,7 @@ func TestSameVersion(t *testing.T) {
 		{"v1.2.2+again", "v1.2.2+again", true},
 	}
 	for _, tc := range cases {
-		if got := same(tc.said, tc.tag); got != tc.want {
+		if got := sameVersion(tc.said, tc.tag); got != tc.want {
 			t.Errorf("%q for %q: %v", tc.said, tc.tag, got)
 		}
 	}
@@ -271,7 +271,7 @@ func TestOtherVersionHint(t *testing.T) {
 		{"v5.0.3wax02", "v5.0.3", "call the version v5.0.3wax02;"},
 		{"v1.2.2", "v1.2.2-mine", "can be v1.2.2+NAME"},
 	} {
-		if got := otherHint(tc.said, tc.tag); !strings.Contains(got, tc.want) {
+		if got := mismatchHint(tc.said, tc.tag); !strings.Contains(got, tc.want) {
 			t.Errorf("%q for %q: %s", tc.said, tc.tag, got)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"roundtable/durable"
 )
 
-// Link makes a folder elsewhere the version of a tag: versions/<tag> leads to it. It replaces neither the current version nor a real folder.
-// It may be repeated, and interrupted at any point.
+// Link makes a folder elsewhere the version of a tag: versions/<tag> leads to it. It replaces neither the current
+// version nor a real folder. It may be repeated, and interrupted at any point.
 func (h *Home) Link(tag, folder string) error {
 	if err := CheckTag(tag); err != nil {
 		return err
@@ -21,7 +21,7 @@ func (h *Home) Link(tag, folder string) error {
 		return problem(ErrUnknown, "put the version there, with its run.toml, or name the folder that has it", "there is no folder %s for version %s", folder, tag).Because(err)
 	}
 	if err := durable.MkdirAll(h.versions()); err != nil {
-		return broken(h.dir, err)
+		return homeError(h.dir, err)
 	}
 	unlock, err := h.lock()
 	if err != nil {
@@ -38,22 +38,22 @@ func (h *Home) Link(tag, folder string) error {
 	case err == nil && tag == current:
 		return problem(ErrInUse, "give the other one another tag", "version %s is the current one and leads to %s, not to %s", tag, there, folder)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return broken(h.folder(tag), err)
+		return homeError(h.folder(tag), err)
 	}
 	fresh := h.folder(freshPrefix + tag) // not the staging folder, which another process may be using
 	if err := os.RemoveAll(fresh); err != nil {
-		return broken(fresh, err)
+		return homeError(fresh, err)
 	}
 	if err := os.Symlink(folder, fresh); err != nil {
-		return broken(fresh, err)
+		return homeError(fresh, err)
 	}
 	h.step("symlink " + filepath.Base(fresh))
 	if err := os.Rename(fresh, h.folder(tag)); err != nil {
-		return broken(h.folder(tag), err)
+		return homeError(h.folder(tag), err)
 	}
 	h.step("rename to " + tag)
 	if err := durable.Sync(h.versions()); err != nil {
-		return broken(h.versions(), err)
+		return homeError(h.versions(), err)
 	}
 	h.step("sync versions")
 	return nil

@@ -12,14 +12,15 @@ import (
 	"roundtable/durable"
 )
 
-// lockPoll is the interval between attempts at a lock. Waiting for an flock cannot be cancelled.
+// lockPoll is the interval between attempts to take a lock.
 const lockPoll = 50 * time.Millisecond
 
-// lock locks the whole home while names in it change. It is a flock on the versions folder: it ends with the process and leaves no file.
+// lock locks the whole home while names in it change. It is a flock on the versions folder: it ends with the process
+// and leaves no file.
 func (h *Home) lock() (unlock func(), err error) {
 	d, err := os.Open(h.versions())
 	if err != nil {
-		return nil, broken(h.versions(), err)
+		return nil, homeError(h.versions(), err)
 	}
 	for {
 		if err = unix.Flock(int(d.Fd()), unix.LOCK_EX); !errors.Is(err, unix.EINTR) {
@@ -28,7 +29,7 @@ func (h *Home) lock() (unlock func(), err error) {
 	}
 	if err != nil {
 		_ = d.Close()
-		return nil, broken(h.versions(), err)
+		return nil, homeError(h.versions(), err)
 	}
 	return func() { _ = d.Close() }, nil
 }
@@ -46,25 +47,26 @@ func (h *Home) lockStage(ctx context.Context, tag string) (unlock func(), err er
 	}
 }
 
-// tryStage is lockStage without waiting: nil if another process has the lock. Unlocking removes the folder if it is empty.
+// tryStage is lockStage without waiting: nil if another process has the lock. Unlocking removes the folder if it is
+// empty.
 func (h *Home) tryStage(tag string) (unlock func(), err error) {
 	dir := h.downloads(tag)
 	if err := durable.MkdirAll(dir); err != nil {
-		return nil, broken(dir, err)
+		return nil, homeError(dir, err)
 	}
 	d, err := os.Open(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil // the previous holder has just removed it
 	}
 	if err != nil {
-		return nil, broken(dir, err)
+		return nil, homeError(dir, err)
 	}
 	if err := unix.Flock(int(d.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = d.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, unix.EINTR) {
 			return nil, nil
 		}
-		return nil, broken(dir, err)
+		return nil, homeError(dir, err)
 	}
 	locked, err := d.Stat()
 	if err == nil {
@@ -78,7 +80,7 @@ func (h *Home) tryStage(tag string) (unlock func(), err error) {
 	}
 	_ = d.Close() // the folder was removed before it was locked, so the lock is void
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, broken(dir, err)
+		return nil, homeError(dir, err)
 	}
 	return nil, nil
 }

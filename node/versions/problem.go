@@ -38,5 +38,5 @@ func problem(kind error, hint, format string, args ...any) *Problem {
 	return download.NewProblem(kind, hint, format, args...)
 }
 
-// broken is a problem with the home itself.
-func broken(path string, err error) error { return download.Broken(path, err) }
+// homeError returns the Problem for a file system error in the home.
+func homeError(path string, err error) error { return download.Broken(path, err) }

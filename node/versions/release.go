@@ -32,10 +32,10 @@ func (r releaseAsset) asset() Asset {
 }
 
 // release finds the release of the tag and the matching asset, and also returns all assets.
-func (h *Home) release(ctx context.Context, c *download.Client, p place, req Request) (Asset, []releaseAsset, error) {
+func (h *Home) release(ctx context.Context, c *download.Client, p location, req Request) (Asset, []releaseAsset, error) {
 	api := *p.url
 	api.Path = path.Join("/", p.url.Path, "repos", p.repo, "releases", "tags", req.Tag)
-	text, err := small(ctx, c, download.Request{URL: &api, Accept: "application/vnd.github+json, application/json;q=0.9, */*;q=0.8"})
+	text, err := fetchSmall(ctx, c, download.Request{URL: &api, Accept: "application/vnd.github+json, application/json;q=0.9, */*;q=0.8"})
 	if errors.Is(err, ErrMissing) {
 		return Asset{}, nil, problem(ErrMissing, "look at the releases of "+p.repo+": the tag must be written as there; a private repository wants a token",
 			"%s has no release %s", p.repo, req.Tag).Because(err)
@@ -66,8 +66,8 @@ func (h *Home) release(ctx context.Context, c *download.Client, p place, req Req
 	return chosen.asset(), usable, nil
 }
 
-// besideEndings are suffixes of files that describe an asset.
-var besideEndings = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt", ".json"}
+// metadataSuffixes are the suffixes of files that describe an asset.
+var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt", ".json"}
 
 // choose returns the asset whose name matches the pattern; without a pattern, the only one that may be a version.
 func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {
@@ -81,7 +81,7 @@ func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {
 		ok := pattern == a.Name
 		if !ok {
 			about := strings.HasPrefix(strings.ToUpper(a.Name), "SHA256SUM")
-			for _, e := range besideEndings {
+			for _, e := range metadataSuffixes {
 				about = about || strings.HasSuffix(a.Name, e)
 			}
 			var err error

@@ -66,8 +66,8 @@ var (
 )
 
 const (
-	runKeys = "its keys are name, [node] binary, args, config, and [[sidecar]] name, binary, args, env"
-	leaving = "a path without a leading slash stays in the version's folder, links included; write an absolute path to name a file elsewhere"
+	runKeys  = "its keys are name, [node] binary, args, config, and [[sidecar]] name, binary, args, env"
+	pathHint = "a path without a leading slash stays in the version's folder, links included; write an absolute path to name a file elsewhere"
 )
 
 // parseRun parses a run.toml without reading other files. name is for messages.
@@ -98,7 +98,7 @@ func parseRun(name string, text []byte) (runFile, error) {
 	}
 	for _, p := range []string{r.Node.Binary, r.Node.Config} {
 		if strings.ContainsRune(p, 0) {
-			return bad("node", leaving, "a path with a zero byte")
+			return bad("node", pathHint, "a path with a zero byte")
 		}
 	}
 	if len(r.Sidecars) > maxSidecars {
@@ -113,7 +113,7 @@ func parseRun(name string, text []byte) (runFile, error) {
 		case names[s.Name]:
 			return bad(key, "each sidecar has its own name", "the name %s is there twice", s.Name)
 		case s.Binary == "" || strings.ContainsRune(s.Binary, 0):
-			return bad("sidecar "+s.Name, leaving, "has no binary")
+			return bad("sidecar "+s.Name, pathHint, "has no binary")
 		}
 		names[s.Name] = true
 		if hint := checkArgs(s.Args); hint != "" {
@@ -128,7 +128,7 @@ func parseRun(name string, text []byte) (runFile, error) {
 	return r, nil
 }
 
-// checkArgs is the hint for arguments that cannot be passed to a process, "" if they are fine.
+// checkArgs returns a hint if the arguments cannot be passed to a process, and "" otherwise.
 func checkArgs(args []string) string {
 	if len(args) > maxArgs {
 		return "at most 256 arguments"
@@ -178,17 +178,17 @@ func load(dir, tag string) (Version, error) {
 	}
 	v.Args = r.Node.Args
 	if r.Node.Binary != "" {
-		if v.Binary, err = within(root, name, "node.binary", r.Node.Binary, true); err != nil {
+		if v.Binary, err = resolvePath(root, name, "node.binary", r.Node.Binary, true); err != nil {
 			return v, err
 		}
 	}
 	if r.Node.Config != "" {
-		if v.Config, err = within(root, name, "node.config", r.Node.Config, false); err != nil {
+		if v.Config, err = resolvePath(root, name, "node.config", r.Node.Config, false); err != nil {
 			return v, err
 		}
 	}
 	for _, s := range r.Sidecars {
-		binary, err := within(root, name, "sidecar "+s.Name+": binary", s.Binary, true)
+		binary, err := resolvePath(root, name, "sidecar "+s.Name+": binary", s.Binary, true)
 		if err != nil {
 			return v, err
 		}
@@ -197,9 +197,9 @@ func load(dir, tag string) (Version, error) {
 	return v, nil
 }
 
-// within is the absolute path of a file named in run.toml. The file must exist, be inside the folder unless its path is absolute, and be
-// executable if required.
-func within(root *os.Root, name, key, path string, executable bool) (string, error) {
+// resolvePath returns the absolute path of a file named in run.toml. The file must exist, be inside the folder unless
+// its path is absolute, and be executable if required.
+func resolvePath(root *os.Root, name, key, path string, executable bool) (string, error) {
 	full, stat := path, os.Stat
 	if !filepath.IsAbs(path) {
 		full, stat = filepath.Join(root.Name(), path), func(string) (fs.FileInfo, error) { return root.Stat(path) }
@@ -209,7 +209,7 @@ func within(root *os.Root, name, key, path string, executable bool) (string, err
 	case errors.Is(err, fs.ErrNotExist):
 		return "", problem(ErrRunFile, "the path is relative to the version's folder; put the file there", "%s: %s = %q: no such file", name, key, path)
 	case err != nil:
-		return "", problem(ErrRunFile, leaving, "%s: %s = %q", name, key, path).Because(err)
+		return "", problem(ErrRunFile, pathHint, "%s: %s = %q", name, key, path).Because(err)
 	case !info.Mode().IsRegular():
 		return "", problem(ErrRunFile, "name a file", "%s: %s = %q: is not a file", name, key, path)
 	}

@@ -25,7 +25,7 @@ const (
 // Asset is the file that contains a version.
 type Asset struct {
 	Name   string // file name
-	Source string // its location for people, without passwords and queries
+	Source string // its location for display, without passwords and queries
 	SHA256 string // 64 hex digits
 	By     string // source of the checksum: "request", "release", or the name of a checksum file
 	Size   int64  // bytes; 0: unknown before the download
@@ -35,8 +35,8 @@ type Asset struct {
 	raw bool     // an API that returns the file only if bytes are requested
 }
 
-// place is a source with the tag filled in.
-type place struct {
+// location is a source with the tag filled in.
+type location struct {
 	how  string
 	url  *url.URL // the asset, or the API's base URL for a release
 	repo string   // "OWNER/REPO" of a release
@@ -45,10 +45,10 @@ type place struct {
 const sourceHint = "a source is file:///FOLDER/nodeos-{version}.tar.gz, https://HOST/{tag}/nodeos-{arch}.deb, github.com/OWNER/REPO or https://HOST/api/v3/repos/OWNER/REPO; {tag}, {version}, {os} and {arch} are filled in"
 
 // locate parses a source.
-func (h *Home) locate(source, tag string) (place, error) {
+func (h *Home) locate(source, tag string) (location, error) {
 	filled := fill(source, tag, h.cfg.OS, h.cfg.Arch)
-	bad := func(why string) (place, error) {
-		return place{}, problem(ErrSource, sourceHint, "the source %q %s", download.Shown(source), why)
+	bad := func(why string) (location, error) {
+		return location{}, problem(ErrSource, sourceHint, "the source %q %s", download.Shown(source), why)
 	}
 	if strings.ContainsAny(filled, "{}") {
 		return bad("has a placeholder that is not known")
@@ -70,7 +70,7 @@ func (h *Home) locate(source, tag string) (place, error) {
 		if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) || strings.HasSuffix(u.Path, "/") {
 			return bad("is no full path of a file")
 		}
-		return place{how: HowFile, url: &url.URL{Scheme: "file", Path: filepath.Clean(u.Path)}}, nil
+		return location{how: HowFile, url: &url.URL{Scheme: "file", Path: filepath.Clean(u.Path)}}, nil
 	case "http", "https":
 		switch {
 		case u.Host == "":
@@ -80,15 +80,15 @@ func (h *Home) locate(source, tag string) (place, error) {
 			if err != nil {
 				return bad("has no API")
 			}
-			return place{how: HowRelease, url: base, repo: parts[0] + "/" + parts[1]}, nil
+			return location{how: HowRelease, url: base, repo: parts[0] + "/" + parts[1]}, nil
 		case n >= 3 && parts[n-3] == "repos":
 			base := *u
 			base.Path, base.RawPath, base.RawQuery, base.Fragment = "/"+strings.Join(parts[:n-3], "/"), "", "", ""
-			return place{how: HowRelease, url: &base, repo: parts[n-2] + "/" + parts[n-1]}, nil
+			return location{how: HowRelease, url: &base, repo: parts[n-2] + "/" + parts[n-1]}, nil
 		case u.Path == "" || strings.HasSuffix(u.Path, "/"):
 			return bad("names no file")
 		}
-		return place{how: HowURL, url: u}, nil
+		return location{how: HowURL, url: u}, nil
 	}
 	return bad("is of no kind that is known")
 }
@@ -107,7 +107,7 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 		}
 	} else {
 		a = Asset{Name: path.Base(p.url.Path), How: p.how, url: p.url}
-		if err := exists(a); err != nil {
+		if err := checkLocalAsset(a); err != nil {
 			return a, err
 		}
 	}
@@ -121,13 +121,13 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 	case want != "":
 		a.SHA256, a.By = want, "request"
 	case a.SHA256 == "":
-		a.SHA256, a.By, err = h.published(ctx, c, a, beside, req)
+		a.SHA256, a.By, err = h.publishedChecksum(ctx, c, a, beside, req)
 	}
 	return a, err
 }
 
-// exists checks that a local asset exists.
-func exists(a Asset) error {
+// checkLocalAsset checks that a local asset exists.
+func checkLocalAsset(a Asset) error {
 	if a.How != HowFile {
 		return nil // checked by the download
 	}
@@ -143,12 +143,12 @@ func exists(a Asset) error {
 	return nil
 }
 
-// published finds the asset's checksum in a file next to it, or in the file named by the request.
-func (h *Home) published(ctx context.Context, c *download.Client, a Asset, beside []releaseAsset, req Request) (sum, by string, err error) {
+// publishedChecksum finds the asset's checksum in a file next to it, or in the file named by the request.
+func (h *Home) publishedChecksum(ctx context.Context, c *download.Client, a Asset, beside []releaseAsset, req Request) (sum, by string, err error) {
 	var tried []string
 	for _, from := range h.checksumFiles(a, beside, req) {
 		tried = append(tried, path.Base(from.url.Path))
-		text, err := small(ctx, c, from.request())
+		text, err := fetchSmall(ctx, c, from.request())
 		if errors.Is(err, ErrMissing) && req.Checksums == "" {
 			continue
 		}
@@ -159,8 +159,9 @@ func (h *Home) published(ctx context.Context, c *download.Client, a Asset, besid
 			return sum, path.Base(from.url.Path), nil
 		}
 	}
-	if a.How != HowFile { // exists has checked that one
-		if err := c.There(ctx, a.request()); err != nil { // reports a mistyped tag as a missing asset, not as a missing checksum
+	if a.How != HowFile { // checkLocalAsset has checked local files
+		if err := c.There(ctx, a.request()); err != nil {
+			// reports a mistyped tag as a missing asset, not as a missing checksum
 			return "", "", err
 		}
 	}

@@ -28,14 +28,18 @@ const versionTimeout = 30 * time.Second
 // Request selects a version and its source.
 type Request struct {
 	Tag string
-	// Source is where to get the version if it is not installed: see docs/reference/nodeos-versions.md. "": it must be installed.
+	// Source is where to get the version if it is not installed: see docs/reference/nodeos-versions.md. "": it must be
+	// installed.
 	Source string
 	SHA256 string // the asset's checksum, 64 hex digits; "": taken from the release or a checksum file next to the asset
-	// Asset selects a release's asset: a name or a pattern for path.Match, with placeholders. "": the only one that may be a version.
+	// Asset selects a release's asset: a name or a pattern for path.Match, with placeholders. "": the only one that may be
+	// a version.
 	Asset string
-	// Binary is nodeos in the asset: a path, or a name in any folder. "": nodeos. It is ignored if the asset has a run.toml.
-	Binary    string
-	Checksums string // the checksum file: a URL, or a name next to the asset, where {asset} is the asset's name; "": the usual ones
+	// Binary is nodeos in the asset: a path, or a name in any folder. "": nodeos. It is ignored if the asset has a
+	// run.toml.
+	Binary string
+	// the checksum file: a URL, or a name next to the asset, where {asset} is the asset's name; "": the usual ones
+	Checksums string
 	TokenFile string // contains the bearer token for Source's host; "": none
 	// ConnectionRetries is the number of retries without progress after a lost connection.
 	ConnectionRetries int
@@ -51,12 +55,12 @@ type Staged struct {
 	Source  string `json:"source,omitempty"` // source of the asset
 	How     string `json:"how"`              // HowFolder if it was already installed
 
-	// Unchecked: a checksum was requested, but an operator created the folder, which has none.
+	// Unchecked means that a checksum was requested, but the folder was created by an operator and has none.
 	Unchecked bool `json:"-"`
 }
 
-// Resolve looks up a request's asset without downloading it: its name, size and expected checksum. A Request with that SHA256 gets the same
-// bytes on every member, or fails.
+// Resolve looks up a request's asset without downloading it: its name, size and expected checksum. A Request with that
+// SHA256 gets the same bytes on every member, or fails.
 func (h *Home) Resolve(ctx context.Context, req Request) (Asset, error) {
 	if err := h.check(req); err != nil {
 		return Asset{}, err
@@ -78,14 +82,14 @@ func (h *Home) check(req Request) error {
 		return problem(ErrUnknown, "restart the manager, which makes it", "%s is not there, and is not fetched", Genesis)
 	}
 	if req.Source == "" {
-		return problem(ErrMissing, "put it into versions/"+req.Tag+" of each home, or configure where versions come from", "version %s is not there; there are: %s", req.Tag, h.known())
+		return problem(ErrMissing, "put it into versions/"+req.Tag+" of each home, or configure where versions come from", "version %s is not there; there are: %s", req.Tag, h.installedTags())
 	}
 	_, err := parseSum(req.SHA256)
 	return err
 }
 
-// known names the installed versions.
-func (h *Home) known() string {
+// installedTags lists the installed versions, for a message.
+func (h *Home) installedTags() string {
 	list, err := h.List()
 	if err != nil {
 		return "none"
@@ -100,9 +104,10 @@ func (h *Home) known() string {
 	return strings.Join(tags, ", ")
 }
 
-// Stage installs a version unless it is already there. In both cases its binary must run and report the tag. Stage does not affect a running
-// node and may be repeated, cancelled and killed: a version is installed completely or not at all, and downloads resume. Concurrent calls for
-// the same tag wait. progress may be nil; it is called on Stage's goroutine, with bytes.
+// Stage installs a version unless it is already there. In both cases its binary must run and report the tag. Stage does
+// not affect a running node and may be repeated, cancelled and killed: a version is installed completely or not at all,
+// and downloads resume. Concurrent calls for the same tag wait. progress may be nil; it is called on Stage's goroutine,
+// with bytes.
 func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total int64, text string)) (Staged, error) {
 	if err := CheckTag(req.Tag); err != nil {
 		return Staged{}, err
@@ -111,7 +116,7 @@ func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total
 		progress = func(int64, int64, string) {}
 	}
 	if err := durable.MkdirAll(h.versions()); err != nil {
-		return Staged{}, broken(h.dir, err)
+		return Staged{}, homeError(h.dir, err)
 	}
 	unlock, err := h.lockStage(ctx, req.Tag)
 	if err != nil {
@@ -119,8 +124,8 @@ func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total
 	}
 	defer unlock()
 	if _, err := os.Lstat(h.folder(req.Tag)); err == nil {
-		s, err := h.there(ctx, req)
-		if err == nil { // it may have been killed before that
+		s, err := h.checkInstalled(ctx, req)
+		if err == nil { // an earlier run may have been killed before it did this
 			h.discard(req.Tag)
 		}
 		return s, err
@@ -128,11 +133,11 @@ func (h *Home) Stage(ctx context.Context, req Request, progress func(done, total
 	if err := h.check(req); err != nil {
 		return Staged{}, err
 	}
-	return h.install(ctx, req, report(progress).every())
+	return h.install(ctx, req, report(progress).throttled())
 }
 
-// there is Stage for an installed version.
-func (h *Home) there(ctx context.Context, req Request) (Staged, error) {
+// checkInstalled is Stage for a version that is already installed.
+func (h *Home) checkInstalled(ctx context.Context, req Request) (Staged, error) {
 	v, err := h.Load(req.Tag)
 	if err != nil {
 		return Staged{}, err
@@ -151,12 +156,13 @@ func (h *Home) there(ctx context.Context, req Request) (Staged, error) {
 	}
 	s.How, s.Unchecked = HowFolder, want != "" && s.SHA256 == ""
 	if v.Binary != "" {
-		s.Version, err = h.ask(ctx, v.Binary, req.Tag)
+		s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag)
 	}
 	return s, err
 }
 
-// Origin returns the origin of an installed version; only the tag if an operator created the folder. ErrUnknown if it is not installed.
+// Origin returns the origin of an installed version, or only its tag if an operator created the folder. It returns
+// ErrUnknown if the version is not installed.
 func (h *Home) Origin(tag string) (Staged, error) {
 	v, err := h.Load(tag)
 	if err != nil {
@@ -176,11 +182,11 @@ func readOrigin(v Version) (Staged, error) {
 	return s, nil
 }
 
-// ask queries a binary's version, which must match the tag; genesis may have any version.
-func (h *Home) ask(ctx context.Context, binary, tag string) (string, error) {
+// queryVersion queries a binary's version, which must match the tag; genesis may have any version.
+func (h *Home) queryVersion(ctx context.Context, binary, tag string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
-	said, err := h.cfg.Version(ctx, binary)
+	reported, err := h.cfg.Version(ctx, binary)
 	for range 20 {
 		if !errors.Is(err, unix.ETXTBSY) {
 			break
@@ -189,17 +195,17 @@ func (h *Home) ask(ctx context.Context, binary, tag string) (string, error) {
 		if err := download.Pause(ctx, lockPoll); err != nil {
 			return "", err
 		}
-		said, err = h.cfg.Version(ctx, binary)
+		reported, err = h.cfg.Version(ctx, binary)
 	}
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.Canceled):
 		return "", ctx.Err()
 	case err != nil:
 		return "", problem(ErrBinary, "is it for this machine ("+h.cfg.OS+"/"+h.cfg.Arch+"), with its libraries installed? Try: "+binary+" --version", "%s of version %s cannot say its version", binary, tag).Because(err)
-	case tag != Genesis && !same(said, tag):
-		return said, problem(ErrLies, otherHint(said, tag), "%s of version %s says that it is %.80q", binary, tag, said)
+	case tag != Genesis && !sameVersion(reported, tag):
+		return reported, problem(ErrLies, mismatchHint(reported, tag), "%s of version %s says that it is %.80q", binary, tag, reported)
 	}
-	return strings.TrimSpace(said), nil
+	return strings.TrimSpace(reported), nil
 }
 
 // discard deletes the download of a version.
@@ -211,8 +217,8 @@ func (h *Home) discard(tag string) {
 // report receives the progress of a step in bytes; whole is 0 if unknown.
 type report func(done, whole int64, text string)
 
-// every limits a report to about a hundred calls per step.
-func (r report) every() report {
+// throttled limits a report to about a hundred calls per step.
+func (r report) throttled() report {
 	var last int64
 	text := ""
 	return func(done, whole int64, t string) {
@@ -237,7 +243,7 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	}
 	archive, size, err := c.Fetch(ctx, download.File{
 		Request: asset.request(), SHA256: asset.SHA256, By: asset.By, Dir: h.downloads(req.Tag), Most: h.limits.asset, Report: report, Step: h.step,
-		Room: func(missing, size int64) error { return h.room("fetching "+asset.Source, missing+unpacked(size)) },
+		Room: func(missing, size int64) error { return h.checkSpace("fetching "+asset.Source, missing+unpacked(size)) },
 	})
 	if err != nil {
 		return s, err
@@ -249,12 +255,12 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 			h.discard(req.Tag) // the same bytes would fail again, and they take up space
 		}
 		if left := os.RemoveAll(staging); err == nil && left != nil {
-			err = broken(staging, left)
+			err = homeError(staging, left)
 		}
 		h.step("remove the staging folder")
 	}()
 	if err := os.RemoveAll(staging); err != nil {
-		return s, broken(staging, err)
+		return s, homeError(staging, err)
 	}
 	h.step("remove the staging folder")
 	if err := h.unpack(ctx, archive, size, staging, req, report); err != nil {
@@ -272,38 +278,38 @@ func (h *Home) install(ctx context.Context, req Request, report report) (s Stage
 	return s, nil
 }
 
-// unpack checks the whole archive first, so that nothing is written of one that is unsafe or does not fit.
+// unpack checks the whole archive first, so that nothing is written if it is unsafe or does not fit.
 func (h *Home) unpack(ctx context.Context, archive string, size int64, staging string, req Request, report report) error {
 	f, err := os.Open(archive)
 	if err != nil {
-		return broken(archive, err)
+		return homeError(archive, err)
 	}
 	defer f.Close()
 	bare := cmp.Or(req.Binary, "nodeos")
 	look := newTree(ctx, h.limits, size, nil, h.step, func(n int64) { report(n, 0, "looking through it") })
-	if err := ended(walk(f, size, bare, look.visit), archive); err != nil {
+	if err := asProblem(walk(f, size, bare, look.visit), archive); err != nil {
 		return err
 	}
-	if err := h.room("unpacking "+req.Tag, look.total); err != nil {
+	if err := h.checkSpace("unpacking "+req.Tag, look.total); err != nil {
 		return err
 	}
 	if err := os.Mkdir(staging, 0o755); err != nil {
-		return broken(staging, err)
+		return homeError(staging, err)
 	}
 	h.step("make the staging folder")
 	root, err := os.OpenRoot(staging)
 	if err != nil {
-		return broken(staging, err)
+		return homeError(staging, err)
 	}
 	defer func() { _ = root.Close() }()
 	t := newTree(ctx, h.limits, size, root, h.step, func(n int64) { report(n, look.total, "unpacking") })
-	if err := ended(walk(f, size, bare, t.visit), staging); err != nil {
+	if err := asProblem(walk(f, size, bare, t.visit), staging); err != nil {
 		return err
 	}
-	if err := ended(t.finish(), staging); err != nil {
+	if err := asProblem(t.finish(), staging); err != nil {
 		return err
 	}
-	if t.seen[runName] != absent || t.only() != "" {
+	if t.seen[runName] != entryAbsent || t.versionFolder() != "" {
 		return nil
 	}
 	binary, err := t.binary(bare)
@@ -311,14 +317,14 @@ func (h *Home) unpack(ctx context.Context, archive string, size int64, staging s
 		return err
 	}
 	if err := root.Chmod(binary, 0o755); err != nil { // a .zip may lack the executable bit
-		return broken(binary, err)
+		return homeError(binary, err)
 	}
 	h.step("chmod the binary")
 	return h.writeRun(staging, req.Tag, binary)
 }
 
-// ended returns a context's own error or a *Problem; a full disk, for example, becomes one.
-func ended(err error, where string) error {
+// asProblem returns a context's error unwrapped, and any other error, such as a full disk, as a *Problem.
+func asProblem(err error, where string) error {
 	var p *Problem
 	switch {
 	case err == nil, errors.As(err, &p):
@@ -328,7 +334,7 @@ func ended(err error, where string) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return context.DeadlineExceeded
 	}
-	return broken(where, err)
+	return homeError(where, err)
 }
 
 // writeRun writes the run.toml for an asset without one.
@@ -345,7 +351,7 @@ func (h *Home) writeRun(dir, tag, binary string) error {
 		err = durable.Write(filepath.Join(dir, runName), append([]byte("# Written by roundtable: the asset had none.\n"), text...))
 	}
 	if err != nil {
-		return broken(dir, err)
+		return homeError(dir, err)
 	}
 	h.step("write run.toml")
 	return nil
@@ -357,7 +363,7 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 	if _, err := os.Lstat(filepath.Join(staging, runName)); errors.Is(err, fs.ErrNotExist) {
 		entries, err := os.ReadDir(staging)
 		if err != nil || len(entries) != 1 {
-			return "", broken(staging, errors.Join(err, fmt.Errorf("%d entries", len(entries))))
+			return "", homeError(staging, errors.Join(err, fmt.Errorf("%d entries", len(entries))))
 		}
 		whole = filepath.Join(staging, entries[0].Name())
 	}
@@ -368,7 +374,7 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 	if v.Binary == "" {
 		return "", problem(ErrNoBinary, "name it in run.toml", "the run.toml in the archive names no binary")
 	}
-	if s.Version, err = h.ask(ctx, v.Binary, req.Tag); err != nil {
+	if s.Version, err = h.queryVersion(ctx, v.Binary, req.Tag); err != nil {
 		return "", err
 	}
 	text, err := json.MarshalIndent(s, "", "  ")
@@ -376,7 +382,7 @@ func (h *Home) complete(ctx context.Context, staging string, req Request, s *Sta
 		err = durable.Write(filepath.Join(whole, stagedName), append(text, '\n'))
 	}
 	if err != nil {
-		return "", broken(whole, err)
+		return "", homeError(whole, err)
 	}
 	h.step("note where it came from")
 	return whole, nil
@@ -390,15 +396,15 @@ func (h *Home) publish(dir, tag string) error {
 	}
 	defer unlock()
 	if err := durable.Sync(filepath.Dir(dir)); err != nil {
-		return broken(dir, err)
+		return homeError(dir, err)
 	}
 	h.step("sync the staging folder's names")
 	if err := os.Rename(dir, h.folder(tag)); err != nil {
-		return broken(h.folder(tag), err)
+		return homeError(h.folder(tag), err)
 	}
 	h.step("rename to " + tag)
 	if err := durable.Sync(h.versions()); err != nil {
-		return broken(h.versions(), err)
+		return homeError(h.versions(), err)
 	}
 	h.step("sync versions")
 	return nil

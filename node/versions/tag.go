@@ -18,8 +18,8 @@ var (
 	numbersRE = regexp.MustCompile(`^[0-9.]*[0-9]`)
 )
 
-// CheckTag refuses tags that cannot be a folder's name: only letters, digits and . _ + - are allowed, at most 64 characters, starting with a
-// letter or digit.
+// CheckTag refuses tags that cannot be a folder's name: only letters, digits and . _ + - are allowed, at most 64
+// characters, starting with a letter or digit.
 func CheckTag(tag string) error {
 	if len(tag) > maxTag || !tagRE.MatchString(tag) {
 		return problem(ErrTag, "a tag looks like v1.2.2: at most 64 letters, digits and . _ + - with a letter or digit first", "%.80q is no tag of a version", tag)
@@ -27,26 +27,29 @@ func CheckTag(tag string) error {
 	return nil
 }
 
-// plain removes the parts of a version that a comparison ignores: the leading v, a commit (v1.2.2-04bdb089), the mark of a build from changed
-// sources (-dirty), and semantic versioning's build metadata (v1.2.2+tuned).
-func plain(version string) string {
+// normalizeVersion removes the parts of a version that a comparison ignores: the leading v, a commit (v1.2.2-04bdb089),
+// the mark of a build from changed sources (-dirty), and semantic versioning's build metadata (v1.2.2+tuned).
+func normalizeVersion(version string) string {
 	version = strings.TrimPrefix(strings.TrimSpace(version), "v")
 	version, _, _ = strings.Cut(version, "+")
 	return commitRE.ReplaceAllString(strings.TrimSuffix(version, "-dirty"), "")
 }
 
-// same reports whether a binary's reported version matches the tag.
-func same(said, tag string) bool { return plain(said) == plain(tag) }
-
-// otherHint is the remedy if a binary reports a version other than the tag's.
-func otherHint(said, tag string) string {
-	if said = strings.TrimSpace(said); numbersRE.FindString(plain(said)) != numbersRE.FindString(plain(tag)) || CheckTag(said) != nil {
-		return "the asset is not the one of that tag: look at the source"
-	}
-	return "if it is the one that you want, call the version " + said + "; a build of your own can be " + said + "+NAME"
+// sameVersion reports whether a binary's reported version matches the tag.
+func sameVersion(reported, tag string) bool {
+	return normalizeVersion(reported) == normalizeVersion(tag)
 }
 
-// fill replaces the placeholders in a source, an asset's pattern or the like: {tag}, {version} (the tag without v), {os}, {arch}.
+// mismatchHint returns the hint for a binary that reports a version other than its tag.
+func mismatchHint(reported, tag string) string {
+	if reported = strings.TrimSpace(reported); numbersRE.FindString(normalizeVersion(reported)) != numbersRE.FindString(normalizeVersion(tag)) || CheckTag(reported) != nil {
+		return "the asset is not the one of that tag: look at the source"
+	}
+	return "if it is the one that you want, call the version " + reported + "; a build of your own can be " + reported + "+NAME"
+}
+
+// fill replaces the placeholders in a source, an asset's pattern or the like: {tag}, {version} (the tag without v),
+// {os}, {arch}.
 func fill(pattern, tag, system, arch string) string {
 	return strings.NewReplacer("{tag}", tag, "{version}", strings.TrimPrefix(tag, "v"), "{os}", system, "{arch}", arch).Replace(pattern)
 }

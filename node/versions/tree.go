@@ -29,28 +29,28 @@ type limits struct {
 	entries  int
 }
 
-var standard = limits{asset: 4 << 30, unpacked: 16 << 30, ratio: 100, slack: 64 << 20, entries: 20_000}
+var defaultLimits = limits{asset: 4 << 30, unpacked: 16 << 30, ratio: 100, slack: 64 << 20, entries: 20_000}
 
 const unsafeHint = "nothing was unpacked; do not use this asset, and find out where it comes from"
 
-// errEnded wraps a context's error while an archive is read.
-var errEnded = errors.New("ended")
+// errInterrupted wraps a context's error while an archive is read.
+var errInterrupted = errors.New("ended")
 
 func refuse(format string, args ...any) error { return problem(ErrUnsafe, unsafeHint, format, args...) }
 
-// what is the type of a path in the archive.
-type what int
+// entryType is the type of a path in the archive.
+type entryType int
 
 const (
-	absent  what = iota
-	implied      // a folder without its own entry, implied by other names
-	folder
-	file
-	symlink
+	entryAbsent  entryType = iota
+	entryImplied           // a folder without its own entry, implied by other names
+	entryFolder
+	entryFile
+	entrySymlink
 )
 
-// tree checks an archive entry by entry and, if root is set, unpacks it there. All writes go through root, which the system confines to its
-// folder even if a check fails.
+// tree checks an archive entry by entry and, if root is set, unpacks it there. All writes go through root, which the
+// system confines to its folder even if a check fails.
 type tree struct {
 	ctx    context.Context
 	limits limits
@@ -59,20 +59,20 @@ type tree struct {
 	step   func(op string)
 	report func(bytes int64)
 
-	seen    map[string]what
-	files   []string // regular files including hard links, in order
-	runs    map[string]bool
-	links   []string
-	total   int64
-	entries int
+	seen       map[string]entryType
+	files      []string // regular files including hard links, in order
+	executable map[string]bool
+	links      []string
+	total      int64
+	entries    int
 }
 
 func newTree(ctx context.Context, l limits, packed int64, root *os.Root, step func(string), report func(int64)) *tree {
-	return &tree{ctx: ctx, limits: l, packed: packed, root: root, step: step, report: report, seen: map[string]what{".": implied}, runs: map[string]bool{}}
+	return &tree{ctx: ctx, limits: l, packed: packed, root: root, step: step, report: report, seen: map[string]entryType{".": entryImplied}, executable: map[string]bool{}}
 }
 
-// cleanName converts a name in an archive to a path below its root, "." for the root itself. It refuses names that could lead elsewhere or
-// could not be shown to an operator.
+// cleanName converts a name in an archive to a path below its root, "." for the root itself. It refuses names that
+// could lead elsewhere or could not be shown to an operator.
 func cleanName(name string) (string, error) {
 	switch {
 	case name == "" || len(name) > maxName:
@@ -101,8 +101,9 @@ func cleanName(name string) (string, error) {
 	return strings.Join(parts, "/"), nil
 }
 
-// linkTarget is the target of a symbolic link, below the root. A target must go up first and then down, and never above the root: no folder
-// on the way to a link is itself a link, so the target stays inside, whatever links are on its way down.
+// linkTarget resolves the target of a symbolic link, relative to the root. Any ".." must come first and must not leave
+// the root. None of a link's parent folders is itself a link, so the target stays inside the root whichever links it
+// then passes through.
 func linkTarget(at, target string) (string, error) {
 	if target == "" || len(target) > maxName || target[0] == '/' || strings.ContainsAny(target, "\\\x00") {
 		return "", refuse("the link %.200q in the archive leads to %.200q", at, target)
@@ -126,7 +127,7 @@ func linkTarget(at, target string) (string, error) {
 // visit checks one entry, and unpacks it.
 func (t *tree) visit(e entry) error {
 	if t.ctx.Err() != nil {
-		return errors.Join(errEnded, t.ctx.Err())
+		return errors.Join(errInterrupted, t.ctx.Err())
 	}
 	if t.entries++; t.entries > t.limits.entries {
 		return refuse("the archive has more than %d entries", t.limits.entries)
@@ -144,11 +145,11 @@ func (t *tree) visit(e entry) error {
 		}
 		return nil
 	}
-	if err := t.above(name); err != nil {
+	if err := t.makeParents(name); err != nil {
 		return err
 	}
 	was := t.seen[name]
-	if was != absent && (!e.mode.IsDir() || was != implied && was != folder) {
+	if was != entryAbsent && (!e.mode.IsDir() || was != entryImplied && was != entryFolder) {
 		return refuse("%.200q is in the archive twice", name)
 	}
 	switch {
@@ -157,7 +158,7 @@ func (t *tree) visit(e entry) error {
 	case e.mode.Type() == fs.ModeSymlink:
 		return t.symlink(name, e.link)
 	case e.mode.IsDir():
-		t.seen[name] = folder
+		t.seen[name] = entryFolder
 		return t.mkdir(name)
 	case e.mode.IsRegular():
 		return t.file(name, e)
@@ -165,20 +166,20 @@ func (t *tree) visit(e entry) error {
 	return refuse("%.200q in the archive is neither a file, a folder nor a link", name)
 }
 
-// above creates the parent folders of a name; each of them must be a folder.
-func (t *tree) above(name string) error {
+// makeParents creates the parent folders of a name; each of them must be a folder.
+func (t *tree) makeParents(name string) error {
 	dir := path.Dir(name)
 	if dir == "." {
 		return nil
 	}
-	if err := t.above(dir); err != nil {
+	if err := t.makeParents(dir); err != nil {
 		return err
 	}
 	switch t.seen[dir] {
-	case file, symlink:
+	case entryFile, entrySymlink:
 		return refuse("%.200q in the archive is below something that is no folder", name)
-	case absent:
-		t.seen[dir] = implied
+	case entryAbsent:
+		t.seen[dir] = entryImplied
 		return t.mkdir(dir)
 	}
 	return nil
@@ -199,7 +200,7 @@ func (t *tree) symlink(name, target string) error {
 	if _, err := linkTarget(name, target); err != nil {
 		return err
 	}
-	t.seen[name] = symlink
+	t.seen[name] = entrySymlink
 	t.links = append(t.links, name)
 	if t.root == nil {
 		return nil
@@ -216,12 +217,12 @@ func (t *tree) hardlink(name, target string) error {
 	if err != nil {
 		return err
 	}
-	if t.seen[to] != file {
+	if t.seen[to] != entryFile {
 		return refuse("%.200q in the archive is a hard link to %.200q, which is no file before it", name, target)
 	}
-	t.seen[name] = file
+	t.seen[name] = entryFile
 	t.files = append(t.files, name)
-	t.runs[name] = t.runs[to]
+	t.executable[name] = t.executable[to]
 	if t.root == nil {
 		return nil
 	}
@@ -232,13 +233,13 @@ func (t *tree) hardlink(name, target string) error {
 	return nil
 }
 
-// file counts the actual bytes, not the size in the header.
+// file checks and unpacks a regular file. It counts the actual bytes, not the size in the header.
 func (t *tree) file(name string, e entry) (err error) {
-	t.seen[name] = file
+	t.seen[name] = entryFile
 	t.files = append(t.files, name)
 	mode := fs.FileMode(0o644)
 	if e.mode&0o111 != 0 {
-		mode, t.runs[name] = 0o755, true
+		mode, t.executable[name] = 0o755, true
 	}
 	to := io.Discard
 	if t.root != nil {
@@ -261,7 +262,7 @@ func (t *tree) file(name string, e entry) (err error) {
 	buffer := make([]byte, 128<<10)
 	for {
 		if t.ctx.Err() != nil {
-			return errors.Join(errEnded, t.ctx.Err())
+			return errors.Join(errInterrupted, t.ctx.Err())
 		}
 		n, err := e.body.Read(buffer)
 		t.total += int64(n)
@@ -294,7 +295,7 @@ func (t *tree) finish() error {
 		}
 	}
 	for name, is := range t.seen {
-		if is != folder && is != implied {
+		if is != entryFolder && is != entryImplied {
 			continue
 		}
 		d, err := t.root.Open(name)
