@@ -95,7 +95,8 @@ func TestLeaderDiskHangs(t *testing.T) {
 func TestTheUsualWayDoubleSigns(t *testing.T) {
 	t.Parallel()
 	r := run(t, drill.Plan{Scenario: "freeze-manager", Runs: 1, Seed: 1, Length: 5 * time.Second, Baselines: true})
-	if !slices.ContainsFunc(r.Baselines, func(b drill.Baseline) bool { return b.Name == "leader signs" && b.Doubled > 0 }) {
+	doubleSigned := func(b drill.Baseline) bool { return b.Name == drill.LeaderSigns && b.Doubled > 0 }
+	if !slices.ContainsFunc(r.Baselines, doubleSigned) {
 		t.Error("the baseline in which the leader signs did not double-sign: the drill is too weak")
 	}
 }
