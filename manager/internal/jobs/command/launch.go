@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/child"
+	"roundtable/internal/panics"
 	"roundtable/internal/proc"
 )
 
@@ -47,7 +48,8 @@ type notice struct {
 func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
 	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // it is ended by SIGTERM
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", helperEnv, "/"
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(request), &out.stdout, &out.stderr, pipeWait
+	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeWait
+	cmd.Stdout, cmd.Stderr = recoveringWriter{ctx, &out.stdout}, recoveringWriter{ctx, &out.stderr}
 	// Not a new session: the kernel may give each session an equal share of the CPU, whatever its priority.
 	// No death signal: the launcher must outlive the manager to kill the command.
 	var launcher *child.Process
@@ -62,7 +64,11 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 	defer notices.Close()
 
 	ended := make(chan notice, 1)
-	go func() { ended <- await(cmd, launcher, notices) }()
+	go func() {
+		defer close(ended)
+		defer panics.Recover(ctx)
+		ended <- await(cmd, launcher, notices)
+	}()
 	// A write fails only if the launcher has ended, which await reports.
 	_ = json.NewEncoder(orders).Encode(p)
 	tick := time.NewTicker(keepAlive)
@@ -71,7 +77,10 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 		now := monotonic() // first, so that a freeze in between can only shorten the time
 		_ = binary.Write(orders, binary.BigEndian, now+time.Until(until()))
 		select {
-		case n := <-ended:
+		case n, ok := <-ended:
+			if !ok {
+				return errPanicked // closing orders makes the launcher kill the command
+			}
 			return verdict(n, out)
 		case <-tick.C:
 			continue
@@ -81,6 +90,20 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 		canceled, failed = nil, nil
 		_ = launcher.Signal(syscall.SIGTERM)
 	}
+}
+
+var errPanicked = errors.New("the command was abandoned after a panic in the manager")
+
+// recoveringWriter passes a panic of w to ctx's handler. Package exec calls it on a goroutine of its own.
+type recoveringWriter struct {
+	ctx context.Context
+	w   io.Writer
+}
+
+func (r recoveringWriter) Write(p []byte) (n int, err error) {
+	err = errPanicked // unless the call below returns
+	defer panics.Recover(r.ctx)
+	return r.w.Write(p)
 }
 
 // startWithPipes gives cmd a pipe from this process as ordersFD and one to it as noticesFD, and calls start.
@@ -116,7 +139,7 @@ func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 	switch err := launcher.Wait(); {
 	case !n.Ended:
 		n.Problem = fmt.Sprintf("the command's launcher ended early (%v)", cmd.ProcessState)
-	case n.Problem == "" && errors.Is(err, exec.ErrWaitDelay):
+	case n.Problem == "" && (errors.Is(err, exec.ErrWaitDelay) || errors.Is(err, errPanicked)):
 		n.Problem = "the command's output could not be read to the end"
 	}
 	return n
