@@ -65,6 +65,8 @@ func New(cfg Config) *Reading {
 func (r *Reading) Run(ctx context.Context, n Node) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // otherwise the wait would block a panic
 	wg.Go(func() { r.supervise(ctx) })
 	wg.Go(func() { r.replayGaps(ctx, n) })
 	var resync resync
