@@ -14,6 +14,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -100,6 +101,7 @@ const (
 func (w *Watchdog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	every := func(d time.Duration, look func(context.Context)) {
+		defer panics.Recover(ctx)
 		tick := time.NewTicker(d)
 		defer tick.Stop()
 		for {
