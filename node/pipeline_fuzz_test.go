@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"slices"
@@ -81,7 +82,7 @@ func FuzzPipeline(f *testing.F) {
 				if err := p.Read("stderr", bytes.NewReader(text[:at])); err != nil {
 					t.Fatal(err)
 				}
-				_, _ = r.Seek(int64(at), 0)
+				_, _ = r.Seek(int64(at), io.SeekStart)
 			}
 			if err := p.Read("stderr", in); err != nil {
 				t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/proc"
 )
 
 const (
@@ -134,12 +136,9 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 // lowPriority gives all threads of a process group, and their future children, nice 19 and the idle I/O class. A failure (an unusual kernel,
 // a seccomp filter) is ignored.
 func lowPriority(pgid int) {
-	const (
-		whoGroup  = 2       // IOPRIO_WHO_PGRP
-		classIdle = 3 << 13 // IOPRIO_CLASS_IDLE; the class is stored above 13 bits of level
-	)
 	_ = unix.Setpriority(unix.PRIO_PGRP, pgid, 19)
-	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, whoGroup, uintptr(pgid), classIdle)
+	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoGroup, uintptr(pgid),
+		proc.IOPrioClassIdle<<proc.IOPrioClassShift)
 }
 
 // lastLines adds a line, masked and cut, and keeps the last ones.

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/proc"
 	"roundtable/test/poll"
 )
 
@@ -92,8 +93,9 @@ func TestWorkerIsNice(t *testing.T) {
 			t.Errorf("%s has nice %s", task, nice)
 		}
 		tid, _ := strconv.Atoi(filepath.Base(task))
-		if class, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, 1, uintptr(tid), 0); errno != 0 || class>>13 != 3 {
-			t.Errorf("%s has I/O class %d %v", task, class>>13, errno)
+		priority, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, proc.IOPrioWhoProcess, uintptr(tid), 0)
+		if class := priority >> proc.IOPrioClassShift; errno != 0 || class != proc.IOPrioClassIdle {
+			t.Errorf("%s has I/O class %d %v", task, class, errno)
 		}
 	}
 	if prio, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err != nil || prio != own {

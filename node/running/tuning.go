@@ -90,13 +90,14 @@ func (p Proc) numaPolicy(pid int) string {
 }
 
 func ioPriority(pid int) string {
-	const whoProcess, classShift = 1, 13
-	value, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, whoProcess, uintptr(pid), 0)
-	class := map[uintptr]string{1: "realtime", 2: "best-effort", 3: "idle"}[value>>classShift]
+	value, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, proc.IOPrioWhoProcess, uintptr(pid), 0)
+	class := map[uintptr]string{
+		proc.IOPrioClassRealtime: "realtime", proc.IOPrioClassBestEffort: "best-effort", proc.IOPrioClassIdle: "idle",
+	}[value>>proc.IOPrioClassShift]
 	if errno != 0 || class == "" {
 		return ""
 	}
-	return class + "/" + strconv.Itoa(int(value&(1<<classShift-1)))
+	return class + "/" + strconv.Itoa(int(value&(1<<proc.IOPrioClassShift-1)))
 }
 
 // quotas reads the limits of a process' own control group, in the unified hierarchy.
