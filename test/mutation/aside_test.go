@@ -8,7 +8,7 @@ const (
 
 const (
 	backupPkg   = "manager/nodebackup"
-	asideFile   = backupPkg + "/aside.go"
+	asideFile   = backupPkg + "/internal/nodedata/aside.go"
 	rescueFile  = backupPkg + "/rescue.go"
 	launchFile  = backupPkg + "/launch.go"
 	oneOffsFile = backupPkg + "/oneoff.go"
@@ -52,7 +52,8 @@ var _ = register(
 		world: "a copied block log is moved away, and the node begins with the genesis",
 	},
 	mutant{
-		name: "rescue: all of the state's folder is state", guard: onlyCopy, file: backupPkg + "/swapfixed.go",
+		name: "rescue: all of the state's folder is state", guard: onlyCopy,
+		file:  backupPkg + "/internal/nodedata/swapfixed.go",
 		edits: []string{"onlyState && !node.IsStateFile(entry)", "onlyState && false"},
 		pkg:   backupPkg, by: []string{"TestRescueMovesOnlyTheState"},
 		world: "a power loss takes the traces from a node that keeps them beside its state",
@@ -71,7 +72,7 @@ var _ = register(
 	},
 	mutant{
 		name: "rescue: only one failed first start is cleared", guard: rescueEnds, file: rescueFile,
-		edits: []string{`case r.swap.Snapshot == "" && unfinished(exit):`, "case false:"},
+		edits: []string{`case swap.Snapshot == "" && unfinished(exit):`, "case false:"},
 		pkg:   backupPkg, by: []string{"TestRepeatedlyFailingFirstStart"},
 		world: "a node stays down after its configuration was corrected",
 	},
