@@ -24,6 +24,7 @@ import (
 	"roundtable/internal/excuse"
 	"roundtable/security"
 	"roundtable/test/box"
+	"roundtable/test/seed"
 )
 
 const (
@@ -49,7 +50,7 @@ func TestBadRequests(t *testing.T) {
 	s := layOutSecured(t, drill.Options{})
 	s.start()
 	before := s.standing()
-	g := &generator{rand: rand.New(rand.NewPCG(badSeed, 0)), s: s}
+	g := &generator{rand: rand.New(rand.NewPCG(badSeed, seed.Get(t)-seed.Default)), s: s}
 	list := make([]*bad, badRequests)
 	for i := range list {
 		list[i] = g.next(i)
@@ -116,7 +117,7 @@ func TestBadRequests(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d bad requests, seed %d: %v; where HTTP itself was broken: %v (0: closed)", len(list), badSeed, refused, broken)
+	t.Logf("%d bad requests: %v; where HTTP itself was broken: %v (0: closed)", len(list), refused, broken)
 
 	after := s.standing()
 	if d := cmp.Diff(before, after, cmpopts.IgnoreFields(standing{}, "Failover")); d != "" {

@@ -17,6 +17,7 @@ import (
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
+	"roundtable/test/seed"
 	"roundtable/test/servers"
 )
 
@@ -30,7 +31,7 @@ import (
 func TestSeededKills(t *testing.T) {
 	servers.InstallS3()
 	t.Parallel()
-	const seed = 6
+	base := 6 + seed.Get(t) - seed.Default
 	count, lanes := 6, 2
 	if os.Getenv("ROUNDTABLE_FULL") != "" {
 		count = 50
@@ -52,7 +53,7 @@ func TestSeededKills(t *testing.T) {
 			b := layOut(t, drill.Options{}, d).up()
 			slots := 0
 			for i := lane; i < len(runs) && !t.Failed(); i += lanes {
-				slots += b.run(seed, runs[i])
+				slots += b.run(base, runs[i])
 			}
 			r := b.CheckSlots(true)
 			t.Logf("%d of %d slots missed, all of them after a hit on the holder: %v; %d signed twice", r.Missed.Total, r.SlotsDue, r.Missed.Total == slots, r.Doubled)
@@ -74,9 +75,9 @@ type hit struct{ from, to uint64 } // slots
 const recovery = 10
 
 // run performs one run and returns the number of missed slots.
-func (b *sandbox) run(seed, n int) (lost int) {
+func (b *sandbox) run(base uint64, n int) (lost int) {
 	b.T.Helper()
-	r := rand.New(rand.NewPCG(uint64(seed), uint64(n)))
+	r := rand.New(rand.NewPCG(base, uint64(n)))
 	begun, first := time.Now(), drill.SlotNow()+1
 	var hits []hit
 	var made []wire.Backup
