@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/test/poll"
 )
 
 // TestNewWithoutOperations calls New like a program that predates Config.Operations.
@@ -33,9 +34,7 @@ func TestNewWithoutOperations(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for deadline := time.Now().Add(time.Minute); !group.IsLeader() && time.Now().Before(deadline); {
-		time.Sleep(10 * time.Millisecond)
-	}
+	poll.True(t, time.Minute, "the only member leads", group.IsLeader)
 	slot := chain.SlotAt(time.Now().UnixMilli())
 	var handoff uint64
 	for _, c := range []fsm.Command{

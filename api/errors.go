@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 func newError(status int, code, message, hint string) *wire.Error {
@@ -89,7 +90,8 @@ func toError(err error) *wire.Error {
 		case c.code == wire.CodeTimeout: // Go's text would mean nothing to an operator
 			return newError(c.status, c.code, "the cluster did not answer in time", c.hint)
 		default:
-			return newError(c.status, c.code, err.Error(), c.hint)
+			message, hints := hint.Split(hint.With(err, c.hint))
+			return newError(c.status, c.code, message, hints)
 		}
 	}
 	switch e, ok := errors.AsType[*echo.HTTPError](err); {

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/internal/hint"
 )
 
 // Extension is what a feature adds to the API. Only Name is required. New refuses a name, route, alert code or metric
@@ -77,7 +78,7 @@ func (rt Route) validate(others []Route) error {
 	case !strings.HasPrefix(rt.Path, "/") || strings.ContainsAny(strings.ReplaceAll(rt.Path, "/:", "/"), "*:?"):
 		return errors.New("the path must start with /, and each segment must be a literal or a :name")
 	case !hasRole(wire.Admin, rt.Role) && rt.Role != wire.Peer && rt.Role != wire.Host:
-		return fmt.Errorf("the role %q is missing or unknown (hint: use wire.None for a public route)", rt.Role)
+		return hint.With(fmt.Errorf("the role %q is missing or unknown", rt.Role), "use wire.None for a public route")
 	case rt.Handle == nil:
 		return errors.New("the handler is missing")
 	}

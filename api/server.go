@@ -18,6 +18,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/meter"
 )
 
@@ -97,7 +98,8 @@ func New(cfg Config) (*Server, error) {
 func (s *Server) extend(e Extension) error {
 	for _, t := range e.Alerts.Types {
 		if !slices.Contains(s.status.Types(), t) {
-			return fmt.Errorf("the alert %q is not in Config.Status (hint: pass the same Config to NewEvaluator)", t.Code)
+			return hint.With(fmt.Errorf("the alert %q is not in Config.Status", t.Code),
+				"pass the same Config to NewEvaluator")
 		}
 	}
 	s.routes = append(s.routes, e.Routes...)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/test/poll"
 )
 
 func TestStatusDoesNotWaitForABadDisk(t *testing.T) {
@@ -49,15 +51,12 @@ func TestWitnessFetchesSlotsFromTheHolder(t *testing.T) {
 	if r := s.status.Snapshot().Round(); r.Current == nil || r.Current.Slots != "............" {
 		t.Errorf("before the holder has answered: %+v", r.Current)
 	}
-	for start := time.Now(); ; time.Sleep(5 * time.Millisecond) {
-		r := s.status.Snapshot().Round()
-		if r.Current.Slots == holder.marks && r.Current.Signed == 3 && r.Current.Missed == 1 {
-			return
+	poll.Until(t, 10*time.Second, "the holder's marks", func() error {
+		if w := s.status.Snapshot().Round().Current; w.Slots != holder.marks || w.Signed != 3 || w.Missed != 1 {
+			return fmt.Errorf("the current window is %+v", w)
 		}
-		if time.Since(start) > 10*time.Second {
-			t.Fatalf("%+v", r.Current)
-		}
-	}
+		return nil
+	})
 }
 
 func TestFailoverOffWarnsAtOnce(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"os"
 	"syscall"
+
+	"roundtable/internal/hint"
 )
 
 // ListenLocal listens on a manager's local socket. A client that can open it owns the manager's home, and so needs no
@@ -15,7 +17,7 @@ import (
 func ListenLocal(path string) (net.Listener, error) {
 	switch info, err := os.Lstat(path); {
 	case err == nil && info.Mode().Type() != os.ModeSocket:
-		return nil, fmt.Errorf("api: %s exists and is not a socket (hint: move it away)", path)
+		return nil, hint.With(fmt.Errorf("api: %s exists and is not a socket", path), "move it away")
 	case err == nil:
 		if err := os.Remove(path); err != nil {
 			return nil, fmt.Errorf("api: remove the old socket: %w", err)
@@ -23,7 +25,7 @@ func ListenLocal(path string) (net.Listener, error) {
 	}
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
-		return nil, fmt.Errorf("api: local socket: %w (hint: use a home with a short path)", err)
+		return nil, hint.With(fmt.Errorf("api: local socket: %w", err), "use a home with a short path")
 	}
 	if err := os.Chmod(path, 0o600); err != nil { // withLocalUser drops another user that connected before this
 		return nil, fmt.Errorf("api: local socket: %w", errors.Join(err, l.Close()))

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os/exec"
 	"slices"
 
+	"roundtable/internal/hint"
 	"roundtable/security"
 	"roundtable/textfile"
 )
@@ -54,7 +56,7 @@ func (c *Config) OpenVolume() error {
 // CheckProgram refuses to run a hook or another program of the configuration that other users may change.
 func (c *Config) CheckProgram(path string) error {
 	for _, open := range c.opened(path) {
-		return fmt.Errorf("%w (hint: %s)", open, open.Hint)
+		return hint.With(open, open.Hint)
 	}
 	return nil
 }
@@ -80,4 +82,9 @@ func (c *Config) checkTemplate(found *problems) {
 	if errors.As(security.ClosedToReaders(c.Node.ConfigTemplate), &open) {
 		found.add(c, key, open.Hint, "%v, and a private key is in it", open)
 	}
+}
+
+// notPrivate is the error for a secret file that other users may read.
+func notPrivate(file string, mode fs.FileMode) error {
+	return hint.Withf(fmt.Errorf("others may read %s, mode %04o", file, mode.Perm()), "chmod 600 %s", file)
 }

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"maps"
 	"net/url"
 	"os"
@@ -306,7 +305,7 @@ func ReadKey(file string) (string, error) {
 		return "", err
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return "", fmt.Errorf("others may read %s, mode %04o (hint: chmod 600 %s)", file, info.Mode().Perm(), file)
+		return "", notPrivate(file, info.Mode())
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -3,6 +3,8 @@ package config
 import (
 	"reflect"
 	"strings"
+
+	"roundtable/internal/hint"
 )
 
 // Class is when a key that was changed in the file takes effect, while a manager runs.
@@ -64,11 +66,7 @@ func Words(err error, most int) string {
 			list = append(list, "and more")
 			break
 		}
-		text := p.Error()
-		if p.Hint != "" {
-			text += " (hint: " + p.Hint + ")"
-		}
-		list = append(list, text)
+		list = append(list, hint.Text(p))
 	}
 	if len(all) == 0 {
 		return err.Error()

@@ -108,7 +108,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
 		return nil, fmt.Errorf("%s is not a file with a URL", file)
 	case info.Mode().Perm()&0o077 != 0:
-		return nil, fmt.Errorf("others may read %s, mode %04o (hint: chmod 600 %s)", file, info.Mode().Perm(), file)
+		return nil, notPrivate(file, info.Mode())
 	}
 	text, err := textfile.Read(file)
 	if err != nil {

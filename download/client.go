@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"roundtable/internal/backoff"
 )
 
 // maxSmall limits documents that are read into memory, in bytes.
@@ -213,7 +215,7 @@ func (c *Client) again(ctx context.Context, try func() (reached int64, err error
 		if failed++; failed > c.Retries {
 			return err
 		}
-		if err := c.Pause(ctx, min(time.Second<<min(failed-1, 10), maxBackoff)); err != nil {
+		if err := c.Pause(ctx, backoff.Delay(time.Second, maxBackoff, failed-1)); err != nil {
 			return err
 		}
 	}

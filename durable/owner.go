@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"roundtable/internal/hint"
 )
 
 // ErrForeign is returned to root where another user could change what the path leads to. Nothing was changed.
@@ -73,13 +75,13 @@ func foreign(path string, info fs.FileInfo) error {
 	switch {
 	case ok && s.Uid != 0:
 		name := strconv.FormatUint(uint64(s.Uid), 10)
-		hint := "run it as the user with that number"
+		fix := "run it as the user with that number"
 		if u, err := user.LookupId(name); err == nil {
-			name, hint = u.Username, "run it as that user: runuser -u "+u.Username+" -- roundtable ..."
+			name, fix = u.Username, "run it as that user: runuser -u "+u.Username+" -- roundtable ..."
 		}
-		return fmt.Errorf("%w: %s belongs to %s (hint: %s)", ErrForeign, path, name, hint)
+		return hint.With(fmt.Errorf("%w: %s belongs to %s", ErrForeign, path, name), fix)
 	case info.IsDir() && info.Mode().Perm()&others != 0 && info.Mode()&fs.ModeSticky == 0:
-		return fmt.Errorf("%w: everybody may write into %s (hint: chmod o-w %s)", ErrForeign, path, path)
+		return hint.Withf(fmt.Errorf("%w: everybody may write into %s", ErrForeign, path), "chmod o-w %s", path)
 	}
 	return nil
 }

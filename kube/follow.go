@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"roundtable/internal/backoff"
 )
 
 // ConfigMap is one key of a ConfigMap.
@@ -35,7 +36,8 @@ const (
 // Follow calls tell with the key's text when it was read and whenever it may have changed, and with an error for each attempt to read it that
 // failed, until ctx ends. An empty namespace is the pod's own. A ConfigMap that was deleted is an error until it is made again.
 func (p Pod) Follow(ctx context.Context, m ConfigMap, tell func(text []byte, err error)) {
-	for wait := firstAgain; ; wait = min(2*wait, lastAgain) {
+	delays := backoff.Backoff{First: firstAgain, Max: lastAgain}
+	for {
 		begun := time.Now()
 		listed, err := p.follow(ctx, m, tell)
 		if ctx.Err() != nil {
@@ -46,10 +48,10 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, tell func(text []byte, err
 			tell(nil, err)
 		}
 		if time.Since(begun) > lastAgain { // it worked for a while
-			wait = firstAgain
+			delays.Reset()
 		}
 		select {
-		case <-time.After(wait/2 + rand.N(wait/2)): //nolint:gosec // members should not ask at the same time, no more
+		case <-time.After(backoff.Jitter(delays.Next())):
 		case <-ctx.Done():
 			return
 		}

@@ -12,17 +12,14 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"roundtable/internal/hint"
 )
 
 // Error says what keeps a ConfigMap from being read, and what to do. It contains no token and nothing of the ConfigMap.
 type Error struct{ Text, Hint string }
 
-func (e *Error) Error() string {
-	if e.Hint == "" {
-		return e.Text
-	}
-	return e.Text + " (hint: " + e.Hint + ")"
-}
+func (e *Error) Error() string { return hint.Format(e.Text, e.Hint) }
 
 // accountFolder is where Kubernetes mounts a service account.
 const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount"

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"roundtable/test/poll"
 )
 
 // expectHealth checks the health on a new connection, as a balancer does.
@@ -21,10 +23,10 @@ func (w *world) expectHealth(status int, part string) {
 
 func (w *world) awaitBusy(want int) {
 	w.Helper()
-	w.until("the number of busy connections", func() bool {
+	poll.Equal(w, 10*time.Second, "the number of busy connections", func() int {
 		_, busy := w.connections.count()
-		return busy == want
-	})
+		return busy
+	}, want)
 }
 
 func TestClientsThatStopReadingReleaseTheNode(t *testing.T) {

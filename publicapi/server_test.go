@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"roundtable/notify"
+	"roundtable/test/poll"
 )
 
 // standIn answers like nodeos and remembers what it was asked.
@@ -145,11 +146,7 @@ func (w *world) set(s Settings) {
 
 func (w *world) until(what string, is func() bool) {
 	w.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.Fatalf("waited in vain: %s", what)
-		}
-	}
+	poll.True(w, 10*time.Second, what, is)
 }
 
 // ask sends a request and returns status and body.

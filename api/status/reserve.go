@@ -13,7 +13,7 @@ import (
 // Reserve returns how early the holder extends the lease, and why. Only the holder knows an adaptive reserve, so that
 // is taken from its report.
 func (s *Snapshot) Reserve() wire.Reserve {
-	limit := int64(s.State.Cluster.Slots) * chain.SlotMillis //nolint:gosec // at most fsm.MaxSlots
+	limit := int64(s.State.Cluster.Slots) * chain.SlotMillis
 	unknown := func(format string, args ...any) wire.Reserve {
 		return wire.Reserve{Cause: wire.ReserveUnknown, LimitMs: limit, Reason: fmt.Sprintf(format, args...)}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/hint"
 )
 
 // flapWindow is how long an alert may be absent and still keep its start time.
@@ -42,12 +43,12 @@ func NewTracker(types ...AlertType) (*Tracker, error) {
 	for _, typ := range types {
 		switch _, taken := t.types[typ.Code]; {
 		case !codePattern.MatchString(typ.Code):
-			return nil, fmt.Errorf("status: invalid alert code %q (hint: use a name such as job_failed)", typ.Code)
+			return nil, hint.With(fmt.Errorf("status: invalid alert code %q", typ.Code), "use a name such as job_failed")
 		case taken:
-			return nil, fmt.Errorf("status: alert code %s is declared twice (hint: choose another code)", typ.Code)
+			return nil, hint.With(fmt.Errorf("status: alert code %s is declared twice", typ.Code), "choose another code")
 		case !slices.Contains(severities, typ.Severity):
-			return nil, fmt.Errorf("status: alert %s has severity %q (hint: use one of %v)",
-				typ.Code, typ.Severity, severities)
+			return nil, hint.Withf(fmt.Errorf("status: alert %s has severity %q", typ.Code, typ.Severity),
+				"use one of %v", severities)
 		}
 		t.types[typ.Code] = typ
 	}

@@ -188,7 +188,7 @@ func explainAttach(err error) error {
 	var s *attach.Stopped
 	switch {
 	case errors.As(err, &s):
-		return exit.New(exit.Failed, err.Error(), s.Hint)
+		return exit.From(exit.Failed, err)
 	case errors.As(err, &p):
 		return exit.New(exit.Failed, p.Text, p.Hint)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"roundtable/internal/child"
 )
 
 // runner runs the programs of attach and detach. Each gets a session of its own, so that neither Ctrl-C nor a dropped
@@ -28,9 +30,9 @@ func (r *runner) run(ctx context.Context, program string, args ...string) (strin
 	defer out.Close()
 	r.track(out.Name(), line)
 	c := exec.CommandContext(ctx, program, args...)
-	c.Stdout, c.Stderr, c.SysProcAttr = out, out, &syscall.SysProcAttr{Setsid: true}
+	c.Stdout, c.Stderr = out, out
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
-	failed := c.Run()
+	failed := child.Run(c, child.Options{NewSession: true, SpareGroup: true})
 	text, err := os.ReadFile(out.Name())
 	forget := func() {
 		r.track(out.Name(), "")

@@ -14,6 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/hint"
 )
 
 // repositoryCheck is the result of backup check for one repository.
@@ -113,11 +114,7 @@ type namedRepository struct {
 func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	v := repositoryCheck{Repository: c.name, URL: store.Mask(c.flags.url), Store: "not reached"}
 	fail := func(err error) repositoryCheck {
-		var f *exit.Error
-		v.Problem, v.Hint = err.Error(), store.Hint(err)
-		if errors.As(err, &f) {
-			v.Hint = f.Hint
-		}
+		v.Problem, v.Hint = hint.Split(err)
 		return v
 	}
 	r, err := c.flags.repository()
@@ -140,12 +137,9 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 			v.Backups++
 		}
 	})
-	f, failed := errors.AsType[*worker.Failure](err)
 	switch {
 	case errors.Is(err, backup.ErrNoRepository):
 		v.State = "empty: the first backup makes the repository"
-	case failed:
-		return fail(exit.New(exit.Failed, f.Text, f.Hint))
 	case err != nil:
 		return fail(err)
 	default:

@@ -24,6 +24,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/hint"
 	"roundtable/web"
 )
 
@@ -214,12 +215,8 @@ func (d *dashboard) forward(w http.ResponseWriter, r *http.Request) {
 	}
 	resp, err := d.send(r, payload)
 	if err != nil {
-		hint := ""
-		var f *exit.Error
-		if errors.As(explain(err), &f) {
-			hint = f.Hint
-		}
-		writeError(w, http.StatusBadGateway, wire.Error{Code: "unreachable", Message: err.Error(), Hint: hint})
+		writeError(w, http.StatusBadGateway,
+			wire.Error{Code: "unreachable", Message: err.Error(), Hint: hint.Of(explain(err))})
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

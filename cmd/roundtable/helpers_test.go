@@ -20,6 +20,7 @@ import (
 	"go.uber.org/goleak"
 
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/test/poll"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files; review the diff")
@@ -229,15 +230,9 @@ func (l *lines) String() string {
 // await waits until the output contains text.
 func (l *lines) await(t *testing.T, text string) {
 	t.Helper()
-	timer := time.NewTimer(10 * time.Second)
-	defer timer.Stop()
-	for !strings.Contains(l.String(), text) {
-		select {
-		case <-l.more:
-		case <-timer.C:
-			t.Fatalf("no %q in %q", text, l.String())
-		}
-	}
+	poll.Watch(t, 10*time.Second, fmt.Sprintf("%q in the output", text),
+		func() (string, <-chan struct{}) { return l.String(), l.more },
+		func(output string) bool { return strings.Contains(output, text) })
 }
 
 // sortedJSON sorts an object's keys, so that golden files do not depend on the order of struct fields.

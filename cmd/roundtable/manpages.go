@@ -33,7 +33,7 @@ func manPagesCommand() *cobra.Command {
 				}
 				date = time.Unix(seconds, 0).UTC().Format(time.DateOnly)
 			}
-			if err := os.MkdirAll(args[0], 0o755); err != nil { //nolint:gosec // manual pages are public
+			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
 			return writeManPages(cmd.Root(), args[0], date)
@@ -45,7 +45,7 @@ func manPagesCommand() *cobra.Command {
 func writeManPages(cmd *cobra.Command, dir, date string) error {
 	cmd.InitDefaultHelpFlag()
 	name := strings.ReplaceAll(cmd.CommandPath(), " ", "-")
-	if err := os.WriteFile(filepath.Join(dir, name+".1"), []byte(manPage(cmd, date)), 0o644); err != nil { //nolint:gosec // as above
+	if err := os.WriteFile(filepath.Join(dir, name+".1"), []byte(manPage(cmd, date)), 0o644); err != nil {
 		return err
 	}
 	for _, c := range manSubcommands(cmd) {

@@ -227,11 +227,11 @@ func storeAccess(place, envFile string) (storeURL string, env []string, err erro
 		storeURL = (&url.URL{Scheme: "file", Path: path}).String()
 	}
 	if err := store.CheckURL(storeURL); err != nil {
-		return "", nil, exit.Usagef(store.Hint(err), "%v", err)
+		return "", nil, exit.From(exit.Usage, err)
 	}
 	if envFile != "" {
 		if env, err = store.ReadEnv(envFile); err != nil {
-			return "", nil, exit.New(exit.Failed, err.Error(), store.Hint(err))
+			return "", nil, exit.From(exit.Failed, err)
 		}
 	}
 	return storeURL, env, nil

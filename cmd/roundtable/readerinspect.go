@@ -127,7 +127,7 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 		case store.CodeOf(err) == store.NoBucket && !isURL(args[0]):
 			return exit.New(exit.Failed, "there is no folder "+args[0], "name the folder that contains merged-blocks/")
 		case err != nil:
-			return exit.New(exit.Failed, err.Error(), store.Hint(err))
+			return exit.From(exit.Failed, err)
 		case report.Bundles == 0:
 			return exit.New(exit.Failed, "no bundle was found",
 				"name the folder that contains merged-blocks/. A bundle needs 100 irreversible blocks")

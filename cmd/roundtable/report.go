@@ -13,6 +13,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/gate"
 )
@@ -45,23 +46,20 @@ func failures(err error) (list []*exit.Error) {
 	if f, ok := errors.AsType[*exit.Error](err); ok {
 		whole := *f
 		if f.Message != "" {
-			whole.Message = err.Error()
+			whole.Message, whole.Hint = hint.Split(err)
 		}
 		return append(list, &whole)
 	}
-	// These two have their hint in their text. It moves to its own line; whatever wraps them is still printed.
-	if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
-		return append(list, invalid(strings.ReplaceAll(err.Error(), c.Error(), c.Message), c.Hint))
+	_, inCluster := errors.AsType[*cluster.ConfigError](err)
+	_, inNode := errors.AsType[*node.ConfigError](err)
+	switch {
+	case inCluster || inNode:
+		return append(list, invalid(hint.Split(err)))
+	case errors.Is(err, gate.ErrKeyFile):
+		return append(list, invalid(hint.Split(hint.With(err,
+			"put one private key (5... or PVT_K1_...) on each line of signer.key_file, readable only by this user"))))
 	}
-	if n, ok := errors.AsType[*node.ConfigError](err); ok {
-		bare := &node.ConfigError{Key: n.Key, Text: n.Text}
-		return append(list, invalid(strings.ReplaceAll(err.Error(), n.Error(), bare.Error()), n.Hint))
-	}
-	if errors.Is(err, gate.ErrKeyFile) {
-		return append(list, invalid(err.Error(),
-			"put one private key (5... or PVT_K1_...) on each line of signer.key_file, readable only by this user"))
-	}
-	return append(list, exit.New(exit.Failed, err.Error(), ""))
+	return append(list, exit.From(exit.Failed, err))
 }
 
 // errorForPrograms returns an error in the API's format, or nil if there is none or the exit code is the whole result.

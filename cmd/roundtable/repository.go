@@ -72,7 +72,7 @@ func (f directRepository) repository() (worker.Repository, error) {
 	if f.envFile != "" {
 		env, err := store.ReadEnv(f.envFile)
 		if err != nil {
-			return r, exit.New(exit.Usage, "--env-file: "+err.Error(), store.Hint(err))
+			return r, exit.From(exit.Usage, fmt.Errorf("--env-file: %w", err))
 		}
 		r.Env = env
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"roundtable/internal/backoff"
 )
 
 const (
@@ -75,7 +77,7 @@ func (r *receiver) done(res result, now time.Time) {
 		})
 		return
 	}
-	wait := min(firstRetry<<min(r.failures, 10), maxRetry)
+	wait := backoff.Delay(firstRetry, maxRetry, r.failures)
 	var postErr *postError
 	if errors.As(res.err, &postErr) {
 		wait = max(wait, postErr.retryAfter)

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 )
 
 const (
@@ -239,7 +240,7 @@ func (t *tracker) dueAfter(delay time.Duration, in input) (list []notification) 
 		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.beginID, b.beginID))
 	}
 	for _, a := range slices.SortedFunc(maps.Values(t.alerts), worstFirst) {
-		gone, endDelay := !a.Gone.IsZero(), min(resolveDelay<<min(a.Recurrences, 10), maxResolveDelay)
+		gone, endDelay := !a.Gone.IsZero(), backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences)
 		if a.BeginSent && !a.Ours {
 			endDelay += backupDelay + time.Duration(in.rank)*backupDelayStep
 		}

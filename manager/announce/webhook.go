@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/internal/hint"
 )
 
 // Limits of one request to a webhook.
@@ -90,8 +91,8 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 	case code >= 200 && code < 300:
 		return status, nil
 	case code >= 300 && code < 400:
-		return "", &postError{text: fmt.Sprintf("%s answered %d, a redirect; it is not followed, since the URL is a secret "+
-			"(hint: write the final URL into %s)", to.Host, code, key)}
+		message := fmt.Sprintf("%s answered %d, a redirect; it is not followed, since the URL is a secret", to.Host, code)
+		return "", hint.Withf(&postError{text: message}, "write the final URL into %s", key)
 	}
 	return "", &postError{to.Host + " answered " + status, parseRetryAfter(resp.Header.Get("Retry-After"))}
 }

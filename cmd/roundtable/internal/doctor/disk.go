@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/fsutil"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -22,7 +23,7 @@ const (
 func size(bytes uint64) string { return meter.FormatSize(int64(min(bytes, math.MaxInt64))) }
 
 func (e *exam) checkSpace() {
-	statfs := func(dir string, st *unix.Statfs_t) error { return e.Host.Statfs(existing(dir), st) }
+	statfs := func(dir string, st *unix.Statfs_t) error { return e.Host.Statfs(fsutil.NearestExisting(dir), st) }
 	l, home := e.about("disk space", ""), e.cfg.Manager.Home
 	var spaces []node.Space
 	if e.start != nil {
@@ -32,23 +33,25 @@ func (e *exam) checkSpace() {
 		l.unknown("the folders of nodeos' data are not known, or cannot be read")
 	}
 	var seen []string
+	onSeenDisk := func(path string) bool {
+		path = fsutil.NearestExisting(path)
+		return slices.ContainsFunc(seen, func(dir string) bool { return node.SameDisk(dir, path) })
+	}
 	for _, s := range spaces {
-		if slices.ContainsFunc(seen, func(dir string) bool { return node.SameDisk(dir, existing(s.Dir)) }) {
+		if onSeenDisk(s.Dir) {
 			continue
 		}
-		seen = append(seen, existing(s.Dir))
+		seen = append(seen, fsutil.NearestExisting(s.Dir))
 		e.checkNodeSpace(s)
 	}
 
-	var st unix.Statfs_t
-	err := statfs(home, &st)
-	shared := slices.ContainsFunc(seen, func(dir string) bool { return node.SameDisk(dir, existing(home)) })
-	switch free := st.Bavail * uint64(st.Bsize); {
+	space, err := fsutil.SpaceWith(statfs, home)
+	switch free := space.Available; {
 	case err != nil:
 		l.unknown("%s: %v", home, err)
 	case free < homeNeeds:
 		l.fail("free some space", "%s has %s free; a manager that cannot write its raft log stops", home, size(free))
-	case shared:
+	case onSeenDisk(home):
 	case free < homeWants:
 		l.warn("free some space", "%s has %s free; a manager should have %s", home, size(free), size(homeWants))
 	default:
@@ -60,7 +63,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 	const fix = "free some space, or move node.data_dir to a larger disk"
 	l, layout := e.about("disk space", ""), e.start.Layout()
 	var state unix.Stat_t
-	if node.SameDisk(existing(s.Dir), existing(layout.Snapshots)) {
+	if node.SameDisk(fsutil.NearestExisting(s.Dir), fsutil.NearestExisting(layout.Snapshots)) {
 		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // without a state, no copy needs room
 	}
 	switch copySize := uint64(state.Blocks) * 512; {
@@ -76,7 +79,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 // checkFsync measures the disk of the raft log. The median is judged, so that one stall does not condemn a disk.
 func (e *exam) checkFsync(ctx context.Context) {
 	const fix = "put the home on a local SSD that nothing else keeps busy"
-	l, dir := e.about("fsync", ""), existing(e.cfg.RaftDir())
+	l, dir := e.about("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())
 	if point, volatile := e.Host.Mount(dir); volatile && !e.cfg.Sandbox {
 		l.warn("put the home on a disk", "%s is in memory, so a reboot loses the raft log", point)
 		return

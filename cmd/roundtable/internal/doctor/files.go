@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/fsutil"
 )
 
 // writes returns the folders that the manager and its node write to. They need not exist yet.
@@ -65,16 +67,6 @@ func localPath(address, scheme string) string {
 	return ""
 }
 
-// existing returns a path or, if it does not exist, the folder in which it would be created.
-func existing(path string) string {
-	for {
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(path) == path {
-			return path
-		}
-		path = filepath.Dir(path)
-	}
-}
-
 // userName returns the name of the user that the checks run as.
 func userName() string {
 	id := strconv.Itoa(os.Geteuid())
@@ -112,7 +104,7 @@ func (e *exam) checkAccess(writes, reads []string) {
 	var first string
 	try := func(verb string, mode uint32, paths []string) {
 		for _, path := range paths {
-			path = existing(path)
+			path = fsutil.NearestExisting(path)
 			err := e.Host.Access(path, mode)
 			if err == nil || errors.Is(err, fs.ErrNotExist) || slices.Contains(denied, path) { // nodeos renames files
 				continue

@@ -14,6 +14,7 @@ import (
 	"roundtable/attach"
 	"roundtable/clock"
 	"roundtable/cluster"
+	"roundtable/internal/fsutil"
 	"roundtable/node"
 	"roundtable/node/running"
 )
@@ -43,7 +44,7 @@ type Host struct {
 // ThisHost returns the Host of the local machine.
 func ThisHost() Host {
 	return Host{
-		Now: time.Now, Synced: clock.Synchronised, Statfs: unix.Statfs, Access: unix.Access, Fsync: timeFsyncs,
+		Now: time.Now, Synced: clock.Synchronised, Statfs: fsutil.Statfs, Access: unix.Access, Fsync: timeFsyncs,
 		Connect: timeConnect, Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
 		Mount: running.Proc("/proc").Mount, CheckGate: node.CheckGateOf, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
 	}

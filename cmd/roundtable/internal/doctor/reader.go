@@ -28,7 +28,7 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 		return
 	}
 	if err := listStore(ctx, r); err != nil {
-		l.fail(store.Hint(err), "%v", err)
+		l.failWith(err, "")
 		return
 	}
 	l.ok("%s can be listed", store.Mask(r.Store))

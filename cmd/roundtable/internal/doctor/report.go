@@ -1,16 +1,16 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"roundtable/attach"
-	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/hint"
 	"roundtable/node"
 )
 
@@ -114,18 +114,11 @@ func (l line) fail(fix, format string, args ...any) { l.add(Failed, fix, format,
 
 // failWith reports an error with its own hint, or with fix if it has none.
 func (l line) failWith(err error, fix string) {
-	detail, hint := err.Error(), ""
-	if p, ok := errors.AsType[*attach.Problem](err); ok {
-		hint = p.Hint
-	} else if c, ok := errors.AsType[*cluster.ConfigError](err); ok {
-		detail, hint = c.Message, c.Hint
-	} else if n, ok := errors.AsType[*node.ConfigError](err); ok {
-		detail, hint = n.Key+": "+n.Text, n.Hint
+	detail, hints := hint.Split(err)
+	if n, ok := errors.AsType[*node.ConfigError](err); ok {
+		detail = n.Key + ": " + n.Text // the check's name already says what its prefix would
 	}
-	if hint != "" {
-		fix = hint
-	}
-	l.fail(fix, "%s", detail)
+	l.fail(cmp.Or(hints, fix), "%s", detail)
 }
 
 // millis formats a short duration.

@@ -4,6 +4,8 @@ package exit
 import (
 	"fmt"
 	"regexp"
+
+	"roundtable/internal/hint"
 )
 
 // The exit codes are a contract: see docs/reference/cli.md.
@@ -31,6 +33,12 @@ func (e *Error) Error() string { return e.Message }
 // New returns an Error.
 func New(code int, message, hint string) *Error {
 	return &Error{Code: code, Message: message, Hint: hint}
+}
+
+// From returns an Error with the message and the hints of err.
+func From(code int, err error) *Error {
+	message, hints := hint.Split(err)
+	return New(code, message, hints)
 }
 
 // Because sets the Reason and returns e.

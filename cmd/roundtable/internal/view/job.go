@@ -301,4 +301,4 @@ func blockSpan(from, to uint32) string {
 	return fmt.Sprintf("%d to %d", from, to)
 }
 
-func byteSize(n uint64) string { return Size(int64(min(n, math.MaxInt64))) } //nolint:gosec // G115: bounded
+func byteSize(n uint64) string { return Size(int64(min(n, math.MaxInt64))) }

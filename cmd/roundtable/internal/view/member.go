@@ -58,7 +58,7 @@ func headLine(m wire.Member) string {
 	switch {
 	case hasHead(m):
 		return fmt.Sprintf("block %d, %s behind the best; irreversible up to %d; %s",
-			m.Head.Num, Plural(int(m.Lag), "slot"), m.LIB, Plural(m.Peers, "peer")) //nolint:gosec // lag is small
+			m.Head.Num, Plural(int(m.Lag), "slot"), m.LIB, Plural(m.Peers, "peer"))
 	case m.Head.Num > 0:
 		return fmt.Sprintf("unknown; last seen at block %d", m.Head.Num)
 	}

@@ -89,7 +89,7 @@ func printReader(w *term.Printer, r wire.Reader) {
 func readerState(r wire.Reader) any {
 	text := r.State
 	if r.Restarts > 0 {
-		text += ", after " + Plural(int(r.Restarts), "restart") //nolint:gosec // a small number
+		text += ", after " + Plural(int(r.Restarts), "restart")
 	}
 	switch r.State {
 	case wire.ReaderRunning, wire.ReaderFinished:

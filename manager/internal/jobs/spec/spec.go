@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 // MaxText is the size of the largest definition, in bytes.
@@ -130,7 +131,7 @@ type Error struct {
 }
 
 // Error returns the file, line, key, cause and hint.
-func (e *Error) Error() string { return e.Message() + e.hint() }
+func (e *Error) Error() string { return hint.Format(e.Message(), e.Hint) }
 
 // Message is Error without the hint.
 func (e *Error) Message() string {
@@ -146,7 +147,7 @@ func (e *Error) Unwrap() error { return e.rule }
 
 // fault returns the error as the state stores it.
 func (e *Error) fault() fsm.FileFault {
-	problem := e.keyAndCause() + e.hint()
+	problem := hint.Format(e.keyAndCause(), e.Hint)
 	if e.Line > 0 {
 		problem = fmt.Sprintf("line %d: %s", e.Line, problem)
 	}
@@ -158,11 +159,4 @@ func (e *Error) keyAndCause() string {
 		return e.Cause
 	}
 	return e.Key + ": " + e.Cause
-}
-
-func (e *Error) hint() string {
-	if e.Hint == "" {
-		return ""
-	}
-	return " (hint: " + e.Hint + ")"
 }

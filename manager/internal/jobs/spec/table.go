@@ -136,7 +136,7 @@ func (t table) number(key string, byDefault, least, most uint32) uint32 {
 		t.fail(key, "write it without quotes or a unit", "must be a whole number from %d to %d", least, most)
 		return byDefault
 	}
-	return uint32(n) //nolint:gosec // G115: checked above
+	return uint32(n)
 }
 
 // blocks returns a block number or a number of blocks; 0 if it is missing.
@@ -184,5 +184,5 @@ func (t table) size(key string, byDefault, least config.Size) uint64 {
 			t.fail(key, "a number without a unit counts bytes", "must be at least %s", least)
 		}
 	}
-	return uint64(size) //nolint:gosec // G115: a Size is not negative
+	return uint64(size)
 }
