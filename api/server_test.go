@@ -138,7 +138,7 @@ func TestBadInput(t *testing.T) {
 		{name: "refused", method: "POST", path: "/cluster/handoff", body: `{"to":"b"}`, from: fmt.Errorf("propose: %w",
 			fsm.ErrMember), status: 409, code: "member.unknown", message: "no such member", hint: "roundtable members"},
 		{name: "refused without a hint", method: "POST", path: "/cluster/handoff", body: "{}", from: fsm.ErrHandoff,
-			status: 409, code: "handoff.refused", message: "cannot be done", hint: "roundtable status"},
+			status: 409, code: "handoff.refused", message: "is not possible", hint: "roundtable status"},
 		{name: "no leader", method: "POST", path: "/cluster/handoff", body: "{}",
 			from:   fmt.Errorf("x: %w", &cluster.NoLeaderError{Asked: []string{"b (timeout)"}}),
 			status: 503, code: "no_leader", message: "asked b (timeout)", hint: "nothing was changed"},

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"roundtable/test/files"
 )
 
 // TestEveryKeyHasAClass, and each class the keys that a manager acts on: whoever adds a key decides when a change of it counts, and
@@ -105,7 +107,7 @@ func TestAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, file, strings.Replace(good, "[cluster]", "priority = 1\nnofailover = true\n[cluster]", 1)+"crash_budget = 2\n", 0o644)
+	files.WriteMode(t, file, strings.Replace(good, "[cluster]", "priority = 1\nnofailover = true\n[cluster]", 1)+"crash_budget = 2\n", 0o644)
 	again, err := c.Again()
 	if err != nil {
 		t.Fatal(err)

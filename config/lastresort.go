@@ -5,6 +5,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"roundtable/internal/authority"
+	"roundtable/internal/chainname"
 )
 
 // LastResort unregisters the producer when the chain shows that it has stopped producing. This needs neither a quorum
@@ -55,9 +58,9 @@ func (c *Config) checkLastResortPermission(found *problems) {
 	const key = "last_resort.permission"
 	producer, permission, _ := strings.Cut(c.LastResort.Permission, "@")
 	switch {
-	case !accountPattern.MatchString(producer) || !accountPattern.MatchString(permission):
+	case !chainname.Valid(producer) || !chainname.Valid(permission):
 		found.add(c, key, "such as myproducer@unregprod", "must be PRODUCER@PERMISSION")
-	case permission == "owner" || permission == "active":
+	case authority.ControlsAccount(permission):
 		found.add(c, key, "create a permission with a key of its own, and link it to eosio::unregprod",
 			"must not be owner or active")
 	case len(c.Cluster.Producers) > 0 && !slices.Contains(c.Cluster.Producers, producer):

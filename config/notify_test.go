@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"roundtable/test/files"
 )
 
 // TestReceivers: what is wrong with the files of [notify] is told with a hint and without the URL, and keeps no manager from starting.
@@ -32,8 +34,8 @@ func TestReceivers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := home(t, good)
-			write(t, filepath.Join(dir, "config.toml"), good+"[notify]\nwebhook_file = \"webhook\"\n"+tc.keys+"\n", 0o644)
-			write(t, filepath.Join(dir, "webhook"), tc.url+"\n", tc.mode)
+			files.WriteMode(t, filepath.Join(dir, "config.toml"), good+"[notify]\nwebhook_file = \"webhook\"\n"+tc.keys+"\n", 0o644)
+			files.WriteMode(t, filepath.Join(dir, "webhook"), tc.url+"\n", tc.mode)
 			c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 			if err != nil {
 				t.Fatal(err)
@@ -64,7 +66,7 @@ func TestExamples(t *testing.T) {
 	}
 	for _, e := range examples {
 		dir := home(t, good+"[notify]\nwebhook_file = \"webhook\"\nformat = \""+string(e[1])+"\"\n")
-		write(t, filepath.Join(dir, "webhook"), string(e[2]), 0o600)
+		files.WriteMode(t, filepath.Join(dir, "webhook"), string(e[2]), 0o600)
 		c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 		if err != nil {
 			t.Fatal(err)

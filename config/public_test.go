@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"roundtable/test/files"
 )
 
 func TestPublicAPI(t *testing.T) {
@@ -39,7 +41,7 @@ func TestPublicAPI(t *testing.T) {
 	}
 	for keys, want := range cases {
 		dir := home(t, good)
-		write(t, filepath.Join(dir, "config.toml"), good+"[public_api]\n"+keys+"\n", 0o644)
+		files.WriteMode(t, filepath.Join(dir, "config.toml"), good+"[public_api]\n"+keys+"\n", 0o644)
 		_, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 		if want == "" && err != nil || want != "" && (len(Problems(err)) != 1 || !strings.Contains(err.Error(), want) || Problems(err)[0].Hint == "") {
 			t.Errorf("%s: %v, want %q", keys, err, want)

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"roundtable/test/files"
 )
 
 // goodReader ends in its [node] section.
@@ -14,7 +16,7 @@ var goodReader = strings.Replace(good, "[manager]\n", "[manager]\nreader = true\
 
 func TestAReaderNeedsOneLine(t *testing.T) {
 	dir := home(t, goodReader)
-	write(t, filepath.Join(dir, "keys"), "", 0o666) // a signer would refuse this
+	files.WriteMode(t, filepath.Join(dir, "keys"), "", 0o666) // a signer would refuse this
 	c, err := Load(filepath.Join(dir, "config.toml"), nil, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/authority"
+	"roundtable/internal/chainname"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/node/versions"
@@ -37,10 +39,7 @@ const (
 	afterStop        = 5 * time.Minute // for a node to come back
 )
 
-var (
-	idPattern      = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
-	accountPattern = regexp.MustCompile(`^[.1-5a-z]{0,11}[1-5a-z]$|^[.1-5a-z]{12}[1-5a-j]$`)
-)
+var idPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 // WorstElection is how long a cluster with these timeouts may be without a leader.
 func (r Raft) WorstElection() time.Duration {
@@ -118,7 +117,7 @@ func (c *Config) checkManager(found *problems) {
 		f, _ := c.field(key)
 		list, _ := f.value.Interface().([]string)
 		for i, p := range list {
-			if !accountPattern.MatchString(p) {
+			if !chainname.Valid(p) {
 				found.add(c, key, "an account is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not an account name", p)
 			} else if slices.Contains(list[:i], p) {
 				found.add(c, key, "name each producer once", "%q is listed twice", p)
@@ -310,9 +309,6 @@ func (c *Config) checkSigner(found *problems) {
 	}
 }
 
-// broadPermissions may do more than actfinkey: a key for them on each host is worth stealing.
-var broadPermissions = []string{"active", "owner"}
-
 func (c *Config) checkFinalizer(found *problems) {
 	f := c.Finalizer
 	if f.KeyFile == "" {
@@ -332,9 +328,9 @@ func (c *Config) checkFinalizer(found *problems) {
 		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "%q is not in cluster.producers %q", f.Account, c.Cluster.Producers)
 	}
 	switch {
-	case slices.Contains(broadPermissions, f.Permission):
+	case authority.ControlsAccount(f.Permission): // such a key on each host is worth stealing
 		found.add(c, "finalizer.permission", "make one that can do nothing but actfinkey: see the manual, Finalizer keys", "%q may do anything with the account", f.Permission)
-	case len(f.Permission) > 12 || !accountPattern.MatchString(f.Permission):
+	case len(f.Permission) > 12 || !chainname.Valid(f.Permission):
 		found.add(c, "finalizer.permission", "a permission is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not the name of a permission", f.Permission)
 	}
 }

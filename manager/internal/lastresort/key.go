@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/authority"
 	"roundtable/manager/internal/jobs/action"
-	"roundtable/node"
 	"roundtable/node/k1"
 )
 
@@ -60,36 +60,19 @@ func (s *Switch) authorizeAt(ctx context.Context, api chainAPI) (*k1.PrivateKey,
 	if err != nil {
 		return nil, err
 	}
-	var producer account
-	err = api.Call(ctx, "/v1/chain/get_account", map[string]string{"account_name": s.producer}, &producer)
+	producer, err := authority.Get(ctx, api, s.producer)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", action.ErrUnchecked, err)
 	}
-	return key, producer.allowsOnlyUnregprod(key.Public())
-}
-
-// account holds the used fields of get_account.
-type account struct {
-	Name        string       `json:"account_name"`
-	Permissions []permission `json:"permissions"`
-}
-
-type permission struct {
-	Name      string         `json:"perm_name"`
-	Parent    string         `json:"parent"`
-	Authority node.Authority `json:"required_auth"`
-	Links     []struct {
-		Account string `json:"account"`
-		Action  string `json:"action"` // "": all of the contract
-	} `json:"linked_actions"`
+	return key, allowsOnlyUnregprod(producer, key.Public())
 }
 
 // allowsOnlyUnregprod refuses a key that has a part in any other action of the account. Witnesses have this key, and
 // they are often the least protected machines.
-func (a account) allowsOnlyUnregprod(key k1.PublicKey) error {
+func allowsOnlyUnregprod(a authority.Account, key k1.PublicKey) error {
 	const hint = "give the last resort a permission and a key of its own"
 	for _, p := range a.Permissions {
-		if !p.has(key) {
+		if p.Authority.Weight(key) == 0 {
 			continue
 		}
 		if p.Links == nil {
@@ -102,28 +85,10 @@ func (a account) allowsOnlyUnregprod(key k1.PublicKey) error {
 			}
 		}
 		for _, other := range a.Permissions {
-			if other.Parent == p.Name || other.delegatesTo(a.Name, p.Name) {
+			if other.Parent == p.Name || other.Authority.DelegatesTo(a.Name, p.Name) {
 				return &action.Problem{Text: fmt.Sprintf("it also controls the permission %.13q", other.Name), Hint: hint}
 			}
 		}
 	}
 	return nil
-}
-
-func (p permission) has(key k1.PublicKey) bool {
-	for _, k := range p.Authority.Keys {
-		if parsed, err := k1.ParsePublic(k.Key); err == nil && parsed == key {
-			return true
-		}
-	}
-	return false
-}
-
-func (p permission) delegatesTo(actor, name string) bool {
-	for _, a := range p.Authority.Accounts {
-		if a.Permission.Actor == actor && a.Permission.Name == name {
-			return true
-		}
-	}
-	return false
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/node/options"
+	"roundtable/internal/nodeargs"
 )
 
 // ConfigFiles returns the member's configuration, without secrets.
@@ -16,13 +16,14 @@ func (l *Log) ConfigFiles() []wire.SupportFile {
 	}
 	text, err := readFile(nodeConfigFile(c))
 	return append(files,
-		l.file("nodeos-args.txt", listOptions(options.Args(c.Node.Args)), nil), l.optionsFile("config.ini", text, err))
+		l.file("nodeos-args.txt", listOptions(nodeargs.Parse(c.Node.Args).Settings()), nil),
+		l.optionsFile("config.ini", text, err))
 }
 
 func (l *Log) optionsFile(name, text string, err error) wire.SupportFile {
-	var settings []options.Setting
+	var settings []nodeargs.Setting
 	if err == nil {
-		settings, err = options.Parse(text)
+		settings, err = nodeargs.ParseINI(text)
 	}
 	return l.file(name, listOptions(settings), err)
 }

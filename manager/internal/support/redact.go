@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"unicode"
 
+	"roundtable/internal/nodeargs"
 	"roundtable/node"
-	"roundtable/node/options"
 )
 
 const (
@@ -101,12 +101,12 @@ var plainOptions = strings.Fields(`access-control-allow-origin allowed-connectio
 
 var numberOrSwitch = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false|on|off|yes|no|)$`)
 
-func isPlain(s options.Setting) bool {
-	return slices.Contains(plainOptions, s.Key) || options.IsPath(s.Key) || numberOrSwitch.MatchString(s.Value)
+func isPlain(s nodeargs.Setting) bool {
+	return slices.Contains(plainOptions, s.Key) || nodeargs.IsPath(s.Key) || numberOrSwitch.MatchString(s.Value)
 }
 
 // listOptions writes nodeos' options without comments, and with only the values that are known to be harmless.
-func listOptions(settings []options.Setting) string {
+func listOptions(settings []nodeargs.Setting) string {
 	var b strings.Builder
 	for _, s := range settings {
 		if !isPlain(s) {

@@ -13,9 +13,9 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/config"
+	"roundtable/internal/nodeargs"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/spec"
-	"roundtable/node/options"
 )
 
 const (
@@ -36,11 +36,11 @@ func secretsOf(c *config.Config) []string {
 			values = append(values, value)
 		}
 	}
-	settings := options.Args(c.Node.Args)
+	settings := nodeargs.Parse(c.Node.Args).Settings()
 	for _, file := range []string{c.Node.ConfigTemplate, nodeConfigFile(c)} {
 		text, _ := readFile(file) // there may be none
 		for line := range strings.Lines(text) {
-			parsed, _ := options.Parse(line) // line by line, so that one mistake hides no other secret
+			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one mistake hides no other secret
 			settings = append(settings, parsed...)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/fsutil"
+	"roundtable/internal/nodedirs"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -80,7 +81,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 func (e *exam) checkFsync(ctx context.Context) {
 	const fix = "put the home on a local SSD that nothing else keeps busy"
 	l, dir := e.about("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())
-	if point, volatile := e.Host.Mount(dir); volatile && !e.cfg.Sandbox {
+	if point, volatile := e.Host.Mount(nodedirs.Resolve(dir)); volatile && !e.cfg.Sandbox {
 		l.warn("put the home on a disk", "%s is in memory, so a reboot loses the raft log", point)
 		return
 	}

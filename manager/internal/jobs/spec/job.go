@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/authority"
+	"roundtable/internal/chainname"
 )
 
 const (
@@ -28,7 +30,6 @@ const (
 )
 
 var (
-	accountName  = regexp.MustCompile(`^[.1-5a-z]{0,11}[1-5a-z]$|^[.1-5a-z]{12}[1-5a-j]$`)
 	memberName   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 )
@@ -129,7 +130,7 @@ func readAction(t table, hasProgram bool) fsm.ActionSpec {
 	}
 	checkName(t, "permission", a.Actor)
 	checkName(t, "permission", a.Permission)
-	if a.Permission == "owner" || a.Permission == "active" {
+	if authority.ControlsAccount(a.Permission) {
 		t.fail("permission", "create a permission with a key of its own, and link it to this action only",
 			"a job must not sign with %s, which controls the whole account", a.Permission)
 	}
@@ -157,7 +158,7 @@ func readAction(t table, hasProgram bool) fsm.ActionSpec {
 }
 
 func checkName(t table, key, name string) {
-	if !accountName.MatchString(name) {
+	if !chainname.Valid(name) {
 		t.fail(key, "a name has up to 12 of the characters a-z, 1-5 and '.'", "%q is not a name on the chain",
 			shorten(name))
 	}
