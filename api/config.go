@@ -79,8 +79,8 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 // longer read the log.
 func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCluster) (uint64, error) {
 	if patch.FixedLease != nil && !*patch.FixedLease {
-		// Another member may just have switched it on. *cluster.Cluster has this method; adding it would break other Clusters.
-		if c, ok := s.cfg.Cluster.(interface{ Barrier(context.Context) error }); ok {
+		// Another member may just have switched it on.
+		if c, ok := s.cfg.Cluster.(barrier); ok {
 			if err := c.Barrier(ctx); err != nil {
 				return 0, err
 			}

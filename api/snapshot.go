@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"roundtable/api/status"
-	"roundtable/cluster/control"
 )
 
 // NewEvaluator returns an evaluator with the built-in alert rules and those of cfg's extensions. Set it as cfg.Status,
@@ -66,7 +65,7 @@ func (s *source) quickSnapshot() *status.Snapshot {
 	v.Leader, _ = c.Cluster.Leader()
 	v.CertificateEnds, v.CertificateProblem = c.Certificate()
 	// *control.Manager has these two methods. They are optional because adding them would break other Controls.
-	if m, ok := c.Control.(interface{ OwnCount() control.OwnCount }); ok {
+	if m, ok := c.Control.(ownCounter); ok {
 		v.OwnCount = m.OwnCount()
 	}
 	if m, ok := c.Control.(leaseDecider); ok {
@@ -75,8 +74,4 @@ func (s *source) quickSnapshot() *status.Snapshot {
 		v.LeaseReason = c.Control.LeaseReason()
 	}
 	return v
-}
-
-type leaseDecider interface {
-	LeaseDecision() (string, control.LeaseCause)
 }

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"roundtable/internal/panics"
 	"roundtable/meter"
 )
 
@@ -160,10 +161,16 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	defer watching.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	watching.Go(func() { s.watch(ctx) })
+	watching.Go(func() {
+		defer panics.Recover(ctx)
+		s.watch(ctx)
+	})
 	defer s.relay.transport.CloseIdleConnections()
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(l) }()
+	go func() {
+		defer panics.Recover(ctx)
+		served <- server.Serve(l)
+	}()
 	select {
 	case err := <-served:
 		return fmt.Errorf("publicapi: %w", err)

@@ -16,6 +16,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/meter"
 )
@@ -88,6 +89,7 @@ func (a *Announcer) Counts() map[string]uint64 { return a.counts.Read() }
 func (a *Announcer) Run(ctx context.Context, alerts func() []wire.Alert) error {
 	l := &loop{Announcer: a, alerts: alerts, results: make(chan result)}
 	defer l.sending.Wait()
+	defer panics.Recover(ctx)
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	for {
@@ -220,6 +222,7 @@ func (l *loop) start(ctx context.Context, r *receiver, now time.Time) {
 	}
 	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, r.dropped), r.send
 	l.sending.Go(func() {
+		defer panics.Recover(ctx)
 		res.answer, res.err = send(ctx, m)
 		select {
 		case l.results <- res:

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"roundtable/config"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -137,6 +138,8 @@ func (s *Switch) observe(ctx context.Context) (usable []*watcher, err error) {
 	return usable, errors.Join(errs...)
 }
 
+var errPanicked = errors.New("the call panicked")
+
 // each calls f for all watchers at once, and returns their errors in the same order.
 func each(ctx context.Context, watchers []*watcher, f func(context.Context, *watcher) error) []error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
@@ -145,9 +148,14 @@ func each(ctx context.Context, watchers []*watcher, f func(context.Context, *wat
 	var wg sync.WaitGroup
 	for i, w := range watchers {
 		wg.Go(func() {
-			if err := f(ctx, w); err != nil {
-				errs[i] = fmt.Errorf("%s: %w", w.url, err)
-			}
+			defer panics.Recover(ctx)
+			err := errPanicked // unless f returns
+			defer func() {
+				if err != nil {
+					errs[i] = fmt.Errorf("%s: %w", w.url, err)
+				}
+			}()
+			err = f(ctx, w)
 		})
 	}
 	wg.Wait()

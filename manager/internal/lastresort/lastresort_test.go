@@ -1,6 +1,7 @@
 package lastresort
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/chain"
+	"roundtable/internal/panics"
 	"roundtable/node"
 )
 
@@ -279,5 +281,14 @@ func TestOffItDoesAndShowsNothing(t *testing.T) {
 	registry.MustRegister(s.Extension().Metrics)
 	if families, err := registry.Gather(); err != nil || len(families) > 0 {
 		t.Error(families, err)
+	}
+}
+
+func TestACallThatPanicsHasNotSucceeded(t *testing.T) {
+	var recovered any
+	ctx := panics.WithHandler(t.Context(), func(value any, _ []byte) { recovered = value })
+	errs := each(ctx, []*watcher{{}}, func(context.Context, *watcher) error { panic("bug") })
+	if recovered != "bug" || !errors.Is(errs[0], errPanicked) {
+		t.Errorf("recovered %v, errors %v", recovered, errs)
 	}
 }

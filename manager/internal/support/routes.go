@@ -13,6 +13,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 )
 
 const (
@@ -63,7 +64,7 @@ func (s server) getLogs(r *api.Request) (api.Response, error) {
 		ctx, cancel := context.WithTimeout(r.Context(), wait)
 		defer cancel()
 		s.log.await(ctx, q.After)
-		s.refreshSecrets()
+		s.refreshSecrets(r.Context())
 		page = s.log.Page(q)
 	}
 	return api.Response{Body: page}, cmp.Or(err, r.Recheck())
@@ -75,7 +76,7 @@ func (s server) getSupport(r *api.Request) (api.Response, error) {
 		err := s.forward(r, 0, &files)
 		return api.Response{Body: files}, err
 	}
-	s.refreshSecrets()
+	s.refreshSecrets(r.Context())
 	state, _ := s.Cluster.View()
 	files = append(s.log.ConfigFiles(), s.log.optionsFile("overlay.ini", state.Cluster.Overlay, nil))
 	for _, d := range documents {
@@ -86,7 +87,7 @@ func (s server) getSupport(r *api.Request) (api.Response, error) {
 }
 
 // refreshSecrets reads the secrets again. If the disk hangs it goes on with the known ones: the log matters most then.
-func (s server) refreshSecrets() {
+func (s server) refreshSecrets(ctx context.Context) {
 	if !s.log.learning.TryLock() {
 		return
 	}
@@ -94,6 +95,7 @@ func (s server) refreshSecrets() {
 	go func() {
 		defer close(done)
 		defer s.log.learning.Unlock()
+		defer panics.Recover(ctx)
 		s.log.secrets.learn(secretsOf(s.log.settings()))
 	}()
 	select {

@@ -106,10 +106,13 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	}
 	const fix = "see Finalizer keys in operate.md"
 	finalizer, err := localnode.OpenFinalizer(c, e.chain.api)
-	checker, _ := finalizer.(control.FinalizerChecker)
+	checker, canCheck := finalizer.(control.FinalizerChecker)
 	switch {
 	case err != nil:
 		l.failWith(err, fix)
+		return
+	case !canCheck:
+		l.fail("report this as a bug", "a finalizer of type %T cannot be checked", finalizer)
 		return
 	case e.start == nil:
 		l.unknown("it needs a valid configuration of nodeos")

@@ -12,6 +12,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/manager/internal/jobs/runner"
 )
 
@@ -48,11 +49,15 @@ func (s *server) logs(r *api.Request) (api.Response, error) {
 	var wg sync.WaitGroup
 	for i, member := range members {
 		wg.Go(func() {
+			defer panics.Recover(r.Context())
+			found[i] = []wire.JobLog{{Member: member, Problem: "internal error"}} // remains after a panic
+			var logs []wire.JobLog
 			if member == s.self {
-				found[i] = s.ownLog(id, firing, attempt)
-			} else if err := r.GetFromMember(state.Members[member].API, logsTimeout, &found[i]); err != nil {
-				found[i] = []wire.JobLog{{Member: member, Problem: err.Error()}}
+				logs = s.ownLog(id, firing, attempt)
+			} else if err := r.GetFromMember(state.Members[member].API, logsTimeout, &logs); err != nil {
+				logs = []wire.JobLog{{Member: member, Problem: err.Error()}}
 			}
+			found[i] = logs
 		})
 	}
 	wg.Wait()

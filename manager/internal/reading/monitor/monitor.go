@@ -12,6 +12,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 )
 
 // memberTimeout is the wait for another member; less than a client waits for this one.
@@ -61,6 +62,8 @@ func (s server) all(r *api.Request) (api.Response, error) {
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		wg.Go(func() {
+			defer panics.Recover(r.Context())
+			list[i] = wire.Reader{Member: id, State: wire.ReaderUnknown} // remains after a panic
 			var err error
 			if list[i], err = s.ask(r, state.Members[id]); err != nil {
 				list[i] = wire.Reader{
