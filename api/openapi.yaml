@@ -1769,6 +1769,7 @@ components:
         | `catalogue_full` | warning | the backup catalog is full or nearly full |
         | `plan_failed` | warning | a plan's last run failed |
         | `plan_late` | warning | a plan is an hour overdue |
+        | `feature_stopped` | warning | an optional feature of a member has panicked, and stays off until its manager restarts |
         | `last_resort_sent` | critical | this member sent `unregprod`; ends when the producer is registered again |
         | `last_resort_unready` | warning | the last resort has no usable outside API or key, or its `unregprod` was refused |
         | `job_failing` | warning | a job's last firing failed |
