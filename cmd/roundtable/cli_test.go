@@ -16,6 +16,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 func TestTables(t *testing.T) {
@@ -223,6 +224,8 @@ func TestReport(t *testing.T) {
 		{nil, exit.OK, ""},
 		{errors.New("x"), exit.Failed, "error: x\n"},
 		{fmt.Errorf("manager: %w", &cluster.ConfigError{Message: "no CA", Hint: "set one"}), exit.Failed, "error: manager: no CA\nhint: set one\n"},
+		{fmt.Errorf("a: %w: c", hint.New("b", "fix b")), exit.Failed, "error: a: b: c\nhint: fix b\n"},
+		{errors.Join(hint.New("a", "fix a"), hint.New("b", "fix b")), exit.Failed, "error: a\nb\nhint: fix a; fix b\n"},
 		{fmt.Errorf("handoff: %w", exit.New(exit.Timeout, "late", "wait")), exit.Timeout, "error: handoff: late\nhint: wait\n"},
 	} {
 		var b bytes.Buffer
