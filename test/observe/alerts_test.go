@@ -35,6 +35,7 @@ var undrilled = map[string]string{
 	"CatalogueFull":        "it takes hundreds of backups",
 	"JobFailing":           "it takes five minutes",
 	"JobNeedsAttention":    "the members here have no jobs",
+	"FeatureStopped":       "it takes a bug in a manager",
 	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/lastresort",
 	"LastResortUnready":    "it takes five minutes",
 	"ReaderDown":           "it takes a reader that stays down; its manager starts it again at once",

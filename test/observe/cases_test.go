@@ -322,6 +322,12 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
+		name: "a feature has panicked", quiet: "55s", end: "1m20s", fires: []string{"FeatureStopped/warning"},
+		turn: func(s series) {
+			s.one("m2", "roundtable_alerts", `code="feature_stopped",severity="warning"`, "_x12 1"+forever)
+		},
+	},
+	{
 		name: "unregprod is sent", quiet: "55s", end: "1m20s", fires: []string{"LastResortSent/critical"},
 		turn: func(s series) {
 			s.one("m2", "roundtable_alerts", `code="last_resort_sent",severity="critical"`, "_x12 1"+forever)
