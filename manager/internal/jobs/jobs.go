@@ -14,6 +14,7 @@ import (
 	"roundtable/api"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/jobapi"
@@ -105,7 +106,11 @@ func (j *Jobs) firstDue(job fsm.JobSpec) (int64, error) {
 func (j *Jobs) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { j.files.Run(ctx) })
+	defer panics.Recover(ctx)
+	wg.Go(func() {
+		defer panics.Recover(ctx)
+		j.files.Run(ctx)
+	})
 	j.runner.Run(ctx)
 }
 

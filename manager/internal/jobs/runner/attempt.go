@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/manager/internal/jobs/schedule"
 )
@@ -53,6 +54,8 @@ func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
 	return a
 }
 
+var errPanicked = errors.New("the member's jobs have stopped because of a bug: see its log")
+
 // run does the work and reports its end. manager ends when the manager stops, current when reports are of no more use.
 func (a *attempt) run(manager, current context.Context) {
 	work, stop := context.WithCancelCause(current)
@@ -73,7 +76,12 @@ func (a *attempt) run(manager, current context.Context) {
 	}
 
 	done := make(chan Result, 1)
-	go func() { done <- a.execute(work, stop) }()
+	go func() {
+		result := Failed(errPanicked)
+		defer func() { done <- result }()
+		defer panics.Recover(manager)
+		result = a.execute(work, stop)
+	}()
 	result := a.follow(current, done, stop)
 	if result.End == fsm.EndError && current.Err() == nil {
 		a.cfg.Log.Warn("an attempt of a job failed", "job", a.work.Job, "attempt", a.work.Attempt,

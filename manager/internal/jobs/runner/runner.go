@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 )
 
@@ -81,6 +82,7 @@ func (r *Runner) Run(ctx context.Context) {
 				current, cancel := context.WithCancel(reporting)
 				begun[piece.Attempt.ID] = &running{job: id, cancel: cancel}
 				wg.Go(func() {
+					defer panics.Recover(ctx)
 					defer cancel()
 					newAttempt(r.cfg, job, piece).run(ctx, current)
 					select {

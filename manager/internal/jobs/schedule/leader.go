@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 )
 
@@ -54,6 +55,7 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, rests: map[string]rest{},
 		answers: make(chan answer)}
 	defer l.proposals.Wait()
+	defer panics.Recover(ctx)
 	timer := time.NewTimer(lookAgain)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -145,6 +147,7 @@ func (l *look) reserve(j fsm.Job, d decision) {
 func (l *leader) propose(ctx context.Context, job string, d decision) {
 	l.proposed[job] = d
 	l.proposals.Go(func() {
+		defer panics.Recover(ctx)
 		bounded, cancel := context.WithTimeout(ctx, proposeTime)
 		defer cancel()
 		_, err := l.Cluster.Propose(bounded, d.command, "")
