@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 )
 
@@ -82,9 +83,9 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 			found.confirmedSince = now
 		}
 		if !c.streams.hasConnected(cl.id) || now.Sub(found.confirmedSince) >= claimConfirmedFor {
-			c.fatal(fmt.Errorf("%w: the raft group is now %s, as %s has proved, but this member is in %s "+
-				"(hint: stop this manager, empty its raft folder %s, and start it again to rejoin)",
-				ErrSuperseded, group, cl.id, ours, c.cfg.Dir))
+			err := fmt.Errorf("%w: the raft group is now %s, as %s has proved, but this member is in %s",
+				ErrSuperseded, group, cl.id, ours)
+			c.fatal(hint.Withf(err, "stop this manager, empty its raft folder %s, and start it again to rejoin", c.cfg.Dir))
 			return true
 		}
 		return false

@@ -16,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/security"
+	"roundtable/test/poll"
 )
 
 // memberlist's Shutdown does not wait for a running probe, which ends within a probe interval.
@@ -140,13 +141,7 @@ func (g *group) crash(id string) {
 
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	poll.True(t, 20*time.Second, what, ok)
 }
 
 func (g *group) waitVoters(n int) {

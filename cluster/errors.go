@@ -51,4 +51,9 @@ type ConfigError struct {
 }
 
 // Error returns message and hint.
-func (e *ConfigError) Error() string { return e.Message + " (" + e.Hint + ")" }
+func (e *ConfigError) Error() string {
+	if e.Hint == "" {
+		return e.Message
+	}
+	return e.Message + " (" + e.Hint + ")"
+}

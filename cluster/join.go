@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/backoff"
 )
 
 // join keeps looking for other managers: at configured addresses without a known manager, and at the addresses of known
@@ -46,7 +47,7 @@ func (g *gossip) join(ctx context.Context) {
 		if clock.Sleep(ctx, wait) != nil {
 			return
 		}
-		wait = min(wait*2, rejoinMost)
+		wait = backoff.Delay(wait, rejoinMost, 1)
 	}
 }
 

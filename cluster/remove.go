@@ -94,7 +94,7 @@ func (c *Cluster) removeHere(ctx context.Context, id, actor string) (uint64, err
 		return 0, err
 	}
 	if o, ok := state.HandoffOf(id); ok {
-		return 0, &fsm.Refusal{Rule: fsm.ErrBusy.Rule, Message: fmt.Sprintf("%s: %s %d from %s to %s names the member", fsm.ErrBusy.Message, o.Kind, o.ID, o.Handoff.From, o.Handoff.To), Hint: fsm.ErrBusy.Hint}
+		return 0, &fsm.Refusal{Rule: fsm.ErrBusy.Rule, Message: fmt.Sprintf("%s: %s %d from %s to %s involves this member", fsm.ErrBusy.Message, o.Kind, o.ID, o.Handoff.From, o.Handoff.To), Hint: fsm.ErrBusy.Hint}
 	}
 	entry := fsm.Entry{Index: state.Index + 1, At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Actor: actor, Command: fsm.RemoveMember{ID: id, Ban: true}}
 	if _, tried := state.Apply(entry); recorded && tried.Err != nil {

@@ -38,7 +38,7 @@ func (t *terms) recent() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, u := range t.turns {
-		n += int(u.n) //nolint:gosec // a few
+		n += int(u.n)
 	}
 	return n
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/clock"
+	"roundtable/internal/backoff"
 )
 
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.
@@ -170,13 +171,13 @@ func (t *transport) sendCommits(s raft.Server) {
 // sendCommit is best effort, with CommitTimeout as the fallback. A follower outside the quorum may learn of the commit
 // before it has the entry. Then it refuses, and is notified again shortly after.
 func (t *transport) sendCommit(s raft.Server, req *raft.AppendEntriesRequest) {
-	for pause := time.Millisecond; pause <= 32*time.Millisecond; pause *= 2 {
+	for attempt := range 6 {
 		var resp raft.AppendEntriesResponse
 		err := t.NetworkTransport.AppendEntries(s.ID, s.Address, req, &resp)
 		if err != nil || resp.Success || resp.Term != req.Term {
 			return
 		}
-		timer := time.NewTimer(pause)
+		timer := time.NewTimer(backoff.Delay(time.Millisecond, 32*time.Millisecond, attempt))
 		select {
 		case <-timer.C:
 		case <-t.stop:

@@ -7,6 +7,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 )
 
 // If one member is both leader and holder, its death needs an election and then a grant, and costs 3 or 4 slots. So a
@@ -19,6 +20,7 @@ const (
 	// A transfer that fails may stop the log for a moment, so the pause before the next one doubles, this many times. The first
 	// failures are normal: members that have just joined have no vote yet.
 	apartDoublings = 4
+	apartLongest   = apartAfter << apartDoublings
 )
 
 // planApart decides whether a leader that holds the lease passes the leadership on. to is "" if any voter will do, which
@@ -81,7 +83,7 @@ func (c *apartLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duratio
 	if !ok {
 		return 0, nil
 	}
-	c.notBefore = now.Add(apartAfter << c.attempts)
+	c.notBefore = now.Add(backoff.Delay(apartAfter, apartLongest, c.attempts))
 	c.attempts = min(c.attempts+1, apartDoublings)
 	c.log.Info("giving the leadership away", "reason", "this member holds the lease")
 	ctx, cancel := context.WithTimeout(ctx, proposeTime)

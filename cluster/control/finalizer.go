@@ -9,6 +9,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 )
 
@@ -131,7 +132,7 @@ func (*finalizerController) Name() string { return "finalizer" }
 // retryAfter returns the pause after a number of failed attempts. It grows, since a contract that refuses once usually
 // refuses again.
 func retryAfter(tries int) time.Duration {
-	return min(takesEffect<<min(tries-1, 10), time.Hour)
+	return backoff.Delay(takesEffect, time.Hour, tries-1)
 }
 
 // Reconcile activates another key if planFinalizer has a reason.

@@ -424,7 +424,7 @@ func (m *Manager) Admit(c fsm.Command) (fsm.Command, error) {
 		return v, nil
 	case fsm.PutMember:
 		if has := v.Member.EntryVersion; has < fsm.MinEntryVersion {
-			return nil, Refuse(fsm.ErrTooOld, fmt.Sprintf("%q understands entry version %d, members need %d", v.Member.ID, has, fsm.MinEntryVersion), fsm.ErrTooOld.Hint)
+			return nil, Refuse(fsm.ErrTooOld, fmt.Sprintf("%q supports entry version %d, members need %d", v.Member.ID, has, fsm.MinEntryVersion), fsm.ErrTooOld.Hint)
 		}
 	}
 	return c, nil

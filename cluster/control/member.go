@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 // memberController keeps this member's record in the state. At each process start it adds the new incarnation, which a
@@ -92,9 +93,9 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	case !errors.As(err, &refused) || c.onFatal == nil:
 	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // finalized meanwhile: try again
 	case errors.Is(err, fsm.ErrFinalizer) || errors.Is(err, fsm.ErrTooOld):
-		c.onFatal(fmt.Errorf("this member's record is refused: %w (hint: %s)", err, refused.Hint))
+		c.onFatal(hint.With(fmt.Errorf("this member's record is refused: %w", err), refused.Hint))
 	case want.Reader && errors.Is(err, fsm.ErrNotYet):
-		c.onFatal(fmt.Errorf("this cluster cannot have a reader yet: %w (hint: %s)", err, refused.Hint))
+		c.onFatal(hint.With(fmt.Errorf("this cluster cannot have a reader yet: %w", err), refused.Hint))
 	}
 	return 0, err
 }

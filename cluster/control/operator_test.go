@@ -130,7 +130,7 @@ func TestWhoIsRefusedForGoodEnds(t *testing.T) {
 		hint   string // "": it continues
 	}{
 		{"as it should be", fsm.Member{EntryVersion: 2}, ""},
-		{"too old", fsm.Member{EntryVersion: 1}, "upgrade the program"},
+		{"too old", fsm.Member{EntryVersion: 1}, "upgrade Roundtable"},
 		{"another's finalizer key", fsm.Member{EntryVersion: 2, Finalizers: []string{"PUB_BLS_b"}}, "its own finalizer key"},
 	} {
 		s, peers := world()

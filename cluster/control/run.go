@@ -8,6 +8,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 )
 
 // Controller reconciles one concern.
@@ -58,7 +59,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 		} else {
 			pause, trouble := RetryWait, true
 			if Refused(err) {
-				pause, trouble = min(RetryWait<<refusals, resync), refusals == refusedOften
+				pause, trouble = backoff.Delay(RetryWait, resync, refusals), refusals == refusedOften
 				refusals = min(refusals+1, refusedOften+1)
 			}
 			if msg := err.Error(); trouble && msg != last { // one line per problem, not per attempt

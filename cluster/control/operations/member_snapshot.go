@@ -148,7 +148,7 @@ const refreshBlocks = 1200
 // refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never.
 // Production stands still while the nodes replay the blocks after their snapshots, so those should be few.
 func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
-	ahead := uint32(armBlocks + refreshBlocks*(slices.Index(r.Members, id)+1)) //nolint:gosec // a few members
+	ahead := uint32(armBlocks + refreshBlocks*(slices.Index(r.Members, id)+1))
 	if !r.Upgrade.HardFork || r.Upgrade.AtBlock < head+ahead+refreshBlocks {
 		return 0
 	}

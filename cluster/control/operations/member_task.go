@@ -12,6 +12,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/meter"
 )
@@ -421,9 +422,9 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	case err != nil:
 		return what, err
 	case left > 0 && (passedOver || taken == 0):
-		return "", fmt.Errorf("the catalogue has no room for %d backups in the repository: "+
-			"it holds at most %d, and a scan leaves room for %d new ones "+
-			"(hint: remove old backups with roundtable backup rm, then scan again)", left, fsm.MaxBackups, CatalogueReserve)
+		err := fmt.Errorf("the catalogue has no room for %d backups in the repository: "+
+			"it holds at most %d, and a scan leaves room for %d new ones", left, fsm.MaxBackups, CatalogueReserve)
+		return "", hint.With(err, "remove old backups with roundtable backup rm, then scan again")
 	case left > 0:
 		what += fmt.Sprintf("; %d older ones were left out, because the catalogue holds at most %d", left, fsm.MaxBackups)
 	}
@@ -447,10 +448,12 @@ func (c *taskMember) proved(ctx context.Context, s *fsm.State, list []fsm.Backup
 	possible := func(b fsm.Backup) error {
 		switch {
 		case s.Cluster.ChainID == "" || newest == 0:
-			return fmt.Errorf("%w: the cluster's chain is not known yet (hint: scan again when a node is up)", ErrUnproved)
+			return hint.With(fmt.Errorf("%w: the cluster's chain is not known yet", ErrUnproved),
+				"scan again when a node is up")
 		case b.Of.Head > newest && b.Of.ChainID == s.Cluster.ChainID:
-			return fmt.Errorf("%w: it claims to be at block %d, but the chain's head is block %d "+
-				"(hint: if the nodes are behind, scan again when they are in sync)", ErrUnproved, b.Of.Head, newest)
+			err := fmt.Errorf("%w: it claims to be at block %d, but the chain's head is block %d",
+				ErrUnproved, b.Of.Head, newest)
+			return hint.With(err, "if the nodes are behind, scan again when they are in sync")
 		}
 		return nil
 	}

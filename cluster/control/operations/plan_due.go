@@ -73,18 +73,18 @@ type planStatus struct {
 // planStanding returns the state of a plan. head is for plans by blocks; 0 if unknown.
 func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	if p.Blocks != 0 {
-		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis)) //nolint:gosec // G115: it is not negative
+		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis))
 		h := uint64(head)
 		next := uint64(p.DueBlock) + uint64(p.Blocks)
 		d := planStatus{due: h >= fires && head != 0, again: h >= next, what: fmt.Sprintf("block %d", p.DueBlock)}
-		d.missed = late(d, p, int64(h)-int64(fires), chain.SlotMillis) //nolint:gosec // G115: blocks
+		d.missed = late(d, p, int64(h)-int64(fires), chain.SlotMillis)
 		if h >= next {
 			next += (h - next + uint64(p.Blocks)) / uint64(p.Blocks) * uint64(p.Blocks)
 		}
 		if next > 1<<32-1 {
 			return d, noPlan("its next block would exceed the highest block number")
 		}
-		d.block = uint32(next) //nolint:gosec // G115: checked
+		d.block = uint32(next)
 		return d, nil
 	}
 	due := time.UnixMilli(p.Due)

@@ -9,6 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 )
 
 // fireInput is the input of planFire.
@@ -70,7 +71,7 @@ func (in fireInput) again(last fsm.Operation) (*fsm.FirePlan, string) {
 	if p.Try >= p.Tries || last.Outcome != fsm.Failed && last.Outcome != fsm.Expired {
 		return nil, ""
 	}
-	at := time.UnixMilli(last.Ended).Add(tryAgain << min(p.Try, 6))
+	at := time.UnixMilli(last.Ended).Add(backoff.Delay(tryAgain, 64*tryAgain, p.Try))
 	if in.at.Before(at) {
 		return nil, fmt.Sprintf("%s %d failed: retry %d of %d starts at %s",
 			last.Kind, last.ID, p.Try+1, p.Tries, at.UTC().Format(time.RFC3339))
@@ -128,7 +129,7 @@ func (in fireInput) start(avoid []string) (*fsm.StartOperation, string) {
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
-	if p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) { //nolint:gosec // G115: not negative
+	if p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
 		return nil, "too close to the producer's window"
 	}
 	_, _, reason := in.choose(p.Name, t)

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 )
 
@@ -95,7 +96,8 @@ func (c *planLeader) fire(ctx context.Context, f fsm.FirePlan, now time.Time) er
 		c.put = map[string]refusedPlan{}
 	}
 	tries := c.put[f.ID].tries
-	c.put[f.ID] = refusedPlan{at: now.Add(min(putFirst<<min(tries, 8), putMost)), tries: tries + 1, reason: err.Error()}
+	again := now.Add(backoff.Delay(putFirst, putMost, tries))
+	c.put[f.ID] = refusedPlan{at: again, tries: tries + 1, reason: err.Error()}
 	c.log.Debug("a plan does not fire", "plan", f.ID, logkey.Err, err)
 	return nil
 }

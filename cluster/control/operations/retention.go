@@ -11,6 +11,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 )
 
 // retentionController expires backups that have reached their end or that a repository's retention does not keep. It runs
@@ -145,7 +146,7 @@ func planSweep(s *fsm.State, now time.Time) []string {
 
 // nextSweep returns the earliest time of a repository's next automatic sweep.
 func nextSweep(s *fsm.State, repository string) time.Time {
-	wait, ended := sweepEvery, int64(0)
+	failures, ended := 0, int64(0)
 	for _, o := range slices.Backward(s.Operations) {
 		if o.Kind != fsm.KindSweep || o.Task == nil || o.Task.Repository != repository || o.Outcome == fsm.Running {
 			continue
@@ -153,10 +154,10 @@ func nextSweep(s *fsm.State, repository string) time.Time {
 		if ended = cmp.Or(ended, o.Ended); o.Outcome == fsm.Done {
 			break
 		}
-		wait = min(2*wait, sweepMost)
+		failures++
 	}
 	if ended == 0 {
 		return time.Time{}
 	}
-	return time.UnixMilli(ended).Add(wait)
+	return time.UnixMilli(ended).Add(backoff.Delay(sweepEvery, sweepMost, failures))
 }

@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 )
 
@@ -199,7 +200,7 @@ func (c *wrongVersionController) Reconcile(ctx context.Context, s *fsm.State) (t
 		if reason := c.cannotRoll(s, []string{id}); reason != "" {
 			continue
 		}
-		c.next[id] = now.Add(min(wrongAgain<<min(c.tries[id], 10), wrongMost))
+		c.next[id] = now.Add(backoff.Delay(wrongAgain, wrongMost, c.tries[id]))
 		c.tries[id]++
 		c.log.Info("node runs the wrong version or configuration, restarting it", "of", id, "runs", h.Runs.Tag, "wanted", h.Tag)
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

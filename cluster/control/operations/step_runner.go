@@ -9,6 +9,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/notify"
 )
 
@@ -259,7 +260,7 @@ func (c *stepRunner) connected() bool {
 func (j *stepRun) lateFault() string {
 	text := fmt.Sprintf("not done within %s", j.given)
 	if j.task != nil {
-		text += " (hint: allow more time with --limit or backup.step_limit)"
+		return hint.Format(text, "allow more time with --limit or backup.step_limit")
 	}
 	return text
 }
