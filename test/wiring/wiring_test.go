@@ -3,9 +3,13 @@
 package wiring_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,10 +19,13 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cluster/clustertest"
+	"roundtable/cluster/control"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/manager"
+	"roundtable/test/files"
 	"roundtable/test/loopback"
+	"roundtable/test/poll"
 )
 
 // TestANewLeaderHasAppliedAll: entries committed under the previous leader are applied before the new leader's work begins, although the
@@ -121,6 +128,7 @@ type witness struct {
 	config *config.Config
 	stop   func()
 	probe  *cluster.Cluster
+	log    string // the file with the manager's log
 }
 
 // probing is the incarnation of the probe, which proposes its own record, because it gets no vote without one.
@@ -138,7 +146,7 @@ func newWitness(t *testing.T) *witness {
 	if err := manager.PermitFounding(c.Manager.Home); err != nil {
 		t.Fatal(err)
 	}
-	w := &witness{t: t, config: c}
+	w := &witness{t: t, config: c, log: filepath.Join(t.TempDir(), "log")}
 	w.start()
 	t.Cleanup(func() { w.stop() })
 	var err error
@@ -173,8 +181,13 @@ func (w *witness) start() {
 	w.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, ended := make(chan struct{}), make(chan error, 1)
+	log, err := os.Create(w.log)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	options := manager.Options{Log: slog.New(slog.NewTextHandler(log, nil)), Ready: func(manager.Live) { close(ready) }}
 	go func() {
-		ended <- manager.Run(ctx, ctx, w.config, manager.Options{Ready: func(manager.Live) { close(ready) }})
+		ended <- errors.Join(manager.Run(ctx, ctx, w.config, options), log.Close())
 	}()
 	select {
 	case <-ready:
@@ -196,17 +209,7 @@ func (w *witness) start() {
 // await polls until f returns no error.
 func (w *witness) await(what string, f func() error) {
 	w.t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			w.t.Fatalf("%s: not within 20 s: %v", what, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	poll.Until(w.t, 20*time.Second, what, f)
 }
 
 // propose sends a proposal through the probe, and retries while there is no leader.
@@ -232,6 +235,25 @@ func TestEveryStartIsAnIncarnation(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// TestTheControllersCanInsist fails if a manager hides its cluster's Insist from the controllers [L15]. They have run by
+// the time the manager's record is in the log.
+func TestTheControllersCanInsist(t *testing.T) {
+	const warning = "the cluster has no Insist method"
+	w := newWitness(t)
+	if log := files.Read(t, w.log); strings.Contains(log, warning) {
+		t.Error(warning)
+	}
+	var log bytes.Buffer
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	control.NewManager(control.Config{
+		Cluster: struct{ control.Cluster }{w.probe}, Log: slog.New(slog.NewTextHandler(&log, nil)),
+	}).Run(ctx)
+	if !strings.Contains(log.String(), warning) {
+		t.Errorf("a hidden Insist goes unnoticed: %q", &log)
+	}
 }
 
 // TestTheLeaderBoundsTheReach proposes leases that are outdated or reach too far ahead, like a member with a wrong clock: a complete manager
