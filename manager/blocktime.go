@@ -7,7 +7,7 @@ import (
 
 // blockTime is the feature that converts between times and block numbers.
 func (m *manager) blockTime() feature {
-	return feature{Extension: func(c api.Config) api.Extension {
+	return feature{Name: "block time", Extension: func(c api.Config) api.Extension {
 		var local blocktime.Node
 		if m.local != nil {
 			local = m.local.Client

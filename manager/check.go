@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
@@ -33,7 +34,7 @@ func Runs(ctx context.Context, c *config.Config) bool {
 		return false
 	}
 	defer f.Close()
-	return flock(f) != nil
+	return fsutil.TryLock(f, fsutil.Exclusive) != nil
 }
 
 // CheckRaftFolder returns why a manager could neither continue, found nor join a cluster. None may run in the home.

@@ -2,75 +2,177 @@ package manager
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"roundtable/api"
+	"roundtable/cluster/control"
 )
 
-// feature is everything that one part of the product adds to a manager. Each field is optional. A loop must return
-// soon after its context ends, and may return earlier if it has nothing to do.
+// feature is everything that one part of the product adds to a manager. Only Name is required. A loop must return soon
+// after its context ends. Every goroutine that a feature starts must defer panics.Recover.
 type feature struct {
+	Name string // for the log and the alert
+	// Essential makes a panic end the process. Any other feature is stopped instead, and raises an alert.
+	Essential bool
+
+	// Open is called when the manager's start reaches Stage, and an error fails the start. If it returns a loop, that
+	// runs until the stop is back at the same place, and then has CloseTime to return. It must not return earlier.
+	Open      func(context.Context) (loop func(context.Context) error, err error)
+	Stage     stage
+	CloseTime time.Duration
+
+	// The next three may return early if they have nothing to do.
+
 	// RunWithNode runs on a member with a node, from before the cluster opens until the node is told to stop.
 	RunWithNode func(context.Context)
 	// Run runs on every member while the cluster is open.
 	Run func(context.Context)
 	// Lead runs while this member leads. since is when it had applied all entries of earlier leaders.
 	Lead func(ctx context.Context, since time.Time)
-	// Extension returns the feature's routes, alerts and metrics. It is called once, after the cluster has opened.
+
+	// Report sets the callbacks that feed this member's gossip reports, each wrapped by guarded. It is called once,
+	// after the node has opened.
+	Report func(*control.Config, *guard)
+	// Expose does the same for the API's built-in routes and metrics, after the cluster has opened.
+	Expose func(*api.Config, *guard)
+	// Extension returns the feature's own routes, alerts and metrics. It is called once, after the cluster has opened.
 	Extension func(api.Config) api.Extension
+
+	guard *guard
 }
 
-// features lists the features. It is called before the cluster opens, so use m's parts only inside the functions.
-func (m *manager) features() []feature {
+// stage is a point in the manager's start.
+type stage int
+
+const (
+	beforeNode   stage = iota // the home is locked
+	afterCluster              // the node, the cluster and the operations are open; no controller runs yet
+	afterAPI                  // the API serves
+	afterLease                // the start is complete, so the stop closes the feature before it gives up the lease
+)
+
+// listFeatures is called before the node opens, so use m's parts only inside a feature's functions.
+func (m *manager) listFeatures() []feature {
 	lease := feature{
+		Name: "lease", Essential: true,
 		Run:  func(ctx context.Context) { m.control.Run(ctx) },
 		Lead: func(ctx context.Context, since time.Time) { m.control.Lead(ctx, since) },
 	}
 	operations := feature{
+		Name: "operations", Essential: true,
 		Run:  func(ctx context.Context) { m.operations.Run(ctx) },
 		Lead: func(ctx context.Context, since time.Time) { m.operations.Lead(ctx, since) },
 	}
-	backups := feature{
-		RunWithNode: func(ctx context.Context) { m.local.backup.Run(ctx) },
-		Extension:   api.Backups,
+	// These two share their state with the code that starts the node, which could not be trusted after a panic.
+	nodeData := feature{
+		Name: "node data", Essential: true, RunWithNode: func(ctx context.Context) { m.local.backup.Run(ctx) },
 	}
-	configMap := feature{RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) }}
-	all := []feature{
-		lease, operations, backups, configMap, m.jobsFeature(), m.blockTime(), m.lastResort(), m.readerFeature(),
-		m.heartbeatFeature(), {Extension: m.recent.Extension},
+	configMap := feature{
+		Name: "ConfigMap", Essential: true, RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) },
 	}
-	return append(all, m.opts.features...)
+	all := slices.Concat([]feature{
+		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(), m.publicFeature(),
+		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(), m.lastResort(),
+		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
+		{Name: "feature status", Extension: m.stoppedFeaturesAlert},
+	}, m.opts.features)
+	for i := range all {
+		all[i].guard = newGuard(m.onPanic(all[i]))
+	}
+	return all
+}
+
+// openFeatures returns the step of the start that opens the features of a stage.
+func (m *manager) openFeatures(s stage) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for _, f := range m.features {
+			if f.Open == nil || f.Stage != s {
+				continue
+			}
+			if err := m.openFeature(ctx, f); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func (m *manager) openFeature(ctx context.Context, f feature) (err error) {
+	var loop func(context.Context) error
+	f.guard.call(func() { loop, err = f.Open(f.guard.catching(ctx)) })
+	if f.Essential && f.guard.stopped() {
+		return fmt.Errorf("manager: %s has panicked", f.Name)
+	}
+	if err != nil || loop == nil {
+		return err
+	}
+	m.background(f.Name, f.CloseTime, func(ctx context.Context) error {
+		result := make(chan error, 1)
+		f.guard.run(ctx, func(ctx context.Context) { result <- loop(ctx) })
+		if f.guard.stopped() {
+			<-ctx.Done() // an earlier return would end the process
+			return nil
+		}
+		return <-result
+	})
+	return nil
+}
+
+// addReports connects the features to this member's gossip reports.
+func (m *manager) addReports(conf *control.Config) {
+	for _, f := range m.features {
+		if f.Report != nil {
+			f.guard.call(func() { f.Report(conf, f.guard) })
+		}
+	}
+}
+
+// addExtensions connects the features to the API.
+func (m *manager) addExtensions(conf *api.Config) {
+	for _, f := range m.features {
+		if f.Expose != nil {
+			f.guard.call(func() { f.Expose(conf, f.guard) })
+		}
+	}
+	for _, f := range m.features {
+		if f.Extension != nil {
+			f.guard.call(func() { conf.Extensions = append(conf.Extensions, f.guard.extension(f.Extension(*conf))) })
+		}
+	}
 }
 
 // runNode runs the local node and the features' loops that belong to it.
-func (m *manager) runNode(ctx context.Context, features []feature) error {
+func (m *manager) runNode(ctx context.Context) error {
 	defer m.local.Close()
 	var loops []func(context.Context)
-	for _, f := range features {
+	for _, f := range m.features {
 		if f.RunWithNode != nil {
-			loops = append(loops, f.RunWithNode)
+			loops = append(loops, func(ctx context.Context) { f.guard.run(ctx, f.RunWithNode) })
 		}
 	}
 	return m.local.Run(ctx, loops...)
 }
 
 // runFeatures runs the features' loops until ctx ends.
-func (m *manager) runFeatures(ctx context.Context, features []feature) {
+func (m *manager) runFeatures(ctx context.Context) error {
 	var wg sync.WaitGroup
-	defer wg.Wait()
-	for _, f := range features {
+	for _, f := range m.features {
 		if f.Run != nil {
-			wg.Go(func() { f.Run(ctx) })
+			wg.Go(func() { f.guard.run(ctx, f.Run) })
 		}
 	}
 	_ = m.cluster.Lead(ctx, func(ctx context.Context, since time.Time) { // fails only when stopping
 		var wg sync.WaitGroup
-		defer wg.Wait()
-		for _, f := range features {
+		for _, f := range m.features {
 			if f.Lead != nil {
-				wg.Go(func() { f.Lead(ctx, since) })
+				wg.Go(func() { f.guard.run(ctx, func(ctx context.Context) { f.Lead(ctx, since) }) })
 			}
 		}
+		wg.Wait()
 	})
+	wg.Wait()
+	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/config"
+	"roundtable/test/poll"
 )
 
 // kettle is a feature that boils on request, and raises an alert while it does.
@@ -76,18 +77,16 @@ func TestFeature(t *testing.T) {
 	}
 	k := new(kettle)
 	stop := startManager(t, c, feature{
-		Run: k.loop, Lead: func(ctx context.Context, _ time.Time) { k.loop(ctx) }, Extension: k.extension,
+		Name: "kettle", Run: k.loop, Extension: k.extension,
+		Lead: func(ctx context.Context, _ time.Time) { k.loop(ctx) },
 	})
 
 	expectLine(t, c, http.MethodPost, "/kettle", "boiling")
 	expectLine(t, c, http.MethodGet, "/cluster", `"code":"kettle_boils"`)
 	expectLine(t, c, http.MethodGet, "/cluster/events", `"code":"kettle_boils"`)
 	expectLine(t, c, http.MethodGet, "/metrics", `roundtable_alerts{code="kettle_boils",severity="critical"} 1`)
-	for deadline := time.Now().Add(time.Minute); !notified.Load() || k.loops.Load() != 2; {
-		if time.Sleep(50 * time.Millisecond); time.Now().After(deadline) {
-			t.Fatalf("notified: %v, running loops: %d", notified.Load(), k.loops.Load())
-		}
-	}
+	poll.True(t, time.Minute, "the notification", notified.Load)
+	poll.Equal(t, time.Minute, "running loops", k.loops.Load, 2)
 	expectLine(t, c, http.MethodGet, "/metrics", "kettle_loops 2")
 	if stop(); k.loops.Load() != 0 {
 		t.Error("a loop outlived the manager")

@@ -6,30 +6,34 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api"
-	"roundtable/api/status"
+	"roundtable/cluster/control"
+	"roundtable/internal/metrics"
+	"roundtable/logkey"
 	"roundtable/manager/announce"
-	"roundtable/manager/internal/metrics"
 )
 
 var (
 	heartbeatMetrics metrics.Set
-	metricHeartbeats = heartbeatMetrics.Declare("counter", "heartbeats_total",
+	metricHeartbeats = heartbeatMetrics.Counter("heartbeats_total",
 		"This member's calls of the heartbeat URL, by outcome: sent or failed. If failed rises, run roundtable "+
 			"notify test.", "outcome")
 )
 
-// heartbeatFeature adds the heartbeat's metrics. Its loop needs the API's view of the cluster: see startHeartbeat.
+// heartbeatFeature calls an outside monitor while the cluster is well.
 func (m *manager) heartbeatFeature() feature {
-	return feature{Extension: func(api.Config) api.Extension {
-		return api.Extension{Name: "heartbeat", Metrics: heartbeatCollector{&heartbeatMetrics, m.heartbeat}}
-	}}
-}
-
-func (m *manager) startHeartbeat(snapshot func() *status.Snapshot) {
-	m.background("heartbeat", closeNotifications, func(ctx context.Context) error {
-		m.heartbeat.Run(ctx, snapshot)
+	heartbeat := announce.NewHeartbeat(m.config, m.log.With(logkey.Part, "notify"))
+	run := func(ctx context.Context) error {
+		heartbeat.Run(ctx, m.status.Snapshot)
 		return nil
-	})
+	}
+	return feature{
+		Name: "heartbeat", Stage: afterAPI, CloseTime: closeNotifications,
+		Open:   func(context.Context) (func(context.Context) error, error) { return run, nil },
+		Report: func(c *control.Config, g *guard) { c.Heartbeat = guarded(g, heartbeat.Report) },
+		Extension: func(api.Config) api.Extension {
+			return api.Extension{Name: "heartbeat", Metrics: heartbeatCollector{&heartbeatMetrics, heartbeat}}
+		},
+	}
 }
 
 type heartbeatCollector struct {

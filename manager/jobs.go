@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"os"
 	"sync"
 	"time"
 
@@ -20,6 +19,7 @@ func RunJobHelper() { command.Main() }
 func (m *manager) jobsFeature() feature {
 	parts := sync.OnceValue(m.newJobs)
 	return feature{
+		Name:      "jobs",
 		Run:       func(ctx context.Context) { parts().Run(ctx) },
 		Lead:      func(ctx context.Context, since time.Time) { parts().Lead(ctx, since) },
 		Extension: func(c api.Config) api.Extension { return parts().Extension(c) },
@@ -29,13 +29,10 @@ func (m *manager) jobsFeature() feature {
 func (m *manager) newJobs() *jobs.Jobs {
 	conf := jobs.Config{
 		Settings: m.config, Incarnation: m.incarnation, Cluster: m.cluster, Clock: m.control.Clock, Now: m.opts.Now,
-		Log: m.log.With(logkey.Part, "jobs"),
+		Log: m.log.With(logkey.Part, "jobs"), Hold: m.hold(),
 	}
 	if m.local != nil {
 		conf.Node, conf.BlockKeys = m.local.Client, m.local.BlockKeys
-	}
-	if m.cfg.Sandbox {
-		conf.Hold = holdFile(os.Getenv(EnvHold))
 	}
 	return jobs.New(conf)
 }

@@ -1,6 +1,9 @@
 package manager
 
 import (
+	"context"
+	"sync"
+
 	"roundtable/api"
 	"roundtable/logkey"
 	"roundtable/manager/internal/lastresort"
@@ -8,10 +11,18 @@ import (
 
 // lastResort is the feature that unregisters a producer that has stopped producing.
 func (m *manager) lastResort() feature {
+	s := sync.OnceValue(m.newLastResort)
+	return feature{
+		Name:      "last resort",
+		Run:       func(ctx context.Context) { s().Run(ctx) },
+		Extension: func(api.Config) api.Extension { return s().Extension() },
+	}
+}
+
+func (m *manager) newLastResort() *lastresort.Switch {
 	conf := lastresort.Config{LastResort: m.cfg.LastResort, Now: m.opts.Now, Log: m.log.With(logkey.Part, "last-resort")}
 	if m.local != nil {
 		conf.BlockKeys = m.local.BlockKeys
 	}
-	s := lastresort.New(conf)
-	return feature{Run: s.Run, Extension: func(api.Config) api.Extension { return s.Extension() }}
+	return lastresort.New(conf)
 }

@@ -3,12 +3,31 @@ package manager
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"roundtable/clock"
 	"roundtable/cluster/control"
 )
+
+// handOffAtStop adds the steps of a stop that give production away.
+func (m *manager) handOffAtStop(context.Context) error {
+	m.stack.push("finalizer key", control.PassKeyTime, m.passKey)
+	m.stack.push("lease", closeLease, m.control.StepAside) // the API is still up and shows the progress
+	m.stack.push("readiness", time.Second, func(context.Context) error {
+		m.server.Drain()
+		return nil
+	})
+	return nil
+}
+
+// delayStop adds the first steps of a stop, during which everything still runs.
+func (m *manager) delayStop(context.Context) error {
+	m.mayDelay.Store(true)
+	limit := func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }
+	m.stack.pushBound("stop delay", limit, m.leave)
+	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.passKeyBeforeLease)
+	return nil
+}
 
 // stopDelay is how long the node goes on before it stops, while this member says that it is not ready. Where production is not certain to be
 // elsewhere, nothing is delayed: slots may be waiting for the node's next start.
@@ -23,7 +42,7 @@ func (m *manager) stopDelay() time.Duration {
 }
 
 // leave tells load balancers that this manager stops, and gives them manager.stop_delay. Production is handed over at once.
-func (m *manager) leave(ctx context.Context, stopping func()) error {
+func (m *manager) leave(ctx context.Context) error {
 	delay := m.config().Manager.StopDelay.D()
 	if delay <= 0 || m.local == nil {
 		m.mayDelay.Store(false)
@@ -31,7 +50,7 @@ func (m *manager) leave(ctx context.Context, stopping func()) error {
 	}
 	told := time.Now()
 	m.leaving.Store(true)
-	stopping()
+	m.server.Drain()
 	bounded, cancel := context.WithTimeout(ctx, closeLease)
 	defer cancel()
 	err := m.control.StepAside(bounded)
@@ -41,22 +60,20 @@ func (m *manager) leave(ctx context.Context, stopping func()) error {
 	return err
 }
 
-// passKey returns two steps of a stop: one before the lease is given up, and one after. In one of them the node keeps voting
-// until the active finalizer key has moved to another member. The handoff is more urgent, so that is normally the second.
-// But if no member is going to produce afterwards, the new key may need our blocks, and waiting for it would cost slots.
-func (m *manager) passKey() (before, after func(context.Context) error) {
-	var once sync.Once
-	after = func(ctx context.Context) error {
-		once.Do(func() { m.passOwnKey(ctx) })
-		return nil
+// passKeyBeforeLease and passKey are two steps of a stop: one before the lease is given up, and one after. In one of
+// them the node keeps voting until the active finalizer key has moved to another member. The handoff is more urgent, so
+// that is normally the second. But if no member is going to produce afterwards, the new key may need our blocks, and
+// waiting for it would cost slots.
+func (m *manager) passKeyBeforeLease(ctx context.Context) error {
+	s, _ := m.cluster.View()
+	standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }
+	if m.control.Holds(s.Lease) && (s.Cluster.Maintenance || !slices.ContainsFunc(m.control.Candidates(), standby)) {
+		return m.passKey(ctx)
 	}
-	before = func(ctx context.Context) error {
-		s, _ := m.cluster.View()
-		standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }
-		if m.control.Holds(s.Lease) && (s.Cluster.Maintenance || !slices.ContainsFunc(m.control.Candidates(), standby)) {
-			return after(ctx)
-		}
-		return nil
-	}
-	return before, after
+	return nil
+}
+
+func (m *manager) passKey(ctx context.Context) error {
+	m.passKeyOnce.Do(func() { m.passOwnKey(ctx) })
+	return nil
 }

@@ -10,10 +10,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"roundtable/api"
+	"roundtable/api/status"
 	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/cluster/control"
@@ -21,16 +23,14 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 	"roundtable/internal/wiring"
 	"roundtable/logkey"
-	"roundtable/manager/announce"
 	"roundtable/manager/internal/reading"
 	"roundtable/manager/internal/support"
 	"roundtable/manager/localnode"
-	"roundtable/manager/nodeupdate"
-	"roundtable/manager/watchdog"
 	"roundtable/node"
-	"roundtable/publicapi"
 	"roundtable/security"
 )
 
@@ -102,9 +102,10 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	}
 }
 
-// problems returns what is wrong with this member's configuration, for its reports.
+// problems returns what is wrong with this member's configuration and features, for its reports.
 func (m *manager) problems() health.Problems {
-	p := health.ConfigInvalid.If(m.reload.invalid.Load()) | health.BackupFileMissing.If(m.reload.lacking.Load())
+	p := health.ConfigInvalid.If(m.reload.invalid.Load()) | health.BackupFileMissing.If(m.reload.lacking.Load()) |
+		health.FeatureStopped.If(len(m.stoppedFeatures()) > 0)
 	if m.local != nil {
 		p |= m.local.update.Problems()
 	}
@@ -133,12 +134,13 @@ type manager struct {
 	cluster     *cluster.Cluster
 	control     *control.Manager
 	operations  *operations.Coordinator
-	watchdog    *watchdog.Watchdog // nil for a witness
-	announcer   *announce.Announcer
-	heartbeat   *announce.Heartbeat
-	public      *publicapi.Server // nil: off
-	mayDelay    atomic.Bool       // the cluster is open, and the node does not stop with this manager
-	leaving     atomic.Bool       // public requests go to other members
+	features    []feature
+	listener    net.Listener // the API's
+	server      *api.Server
+	status      *status.Evaluator // shared by the API, the notifications and the heartbeat
+	passKeyOnce sync.Once
+	mayDelay    atomic.Bool // the cluster is open, and the node does not stop with this manager
+	leaving     atomic.Bool // public requests go to other members
 }
 
 // fail ends the process.
@@ -160,23 +162,44 @@ func (m *manager) onRecordRefused(err error) {
 	m.fail(err)
 }
 
-// open opens storage, node (paused), cluster, controllers and API, in this order.
+// open opens the parts in order; the node starts paused. They are closed in reverse order.
 func (m *manager) open(ctx context.Context) error {
+	m.log.Info("starting", "version", m.opts.Version, "config", m.cfg)
+	m.features = m.listFeatures()
+	for _, step := range []func(context.Context) error{
+		m.checkConfig, m.openHome, m.listenAPI,
+		m.openFeatures(beforeNode), m.openNode, m.openControl, m.startNode,
+		m.openCluster, m.openOperations, m.openFeatures(afterCluster), m.startControllers,
+		m.openAPI, m.openFeatures(afterAPI), m.serveAgentCheck,
+		m.handOffAtStop, m.openFeatures(afterLease), m.delayStop,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkConfig refuses what is valid in config.toml but cannot run.
+func (m *manager) checkConfig(context.Context) error {
 	c := m.cfg
-	m.log.Info("starting", "version", m.opts.Version, "config", c)
 	if err := c.OpenVolume(); err != nil {
 		m.log.Warn("the home is a volume that other users of this machine can change", logkey.Err, err, "hint",
 			"on a host with other users: chmod go-w "+c.Manager.Home)
 	}
 	if c.Node.Fence == "pause" && c.MaySign() {
-		return errors.New("manager: node.fence = \"pause\" is not available in this version " +
-			"(hint: use \"gate\", which is also the safer one: the key then stays with the manager)")
+		return hint.New(`manager: node.fence = "pause" is not available in this version`,
+			`use "gate", which is also the safer one: the key then stays with the manager`)
 	}
-	for _, addr := range []string{c.RaftAddr(), c.GossipAddr()} {
-		if err := checkAdvertised(addr); err != nil {
-			return err
-		}
+	if err := checkAdvertised(c.RaftAddr()); err != nil {
+		return err
 	}
+	return checkAdvertised(c.GossipAddr())
+}
+
+// openHome locks the home, and checks before the node starts that its raft data permits a start.
+func (m *manager) openHome(context.Context) error {
+	c := m.cfg
 	if err := os.MkdirAll(c.Manager.Home, 0o700); err != nil {
 		return fmt.Errorf("manager: home: %w", err)
 	}
@@ -192,122 +215,123 @@ func (m *manager) open(ctx context.Context) error {
 	if m.founds, err = mayFound(c.Manager.Home); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	if err := cluster.MayStart(c.RaftDir(), m.founds, c.Manager.Join); err != nil { // before the node starts unnecessarily
+	if err := cluster.MayStart(c.RaftDir(), m.founds, c.Manager.Join); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	listener, err := listen(ctx, "manager.api", c.Manager.API)
-	if err != nil {
-		return err
+	return nil
+}
+
+// openNode opens the local node, if there is one, without starting it.
+func (m *manager) openNode(ctx context.Context) (err error) {
+	if m.cfg.HasNode() {
+		m.local, err = openLocal(context.WithoutCancel(ctx), m.cfg, m.clock, m.opts.Now, m.raiseAlarm, m.reading, m.log)
 	}
-	m.stack.push("api listener", time.Second, func(context.Context) error {
-		listener.Close() // already closed if the API was serving
-		return nil
-	})
+	return err
+}
+
+// record returns this member's record for the log.
+func (m *manager) record() fsm.Member {
+	c := m.cfg
 	record := fsm.Member{
-		ID: c.Manager.ID, Incarnation: m.incarnation, Raft: c.RaftAddr(), API: c.APIURL(), Priority: c.Manager.Priority, NoFailover: c.Manager.NoFailover,
-		Witness: c.Manager.Witness, EntryVersion: fsm.EntryVersion, Version: m.opts.Version, Fence: c.Node.Fence, Started: m.opts.Now().UnixMilli(),
+		ID: c.Manager.ID, Incarnation: m.incarnation, Raft: c.RaftAddr(), API: c.APIURL(),
+		Priority: c.Manager.Priority, NoFailover: c.Manager.NoFailover, Witness: c.Manager.Witness,
+		EntryVersion: fsm.EntryVersion, Version: m.opts.Version, Started: m.opts.Now().UnixMilli(),
 	}
-	conf := control.Config{OnFatal: m.onRecordRefused, Now: m.opts.Now, MinSlots: uint64(c.Raft.MinSlots()), Log: m.log.With(logkey.Part, "control")}
-	conf.Last = lastSettings(c.Manager.Home, m.log)
-	conf.Keep = func(s control.Settings) error { return keepSettings(c.Manager.Home, s) }
-	if c.Sandbox {
-		conf.Hold = holdFile(os.Getenv(EnvHold))
-	}
-	m.announcer = m.newAnnouncer()
-	conf.Told, conf.ConfigOK, conf.Problems = m.announcer.Told, m.reload.ok.Load, m.problems
-	m.heartbeat = announce.NewHeartbeat(m.config, m.log.With(logkey.Part, "notify"))
-	conf.Heartbeat = m.heartbeat.Report
-	conf.First = fsm.Cluster{
-		Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots), FixedLease: c.Lease.Fixed,
-	}
-	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
 	if c.Manager.Reader {
-		m.reading = m.newReading()
-		record.Reader, record.Firehose, conf.Reader = true, c.ReaderAddr(), m.readerSummary
+		record.Reader, record.Firehose = true, c.ReaderAddr()
 	}
 	if c.HasNode() {
-		m.local, err = openLocal(context.WithoutCancel(ctx), c, m.clock, m.opts.Now, m.raiseAlarm, m.reading, m.log)
-		if err != nil {
-			return err
-		}
 		record.P2P = c.P2PAddr()
+	}
+	if c.MaySign() {
+		record.Fence = c.Node.Fence
+	}
+	return record
+}
+
+// openControl creates the controllers of the lease, and starts watching the clocks.
+func (m *manager) openControl(context.Context) (err error) {
+	c := m.cfg
+	check := (&clocks{jumps: clock.NewJumps(m.clock.Shift)}).check
+	if c.MaySign() {
+		check = m.local.Gate.CheckClocks // also seals the gate
+	}
+	conf := control.Config{
+		Record: m.record(), OnFatal: m.onRecordRefused, MinSlots: uint64(c.Raft.MinSlots()),
+		First: fsm.Cluster{
+			Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots), FixedLease: c.Lease.Fixed,
+		},
+		Jumped:   func() bool { return check() != 0 },
+		Last:     lastSettings(c.Manager.Home, m.log),
+		Keep:     func(s control.Settings) error { return keepSettings(c.Manager.Home, s) },
+		ConfigOK: m.reload.ok.Load, Problems: m.problems,
+		Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
+	}
+	if m.local != nil {
 		conf.Node, conf.Gate, conf.Repositories = m.local.Node, m.local.ControlGate(), m.local.backup.Repositories
 		if conf.Finalizer, err = localnode.OpenFinalizer(c.Finalizer, m.local.Client); err != nil {
 			return err
 		}
-		m.watchdog = m.newWatchdog()
-		conf.Watch = m.seen
 	}
-	if c.MaySign() {
-		check = m.local.Gate.CheckClocks // also seals the gate
-	} else {
-		record.Fence = ""
-	}
-	conf.Record = record
-	conf.Jumped = func() bool { return check() != 0 }
+	m.addReports(&conf)
 	if m.control, err = wiring.NewControl(conf); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
 	m.background("clocks", time.Second, func(ctx context.Context) error { return watchClocks(ctx, check) })
-	features := m.features()
+	return nil
+}
+
+// hold returns the hook with which tests stop a sandbox at an exact moment; nil outside a sandbox.
+func (m *manager) hold() func(step string) bool {
+	if !m.cfg.Sandbox {
+		return nil
+	}
+	return holdFile(os.Getenv(EnvHold))
+}
+
+// startNode connects the local node to the controllers and starts it.
+func (m *manager) startNode(context.Context) error {
+	if m.local == nil {
+		return nil
+	}
+	m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
+	m.local.StopDelay = m.stopDelay
+	m.local.BeforeHalt(m.passOwnKey)
+	m.pushBackground("node", func() time.Duration { return m.config().Node.StopLimit.D() + afterNodeStop }, m.runNode)
+	return nil
+}
+
+// openOperations creates this member's part in operations, and starts following the configuration.
+func (m *manager) openOperations(context.Context) (err error) {
+	conf := operations.Config{
+		ID: m.cfg.Manager.ID, Incarnation: m.incarnation, Cluster: m.cluster, Lease: m.control,
+		StepLimit: m.cfg.Backup.StepLimit.D(), Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
+	}
 	if m.local != nil {
-		m.local.Saw, m.local.Mismatch, m.local.Heard = m.control.Saw, m.control.Mismatch, m.control.Heard
-		m.local.StopDelay = m.stopDelay
-		m.local.BeforeHalt(m.passOwnKey)
-		stopLimit := func() time.Duration { return m.config().Node.StopLimit.D() + afterNodeStop }
-		m.pushBackground("node", stopLimit, func(ctx context.Context) error { return m.runNode(ctx, features) })
+		conf.Node, conf.Gate = m.local.Node, m.local.ControlGate()
+		conf.Updater, conf.Backups, conf.BeforeStop = m.local.update, m.local.backup, m.passOwnKey
 	}
-	if err := m.openCluster(ctx); err != nil {
-		return err
-	}
-	if m.operations, err = wiring.NewOperations(m.operationsConfig(conf)); err != nil {
+	if m.operations, err = wiring.NewOperations(conf); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
 	m.background("config.toml", time.Second, m.reload.run)
 	if m.local != nil {
-		m.background("configuration", time.Second, func(ctx context.Context) error { return m.local.update.Run(ctx, m.cluster) })
-		m.background("watchdog", 2*time.Second, m.watchdog.Run)
-		m.background("maintenance", time.Second, func(ctx context.Context) error { return m.local.FollowMaintenance(ctx, m.duty) })
-	}
-	m.background("controllers", closeControl, func(ctx context.Context) error {
-		m.runFeatures(ctx, features)
-		return nil
-	})
-	m.seedTokens()
-	m.public = m.newPublic()
-	drain, err := m.openAPI(listener, features)
-	if err != nil {
-		return err
-	}
-	keyBeforeLease, keyAfterLease := m.passKey()
-	m.stack.push("finalizer key", control.PassKeyTime, keyAfterLease)
-	m.stack.push("lease", closeLease, m.control.StepAside) // the API is still up and shows the progress
-	m.stack.push("readiness", time.Second, func(context.Context) error {
-		drain()
-		return nil
-	})
-	if err := m.servePublic(ctx); err != nil {
-		return err
-	}
-	m.mayDelay.Store(true)
-	m.stack.pushBound("stop delay", func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second },
-		func(ctx context.Context) error {
-			return m.leave(ctx, drain)
+		m.background("configuration", time.Second, func(ctx context.Context) error {
+			return m.local.update.Run(ctx, m.cluster)
 		})
-	m.stack.push("finalizer key of the last producer", control.PassKeyTime, keyBeforeLease)
+	}
 	return nil
 }
 
-// operationsConfig configures this member's part in operations.
-func (m *manager) operationsConfig(c control.Config) operations.Config {
-	conf := operations.Config{
-		ID: m.cfg.Manager.ID, Incarnation: m.incarnation, Cluster: m.cluster, Lease: m.control, Node: c.Node, Gate: c.Gate,
-		StepLimit: m.cfg.Backup.StepLimit.D(), Now: c.Now, Log: c.Log, Hold: c.Hold,
-	}
+func (m *manager) startControllers(context.Context) error {
 	if m.local != nil {
-		conf.Updater, conf.Backups, conf.BeforeStop = m.local.update, m.local.backup, m.passOwnKey
+		m.background("maintenance", time.Second, func(ctx context.Context) error {
+			return m.local.FollowMaintenance(ctx, m.duty)
+		})
 	}
-	return conf
+	m.background("controllers", closeControl, m.runFeatures)
+	m.seedTokens()
+	return nil
 }
 
 // passOwnKey moves the active finalizer key away from this member, whose node is about to stop.
@@ -381,55 +405,6 @@ func (m *manager) openCluster(ctx context.Context) error {
 	return nil
 }
 
-// openAPI serves the API and starts the notifier. drain makes the API report that this manager is no longer ready.
-func (m *manager) openAPI(listener net.Listener, features []feature) (drain func(), err error) {
-	conf := m.apiConfig()
-	for _, f := range features {
-		if f.Extension != nil {
-			conf.Extensions = append(conf.Extensions, f.Extension(conf))
-		}
-	}
-	if conf.Status, err = api.NewEvaluator(conf); err != nil {
-		return nil, fmt.Errorf("manager: %w", err)
-	}
-	server, err := api.New(conf)
-	if err != nil {
-		return nil, fmt.Errorf("manager: %w", err)
-	}
-	socket, err := api.ListenLocal(m.cfg.APISocket())
-	if err != nil {
-		return nil, fmt.Errorf("manager: %w", err)
-	}
-	m.background("api", closeAPI, func(ctx context.Context) error {
-		return server.Serve(ctx, m.secure(listener, server.Refuse), socket)
-	})
-	m.background("notifications", closeNotifications, func(ctx context.Context) error {
-		return m.announcer.Run(ctx, conf.Status.Alerts)
-	})
-	m.startHeartbeat(conf.Status.Snapshot)
-	return server.Drain, m.serveAgentCheck(server)
-}
-
-func (m *manager) apiConfig() api.Config {
-	conf := api.Config{
-		Self: m.cfg.Manager.ID, Version: m.opts.Version, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
-		Cluster: m.cluster, Control: m.control, Operations: m.operations, Client: m.client(), Sandbox: m.cfg.Sandbox,
-		Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""), Notified: m.announcer.Counts, Public: m.publicMetrics,
-		MinSlots: func(h time.Duration) int {
-			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
-		},
-	}
-	if m.keeper != nil {
-		conf.CAs, conf.Handshakes = m.keeper.CAs, m.keeper.Refused
-		conf.Authority, conf.Certificate = authority{m}, m.certificate
-	}
-	if m.local != nil {
-		conf.Local, conf.ResetFinalizer = m.status, m.local.update.ResetFinalizer
-		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
-	}
-	return conf
-}
-
 // drawIncarnation returns 128 random bits that distinguish this process from all others of this member [S2].
 func drawIncarnation() string {
 	b := make([]byte, 16)
@@ -446,7 +421,7 @@ func checkAdvertised(addr string) error {
 		return fmt.Errorf("manager: %w", err)
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		return fmt.Errorf("%w: %s (hint: set manager.advertise)", errNoAdvertise, addr)
+		return hint.With(fmt.Errorf("%w: %s", errNoAdvertise, addr), "set manager.advertise")
 	}
 	return nil
 }
@@ -455,7 +430,7 @@ func checkAdvertised(addr string) error {
 func listen(ctx context.Context, key, addr string) (net.Listener, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {
-		return nil, fmt.Errorf("manager: %s: %w (hint: is another manager running? choose a free port)", key, err)
+		return nil, hint.With(fmt.Errorf("manager: %s: %w", key, err), "is another manager running? choose a free port")
 	}
 	return l, nil
 }
@@ -468,9 +443,10 @@ func lockHome(home string) (unlock func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("manager: home: %w", err)
 	}
-	if err := flock(f); err != nil {
+	if err := fsutil.TryLock(f, fsutil.Exclusive); err != nil {
 		f.Close()
-		return nil, fmt.Errorf("manager: %s is in use by another manager (hint: stop that manager first; two cannot share a home): %w", home, err)
+		return nil, hint.With(fmt.Errorf("manager: %s is in use by another manager: %w", home, err),
+			"stop that manager first; two cannot share a home")
 	}
 	return f.Close, nil
 }

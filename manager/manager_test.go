@@ -60,13 +60,18 @@ func witnessConfig(t *testing.T) *config.Config {
 // startManager returns once the manager is ready. It runs until stop is called or the test ends.
 func startManager(t *testing.T, c *config.Config, features ...feature) (stop func()) {
 	t.Helper()
+	_, stop = startWith(t, c, Options{features: features})
+	return stop
+}
+
+func startWith(t *testing.T, c *config.Config, o Options) (m *manager, stop func()) {
+	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	ready, ended := make(chan struct{}), make(chan error, 1)
-	go func() {
-		ended <- Run(ctx, t.Context(), c, Options{Ready: func(Live) { close(ready) }, features: features})
-	}()
+	ready, ended := make(chan *manager, 1), make(chan error, 1)
+	o.Ready = func(l Live) { ready <- l.m }
+	go func() { ended <- Run(ctx, context.Background(), c, o) }()
 	select {
-	case <-ready:
+	case m = <-ready:
 	case err := <-ended:
 		t.Fatal(err)
 	}
@@ -77,7 +82,7 @@ func startManager(t *testing.T, c *config.Config, features ...feature) (stop fun
 		}
 	})
 	t.Cleanup(stop)
-	return stop
+	return m, stop
 }
 
 // TestWitness runs a complete manager without a node, twice on the same home, and checks that a second one next to it is refused.

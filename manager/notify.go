@@ -3,14 +3,34 @@ package manager
 import (
 	"context"
 	"path/filepath"
-	"time"
+	"sync"
 
 	"roundtable/api"
+	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/logkey"
 	"roundtable/manager/announce"
 )
+
+// notifications is the feature that sends failovers and alerts to the operator.
+func (m *manager) notifications() feature {
+	announcer := sync.OnceValue(m.newAnnouncer)
+	return feature{
+		Name: "notifications", Stage: afterAPI, CloseTime: closeNotifications,
+		Open: func(context.Context) (func(context.Context) error, error) {
+			return func(ctx context.Context) error { return announcer().Run(ctx, m.status.Alerts) }, nil
+		},
+		Report: func(c *control.Config, g *guard) {
+			a := announcer()
+			c.Told = func() (tells bool, told []byte) {
+				g.call(func() { tells, told = a.Told() })
+				return tells, told
+			}
+		},
+		Expose: func(c *api.Config, g *guard) { c.Notified = guarded(g, announcer().Counts) },
+	}
+}
 
 // newAnnouncer creates the notifier for failovers and alerts.
 func (m *manager) newAnnouncer() *announce.Announcer {
@@ -27,18 +47,4 @@ func (m *manager) newAnnouncer() *announce.Announcer {
 			return leader
 		},
 	})
-}
-
-// serveAgentCheck serves HAProxy's agent-check, if it is configured.
-func (m *manager) serveAgentCheck(server *api.Server) error {
-	c := m.cfg.Manager
-	if c.AgentCheck == "" {
-		return nil
-	}
-	listener, err := listen(context.Background(), "manager.agent_check", c.AgentCheck)
-	if err != nil {
-		return err
-	}
-	m.background("agent-check", time.Second, func(ctx context.Context) error { return server.ServeAgent(ctx, listener, c.AgentCheckRole) })
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -25,12 +26,28 @@ const closePublic = 5 * time.Second
 // publicLag is how many blocks the node may be behind another member's and still serve the public.
 const publicLag = 6
 
-// newPublic makes the server of the public API; nil if that is not configured.
+// publicFeature serves nodeos' API to everybody, if that is configured.
+func (m *manager) publicFeature() feature {
+	if m.cfg.PublicAPI.Listen == "" || !m.cfg.HasNode() {
+		return feature{Name: "public api"}
+	}
+	server := sync.OnceValue(m.newPublic)
+	return feature{
+		Name: "public api", Stage: afterLease, CloseTime: closePublic,
+		Open: func(ctx context.Context) (func(context.Context) error, error) { return m.listenPublic(ctx, server()) },
+		Expose: func(c *api.Config, g *guard) {
+			s := server()
+			c.Public = func() *api.PublicAPI {
+				state := &api.PublicAPI{Closed: "the public API has stopped after a panic"}
+				g.call(func() { state = m.publicMetrics(s) })
+				return state
+			}
+		},
+	}
+}
+
 func (m *manager) newPublic() *publicapi.Server {
 	c := m.cfg
-	if c.PublicAPI.Listen == "" || m.local == nil {
-		return nil
-	}
 	return publicapi.New(publicapi.Config{
 		Self: c.Manager.ID, Node: c.Node.HTTP, Requests: c.PublicAPI.MaxRequests, Now: m.opts.Now, Log: m.log.With(logkey.Part, "public"),
 		Running: func() bool { return m.local.Supervisor.Status().State == node.StateRunning && !m.leaving.Load() },
@@ -69,20 +86,17 @@ func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
 // publicRetry is the interval between attempts to bind a port that is in use.
 const publicRetry = 200 * time.Millisecond
 
-// servePublic opens the port. It is the last part to open and therefore the first to close. While another process has the port, such as the
-// nodeos whose data this manager is to take over, it waits: production does not depend on it.
-func (m *manager) servePublic(ctx context.Context) error {
-	if m.public == nil {
-		return nil
-	}
+// listenPublic opens the port, and returns the loop that serves it. While another process has the port, such as the
+// nodeos whose data this manager is to take over, the loop waits: production does not depend on it.
+func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(context.Context) error, error) {
 	listener, err := listen(ctx, "public_api.listen", m.cfg.PublicAPI.Listen)
 	if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
-		return err
+		return nil, err
 	}
 	if err != nil {
 		m.log.Warn("the public API waits for its port, which another process has", "addr", m.cfg.PublicAPI.Listen)
 	}
-	m.background("public api", closePublic, func(ctx context.Context) error {
+	return func(ctx context.Context) error {
 		if listener == nil {
 			listener, err = listenWhenFree(ctx, "public_api.listen", m.cfg.PublicAPI.Listen)
 		}
@@ -92,9 +106,9 @@ func (m *manager) servePublic(ctx context.Context) error {
 		case err != nil:
 			return err
 		}
-		return m.public.Serve(ctx, listener)
-	})
-	return nil
+		defer listener.Close() // in case Serve panics
+		return s.Serve(ctx, listener)
+	}, nil
 }
 
 // listenWhenFree listens on a port as soon as no other process does.
@@ -110,11 +124,8 @@ func listenWhenFree(ctx context.Context, key, addr string) (net.Listener, error)
 	}
 }
 
-func (m *manager) publicMetrics() *api.PublicAPI {
-	if m.public == nil {
-		return nil
-	}
-	now := m.public.Metrics()
+func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
+	now := s.Metrics()
 	return &api.PublicAPI{
 		Closed: now.Closed, Connections: now.Connections, Requests: now.Requests, Seconds: now.Seconds,
 		Leaving: m.leaving.Load() || m.local.Supervisor.Status().State == node.StateStopping,

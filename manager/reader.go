@@ -5,6 +5,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/wire"
+	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -31,15 +32,31 @@ func (m *manager) newReading() *reading.Reading {
 // readerSummary is what the other members learn about this member's reader.
 func (m *manager) readerSummary() health.Reader { return health.Reader(m.reading.Status().Summary()) }
 
-// readerFeature runs this member's reader, if it has one. Every member reports on all readers.
+// readerFeature runs this member's reader, if it has one. It is essential: such a member never produces, and without
+// the reader its node's deep-mind log would fill the disk.
 func (m *manager) readerFeature() feature {
-	var f feature
-	var status func() wire.Reader
-	if r := m.reading; r != nil {
-		status = r.Status
-		f.RunWithNode = func(ctx context.Context) { r.Run(ctx, m.local.Supervisor) }
-		f.Run = func(ctx context.Context) { r.Follow(ctx, m.cluster.View) }
+	if !m.cfg.Manager.Reader {
+		return feature{Name: "reader"}
 	}
-	f.Extension = func(c api.Config) api.Extension { return monitor.Extension(c, status) }
-	return f
+	return feature{
+		Name: "reader", Essential: true, Stage: beforeNode,
+		Open: func(context.Context) (func(context.Context) error, error) {
+			m.reading = m.newReading()
+			return nil, nil
+		},
+		Report:      func(c *control.Config, g *guard) { c.Reader = guarded(g, m.readerSummary) },
+		RunWithNode: func(ctx context.Context) { m.reading.Run(ctx, m.local.Supervisor) },
+		Run:         func(ctx context.Context) { m.reading.Follow(ctx, m.cluster.View) },
+	}
+}
+
+// readerStatus is the feature with which every member reports on all readers.
+func (m *manager) readerStatus() feature {
+	return feature{Name: "reader status", Extension: func(c api.Config) api.Extension {
+		var status func() wire.Reader
+		if m.reading != nil {
+			status = m.reading.Status
+		}
+		return monitor.Extension(c, status)
+	}}
 }

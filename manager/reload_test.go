@@ -19,6 +19,7 @@ import (
 	"roundtable/security"
 	"roundtable/test/loopback"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // reloading is a reloader of a real file that records its actions.
@@ -190,11 +191,7 @@ func TestReloadNoticesAMissingFileArrive(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(r.home, "s3.env"), []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for limit := time.Now().Add(30 * time.Second); !r.ok.Load(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatal("the file is not noticed")
-		}
-	}
+	poll.True(t, 30*time.Second, "the file is noticed", r.ok.Load)
 }
 
 // TestReloadFollowsTheFile, and refuses invalid content, once per problem.

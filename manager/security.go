@@ -8,12 +8,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
-	"syscall"
 	"time"
 
 	"roundtable/api"
 	"roundtable/config"
+	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -37,7 +36,7 @@ func (m *manager) openSecurity() error {
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "tls"),
 	})
 	if err != nil {
-		return fmt.Errorf("manager: tls: %w (hint: look at it with: roundtable certificate show)", err)
+		return hint.With(fmt.Errorf("manager: tls: %w", err), "look at it with: roundtable certificate show")
 	}
 	return nil
 }
@@ -103,9 +102,4 @@ func (m *manager) askCertificate(ctx context.Context, request []byte) (security.
 		err = errors.Join(err, fmt.Errorf("%s: %w", id, failed))
 	}
 	return security.Issued{}, fmt.Errorf("manager: nobody signed a new certificate: %w", err)
-}
-
-// flock locks the file without waiting.
-func flock(f *os.File) error {
-	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 }

@@ -3,6 +3,8 @@ package manager
 import (
 	"context"
 	"strings"
+	"sync"
+	"time"
 
 	"roundtable/api"
 	"roundtable/cluster/control"
@@ -20,18 +22,37 @@ func (w watched) View() (*fsm.State, <-chan struct{}) { return w.cluster.View() 
 func (w watched) Peers() map[string]health.Peer       { return w.cluster.Peers() }
 func (w watched) Candidates() []control.Candidate     { return w.control.Candidates() }
 
-// status is the local node's state for the metrics.
-func (m *manager) status() api.Local {
-	l := m.local.status()
-	for _, d := range m.watchdog.Disks() {
+// watchdogFeature reacts to missing blocks and low disk space on a member with a node.
+func (m *manager) watchdogFeature() feature {
+	if !m.cfg.HasNode() {
+		return feature{Name: "watchdog"}
+	}
+	dog := sync.OnceValue(m.newWatchdog)
+	return feature{
+		Name: "watchdog", Stage: afterCluster, CloseTime: 2 * time.Second,
+		Open: func(context.Context) (func(context.Context) error, error) { return dog().Run, nil },
+		Report: func(c *control.Config, g *guard) {
+			seen := guarded(g, dog().Seen)
+			c.Watch = func() health.Watch { return m.withKept(seen()) }
+		},
+		Expose: func(c *api.Config, g *guard) {
+			local, disks := c.Local, guarded(g, dog().Disks)
+			c.Local = func() api.Local { return withDisks(local(), disks()) }
+		},
+	}
+}
+
+// withDisks adds the node's disks to its state for the metrics.
+func withDisks(l api.Local, disks []watchdog.Space) api.Local {
+	for _, d := range disks {
 		l.Node.Disks = append(l.Node.Disks, api.LocalDisk{Dir: d.Dir, Size: d.Size, Left: d.Left})
 	}
 	return l
 }
 
-// seen is what the watchdog sees, and the data that the node has set aside.
-func (m *manager) seen() health.Watch {
-	w, k := m.watchdog.Seen(), m.local.backup.Kept()
+// withKept adds the data that the node has set aside to what the watchdog sees.
+func (m *manager) withKept(w health.Watch) health.Watch {
+	k := m.local.backup.Kept()
 	w.Kept = health.Kept{Folders: k.Folders, Dir: k.Dir, What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
 	if extra := len(k.Dir) - maxKeptDir; extra > 0 { // the end tells the folders apart
 		w.Kept.Dir = "..." + strings.ToValidUTF8(k.Dir[extra+len("..."):], "")

@@ -1,6 +1,6 @@
 package health
 
-// Problems is a set of configuration problems that a member has at the moment. Each one raises an alarm in the history
+// Problems is a set of problems that a member has at the moment. A configuration problem raises an alarm in the history
 // when it begins; the report shows that it has not been fixed. Older members report none.
 type Problems uint8
 
@@ -10,6 +10,7 @@ const (
 	BackupFileMissing                        // a file that backups need cannot be used
 	NodeConfigInvalid                        // the configuration for nodeos was rejected
 	ConfigMapUnreadable                      // the ConfigMap with nodeos' configuration cannot be read
+	FeatureStopped                           // an optional feature has panicked, and is off until the manager restarts
 )
 
 // If returns p if present is true, and the empty set otherwise.

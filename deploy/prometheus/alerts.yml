@@ -342,6 +342,13 @@ groups:
           summary: 'The jobs of {{ $labels.cluster }} have the alert {{ $labels.code }}'
           description: 'Production is not affected. roundtable status names the job and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-jobneedsattention
+      - alert: FeatureStopped
+        expr: max by (cluster) (roundtable_alerts{code="feature_stopped"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A member of {{ $labels.cluster }} has stopped a feature after a panic'
+          description: 'Production is not affected. roundtable status names the member, whose log has the stack.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-featurestopped
       - alert: LastResortSent
         expr: max by (cluster) (roundtable_alerts{code="last_resort_sent"}) > 0
         labels: {severity: critical}

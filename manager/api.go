@@ -1,0 +1,95 @@
+package manager
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"roundtable/api"
+	"roundtable/cluster/control"
+	"roundtable/config"
+	"roundtable/internal/capability"
+	"roundtable/logkey"
+	"roundtable/manager/nodeupdate"
+)
+
+// listenAPI binds the API's port early, so that a port in use fails the start before the node is started.
+func (m *manager) listenAPI(ctx context.Context) (err error) {
+	if m.listener, err = listen(ctx, "manager.api", m.cfg.Manager.API); err != nil {
+		return err
+	}
+	m.stack.push("api listener", time.Second, func(context.Context) error {
+		m.listener.Close() // already closed if the API was serving
+		return nil
+	})
+	return nil
+}
+
+// openAPI serves the API on the port and on the local socket.
+func (m *manager) openAPI(context.Context) (err error) {
+	conf := m.apiConfig()
+	m.addExtensions(&conf)
+	if err := requireRules(conf); err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
+	if m.status, err = api.NewEvaluator(conf); err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
+	conf.Status = m.status
+	if m.server, err = api.New(conf); err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
+	socket, err := api.ListenLocal(m.cfg.APISocket())
+	if err != nil {
+		return fmt.Errorf("manager: %w", err)
+	}
+	m.background("api", closeAPI, func(ctx context.Context) error {
+		return m.server.Serve(ctx, m.secure(m.listener, m.server.Refuse), socket)
+	})
+	return nil
+}
+
+func (m *manager) apiConfig() api.Config {
+	conf := api.Config{
+		Self: m.cfg.Manager.ID, Version: m.opts.Version, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
+		Cluster: m.cluster, Control: m.control, Operations: m.operations, Client: m.client(), Sandbox: m.cfg.Sandbox,
+		Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""),
+		MinSlots: func(h time.Duration) int {
+			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
+		},
+	}
+	if m.keeper != nil {
+		conf.CAs, conf.Handshakes = m.keeper.CAs, m.keeper.Refused
+		conf.Authority, conf.Certificate = authority{m}, m.certificate
+	}
+	if m.local != nil {
+		conf.Local, conf.ResetFinalizer = m.local.status, m.local.update.ResetFinalizer
+		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
+	}
+	return conf
+}
+
+// requireRules refuses a configuration that package api would accept with one of its rules off.
+func requireRules(c api.Config) error {
+	return capability.Require("api.Config", map[string]bool{
+		"Cluster.Barrier": capability.Has[control.Cluster](c.Cluster), // no change is judged by an outdated state
+		"Overlay":         c.Overlay != nil,                           // no private key enters the log
+		"BeforeRemove":    c.BeforeRemove != nil || c.Local == nil,    // the active finalizer key moves away first
+	})
+}
+
+// serveAgentCheck serves HAProxy's agent-check, if it is configured.
+func (m *manager) serveAgentCheck(ctx context.Context) error {
+	c := m.cfg.Manager
+	if c.AgentCheck == "" {
+		return nil
+	}
+	listener, err := listen(ctx, "manager.agent_check", c.AgentCheck)
+	if err != nil {
+		return err
+	}
+	m.background("agent-check", time.Second, func(ctx context.Context) error {
+		return m.server.ServeAgent(ctx, listener, c.AgentCheckRole)
+	})
+	return nil
+}
