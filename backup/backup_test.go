@@ -9,14 +9,14 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// TestThereAndBack stores a node, changes it, stores it again, and restores both.
+// TestThereAndBack backs up a node, changes it, backs it up again, and restores both backups.
 func TestThereAndBack(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		dir := node(t, 1)
 		store := &backuptest.Memory{}
 		r := open(t, store, o)
 		src := backup.Source{Dir: dir, Meta: meta("a")}
-		first := done(t, r, "one", src)
+		first := commitBackup(t, r, "one", src)
 		before := tree(t, dir)
 		files := 0
 		for _, f := range before {
@@ -32,7 +32,7 @@ func TestThereAndBack(t *testing.T) {
 		appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(77, 300<<10))
 		sparse(t, filepath.Join(dir, "state/shared_memory.bin"), 8<<20, map[int64][]byte{3 << 20: noise(78, 4096)})
 		src.Bases = []string{"one"}
-		second := done(t, r, "two", src)
+		second := commitBackup(t, r, "two", src)
 		after := tree(t, dir)
 		if !slices.Equal(second.Bases, []string{"one"}) || second.Stored > 1<<20 {
 			t.Errorf("%+v", second)

@@ -28,7 +28,8 @@ const (
 )
 
 func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) *base {
-	b := &base{entryReader: entryReader{r: r, m: m}, local: m.Meta.Member == src.Meta.Member, byPath: map[string]*file{}, byInode: map[uint64]*file{}, unusable: make([]bool, len(m.Packs))}
+	b := &base{entryReader: entryReader{r: r, m: m}, local: m.Meta.Member == src.Meta.Member, byPath: map[string]*file{},
+		byInode: map[uint64]*file{}, unusable: make([]bool, len(m.Packs))}
 	for i := range m.Files {
 		f := &m.Files[i]
 		if f.Dir {
@@ -241,7 +242,9 @@ func (s *resumeIndex) find(of sum) (entry, packRef, bool) {
 
 // loadResumeIndex indexes the packs of earlier runs, and returns the highest pack number in use. An unreadable pack is
 // left for the sweep.
-func (r *Repository) loadResumeIndex(ctx context.Context, id string, present map[string]int64, known map[uint32]record) (*resumeIndex, uint32, error) {
+func (r *Repository) loadResumeIndex(
+	ctx context.Context, id string, present map[string]int64, known map[uint32]record,
+) (*resumeIndex, uint32, error) {
 	s, highest := &resumeIndex{}, uint32(0)
 	for name, size := range present {
 		at, of, number, ok := parseNumbered(name)

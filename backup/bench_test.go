@@ -54,8 +54,8 @@ func benchNode(b *testing.B) string {
 	return dir
 }
 
-// cpu is the processor time that this process has taken: on a busy machine it tells more than the clock.
-func cpu(b *testing.B) time.Duration {
+// cpuTime returns this process's CPU time, which says more than wall time on a busy machine.
+func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
@@ -64,7 +64,7 @@ func cpu(b *testing.B) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// BenchmarkBackup measures a first backup, one after a little has changed, a verification and a restore.
+// BenchmarkBackup measures a first backup, an incremental one after a small change, a verification and a restore.
 func BenchmarkBackup(b *testing.B) {
 	dir := benchNode(b)
 	root := b.TempDir()
@@ -77,11 +77,11 @@ func BenchmarkBackup(b *testing.B) {
 			b.Fatal(err)
 		}
 		r := open(b, backuptest.Folder(filepath.Join(at, "repository")), backup.Options{Create: true})
-		lap, used := time.Now(), cpu(b)
+		lap, used := time.Now(), cpuTime(b)
 		measure := func(what string) {
 			b.ReportMetric(time.Since(lap).Seconds(), what+"-s/op")
-			b.ReportMetric((cpu(b) - used).Seconds(), what+"-cpu-s/op")
-			lap, used = time.Now(), cpu(b)
+			b.ReportMetric((cpuTime(b) - used).Seconds(), what+"-cpu-s/op")
+			lap, used = time.Now(), cpuTime(b)
 		}
 		i, err := r.Backup(b.Context(), "one", backup.Source{Dir: dir, Meta: meta("a")}, nil)
 		if err != nil {
@@ -98,7 +98,7 @@ func BenchmarkBackup(b *testing.B) {
 		}
 		appendTo(b, filepath.Join(dir, "blocks/blocks.log"), noise(uint64(time.Now().UnixNano()), *benchScale<<20/50))
 		sparse(b, filepath.Join(dir, "state/shared_memory.bin"), int64(*benchScale)<<19, map[int64][]byte{0: noise(uint64(time.Now().UnixNano()), 1<<18)})
-		lap, used = time.Now(), cpu(b)
+		lap, used = time.Now(), cpuTime(b)
 		if i, err = r.Backup(b.Context(), "two", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"one"}}, nil); err != nil {
 			b.Fatal(err)
 		}
@@ -107,7 +107,7 @@ func BenchmarkBackup(b *testing.B) {
 		if _, err := r.Commit(b.Context(), "two"); err != nil {
 			b.Fatal(err)
 		}
-		lap, used = time.Now(), cpu(b)
+		lap, used = time.Now(), cpuTime(b)
 		if err := r.Verify(b.Context(), "two", nil); err != nil {
 			b.Fatal(err)
 		}

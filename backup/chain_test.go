@@ -8,12 +8,13 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// TestAnotherChain: what another chain's cluster keeps its backups in takes none of this one, also from who knows none of those.
+// TestAnotherChain: a repository with another chain's backups accepts none of this chain, even from a writer that names
+// no bases.
 func TestAnotherChain(t *testing.T) {
 	store := &backuptest.Memory{}
 	r := open(t, store, backup.Options{Create: true})
 	dir := tiny(t)
-	done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+	commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
 	other := meta("a")
 	other.ChainID = "beef"
 	for _, bases := range [][]string{nil, {"one"}} {
@@ -21,5 +22,5 @@ func TestAnotherChain(t *testing.T) {
 			t.Errorf("with bases %v: %v", bases, err)
 		}
 	}
-	done(t, r, "three", backup.Source{Dir: dir, Meta: meta("b")})
+	commitBackup(t, r, "three", backup.Source{Dir: dir, Meta: meta("b")})
 }

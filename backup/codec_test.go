@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestLaw: segments follow one another without a gap, whatever the size, and index is the opposite of at.
+// TestLaw: segments are contiguous for any file size, and index is the inverse of at.
 func TestLaw(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := segmentSize(rapid.IntRange(minShift, maxShift).Draw(t, "shift"))
@@ -36,12 +36,12 @@ func TestLaw(t *testing.T) {
 			t.Fatalf("%d whole ones end at %d", whole, end)
 		}
 	})
-	if l := segmentSize(shiftState); l.count(64<<30) > 700000 { // what a table of a large state takes
+	if l := segmentSize(shiftState); l.count(64<<30) > 700000 { // the number of table entries for a large state
 		t.Errorf("%d", l.count(64<<30))
 	}
 }
 
-// TestLayout compares with a look at each segment.
+// TestLayout compares walkExtents with inspecting each segment.
 func TestLayout(t *testing.T) {
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -99,7 +99,7 @@ func TestLayout(t *testing.T) {
 	})
 }
 
-// sample is a manifest that is good.
+// sample returns a valid manifest.
 func sample() *manifest {
 	return &manifest{
 		Version: 1, Repository: strings.Repeat("ab", 16), ID: "one", Meta: Meta{Kind: "data"}, Size: 3<<20 + 3, Data: 3 << 20, Entries: 4,
@@ -114,7 +114,8 @@ func sample() *manifest {
 	}
 }
 
-// TestManifestsThatLie are refused: anybody may have written them who can write into the store.
+// TestManifestsThatLie: inconsistent manifests are rejected, because anyone with write access to the store can create
+// one.
 func TestManifestsThatLie(t *testing.T) {
 	good, err := sample().encode()
 	if err != nil {
@@ -181,7 +182,7 @@ func TestManifestsThatLie(t *testing.T) {
 	}
 }
 
-// TestARealNodeFits: nothing that a node has is refused by the bounds of a manifest.
+// TestARealNodeFits: a real node's data stays within the limits of a manifest.
 func TestARealNodeFits(t *testing.T) {
 	m := &manifest{Version: 1, Repository: strings.Repeat("ab", 16), ID: "large", Meta: Meta{Kind: "data"}, Files: []file{{Path: "blocks", Dir: true, Mode: 0o755}}}
 	add := func(f file) {
@@ -211,7 +212,7 @@ func TestARealNodeFits(t *testing.T) {
 	}
 }
 
-// TestRestoreStaysInside: what lies in the folder already, links above all, leads nowhere.
+// TestRestoreStaysInside: existing entries in the folder, especially symlinks, cannot redirect a restore outside it.
 func TestRestoreStaysInside(t *testing.T) {
 	for _, at := range []string{"blocks", "blocks/blocks.log", "small"} {
 		dir, far := t.TempDir(), t.TempDir()
@@ -283,7 +284,7 @@ func FuzzManifest(f *testing.F) {
 	}
 	f.Add(plain, true)
 	f.Fuzz(func(t *testing.T, b []byte, inner bool) {
-		if inner { // behind sum and compression, which a fuzzer does not reach unaided
+		if inner { // add the checksum and compression, which a fuzzer cannot get past unaided
 			e := newEncoder()
 			defer func() { _ = e.Close() }()
 			compressed := e.EncodeAll(b, nil)
@@ -373,7 +374,7 @@ func FuzzJournal(f *testing.F) {
 	})
 }
 
-// TestJournal survives that it is cut off anywhere.
+// TestJournal truncates a journal at every offset.
 func TestJournal(t *testing.T) {
 	one := encodeRecord(packRef{Number: 1, Size: 100, Sum: sum{9}}, []entry{{sum: sum{1}, pack: 10, off: 8, len: 6}})
 	two := encodeRecord(packRef{Number: 2, Size: 1 << 40}, nil)
@@ -396,7 +397,7 @@ func TestJournal(t *testing.T) {
 	}
 }
 
-// FuzzSegment takes a segment out of a pack that lies.
+// FuzzSegment extracts a segment from a corrupt pack.
 func FuzzSegment(f *testing.F) {
 	e := newEncoder()
 	defer func() { _ = e.Close() }()

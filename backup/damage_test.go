@@ -12,9 +12,10 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
+	"roundtable/test/seed"
 )
 
-// tiny is a folder of which every kind of object is small.
+// tiny returns a folder whose backup has only small objects.
 func tiny(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -24,43 +25,44 @@ func tiny(t testing.TB) string {
 	return dir
 }
 
-// TestEveryBitCounts flips a bit in each object, at many places: nothing can be used as if it were whole.
+// TestEveryBitCounts flips bits at many positions in each object: no damaged object passes as intact.
 func TestEveryBitCounts(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
+		random := rand.New(rand.NewPCG(seed.Get(t), 0))
 		o.PackBytes = 8000
 		dir := tiny(t)
 		whole := &backuptest.Memory{}
 		r := open(t, whole, o)
-		done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+		commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
 		appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(3, 2000))
-		done(t, r, "two", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"one"}})
+		commitBackup(t, r, "two", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"one"}})
 		o.Create = false
-		tries, edge, middle := 0, 12, 40 // bytes that are tried in an object
+		tries, edge, middle := 0, 12, 40 // how many bytes of each object are tried
 		if testing.Short() {
 			edge, middle = 3, 4
 		}
 		for _, name := range whole.Names() {
 			if strings.HasPrefix(name, "summaries/") {
-				continue // of no use to a restore, and of no harm: TestSummaries
+				continue // a restore does not use summaries: see TestSummaries
 			}
 			body := whole.Body(name)
 			for i := range body {
-				if (name != "format" || testing.Short()) && i > edge && i < len(body)-edge && rand.IntN(len(body)/middle+1) > 0 {
-					continue // in the middle one is as good as another
+				if (name != "format" || testing.Short()) && i > edge && i < len(body)-edge && random.IntN(len(body)/middle+1) > 0 {
+					continue // sample the middle, where all positions are alike
 				}
 				bad := slices.Clone(body)
-				bad[i] ^= 1 << rand.IntN(8)
-				if !sourceFile(t, whole, name, bad, o) {
+				bad[i] ^= 1 << random.IntN(8)
+				if !damageIsDetected(t, random, whole, name, bad, o) {
 					t.Errorf("%s: nobody sees that byte %d of %d has changed", name, i, len(body))
 				}
 				tries++
 			}
 			for _, bad := range [][]byte{body[:len(body)-1], append(slices.Clone(body), 0), {}, body[:len(body)/2]} {
-				if !sourceFile(t, whole, name, bad, o) {
+				if !damageIsDetected(t, random, whole, name, bad, o) {
 					t.Errorf("%s: nobody sees that it has %d of %d bytes", name, len(bad), len(body))
 				}
 			}
-			if !sourceFile(t, whole, name, nil, o) {
+			if !damageIsDetected(t, random, whole, name, nil, o) {
 				t.Errorf("%s: nobody misses it", name)
 			}
 		}
@@ -68,8 +70,10 @@ func TestEveryBitCounts(t *testing.T) {
 	})
 }
 
-// sourceFile reports whether Verify and Restore both see what has become of an object.
-func sourceFile(t *testing.T, whole *backuptest.Memory, name string, bad []byte, o backup.Options) bool {
+// damageIsDetected replaces an object, and reports whether Verify and Restore both detect it.
+func damageIsDetected(
+	t *testing.T, random *rand.Rand, whole *backuptest.Memory, name string, bad []byte, o backup.Options,
+) bool {
 	t.Helper()
 	s := whole.Clone()
 	s.Set(name, bad)
@@ -80,7 +84,7 @@ func sourceFile(t *testing.T, whole *backuptest.Memory, name string, bad []byte,
 	seen := false
 	for _, id := range []string{"one", "two"} {
 		verify := r.Verify(t.Context(), id, nil)
-		if verify == nil && rand.IntN(50) > 0 { // to restore what is whole takes long
+		if verify == nil && random.IntN(50) > 0 { // restoring an intact backup is slow
 			continue
 		}
 		dir, err := os.MkdirTemp(t.TempDir(), "")
@@ -109,7 +113,7 @@ func sourceFile(t *testing.T, whole *backuptest.Memory, name string, bad []byte,
 	return seen
 }
 
-// TestDamageIsToldWhole: a verification goes on after the first damage.
+// TestDamageIsToldWhole: a verification continues after the first damage.
 func TestDamageIsToldWhole(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true, PackBytes: 1 << 20})
@@ -121,7 +125,7 @@ func TestDamageIsToldWhole(t *testing.T) {
 		}
 		return dir
 	}
-	done(t, r, "one", backup.Source{Dir: smallFiles(), Meta: meta("a")})
+	commitBackup(t, r, "one", backup.Source{Dir: smallFiles(), Meta: meta("a")})
 	names := slices.DeleteFunc(s.Names(), func(n string) bool { return !strings.HasPrefix(n, "packs/") })
 	if len(names) < 4 {
 		t.Fatal(names)
@@ -139,20 +143,20 @@ func TestDamageIsToldWhole(t *testing.T) {
 	if err := r.Whole(t.Context(), "one"); !errors.As(err, &damage) || len(damage.Objects) != 2 {
 		t.Error(err)
 	}
-	// A new backup does not refer to what is not there, or not as large as it was.
-	done(t, r, "two", backup.Source{Dir: smallFiles(), Meta: meta("a"), Bases: []string{"one"}})
+	// A new backup does not refer to objects that are missing or have changed size.
+	commitBackup(t, r, "two", backup.Source{Dir: smallFiles(), Meta: meta("a"), Bases: []string{"one"}})
 	if err := r.Verify(t.Context(), "two", nil); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestListWithDamage gives what can be read.
+// TestListWithDamage: List still returns the readable backups.
 func TestListWithDamage(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	dir := tiny(t)
 	for i := range 3 {
-		done(t, r, fmt.Sprint("b", i), backup.Source{Dir: dir, Meta: meta("a")})
+		commitBackup(t, r, fmt.Sprint("b", i), backup.Source{Dir: dir, Meta: meta("a")})
 	}
 	whole := s.Body("manifests/b2")
 	s.Set("manifests/b1", []byte("nonsense"))
@@ -172,7 +176,7 @@ func TestListWithDamage(t *testing.T) {
 	}
 	s.Set("manifests/b2", whole)
 	// A damaged base is not used, and not an error.
-	if i := done(t, r, "b4", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"b1"}}); i.Bases != nil {
+	if i := commitBackup(t, r, "b4", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"b1"}}); i.Bases != nil {
 		t.Errorf("%+v", i)
 	}
 	// A sweep does not guess what a damaged manifest needs.
@@ -187,13 +191,13 @@ func TestListWithDamage(t *testing.T) {
 	}
 }
 
-// TestUnreadable: what a disk has lost is damage, like what has changed, and hides nothing else.
+// TestUnreadable: an unreadable object counts as damage, like a modified one, and does not hide other damage.
 func TestUnreadable(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	src := backup.Source{Dir: tiny(t), Meta: meta("a")}
 	for _, id := range []string{"one", "two"} {
-		done(t, r, id, src)
+		commitBackup(t, r, id, src)
 	}
 	lose := func(at string) {
 		s.Hook(func(operation, name string) error {
@@ -210,7 +214,7 @@ func TestUnreadable(t *testing.T) {
 			t.Errorf("%s: %v", at, err)
 		}
 	}
-	s.Set("summaries/one", nil) // or the manifest is not read
+	s.Set("summaries/one", nil) // otherwise the manifest is not read
 	if all, err := r.List(t.Context()); len(all) != 1 || all[0].ID != "two" || len(backup.Damages(err)) != 1 {
 		t.Errorf("%+v, %v", all, err)
 	}

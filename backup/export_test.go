@@ -11,10 +11,10 @@ import (
 // SetPass bounds how many entries a check holds in memory.
 func (r *Repository) SetPass(n int) { r.pass = n }
 
-// SumOf is the sum of an object in hex.
+// SumOf returns an object's checksum in hex.
 func SumOf(b []byte) string { return sumOf(b).String() }
 
-// Many makes the manifests of backups that have most of their packs in common, as incremental ones have, and are valid.
+// Many builds valid manifests for backups that share most of their packs, as incremental ones do.
 type Many struct {
 	r       *Repository
 	shared  []packRef
@@ -22,7 +22,7 @@ type Many struct {
 	encoder *zstd.Encoder
 }
 
-// NewMany is for backups that share so many packs of a base.
+// NewMany returns a Many whose backups share the given number of a base's packs.
 func NewMany(r *Repository, base string, packs int) *Many {
 	m := &Many{r: r, encoder: newEncoder()}
 	for i := range packs {
@@ -36,7 +36,7 @@ func NewMany(r *Repository, base string, packs int) *Many {
 	return m
 }
 
-// manifest is that of a backup of a terabyte, without the shared packs.
+// manifest returns the manifest of a one-terabyte backup, without the shared packs.
 func (m *Many) manifest(id string, created int64, own int) *manifest {
 	const size = 1 << 40
 	f := file{Path: "blocks.log", Mode: 0o644, Size: size, Shift: shiftPlain}
@@ -50,19 +50,19 @@ func (m *Many) manifest(id string, created int64, own int) *manifest {
 	return all
 }
 
-// Manifest is the object of a backup with some packs of its own.
+// Manifest returns the manifest object of a backup with some packs of its own.
 func (m *Many) Manifest(id string, created int64, own int) []byte {
 	text, err := json.Marshal(m.manifest(id, created, own))
 	if err != nil {
 		panic(err)
 	}
 	end := bytes.Index(text, []byte(`],"tables"`))
-	frames := slices.Concat(m.encoder.EncodeAll(append(slices.Clone(text[:end]), ','), nil), m.packed, m.encoder.EncodeAll(text[end:], nil)) // each decoder reads them as one
+	frames := slices.Concat(m.encoder.EncodeAll(append(slices.Clone(text[:end]), ','), nil), m.packed, m.encoder.EncodeAll(text[end:], nil)) // decoders concatenate zstd frames
 	s := sumOf(frames)
 	return slices.Concat([]byte(manifestMagic), s[:], frames)
 }
 
-// Summary is the object that Commit writes beside a manifest.
+// Summary returns the object that Commit writes next to a manifest.
 func (m *Many) Summary(id string, created int64, own int, object []byte) []byte {
 	of := m.manifest(id, created, own)
 	of.Packs = append(of.Packs, m.shared...)

@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"sync/atomic"
+
+	"roundtable/internal/hint"
 )
 
 // readBatch is how many bytes of a file are read at a time, unless a single segment is larger.
@@ -307,7 +309,8 @@ func (k *fileWork) checkUnchanged(ahead bool) error {
 		return err
 	}
 	changed := func(what string) error {
-		return fmt.Errorf("%w: %s %s (hint: stop the node, or whatever else writes there)", ErrChanged, k.diskPath, what)
+		return hint.With(fmt.Errorf("%w: %s %s", ErrChanged, k.diskPath, what),
+			"stop the node, or whatever else writes there")
 	}
 	switch {
 	case now.Inode != k.Inode:

@@ -19,7 +19,7 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// overwrite changes bytes in the middle of a file, by somebody who keeps no rules.
+// overwrite changes bytes in the middle of a file, which nodeos never does to a log.
 func overwrite(t *testing.T, path string, at int64, b []byte) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
@@ -32,7 +32,7 @@ func overwrite(t *testing.T, path string, at int64, b []byte) {
 	}
 }
 
-// TestWhatIsReadAgain shows what a second backup looks at.
+// TestWhatIsReadAgain checks which data a second backup reads.
 func TestWhatIsReadAgain(t *testing.T) {
 	dir := t.TempDir()
 	at := func(p string) string { return filepath.Join(dir, p) }
@@ -47,29 +47,29 @@ func TestWhatIsReadAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	<-time.After(2100 * time.Millisecond) // a ctime cannot be set: what is younger than that is read again
+	<-time.After(2100 * time.Millisecond) // a ctime cannot be set, and files newer than this are always read again
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	src := backup.Source{Dir: dir, Meta: meta("a")}
-	first := done(t, r, "one", src)
+	first := commitBackup(t, r, "one", src)
 
 	// Nothing has changed: nothing but the manifest and a table is written.
 	src.Bases = []string{"one"}
-	if i := done(t, r, "same", src); i.Stored > 4096 || i.Size != first.Size || i.Data != first.Data {
+	if i := commitBackup(t, r, "same", src); i.Stored > 4096 || i.Size != first.Size || i.Data != first.Data {
 		t.Errorf("%+v, before %+v", i, first)
 	}
-	// In the middle of a log nobody looks: it grows at its end only.
+	// The middle of a log is not read, because logs only grow at the end.
 	overwrite(t, at("blocks/blocks.log"), 3<<20, []byte("x"))
 	appendTo(t, at("blocks/blocks.log"), noise(4, 100))
-	// The end of a log of the state history was written again, because the chain has switched forks.
+	// The tail of a state history log was rewritten after a fork switch.
 	overwrite(t, at("state-history/trace_history.log"), 7<<20/2, noise(5, 5<<20/2))
 	appendTo(t, at("state-history/trace_history.log"), noise(6, 1<<20))
-	// A small file has other bytes, and its time was set back.
+	// A small file has new content, and its modification time was reset.
 	write(t, at("config/small.json"), []byte("new"))
 	if err := os.Chtimes(at("config/small.json"), old, old); err != nil {
 		t.Fatal(err)
 	}
-	second := done(t, r, "two", src)
+	second := commitBackup(t, r, "two", src)
 	got := tree(t, restored(t, r, "two"))
 	want := tree(t, dir)
 	for p := range want {
@@ -80,21 +80,22 @@ func TestWhatIsReadAgain(t *testing.T) {
 	if second.Stored < 4<<20 || second.Stored > 6<<20 {
 		t.Errorf("%+v", second)
 	}
-	// On another member, inode numbers mean nothing: all is read, and nothing is stored twice.
+	// On another member, inode numbers are not comparable: everything is read, but nothing is stored twice.
 	src.Bases, src.Meta.Member = []string{"two"}, "b"
-	third := done(t, r, "three", src)
+	third := commitBackup(t, r, "three", src)
 	equal(t, want, restored(t, r, "three"))
-	if third.Stored > 2<<20+1<<16 { // the segment that nobody looked at, and what was alone in its pack with what is needed no more
+	// Only the segment that was skipped before, and segments whose packs are otherwise unused.
+	if third.Stored > 2<<20+1<<16 {
 		t.Errorf("%+v", third)
 	}
-	// A stride is closed: the log gets another name, and a new one begins.
+	// A stride is closed: the log is renamed, and a new one starts.
 	if err := os.Rename(at("blocks/blocks.log"), at("blocks/retained/blocks-10-20.log")); err != nil {
 		t.Fatal(err)
 	}
 	write(t, at("blocks/blocks.log"), noise(7, 1<<10))
 	for _, member := range []string{"b", "c"} {
 		src.Bases, src.Meta.Member = []string{"three"}, member
-		i := done(t, r, "stride-"+member, src)
+		i := commitBackup(t, r, "stride-"+member, src)
 		equal(t, tree(t, dir), restored(t, r, "stride-"+member))
 		if i.Stored > 1<<16 {
 			t.Errorf("%+v", i)
@@ -102,7 +103,7 @@ func TestWhatIsReadAgain(t *testing.T) {
 	}
 }
 
-// TestPruned punches holes into a log, as nodeos does with one that is pruned.
+// TestPruned punches holes into a log, as nodeos does when it prunes.
 func TestPruned(t *testing.T) {
 	dir := t.TempDir()
 	log := filepath.Join(dir, "blocks/blocks.log")
@@ -110,7 +111,7 @@ func TestPruned(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	src := backup.Source{Dir: dir, Meta: meta("a")}
-	done(t, r, "one", src)
+	commitBackup(t, r, "one", src)
 	f, err := os.OpenFile(log, os.O_RDWR|os.O_APPEND, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +126,7 @@ func TestPruned(t *testing.T) {
 		t.Fatal(err)
 	}
 	src.Bases = []string{"one"}
-	two := done(t, r, "two", src)
+	two := commitBackup(t, r, "two", src)
 	to := restored(t, r, "two")
 	equal(t, tree(t, dir), to)
 	if was, is := onDisk(t, log), onDisk(t, filepath.Join(to, "blocks/blocks.log")); is > was {
@@ -145,7 +146,7 @@ func TestAhead(t *testing.T) {
 		s := &backuptest.Memory{}
 		r := open(t, s, backup.Options{Create: true, Cache: cache})
 		src := backup.Source{Dir: dir, Meta: meta("a"), Ahead: true}
-		for range 2 { // it may be called again
+		for range 2 { // it is repeatable
 			i, err := r.Backup(t.Context(), "one", src, nil)
 			if err != nil || i.Manifest != "" || i.Files != 3 || i.Size != 9<<20 {
 				t.Fatalf("%+v %v", i, err)
@@ -158,7 +159,7 @@ func TestAhead(t *testing.T) {
 		if _, err := r.Commit(t.Context(), "one"); !errors.Is(err, backup.ErrNoBackup) {
 			t.Error(err)
 		}
-		overwrite(t, log, 3<<20, []byte("x")) // to see that it is not read again while the node stands still
+		overwrite(t, log, 3<<20, []byte("x")) // proves that it is not read again while the node is stopped
 		src.Ahead = false
 		var stored int64
 		i, err := r.Backup(t.Context(), "one", src, func(p backup.Progress) { stored = p.Stored })
@@ -178,11 +179,11 @@ func TestAhead(t *testing.T) {
 			}
 		}
 		sweep(t, r, backup.Keep{Keep: []string{"one"}})
-		clean(t, s, i)
+		expectNoGarbage(t, s, i)
 	}
 }
 
-// TestChangedWhileRead: no manifest is made of a file that somebody writes to.
+// TestChangedWhileRead: no manifest is written if a file is modified during the backup.
 func TestChangedWhileRead(t *testing.T) {
 	for what, change := range map[string]func(t *testing.T, path string){
 		"shrunk": func(t *testing.T, p string) {
@@ -198,7 +199,7 @@ func TestChangedWhileRead(t *testing.T) {
 			write(t, filepath.Join(dir, "blocks/blocks.log"), noise(1, 40<<20))
 			s := &backuptest.Memory{}
 			r := open(t, s, backup.Options{Create: true, PackBytes: 1 << 20})
-			var once sync.Once // packs are put side by side
+			var once sync.Once // packs are uploaded concurrently
 			s.Hook(func(operation, _ string) error {
 				if operation == "put" {
 					once.Do(func() { change(t, filepath.Join(dir, "blocks/blocks.log")) })
@@ -212,13 +213,13 @@ func TestChangedWhileRead(t *testing.T) {
 				t.Error("it is pending")
 			}
 			s.Hook(nil)
-			done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+			commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
 			equal(t, tree(t, dir), restored(t, r, "one"))
 		})
 	}
 }
 
-// TestWhatIsLeftOut looks at what is never stored, and at links.
+// TestWhatIsLeftOut covers the files that are never stored, and symlinks.
 func TestWhatIsLeftOut(t *testing.T) {
 	dir, far := t.TempDir(), t.TempDir()
 	at := func(p string) string { return filepath.Join(dir, p) }
@@ -252,7 +253,7 @@ func TestWhatIsLeftOut(t *testing.T) {
 	}
 	defer l.Close()
 	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
-	done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a"), Files: []string{".", "finalizers"}})
+	commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a"), Files: []string{".", "finalizers"}})
 	var got []string
 	to := restored(t, r, "one")
 	for p, f := range tree(t, to) {
@@ -277,18 +278,18 @@ func TestWhatIsLeftOut(t *testing.T) {
 			t.Errorf("%+v: %v", src, err)
 		}
 	}
-	done(t, r, "some", backup.Source{Dir: dir, Meta: meta("a"), Files: []string{"blocks"}, Except: []string{"blocks/*.log"}})
+	commitBackup(t, r, "some", backup.Source{Dir: dir, Meta: meta("a"), Files: []string{"blocks"}, Except: []string{"blocks/*.log"}})
 	if all := tree(t, restored(t, r, "some")); len(all) != 2 {
 		t.Errorf("%v", all)
 	}
 }
 
-// TestPasses: what a check holds in memory is bounded, and it finds the same.
+// TestPasses: a check with less memory makes several passes and gets the same result.
 func TestPasses(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true, PackBytes: 200 << 10})
 	dir := node(t, 1)
-	done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+	commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
 	r.SetPass(3)
 	if err := r.Verify(t.Context(), "one", nil); err != nil {
 		t.Error(err)
@@ -308,7 +309,7 @@ func TestPasses(t *testing.T) {
 	}
 }
 
-// TestProgress rises to 100.
+// TestProgress: the progress rises to 100.
 func TestProgress(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true, PackBytes: 100 << 10})

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"roundtable/internal/hint"
 )
 
 // formatVersion is the version that this program writes, and the newest that it reads.
@@ -67,8 +69,8 @@ func parseFormat(object []byte) (format, error) {
 		return format{}, damaged
 	}
 	if f.version > formatVersion && bytes.HasSuffix(object, []byte("\nblake3 "+sumOf(object[:max(0, len(object)-len("blake3 \n")-64)]).String()+"\n")) {
-		return format{}, fmt.Errorf("%w: it has format version %d, and this program supports up to %d "+
-			"(hint: upgrade Roundtable)", ErrNewer, f.version, formatVersion)
+		return format{}, hint.With(fmt.Errorf("%w: it has format version %d, and this program supports up to %d",
+			ErrNewer, f.version, formatVersion), "upgrade Roundtable")
 	}
 	if f.id, ok = word("id"); !ok || len(f.id) != 32 {
 		return format{}, damaged
@@ -109,8 +111,8 @@ func (f format) checkKeys(k keys) error {
 	case f.check == nil && !k.encrypted():
 		return nil
 	case f.check == nil:
-		return fmt.Errorf("%w: the repository is not encrypted, but a key is configured "+
-			"(hint: remove the key, or use an empty store for a new, encrypted repository)", ErrKey)
+		return hint.With(fmt.Errorf("%w: the repository is not encrypted, but a key is configured", ErrKey),
+			"remove the key, or use an empty store for a new, encrypted repository")
 	case !k.encrypted():
 		return fmt.Errorf("%w: the repository is encrypted, and no key is configured", ErrKey)
 	case len(k.identities) == 0:

@@ -12,8 +12,8 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// TestGrowth backs up a state night after night, of which always the same thirtieth is written, and a little of the rest: neither the
-// repository nor what a restore reads grows beyond twice what there is.
+// TestGrowth makes nightly backups of a state in which the same thirtieth always changes, plus a little of the rest.
+// Neither the repository nor the data that a restore reads grows beyond twice the state's size.
 func TestGrowth(t *testing.T) {
 	const page, pages = 16 << 10, 1024
 	dir := t.TempDir()
@@ -33,7 +33,7 @@ func TestGrowth(t *testing.T) {
 		id := fmt.Sprintf("night-%03d", night)
 		src := backup.Source{Dir: dir, Meta: meta("a"), Bases: kept}
 		src.Meta.Created = int64(night + 1)
-		done(t, r, id, src)
+		commitBackup(t, r, id, src)
 		if kept = append([]string{id}, kept...); len(kept) > 3 {
 			kept, dropped = kept[:3], append(dropped, kept[3])
 			if _, err := r.Sweep(t.Context(), backup.Keep{Keep: kept, Drop: dropped}, nil); err != nil {

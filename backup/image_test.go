@@ -16,7 +16,7 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// sizesOf gives those of files in a folder.
+// sizesOf returns the sizes of files in a folder.
 func sizesOf(t *testing.T, dir string, files ...string) map[string]int64 {
 	t.Helper()
 	sizes := map[string]int64{}
@@ -30,14 +30,14 @@ func sizesOf(t *testing.T, dir string, files ...string) map[string]int64 {
 	return sizes
 }
 
-// elsewhere is what is neither of the blocks nor of the state.
-func elsewhere(p string, _ fact) bool {
+// elsewhere reports whether a path is outside the blocks and state folders.
+func elsewhere(p string, _ fileFacts) bool {
 	top, _, _ := strings.Cut(p, "/")
 	return top != "blocks" && top != "state"
 }
 
-// TestImage has a node write to its data as soon as there is an image of it: what is restored is what there was at the stop, and the backups after it
-// still know what they need not store again.
+// TestImage lets a node write to its data as soon as the image exists. A restore gives the data as of the stop, and
+// later backups are still incremental.
 func TestImage(t *testing.T) {
 	dir, s := node(t, 1), &backuptest.Memory{}
 	at := func(p string) string { return filepath.Join(dir, p) }
@@ -58,7 +58,7 @@ func TestImage(t *testing.T) {
 		t.Error(err)
 	}
 	var percent int
-	for range 2 { // it may be called again
+	for range 2 { // it is repeatable
 		if err := backup.Image(t.Context(), src, image, func(p backup.Progress) { percent = p.Percent }); err != nil || percent != 100 {
 			t.Fatal(percent, err)
 		}
@@ -68,7 +68,7 @@ func TestImage(t *testing.T) {
 		t.Errorf("the copy takes %d bytes, the file %d", is, was)
 	}
 
-	// The node runs: a stride is closed, an old one goes, the state is written to.
+	// The node runs: a stride is closed, an old one is deleted, and the state is modified.
 	appendTo(t, at("blocks/blocks.log"), noise(10, 700<<10))
 	for from, to := range map[string]string{"blocks/blocks.log": "blocks/retained/blocks-101-200.log", "blocks/blocks.index": "blocks/retained/blocks-101-200.index"} {
 		if err := os.Rename(at(from), at(to)); err != nil {
@@ -84,16 +84,16 @@ func TestImage(t *testing.T) {
 	}
 	var once sync.Once
 	s.Hook(func(operation, _ string) error {
-		if operation == "put" { // and while it is read
+		if operation == "put" { // also while the image is read
 			once.Do(func() { appendTo(t, at("blocks/retained/blocks-101-200.log"), noise(12, 5<<20)) })
 		}
 		return nil
 	})
 	live := src
 	src.Dir = image
-	first := done(t, r, "one", src)
+	first := commitBackup(t, r, "one", src)
 	got := tree(t, restored(t, r, "one"))
-	for p := range src.Sizes { // their times go on
+	for p := range src.Sizes { // their timestamps keep changing
 		f, w := got[p], want[p]
 		f.MTime, w.MTime = 0, 0
 		got[p], want[p] = f, w
@@ -106,7 +106,7 @@ func TestImage(t *testing.T) {
 	}
 
 	live.Sizes, live.Bases = nil, []string{"one"}
-	second := done(t, r, "two", live)
+	second := commitBackup(t, r, "two", live)
 	if second.Stored > 7<<20 || first.Stored < 5<<20 { // what was written since, and the last segments
 		t.Errorf("%+v, before %+v", second, first)
 	}
@@ -115,7 +115,8 @@ func TestImage(t *testing.T) {
 	equal(t, all, restored(t, r, "two"))
 }
 
-// TestSizes: a file with fewer bytes than a backup is to have of it has changed, before it is read and while it is.
+// TestSizes: a file that is shorter than Source.Sizes says counts as changed, whether it shrinks before or while it is
+// read.
 func TestSizes(t *testing.T) {
 	dir := t.TempDir()
 	log := filepath.Join(dir, "blocks/blocks.log")
@@ -141,17 +142,17 @@ func TestSizes(t *testing.T) {
 	if _, err := r.Backup(t.Context(), "one", src, nil); !errors.Is(err, backup.ErrChanged) {
 		t.Error(err)
 	}
-	for _, size := range []int64{0, 1, 1 << 20, 5<<20 + 7, 20<<20 - 6} { // of a small one nothing is opened ahead
+	for _, size := range []int64{0, 1, 1 << 20, 5<<20 + 7, 20<<20 - 6} { // a small file is not opened in advance
 		src.Sizes["blocks/blocks.log"] = size
 		id := fmt.Sprint("size-", size)
-		done(t, r, id, src)
+		commitBackup(t, r, id, src)
 		if info, err := os.Stat(filepath.Join(restored(t, r, id), "blocks/blocks.log")); err != nil || info.Size() != size {
 			t.Errorf("%d bytes, not %d, %v", info.Size(), size, err)
 		}
 	}
 }
 
-// TestImageElsewhere: what cannot be linked is found out before anything is copied.
+// TestImageElsewhere: a failure to link is detected before anything is copied.
 func TestImageElsewhere(t *testing.T) {
 	dir := node(t, 1)
 	folder, err := os.MkdirTemp("/dev/shm", "roundtable-image-")

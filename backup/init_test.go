@@ -7,7 +7,7 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// TestMadeMeanwhile: a process that is about to make a repository uses the one that another process makes at that moment.
+// TestMadeMeanwhile: if another process creates the repository first, Open uses that one.
 func TestMadeMeanwhile(t *testing.T) {
 	for _, operation := range []string{"list", "put"} {
 		s := &backuptest.Memory{}

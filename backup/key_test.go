@@ -12,7 +12,7 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// TestKeys opens repositories with what does not fit them.
+// TestKeys opens repositories with the wrong keys.
 func TestKeys(t *testing.T) {
 	other, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -59,7 +59,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// TestOpen is about what else may be in a store.
+// TestOpen covers stores that contain something other than a repository.
 func TestOpen(t *testing.T) {
 	s := &backuptest.Memory{}
 	r, err := backup.Init(t.Context(), s, backup.Options{})
@@ -91,7 +91,7 @@ func TestOpen(t *testing.T) {
 	if _, err := backup.Open(t.Context(), s, backup.Options{}); !errors.Is(err, backup.ErrNewer) {
 		t.Error(err)
 	}
-	// Two members make it at the same time.
+	// Two members create it at the same time.
 	race := &backuptest.Memory{}
 	race.Hook(func(operation, name string) error {
 		if operation == "put" && name == "format" {
@@ -106,11 +106,11 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// TestOtherChain is refused, and so are ids that are none, and backups that are not there.
+// TestOtherChain: another chain, invalid IDs and missing backups are rejected.
 func TestOtherChain(t *testing.T) {
 	r := open(t, &backuptest.Memory{}, backup.Options{Create: true})
 	src := backup.Source{Dir: tiny(t), Meta: meta("a")}
-	done(t, r, "one", src)
+	commitBackup(t, r, "one", src)
 	src.Meta.ChainID, src.Bases = "another", []string{"one"}
 	if _, err := r.Backup(t.Context(), "two", src, nil); !errors.Is(err, backup.ErrChain) {
 		t.Error(err)
@@ -133,16 +133,16 @@ func TestOtherChain(t *testing.T) {
 	}
 }
 
-// TestSwapped: what belongs to another backup, or another repository with the same key, is not taken for this one.
+// TestSwapped: objects of another backup, or of another repository with the same key, are rejected.
 func TestSwapped(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		s, far := &backuptest.Memory{}, &backuptest.Memory{}
 		dir := tiny(t)
 		r, other := open(t, s, o), open(t, far, o)
 		for _, id := range []string{"one", "two"} {
-			done(t, r, id, backup.Source{Dir: dir, Meta: meta("a")})
+			commitBackup(t, r, id, backup.Source{Dir: dir, Meta: meta("a")})
 		}
-		done(t, other, "one", backup.Source{Dir: dir, Meta: meta("a")})
+		commitBackup(t, other, "one", backup.Source{Dir: dir, Meta: meta("a")})
 		for name, body := range map[string][]byte{"another backup's": s.Body("manifests/two"), "another repository's": far.Body("manifests/one")} {
 			bad := s.Clone()
 			bad.Set("manifests/one", body)
@@ -154,9 +154,9 @@ func TestSwapped(t *testing.T) {
 	})
 }
 
-// TestAPlantedManifest: a writer does not take a manifest for its own that somebody else has put in its place.
+// TestAPlantedManifest: a writer does not accept a manifest that someone else put in place of its own.
 func TestAPlantedManifest(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		s := &backuptest.Memory{}
 		r := open(t, s, o)
 		dir := tiny(t)

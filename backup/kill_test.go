@@ -14,8 +14,8 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// clean reports objects that no backup needs, after a sweep.
-func clean(t *testing.T, s *backuptest.Memory, infos ...backup.Info) {
+// expectNoGarbage fails if objects that no backup needs remain after a sweep.
+func expectNoGarbage(t *testing.T, s *backuptest.Memory, infos ...backup.Info) {
 	t.Helper()
 	var want, have int64
 	for _, i := range infos {
@@ -45,15 +45,15 @@ func sweep(t *testing.T, r *backup.Repository, k backup.Keep) backup.Swept {
 	return swept
 }
 
-// TestBackupKilled kills the store after each of its operations, with and without the answer of the last one, and goes on: with
-// the journal and without.
+// TestBackupKilled kills the store after each operation, with and without losing the last response, and resumes with
+// and without the journal.
 func TestBackupKilled(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		o.PackBytes, o.Parallel = 40000, 1
 		dir := tiny(t)
 		write(t, filepath.Join(dir, "state-history/trace_history.log"), noise(5, 3<<20/2))
 		base := &backuptest.Memory{}
-		zero := done(t, open(t, base, o), "zero", backup.Source{Dir: dir, Meta: meta("a")})
+		zero := commitBackup(t, open(t, base, o), "zero", backup.Source{Dir: dir, Meta: meta("a")})
 		appendTo(t, filepath.Join(dir, "state-history/trace_history.log"), noise(6, 1<<20))
 		want := tree(t, dir)
 		src := backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"zero"}}
@@ -65,7 +65,7 @@ func TestBackupKilled(t *testing.T) {
 			for _, lost := range []bool{false, true} {
 				for _, ahead := range []bool{false, true} {
 					if (lost != ahead) != (n%2 == 0) && os.Getenv("ROUNDTABLE_FULL") == "" {
-						continue // half of them; all of them take a minute and a half with the race detector
+						continue // half of them: all take a minute and a half with the race detector
 					}
 					s := base.Clone()
 					if n%4 < 2 {
@@ -108,7 +108,7 @@ func TestBackupKilled(t *testing.T) {
 						t.Fatal(err)
 					}
 					sweep(t, r, backup.Keep{Keep: []string{"zero", "one"}})
-					clean(t, s, zero, one)
+					expectNoGarbage(t, s, zero, one)
 				}
 			}
 			if n > 1000 {
@@ -118,7 +118,7 @@ func TestBackupKilled(t *testing.T) {
 	})
 }
 
-// TestWhatIsStoredIsUsed: a backup that was killed does not store again what it has stored.
+// TestWhatIsStoredIsUsed: a resumed backup does not store its packs again.
 func TestWhatIsStoredIsUsed(t *testing.T) {
 	for _, cache := range []bool{false, true} {
 		t.Run(fmt.Sprint("cache ", cache), func(t *testing.T) {
@@ -142,15 +142,16 @@ func TestWhatIsStoredIsUsed(t *testing.T) {
 			packs := s.Counts()["put"]
 			s.Hook(nil)
 			gets := s.Counts()["get"]
-			one := done(t, r, "one", src)
-			if again := s.Counts()["put"] - packs; packs < 8 || again > 5 { // a table, whose first number is taken, pending, manifest, summary
+			one := commitBackup(t, r, "one", src)
+			if again := s.Counts()["put"] - packs; packs < 8 || again > 5 {
+				// a table, whose first number is taken, pending, manifest, summary
 				t.Errorf("%d objects were written, and %d after it was called again", packs, again)
 			}
 			if read := s.Counts()["get"] - gets; cache && read > packs+8 { // Readback reads each once
 				t.Errorf("%d objects were read", read)
 			}
 			sweep(t, r, backup.Keep{Keep: []string{"one"}})
-			clean(t, s, one)
+			expectNoGarbage(t, s, one)
 			equal(t, tree(t, dir), restored(t, r, "one"))
 		})
 	}
@@ -163,10 +164,10 @@ func TestSweepKilled(t *testing.T) {
 	o := backup.Options{Create: true, PackBytes: 1 << 20}
 	r := open(t, base, o)
 	src := backup.Source{Dir: dir, Meta: meta("a")}
-	done(t, r, "old", src)
+	commitBackup(t, r, "old", src)
 	appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(9, 1<<20))
 	src.Bases = []string{"old"}
-	done(t, r, "new", src)
+	commitBackup(t, r, "new", src)
 	if _, err := r.Backup(t.Context(), "failed", backup.Source{Dir: node(t, 50), Meta: meta("a")}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -206,13 +207,13 @@ func TestSweepKilled(t *testing.T) {
 	}
 }
 
-// TestRestoreKilled kills a restore after each operation, and goes on in the same folder.
+// TestRestoreKilled kills a restore after each operation, and resumes it in the same folder.
 func TestRestoreKilled(t *testing.T) {
 	dir := node(t, 1)
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true, PackBytes: 600 << 10, Parallel: 2})
-	done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
-	done(t, r, "two", backup.Source{Dir: tiny(t), Meta: meta("a")})
+	commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+	commitBackup(t, r, "two", backup.Source{Dir: tiny(t), Meta: meta("a")})
 	want := tree(t, dir)
 	for n, over := 0, false; !over; n++ {
 		if testing.Short() && n%4 != 0 {
@@ -231,7 +232,7 @@ func TestRestoreKilled(t *testing.T) {
 			t.Fatalf("after %d: %v", n, err)
 		}
 		gets = s.Counts()["get"] - gets
-		if over && gets != 2 { // manifest and table: all else is there
+		if over && gets != 2 { // manifest and table: everything else is already restored
 			t.Errorf("%d objects were read", gets)
 		}
 		equal(t, want, to)

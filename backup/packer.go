@@ -38,7 +38,8 @@ type packKey struct {
 const uploaders = 2
 
 func newPacker(r *Repository, id string, next uint32, j *journal, stored func(int64)) *packer {
-	p := &packer{r: r, id: id, journal: j, stored: stored, index: map[packKey]uint32{}, own: map[uint32]packRef{}, full: make(chan *pack), free: make(chan *pack, uploaders+1)}
+	p := &packer{r: r, id: id, journal: j, stored: stored, index: map[packKey]uint32{}, own: map[uint32]packRef{},
+		full: make(chan *pack), free: make(chan *pack, uploaders+1)}
 	p.next.Store(next)
 	for range uploaders + 1 {
 		p.free <- &pack{}

@@ -25,7 +25,7 @@ func TestPolicy(t *testing.T) {
 	}{
 		{"last", Policy{Last: 3}, []string{"27-15", "28-03", "28-15"}},
 		{"daily", Policy{Daily: 2}, []string{"27-15", "28-15"}},
-		{"weekly", Policy{Weekly: 3}, []string{"15-15", "22-15", "28-15"}}, // Sundays, and the week that is not over
+		{"weekly", Policy{Weekly: 3}, []string{"15-15", "22-15", "28-15"}}, // Sundays, and the current week
 		{"monthly", Policy{Monthly: 12}, []string{"28-15"}},
 		{"within", Policy{Within: 36 * time.Hour}, []string{"28-03", "28-15"}},
 		{"together", Policy{Last: 1, Daily: 2, Weekly: 2}, []string{"22-15", "27-15", "28-15"}},
@@ -54,7 +54,7 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-// TestPolicyKeeps what it must, whatever it is given.
+// TestPolicyKeeps: a policy keeps the backups that it must, for any input.
 func TestPolicyKeeps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -111,7 +111,7 @@ func TestPolicyKeeps(t *testing.T) {
 		if p.Bytes > 0 && sum > p.Bytes && removable {
 			t.Fatalf("%d bytes are left, and one that could go", sum)
 		}
-		// What is left stays: a policy applied twice does no more.
+		// Applying the policy again expires nothing more.
 		left := slices.DeleteFunc(slices.Clone(all), func(k Kept) bool { return gone[k.ID] })
 		if again := p.Expired(left, now); len(again) > 0 && p.Bytes <= 0 {
 			t.Fatalf("at a second time %v", again)

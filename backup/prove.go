@@ -71,7 +71,8 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 	if file == nil {
 		return Info{}, &Damage{Backup: id, Err: errors.New("it contains no chain snapshot")}
 	}
-	reader := &fileReader{entryReader: entryReader{r: r, m: m}, file: file, checker: checker{decoder: newDecoder(maxSegment)}}
+	reader := &fileReader{entryReader: entryReader{r: r, m: m}, file: file,
+		checker: checker{decoder: newDecoder(maxSegment)}}
 	defer reader.decoder.Close()
 	err = reader.snapshot(ctx)
 	if damage := (*Damage)(nil); errors.Is(err, errSnapshot) && !errors.As(err, &damage) {

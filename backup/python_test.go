@@ -13,9 +13,9 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// TestRestoreWithoutUs restores with docs/reference/restore.py, which knows no more than the description of the format.
+// TestRestoreWithoutUs restores with docs/reference/restore.py, which is based only on the format's documentation.
 func TestRestoreWithoutUs(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		tools := []string{"python3", "zstd", "b3sum"}
 		if o.Identities != nil {
 			tools = append(tools, "age")
@@ -31,9 +31,9 @@ func TestRestoreWithoutUs(t *testing.T) {
 		o.PackBytes = 1 << 20
 		r := open(t, backuptest.Folder(at), o)
 		dir := node(t, 1)
-		done(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+		commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
 		appendTo(t, filepath.Join(dir, "blocks/blocks.log"), []byte(strings.Repeat("more blocks ", 1<<17)))
-		done(t, r, "two", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"one"}})
+		commitBackup(t, r, "two", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"one"}})
 		python := func(args ...string) (string, error) {
 			args = append([]string{"../docs/reference/restore.py", at}, args...)
 			if o.Identities != nil {

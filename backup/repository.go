@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"roundtable/internal/hint"
 )
 
 // Repository is a store that holds backups. It is safe for concurrent use. A backup normally has one writer at a time,
@@ -53,9 +55,8 @@ func Init(ctx context.Context, s Store, o Options) (*Repository, error) {
 		if object.Name == formatName { // another process was faster
 			return nil, fmt.Errorf("create the repository: %w", ErrExists)
 		}
-		return nil, fmt.Errorf("create the repository: %w: it contains %.200q "+
-			"(hint: use an empty bucket, folder or prefix; if a repository was here, its object %q was lost)",
-			ErrNotEmpty, object.Name, formatName)
+		return nil, hint.Withf(fmt.Errorf("create the repository: %w: it contains %.200q", ErrNotEmpty, object.Name),
+			"use an empty bucket, folder or prefix; if a repository was here, its object %q was lost", formatName)
 	}
 	f, err := newFormat(r.keys)
 	if err != nil {

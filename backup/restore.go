@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"roundtable/durable"
+	"roundtable/internal/hint"
 )
 
 // Marker is the name of the file that marks a folder as restored or being restored. Settle removes it once the folder
@@ -163,11 +164,12 @@ func prepareFolder(dir string, want mark) (again bool, err error) {
 	have.Done = false
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return false, fmt.Errorf("%w (hint: restore into a new one)", ErrFolder)
+		return false, hint.With(ErrFolder, "restore into a new one")
 	case err != nil:
 		return false, fmt.Errorf("%w, and its %s cannot be read: %w", ErrFolder, Marker, err)
 	case have != want:
-		return false, fmt.Errorf("%w: it has what was restored from backup %.100s (hint: restore into a new one)", ErrFolder, have.Backup)
+		return false, hint.With(fmt.Errorf("%w: it has what was restored from backup %.100s", ErrFolder, have.Backup),
+			"restore into a new one")
 	}
 	return true, nil
 }

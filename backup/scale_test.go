@@ -16,13 +16,13 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// distant is a store whose every request takes a while, and which lists a thousand objects at a time, as object stores do. In a synctest
-// bubble the time that something takes there tells how many requests it made one after another.
-type distant struct {
+// slowStore has a latency for each request and lists a thousand objects at a time, like an object store. In a synctest
+// bubble, an operation's duration shows how many sequential requests it made.
+type slowStore struct {
 	*backuptest.Memory
-	made map[string]func() []byte // large objects, which are made when they are read
+	made map[string]func() []byte // large objects, generated when they are read
 	mu   sync.Mutex
-	size map[string]int64 // of these
+	size map[string]int64 // their sizes
 	read atomic.Int64     // bytes
 }
 
@@ -31,12 +31,12 @@ const (
 	page    = 1000
 )
 
-func (d *distant) Put(ctx context.Context, name string, body []byte) error {
+func (d *slowStore) Put(ctx context.Context, name string, body []byte) error {
 	time.Sleep(latency)
 	return d.Memory.Put(ctx, name, body)
 }
 
-func (d *distant) Get(ctx context.Context, name string) (body []byte, err error) {
+func (d *slowStore) Get(ctx context.Context, name string) (body []byte, err error) {
 	time.Sleep(latency)
 	d.mu.Lock()
 	_, large := d.size[name]
@@ -50,7 +50,7 @@ func (d *distant) Get(ctx context.Context, name string) (body []byte, err error)
 	return body, nil
 }
 
-func (d *distant) Delete(ctx context.Context, name string) error {
+func (d *slowStore) Delete(ctx context.Context, name string) error {
 	time.Sleep(latency)
 	d.mu.Lock()
 	delete(d.size, name)
@@ -58,7 +58,7 @@ func (d *distant) Delete(ctx context.Context, name string) error {
 	return d.Memory.Delete(ctx, name)
 }
 
-func (d *distant) List(ctx context.Context, prefix string) iter.Seq2[backup.Object, error] {
+func (d *slowStore) List(ctx context.Context, prefix string) iter.Seq2[backup.Object, error] {
 	return func(yield func(backup.Object, error) bool) {
 		var all []backup.Object
 		d.mu.Lock()
@@ -87,24 +87,24 @@ func (d *distant) List(ctx context.Context, prefix string) iter.Seq2[backup.Obje
 	}
 }
 
-// cost is what something took.
+// cost is the cost of an operation.
 type cost struct {
-	rounds int64 // of requests, one after another
+	rounds int64 // sequential round trips
 	read   int64 // bytes
 }
 
-func (d *distant) measure(do func()) cost {
+func (d *slowStore) measure(do func()) cost {
 	begun, read := time.Now(), d.read.Load()
 	do()
 	return cost{int64((time.Since(begun) + latency - 1) / latency), d.read.Load() - read}
 }
 
-// TestManyLargeBackups lists and sweeps a repository with incremental backups of a terabyte: neither takes time for each, nor for what is in
-// them, and the sweep removes exactly what nothing refers to.
+// TestManyLargeBackups lists and sweeps a repository of one-terabyte incremental backups. Neither operation takes time
+// per backup or per byte, and the sweep removes exactly the unreferenced objects.
 func TestManyLargeBackups(t *testing.T) {
 	const backups, shared, own = 1000, 65_000, 5
 	synctest.Test(t, func(t *testing.T) {
-		s := &distant{Memory: &backuptest.Memory{}, made: map[string]func() []byte{}, size: map[string]int64{}}
+		s := &slowStore{Memory: &backuptest.Memory{}, made: map[string]func() []byte{}, size: map[string]int64{}}
 		r := open(t, s, backup.Options{Create: true})
 		many := backup.NewMany(r, "base", shared)
 		for i := range shared {
@@ -171,19 +171,19 @@ func TestManyLargeBackups(t *testing.T) {
 	})
 }
 
-// TestSummaries: a list and a sweep come to the same with summaries, without, and with damaged ones; a sweep writes those that an older program did
-// not, and removes those that it left over.
+// TestSummaries: listing and sweeping give the same results with, without, and with damaged summaries. A sweep writes
+// the summaries that an older program omitted, and removes those that it left behind.
 func TestSummaries(t *testing.T) {
-	modes(t, func(t *testing.T, o backup.Options) {
+	plainAndEncrypted(t, func(t *testing.T, o backup.Options) {
 		s := &backuptest.Memory{}
 		o.PackBytes = 8000
 		r := open(t, s, o)
 		src := backup.Source{Dir: tiny(t), Meta: meta("a")}
-		done(t, r, "one", src)
+		commitBackup(t, r, "one", src)
 		appendTo(t, src.Dir+"/blocks/blocks.log", noise(3, 2000))
 		src.Bases = []string{"one"}
 		src.Meta.Created++
-		done(t, r, "two", src)
+		commitBackup(t, r, "two", src)
 		want, err := r.List(t.Context())
 		if err != nil || len(want) != 2 || len(want[1].Bases) != 1 {
 			t.Fatalf("%+v, %v", want, err)

@@ -80,7 +80,8 @@ func runsOf(refs []packRef) []run {
 
 // summary summarizes a manifest that was read from the store.
 func (m *manifest) summary() *summary {
-	return &summary{Version: formatVersion, Repository: m.Repository, Size: m.bytes, Info: m.info(), Packs: runsOf(m.Packs), Tables: runsOf(m.Tables), computed: true}
+	return &summary{Version: formatVersion, Repository: m.Repository, Size: m.bytes, Info: m.info(),
+		Packs: runsOf(m.Packs), Tables: runsOf(m.Tables), computed: true}
 }
 
 // summarize describes the backup of a listed manifest; stored says whether it has a summary. It returns ErrNotFound or

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"roundtable/internal/hint"
 )
 
 // defaultGrace is the default of Keep.Grace.
@@ -264,8 +266,8 @@ func (s *sweep) mark(ctx context.Context) error {
 		case errors.Is(err, ErrNotFound): // nothing refers to its packs
 		case errors.As(err, &damage) && m.at == aheadAt: // it is abandoned
 		case err != nil:
-			return fmt.Errorf("cannot determine which packs are still in use "+
-				"(hint: remove backup %s if you do not need it): %w", m.id, err)
+			return hint.Withf(fmt.Errorf("cannot determine which packs are still in use: %w", err),
+				"remove backup %s if you do not need it", m.id)
 		}
 		return nil
 	})

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/fsutil"
 )
 
 // target caches the file that one goroutine of a restore is writing. Segments of one file mostly arrive together.
@@ -60,12 +62,13 @@ func (r *spaceGuard) take(n int64) error {
 	if after := r.written.Add(n); after > n && after/spaceCheckEvery == (after-n)/spaceCheckEvery {
 		return nil
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(r.dir, &disk); err != nil {
-		return &os.PathError{Op: "statfs", Path: r.dir, Err: err}
+	free, err := fsutil.Available(r.dir)
+	if err != nil {
+		return err
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; free < r.reserve+n {
-		return fmt.Errorf("%w: %d bytes are free in %s, and %d must stay free for the node", syscall.ENOSPC, free, r.dir, r.reserve)
+	if int64(free) < r.reserve+n {
+		return fmt.Errorf("%w: %d bytes are free in %s, and %d must stay free for the node", syscall.ENOSPC, free, r.dir,
+			r.reserve)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// identity is made once: it is not what the tests are about.
+// identity is generated once, because these tests are not about keys.
 var identity = func() *age.X25519Identity {
 	i, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -31,8 +31,8 @@ var identity = func() *age.X25519Identity {
 	return i
 }()
 
-// modes runs a test on a plain and on an encrypted repository.
-func modes(t *testing.T, test func(t *testing.T, o backup.Options)) {
+// plainAndEncrypted runs a test on a plain and on an encrypted repository.
+func plainAndEncrypted(t *testing.T, test func(t *testing.T, o backup.Options)) {
 	t.Run("plain", func(t *testing.T) { test(t, backup.Options{Create: true}) })
 	t.Run("encrypted", func(t *testing.T) {
 		test(t, backup.Options{Create: true, Identities: []age.Identity{identity}})
@@ -76,7 +76,7 @@ func sparse(t testing.TB, path string, size int64, pieces map[int64][]byte) {
 	}
 }
 
-// appendTo makes a log longer.
+// appendTo appends to a log.
 func appendTo(t testing.TB, path string, more []byte) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
@@ -123,18 +123,18 @@ func node(t testing.TB, seed uint64) string {
 	return dir
 }
 
-// fact is what must come back of a file.
-type fact struct {
+// fileFacts are the properties of a file that a restore must preserve.
+type fileFacts struct {
 	Mode  fs.FileMode
 	Size  int64
 	MTime int64
 	Sum   string
 }
 
-// tree gives all of a folder but for what is never in a backup, and the marker of a restore.
-func tree(t testing.TB, dir string) map[string]fact {
+// tree describes a folder, except for the files that are never backed up and the restore marker.
+func tree(t testing.TB, dir string) map[string]fileFacts {
 	t.Helper()
-	all := map[string]fact{}
+	all := map[string]fileFacts{}
 	err := filepath.WalkDir(dir, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -150,7 +150,7 @@ func tree(t testing.TB, dir string) map[string]fact {
 		if err != nil {
 			return err
 		}
-		f := fact{Mode: info.Mode(), MTime: info.ModTime().UnixNano()}
+		f := fileFacts{Mode: info.Mode(), MTime: info.ModTime().UnixNano()}
 		if info.Mode().IsRegular() {
 			content, err := os.ReadFile(p)
 			if err != nil {
@@ -167,7 +167,7 @@ func tree(t testing.TB, dir string) map[string]fact {
 	return all
 }
 
-// onDisk gives how many bytes a file takes.
+// onDisk returns the disk space that a file takes, in bytes.
 func onDisk(t testing.TB, path string) int64 {
 	t.Helper()
 	var s syscall.Stat_t
@@ -177,7 +177,7 @@ func onDisk(t testing.TB, path string) int64 {
 	return s.Blocks * 512
 }
 
-func equal(t testing.TB, want map[string]fact, dir string) {
+func equal(t testing.TB, want map[string]fileFacts, dir string) {
 	t.Helper()
 	if diff := cmp.Diff(want, tree(t, dir)); diff != "" {
 		t.Errorf("what was restored is not what was there (-want +got):\n%s", diff)
@@ -197,8 +197,8 @@ func open(t testing.TB, s backup.Store, o backup.Options) *backup.Repository {
 	return r
 }
 
-// done makes a backup, all the way to its commit.
-func done(t testing.TB, r *backup.Repository, id string, src backup.Source) backup.Info {
+// commitBackup makes a backup and commits it.
+func commitBackup(t testing.TB, r *backup.Repository, id string, src backup.Source) backup.Info {
 	t.Helper()
 	i, err := all(t.Context(), r, id, src)
 	if err != nil {
@@ -217,7 +217,7 @@ func all(ctx context.Context, r *backup.Repository, id string, src backup.Source
 	return r.Commit(ctx, id)
 }
 
-// restored gives the folder that a backup was restored into.
+// restored restores a backup and returns the folder.
 func restored(t testing.TB, r *backup.Repository, id string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "restored")

@@ -180,7 +180,8 @@ func fromFileInfo(info fs.FileInfo) (*sourceFile, error) {
 	if !ok {
 		return nil, fmt.Errorf("the system has no device and inode number for %s", info.Name())
 	}
-	f := &sourceFile{file: file{Dir: info.IsDir(), Mode: uint32(info.Mode().Perm()), MTime: s.Mtim.Nano(), CTime: s.Ctim.Nano(), Inode: s.Ino}, blocks: s.Blocks * 512}
+	f := &sourceFile{file: file{Dir: info.IsDir(), Mode: uint32(info.Mode().Perm()), MTime: s.Mtim.Nano(),
+		CTime: s.Ctim.Nano(), Inode: s.Ino}, blocks: s.Blocks * 512}
 	if !f.Dir {
 		f.Size = s.Size
 	}

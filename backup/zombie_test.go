@@ -14,7 +14,7 @@ import (
 	"roundtable/backup/backuptest"
 )
 
-// freezer stops whoever comes to a certain operation, once, until it is thawed.
+// freezer blocks the first caller of a given operation until it is thawed.
 type freezer struct {
 	frozen, thaw chan struct{}
 	once         atomic.Bool
@@ -32,8 +32,8 @@ func freeze(s *backuptest.Memory, operation, prefix string) *freezer {
 	return f
 }
 
-// TestFrozenSweeper freezes a sweep at each of its kinds of deletion; another one does all of its work, backups are made that
-// refer to what was kept, and then it goes on.
+// TestFrozenSweeper freezes a sweep at each kind of deletion. Another sweep does all its work, new backups refer to
+// what was kept, and then the first sweep resumes.
 func TestFrozenSweeper(t *testing.T) {
 	for _, at := range []string{"manifests/", "packs/", "tables/", "clock/"} {
 		t.Run(strings.TrimSuffix(at, "/"), func(t *testing.T) {
@@ -41,10 +41,10 @@ func TestFrozenSweeper(t *testing.T) {
 			r := open(t, s, backup.Options{Create: true, PackBytes: 1 << 19})
 			dir := node(t, 1)
 			src := backup.Source{Dir: dir, Meta: meta("a")}
-			done(t, r, "one", src)
+			commitBackup(t, r, "one", src)
 			appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(2, 1<<20))
 			src.Bases = []string{"one"}
-			done(t, r, "two", src)
+			commitBackup(t, r, "two", src)
 
 			f := freeze(s, "delete", at)
 			var zombie sync.WaitGroup
@@ -54,12 +54,13 @@ func TestFrozenSweeper(t *testing.T) {
 				}
 			})
 			<-f.frozen
-			if at != "clock/" { // it would take the other one's time away: which says so, and is called again
+			// The second sweep would delete the first one's clock object; that one then fails and is called again.
+			if at != "clock/" {
 				sweep(t, r, backup.Keep{Keep: []string{"two"}, Drop: []string{"one"}, Grace: time.Hour})
 			}
 			appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(3, 1<<20))
 			src.Bases = []string{"two"}
-			done(t, r, "three", src)
+			commitBackup(t, r, "three", src)
 			appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(4, 1<<20))
 			src.Bases = []string{"three"}
 			if _, err := r.Backup(t.Context(), "four", src, nil); err != nil { // still running, and unknown to the zombie
@@ -84,7 +85,7 @@ func TestFrozenSweeper(t *testing.T) {
 			}
 			equal(t, tree(t, dir), restored(t, r, "four"))
 			sweep(t, r, backup.Keep{Keep: []string{"two", "three", "four"}, Drop: []string{"one"}})
-			// What "two" uses of "one" stays, and is nobody's own: the rest is gone.
+			// The parts of "one" that "two" uses stay, without an owner. The rest is gone.
 			for _, i := range infos {
 				if err := r.Verify(t.Context(), i.ID, nil); err != nil {
 					t.Error(err)
@@ -98,8 +99,8 @@ func TestFrozenSweeper(t *testing.T) {
 	}
 }
 
-// TestFrozenWriter freezes a writer at each of its kinds of writing. Either somebody else makes the same backup, or it has failed
-// and was swept; then the first one goes on.
+// TestFrozenWriter freezes a writer at each kind of write. Meanwhile another writer makes the same backup, or the
+// backup fails and is swept. Then the first writer resumes.
 func TestFrozenWriter(t *testing.T) {
 	for _, at := range []string{"packs/", "tables/", "pending/", "manifests/"} {
 		for _, redone := range []bool{true, false} {
@@ -113,7 +114,7 @@ func TestFrozenWriter(t *testing.T) {
 				r := open(t, s, o)
 				dir := node(t, 1)
 				src := backup.Source{Dir: dir, Meta: meta("a")}
-				zero := done(t, r, "zero", src)
+				zero := commitBackup(t, r, "zero", src)
 				appendTo(t, filepath.Join(dir, "blocks/blocks.log"), noise(2, 1<<20))
 				appendTo(t, filepath.Join(dir, "blocks/blocks.index"), noise(2, 1<<10))
 				src.Bases = []string{"zero"}
@@ -126,7 +127,7 @@ func TestFrozenWriter(t *testing.T) {
 				var infos []backup.Info
 				var damage *backup.Damage
 				if redone {
-					infos = append(infos, done(t, open(t, s, o), "one", src), zero)
+					infos = append(infos, commitBackup(t, open(t, s, o), "one", src), zero)
 				} else {
 					sweep(t, r, backup.Keep{Keep: []string{"zero"}, Drop: []string{"one"}})
 					infos = append(infos, zero)
@@ -138,7 +139,7 @@ func TestFrozenWriter(t *testing.T) {
 					t.Errorf("the thawed one says %v", err)
 				}
 				committed := len(infos)
-				if err == nil && !redone { // nothing of it was there yet to be swept
+				if err == nil && !redone { // it had written nothing yet that could be swept
 					committed++
 				}
 				list, err := r.List(t.Context())
@@ -158,20 +159,21 @@ func TestFrozenWriter(t *testing.T) {
 					keep = backup.Keep{Keep: []string{"zero"}, Drop: []string{"one"}}
 				}
 				sweep(t, r, keep)
-				clean(t, s, infos...)
+				expectNoGarbage(t, s, infos...)
 			})
 		}
 	}
 }
 
-// TestWhatIsUnknown: manifests of others stay, and what has none stays as long as somebody may be at work.
+// TestWhatIsUnknown: unknown manifests stay, and objects without a manifest stay while their writer may still be
+// running.
 func TestWhatIsUnknown(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
 	long := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) // the store's clock is far behind
 	s.SetNow(long)
 	src := backup.Source{Dir: tiny(t), Meta: meta("a")}
-	done(t, r, "others", src)
+	commitBackup(t, r, "others", src)
 	if _, err := r.Backup(t.Context(), "unfinished", src, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -201,14 +203,14 @@ func TestWhatIsUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Set("notes.txt", nil)
-	clean(t, s, others)
+	expectNoGarbage(t, s, others)
 }
 
-// TestFailedDeletions are counted, and done by the next sweep.
+// TestFailedDeletions: failed deletions are counted, and the next sweep retries them.
 func TestFailedDeletions(t *testing.T) {
 	s := &backuptest.Memory{}
 	r := open(t, s, backup.Options{Create: true})
-	done(t, r, "one", backup.Source{Dir: tiny(t), Meta: meta("a")})
+	commitBackup(t, r, "one", backup.Source{Dir: tiny(t), Meta: meta("a")})
 	s.Hook(func(operation, name string) error {
 		if operation == "delete" && !strings.HasPrefix(name, "clock/") {
 			return errors.New("not allowed")
@@ -234,5 +236,5 @@ func TestFailedDeletions(t *testing.T) {
 	if swept := sweep(t, r, drop); swept.Packs != 1 || !slices.Equal(swept.Gone, []string{"one"}) {
 		t.Errorf("%+v", swept)
 	}
-	clean(t, s)
+	expectNoGarbage(t, s)
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 )
 
 // OpenError reports that users other than its owner and root have access to a file.
@@ -82,8 +83,7 @@ func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	if mode&(permission<<3|permission) == 0 {
 		return false
 	}
-	var mount unix.Statfs_t
-	if err := unix.Statfs(file, &mount); err == nil && mount.Flags&unix.ST_RDONLY != 0 && !inService() {
+	if readOnly, err := fsutil.ReadOnly(file); err == nil && readOnly && !inService() {
 		return false
 	}
 	if mode&permission != 0 {

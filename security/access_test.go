@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const somebody = 4242 // a user that no machine has
+const unknownUID = 4242 // a user that no machine has
 
-// tree makes files and folders, a folder's name ends in /, with modes that no umask changes.
+// tree creates files and folders (names that end in /) with exact modes, regardless of the umask.
 func tree(t *testing.T, top string, modes ...any) {
 	t.Helper()
 	for i := 0; i < len(modes); i += 2 {
@@ -36,8 +36,8 @@ func tree(t *testing.T, top string, modes ...any) {
 	}
 }
 
-// judge returns what is open on the way to a path, relative to top; "" for nothing.
-func judge(t *testing.T, top, path string) string {
+// openPaths returns the open places on the way to a path, relative to top, or "" if there are none.
+func openPaths(t *testing.T, top, path string) string {
 	t.Helper()
 	var names []string
 	for _, open := range OpenToWriters(filepath.Join(top, path)) {
@@ -50,7 +50,7 @@ func judge(t *testing.T, top, path string) string {
 	return strings.Join(names, " ")
 }
 
-// TestOpenToWriters: a file is as closed as each folder and link on the way to it.
+// TestOpenToWriters: a file is only as protected as each folder and symlink that leads to it.
 func TestOpenToWriters(t *testing.T) {
 	top := t.TempDir()
 	tree(t, top, "home/", 0o700, "home/config.toml", 0o600, "home/loose", 0o666, "home/shown", 0o644, "open/", 0o777, "open/home/", 0o700, "open/home/config.toml", 0o600, "open/home/loose", 0o662,
@@ -65,19 +65,19 @@ func TestOpenToWriters(t *testing.T) {
 		"straight": "", "detour": "open", "home/absolute": "home/loose", "tmp/mine/config.toml": "", "tmp/new": "",
 	}
 	if os.Geteuid() == 0 {
-		if err := os.Chown(filepath.Join(top, "tmp/theirs"), somebody, somebody); err != nil {
+		if err := os.Chown(filepath.Join(top, "tmp/theirs"), unknownUID, unknownUID); err != nil {
 			t.Fatal(err)
 		}
 		want["tmp/theirs/config.toml"] = "tmp/theirs"
 	}
 	for path, open := range want {
-		if got := judge(t, top, path); got != open {
+		if got := openPaths(t, top, path); got != open {
 			t.Errorf("%s: %q is open, want %q", path, got, open)
 		}
 	}
 }
 
-// TestClosedToReaders is for files with a secret in them.
+// TestClosedToReaders covers files that contain a secret.
 func TestClosedToReaders(t *testing.T) {
 	top := t.TempDir()
 	tree(t, top, "closed", 0o600, "open", 0o644)
@@ -96,7 +96,7 @@ func TestClosedToReaders(t *testing.T) {
 	}
 }
 
-// TestGroups: what a group may do matters if somebody else is in it.
+// TestGroups: a group's permissions matter only if it has another member.
 func TestGroups(t *testing.T) {
 	who := accounts{
 		trusted: []uint32{0, 998},
@@ -141,7 +141,7 @@ func TestRealACL(t *testing.T) {
 	top := t.TempDir()
 	tree(t, top, "config.toml", 0o600)
 	file := filepath.Join(top, "config.toml")
-	for id, want := range map[uint32]string{uint32(os.Geteuid()): "", somebody: "config.toml"} {
+	for id, want := range map[uint32]string{uint32(os.Geteuid()): "", unknownUID: "config.toml"} {
 		acl := binary.LittleEndian.AppendUint32(nil, 2)
 		for _, e := range [][3]uint32{{1, 6, 0xffffffff}, {aclUser, 6, id}, {aclOwningGroup, 0, 0xffffffff}, {aclMask, 6, 0xffffffff}, {0x20, 0, 0xffffffff}} {
 			acl = binary.LittleEndian.AppendUint16(acl, uint16(e[0]))
@@ -154,13 +154,14 @@ func TestRealACL(t *testing.T) {
 		if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o660 {
 			t.Errorf("%v %v", info.Mode(), err)
 		}
-		if got := judge(t, top, "config.toml"); got != want {
+		if got := openPaths(t, top, "config.toml"); got != want {
 			t.Errorf("writable by %d: %q is open, want %q", id, got, want)
 		}
 	}
 }
 
-// TestMounts: what Kubernetes mounts has wide modes, and is closed because the mount is read-only. A volume's own folder may be open to all.
+// TestMounts: Kubernetes mounts have permissive modes, but are safe because they are read-only. A volume's root may be
+// open to everyone.
 func TestMounts(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can mount")
@@ -170,7 +171,7 @@ func TestMounts(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // for good: the thread ends with its mounts and its user
+		runtime.LockOSThread() // never unlocked: the thread must exit with its mounts and its user
 		must := func(errs ...error) {
 			if err := errors.Join(errs...); err != nil {
 				t.Error(err)
@@ -187,16 +188,16 @@ func TestMounts(t *testing.T) {
 		}
 		tree(t, top, "etc/..2026/", 0o777, "etc/..2026/config.toml", 0o666, "etc/..2026/token", 0o644, "home/config.toml", 0o644, "home/loose", 0o666)
 		must(os.Symlink("..2026", filepath.Join(top, "etc/..data")), os.Symlink("..data/config.toml", filepath.Join(top, "etc/config.toml")))
-		if got := judge(t, top, "etc/config.toml"); got != "etc etc/..2026 etc/..2026/config.toml" {
+		if got := openPaths(t, top, "etc/config.toml"); got != "etc etc/..2026 etc/..2026/config.toml" {
 			t.Errorf("before the mount is read-only: %q is open", got)
 		}
 		must(unix.Mount("", filepath.Join(top, "etc"), "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
 		must(os.Setenv("INVOCATION_ID", "1"))
-		if got := judge(t, top, "etc/config.toml"); !strings.HasPrefix(got, "etc ") {
+		if got := openPaths(t, top, "etc/config.toml"); !strings.HasPrefix(got, "etc ") {
 			t.Errorf("a service of systemd: %q is open", got)
 		}
 		must(os.Unsetenv("INVOCATION_ID"))
-		if got := judge(t, top, "etc/config.toml"); got != "" {
+		if got := openPaths(t, top, "etc/config.toml"); got != "" {
 			t.Errorf("a ConfigMap: %q is open", got)
 		}
 		if err := ClosedToReaders(filepath.Join(top, "etc/..data/token")); err != nil {
@@ -211,7 +212,8 @@ func TestMounts(t *testing.T) {
 			t.Error("root can close it")
 		}
 		must(os.Chmod(top, 0o755), os.Chmod(filepath.Dir(top), 0o755))
-		if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, somebody, somebody, somebody); errno != 0 { // of this thread
+		if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, unknownUID, unknownUID, unknownUID); errno != 0 {
+			// of this thread
 			must(errno)
 		}
 		if !volume() {

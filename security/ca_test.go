@@ -73,7 +73,7 @@ func TestMemberCertificate(t *testing.T) {
 	}
 }
 
-// TestSignerDecides: of a request nothing but key and hosts is believed.
+// TestSignerDecides: only the key and the hosts are taken from a request.
 func TestSignerDecides(t *testing.T) {
 	now := time.Now()
 	ca := must(NewCA("prod", now))(t)
@@ -132,7 +132,7 @@ func TestRefusedRequests(t *testing.T) {
 		t.Errorf("the good one: %v", err)
 	}
 
-	// A signature by a key that is refused is not checked: one of a large RSA key would keep us busy for long.
+	// The signature of a rejected key is not verified: a large RSA key would take a long time.
 	der, _ := pem.Decode(requestOf(t, &x509.CertificateRequest{}, must(rsa.GenerateKey(rand.Reader, 2048))(t)))
 	der.Bytes[len(der.Bytes)-1] ^= 1
 	if _, err := CheckRequest(pem.EncodeToMemory(der)); err == nil || !strings.Contains(err.Error(), "P-256") {
@@ -194,7 +194,7 @@ func FuzzCheckRequest(f *testing.F) {
 	})
 }
 
-// TestIssuedIsChecked is what somebody who joins looks at before anything is written.
+// TestIssuedIsChecked covers what a joining member verifies before it writes any file.
 func TestIssuedIsChecked(t *testing.T) {
 	now := time.Now()
 	ca, foreign := must(NewCA("prod", now))(t), must(NewCA("prod", now))(t)
@@ -236,7 +236,7 @@ func TestIssuedIsChecked(t *testing.T) {
 	}
 }
 
-// TestPredates tells a member's certificates from those that another machine has under the same id.
+// TestPredates distinguishes a member's certificates from those of another machine with the same ID.
 func TestPredates(t *testing.T) {
 	now := time.Now()
 	ca := must(NewCA("prod", now.Add(-time.Hour)))(t)

@@ -58,7 +58,8 @@ func Open(cfg Config) (*CertManager, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	k := &CertManager{cfg: cfg, log: cfg.Log, jitter: rand.Float64(), hostsChanged: make(chan struct{}, 1), refused: map[string]uint64{}}
+	k := &CertManager{cfg: cfg, log: cfg.Log, jitter: rand.Float64(), hostsChanged: make(chan struct{}, 1),
+		refused: map[string]uint64{}}
 	k.hosts.Store(&cfg.Hosts)
 	for _, reason := range Reasons {
 		k.refused[reason] = 0

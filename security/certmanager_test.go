@@ -16,11 +16,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
+
+	"roundtable/test/poll"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// issue writes a member's files, as init does, with a certificate of so long a life.
+// issue writes a member's files, as init does, with a certificate of the given lifetime.
 func issue(t testing.TB, f Files, ca *CA, member string, life time.Duration, hosts ...string) {
 	t.Helper()
 	key, request, err := NewRequest(member, hosts)
@@ -42,8 +44,8 @@ func write(t testing.TB, file string, data []byte) {
 	}
 }
 
-// keep opens and runs a keeper until the test ends.
-func keep(t testing.TB, cfg Config) *CertManager {
+// startManager opens a CertManager and runs it until the test ends.
+func startManager(t testing.TB, cfg Config) *CertManager {
 	t.Helper()
 	k := must(Open(cfg))(t)
 	run(t, k)
@@ -62,16 +64,8 @@ func run(t testing.TB, k *CertManager) {
 	})
 }
 
-// eventually waits for what another goroutine does.
-func eventually(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !f(); {
-		if time.Now().After(end) {
-			t.Fatal("it never came: " + what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
+// patience limits the wait for something that another goroutine does.
+const patience = 30 * time.Second
 
 // echo serves streams that answer line by line, until the test ends.
 func echo(t testing.TB, conf *tls.Config) (address string) {
@@ -95,7 +89,7 @@ func echo(t testing.TB, conf *tls.Config) (address string) {
 	return l.Addr().String()
 }
 
-// stream is a connection with somebody who echoes.
+// stream is a connection to an echo server.
 type stream struct {
 	*tls.Conn
 	lines *bufio.Scanner
@@ -112,7 +106,7 @@ func dial(t testing.TB, address string, conf *tls.Config) (*stream, error) {
 	return s, s.talk("hello")
 }
 
-// talk sends a line and waits for it to come back. Only then the other side has accepted our certificate.
+// talk sends a line and waits for the echo, which proves that the server accepted our certificate.
 func (s *stream) talk(line string) error {
 	_ = s.SetDeadline(time.Now().Add(5 * time.Second))
 	if _, err := fmt.Fprintln(s, line); err != nil {
@@ -131,13 +125,13 @@ func (s *stream) serial() string {
 	return s.ConnectionState().PeerCertificates[0].SerialNumber.String()
 }
 
-// TestReloadInterruptsNothing: certificates are replaced under streams that go on; new ones have the new certificate.
+// TestReloadInterruptsNothing: existing streams survive a change of certificate, and new ones use the new certificate.
 func TestReloadInterruptsNothing(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	f1, f2 := InHome(t.TempDir()), InHome(t.TempDir())
 	issue(t, f1, ca, "m1", MemberLife)
 	issue(t, f2, ca, "m2", MemberLife)
-	k1, k2 := keep(t, Config{Files: f1, Member: "m1"}), keep(t, Config{Files: f2, Member: "m2"})
+	k1, k2 := startManager(t, Config{Files: f1, Member: "m1"}), startManager(t, Config{Files: f2, Member: "m2"})
 	address := echo(t, k1.Server())
 	old := must(dial(t, address, k2.Client("m1")))(t)
 	for _, f := range []struct {
@@ -147,7 +141,7 @@ func TestReloadInterruptsNothing(t *testing.T) {
 	}{{f1, k1, "m1"}, {f2, k2, "m2"}} {
 		before := f.k.Status().Serial
 		issue(t, f.Files, ca, f.member, MemberLife)
-		eventually(t, "the new certificate of "+f.member, func() bool { return f.k.Status().Serial != before })
+		poll.True(t, patience, "the new certificate of "+f.member, func() bool { return f.k.Status().Serial != before })
 		if err := old.talk("still there"); err != nil {
 			t.Errorf("the stream that was open: %v", err)
 		}
@@ -164,7 +158,7 @@ func TestReloadInterruptsNothing(t *testing.T) {
 	}
 }
 
-// TestLinkThatTurns: Kubernetes replaces files by turning a link to their folder.
+// TestLinkThatTurns: Kubernetes replaces files by switching a symlink to their folder.
 func TestLinkThatTurns(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	dir := t.TempDir()
@@ -186,13 +180,14 @@ func TestLinkThatTurns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	k := keep(t, Config{Files: at("."), Member: "m1"})
+	k := startManager(t, Config{Files: at("."), Member: "m1"})
 	before := k.Status().Serial
 	turn("..2")
-	eventually(t, "the other folder's certificate", func() bool { return k.Status().Serial != before })
+	poll.True(t, patience, "the other folder's certificate", func() bool { return k.Status().Serial != before })
 }
 
-// TestBadFilesReplaceNothing: half a change, somebody else's certificate, an expired one and rubbish are not used.
+// TestBadFilesReplaceNothing: a partial update, another member's certificate, an expired one and garbage are all
+// ignored.
 func TestBadFilesReplaceNothing(t *testing.T) {
 	ca, foreign := must(NewCA("t", time.Now()))(t), must(NewCA("t", time.Now()))(t)
 	f := InHome(t.TempDir())
@@ -250,7 +245,7 @@ func TestInterruptedInstall(t *testing.T) {
 	}
 	copyFile(t, young.Cert, f.Cert)
 	want := must(Open(Config{Files: young, Member: "m1"}))(t).Status().Serial
-	for range 2 { // the second time the key is in its place
+	for range 2 { // the second time, the key is already in place
 		if k := must(Open(Config{Files: f, Member: "m1"}))(t); k.Status().Serial != want {
 			t.Error("not the new certificate")
 		}
@@ -260,7 +255,7 @@ func TestInterruptedInstall(t *testing.T) {
 	}
 }
 
-// TestWhoIsRefused: by raft's side and by the API's, counted by reason.
+// TestWhoIsRefused: refusals by raft's listener and by the API are counted by reason.
 func TestWhoIsRefused(t *testing.T) {
 	ca, foreign := must(NewCA("t", time.Now()))(t), must(NewCA("t", time.Now()))(t)
 	open := func(ca *CA, member string, life time.Duration) *CertManager {
@@ -279,7 +274,7 @@ func TestWhoIsRefused(t *testing.T) {
 		}
 	}
 	raft, api := echo(t, k.server(true, count("raft"))), echo(t, k.API(count("api")))
-	// trusts us, whatever it shows itself
+	// trusts our CA, whichever certificate it presents itself
 	as := func(o *CertManager) *tls.Config {
 		c := k.Client("m1")
 		c.GetClientCertificate = nil
@@ -291,7 +286,7 @@ func TestWhoIsRefused(t *testing.T) {
 	want := map[string]int{}
 	for name, tc := range map[string]struct {
 		who       *CertManager
-		raft, api string // the reason it is refused for
+		raft, api string // the expected reasons for refusal
 	}{
 		"a member": {open(ca, "m2", MemberLife), "", ""},
 		"nobody":   {nil, ReasonNone, ""},
@@ -310,7 +305,7 @@ func TestWhoIsRefused(t *testing.T) {
 	if diff := cmp.Diff(want, refused); diff != "" {
 		t.Errorf("counted:\n%s", diff)
 	}
-	k.Know(func(member string) int64 { // m2 was invited anew, after all that was made
+	k.Know(func(member string) int64 { // m2 was invited again after all these certificates were issued
 		if member == "m2" {
 			return time.Now().Add(2 * backdated).UnixMilli()
 		}
@@ -343,7 +338,7 @@ func TestWhoIsRefused(t *testing.T) {
 		"of another cluster":     {open(foreign, "m2", MemberLife), "m2", false},
 		"an expired one":         {open(ca, "m2", -time.Second), "m2", false},
 	} {
-		// a server that takes anybody, so that it is the client who refuses
+		// a server that accepts anyone, so that only the client can refuse
 		conf := &tls.Config{Certificates: []tls.Certificate{tc.server.loaded.Load().pair}}
 		if _, err := dial(t, echo(t, conf), k.Client(tc.member)); (err == nil) != tc.ok {
 			t.Errorf("as a client, %s: %v", name, err)
@@ -351,7 +346,7 @@ func TestWhoIsRefused(t *testing.T) {
 	}
 }
 
-// TestIntroduction: somebody who joins knows the cluster by its CA's fingerprint alone.
+// TestIntroduction: a joining machine authenticates the cluster by its CA's fingerprint alone.
 func TestIntroduction(t *testing.T) {
 	ca, foreign := must(NewCA("t", time.Now()))(t), must(NewCA("t", time.Now()))(t)
 	f := InHome(t.TempDir())
@@ -366,7 +361,7 @@ func TestIntroduction(t *testing.T) {
 			t.Errorf("%s: no error", name)
 		}
 	}
-	// somebody who shows the right CA's certificate behind one of his own
+	// an impostor that sends the right CA's certificate after its own
 	f2 := InHome(t.TempDir())
 	issue(t, f2, foreign, "m1", MemberLife)
 	chain := append(must(os.ReadFile(f2.Cert))(t), ca.Cert()...)

@@ -15,9 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 )
 
 // Files holds the paths of a member's files. CAKey exists on the member that founded the cluster, and wherever the
@@ -206,7 +205,7 @@ func (f Files) lock() (unlock func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("security: %w", err)
 	}
-	if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := fsutil.TryLock(dir, fsutil.Exclusive); err != nil {
 		dir.Close()
 		return nil, fmt.Errorf("security: the certificate in %s is being renewed by another process: %w", filepath.Dir(f.Key), err)
 	}

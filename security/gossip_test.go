@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestGossipKeys reads one key as NewGossipKey writes it, and several while it is changed.
+// TestGossipKeys parses one key as NewGossipKey writes it, and several as during a rotation.
 func TestGossipKeys(t *testing.T) {
 	one, two := NewGossipKey(), NewGossipKey()
 	for name, c := range map[string]struct {

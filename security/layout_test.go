@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestLayout: two homes of one cluster, laid out twice; the second time changes nothing.
+// TestLayout sets up two homes of one cluster twice. The second time changes nothing.
 func TestLayout(t *testing.T) {
 	now := time.Now()
 	f1, f2 := InHome(t.TempDir()), InHome(t.TempDir())
@@ -66,7 +66,7 @@ func contents(t *testing.T, list ...Files) map[string]string {
 	return all
 }
 
-// TestInterruptedLayout: whichever of the files were written before, the next try completes them.
+// TestInterruptedLayout: whichever files an interrupted attempt wrote, the next one completes the set.
 func TestInterruptedLayout(t *testing.T) {
 	now := time.Now()
 	whole := InHome(t.TempDir())
@@ -77,7 +77,7 @@ func TestInterruptedLayout(t *testing.T) {
 	if err := ca.Admit(whole, "m1", nil, gossip, now); err != nil {
 		t.Fatal(err)
 	}
-	order := []func(Files) string{ // as they are written
+	order := []func(Files) string{ // in the order of writing
 		func(f Files) string { return f.CAKey }, func(f Files) string { return f.CA }, func(f Files) string { return f.GossipKey },
 		func(f Files) string { return f.Key }, func(f Files) string { return f.Cert },
 	}
@@ -107,7 +107,7 @@ func TestInterruptedLayout(t *testing.T) {
 	}
 }
 
-// TestLayoutRefuses what does not fit, and changes none of it.
+// TestLayoutRefuses: inconsistent files are an error, and stay unchanged.
 func TestLayoutRefuses(t *testing.T) {
 	now := time.Now()
 	foreign := must(NewCA("prod", now))(t)
@@ -145,7 +145,7 @@ func TestLayoutRefuses(t *testing.T) {
 	}
 }
 
-// founded is Found for its CA alone.
+// founded calls Found and returns only the CA.
 func founded(t *testing.T, f Files) (*CA, error) {
 	t.Helper()
 	ca, _, err := Found(f, "prod", time.Now())

@@ -124,7 +124,8 @@ func (k *CertManager) Transport(who func(address string) (member string, ok bool
 			if !ok {
 				return nil, fmt.Errorf("security: no member is at %s", address)
 			}
-			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: k.Client(member)}).DialContext(ctx, network, address)
+			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: k.Client(member)}).DialContext(ctx,
+				network, address)
 		},
 	}
 }

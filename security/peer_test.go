@@ -12,12 +12,12 @@ import (
 	"roundtable/test/firewall"
 )
 
-// TestMemberBehindAFirewall: a firewall that forgets a connection between two members costs no request.
+// TestMemberBehindAFirewall: no request fails when a firewall drops an idle connection between two members.
 func TestMemberBehindAFirewall(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	files := InHome(filepath.Join(t.TempDir(), "m1"))
 	issue(t, files, ca, "m1", time.Hour, "127.0.0.1")
-	k := keep(t, Config{Files: files, Member: "m1"})
+	k := startManager(t, Config{Files: files, Member: "m1"})
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	s.Listener = tls.NewListener(s.Listener, k.API(func(string) {}))
 	s.Start()

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"roundtable/internal/backoff"
 )
 
 // A certificate is renewed when a third of its lifetime is left, or up to a further thirtieth earlier.
@@ -31,10 +33,7 @@ func renewAt(c *x509.Certificate, jitter float64) time.Time {
 
 // retryAfter returns the delay after the given number of consecutive failures. jitter is 0..1.
 func retryAfter(failures int, c *x509.Certificate, now time.Time, jitter float64) time.Duration {
-	wait := maxRetry
-	if failures < 10 {
-		wait = min(firstRetry<<max(failures-1, 0), maxRetry)
-	}
+	wait := backoff.Delay(firstRetry, maxRetry, failures-1)
 	if left := c.NotAfter.Sub(now); left > 0 {
 		wait = min(wait, left/remainingShare)
 	} else {

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"roundtable/test/poll"
 )
 
 func TestWhenToRenew(t *testing.T) {
@@ -49,18 +51,20 @@ func founder(t testing.TB, ca *CA, member string, life time.Duration) Files {
 	return f
 }
 
-// TestRenewsItself where the CA's key is, through somebody else where it is not, and again after that one failed.
+// TestRenewsItself: a member renews locally if it has the CA's key, otherwise through another member, and retries after
+// a failure.
 func TestRenewsItself(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
-	life := time.Minute // and 5 in the past: its last third has begun
-	k1 := keep(t, Config{Files: founder(t, ca, "m1", life), Member: "m1", Renew: true, Hosts: []string{"bp1.example"}})
-	eventually(t, "a certificate of our own", func() bool { return k1.Status().NotAfter.After(time.Now().Add(MemberLife / 2)) })
+	life := time.Minute // backdated by 5 minutes, so it is in its last third
+	k1 := startManager(t, Config{Files: founder(t, ca, "m1", life), Member: "m1", Renew: true, Hosts: []string{"bp1.example"}})
+	poll.True(t, patience, "a certificate of our own", func() bool { return k1.Status().NotAfter.After(time.Now().Add(MemberLife / 2)) })
 	if !slices.Contains(k1.Status().Hosts, "bp1.example") {
 		t.Errorf("hosts %q", k1.Status().Hosts)
 	}
 
 	f2 := InHome(t.TempDir())
-	issue(t, f2, ca, "m2", 8*time.Second) // so it tries again within a tenth of that; once the end is past it is a minute
+	// It retries within a tenth of the remaining time, or after a minute once the certificate has expired.
+	issue(t, f2, ca, "m2", 8*time.Second)
 	var asked atomic.Int32
 	ask := func(_ context.Context, request []byte) (Issued, error) {
 		if asked.Add(1) < 3 {
@@ -70,7 +74,7 @@ func TestRenewsItself(t *testing.T) {
 	}
 	k2 := must(Open(Config{Files: f2, Member: "m2", Renew: true, Ask: ask}))(t)
 	run(t, k2)
-	eventually(t, "a certificate from m1", func() bool {
+	poll.True(t, patience, "a certificate from m1", func() bool {
 		s := k2.Status()
 		return s.NotAfter.After(time.Now().Add(MemberLife/2)) && s.Problem == ""
 	})
@@ -82,17 +86,19 @@ func TestRenewsItself(t *testing.T) {
 	}
 }
 
-// TestAnotherHostIsAsked for at the start, when a member moved, and when its configuration changed.
+// TestAnotherHostIsAsked: a new host is requested at startup, after a member moved, and after its configuration
+// changed.
 func TestAnotherHostIsAsked(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	f := founder(t, ca, "m1", MemberLife)
-	k := keep(t, Config{Files: f, Member: "m1", Renew: true, Hosts: []string{"10.9.8.7", "lb.example"}})
-	eventually(t, "the hosts", func() bool { return !lacksHost(k.loaded.Load().leaf(), []string{"10.9.8.7", "lb.example"}) })
+	k := startManager(t, Config{Files: f, Member: "m1", Renew: true, Hosts: []string{"10.9.8.7", "lb.example"}})
+	poll.True(t, patience, "the hosts", func() bool { return !lacksHost(k.loaded.Load().leaf(), []string{"10.9.8.7", "lb.example"}) })
 	before := k.Status().Serial
-	k.SetHosts([]string{"lb.example"}) // it has it: nothing to do
+	k.SetHosts([]string{"lb.example"}) // already covered: nothing to do
 	k.SetHosts([]string{"lb.example", "bp.example"})
-	eventually(t, "the further host", func() bool { return !lacksHost(k.loaded.Load().leaf(), []string{"lb.example", "bp.example"}) })
-	eventually(t, "the count of both", func() bool { return k.Status().Renewed >= 2 }) // it is counted when all is done
+	poll.True(t, patience, "the further host", func() bool { return !lacksHost(k.loaded.Load().leaf(), []string{"lb.example", "bp.example"}) })
+	// the counter is updated last
+	poll.True(t, patience, "the count of both", func() bool { return k.Status().Renewed >= 2 })
 	if s := k.Status(); s.Serial == before || s.Renewed != 2 {
 		t.Errorf("%+v", s)
 	}
@@ -100,15 +106,15 @@ func TestAnotherHostIsAsked(t *testing.T) {
 
 func TestRenewalIsOff(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
-	k := keep(t, Config{Files: founder(t, ca, "m1", time.Minute), Member: "m1"})
+	k := startManager(t, Config{Files: founder(t, ca, "m1", time.Minute), Member: "m1"})
 	before := k.Status().Serial
-	eventually(t, "a word about it", func() bool { return strings.Contains(k.Status().Problem, "tls.renew is off") })
+	poll.True(t, patience, "a word about it", func() bool { return strings.Contains(k.Status().Problem, "tls.renew is off") })
 	if k.Status().Serial != before {
 		t.Error("it renewed all the same")
 	}
 }
 
-// TestWhatIsIssuedIsChecked before it replaces anything.
+// TestWhatIsIssuedIsChecked: an issued certificate is verified before it replaces anything.
 func TestWhatIsIssuedIsChecked(t *testing.T) {
 	ca, foreign := must(NewCA("t", time.Now()))(t), must(NewCA("t", time.Now()))(t)
 	f := InHome(t.TempDir())
@@ -147,7 +153,7 @@ func TestWhatIsIssuedIsChecked(t *testing.T) {
 	}
 }
 
-// TestNewCA: a cluster changes its CA while every two members can always talk.
+// TestNewCA: any two members can connect at every step of a CA rotation.
 func TestNewCA(t *testing.T) {
 	old := must(NewCA("t", time.Now()))(t)
 	f1 := founder(t, old, "m1", MemberLife)
@@ -171,7 +177,7 @@ func TestNewCA(t *testing.T) {
 		}
 	}
 	talk("before")
-	for range 2 { // m1 believes both and signs with the old one
+	for range 2 { // m1 trusts both CAs and signs with the old one
 		if err := errors.Join(f1.NewCA("t", time.Now()), k1.Reload()); err != nil {
 			t.Fatal(err)
 		}
@@ -179,7 +185,7 @@ func TestNewCA(t *testing.T) {
 	if got := k1.CAs(); len(got) != 2 {
 		t.Fatalf("m1 believes %v", got)
 	}
-	if _, err := f1.ForgetCAs(); err != nil { // it is not used yet: to forget it would be no harm, but for the key that waits
+	if _, err := f1.ForgetCAs(); err != nil { // the new CA is unused so far, but its key is pending
 		t.Fatal(err)
 	}
 	if err := errors.Join(f1.NewCA("t", time.Now()), k1.Reload()); err != nil { // and it comes back

@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// TestStrangersChains: of what a stranger shows nothing is verified but a member's certificate by a CA that is believed. A chain
-// of certificates with large RSA keys would keep a member busy for seconds.
+// TestStrangersChains: only a member's certificate is verified, and only against a trusted CA. A stranger's chain with
+// large RSA keys would otherwise keep a member busy for seconds.
 func TestStrangersChains(t *testing.T) {
 	now := time.Now()
 	template := func(name string, ca bool) *x509.Certificate {
@@ -35,7 +35,7 @@ func TestStrangersChains(t *testing.T) {
 		return must(x509.ParseCertificate(der))(t)
 	}
 	key, other, p384 := must(newKey())(t), must(newKey())(t), must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader))(t)
-	root := template("root", true) // unlike ours, it lets others sign
+	root := template("root", true) // unlike ours, it allows intermediates
 	root = sign(root, root, key.Public(), key)
 	pool := x509.NewCertPool()
 	pool.AddCert(root)
@@ -45,10 +45,10 @@ func TestStrangersChains(t *testing.T) {
 		large.DNSNames = append(large.DNSNames, fmt.Sprintf("%d.%s.example", i, strings.Repeat("x", 60)))
 	}
 	member := sign(template("m2", false), root, other.Public(), key)
-	modulus := new(big.Int).SetBit(big.NewInt(1), 2048, 1) // no key that anybody could sign with
+	modulus := new(big.Int).SetBit(big.NewInt(1), 2048, 1) // not a usable key
 	for name, tc := range map[string]struct {
 		chain []*x509.Certificate
-		want  string // in the error; "": it is taken
+		want  string // expected in the error; "": accepted
 	}{
 		"a member":          {[]*x509.Certificate{member}, ""},
 		"with its CA":       {[]*x509.Certificate{member, root}, ""},
@@ -65,7 +65,7 @@ func TestStrangersChains(t *testing.T) {
 		}
 	}
 
-	// The same over real handshakes, where a certificate between is the dialer's own.
+	// The same with real handshakes, where the dialer supplies the intermediate.
 	f := InHome(t.TempDir())
 	ca := must(NewCA("t", now))(t)
 	issue(t, f, ca, "m1", MemberLife)

@@ -39,7 +39,7 @@ func TestNoToken(t *testing.T) {
 	}
 }
 
-// join is a good one.
+// join returns a valid Join.
 func join() Join {
 	invite, _, _ := NewInvite()
 	return Join{Member: "m4", APIs: []string{"https://h1:9080", "https://[::1]:9080"}, CAs: []string{strings.Repeat("ab", 32)}, Invite: invite}
@@ -58,7 +58,7 @@ func TestJoinString(t *testing.T) {
 
 func TestNoJoinString(t *testing.T) {
 	good := join().Text()
-	for i := range len(good) - 1 { // whatever is missing at the end is noticed
+	for i := range len(good) - 1 { // every truncation is detected
 		if _, err := ParseJoin(good[:i]); !errors.Is(err, ErrJoin) {
 			t.Fatalf("%d characters of it: %v", i, err)
 		}

@@ -104,7 +104,8 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 		if err != nil {
 			return cfg, err
 		}
-		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewWebIdentityRoleProvider(c, creds.role, stscreds.IdentityTokenFile(creds.tokenFile),
+		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewWebIdentityRoleProvider(c, creds.role,
+			stscreds.IdentityTokenFile(creds.tokenFile),
 			func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = creds.session }))
 	}
 	if role != "" && !creds.keys { // the repository's own keys are used directly

@@ -17,7 +17,8 @@ import (
 )
 
 // azurite implements the parts of Azure's blob service that a store needs, after
-// https://learn.microsoft.com/en-us/rest/api/storageservices/blob-service-rest-api. There is no server for it that can be built with Go.
+// https://learn.microsoft.com/en-us/rest/api/storageservices/blob-service-rest-api. There is no server for it that can
+// be built with Go.
 type azurite struct {
 	mu    sync.Mutex
 	blobs map[string][]byte // by container/name
@@ -111,7 +112,7 @@ func azure(t *testing.T) (*azurite, string) {
 func TestAzure(t *testing.T) {
 	storetest.Suite(t, func(t *testing.T) backup.Store {
 		_, query := azure(t)
-		o := now
+		o := noRetries
 		o.Env = []string{"AZURE_STORAGE_KEY=" + azureKey}
 		return open(t, "azblob://kept/at"+query, o)
 	})
@@ -119,10 +120,10 @@ func TestAzure(t *testing.T) {
 
 func TestAzureRefuses(t *testing.T) {
 	a, query := azure(t)
-	o := now
+	o := noRetries
 	o.Env = []string{"AZURE_STORAGE_KEY=" + azureKey}
-	for _, err := range everything(t, open(t, "azblob://none"+query, o)) {
-		wrong(t, err, NoBucket)
+	for _, err := range tryAllOperations(t, open(t, "azblob://none"+query, o)) {
+		expectProblem(t, err, NoBucket)
 	}
 	b := open(t, "azblob://kept"+query, o)
 	for _, c := range []struct {
@@ -145,7 +146,7 @@ func TestAzureRefuses(t *testing.T) {
 	}
 	o.Env = []string{"AZURE_STORAGE_ACCOUNT=account", "AZURE_STORAGE_SAS_TOKEN=sv=1&sig=wrong-secret"}
 	_, err := Open(t.Context(), "azblob://kept?storage_account=other", o)
-	wrong(t, err, BadURL)
-	_, err = Open(t.Context(), "azblob://kept", now)
-	wrong(t, err, Credentials)
+	expectProblem(t, err, BadURL)
+	_, err = Open(t.Context(), "azblob://kept", noRetries)
+	expectProblem(t, err, Credentials)
 }

@@ -13,6 +13,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/clock"
+	"roundtable/internal/backoff"
 )
 
 // Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context ends, except on a
@@ -118,7 +119,7 @@ const (
 // so that many clients do not retry together.
 func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 	var since time.Time // time of the first failure
-	pause := firstPause
+	delays := backoff.Backoff{First: firstPause, Max: maxPause}
 	for {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("%s: %s: %w", b.url, what, context.Cause(ctx))
@@ -135,6 +136,7 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 		if since.IsZero() {
 			since = time.Now()
 		}
+		pause := delays.Next()
 		wait, patience := max(pause/2, min(v.after, maxRetryAfter))+rand.N(pause/2), b.options.Patience
 		if b.answered.Load() {
 			patience = b.options.Outage
@@ -142,7 +144,6 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 		if !v.temporary || time.Since(since)+wait > patience {
 			return p
 		}
-		pause = min(2*pause, maxPause)
 		if b.options.Retry != nil {
 			b.options.Retry(Retry{What: what, Err: p, Pause: wait})
 		}

@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// offline keeps the clouds' libraries from asking metadata servers, and from this machine's own credentials.
+// offline keeps the cloud libraries from using metadata servers or this machine's own credentials.
 func offline(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -44,7 +44,8 @@ func writeFile(t *testing.T, path, text string) string {
 	return path
 }
 
-// TestEnvS3: the variables of a repository decide over region, checksums and credentials, whatever the process's environment has.
+// TestEnvS3: a repository's variables determine the region, checksums and credentials, regardless of the process's
+// environment.
 func TestEnvS3(t *testing.T) {
 	dir := offline(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "PROCESS")
@@ -165,7 +166,7 @@ func (e *entra) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // TestEnvAzure signs in as a service principal with a secret or a certificate, and with a workload identity.
 func TestEnvAzure(t *testing.T) {
 	dir := offline(t)
-	t.Setenv("AZURE_STORAGE_KEY", azureKey) // of somebody else
+	t.Setenv("AZURE_STORAGE_KEY", azureKey) // another account's
 	pair, token := writeFile(t, filepath.Join(dir, "certificate.pem"), certificate(t)), writeFile(t, filepath.Join(dir, "token"), "who-i-am")
 	for name, c := range map[string]struct {
 		env  string
@@ -198,14 +199,14 @@ func TestEnvAzure(t *testing.T) {
 		}}
 		raw, env := e.start(t, dir)
 		_, err := open(t, raw, Options{Env: append(env, "AZURE_CLIENT_SECRET=wrong-secret"), Patience: -1}).Get(t.Context(), "config")
-		wrong(t, err, Credentials)
+		expectProblem(t, err, Credentials)
 		if !strings.Contains(err.Error(), "AADSTS7000215") {
 			t.Error(err)
 		}
 	})
 }
 
-// TestEnvStays: the variables of a repository are neither those of another one nor of the process.
+// TestEnvStays: a repository's variables leak neither to another repository nor to the process.
 func TestEnvStays(t *testing.T) {
 	offline(t)
 	var signed []string
@@ -229,11 +230,11 @@ func TestEnvStays(t *testing.T) {
 	if !slices.Equal(signed, []string{"ONE", "TWO", "ONE"}) {
 		t.Errorf("signed by %v", signed)
 	}
-	_, err := open(t, raw, now).Get(t.Context(), "config")
-	wrong(t, err, Credentials)
+	_, err := open(t, raw, noRetries).Get(t.Context(), "config")
+	expectProblem(t, err, Credentials)
 }
 
-// TestUnused: variables without effect are named, also by the errors that they may be the reason for.
+// TestUnused: ignored variables are listed, also in the errors that they may have caused.
 func TestUnused(t *testing.T) {
 	offline(t)
 	env := append(envOf("ONE", "x"), "AWS_ROLE_ARN=arn:aws:iam::123456789012:role/x", "AWS_SECRET_KEY_ID=wrong-secret", "AZURE_TENANT_ID=y")
@@ -242,7 +243,7 @@ func TestUnused(t *testing.T) {
 		t.Errorf("%v, want %v", b.Unused(), want)
 	}
 	_, err := Open(t.Context(), "s3://kept", Options{Env: append(env, "AWS_REGIO=x")})
-	wrong(t, err, Region)
+	expectProblem(t, err, Region)
 	if !strings.Contains(Hint(err), "AWS_REGIO") {
 		t.Error(Hint(err))
 	}

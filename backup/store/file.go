@@ -20,6 +20,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 )
 
 // unfinished is the folder, within the store, of files being written. They are renamed once they are complete and
@@ -115,7 +116,7 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 			_ = os.Remove(file.Name())
 		}
 	}()
-	_ = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB) // if locks are unsupported, sweep goes by age
+	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep goes by age
 	limiter := f.limits.upload()
 	for rest := body; len(rest) > 0; {
 		n := chunkSize(limiter, len(rest))
@@ -324,8 +325,8 @@ func (f *folder) sweep() {
 		}
 		info, err := file.Stat()
 		if err == nil && info.Mode().IsRegular() {
-			err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-			locks := err == nil || errors.Is(err, unix.EWOULDBLOCK)
+			err = fsutil.TryLock(file, fsutil.Exclusive)
+			locks := err == nil || errors.Is(err, fsutil.ErrLocked)
 			if err == nil || !locks && time.Since(info.ModTime()) > abandonedAge {
 				_ = os.Remove(path)
 			}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
+	"roundtable/test/poll"
 )
 
 // writeForever makes the test binary write slowly into a store until it is killed.
@@ -52,12 +53,8 @@ func TestFolderSweepsWhatTheDeadLeft(t *testing.T) {
 		}
 		return held
 	}
-	for deadline := time.Now().Add(20 * time.Second); left() == 0; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the writer does not write")
-		}
-	}
-	alive := open(t, "file://"+dir, now)
+	poll.Value(t, 20*time.Second, "the writer's unfinished file", left, func(n int) bool { return n > 0 })
+	alive := open(t, "file://"+dir, noRetries)
 	if left() != 1 {
 		t.Error("what a living one writes was swept")
 	}
@@ -71,7 +68,7 @@ func TestFolderSweepsWhatTheDeadLeft(t *testing.T) {
 	for o, err := range alive.List(t.Context(), "") {
 		t.Errorf("half an object is shown: %v %v", o, err)
 	}
-	open(t, "file://"+dir, now)
+	open(t, "file://"+dir, noRetries)
 	if left() != 0 {
 		t.Error("what a dead one left is there still")
 	}
@@ -82,7 +79,7 @@ func TestFolderSweepsWhatTheDeadLeft(t *testing.T) {
 
 func TestFolderThatIsNotThere(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "not", "mounted")
-	b := open(t, "file://"+dir, now)
+	b := open(t, "file://"+dir, noRetries)
 	check := func(what string, err error) {
 		t.Helper()
 		if !errors.Is(err, NoBucket) || !strings.Contains(Hint(err), "create_dir") {
@@ -99,15 +96,16 @@ func TestFolderThatIsNotThere(t *testing.T) {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("it was made: %v", err)
 	}
-	if err := open(t, "file://"+dir+"?create_dir=true", now).Check(t.Context()); err != nil {
+	if err := open(t, "file://"+dir+"?create_dir=true", noRetries).Check(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestCheckTidiesUp: a check removes leftovers of one that could not delete, but not the objects of one that is running.
+// TestCheckTidiesUp: a check removes leftovers of one that could not delete, but not the objects of one that is
+// running.
 func TestCheckTidiesUp(t *testing.T) {
 	dir := t.TempDir()
-	b := open(t, "file://"+dir, now)
+	b := open(t, "file://"+dir, noRetries)
 	for name, age := range map[string]time.Duration{"check/old": 2 * leftoverAge, "check/young": 0, "packs/old": 2 * leftoverAge} {
 		at := time.Now().Add(-age)
 		if err := errors.Join(b.Put(t.Context(), name, []byte("x")), os.Chtimes(filepath.Join(dir, name), at, at)); err != nil {
@@ -131,7 +129,7 @@ func TestCheckTidiesUp(t *testing.T) {
 
 func TestFolderIsForItsOwnerAlone(t *testing.T) {
 	dir := t.TempDir()
-	if err := open(t, "file://"+dir, now).Put(t.Context(), "packs/a/1", []byte("x")); err != nil {
+	if err := open(t, "file://"+dir, noRetries).Put(t.Context(), "packs/a/1", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]fs.FileMode{"packs": 0o700, "packs/a": 0o700, "packs/a/1": 0o600} {
@@ -142,7 +140,7 @@ func TestFolderIsForItsOwnerAlone(t *testing.T) {
 }
 
 func TestFolderGoesWithItsLastObject(t *testing.T) {
-	b := open(t, "file://"+t.TempDir(), now)
+	b := open(t, "file://"+t.TempDir(), noRetries)
 	for _, name := range []string{"packs/a/1", "packs/a/2", "packs/a"} {
 		if err := b.Put(t.Context(), name, []byte(name)); err != nil && name != "packs/a" {
 			t.Fatal(err)
@@ -175,13 +173,13 @@ func TestFolderOfAFileSystem(t *testing.T) {
 			t.Fatal(path, err)
 		}
 	}
-	for o, err := range open(t, "file://"+dir, now).List(t.Context(), "") {
+	for o, err := range open(t, "file://"+dir, noRetries).List(t.Context(), "") {
 		t.Errorf("%v %v", o, err)
 	}
 }
 
-// small mounts a small file system.
-func small(t *testing.T, size string) string {
+// mountSmallFS mounts a small file system.
+func mountSmallFS(t *testing.T, size string) string {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("only root mounts a small file system")
@@ -199,7 +197,7 @@ func small(t *testing.T, size string) string {
 }
 
 func TestFolderFull(t *testing.T) {
-	dir := small(t, "1m")
+	dir := mountSmallFS(t, "1m")
 	b := open(t, "file://"+dir, Options{}) // with full patience, which it must not use
 	start := time.Now()
 	err := b.Put(t.Context(), "packs/a/1", make([]byte, 4<<20))
@@ -215,8 +213,8 @@ func TestFolderFull(t *testing.T) {
 }
 
 func TestFolderReadOnly(t *testing.T) {
-	dir := small(t, "1m")
-	b := open(t, "file://"+dir, now)
+	dir := mountSmallFS(t, "1m")
+	b := open(t, "file://"+dir, noRetries)
 	if err := b.Put(t.Context(), "config", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
@@ -243,7 +241,7 @@ func TestFolderOfSomebodyElse(t *testing.T) {
 	if err := os.Chown(dir, 65534, 65534); err != nil {
 		t.Fatal(err)
 	}
-	_, err := Open(t.Context(), "file://"+filepath.Join(dir, "new")+"?create_dir=true", now)
+	_, err := Open(t.Context(), "file://"+filepath.Join(dir, "new")+"?create_dir=true", noRetries)
 	if !errors.Is(err, Permission) || Hint(err) == "" {
 		t.Errorf("%v (%s)", err, Hint(err))
 	}
@@ -294,7 +292,7 @@ func TestALinkedRoot(t *testing.T) {
 	if err := os.Symlink(t.TempDir(), root); err != nil {
 		t.Fatal(err)
 	}
-	b := open(t, "file://"+root, now)
+	b := open(t, "file://"+root, noRetries)
 	if err := b.Put(t.Context(), "manifests/old", []byte("a backup")); err != nil {
 		t.Fatal(err)
 	}

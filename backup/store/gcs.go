@@ -42,7 +42,8 @@ func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o
 			}
 		}
 	}
-	return &cloud{remote: &gcsBucket{client: client, endpoint: strings.TrimSuffix(endpoint, "/"), name: u.Host}, prefix: prefix, transport: rt}, nil
+	return &cloud{remote: &gcsBucket{client: client, endpoint: strings.TrimSuffix(endpoint, "/"), name: u.Host},
+		prefix: prefix, transport: rt}, nil
 }
 
 // gcsBucket is a bucket on Google Storage, accessed by the JSON API:
@@ -54,7 +55,9 @@ type gcsBucket struct {
 }
 
 // request sends a request about the bucket's objects or the named one. An unsuccessful response is a *gcsError.
-func (b *gcsBucket) request(ctx context.Context, method, api, object string, q url.Values, body []byte) (*http.Response, error) {
+func (b *gcsBucket) request(
+	ctx context.Context, method, api, object string, q url.Values, body []byte,
+) (*http.Response, error) {
 	at := b.endpoint + api + "/b/" + url.PathEscape(b.name) + "/o"
 	if object != "" {
 		at += "/" + url.PathEscape(object)

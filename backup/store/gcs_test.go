@@ -16,22 +16,24 @@ import (
 func TestGCSRefuses(t *testing.T) {
 	server := servers.GCS(t, "kept")
 	query := "?endpoint=" + url.QueryEscape(server.URL)
-	errs := everything(t, open(t, "gs://none"+query, now))
-	for _, what := range []string{"put", "list", "check"} { // when reading an object, the emulator only reports that it does not exist
-		wrong(t, errs[what], NoBucket)
+	errs := tryAllOperations(t, open(t, "gs://none"+query, noRetries))
+	for _, what := range []string{"put", "list", "check"} {
+		// when reading an object, the emulator only reports that it does not exist
+		expectProblem(t, errs[what], NoBucket)
 	}
 	server.Kill()
-	for _, err := range everything(t, open(t, "gs://kept"+query, now)) {
-		wrong(t, err, Unreachable)
+	for _, err := range tryAllOperations(t, open(t, "gs://kept"+query, noRetries)) {
+		expectProblem(t, err, Unreachable)
 	}
 	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", filepath.Join(t.TempDir(), "none"))
-	_, err := Open(t.Context(), "gs://kept", now)
-	wrong(t, err, Credentials)
+	_, err := Open(t.Context(), "gs://kept", noRetries)
+	expectProblem(t, err, Credentials)
 	_, err = Open(t.Context(), "gs://kept", Options{Env: []string{"GOOGLE_APPLICATION_CREDENTIALS=" + t.TempDir()}})
-	wrong(t, err, Credentials)
+	expectProblem(t, err, Credentials)
 }
 
-// TestGCSAnswers uses a server that refuses like Google: in JSON, and in plain text for requests for an object's content.
+// TestGCSAnswers uses a server that refuses like Google: in JSON, and in plain text for requests for an object's
+// content.
 func TestGCSAnswers(t *testing.T) {
 	refusal := func(message, reason string) string {
 		return `{"error":{"code":1,"message":"` + message + `","errors":[{"reason":"` + reason + `"}]}}`
@@ -43,7 +45,7 @@ func TestGCSAnswers(t *testing.T) {
 		_, _ = io.WriteString(w, body)
 	}))
 	defer server.Close()
-	b := open(t, "gs://kept?endpoint="+url.QueryEscape(server.URL), now)
+	b := open(t, "gs://kept?endpoint="+url.QueryEscape(server.URL), noRetries)
 	for _, c := range []struct {
 		status int
 		body   string
@@ -99,7 +101,7 @@ func TestGoogleCredentials(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := googleBucket(t, server.URL, file, now)
+			b := googleBucket(t, server.URL, file, noRetries)
 			if body, err := b.Get(t.Context(), "config"); err != nil || string(body) != "content" {
 				t.Errorf("%q %v", body, err)
 			}

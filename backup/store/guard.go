@@ -14,6 +14,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"roundtable/clock"
+	"roundtable/internal/backoff"
 )
 
 // guard is the mechanism that keeps a bucket from replacing an object. A repository depends on this: two processes may
@@ -140,7 +141,8 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 	if err != nil {
 		return err
 	}
-	for pause := firstPause / 4; pause < maxPause/4; pause *= 2 {
+	delays := backoff.Backoff{First: firstPause / 4, Max: maxPause / 4}
+	for pause := delays.Next(); pause < delays.Max; pause = delays.Next() {
 		there, err := b.versions(ctx, name)
 		if err != nil || len(there) == 1 && there[0] == own {
 			return err

@@ -19,7 +19,8 @@ import (
 	"roundtable/test/servers"
 )
 
-// TestWithoutConditions runs the suite on buckets that refuse If-None-Match: Alibaba's have a header of their own, Backblaze's have versions.
+// TestWithoutConditions runs the suite on buckets that refuse If-None-Match: Alibaba's have a header of their own,
+// Backblaze's have versions.
 func TestWithoutConditions(t *testing.T) {
 	for name, mock := range map[string]func() *s3Mock{
 		"a header of its own": func() *s3Mock { return &s3Mock{header: true} },
@@ -31,7 +32,8 @@ func TestWithoutConditions(t *testing.T) {
 	}
 }
 
-// TestCheckWithoutConditions also covers buckets that accept If-None-Match and ignore it, and those whose versions void their own header.
+// TestCheckWithoutConditions also covers buckets that accept If-None-Match and ignore it, and those whose versions void
+// their own header.
 func TestCheckWithoutConditions(t *testing.T) {
 	for name, c := range map[string]struct {
 		mock  *s3Mock
@@ -44,7 +46,7 @@ func TestCheckWithoutConditions(t *testing.T) {
 		"ignored, and told about it": {&s3Mock{versioned: true, ignores: true}, "&conditional_writes=false"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := open(t, c.mock.url(t, "kept")+c.query, now).Check(t.Context()); err != nil {
+			if err := open(t, c.mock.url(t, "kept")+c.query, noRetries).Check(t.Context()); err != nil {
 				t.Error(err)
 			}
 			for name, versions := range c.mock.objects {
@@ -54,15 +56,15 @@ func TestCheckWithoutConditions(t *testing.T) {
 			}
 		})
 	}
-	wrong(t, open(t, (&s3Mock{versioned: true, ignores: true}).url(t, "kept"), now).Check(t.Context()), Replaces)
+	expectProblem(t, open(t, (&s3Mock{versioned: true, ignores: true}).url(t, "kept"), noRetries).Check(t.Context()), Replaces)
 }
 
 // TestUnguarded: a bucket without any guard is not written to.
 func TestUnguarded(t *testing.T) {
 	mock := &s3Mock{}
-	b := open(t, mock.url(t, "kept"), now)
+	b := open(t, mock.url(t, "kept"), noRetries)
 	err := b.Put(t.Context(), "config", []byte("x"))
-	wrong(t, err, Replaces)
+	expectProblem(t, err, Replaces)
 	if !strings.Contains(Hint(err), "versioning") {
 		t.Error(Hint(err))
 	}
@@ -71,11 +73,11 @@ func TestUnguarded(t *testing.T) {
 	}
 }
 
-// TestLateVersion: a writer that saw no object, and writes when another one has, takes its version back.
+// TestLateVersion: a writer that saw no object, but writes after another writer did, withdraws its version.
 func TestLateVersion(t *testing.T) {
 	mock := &s3Mock{versioned: true}
 	raw := mock.url(t, "kept")
-	late, other := open(t, raw, Options{}), open(t, raw, now)
+	late, other := open(t, raw, Options{}), open(t, raw, noRetries)
 	for _, b := range []*Bucket{late, other} { // each finds out first that there are no conditions
 		if err := b.Put(t.Context(), "packs/"+fmt.Sprintf("%p", b), nil); err != nil {
 			t.Fatal(err)
@@ -101,10 +103,11 @@ func TestLateVersion(t *testing.T) {
 	}
 }
 
-// TestLeftVersions: writers that were cut off before they could compare their versions leave them behind. The oldest one is the object.
+// TestLeftVersions: writers that were interrupted before comparing versions leave theirs behind. The oldest version
+// wins.
 func TestLeftVersions(t *testing.T) {
 	mock := &s3Mock{versioned: true}
-	b := open(t, mock.url(t, "kept"), now)
+	b := open(t, mock.url(t, "kept"), noRetries)
 	if err := b.Put(t.Context(), "packs/first", nil); err != nil { // finds out that there are no conditions
 		t.Fatal(err)
 	}
@@ -129,7 +132,7 @@ func TestLeftVersions(t *testing.T) {
 func TestVersionAlreadyGone(t *testing.T) {
 	for _, gone := range []bool{true, false} {
 		mock := &s3Mock{versioned: true}
-		b := open(t, mock.url(t, "kept"), now)
+		b := open(t, mock.url(t, "kept"), noRetries)
 		if err := b.Put(t.Context(), "packs/first", nil); err != nil { // finds out that there are no conditions
 			t.Fatal(err)
 		}
@@ -158,8 +161,8 @@ func TestVersionAlreadyGone(t *testing.T) {
 	}
 }
 
-// TestTwoWriters: two processes make the same repository and the same backup at the same time, on buckets without conditional writes. One backup
-// comes out of it, whole.
+// TestTwoWriters: two processes create the same repository and backup concurrently, on buckets without conditional
+// writes. The result is one intact backup.
 func TestTwoWriters(t *testing.T) {
 	source := t.TempDir()
 	for i := range 5 {
@@ -222,7 +225,8 @@ func TestVersionsOnServer(t *testing.T) {
 			s3Refuse(w, http.StatusNotImplemented, "NotImplemented")
 			return
 		}
-		// Each S3 request is atomic, but versitygw deletes a version in several steps, without a lock. Writers still interleave between requests.
+		// Each S3 request is atomic, but versitygw deletes a version in several steps, without a lock. Writers still
+		// interleave between requests.
 		if r.Method == http.MethodPut || r.Method == http.MethodDelete || r.URL.Query().Has("versions") {
 			oneRequest.Lock()
 			defer oneRequest.Unlock()

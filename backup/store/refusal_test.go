@@ -15,7 +15,7 @@ import (
 	"roundtable/backup"
 )
 
-// refusal is how a cloud answers a request that it does not fulfil.
+// refusal is a cloud's response to a request that it rejects.
 type refusal struct {
 	status  int
 	code    string
@@ -53,7 +53,8 @@ func refusing(t *testing.T, scheme string, r refusal, o Options) *Bucket {
 	return open(t, raw, o)
 }
 
-// TestRefusals: what each cloud says of archived objects, other regions and clocks ends in the right kind of problem, at once, with a hint.
+// TestRefusals: each cloud's errors for archived objects, wrong regions and clock skew give the right code and a hint,
+// without retries.
 func TestRefusals(t *testing.T) {
 	hour := map[string]string{"Date": time.Now().Add(time.Hour).UTC().Format(http.TimeFormat)}
 	for name, c := range map[string]struct {
@@ -82,7 +83,7 @@ func TestRefusals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := refusing(t, c.scheme, c.answer, Options{Patience: 2 * time.Second, Retry: func(r Retry) { t.Errorf("it is tried again: %v", r.Err) }})
 			_, err := b.Get(t.Context(), "packs/a/1")
-			wrong(t, err, c.want)
+			expectProblem(t, err, c.want)
 			if !strings.Contains(Hint(err), c.hint) {
 				t.Errorf("the hint does not say %q: %s", c.hint, Hint(err))
 			}
@@ -93,7 +94,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestRetryAfter: a store that is asked too often is given the pause that it wants, within limits.
+// TestRetryAfter: the pause that a throttling store requests is honored, within limits.
 func TestRetryAfter(t *testing.T) {
 	busy := map[string]refusal{
 		"s3":     {503, "SlowDown", "Please reduce your request rate.", nil},
@@ -119,7 +120,7 @@ func TestRetryAfter(t *testing.T) {
 				if err := b.Put(ctx, "packs/a/1", []byte("x")); !errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}
-				wrong(t, retry.Err, Throttled)
+				expectProblem(t, retry.Err, Throttled)
 				if retry.Pause < c.least || retry.Pause > c.most {
 					t.Errorf("a pause of %s, want %s to %s", retry.Pause, c.least, c.most)
 				}
@@ -128,13 +129,13 @@ func TestRetryAfter(t *testing.T) {
 	}
 	b := refusing(t, "s3", refusal{503, "SlowDown", "", map[string]string{"Retry-After": "30"}}, Options{Patience: 10 * time.Second})
 	start := time.Now()
-	wrong(t, b.Put(t.Context(), "packs/a/1", nil), Throttled)
+	expectProblem(t, b.Put(t.Context(), "packs/a/1", nil), Throttled)
 	if took := time.Since(start); took > 9*time.Second {
 		t.Errorf("it waited %s for a pause that it has no time for", took)
 	}
 }
 
-// TestMissingRight: a refused request says which right it takes.
+// TestMissingRight: the error for a denied request names the permission that it needs.
 func TestMissingRight(t *testing.T) {
 	denied := map[string]refusal{
 		"s3":     {403, "AccessDenied", "Access Denied", nil},
@@ -147,8 +148,8 @@ func TestMissingRight(t *testing.T) {
 		"azblob": {"put": "blobs/write", "get": "blobs/read", "list": "blobs/read", "delete": "blobs/delete", "check": "blobs/write"},
 	} {
 		t.Run(scheme, func(t *testing.T) {
-			for what, err := range everything(t, refusing(t, scheme, denied[scheme], now)) {
-				wrong(t, err, Permission)
+			for what, err := range tryAllOperations(t, refusing(t, scheme, denied[scheme], noRetries)) {
+				expectProblem(t, err, Permission)
 				if !strings.Contains(Hint(err), "allow "+rights[what]) {
 					t.Errorf("%s: the hint does not name %s: %s", what, rights[what], Hint(err))
 				}
@@ -159,14 +160,14 @@ func TestMissingRight(t *testing.T) {
 		"User: arn:aws:iam::123456789012:user/x is not authorized to perform: kms:GenerateDataKey on resource: y": "allow kms:GenerateDataKey;",
 		"x@y.iam.gserviceaccount.com does not have storage.objects.delete access to the object.":                  "allow storage.objects.delete;",
 	} {
-		err := refusing(t, "s3", refusal{403, "AccessDenied", message, nil}, now).Put(t.Context(), "config", nil)
+		err := refusing(t, "s3", refusal{403, "AccessDenied", message, nil}, noRetries).Put(t.Context(), "config", nil)
 		if !strings.HasPrefix(Hint(err), want) {
 			t.Errorf("%s: %s", message, Hint(err))
 		}
 	}
 }
 
-// TestSignInFaults: a sign-in service that is busy, or does not answer, is asked again; one whose clock differs says so.
+// TestSignInFaults: a busy or unresponsive sign-in service is retried, and clock skew is reported as such.
 func TestSignInFaults(t *testing.T) {
 	dir := offline(t)
 	refuse := func(status int, after, body string) func(http.ResponseWriter) bool {
@@ -209,7 +210,7 @@ func TestSignInFaults(t *testing.T) {
 				if _, e := b.Get(ctx, "config"); !retried {
 					err = e
 				}
-				wrong(t, err, c.want)
+				expectProblem(t, err, c.want)
 				if retried != c.retry {
 					t.Errorf("tried again: %v: %v", retried, err)
 				}

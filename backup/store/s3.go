@@ -53,7 +53,8 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 		// ask before sending a body: a server that refuses it may just close the connection
 		s.ContinueHeaderThresholdBytes = 64 << 10
 	})
-	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")), probePrefix: prefix + backup.CheckAt, choosing: make(chan struct{}, 1)}
+	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")),
+		probePrefix: prefix + backup.CheckAt, choosing: make(chan struct{}, 1)}
 	if conditions, err := strconv.ParseBool(q.Get("conditional_writes")); err == nil && !conditions {
 		bucket.guard.Store(int32(untried))
 	}

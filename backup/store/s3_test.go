@@ -19,8 +19,8 @@ import (
 	"roundtable/test/servers"
 )
 
-// wrong checks an error's code, that it has a hint, and that it contains no secret.
-func wrong(t *testing.T, err error, want Code) {
+// expectProblem checks an error's code, that it has a hint, and that it contains no secret.
+func expectProblem(t *testing.T, err error, want Code) {
 	t.Helper()
 	if !errors.Is(err, want) || Hint(err) == "" {
 		t.Errorf("%v (%s) is no %q (hint: %q)", err, CodeOf(err), string(want), Hint(err))
@@ -33,8 +33,8 @@ func wrong(t *testing.T, err error, want Code) {
 	}
 }
 
-// everything performs each operation once, on an existing object and on missing ones.
-func everything(t *testing.T, b *Bucket) map[string]error {
+// tryAllOperations performs each operation once, on an existing object and on missing ones.
+func tryAllOperations(t *testing.T, b *Bucket) map[string]error {
 	errs := map[string]error{"put": b.Put(t.Context(), "packs/new", make([]byte, 100_000)), "delete": b.Delete(t.Context(), "packs/there")}
 	_, errs["get"] = b.Get(t.Context(), "packs/there")
 	for _, err := range b.List(t.Context(), "packs/") {
@@ -57,7 +57,7 @@ func TestS3Refuses(t *testing.T) {
 	}
 	makeBucket(t, server, "kept", policy("kept"))
 	as := func(bucket, key, secret string) *Bucket {
-		o := now
+		o := noRetries
 		o.Env = envOf(key, secret)
 		return open(t, s3URL(server, bucket), o)
 	}
@@ -65,24 +65,24 @@ func TestS3Refuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Run("wrong secret", func(t *testing.T) {
-		for _, err := range everything(t, as("kept", servers.RootKey, "wrong-secret")) {
-			wrong(t, err, Credentials)
+		for _, err := range tryAllOperations(t, as("kept", servers.RootKey, "wrong-secret")) {
+			expectProblem(t, err, Credentials)
 		}
 	})
 	t.Run("unknown key", func(t *testing.T) {
-		for _, err := range everything(t, as("kept", "nobody", "wrong-secret")) {
-			wrong(t, err, Credentials)
+		for _, err := range tryAllOperations(t, as("kept", "nobody", "wrong-secret")) {
+			expectProblem(t, err, Credentials)
 		}
 	})
 	t.Run("no bucket", func(t *testing.T) {
-		for _, err := range everything(t, as("none", servers.RootKey, servers.RootSecret)) {
-			wrong(t, err, NoBucket)
+		for _, err := range tryAllOperations(t, as("none", servers.RootKey, servers.RootSecret)) {
+			expectProblem(t, err, NoBucket)
 		}
 	})
 	t.Run("may only read", func(t *testing.T) {
-		errs := everything(t, as("kept", reader.Key, reader.Secret))
+		errs := tryAllOperations(t, as("kept", reader.Key, reader.Secret))
 		for _, what := range []string{"put", "delete", "check"} {
-			wrong(t, errs[what], Permission)
+			expectProblem(t, errs[what], Permission)
 		}
 		if errs["get"] != nil || errs["list"] != nil {
 			t.Errorf("%v", errs)
@@ -94,9 +94,9 @@ func TestS3Refuses(t *testing.T) {
 		}
 	})
 	t.Run("may not delete", func(t *testing.T) {
-		errs := everything(t, as("kept", writer.Key, writer.Secret))
+		errs := tryAllOperations(t, as("kept", writer.Key, writer.Secret))
 		for _, what := range []string{"delete", "check"} {
-			wrong(t, errs[what], Permission)
+			expectProblem(t, errs[what], Permission)
 		}
 		if !strings.Contains(Hint(errs["check"]), "delete") {
 			t.Errorf("%v (%s)", errs["check"], Hint(errs["check"]))
@@ -106,16 +106,16 @@ func TestS3Refuses(t *testing.T) {
 		}
 	})
 	t.Run("https to a server of http", func(t *testing.T) {
-		o := now
+		o := noRetries
 		o.Env = rootOf()
-		for _, err := range everything(t, open(t, strings.Replace(s3URL(server, "kept"), "http%3A", "https%3A", 1), o)) {
-			wrong(t, err, TLS)
+		for _, err := range tryAllOperations(t, open(t, strings.Replace(s3URL(server, "kept"), "http%3A", "https%3A", 1), o)) {
+			expectProblem(t, err, TLS)
 		}
 	})
 	t.Run("nobody answers", func(t *testing.T) {
 		server.Kill()
-		for _, err := range everything(t, as("kept", servers.RootKey, servers.RootSecret)) {
-			wrong(t, err, Unreachable)
+		for _, err := range tryAllOperations(t, as("kept", servers.RootKey, servers.RootSecret)) {
+			expectProblem(t, err, Unreachable)
 		}
 	})
 }
@@ -147,10 +147,10 @@ func TestS3Clock(t *testing.T) {
 	})
 	defer proxy.Close()
 	server.URL = proxy.URL
-	o := now
+	o := noRetries
 	o.Env = rootOf()
-	for _, err := range everything(t, open(t, s3URL(server, "kept"), o)) {
-		wrong(t, err, Clock)
+	for _, err := range tryAllOperations(t, open(t, s3URL(server, "kept"), o)) {
+		expectProblem(t, err, Clock)
 		if err != nil && !strings.Contains(err.Error(), "behind the store's") {
 			t.Error(err)
 		}
@@ -187,19 +187,20 @@ func TestS3IsKilled(t *testing.T) {
 }
 
 func TestS3Full(t *testing.T) {
-	server := servers.S3In(t, small(t, "2m"))
+	server := servers.S3In(t, mountSmallFS(t, "2m"))
 	makeBucket(t, server, "kept", "")
-	o := now
+	o := noRetries
 	o.Env = rootOf()
 	b := open(t, s3URL(server, "kept"), o)
 	err := b.Put(t.Context(), "packs/a/1", make([]byte, 8<<20))
-	wrong(t, err, NoSpace)
+	expectProblem(t, err, NoSpace)
 	if err := b.Put(t.Context(), "packs/a/1", make([]byte, 64<<10)); err != nil { // nothing is left of the first one
 		t.Error(err)
 	}
 }
 
-// TestLostAnswer uses a proxy that drops the response to a successful write: the second attempt recognises the object as its own.
+// TestLostAnswer uses a proxy that drops the response to a successful write: the second attempt recognises the object
+// as its own.
 func TestLostAnswer(t *testing.T) {
 	server := servers.S3(t)
 	makeBucket(t, server, "kept", "")
@@ -243,7 +244,7 @@ func TestS3WithoutCredentials(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(home, "none"))
 	t.Setenv("AWS_CONFIG_FILE", filepath.Join(home, "none"))
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	wrong(t, open(t, s3URL(server, "kept"), now).Put(t.Context(), "config", nil), Credentials)
+	expectProblem(t, open(t, s3URL(server, "kept"), noRetries).Put(t.Context(), "config", nil), Credentials)
 	if err := os.WriteFile(filepath.Join(home, "env"), []byte("AWS_ACCESS_KEY_ID="+servers.RootKey+"\nAWS_SECRET_ACCESS_KEY='"+servers.RootSecret+"'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

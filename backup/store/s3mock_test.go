@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// s3Mock implements the parts of S3 that a store needs, with the differences between compatible stores. It checks no signatures.
+// s3Mock implements the parts of S3 that a store needs, with the differences between compatible stores. It checks no
+// signatures.
 type s3Mock struct {
 	conditions bool                                              // knows If-None-Match; otherwise refuses it
 	ignores    bool                                              // accepts If-None-Match without effect

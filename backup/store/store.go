@@ -63,8 +63,9 @@ type verdict struct {
 //
 //	file:///folder               create_dir=true makes the folder;
 //	                             readable_by=group or all lets other users read new files
-//	s3://bucket/prefix           region, endpoint (http or https), s3ForcePathStyle (true if there is an endpoint), profile, role,
-//	                             anonymous, ssetype, kmskeyid, request_checksum_calculation, response_checksum_validation,
+//	s3://bucket/prefix           region, endpoint (http or https), s3ForcePathStyle (true if there is an endpoint),
+//	                             profile, role, anonymous, ssetype, kmskeyid,
+//	                             request_checksum_calculation, response_checksum_validation,
 //	                             conditional_writes (false for a store that ignores If-None-Match)
 //	gs://bucket/prefix           endpoint (of an emulator; as STORAGE_EMULATOR_HOST), anonymous
 //	azblob://container/prefix    storage_account, domain, protocol, localemu

@@ -49,13 +49,13 @@ func TestURLs(t *testing.T) {
 		"s3://b":                                          Region,
 	} {
 		t.Setenv("AWS_REGION", "")
-		b, err := Open(t.Context(), raw, now)
+		b, err := Open(t.Context(), raw, noRetries)
 		if b != nil {
 			t.Errorf("%s is open", raw)
 		}
-		wrong(t, err, want)
+		expectProblem(t, err, want)
 		if err := CheckURL(raw); want == BadURL {
-			wrong(t, err, want)
+			expectProblem(t, err, want)
 		} else if err != nil {
 			t.Error(err)
 		}
@@ -73,7 +73,7 @@ func TestURLs(t *testing.T) {
 			if err := CheckURL(raw); err != nil {
 				t.Error(err)
 			}
-			if b, err := Open(t.Context(), raw, now); CodeOf(err) == BadURL {
+			if b, err := Open(t.Context(), raw, noRetries); CodeOf(err) == BadURL {
 				t.Errorf("%s: %v", raw, err)
 			} else if b != nil {
 				_ = b.Close()
@@ -130,12 +130,12 @@ func TestReadEnv(t *testing.T) {
 	} {
 		write(text, mode)
 		_, err := ReadEnv(path)
-		wrong(t, err, BadEnv)
+		expectProblem(t, err, BadEnv)
 	}
 	_, err = ReadEnv(path + "2")
-	wrong(t, err, BadEnv)
+	expectProblem(t, err, BadEnv)
 	_, err = ReadEnv(filepath.Dir(path))
-	wrong(t, err, BadEnv)
+	expectProblem(t, err, BadEnv)
 }
 
 func FuzzParseEnv(f *testing.F) {
@@ -193,7 +193,8 @@ func TestLimit(t *testing.T) {
 	}
 }
 
-// TestStall uses a server that stops in the middle of a response, one that never responds, and one that stops reading a body.
+// TestStall uses a server that stops in the middle of a response, one that never responds, and one that stops reading a
+// body.
 func TestStall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a busy machine stalls, too")
@@ -221,10 +222,10 @@ func TestStall(t *testing.T) {
 			defer server.Close()
 			raw := "s3://kept?anonymous=true&region=x&endpoint=" + url.QueryEscape(server.URL)
 			_, err := open(t, raw, Options{Stall: 100 * time.Millisecond, Patience: -1}).Get(t.Context(), "config")
-			wrong(t, err, Stalled)
+			expectProblem(t, err, Stalled)
 			retries := 0
 			got, err := open(t, raw, Options{Stall: 100 * time.Millisecond, Retry: func(r Retry) {
-				wrong(t, r.Err, Stalled)
+				expectProblem(t, r.Err, Stalled)
 				retries++
 			}}).Get(t.Context(), "config")
 			if err != nil || string(got) != "whole" || retries != 1 {
@@ -252,7 +253,7 @@ func TestStall(t *testing.T) {
 			}
 		}()
 		b := open(t, "s3://kept?anonymous=true&region=x&endpoint=http%3A%2F%2F"+l.Addr().String(), Options{Stall: 100 * time.Millisecond, Patience: -1})
-		wrong(t, b.Put(t.Context(), "packs/a/1", make([]byte, 32<<20)), Stalled)
+		expectProblem(t, b.Put(t.Context(), "packs/a/1", make([]byte, 32<<20)), Stalled)
 	})
 }
 
@@ -279,7 +280,7 @@ func TestPatienceEnds(t *testing.T) {
 	o := Options{Patience: 700 * time.Millisecond, Env: rootOf()}
 	raw := "s3://kept?region=x&endpoint=http%3A%2F%2F127.0.0.1:1"
 	start := time.Now()
-	wrong(t, open(t, raw, o).Put(t.Context(), "config", nil), Unreachable)
+	expectProblem(t, open(t, raw, o).Put(t.Context(), "config", nil), Unreachable)
 	if took := time.Since(start); took > 10*time.Second {
 		t.Errorf("took %s", took)
 	}
@@ -326,22 +327,22 @@ func TestCheckFindsBadStores(t *testing.T) {
 				w.WriteHeader(http.StatusPreconditionFailed)
 			}
 		}))
-		err := open(t, "s3://kept?anonymous=true&region=x&endpoint="+url.QueryEscape(server.URL), now).Check(t.Context())
-		wrong(t, err, want)
+		err := open(t, "s3://kept?anonymous=true&region=x&endpoint="+url.QueryEscape(server.URL), noRetries).Check(t.Context())
+		expectProblem(t, err, want)
 		server.Close()
 	}
 }
 
 func TestTooBig(t *testing.T) {
 	dir := t.TempDir()
-	o := now
+	o := noRetries
 	o.MaxObject = 10
 	b := open(t, "file://"+dir, o)
 	if err := b.Put(t.Context(), "config", make([]byte, 11)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := b.Get(t.Context(), "config")
-	wrong(t, err, TooBig)
+	expectProblem(t, err, TooBig)
 }
 
 // TestDeadHTTP2 drops an HTTP/2 connection silently, as a firewall does: the next attempt opens a new one.

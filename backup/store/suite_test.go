@@ -28,8 +28,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// now disables retries: the tests expect an immediate result.
-var now = Options{Patience: -1, Stall: 20 * time.Second}
+// noRetries disables retries: the tests expect an immediate result.
+var noRetries = Options{Patience: -1, Stall: 20 * time.Second}
 
 func open(t *testing.T, raw string, o Options) *Bucket {
 	t.Helper()
@@ -53,7 +53,7 @@ func TestFolder(t *testing.T) {
 				t.Errorf("left: %v", left)
 			}
 		})
-		return open(t, "file://"+dir, now)
+		return open(t, "file://"+dir, noRetries)
 	})
 }
 
@@ -61,7 +61,7 @@ func TestGCS(t *testing.T) {
 	server := servers.GCS(t, "kept")
 	var count atomic.Int32
 	storetest.Suite(t, func(t *testing.T) backup.Store {
-		return open(t, "gs://kept/at/"+strconv.Itoa(int(count.Add(1)))+"?endpoint="+url.QueryEscape(server.URL), now)
+		return open(t, "gs://kept/at/"+strconv.Itoa(int(count.Add(1)))+"?endpoint="+url.QueryEscape(server.URL), noRetries)
 	})
 	if err := open(t, "gs://kept/check", Options{Env: []string{"STORAGE_EMULATOR_HOST=" + strings.TrimPrefix(server.URL, "http://")}}).Check(t.Context()); err != nil {
 		t.Error(err)

@@ -78,7 +78,8 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
 		t.skew.Store(int64(time.Since(at)))
 	}
-	resp.Body = &pacedReader{ctx: ctx, r: stallReader{resp.Body, ctx}, limiter: t.limits.download(), moved: moved, closed: end}
+	resp.Body = &pacedReader{ctx: ctx, r: stallReader{resp.Body, ctx}, limiter: t.limits.download(), moved: moved,
+		closed: end}
 	return resp, nil
 }
 

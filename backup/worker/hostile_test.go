@@ -26,12 +26,14 @@ import (
 	"lukechampine.com/blake3"
 
 	"roundtable/backup"
+	"roundtable/internal/proc"
+	"roundtable/test/seed"
 )
 
-// What a worker may take at its most, whatever a repository holds.
+// The limits of a worker's resources, whatever a repository contains.
 const (
-	mostMemory = 256 << 20
-	mostTime   = time.Minute
+	maxMemory = 256 << 20
+	maxTime   = time.Minute
 )
 
 func TestMain(m *testing.M) {
@@ -39,17 +41,18 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	err := Run(context.Background(), os.Stdin, os.Stdout)
-	status, _ := os.ReadFile("/proc/self/status")
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	fmt.Fprintln(os.Stderr, strings.Fields(peak + " 0")[0])
+	status, _ := proc.Default.Fields(os.Getpid(), "status")
+	if peak, ok := status.Bytes("VmHWM"); ok { // the parent fails if this line is missing
+		fmt.Fprintln(os.Stderr, peak)
+	}
 	if err != nil {
 		os.Exit(1)
 	}
 	os.Exit(0)
 }
 
-// process does a job in a process of its own, and gives how much memory that had at its most.
-func process(t *testing.T, j Job) (l Line, peak int64) {
+// runInProcess runs a job in a separate process, and returns its last line and peak memory.
+func runInProcess(t *testing.T, j Job) (l Line, peak int64) {
 	t.Helper()
 	text, err := json.Marshal(j)
 	if err != nil {
@@ -60,12 +63,12 @@ func process(t *testing.T, j Job) (l Line, peak int64) {
 		t.Fatal(err)
 	}
 	var out, said bytes.Buffer
-	ctx, cancel := context.WithTimeout(t.Context(), 5*mostTime) // a busy machine gives it less than a processor
+	ctx, cancel := context.WithTimeout(t.Context(), 5*maxTime) // on a busy machine it gets less than one CPU
 	defer cancel()
 	c := exec.CommandContext(ctx, program)
 	c.Env, c.Stdin, c.Stdout, c.Stderr = append(os.Environ(), "WORKER_TEST=1"), bytes.NewReader(text), &out, &said
 	err = c.Run()
-	if took := c.ProcessState.UserTime() + c.ProcessState.SystemTime(); took > mostTime {
+	if took := c.ProcessState.UserTime() + c.ProcessState.SystemTime(); took > maxTime {
 		t.Errorf("%s took %v of processor time", j.Do, took)
 	}
 	for line := range strings.Lines(out.String()) {
@@ -77,14 +80,14 @@ func process(t *testing.T, j Job) (l Line, peak int64) {
 			l = next
 		}
 	}
-	kib, bad := strconv.ParseInt(strings.TrimSpace(said.String()), 10, 64)
+	peak, bad := strconv.ParseInt(strings.TrimSpace(said.String()), 10, 64)
 	if bad != nil || (err != nil) != (l.Failed != nil) {
 		t.Fatalf("%s: the worker ended with %v: %s%.2000s", j.Do, err, out.String(), said.String())
 	}
-	return l, kib << 10
+	return l, peak
 }
 
-// forger changes a repository in a folder as somebody does who can write there and knows the recipient.
+// forger modifies a repository in a folder, like an attacker who has write access and knows the recipient.
 type forger struct {
 	t    *testing.T
 	dir  string
@@ -101,7 +104,7 @@ func (f *forger) must(err error) {
 
 func (f *forger) path(name string) string { return filepath.Join(f.dir, filepath.FromSlash(name)) }
 
-// names are those of all objects.
+// names lists all objects.
 func (f *forger) names() (all []string) {
 	f.must(filepath.WalkDir(f.dir, func(p string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
@@ -125,7 +128,7 @@ func (f *forger) get(name string) []byte {
 	return body
 }
 
-// put writes an object, and gives its size and checksum as a manifest has them.
+// put writes an object, and returns its size and checksum for a manifest.
 func (f *forger) put(name string, body []byte) (size int, sum string) {
 	if f.key != nil {
 		var b bytes.Buffer
@@ -156,7 +159,7 @@ const (
 	manifestName  = "manifests/two"
 )
 
-// manifest reads what is to be forged.
+// manifest reads the manifest to be forged.
 func (f *forger) manifest() map[string]any {
 	d, err := zstd.NewReader(nil)
 	f.must(err)
@@ -177,11 +180,11 @@ func (f *forger) putManifest(m map[string]any) {
 }
 
 func (f *forger) putText(plain []byte) {
-	f.put(manifestName, slices.Concat([]byte(manifestMagic), summed(packed(plain))))
+	f.put(manifestName, slices.Concat([]byte(manifestMagic), withChecksum(packed(plain))))
 }
 
-// whole forges a manifest that is consistent in itself: files that are cut into 4 KiB, 8 KiB and so on, each with the same segments, of which one pack
-// has one of each size. data is what it says to have; 0: what it has.
+// whole forges a consistent manifest: files with segments of 4 KiB, 8 KiB and so on, which all share one pack with a
+// segment of each size. data is the amount of data that it declares; 0 means the true amount.
 func (f *forger) whole(files int, size, data int64) {
 	const run = 1 << 17
 	m := f.manifest()
@@ -228,14 +231,15 @@ func (f *forger) whole(files int, size, data int64) {
 	f.putManifest(m)
 }
 
-// forgery is a manifest that somebody wrote. Some are consistent, and can be restored by whoever does not know the checksum.
+// forgery is a forged manifest. Some are consistent, and can be restored by a caller that does not know the right
+// checksum.
 type forgery struct {
 	name  string
 	whole bool
 	make  func(f *forger, m map[string]any)
 }
 
-// many is a list of JSON objects; format gets the number of each.
+// many returns a list of JSON objects. format receives the index of each.
 func many(n int, format string) json.RawMessage {
 	b := []byte("[")
 	for i := range n {
@@ -245,8 +249,8 @@ func many(n int, format string) json.RawMessage {
 	return b
 }
 
-// summed puts its checksum before a text.
-func summed(body []byte) []byte {
+// withChecksum prepends a text's checksum to it.
+func withChecksum(body []byte) []byte {
 	s := blake3.Sum256(body)
 	return append(s[:], body...)
 }
@@ -265,7 +269,8 @@ var forgeries = []forgery{
 		m["packs"] = many(600_000, `{"of":"x","number":%d,"size":9,"blake3":"`+noSum+`"}`)
 	}},
 	{"as much as is allowed", false, func(f *forger, m map[string]any) {
-		n, sum := f.put("tables/x/00000001", packed(make([]byte, 44))) // a hole, where a byte is said to be
+		// a hole, although the manifest declares a byte of data
+		n, sum := f.put("tables/x/00000001", packed(make([]byte, 44)))
 		files := bytes.TrimSuffix(many(1<<18-1, `{"path":"%08d`+strings.Repeat("x", 50)+`","mode":420,"shift":12}`), []byte("]"))
 		m["files"] = json.RawMessage(append(files, `,{"path":"last","mode":420,"size":1,"shift":12}]`...))
 		m["packs"] = many(1<<19, `{"of":"x","number":%d,"size":9,"blake3":"`+noSum+`"}`)
@@ -290,7 +295,7 @@ var forgeries = []forgery{
 	{"much in little, and less is said", false, func(f *forger, _ map[string]any) { f.whole(3, 32<<20, 1000) }},
 }
 
-// changes are what happens to objects without any knowledge of them.
+// changes are corruptions that need no knowledge of an object's format.
 var changes = []struct {
 	name string
 	do   func(f *forger, name string)
@@ -331,7 +336,8 @@ func (f *forger) raw(name string, body []byte) {
 	f.must(os.WriteFile(f.path(name), body, 0o600))
 }
 
-// repositoryOf makes a repository with two backups, the second of which refers to the first, and gives the checksums of their manifests.
+// repositoryOf creates a repository with two backups, the second based on the first, and returns the checksums of their
+// manifests.
 func repositoryOf(t *testing.T, key string) (dir string, sums map[string]string, whole map[string]string) {
 	t.Helper()
 	dir, source := t.TempDir(), t.TempDir()
@@ -362,17 +368,17 @@ func repositoryOf(t *testing.T, key string) (dir string, sums map[string]string,
 		src := backup.Source{Dir: source, Meta: backup.Meta{Kind: "data", Member: "m1", Created: int64(i + 1)}, Bases: []string{"one"}[:i]}
 		for _, j := range []Job{{Do: DoBackup, ID: id, Create: true, Source: &src}, {Do: DoCommit, ID: id}} {
 			j.Repository = r
-			lines, err := play(t, t.Context(), j)
+			lines, err := runJob(t, t.Context(), j)
 			if err != nil {
 				t.Fatal(err)
 			}
-			sums[id] = last(lines).Info.Manifest
+			sums[id] = lastLine(lines).Info.Manifest
 		}
 	}
 	return dir, sums, contents(t, source)
 }
 
-// contents are the checksums of all files but a restore's marker.
+// contents returns the checksums of all files except the restore marker.
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -390,15 +396,10 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// TestAnyRepository changes repositories in ways that follow from a seed: a worker that verifies and restores them names the damage, stays within its
-// memory, and writes nothing but what the manifest says, where it was told to. WORKER_SEED repeats one.
+// TestAnyRepository corrupts repositories in ways that depend on a seed. A worker that verifies and restores them must
+// report the damage, stay within its memory, and write only what the manifest lists, inside the target folder.
 func TestAnyRepository(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv("WORKER_SEED"); text != "" {
-		seed, _ = strconv.ParseUint(text, 10, 64)
-	}
-	t.Logf("WORKER_SEED=%d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(seed.Get(t), 0))
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -447,20 +448,20 @@ func TestAnyRepository(t *testing.T) {
 			job.Manifests = k.sums
 		}
 		job.Do = DoInfo
-		info, peak := process(t, job)
+		info, peak := runInProcess(t, job)
 		most = max(most, peak)
-		if forged { // by list, too, with a summary that somebody wrote as well
-			f.put("summaries/one", slices.Concat([]byte("RTSUMM1\n"), summed(packed(bytes.Repeat([]byte(" "), 100<<20)))))
+		if forged { // also through a list, with a forged summary
+			f.put("summaries/one", slices.Concat([]byte("RTSUMM1\n"), withChecksum(packed(bytes.Repeat([]byte(" "), 100<<20)))))
 			for _, job.Do = range []string{DoList, DoProve} {
-				_, peak = process(t, job)
+				_, peak = runInProcess(t, job)
 				most = max(most, peak)
 			}
 		}
 		job.Do = DoVerify
-		verified, peak := process(t, job)
+		verified, peak := runInProcess(t, job)
 		most = max(most, peak)
 		job.Do, job.Folder = DoRestore, filepath.Join(room, "place", "target")
-		restored, peak := process(t, job)
+		restored, peak := runInProcess(t, job)
 		most = max(most, peak)
 
 		if (verified.Failed == nil) != (restored.Failed == nil) {
@@ -493,12 +494,12 @@ func TestAnyRepository(t *testing.T) {
 		}
 		f.must(os.RemoveAll(room))
 	}
-	if t.Logf("at most %d MiB", most>>20); most > mostMemory {
-		t.Errorf("a worker took %d MiB, allowed are %d", most>>20, mostMemory>>20)
+	if t.Logf("at most %d MiB", most>>20); most > maxMemory {
+		t.Errorf("a worker took %d MiB, allowed are %d", most>>20, maxMemory>>20)
 	}
 }
 
-// onDisk is what all below a folder takes.
+// onDisk returns the disk space that a folder's contents take.
 func onDisk(t *testing.T, dir string) (n int64) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/internal/hint"
 )
 
 // The kinds of job.
@@ -108,12 +109,7 @@ var codes = []struct {
 }
 
 // Error returns the text with its hint.
-func (f *Failure) Error() string {
-	if f.Hint != "" {
-		return fmt.Sprintf("%s (hint: %s)", f.Text, f.Hint)
-	}
-	return f.Text
-}
+func (f *Failure) Error() string { return hint.Format(f.Text, f.Hint) }
 
 // Is matches the original error of package backup.
 func (f *Failure) Is(target error) bool {

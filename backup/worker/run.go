@@ -14,6 +14,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
+	"roundtable/internal/hint"
 )
 
 const (
@@ -79,7 +80,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	}
 	if err := json.Unmarshal(text, &j); err != nil {
 		// the parser's error might quote a secret
-		return errors.New("worker: stdin is not a valid job (hint: only the manager runs this command)")
+		return hint.New("worker: stdin is not a valid job", "only the manager runs this command")
 	}
 	debug.SetMemoryLimit(max(j.Memory, defaultMemory))
 	if j.Do == DoImage && j.Source != nil && j.Folder != "" {

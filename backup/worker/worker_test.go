@@ -19,8 +19,8 @@ import (
 	"roundtable/backup/store"
 )
 
-// play runs a job and returns what it said.
-func play(t *testing.T, ctx context.Context, j Job) ([]Line, error) { //nolint:revive // t first, as everywhere here
+// runJob runs a job and returns its output lines.
+func runJob(t *testing.T, ctx context.Context, j Job) ([]Line, error) { //nolint:revive // t first, as everywhere here
 	t.Helper()
 	text, err := json.Marshal(j)
 	if err != nil {
@@ -39,8 +39,8 @@ func play(t *testing.T, ctx context.Context, j Job) ([]Line, error) { //nolint:r
 	return lines, err
 }
 
-// last is what a job came to.
-func last(lines []Line) Line {
+// lastLine returns the line with a job's result.
+func lastLine(lines []Line) Line {
 	for i := len(lines) - 1; i >= 0; i-- {
 		if lines[i].Progress == nil {
 			return lines[i]
@@ -49,7 +49,7 @@ func last(lines []Line) Line {
 	return Line{}
 }
 
-// TestJobs does one of each kind, encrypted.
+// TestJobs runs one job of each kind on an encrypted repository.
 func TestJobs(t *testing.T) {
 	source, target := t.TempDir(), filepath.Join(t.TempDir(), "target")
 	if err := os.WriteFile(filepath.Join(source, "blocks.log"), bytes.Repeat([]byte("block"), 1<<18), 0o600); err != nil {
@@ -67,11 +67,11 @@ func TestJobs(t *testing.T) {
 	do := func(j Job) Line {
 		t.Helper()
 		j.Repository = r
-		lines, err := play(t, t.Context(), j)
+		lines, err := runJob(t, t.Context(), j)
 		if err != nil {
 			t.Fatalf("%s: %v", j.Do, err)
 		}
-		return last(lines)
+		return lastLine(lines)
 	}
 	meta := backup.Meta{Kind: "data", ChainID: strings.Repeat("ab", 32), Member: "m1", Head: 7}
 	if got := do(Job{Do: DoBackup, ID: "x", Create: true, Source: &backup.Source{Dir: source, Meta: meta}}); got.Info == nil || got.Info.Files != 1 {
@@ -93,7 +93,7 @@ func TestJobs(t *testing.T) {
 	if err := os.WriteFile(torn, []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	lines, err := play(t, t.Context(), Job{Do: DoList, Repository: r})
+	lines, err := runJob(t, t.Context(), Job{Do: DoList, Repository: r})
 	infos, damaged := 0, []string{}
 	for _, l := range lines {
 		if l.Info != nil {
@@ -102,7 +102,7 @@ func TestJobs(t *testing.T) {
 			damaged = append(damaged, l.Damaged.Code, l.Damaged.Backup)
 		}
 	}
-	if f := last(lines).Failed; err == nil || f == nil || f.Code != CodeDamaged || infos != 1 || !slices.Equal(damaged, []string{CodeDamaged, "torn"}) {
+	if f := lastLine(lines).Failed; err == nil || f == nil || f.Code != CodeDamaged || infos != 1 || !slices.Equal(damaged, []string{CodeDamaged, "torn"}) {
 		t.Errorf("a list with damage: %v, %+v", err, lines)
 	}
 	if err := os.Remove(torn); err != nil {
@@ -116,7 +116,8 @@ func TestJobs(t *testing.T) {
 	}
 }
 
-// TestFailures: each is told with a code, what to do, and no secret; it is found again on the other side of the pipe.
+// TestFailures: each failure has a code and a hint, contains no secret, and can be matched on the other side of the
+// pipe.
 func TestFailures(t *testing.T) {
 	key, _, err := NewKey(time.Now())
 	if err != nil {
@@ -128,7 +129,7 @@ func TestFailures(t *testing.T) {
 	}
 	dir := t.TempDir()
 	good := Repository{URL: "file://" + dir, Key: string(key)}
-	if _, err := play(t, t.Context(), Job{Do: DoList, Repository: good, Create: true}); err != nil {
+	if _, err := runJob(t, t.Context(), Job{Do: DoList, Repository: good, Create: true}); err != nil {
 		t.Fatal(err)
 	}
 	taken := t.TempDir()
@@ -150,8 +151,8 @@ func TestFailures(t *testing.T) {
 		"a secret":      {Job{Do: DoList, Repository: Repository{URL: "s3://u:hush@bucket/x"}}, string(store.BadURL), nil},
 		"no kind":       {Job{Do: "x", Repository: good}, "other", nil},
 	} {
-		lines, err := play(t, t.Context(), c.job)
-		f := last(lines).Failed
+		lines, err := runJob(t, t.Context(), c.job)
+		f := lastLine(lines).Failed
 		if err == nil || f == nil || f.Code != c.code || c.is != nil && (!errors.Is(f, c.is) || f.Hint == "") {
 			t.Errorf("%s: %v, %+v", name, err, f)
 			continue
@@ -166,7 +167,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// TestFailuresGoThroughAPipe for what cannot be brought about so easily.
+// TestFailuresGoThroughAPipe covers the failures that are hard to provoke.
 func TestFailuresGoThroughAPipe(t *testing.T) {
 	for _, c := range []struct {
 		err  error
@@ -195,17 +196,17 @@ func TestFailuresGoThroughAPipe(t *testing.T) {
 	}
 }
 
-// TestAWorkerThatIsEnded says so.
+// TestAWorkerThatIsEnded: an interrupted worker reports the interruption.
 func TestAWorkerThatIsEnded(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	lines, err := play(t, ctx, Job{Do: DoList, Repository: Repository{URL: "file://" + t.TempDir()}, Create: true})
-	if !errors.Is(err, context.Canceled) || last(lines).Failed == nil || !strings.Contains(last(lines).Failed.Text, "interrupted") {
+	lines, err := runJob(t, ctx, Job{Do: DoList, Repository: Repository{URL: "file://" + t.TempDir()}, Create: true})
+	if !errors.Is(err, context.Canceled) || lastLine(lines).Failed == nil || !strings.Contains(lastLine(lines).Failed.Text, "interrupted") {
 		t.Errorf("%v, %+v", err, lines)
 	}
 }
 
-// FuzzRun: whatever comes in, there is one answer.
+// FuzzRun: any input gets exactly one result.
 func FuzzRun(f *testing.F) {
 	f.Add(`{"do":"list","repository":{"url":"file:///nowhere"}}`)
 	f.Add(`{"do":"backup","source":{"Dir":""}}`)

@@ -70,7 +70,7 @@ func TestKinds(t *testing.T) {
 			if v.Binary != filepath.Join(v.Dir, tc.want) || tc.run != slices.Equal(v.Args, []string{"--mine"}) {
 				t.Errorf("%+v", v)
 			}
-			noRest(t, h)
+			expectNoLeftovers(t, h)
 			again, err := h.Stage(t.Context(), req, nil)
 			if err != nil || again.How != HowFolder || again.SHA256 != s.SHA256 || again.Version != s.Version || again.Size != s.Size {
 				t.Errorf("again: %+v %v", again, err)
@@ -198,7 +198,7 @@ func TestBombs(t *testing.T) {
 			h.limits = tc.limits
 			_, err := h.Stage(t.Context(), put(t, "asset", tc.asset), nil)
 			wantKind(t, err, ErrUnsafe)
-			noRest(t, h)
+			expectNoLeftovers(t, h)
 		})
 	}
 	t.Run("asset", func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestBombs(t *testing.T) {
 		h.limits.asset = 1000
 		_, err := h.Stage(t.Context(), put(t, "asset", nodeos("v1.2.2")), nil)
 		wantKind(t, err, ErrSource, "more than the")
-		noRest(t, h)
+		expectNoLeftovers(t, h)
 	})
 }
 
@@ -247,7 +247,7 @@ func TestBadArchives(t *testing.T) {
 			req.Binary = tc.binary
 			_, err := h.Stage(t.Context(), req, nil)
 			wantKind(t, err, tc.kind, tc.parts...)
-			noRest(t, h)
+			expectNoLeftovers(t, h)
 			if _, err := h.Load("v1.2.2"); !errors.Is(err, ErrUnknown) {
 				t.Errorf("it is there: %v", err)
 			}
@@ -263,7 +263,7 @@ func TestBusyBinary(t *testing.T) {
 			if busy--; busy >= 0 {
 				return "", fmt.Errorf("fork/exec: %w", unix.ETXTBSY)
 			}
-			return said(ctx, path)
+			return fakeVersion(ctx, path)
 		}
 	})
 	if _, err := h.Stage(t.Context(), put(t, "nodeos", nodeos("v1.2.2")), nil); err != nil {
@@ -271,8 +271,8 @@ func TestBusyBinary(t *testing.T) {
 	}
 }
 
-// FuzzArchivePath: for any names, link targets and types in an archive, nothing outside its folder is created or changed, and everything that
-// passes the check can be unpacked.
+// FuzzArchivePath: for any names, link targets and types in an archive, nothing outside its folder is created or
+// changed, and everything that passes the check can be unpacked.
 func FuzzArchivePath(f *testing.F) {
 	f.Add("a", "b/c", "d", "../a", byte('2'), byte('0'))
 	f.Add("../x", "/x", "a/../../x", "", byte('0'), byte('0'))

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// greedy changes an .xz file's header so that it asks for a dictionary of 1 GiB.
-func greedy(t *testing.T, packed []byte) []byte {
+// withHugeDictionary changes an .xz file's header to request a dictionary of 1 GiB.
+func withHugeDictionary(t *testing.T, packed []byte) []byte {
 	t.Helper()
 	head := packed[12 : 12+4*(int(packed[12])+1)] // of the first block: its last four bytes are a checksum
 	at := bytes.Index(head, []byte{0x21, 1})      // the filter LZMA2 with one byte of settings
@@ -24,8 +24,8 @@ func greedy(t *testing.T, packed []byte) []byte {
 	return packed
 }
 
-// crowded is a .zip of empty files.
-func crowded(t *testing.T, files int) []byte {
+// zipOfEmptyFiles is a .zip of empty files.
+func zipOfEmptyFiles(t *testing.T, files int) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
@@ -40,8 +40,8 @@ func crowded(t *testing.T, files int) []byte {
 	return b.Bytes()
 }
 
-// boastful changes a .zip's end record so that it claims 2^40 files.
-func boastful(t *testing.T, packed []byte) []byte {
+// withHugeEntryCount changes a .zip's end record so that it claims 2^40 files.
+func withHugeEntryCount(t *testing.T, packed []byte) []byte {
 	t.Helper()
 	at := bytes.LastIndex(packed, []byte("PK\x06\x06"))
 	if at < 0 {
@@ -51,16 +51,16 @@ func boastful(t *testing.T, packed []byte) []byte {
 	return packed
 }
 
-// TestMemory: an asset cannot take the memory of the manager, whatever its headers ask for.
+// TestMemory: an asset cannot exhaust the manager's memory, whatever its headers request.
 func TestMemory(t *testing.T) {
 	version := tarOf(t, exe("nodeos", nodeos("v1.2.2")))
 	window := append([]byte{0x28, 0xb5, 0x2f, 0xfd, 0, 20 << 3}, zst(t, version)[6:]...) // 1 GiB
 	for name, asset := range map[string][]byte{
-		"a dictionary of xz": greedy(t, xzed(t, version)),
-		"and in a .deb":      deb(".xz", greedy(t, xzed(t, version))),
+		"a dictionary of xz": withHugeDictionary(t, xzed(t, version)),
+		"and in a .deb":      deb(".xz", withHugeDictionary(t, xzed(t, version))),
 		"a window of zstd":   window,
-		"names in a zip":     crowded(t, 300_000),
-		"a count in a zip":   boastful(t, crowded(t, 70_000)),
+		"names in a zip":     zipOfEmptyFiles(t, 300_000),
+		"a count in a zip":   withHugeEntryCount(t, zipOfEmptyFiles(t, 70_000)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := home(t)
@@ -73,7 +73,7 @@ func TestMemory(t *testing.T) {
 			if mib := (after.TotalAlloc - before.TotalAlloc) >> 20; mib > 64 {
 				t.Errorf("%d MiB allocated", mib)
 			}
-			noRest(t, h)
+			expectNoLeftovers(t, h)
 		})
 	}
 }

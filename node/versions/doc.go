@@ -5,12 +5,12 @@
 //	HOME/current -> versions/<tag>         replaced by rename(2), so that it is valid at every moment
 //	HOME/downloads/<tag>/                  downloads in progress, which resume after an interruption
 //
-// It fetches versions from files, URLs and releases, and rejects those that have the wrong checksum, contain paths outside their folder, or
-// report a version other than their tag. A version becomes visible only when it is complete. `current` is a cache: the cluster's state
-// determines which version a member runs.
+// It fetches versions from files, URLs and releases, and rejects those that have the wrong checksum, contain paths
+// outside their folder, or report a version other than their tag. A version becomes visible only when it is complete.
+// `current` is a cache: the cluster's state determines which version a member runs.
 //
-// It does not depend on raft, leases or a running node: it starts and stops no process (only Config.Version does, to query a binary's
-// version) and changes no installed version. It never shows a token or the query of a URL.
+// It does not depend on raft, leases or a running node: it starts and stops no process (only Config.Version does, to
+// query a binary's version) and changes no installed version. It never shows a token or the query of a URL.
 //
 // Read home.go first (the folder), then run.go (run.toml) and stage.go (installing a version).
 package versions

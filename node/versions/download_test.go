@@ -23,7 +23,7 @@ func TestURL(t *testing.T) {
 	for _, tls := range []bool{false, true} {
 		s := serve(t, tls)
 		s.add(assetPath, body)
-		h := home(t, trusting(s))
+		h := home(t, trustServer(s))
 		var last [2]int64
 		calls := 0
 		got, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: "sha256:" + strings.ToUpper(sumOf(body))}, func(done, total int64, text string) {
@@ -46,7 +46,7 @@ func TestURL(t *testing.T) {
 		if r := s.requests(assetPath); len(r) != 1 || r[0].Header.Get("Accept-Encoding") != "identity" || r[0].Header.Get("Authorization") != "" {
 			t.Errorf("%d requests: %v", len(r), r[0].Header)
 		}
-		noRest(t, h)
+		expectNoLeftovers(t, h)
 	}
 }
 
@@ -227,7 +227,7 @@ func TestCutOff(t *testing.T) {
 		if len(got) != 3 || got[0] != "" || !strings.HasPrefix(got[1], "bytes=") || s.requests(assetPath)[1].Header.Get("If-Range") == "" {
 			t.Errorf("%q", got)
 		}
-		noRest(t, h)
+		expectNoLeftovers(t, h)
 	})
 	t.Run("not further", func(t *testing.T) {
 		s := serve(t, false)
@@ -289,7 +289,7 @@ func TestCutOff(t *testing.T) {
 			if got := ranges(s)[1:]; (got[0] != "") != tc.resumes || tc.resumes && !tc.anew && len(got) != 1 {
 				t.Errorf("%q", got)
 			}
-			noRest(t, h)
+			expectNoLeftovers(t, h)
 		})
 	}
 	t.Run("without a validator it begins anew", func(t *testing.T) {
@@ -399,7 +399,7 @@ func TestWholePart(t *testing.T) {
 	if n := s.count(assetPath); n != 1 {
 		t.Errorf("fetched %d times", n)
 	}
-	noRest(t, h)
+	expectNoLeftovers(t, h)
 }
 
 func TestStall(t *testing.T) {
@@ -450,7 +450,7 @@ func TestRedirects(t *testing.T) {
 	first.add(assetPath, nil).handle = func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, plain.URL+assetPath, http.StatusFound)
 	}
-	_, err := home(t, trusting(first)).Stage(t.Context(), req, nil)
+	_, err := home(t, trustServer(first)).Stage(t.Context(), req, nil)
 	wantKind(t, err, ErrSource, "from https to http")
 	if plain.count(assetPath) != 0 {
 		t.Error("it was followed")
@@ -459,7 +459,7 @@ func TestRedirects(t *testing.T) {
 	first.add(assetPath, nil).handle = func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, second.URL+assetPath, http.StatusFound)
 	}
-	if _, err := home(t, trusting(first)).Stage(t.Context(), req, nil); err != nil {
+	if _, err := home(t, trustServer(first)).Stage(t.Context(), req, nil); err != nil {
 		t.Fatal(err)
 	}
 	if got := first.requests(assetPath)[0].Header.Get("Authorization"); got != "Bearer s3cret" {
@@ -472,7 +472,7 @@ func TestRedirects(t *testing.T) {
 	first.add(assetPath, nil).handle = func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, first.URL+assetPath, http.StatusFound)
 	}
-	_, err = home(t, trusting(first)).Stage(t.Context(), req, nil)
+	_, err = home(t, trustServer(first)).Stage(t.Context(), req, nil)
 	wantKind(t, err, ErrSource, "on and on")
 	_, err = home(t).Stage(t.Context(), req, nil)
 	wantKind(t, err, ErrSource, "is not trusted", "CA")

@@ -32,7 +32,8 @@ func (t *tree) binary(want string) (string, error) {
 		if err == nil && t.seen[name] == entryFile {
 			return name, nil
 		}
-		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(), "there is no %s in the archive", want)
+		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(),
+			"there is no %s in the archive", want)
 	}
 	var all, executable []string
 	for _, f := range t.files {
@@ -48,7 +49,8 @@ func (t *tree) binary(want string) (string, error) {
 	}
 	switch len(all) {
 	case 0:
-		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(), "there is no %s in the archive", want)
+		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(),
+			"there is no %s in the archive", want)
 	case 1:
 		return all[0], nil
 	}

@@ -27,8 +27,8 @@ const (
 	noteName = "asset.json"
 )
 
-// said reads the version from a stand-in for nodeos, "#!nodeos v1.2.2": these tests start no process.
-func said(_ context.Context, path string) (string, error) {
+// fakeVersion reads the version from a stand-in for nodeos, "#!nodeos v1.2.2": these tests start no process.
+func fakeVersion(_ context.Context, path string) (string, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return "", err
@@ -59,7 +59,7 @@ func home(t testing.TB, change ...func(*Config)) *Home {
 // bareHome opens a home without delays between attempts.
 func bareHome(t testing.TB, dir string, change ...func(*Config)) *Home {
 	t.Helper()
-	cfg := Config{Dir: dir, Version: said, OS: "linux", Arch: "amd64", Free: func(string) (uint64, error) { return 1 << 40, nil }}
+	cfg := Config{Dir: dir, Version: fakeVersion, OS: "linux", Arch: "amd64", Free: func(string) (uint64, error) { return 1 << 40, nil }}
 	for _, c := range change {
 		c(&cfg)
 	}
@@ -262,8 +262,8 @@ func names(t testing.TB, dir string) []string {
 	return list
 }
 
-// noRest checks that a home contains nothing unfinished.
-func noRest(t testing.TB, h *Home) {
+// expectNoLeftovers checks that a home contains nothing unfinished.
+func expectNoLeftovers(t testing.TB, h *Home) {
 	t.Helper()
 	for _, n := range names(t, h.dir) {
 		for part := range strings.SplitSeq(n, "/") {

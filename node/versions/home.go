@@ -17,6 +17,7 @@ import (
 
 	"roundtable/download"
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 )
 
 // Names in a home.
@@ -84,7 +85,7 @@ func Open(cfg Config) (*Home, error) {
 		}
 	}
 	if cfg.Free == nil {
-		cfg.Free = free
+		cfg.Free = fsutil.Available
 	}
 	if cfg.Reserved == nil {
 		cfg.Reserved = func(string) uint64 { return 0 }
@@ -202,7 +203,8 @@ func (h *Home) current() (string, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", problem(ErrCurrent, h.relinkHint(), "there is no %s: it says which version to run", h.link())
 	case errors.Is(err, unix.EINVAL):
-		return "", problem(ErrCurrent, "a copy may have followed the link; move it away and restart, or "+h.relinkHint(), "%s is not a symbolic link", h.link())
+		return "", problem(ErrCurrent, "a copy may have followed the link; move it away and restart, or "+h.relinkHint(),
+			"%s is not a symbolic link", h.link())
 	case err != nil:
 		return "", homeError(h.link(), err)
 	}
@@ -212,7 +214,8 @@ func (h *Home) current() (string, error) {
 	}
 	tag := filepath.Base(full)
 	if !sameFolder(filepath.Dir(full), h.versions()) || CheckTag(tag) != nil {
-		return "", problem(ErrCurrent, h.relinkHint(), "%s leads to %s: that is none of the versions in %s", h.link(), target, h.versions())
+		return "", problem(ErrCurrent, h.relinkHint(), "%s leads to %s: that is none of the versions in %s", h.link(), target,
+			h.versions())
 	}
 	return tag, nil
 }

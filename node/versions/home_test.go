@@ -52,7 +52,7 @@ func TestEnsureRepairs(t *testing.T) {
 		t.Errorf("a download is kept: %v", err)
 	}
 	_ = os.RemoveAll(h.downloads("v1.2.4"))
-	noRest(t, h)
+	expectNoLeftovers(t, h)
 	if v, err := h.Current(); err != nil || v.Tag != "v1.2.2" {
 		t.Errorf("%+v %v", v, err)
 	}
@@ -118,7 +118,7 @@ func TestBrokenLink(t *testing.T) {
 			if v, err := h.Current(); err != nil || v.Tag != "v1.2.2" {
 				t.Errorf("%+v %v", v, err)
 			}
-			noRest(t, h)
+			expectNoLeftovers(t, h)
 		})
 	}
 	t.Run("none", func(t *testing.T) {

@@ -27,7 +27,7 @@ const (
 // killed is the main function of such a process. It prints each change that it survived.
 func killed() {
 	at, _ := strconv.Atoi(os.Getenv(killAt))
-	h, err := Open(Config{Dir: os.Getenv(killHome), Version: said, Free: func(string) (uint64, error) { return 1 << 40, nil }})
+	h, err := Open(Config{Dir: os.Getenv(killHome), Version: fakeVersion, Free: func(string) (uint64, error) { return 1 << 40, nil }})
 	if err != nil {
 		panic(err)
 	}
@@ -82,8 +82,9 @@ func child(t *testing.T, at int, home, does, from, sum string) (steps []string, 
 	return strings.Fields(strings.ReplaceAll(strings.TrimSpace(strings.ReplaceAll(out.String(), " ", "_")), "\n", " ")), died
 }
 
-// TestKilled kills a process after each file change in turn. Whatever it was doing, the home starts with the old or the new version; visible
-// versions are complete; and the next process can repeat the operation without leaving anything behind.
+// TestKilled kills a process after each file change in turn. Whatever it was doing, the home starts with the old or the
+// new version; visible versions are complete; and the next process can repeat the operation without leaving anything
+// behind.
 func TestKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("kills a process at every step")
@@ -114,7 +115,7 @@ func TestKilled(t *testing.T) {
 				h := bareHome(t, dir)
 				tc.prepare(t, h)
 				steps, died := child(t, at, dir, tc.does, from, sumOf(archive))
-				boots(t, h, tc.old, tc.new, at, steps)
+				expectBootable(t, h, tc.old, tc.new, at, steps)
 				if tc.does == "folder" {
 					if _, err := h.Load("v1.2.2"); err != nil {
 						t.Fatalf("killed at %d, after %q: neither the one nor the other folder: %v", at, steps, err)
@@ -150,7 +151,7 @@ func TestKilled(t *testing.T) {
 				if err := again.Ensure(); err != nil {
 					t.Error(err)
 				}
-				noRest(t, again)
+				expectNoLeftovers(t, again)
 			}
 			if tc.does == "stage" {
 				for _, r := range s.requests("/asset") {
@@ -163,7 +164,7 @@ func TestKilled(t *testing.T) {
 				}
 			}
 			t.Logf("killed after each of %d changes: %s", len(all), strings.Join(all, ", "))
-			ordered(t, all)
+			expectSyncOrder(t, all)
 		})
 	}
 }
@@ -201,8 +202,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// boots checks a home after a process was killed.
-func boots(t *testing.T, h *Home, was, will string, at int, steps []string) {
+// expectBootable checks a home after a process was killed.
+func expectBootable(t *testing.T, h *Home, was, will string, at int, steps []string) {
 	t.Helper()
 	v, err := h.Current()
 	switch {
@@ -224,15 +225,16 @@ func boots(t *testing.T, h *Home, was, will string, at int, steps []string) {
 			t.Fatalf("killed at %d, after %q: half a version is seen: %v", at, steps, l.Err)
 		}
 		if l.Tag == "v1.2.2" {
-			if _, err := said(t.Context(), l.Binary); err != nil {
+			if _, err := fakeVersion(t.Context(), l.Binary); err != nil {
 				t.Fatalf("killed at %d, after %q: %v", at, steps, err)
 			}
 		}
 	}
 }
 
-// ordered checks the effects of a power failure, which a kill cannot show: data is synced before it is renamed, and the rename after that.
-func ordered(t *testing.T, steps []string) {
+// expectSyncOrder checks the effects of a power failure, which a kill cannot show: data is synced before it is renamed,
+// and the rename after that.
+func expectSyncOrder(t *testing.T, steps []string) {
 	t.Helper()
 	for before, after := range map[string]string{
 		"symlink_.current.new": "rename_.current.new", "rename_.current.new": "sync_home",

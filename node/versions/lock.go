@@ -6,10 +6,9 @@ import (
 	"os"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/download"
 	"roundtable/durable"
+	"roundtable/internal/fsutil"
 )
 
 // lockPoll is the interval between attempts to take a lock.
@@ -18,17 +17,8 @@ const lockPoll = 50 * time.Millisecond
 // lock locks the whole home while names in it change. It is a flock on the versions folder: it ends with the process
 // and leaves no file.
 func (h *Home) lock() (unlock func(), err error) {
-	d, err := os.Open(h.versions())
+	d, err := fsutil.LockPath(context.Background(), h.versions(), fsutil.Exclusive)
 	if err != nil {
-		return nil, homeError(h.versions(), err)
-	}
-	for {
-		if err = unix.Flock(int(d.Fd()), unix.LOCK_EX); !errors.Is(err, unix.EINTR) {
-			break
-		}
-	}
-	if err != nil {
-		_ = d.Close()
 		return nil, homeError(h.versions(), err)
 	}
 	return func() { _ = d.Close() }, nil
@@ -54,18 +44,13 @@ func (h *Home) tryStage(tag string) (unlock func(), err error) {
 	if err := durable.MkdirAll(dir); err != nil {
 		return nil, homeError(dir, err)
 	}
-	d, err := os.Open(dir)
-	if errors.Is(err, os.ErrNotExist) {
+	d, err := fsutil.TryLockPath(dir, fsutil.Exclusive)
+	switch {
+	case errors.Is(err, fsutil.ErrLocked):
+		return nil, nil
+	case errors.Is(err, os.ErrNotExist):
 		return nil, nil // the previous holder has just removed it
-	}
-	if err != nil {
-		return nil, homeError(dir, err)
-	}
-	if err := unix.Flock(int(d.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = d.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, unix.EINTR) {
-			return nil, nil
-		}
+	case err != nil:
 		return nil, homeError(dir, err)
 	}
 	locked, err := d.Stat()

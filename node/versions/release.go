@@ -32,10 +32,13 @@ func (r releaseAsset) asset() Asset {
 }
 
 // release finds the release of the tag and the matching asset, and also returns all assets.
-func (h *Home) release(ctx context.Context, c *download.Client, p location, req Request) (Asset, []releaseAsset, error) {
+func (h *Home) release(
+	ctx context.Context, c *download.Client, p location, req Request,
+) (Asset, []releaseAsset, error) {
 	api := *p.url
 	api.Path = path.Join("/", p.url.Path, "repos", p.repo, "releases", "tags", req.Tag)
-	text, err := fetchSmall(ctx, c, download.Request{URL: &api, Accept: "application/vnd.github+json, application/json;q=0.9, */*;q=0.8"})
+	text, err := fetchSmall(ctx, c, download.Request{URL: &api,
+		Accept: "application/vnd.github+json, application/json;q=0.9, */*;q=0.8"})
 	if errors.Is(err, ErrMissing) {
 		return Asset{}, nil, problem(ErrMissing, "look at the releases of "+p.repo+": the tag must be written as there; a private repository wants a token",
 			"%s has no release %s", p.repo, req.Tag).Because(err)
@@ -67,7 +70,8 @@ func (h *Home) release(ctx context.Context, c *download.Client, p location, req 
 }
 
 // metadataSuffixes are the suffixes of files that describe an asset.
-var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt", ".json"}
+var metadataSuffixes = []string{".sha256", ".sha256sum", ".sha512", ".md5", ".asc", ".sig", ".minisig", ".pem", ".txt",
+	".json"}
 
 // choose returns the asset whose name matches the pattern; without a pattern, the only one that may be a version.
 func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {

@@ -101,7 +101,7 @@ func TestRelease(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			g := serveRelease(t)
 			tc.make(g)
-			h := home(t, trusting(g.server))
+			h := home(t, trustServer(g.server))
 			req := Request{Tag: "v1.2.2", Source: g.URL + "/api/v3/repos/eos/spring", Asset: tc.pattern, SHA256: tc.sha256, Checksums: tc.checksums}
 			s, err := h.Stage(t.Context(), req, nil)
 			if tc.kind != nil {
@@ -127,7 +127,7 @@ func TestReleaseOnGitHub(t *testing.T) {
 	for _, source := range []string{"github.com/eos/spring", "https://github.com/eos/spring", "https://www.github.com/eos/spring.git", "https://github.com/eos/spring/releases", "https://github.com/eos/spring/"} {
 		g := serveRelease(t)
 		g.asset("nodeos", body, "sha256:"+sumOf(body))
-		h := home(t, trusting(g.server), func(c *Config) { c.Release = g.URL + "/api/v3" })
+		h := home(t, trustServer(g.server), func(c *Config) { c.Release = g.URL + "/api/v3" })
 		a, err := h.Resolve(t.Context(), Request{Tag: "v1.2.2", Source: source})
 		if err != nil || a.Name != "nodeos" || a.SHA256 != sumOf(body) || a.Size != int64(len(body)) || a.By != "release" || a.Source != g.URL+"/dl/nodeos" {
 			t.Fatalf("%s: %+v %v", source, a, err)
@@ -147,7 +147,7 @@ func TestReleaseOnGitHub(t *testing.T) {
 			}
 		}
 	}
-	h, err := Open(Config{Dir: t.TempDir(), Version: said})
+	h, err := Open(Config{Dir: t.TempDir(), Version: fakeVersion})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestReleaseOnGitHub(t *testing.T) {
 func TestForbidden(t *testing.T) {
 	g := serveRelease(t)
 	g.add(apiPath, nil).status = []int{http.StatusForbidden}
-	_, err := home(t, trusting(g.server)).Stage(t.Context(), Request{Tag: "v1.2.2", Source: g.URL + "/api/v3/repos/eos/spring"}, nil)
+	_, err := home(t, trustServer(g.server)).Stage(t.Context(), Request{Tag: "v1.2.2", Source: g.URL + "/api/v3/repos/eos/spring"}, nil)
 	wantKind(t, err, ErrSource, "403", "token")
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// aged creates a version that was downloaded some days ago.
-func aged(t *testing.T, h *Home, tag string, days int) {
+// downloadedDaysAgo creates a version that was downloaded some days ago.
+func downloadedDaysAgo(t *testing.T, h *Home, tag string, days int) {
 	t.Helper()
 	version(t, h, tag)
 	note, at := filepath.Join(h.folder(tag), stagedName), time.Now().AddDate(0, 0, -days)
@@ -36,7 +36,7 @@ func listed(t *testing.T, h *Home) (list []string) {
 func TestRetain(t *testing.T) {
 	h := home(t)
 	for i := 1; i <= 6; i++ {
-		aged(t, h, "v1."+strconv.Itoa(i), 10-i) // higher numbers are newer
+		downloadedDaysAgo(t, h, "v1."+strconv.Itoa(i), 10-i) // higher numbers are newer
 	}
 	version(t, h, "v0.1")
 	if err := h.Switch("v1.1"); err != nil {

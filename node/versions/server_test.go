@@ -133,8 +133,8 @@ func (c *cutter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// trusting makes a home trust a TLS server.
-func trusting(s *server) func(*Config) {
+// trustServer makes a home trust a TLS server.
+func trustServer(s *server) func(*Config) {
 	return func(c *Config) {
 		if t, ok := s.Client().Transport.(*http.Transport); ok {
 			c.Transport = t
@@ -156,7 +156,7 @@ func random(version string, size int) []byte {
 // wantClean checks that a failed download left nothing.
 func wantClean(t testing.TB, h *Home) {
 	t.Helper()
-	noRest(t, h)
+	expectNoLeftovers(t, h)
 	if _, err := h.Load("v1.2.2"); err == nil {
 		t.Error("the version is there")
 	}

@@ -144,7 +144,9 @@ func checkLocalAsset(a Asset) error {
 }
 
 // publishedChecksum finds the asset's checksum in a file next to it, or in the file named by the request.
-func (h *Home) publishedChecksum(ctx context.Context, c *download.Client, a Asset, beside []releaseAsset, req Request) (sum, by string, err error) {
+func (h *Home) publishedChecksum(
+	ctx context.Context, c *download.Client, a Asset, beside []releaseAsset, req Request,
+) (sum, by string, err error) {
 	var tried []string
 	for _, from := range h.checksumFiles(a, beside, req) {
 		tried = append(tried, path.Base(from.url.Path))

@@ -3,8 +3,6 @@ package versions
 import (
 	"math"
 
-	"golang.org/x/sys/unix"
-
 	"roundtable/meter"
 )
 
@@ -15,15 +13,6 @@ const (
 	// far stay below it.
 	unpackedTenths = 22
 )
-
-// free is the space available to this user on a folder's file system, in bytes.
-func free(dir string) (uint64, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, err
-	}
-	return s.Bavail * uint64(s.Bsize), nil
-}
 
 // unpacked is the assumed unpacked size of an archive.
 func unpacked(size int64) int64 { return size * unpackedTenths / 10 }

@@ -82,7 +82,8 @@ func (h *Home) check(req Request) error {
 		return problem(ErrUnknown, "restart the manager, which makes it", "%s is not there, and is not fetched", Genesis)
 	}
 	if req.Source == "" {
-		return problem(ErrMissing, "put it into versions/"+req.Tag+" of each home, or configure where versions come from", "version %s is not there; there are: %s", req.Tag, h.installedTags())
+		return problem(ErrMissing, "put it into versions/"+req.Tag+" of each home, or configure where versions come from",
+			"version %s is not there; there are: %s", req.Tag, h.installedTags())
 	}
 	_, err := parseSum(req.SHA256)
 	return err
@@ -203,7 +204,8 @@ func (h *Home) queryVersion(ctx context.Context, binary, tag string) (string, er
 	case err != nil:
 		return "", problem(ErrBinary, "is it for this machine ("+h.cfg.OS+"/"+h.cfg.Arch+"), with its libraries installed? Try: "+binary+" --version", "%s of version %s cannot say its version", binary, tag).Because(err)
 	case tag != Genesis && !sameVersion(reported, tag):
-		return reported, problem(ErrLies, mismatchHint(reported, tag), "%s of version %s says that it is %.80q", binary, tag, reported)
+		return reported, problem(ErrLies, mismatchHint(reported, tag), "%s of version %s says that it is %.80q", binary, tag,
+			reported)
 	}
 	return strings.TrimSpace(reported), nil
 }

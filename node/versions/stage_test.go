@@ -65,8 +65,8 @@ func TestFolderOfAnotherAsset(t *testing.T) {
 	wantKind(t, err, ErrHome, stagedName)
 }
 
-// TestAssetThatWasReplaced: a tag's folder stays unchanged if the source gets another asset for that tag. A caller that resolves the source
-// first and requests the result gets exactly that or an error.
+// TestAssetThatWasReplaced: a tag's folder stays unchanged if the source gets another asset for that tag. A caller that
+// resolves the source first and requests the result gets exactly that or an error.
 func TestAssetThatWasReplaced(t *testing.T) {
 	beside := func(req Request) Request {
 		write(t, strings.TrimPrefix(req.Source, "file://")+".sha256", []byte(req.SHA256+"\n"), 0o644)
@@ -143,7 +143,7 @@ func TestTogether(t *testing.T) {
 	if fetched.Load() != 1 || s.count(assetPath) != 1 {
 		t.Errorf("%d fetched, %d asked", fetched.Load(), s.count(assetPath))
 	}
-	noRest(t, bareHome(t, dir))
+	expectNoLeftovers(t, bareHome(t, dir))
 }
 
 // TestEnsureDuringStage: a starting manager, or another command, does not remove the files of a running one.
@@ -209,7 +209,7 @@ func TestFullDisk(t *testing.T) {
 		t.Skipf("no tmpfs can be mounted here: %v; TestNoSpace has a stand-in", err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(mount, unix.MNT_DETACH) })
-	real, err := Open(Config{Dir: mount, Version: said})
+	real, err := Open(Config{Dir: mount, Version: fakeVersion})
 	if err != nil {
 		t.Fatal(err)
 	}

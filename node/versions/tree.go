@@ -68,7 +68,8 @@ type tree struct {
 }
 
 func newTree(ctx context.Context, l limits, packed int64, root *os.Root, step func(string), report func(int64)) *tree {
-	return &tree{ctx: ctx, limits: l, packed: packed, root: root, step: step, report: report, seen: map[string]entryType{".": entryImplied}, executable: map[string]bool{}}
+	return &tree{ctx: ctx, limits: l, packed: packed, root: root, step: step, report: report,
+		seen: map[string]entryType{".": entryImplied}, executable: map[string]bool{}}
 }
 
 // cleanName converts a name in an archive to a path below its root, "." for the root itself. It refuses names that
