@@ -2,10 +2,12 @@ package nodebackup
 
 import (
 	"cmp"
+	"embed"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -15,6 +17,11 @@ import (
 
 	"roundtable/test/noderig"
 )
+
+// sources is embedded rather than read from disk, so that the test also sees the overlay of a mutant.
+//
+//go:embed *.go internal
+var sources embed.FS
 
 // destructive are the functions and methods, of any package, that move, delete or overwrite files.
 var destructive = regexp.MustCompile(
@@ -76,11 +83,14 @@ func destructiveUses(file *ast.File) map[string][]string {
 // TestOnlyTheMoverTouchesTheNodesData fails for any new code outside package nodedata that renames or deletes files.
 func TestOnlyTheMoverTouchesTheNodesData(t *testing.T) {
 	found := map[string][]string{}
-	for _, path := range filesIn(".") {
-		if filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == "internal/nodedata" {
+	paths := noderig.Must[[]string](t)(fs.Glob(sources, "*.go"))
+	paths = append(paths, noderig.Must[[]string](t)(fs.Glob(sources, "internal/*/*.go"))...)
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == "internal/nodedata" {
 			continue
 		}
-		file := noderig.Must[*ast.File](t)(parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution))
+		text := noderig.Must[[]byte](t)(sources.ReadFile(path))
+		file := noderig.Must[*ast.File](t)(parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution))
 		for owner, uses := range destructiveUses(file) {
 			found[owner] = append(found[owner], uses...)
 		}

@@ -90,7 +90,7 @@ func TestForgetNeverStopsTheNode(t *testing.T) {
 		t.Error(err)
 	}
 	if s, ok := v.data.Unsettled(); !ok || s.State != nodedata.InPlace || r.Supervisor.Status().State != node.StateStarting || !nodedata.Exists(v.paths.Data(nodedata.StagingFolder, dataID)) {
-		t.Errorf("a node that starts was touched: %+v, %s", s, r.Supervisor.Status())
+		t.Fatalf("a node that starts was touched: %+v, %s", s, r.Supervisor.Status())
 	}
 	if err := r.Supervisor.Stop(t.Context()); err != nil {
 		t.Fatal(err)

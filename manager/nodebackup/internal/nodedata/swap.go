@@ -15,7 +15,7 @@ import (
 	"roundtable/logkey"
 )
 
-// swap is a replacement of the node's data that is in progress or not settled. There is at most one. It is stored in
+// Swap is a replacement of the node's data that is in progress or not settled. There is at most one. It is stored in
 // HOME/backup/swap.json, which is written before anything is moved.
 //
 //   - Moving: part of the data was moved. The next process moves it all back: the former data is complete, and the
