@@ -12,6 +12,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -119,6 +120,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 func (r *Runner) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
+	defer panics.Recover(ctx)
 	all.Go(func() { r.data.Run(ctx) })
 	all.Go(func() { r.backups.makeSnapshots(ctx) })
 	r.starter.run(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -66,6 +67,7 @@ func (s *starter) run(ctx context.Context) {
 	}
 	var bootstraps sync.WaitGroup
 	defer bootstraps.Wait()
+	defer panics.Recover(ctx)
 	bootstraps.Go(func() { s.serveBootstraps(ctx) })
 	s.follow(ctx)
 }
