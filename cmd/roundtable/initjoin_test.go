@@ -112,7 +112,7 @@ func TestInitJoinRefused(t *testing.T) {
 		"an impostor": {func(d *joinServer) { d.join.APIs = []string{foreign.URL} }, exit.Unreachable, "does not belong to the cluster", 0},
 		"used": {func(d *joinServer) {
 			d.answer = func(wire.JoinRequest) (int, any) {
-				return 409, wire.ErrorBody{Error: &wire.Error{Code: "invite.used", Message: "the invite was used already", Hint: "ask for a new one"}}
+				return 409, wire.ErrorBody{Error: &wire.Error{Code: "invite.used", Message: "the invite was already used", Hint: "ask for a new one"}}
 			}
 		}, exit.Failed, "invite.used", 1},
 		"no leader": {func(d *joinServer) {

@@ -1,4 +1,4 @@
-package main
+package setup
 
 import (
 	"errors"
@@ -17,36 +17,36 @@ import (
 // copyHome copies a home that was created elsewhere into place, once. The manager later renews its certificate and
 // removes the first tokens, which a second copy would undo. The member's key is copied last and marks the copy as
 // complete.
-func copyHome(host machine, l initOptions) error {
-	if l.home == "" || l.id != "" || l.join != "" || l.dir != "" || len(l.members) > 0 {
+func copyHome(host Host, opts Options) error {
+	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
 		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from goes with --home alone")
 	}
 	last := security.InHome("").Key
-	if _, err := os.Stat(filepath.Join(l.home, last)); err == nil {
-		host.printf("nothing to do: %s is a manager's home already", l.home)
+	if _, err := os.Stat(filepath.Join(opts.Home, last)); err == nil {
+		host.printf("nothing to do: %s is a manager's home already", opts.Home)
 		return nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	files, err := filesBelow(l.from, "")
+	files, err := filesBelow(opts.From, "")
 	if err != nil {
 		return err
 	}
 	i := slices.Index(files, last)
 	if i < 0 {
-		return exit.New(exit.Failed, l.from+" holds no member's home: it has no "+last,
+		return exit.New(exit.Failed, opts.From+" holds no member's home: it has no "+last,
 			"create one with: roundtable init --dir DIR --members ...")
 	}
 	for _, name := range append(slices.Delete(files, i, i+1), last) {
-		content, err := os.ReadFile(filepath.Join(l.from, name))
+		content, err := os.ReadFile(filepath.Join(opts.From, name))
 		if err != nil {
 			return err
 		}
-		if err := durable.Write(filepath.Join(l.home, name), content); err != nil {
+		if err := durable.Write(filepath.Join(opts.Home, name), content); err != nil {
 			return err
 		}
 	}
-	host.printf("%s was copied from %s", l.home, l.from)
+	host.printf("%s was copied from %s", opts.Home, opts.From)
 	return nil
 }
 

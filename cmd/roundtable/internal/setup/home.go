@@ -1,25 +1,28 @@
-package main
+package setup
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/manager/nodeupdate"
 )
 
-// homeSpec describes one home to create.
+// homeSpec describes one home to create. Its own fields take the place of the options with the same names.
 type homeSpec struct {
-	initOptions
+	Options
 	home      string
 	id        string
 	advertise string
@@ -31,11 +34,11 @@ type homeSpec struct {
 	keyFile   string // "": the default, keys in the home
 }
 
-func (l initOptions) spec(home, id, advertise string) homeSpec {
-	m := homeSpec{initOptions: l, home: home, id: id, advertise: advertise,
-		witness: l.witness || slices.Contains(l.witnesses, id), nodeArgs: l.nodeArgs, keyFile: l.keyFile,
-		peers: l.start.peers}
-	if l.reader || slices.Contains(l.readers, id) {
+func (opts Options) spec(home, id, advertise string) homeSpec {
+	m := homeSpec{Options: opts, home: home, id: id, advertise: advertise,
+		witness: opts.Witness || slices.Contains(opts.Witnesses, id), nodeArgs: opts.NodeArgs, keyFile: opts.KeyFile,
+		peers: opts.Start.Peers}
+	if opts.Reader || slices.Contains(opts.Readers, id) {
 		m.reader, m.keyFile = true, ""
 	}
 	return m
@@ -45,7 +48,7 @@ func (l initOptions) spec(home, id, advertise string) homeSpec {
 func (m homeSpec) signs() bool { return !m.witness && !m.reader }
 
 // sans returns the hosts that the certificate must be valid for.
-func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.hosts...) }
+func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts...) }
 
 // createdLater lists the keys whose files do not exist yet when a home is checked: init or the operator creates them
 // later.
@@ -87,16 +90,16 @@ func (m homeSpec) at(listen string) string {
 func (m homeSpec) render() []byte {
 	var b strings.Builder
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	p("# One manager of the cluster %q, created by roundtable init. All keys: docs/reference/config.md.", m.cluster)
+	p("# One manager of the cluster %q, created by roundtable init. All keys: docs/reference/config.md.", m.Cluster)
 	p("# ROUNDTABLE_SECTION_KEY variables override this file. Edits are picked up; see that page for when they apply.")
 	p("")
 	p("[manager]")
 	p("# This member's permanent id, used in its certificate, its vote and the history.")
 	p("id = %q", m.id)
 	p("# Listen addresses. The API and raft use TLS with tokens or certificates; gossip (TCP and UDP) is encrypted.")
-	p("api = %q", m.api)
-	p("raft = %q", m.raft)
-	p("gossip = %q", m.gossip)
+	p("api = %q", m.API)
+	p("raft = %q", m.Raft)
+	p("gossip = %q", m.Gossip)
 	p("# The host at which other members reach these ports. If it changes, edit it here and restart the manager.")
 	p("advertise = %q", m.advertise)
 	if len(m.joins) == 0 {
@@ -116,24 +119,24 @@ func (m homeSpec) render() []byte {
 		p("reader = true")
 	} else {
 		p("# priority = 10        # the higher one is preferred when production has to move")
-		p("%snofailover = true    # production moves here by a handoff only", commentUnless(m.start.nofailover))
+		p("%snofailover = true    # production moves here by a handoff only", commentUnless(m.Start.NoFailover))
 	}
 	p("")
 	p("[cluster]")
-	p("name = %q", m.cluster)
+	p("name = %q", m.Cluster)
 	p("# The accounts to sign for. The founder stores them in the cluster's state at its first start.")
 	p("# To change them later: roundtable config set")
-	p("producers = %s", tomlList(m.producers))
+	p("producers = %s", tomlList(m.Producers))
 	if !m.witness {
 		m.renderNode(p)
 	}
 	p("")
 	p("# [tls]: ca.pem, cert.pem, key.pem and gossip.key are in the folder tls. The member that has tls/ca.key")
 	p("# renews the certificate automatically when a third of its lifetime is left.")
-	if len(m.hosts) > 0 {
+	if len(m.Hosts) > 0 {
 		p("[tls]")
 		p("# Additional names under which clients reach the API.")
-		p("hosts = %s", tomlList(m.hosts))
+		p("hosts = %s", tomlList(m.Hosts))
 	}
 	return []byte(b.String())
 }
@@ -141,7 +144,7 @@ func (m homeSpec) render() []byte {
 func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("")
 	p("[node]")
-	p("path = %q", m.nodeos)
+	p("path = %q", m.Nodeos)
 	if m.reader {
 		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds the addresses, deep mind")
 		p("# and the plugins.")
@@ -149,24 +152,24 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. The manager adds")
 		p("# the addresses, the producer, the signer and their plugins.")
 	}
-	if m.attached == nil {
-		p("%sconfig_template = %q", commentUnless(m.start.template != ""), cmp.Or(m.start.template, "nodeos.ini"))
+	if m.Attached == nil {
+		p("%sconfig_template = %q", commentUnless(m.Start.Template != ""), cmp.Or(m.Start.Template, "nodeos.ini"))
 	} else {
 		p("config_template = %q", attach.Template)
 		p("# The data stays where nodeos had it, so that roundtable detach can go back.")
-		p("data_dir = %q", m.attached.Node.DataDir)
+		p("data_dir = %q", m.Attached.Node.DataDir)
 	}
 	if len(m.nodeArgs) > 0 {
 		p("args = %s", tomlList(m.nodeArgs))
 	}
 	p("# This API can pause production and has no authentication: keep it on loopback.")
-	p("http = %q", m.http)
-	p("p2p = %q", m.p2p)
+	p("http = %q", m.HTTP)
+	p("p2p = %q", m.P2P)
 	p("# Nodes to connect to: the other members' and some of the network's.")
 	p("peers = %s", tomlList(m.peers))
-	if m.attached != nil {
-		for _, name := range slices.Sorted(maps.Keys(m.attached.Env)) {
-			p("env.%q = %q", name, m.attached.Env[name])
+	if m.Attached != nil {
+		for _, name := range slices.Sorted(maps.Keys(m.Attached.Env)) {
+			p("env.%q = %q", name, m.Attached.Env[name])
 		}
 	}
 	p("")
@@ -176,17 +179,17 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		m.renderSigner(p)
 	}
 	p("")
-	if m.attached != nil && m.attached.Public != "" {
+	if m.Attached != nil && m.Attached.Public != "" {
 		p("# The public chain API, at its former address. nodeos itself listens on loopback only.")
 		p("[public_api]")
-		p("listen = %q", m.attached.Public)
-		renderPublic(p, m.attached.PublicSettings)
+		p("listen = %q", m.Attached.Public)
+		renderPublic(p, m.Attached.PublicSettings)
 		p("")
 	}
 	p("# The chain snapshot that the node starts from. A file is used once, so this may stay.")
-	comment := commentUnless(m.start.snapshot != "")
+	comment := commentUnless(m.Start.Snapshot != "")
 	p("%s[bootstrap]", comment)
-	p("%ssnapshot = %q", comment, cmp.Or(m.start.snapshot, "/var/lib/roundtable/snapshot.bin"))
+	p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, "/var/lib/roundtable/snapshot.bin"))
 	p("")
 	p("# Where roundtable upgrade TAG downloads nodeos. Without this, put versions/TAG, with its run.toml and")
 	p("# binaries, on each member yourself.")
@@ -201,9 +204,9 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 func (m homeSpec) renderSigner(p func(format string, args ...any)) {
 	p("[signer]")
 	p("# The producer's private key goes only here, never in nodeos' configuration. One key per line, mode 0600.")
-	if m.attached != nil && m.attached.Settings.Keosd != "" {
+	if m.Attached != nil && m.Attached.Settings.Keosd != "" {
 		p("kind = \"keosd\"")
-		p("url = %q", m.attached.Settings.Keosd)
+		p("url = %q", m.Attached.Settings.Keosd)
 	} else if p("kind = \"file\""); m.keyFile == "" {
 		p("key_file = \"keys\"")
 	} else {
@@ -248,4 +251,26 @@ func tomlList(list []string) string {
 		quoted[i] = strconv.Quote(s)
 	}
 	return "[" + strings.Join(quoted, ", ") + "]"
+}
+
+// CheckUnused fails if home is already in use.
+func CheckUnused(home string) error {
+	switch _, err := os.Stat(filepath.Join(home, "config.toml")); {
+	case err == nil:
+		return exit.New(exit.Failed, home+" is a manager's home already: nothing was changed",
+			"start it with: roundtable run --home "+home+"; or choose another folder")
+	case !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("check %s: %w", home, err)
+	}
+	if _, err := os.Stat(filepath.Join(home, "raft")); err == nil {
+		return exit.New(exit.Failed, home+" holds the raft log of a member, and no config.toml: nothing was changed",
+			"put its config.toml back; for a new member choose an empty folder")
+	}
+	return nil
+}
+
+// IsComplete reports whether a home is finished. Its config.toml is written last.
+func IsComplete(home string) bool {
+	_, err := os.Stat(filepath.Join(home, "config.toml"))
+	return err == nil
 }

@@ -1,4 +1,4 @@
-package main
+package setup
 
 import (
 	"crypto/rand"
@@ -20,22 +20,22 @@ import (
 	"roundtable/security"
 )
 
-// initAll creates the homes of all members. Complete homes are left unchanged.
-func initAll(host machine, l initOptions) error {
-	dir, err := filepath.Abs(l.dir)
+// createAll creates the homes of all members. Complete homes are left unchanged.
+func createAll(host Host, opts Options) error {
+	dir, err := filepath.Abs(opts.Dir)
 	if err != nil {
 		return err
 	}
-	all, err := l.planHomes(dir)
+	all, err := opts.planHomes(dir)
 	if err != nil {
 		return err
 	}
 	var missing []homeSpec
 	for _, m := range all {
-		switch err := checkUnused(m.home); {
+		switch err := CheckUnused(m.home); {
 		case err == nil:
 			missing = append(missing, m)
-		case !isComplete(m.home):
+		case !IsComplete(m.home):
 			return err
 		}
 	}
@@ -44,30 +44,30 @@ func initAll(host machine, l initOptions) error {
 		return nil
 	}
 	founder := all[0]
-	founded := isComplete(founder.home)
+	founded := IsComplete(founder.home)
 	if founded { // its CA signs the new members' certificates
 		if _, err := os.Stat(security.InHome(founder.home).CAKey); err != nil {
 			return exit.New(exit.Failed, fmt.Sprintf("the CA's key is not in the home of %s: %v", founder.id, err),
 				"invite further members with: roundtable members add")
 		}
 	}
-	ca, gossipKey, err := security.Found(security.InHome(founder.home), l.cluster, host.now())
+	ca, gossipKey, err := security.Found(security.InHome(founder.home), opts.Cluster, host.Now())
 	if err != nil {
 		return err
 	}
 	for _, m := range missing {
-		if err := errors.Join(ca.Admit(security.InHome(m.home), m.id, m.sans(), gossipKey, host.now()),
-			l.writeKeys(founder, m, host.now())); err != nil {
+		if err := errors.Join(ca.Admit(security.InHome(m.home), m.id, m.sans(), gossipKey, host.Now()),
+			opts.writeKeys(founder, m, host.Now())); err != nil {
 			return err
 		}
 	}
 	printTokens := func() {}
 	if !founded {
-		scraper, err := l.writeScraperFiles(ca)
+		scraper, err := opts.writeScraperFiles(ca)
 		if err != nil {
 			return err
 		}
-		if printTokens, err = firstTokens(host, founder.home, l.tokenDir, scraper...); err != nil {
+		if printTokens, err = firstTokens(host, founder.home, opts.TokenDir, scraper...); err != nil {
 			return err
 		}
 		if err := manager.PermitFounding(founder.home); err != nil { // it first tries to join the others
@@ -82,33 +82,27 @@ func initAll(host machine, l initOptions) error {
 	}
 	host.printf("The cluster's CA is %s: anyone who has it can add members.", security.InHome(founder.home).CAKey)
 	printTokens()
-	if l.keyFile == "" && !l.demoChain && slices.ContainsFunc(missing, homeSpec.signs) {
+	if opts.KeyFile == "" && !opts.DemoChain && slices.ContainsFunc(missing, homeSpec.signs) {
 		host.printf("Next: put the producer's private key into the file keys of each home, mode 0600.")
-		if len(l.readers) > 0 {
+		if len(opts.Readers) > 0 {
 			host.printf("Readers get no key.")
 		}
 	}
-	if !l.demoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
+	if !opts.DemoChain && slices.ContainsFunc(missing, func(m homeSpec) bool { return !m.witness }) {
 		host.printf("Next: give each node its chain: name a chain snapshot or the genesis in [bootstrap] of its config.toml.")
 	}
 	return nil
 }
 
-// isComplete reports whether a home is finished. Its config.toml is written last.
-func isComplete(home string) bool {
-	_, err := os.Stat(filepath.Join(home, "config.toml"))
-	return err == nil
-}
-
 // planHomes plans all homes, the founder's first.
-func (l initOptions) planHomes(dir string) ([]homeSpec, error) {
-	list, err := l.memberList()
+func (opts Options) planHomes(dir string) ([]homeSpec, error) {
+	list, err := opts.memberList()
 	if err != nil {
 		return nil, err
 	}
 	var all []homeSpec
 	for _, m := range list {
-		all = append(all, l.spec(filepath.Join(dir, m[0]), m[0], m[1]))
+		all = append(all, opts.spec(filepath.Join(dir, m[0]), m[0], m[1]))
 	}
 	var bad []error
 	for i := range all {
@@ -120,12 +114,12 @@ func (l initOptions) planHomes(dir string) ([]homeSpec, error) {
 			if i == j {
 				continue
 			}
-			m.joins = append(m.joins, o.at(o.gossip))
+			m.joins = append(m.joins, o.at(o.Gossip))
 			if !o.witness {
-				m.peers = append(m.peers, o.at(o.p2p))
+				m.peers = append(m.peers, o.at(o.P2P))
 			}
 		}
-		if l.demoChain {
+		if opts.DemoChain {
 			m.nodeArgs = append(m.demoArgs(), m.nodeArgs...)
 		}
 		bad = append(bad, m.check())
@@ -141,26 +135,26 @@ const demoLag = "200"
 // ledger.
 func (m homeSpec) demoArgs() []string {
 	home := m.home
-	if m.mounted != "" {
-		home = m.mounted
+	if m.Mounted != "" {
+		home = m.Mounted
 	}
 	args := []string{"--genesis-json", filepath.Join(home, "genesis.json")}
-	if filepath.Base(m.nodeos) == "simnodeos" {
+	if filepath.Base(m.Nodeos) == "simnodeos" {
 		args = append(args, "--sim-ledger", filepath.Join(home, "ledger.jsonl"), "--sim-schedule",
-			strings.Join(m.producers, ","), "--sim-lib-lag", demoLag)
+			strings.Join(m.Producers, ","), "--sim-lib-lag", demoLag)
 	}
 	return args
 }
 
 // writeKeys writes the producer's key and the demo chain's genesis into a member's home. They are created in the
 // founder's home first, so that a rerun reuses them.
-func (l initOptions) writeKeys(founder, m homeSpec, now time.Time) error {
-	if m.witness || l.keyFile == "" && !l.demoChain {
+func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
+	if m.witness || opts.KeyFile == "" && !opts.DemoChain {
 		return nil
 	}
 	var key []byte
 	var err error
-	if l.demoChain {
+	if opts.DemoChain {
 		key, err = readOrCreate(filepath.Join(founder.home, "keys"), func() ([]byte, error) {
 			k, err := k1.Generate(rand.Reader)
 			if err != nil {
@@ -169,7 +163,7 @@ func (l initOptions) writeKeys(founder, m homeSpec, now time.Time) error {
 			return []byte(k.Export() + "\n"), nil
 		})
 	} else {
-		key, err = os.ReadFile(l.keyFile)
+		key, err = os.ReadFile(opts.KeyFile)
 	}
 	if err != nil {
 		return err
@@ -179,7 +173,7 @@ func (l initOptions) writeKeys(founder, m homeSpec, now time.Time) error {
 			return err
 		}
 	}
-	if !l.demoChain {
+	if !opts.DemoChain {
 		return nil
 	}
 	genesis, err := readOrCreate(filepath.Join(founder.home, "genesis.json"), func() ([]byte, error) {
@@ -210,14 +204,14 @@ func readOrCreate(file string, generate func() ([]byte, error)) ([]byte, error) 
 
 // writeScraperFiles writes the CA and a read token for Prometheus, if --scraper-dir is set, and returns the token to
 // store.
-func (l initOptions) writeScraperFiles(ca *security.CA) ([]fsm.Token, error) {
-	if l.scraperDir == "" {
+func (opts Options) writeScraperFiles(ca *security.CA) ([]fsm.Token, error) {
+	if opts.ScraperDir == "" {
 		return nil, nil
 	}
 	text, id, hash := security.NewToken()
 	// This overwrites any token from an interrupted run, whose hash was never stored.
 	for name, content := range map[string][]byte{"ca.pem": ca.Cert(), "token": []byte(text + "\n")} {
-		if err := durable.Write(filepath.Join(l.scraperDir, name), content); err != nil {
+		if err := durable.Write(filepath.Join(opts.ScraperDir, name), content); err != nil {
 			return nil, err
 		}
 	}

@@ -1,6 +1,7 @@
-package main
+package setup
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,6 +17,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/durable"
 	"roundtable/security"
 )
@@ -26,9 +28,9 @@ const (
 	joinTimeout = 30 * time.Second
 )
 
-// joinCluster creates the home of an invited member.
-func joinCluster(ctx context.Context, host machine, l initOptions) error {
-	text, err := readJoinString(host, l.join)
+// Join creates the home of an invited member.
+func Join(ctx context.Context, host Host, opts Options) error {
+	text, err := ReadJoinString(host, opts.Join)
 	if err != nil {
 		return err
 	}
@@ -36,16 +38,17 @@ func joinCluster(ctx context.Context, host machine, l initOptions) error {
 	if err != nil {
 		return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
 	}
-	home, err := filepath.Abs(l.home)
+	home, err := filepath.Abs(opts.Home)
 	if err != nil {
 		return err
 	}
-	if err := checkUnused(home); err != nil {
+	if err := CheckUnused(home); err != nil {
 		return err
 	}
-	l.id = join.Member
-	m := l.spec(home, l.id, l.advertise)
-	m.cluster, m.producers, m.joins = "unknown", []string{"unknown"}, []string{"unknown:1"} // until the cluster has responded
+	opts.ID = join.Member
+	m := opts.spec(home, opts.ID, opts.Advertise)
+	// Placeholders, until the cluster has responded.
+	m.Cluster, m.Producers, m.joins = "unknown", []string{"unknown"}, []string{"unknown:1"}
 	if err := m.check(); err != nil {
 		return err
 	}
@@ -59,13 +62,13 @@ func joinCluster(ctx context.Context, host machine, l initOptions) error {
 		return err
 	}
 	issued := security.Issued{Cert: []byte(joined.Certificate), CA: []byte(joined.CA)}
-	if err := issued.Check(key, join.Member, join.CAs, host.now()); err != nil {
+	if err := issued.Check(key, join.Member, join.CAs, host.Now()); err != nil {
 		return fmt.Errorf("the cluster's response is invalid: %w", err)
 	}
 	if _, err := security.ParseGossipKeys([]byte(joined.GossipKey)); err != nil {
 		return fmt.Errorf("the cluster's response is invalid: %w", err)
 	}
-	m.cluster, m.producers, m.joins = joined.Cluster, joined.Producers, joined.Join
+	m.Cluster, m.Producers, m.joins = joined.Cluster, joined.Producers, joined.Join
 	m.peers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(joined.P2P, m.peers))))
 	if err := m.check(); err != nil {
 		return err
@@ -79,15 +82,15 @@ func joinCluster(ctx context.Context, host machine, l initOptions) error {
 	if err := errors.Join(os.Remove(filepath.Join(home, joinedFile)), durable.Sync(home)); err != nil {
 		return err
 	}
-	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.cluster, m.advertise)
-	if m.attached == nil {
+	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
+	if m.Attached == nil {
 		printNextSteps(host, m)
 	}
 	return nil
 }
 
 // joinOnce joins the cluster, or reuses the response that an interrupted run saved.
-func joinOnce(ctx context.Context, host machine, home string, join security.Join, key []byte,
+func joinOnce(ctx context.Context, host Host, home string, join security.Join, key []byte,
 	hosts []string) (wire.Joined, error) {
 	file := filepath.Join(home, joinedFile)
 	var j wire.Joined
@@ -106,7 +109,7 @@ func joinOnce(ctx context.Context, host machine, home string, join security.Join
 	if err != nil {
 		return j, err
 	}
-	if j, err = sendJoin(ctx, join, csr, host.now); err != nil {
+	if j, err = sendJoin(ctx, host, join, csr); err != nil {
 		return j, err
 	}
 	b, err := json.Marshal(j)
@@ -118,8 +121,8 @@ func joinOnce(ctx context.Context, host machine, home string, join security.Join
 
 // sendJoin tries the members of the join string in turn until one gives a definite answer. The invitation is sent only
 // to a server with a certificate from the cluster's CA.
-func sendJoin(ctx context.Context, join security.Join, csr []byte, now func() time.Time) (j wire.Joined, err error) {
-	httpClient := memberClient(security.Introduction(join.CAs, now))
+func sendJoin(ctx context.Context, host Host, join security.Join, csr []byte) (j wire.Joined, err error) {
+	httpClient := host.Client(security.Introduction(join.CAs, host.Now))
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	var all []error
@@ -140,4 +143,20 @@ func sendJoin(ctx context.Context, join security.Join, csr []byte, now func() ti
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}
 	return j, exit.New(exit.Unreachable, fmt.Sprintf("no member let %s in:\n%v", join.Member, errors.Join(all...)), hint)
+}
+
+// ReadJoinString returns the join string, read from stdin if given is "-". That keeps it off the command line, which
+// other users can see.
+func ReadJoinString(host Host, given string) (string, error) {
+	if given != "-" {
+		return given, nil
+	}
+	if term.Columns(host.Stdin) > 0 {
+		fmt.Fprint(host.Stderr, "Paste the join string: ")
+	}
+	line, err := bufio.NewReader(host.Stdin).ReadString('\n')
+	if err != nil && line == "" {
+		return "", exit.Usagef("such as: roundtable init --home DIR --join - < FILE", "no join string on stdin: %v", err)
+	}
+	return line, nil
 }

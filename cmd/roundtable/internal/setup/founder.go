@@ -1,0 +1,126 @@
+package setup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"roundtable/config"
+	"roundtable/durable"
+	"roundtable/fsm"
+	"roundtable/manager"
+	"roundtable/security"
+)
+
+// Found creates the first member's home.
+func Found(host Host, opts Options) error {
+	home, err := filepath.Abs(opts.Home)
+	if err != nil {
+		return err
+	}
+	if err := CheckUnused(home); err != nil {
+		return err
+	}
+	m := opts.spec(home, opts.ID, opts.Advertise)
+	if err := m.check(); err != nil {
+		return err
+	}
+	files := security.InHome(home)
+	ca, gossipKey, err := security.Found(files, opts.Cluster, host.Now())
+	if err != nil {
+		return err
+	}
+	if err := ca.Admit(files, m.id, m.sans(), gossipKey, host.Now()); err != nil {
+		return err
+	}
+	tokens, err := firstTokens(host, home, opts.TokenDir)
+	if err != nil {
+		return err
+	}
+	if err := manager.PermitFounding(home); err != nil {
+		return err
+	}
+	if err := m.complete(); err != nil {
+		return err
+	}
+	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
+	host.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
+	tokens()
+	if m.Attached != nil {
+		return nil
+	}
+	printNextSteps(host, m)
+	add := "roundtable members add ID"
+	if home != host.DefaultHome {
+		add += " --home " + home
+	}
+	host.printf("  For each further member: %s", add)
+	return nil
+}
+
+// firstTokens creates one token per role. Their hashes stay in the founder's home until it has stored them in the
+// cluster's state. printTokens prints the tokens, or where they are.
+func firstTokens(host Host, home, dir string, more ...fsm.Token) (printTokens func(), err error) {
+	kept := slices.Clone(more)
+	var texts [][2]string
+	for _, role := range []string{fsm.RoleAdmin, fsm.RoleOperate, fsm.RoleRead} {
+		text, id, hash := security.NewToken()
+		kept = append(kept, fsm.Token{ID: id, Name: role, Role: role, Hash: hash})
+		texts = append(texts, [2]string{role, text})
+	}
+	if dir != "" {
+		for _, t := range texts {
+			if err := durable.Create(filepath.Join(dir, t[0]+".token"), []byte(t[1]+"\n")); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if err := manager.KeepTokens(home, kept); err != nil {
+		return nil, err
+	}
+	return func() {
+		if dir != "" {
+			host.printf("The tokens are in %s, one file for each role.", dir)
+			return
+		}
+		host.printf("")
+		host.printf("Tokens for the API, shown only once (the cluster keeps only their hashes; for more: roundtable token create):")
+		for _, t := range texts {
+			host.printf("  %-8s %s", t[0], t[1])
+		}
+		host.printf("")
+	}, nil
+}
+
+// printNextSteps prints what is left to do before a manager can run.
+func printNextSteps(host Host, m homeSpec) {
+	host.printf("Next:")
+	keys := filepath.Join(m.home, "keys")
+	_, err := os.Stat(keys)
+	keyMissing := m.signs() && m.keyFile == "" && err != nil
+	if keyMissing {
+		host.printf("  Put the producer's private key into %s, mode 0600 (or set signer.kind = \"keosd\").", keys)
+	} else if m.keyFile != "" {
+		host.printf("  The producer's key stays in %s; config.toml names it.", m.keyFile)
+	}
+	if !m.witness && m.Start.Snapshot == "" {
+		host.printf("  Give the node its chain: name a chain snapshot or the genesis in [bootstrap] of %s,",
+			filepath.Join(m.home, "config.toml"))
+		host.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
+	}
+	if !m.witness && len(m.peers) == 0 {
+		host.printf("  Name the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
+	}
+	if _, err := config.Load(filepath.Join(m.home, "config.toml"), os.Environ(), nil); err != nil {
+		for _, p := range config.Problems(err) {
+			if p.Key != "signer.key_file" || !keyMissing {
+				host.printf("  %s: %s (%s)", p.Key, p.Message, p.Hint)
+			}
+		}
+	}
+	if _, err := os.Stat("/run/systemd/system"); err == nil && m.home == host.DefaultHome {
+		host.printf("  Start it: systemctl enable --now roundtable")
+		return
+	}
+	host.printf("  Start it: roundtable run --home %s", m.home)
+}

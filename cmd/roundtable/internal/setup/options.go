@@ -1,0 +1,147 @@
+package setup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/attach"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/node/gate"
+	"roundtable/security"
+)
+
+// Options holds the flags of roundtable init, and what attach passes in their place.
+type Options struct {
+	Home, Dir   string
+	Mounted     string // where each home of Dir is mounted when its manager runs
+	ID, Cluster string
+	Producers   []string
+	Join        string
+	Members     []string // ID=HOST each
+	Witnesses   []string
+	Witness     bool
+	Readers     []string
+	Reader      bool
+	Advertise   string
+	Hosts       []string
+	Nodeos      string
+	NodeArgs    []string
+	KeyFile     string
+	TokenDir    string
+	ScraperDir  string
+	From        string
+	DemoChain   bool
+	API, Raft   string
+	Gossip      string
+	HTTP, P2P   string
+	NodeosGiven bool
+	Start       StartOptions
+	Attached    *attach.Plan // set if the node is already running
+}
+
+// Check validates the flags and fills in defaults, before anything is written.
+func (opts *Options) Check() error {
+	seeHelp := "see: roundtable init --help"
+	forms := 0
+	for _, given := range []bool{opts.Dir != "" || len(opts.Members) > 0, opts.Join != "", opts.ID != ""} {
+		if given {
+			forms++
+		}
+	}
+	switch {
+	case forms != 1:
+		return exit.Usagef(seeHelp,
+			"name either --id (the first member), or --join (an invited one), or --dir and --members (all at once)")
+	case opts.Dir == "" != (len(opts.Members) == 0):
+		return exit.Usagef(seeHelp, "--dir and --members go together")
+	case opts.Dir == "" && opts.Home == "":
+		return exit.Usagef("such as --home /var/lib/roundtable", "--home is missing: the directory to create")
+	case opts.Dir != "" && (opts.Home != "" || opts.Advertise != "" || opts.Witness):
+		return exit.Usagef("put hosts in --members and witnesses in --witnesses",
+			"--home, --advertise and --witness are for one member, not for --dir")
+	case opts.Dir != "" && opts.Reader, opts.Dir == "" && len(opts.Readers) > 0:
+		return exit.Usagef(seeHelp, "--reader is for one member, and --readers goes with --dir")
+	case opts.Reader && opts.Witness:
+		return exit.Usagef("a reader has a node, a witness has none", "--reader and --witness exclude each other")
+	case opts.Reader && opts.KeyFile != "":
+		return exit.Usagef("leave --key-file out", "a reader never signs, so it must not have the producer's key")
+	case opts.Join == "" && (opts.Cluster == "" || len(opts.Producers) == 0):
+		return exit.Usagef(seeHelp, "--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
+	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):
+		return exit.Usagef("leave them out",
+			"--cluster, --producers and --token-dir are for the first member; a joining member gets them from the cluster")
+	case opts.DemoChain && (opts.Dir == "" || opts.KeyFile != ""):
+		return exit.Usagef("to try things out on this machine, use: roundtable sandbox",
+			"--demo-chain goes with --dir, and generates its own key")
+	case opts.Dir == "" && (opts.Mounted != "" || len(opts.Witnesses) > 0 || opts.ScraperDir != ""):
+		return exit.Usagef(seeHelp, "--at, --witnesses and --scraper-dir go with --dir")
+	}
+	for _, h := range opts.Hosts {
+		if err := security.CheckHost(h); err != nil {
+			return exit.Usagef("names and addresses, without ports and wildcards", "--host: %v", err)
+		}
+	}
+	if opts.DemoChain && !opts.NodeosGiven {
+		opts.Nodeos = "simnodeos"
+	}
+	if opts.Dir == "" && opts.Advertise == "" {
+		name, err := os.Hostname()
+		if err != nil || security.CheckHost(name) != nil {
+			return exit.Usagef("such as --advertise bp1.example.org",
+				"--advertise is missing: this machine's hostname is not a valid host")
+		}
+		opts.Advertise = name
+	}
+	if err := opts.checkStart(); err != nil {
+		return err
+	}
+	return opts.checkKeyFile()
+}
+
+// checkKeyFile reads the key file the way a manager will.
+func (opts *Options) checkKeyFile() (err error) {
+	if opts.KeyFile == "" {
+		return nil
+	}
+	if opts.KeyFile, err = filepath.Abs(opts.KeyFile); err != nil {
+		return err
+	}
+	_, err = gate.NewFileSigner(opts.KeyFile)
+	return err
+}
+
+// memberList parses --members into pairs of id and host.
+func (opts Options) memberList() ([][2]string, error) {
+	var list [][2]string
+	for _, text := range opts.Members {
+		id, host, given := strings.Cut(text, "=")
+		if !given {
+			host = id
+		}
+		if slices.ContainsFunc(list, func(o [2]string) bool { return o[0] == id }) {
+			return nil, exit.Usagef("give each member its own id", "--members: %q is listed twice", id)
+		}
+		if err := security.CheckHost(host); err != nil {
+			return nil, exit.Usagef("such as --members m1=bp1.example.org,m2=bp2.example.org", "--members: %v", err)
+		}
+		list = append(list, [2]string{id, host})
+	}
+	for _, w := range opts.Witnesses {
+		if !slices.ContainsFunc(list, func(o [2]string) bool { return o[0] == w }) {
+			return nil, exit.Usagef("", "--witnesses: %q is not in --members", w)
+		}
+	}
+	for _, r := range opts.Readers {
+		switch i := slices.IndexFunc(list, func(o [2]string) bool { return o[0] == r }); {
+		case i < 0:
+			return nil, exit.Usagef("", "--readers: %q is not in --members", r)
+		case slices.Contains(opts.Witnesses, r):
+			return nil, exit.Usagef("a reader has a node, a witness has none", "%q is in --readers and in --witnesses", r)
+		case i == 0 && opts.DemoChain:
+			return nil, exit.Usagef("list another member first", "--readers: the founder %q keeps the demo chain's key", r)
+		}
+	}
+	return list, nil
+}

@@ -1,0 +1,70 @@
+// Package setup creates the homes of managers, for roundtable init and attach: configuration, certificates, tokens and
+// keys. It is safe to run again after an interruption, because config.toml is written last.
+package setup
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"time"
+
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/node"
+)
+
+// Host is the process environment that creating a home needs.
+type Host struct {
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+	Now            func() time.Time
+	DefaultHome    string // of the packages and images
+	// Client returns the client for a request to join a cluster.
+	Client func(*tls.Config) *http.Client
+}
+
+// printf writes a line to stdout without wrapping or escaping it.
+func (h Host) printf(format string, args ...any) { fmt.Fprintf(h.Stdout, format+"\n", args...) }
+
+// Run validates the options, and creates the homes that they ask for.
+func Run(ctx context.Context, host Host, opts Options) error {
+	if opts.From != "" {
+		return copyHome(host, opts)
+	}
+	if err := opts.Check(); err != nil {
+		return err
+	}
+	if err := checkNodeos(ctx, host, opts); err != nil {
+		return err
+	}
+	switch {
+	case opts.Dir != "":
+		return createAll(host, opts)
+	case opts.Join != "":
+		return Join(ctx, host, opts)
+	}
+	return Found(host, opts)
+}
+
+// checkNodeos rejects a nodeos whose blocks the gate could not sign. One that is not installed yet, or whose trial run
+// is inconclusive, passes with a note; if the gate cannot follow it, its member is unfit later.
+func checkNodeos(ctx context.Context, host Host, opts Options) error {
+	if opts.Witness || opts.Reader || opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members) {
+		return nil
+	}
+	path, err := exec.LookPath(opts.Nodeos)
+	if err != nil {
+		host.printf("Not checked: whether %s works with the signing gate. It is not installed here.", opts.Nodeos)
+		return nil //nolint:nilerr // homes are often created before nodeos is installed, or on another machine
+	}
+	switch err := node.CheckGate(ctx, path); {
+	case errors.Is(err, node.ErrGateUnsupported):
+		return exit.New(exit.Failed, err.Error(), "nothing was changed; name another program with --nodeos")
+	case err != nil && ctx.Err() == nil:
+		host.printf("Not checked: %v", err)
+	}
+	return ctx.Err()
+}

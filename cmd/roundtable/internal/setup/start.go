@@ -1,0 +1,59 @@
+package setup
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"roundtable/cmd/roundtable/internal/exit"
+)
+
+// StartOptions holds the flags of init that make a member ready to start without an edit of its config.toml.
+type StartOptions struct {
+	Template   string
+	Snapshot   string
+	Peers      []string
+	NoFailover bool
+}
+
+// checkStart validates the StartOptions and makes their paths absolute.
+func (opts *Options) checkStart() error {
+	s := &opts.Start
+	forNode := s.Template != "" || s.Snapshot != "" || len(s.Peers) > 0
+	switch {
+	case opts.Dir != "" && (forNode || s.NoFailover):
+		return exit.Usagef("set them in each home's config.toml",
+			"--config-template, --snapshot, --peers and --nofailover are for one member, not for --dir")
+	case opts.Witness && forNode:
+		return exit.Usagef("leave out --config-template, --snapshot and --peers", "a witness has no node")
+	case s.NoFailover && (opts.Witness || opts.Reader):
+		return exit.Usagef("leave out --nofailover", "a witness or a reader never produces")
+	}
+	if err := resolveFile("--config-template", &s.Template); err != nil {
+		return err
+	}
+	if strings.Contains(s.Snapshot, "://") { // validated with the rest of the configuration
+		return nil
+	}
+	return resolveFile("--snapshot", &s.Snapshot)
+}
+
+// resolveFile checks that the path in a flag, if given, is a readable file, and makes it absolute.
+func resolveFile(flag string, path *string) (err error) {
+	if *path == "" {
+		return nil
+	}
+	if *path, err = filepath.Abs(*path); err != nil {
+		return err
+	}
+	const hint = "put the file into the home first, and make it readable for the manager's user"
+	if info, err := os.Stat(*path); err == nil && !info.Mode().IsRegular() {
+		return exit.Usagef(hint, "%s: %s is not a file", flag, *path)
+	}
+	f, err := os.Open(*path)
+	if err != nil {
+		return exit.Usagef(hint, "%s: cannot read %s: %v", flag, *path, errors.Unwrap(err))
+	}
+	return f.Close()
+}
