@@ -1,9 +1,12 @@
-// Package compat checks that programs written against a release still compile. It is a module of its own, so that the
-// product does not depend on apidiff.
+// Package compat checks that programs written against a release still compile, and that the API does not grow by
+// accident. It is a module of its own, so that the product does not depend on apidiff.
 //
 // testdata has the API of each release as compressed Go source (see snapshot.go). A file of the same name that ends in
 // ".breaks" lists the accepted incompatible changes since then. As in Go's own promise, struct literals without field
-// names are not covered. To freeze the working tree as a release, run in this folder:
+// names are not covered.
+//
+// The newest release also has a file that ends in ".added". It lists each package, name, field and method that was
+// exported since then, with its reason. To freeze the working tree as a release, run in this folder:
 //
 //	go test -count=1 -run Releases -freeze v0.1.0
 package compat
@@ -15,21 +18,28 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"slices"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
 )
 
-// breaks returns the incompatible changes between two snapshots. Their imports are resolved in the module in dir.
-func breaks(dir string, before, after []byte) ([]string, error) {
+// changes is the difference between two snapshots.
+type changes struct {
+	breaks []string // apidiff's messages
+	added  []string // new exports, such as api/wire.Member.Node; sorted
+}
+
+// compare compares two snapshots. Their imports are resolved in the module in dir.
+func compare(dir string, before, after []byte) (changes, error) {
 	fset := token.NewFileSet()
 	var files []*ast.File
 	var paths []string
 	for _, source := range [][]byte{before, after} {
 		file, err := parser.ParseFile(fset, "snapshot.go", source, parser.SkipObjectResolution)
 		if err != nil {
-			return nil, err
+			return changes{}, err
 		}
 		files = append(files, file)
 		for _, spec := range file.Imports {
@@ -38,21 +48,25 @@ func breaks(dir string, before, after []byte) ([]string, error) {
 	}
 	imported, err := load(dir, paths...)
 	if err != nil {
-		return nil, err
+		return changes{}, err
 	}
 	config := types.Config{Importer: importer(imported), IgnoreFuncBodies: true}
 	var checked [2]*types.Package
 	for i, file := range files {
 		if checked[i], err = config.Check("snapshot", fset, []*ast.File{file}, nil); err != nil {
-			return nil, err
+			return changes{}, err
 		}
 	}
-	var found []string
+	var found changes
 	for _, change := range apidiff.Changes(checked[0], checked[1]).Changes {
 		if !change.Compatible {
-			found = append(found, unmangle(change.Message))
+			found.breaks = append(found.breaks, unmangle(change.Message))
+		} else if subject, ok := strings.CutSuffix(change.Message, ": added"); ok {
+			found.added = append(found.added, exports(checked[1], subject)...)
 		}
 	}
+	slices.Sort(found.added)
+	found.added = slices.Compact(found.added)
 	return found, nil
 }
 

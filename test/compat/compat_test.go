@@ -21,6 +21,8 @@ var (
 	tree   = flag.String("tree", "../..", "the folder of the module")
 )
 
+const addedHeader = "# Exported since this release, and why it cannot be private. One line each: NAME: REASON\n"
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -31,33 +33,45 @@ func must(t *testing.T, err error) {
 func TestReleasesStillCompile(t *testing.T) {
 	current, err := snapshot(*tree)
 	must(t, err)
+	lists, _ := filepath.Glob("testdata/*.added") // the pattern is valid
+	if len(lists) != 1 {
+		t.Fatalf("only the newest release must have a list of new exports, but found %q", lists)
+	}
+	list := lists[0]
 	if *freeze != "" {
 		var packed bytes.Buffer
 		w := gzip.NewWriter(&packed)
 		_, err := w.Write(current)
 		must(t, errors.Join(err, w.Close()))
 		must(t, os.WriteFile("testdata/"+*freeze+".go.gz", packed.Bytes(), 0o644))
+		must(t, os.Remove(list))
+		must(t, os.WriteFile("testdata/"+*freeze+".added", []byte(addedHeader), 0o644))
 		return
 	}
 	files, _ := filepath.Glob("testdata/*.go.gz") // the pattern is valid
-	if len(files) == 0 {
-		t.Fatal("no release is frozen in testdata")
+	if !slices.Contains(files, strings.TrimSuffix(list, ".added")+".go.gz") {
+		t.Fatalf("the release of %s is not frozen", list)
 	}
 	for _, file := range files {
 		release := strings.TrimSuffix(file, ".go.gz")
 		t.Run(filepath.Base(release), func(t *testing.T) {
-			found, err := breaks(*tree, unpack(t, file), current)
+			found, err := compare(*tree, unpack(t, file), current)
 			must(t, err)
-			accepted := acceptedBreaks(t, release+".breaks")
-			for _, change := range found {
+			accepted := readLines(t, release+".breaks")
+			for _, change := range found.breaks {
 				// Every new log format raises the version.
 				if !slices.Contains(accepted, change) && !strings.HasPrefix(change, "fsm.EntryVersion: value changed") {
 					t.Errorf("incompatible: %s", change)
 				}
 			}
 			for _, change := range accepted {
-				if !slices.Contains(found, change) {
+				if !slices.Contains(found.breaks, change) {
 					t.Errorf("remove from %s.breaks: %s", release, change)
+				}
+			}
+			if release+".added" == list {
+				for _, problem := range checkAdded(found.added, readLines(t, list)) {
+					t.Errorf("test/compat/%s: %s", list, problem)
 				}
 			}
 		})
@@ -75,8 +89,8 @@ func unpack(t *testing.T, file string) []byte {
 	return source
 }
 
-// acceptedBreaks returns the lines of a file, without comments.
-func acceptedBreaks(t *testing.T, file string) []string {
+// readLines returns the lines of a file, without comments.
+func readLines(t *testing.T, file string) []string {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -87,9 +101,9 @@ func acceptedBreaks(t *testing.T, file string) []string {
 	})
 }
 
-// TestBreaksAreFound compares the modules in before/ and after/ of an archive. The comments in after/ that begin with
-// "break:" are the expected messages.
-func TestBreaksAreFound(t *testing.T) {
+// TestChangesAreFound compares the modules in before/ and after/ of an archive. The comments in after/ that begin with
+// "break:" are the expected messages, and those with "new:" list the expected exports.
+func TestChangesAreFound(t *testing.T) {
 	archive, err := txtar.ParseFile("testdata/changes.txtar")
 	must(t, err)
 	files, err := txtar.FS(archive)
@@ -100,17 +114,38 @@ func TestBreaksAreFound(t *testing.T) {
 	must(t, err)
 	after, err := snapshot(dir + "/after")
 	must(t, err)
-	got, err := breaks(dir+"/after", before, after)
+	got, err := compare(dir+"/after", before, after)
 	must(t, err)
-	var want []string
+	var breaks, added []string
 	for line := range strings.Lines(string(txtar.Format(archive))) {
 		if _, message, ok := strings.Cut(line, "// break: "); ok {
-			want = append(want, strings.TrimSpace(message))
+			breaks = append(breaks, strings.TrimSpace(message))
+		}
+		if _, names, ok := strings.Cut(line, "// new: "); ok {
+			added = append(added, strings.Fields(names)...)
 		}
 	}
+	expectSet(t, got.breaks, breaks)
+	expectSet(t, got.added, added)
+}
+
+func expectSet(t *testing.T, got, want []string) {
+	t.Helper()
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
 		t.Errorf("found:\n%s\n\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
+}
+
+func TestEveryNewExportNeedsAReason(t *testing.T) {
+	added := []string{"a.Bare", "a.Blank", "a.Listed", "a.Listed.Field", "a.Twice"}
+	lines := []string{"a.Bare", "a.Blank: ", "a.Listed: see: why", "a.Stale: why", "a.Twice: why", "a.Twice: why"}
+	expectSet(t, checkAdded(added, lines), []string{
+		"a.Bare is listed without a reason",
+		"a.Blank is listed without a reason",
+		"a.Listed.Field is a new export: make it private, or list it with its reason",
+		"a.Stale is not a new export: remove its line",
+		"a.Twice is listed twice",
+	})
 }
