@@ -18,8 +18,8 @@ func WithHandler(ctx context.Context, h Handler) context.Context {
 }
 
 // Recover stops a panic and passes it to ctx's handler. Without a handler the panic goes on. It must be deferred
-// directly: at the start of a goroutine, and after a deferred wait for other goroutines, which would otherwise block the
-// panic until ctx ends.
+// directly: at the start of a goroutine, and after a deferred wait for other goroutines, which would otherwise block
+// the panic until ctx ends.
 func Recover(ctx context.Context) {
 	h, ok := ctx.Value(handlerKey{}).(Handler)
 	if !ok {

@@ -54,9 +54,10 @@ func NewControl(c control.Config) (*control.Manager, error) {
 
 // NewOperations is operations.New with all rules on.
 func NewOperations(c operations.Config) (*operations.Coordinator, error) {
+	snapshots := capability.Has[capability.Snapshotter](c.Updater)
 	err := capability.Require("operations.Config", map[string]bool{
-		"Updater.SnapshotBefore": c.Node == nil || capability.Has[capability.Snapshotter](c.Updater), // the way back
-		"BeforeStop":             c.Node == nil || c.BeforeStop != nil,                               // the active finalizer key moves away first
+		"Updater.SnapshotBefore": c.Node == nil || snapshots,           // an upgrade has a way back
+		"BeforeStop":             c.Node == nil || c.BeforeStop != nil, // the active finalizer key moves away first
 	})
 	if err != nil {
 		return nil, err
