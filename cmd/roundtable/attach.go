@@ -15,12 +15,13 @@ import (
 	"roundtable/api/client"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/config"
 	"roundtable/security"
 )
 
 func attachCommand() *cobra.Command {
-	var l initOptions
+	var l setup.Options
 	var o attach.Options
 	dry := false
 	c := interactive(&cobra.Command{
@@ -47,17 +48,17 @@ it, run "roundtable detach".`,
 	f.StringVar(&o.StopCommand, "stop-command", "",
 		"`COMMAND` that stops nodeos; it and --start-command run in nodeos' working directory")
 	f.StringVar(&o.Role, "role", "", "the node's `ROLE`, producer or standby, if attach cannot detect it")
-	f.StringVar(&l.cluster, "cluster", "", "create a cluster called `NAME`, with this node as its first member")
-	f.StringVar(&l.join, "join", "", "join a cluster with the `STRING` from roundtable members add; - reads it from stdin")
-	f.StringVar(&l.id, "id", "m1", "with --cluster: `ID` of this member, which cannot be changed later")
-	f.StringSliceVar(&l.producers, "producers", nil, "with --cluster: producer `ACCOUNT`s (default: the node's)")
-	f.StringVar(&l.advertise, "advertise", "", "`HOST` at which the other members reach this one (default: the hostname)")
-	f.StringVar(&l.home, "home", filepath.Dir(localSocket), "home `DIR` to create")
-	f.StringVar(&l.nodeos, "nodeos", "", "`PATH` of nodeos (default: the running binary)")
-	f.StringVar(&l.keyFile, "key-file", "", "`FILE` with the producer's private key (mode 0600), if nodeos has no key")
-	f.StringVar(&l.api, "api", allInterfaces(d.Manager.API), "`HOST:PORT` that the API listens on")
-	f.StringVar(&l.raft, "raft", allInterfaces(d.Manager.Raft), "`HOST:PORT` that raft listens on")
-	f.StringVar(&l.gossip, "gossip", allInterfaces(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
+	f.StringVar(&l.Cluster, "cluster", "", "create a cluster called `NAME`, with this node as its first member")
+	f.StringVar(&l.Join, "join", "", "join a cluster with the `STRING` from roundtable members add; - reads it from stdin")
+	f.StringVar(&l.ID, "id", "m1", "with --cluster: `ID` of this member, which cannot be changed later")
+	f.StringSliceVar(&l.Producers, "producers", nil, "with --cluster: producer `ACCOUNT`s (default: the node's)")
+	f.StringVar(&l.Advertise, "advertise", "", "`HOST` at which the other members reach this one (default: the hostname)")
+	f.StringVar(&l.Home, "home", filepath.Dir(localSocket), "home `DIR` to create")
+	f.StringVar(&l.Nodeos, "nodeos", "", "`PATH` of nodeos (default: the running binary)")
+	f.StringVar(&l.KeyFile, "key-file", "", "`FILE` with the producer's private key (mode 0600), if nodeos has no key")
+	f.StringVar(&l.API, "api", allInterfaces(d.Manager.API), "`HOST:PORT` that the API listens on")
+	f.StringVar(&l.Raft, "raft", allInterfaces(d.Manager.Raft), "`HOST:PORT` that raft listens on")
+	f.StringVar(&l.Gossip, "gossip", allInterfaces(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
 	f.StringVar(&o.ManagerStart, "manager-start", "",
 		"`COMMAND` that starts the manager and returns (default: systemctl enable --now roundtable)")
 	f.StringVar(&o.ManagerStop, "manager-stop", "", "`COMMAND` that stops the manager")
@@ -65,12 +66,12 @@ it, run "roundtable detach".`,
 	return c
 }
 
-func runAttach(ctx context.Context, con *console, l initOptions, o attach.Options, dry bool) error {
-	home, err := filepath.Abs(l.home)
+func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Options, dry bool) error {
+	home, err := filepath.Abs(l.Home)
 	if err != nil {
 		return err
 	}
-	l.home, o.Home, o.Cluster, o.Producers, o.Program, o.KeyFile = home, home, l.cluster, l.producers, l.nodeos, l.keyFile
+	l.Home, o.Home, o.Cluster, o.Producers, o.Program, o.KeyFile = home, home, l.Cluster, l.Producers, l.Nodeos, l.KeyFile
 	steps, done, err := newSteps(con, home)
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func runAttach(ctx context.Context, con *console, l initOptions, o attach.Option
 			return steps.Resume(ctx, r)
 		}, home, r.Data)
 	} else if errors.Is(err, fs.ErrNotExist) {
-		if err := checkUnused(home); err != nil {
+		if err := setup.CheckUnused(home); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -97,11 +98,11 @@ func runAttach(ctx context.Context, con *console, l initOptions, o attach.Option
 	if err := checkAttach(&l, &o); err != nil {
 		return err
 	}
-	if l.join != "" { // stdin can be read only once
-		if l.join, err = readJoinString(con.machine, l.join); err != nil {
+	if l.Join != "" { // stdin can be read only once
+		if l.Join, err = setup.ReadJoinString(con.setupHost(), l.Join); err != nil {
 			return err
 		}
-		join, err := security.ParseJoin(l.join)
+		join, err := security.ParseJoin(l.Join)
 		if err != nil {
 			return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
 		}
@@ -121,15 +122,15 @@ func runAttach(ctx context.Context, con *console, l initOptions, o attach.Option
 	if err := con.confirm("attach nodeos", func() (string, error) { return text + "\nContinue?", nil }); err != nil {
 		return err
 	}
-	l.keyFile = "" // the plan copies the keys, since the manager runs as another user
-	l.attached, l.http, l.p2p, l.nodeos, l.nodeArgs, l.producers = plan, plan.HTTP, plan.P2P, plan.Program,
+	l.KeyFile = "" // the plan copies the keys, since the manager runs as another user
+	l.Attached, l.HTTP, l.P2P, l.Nodeos, l.NodeArgs, l.Producers = plan, plan.HTTP, plan.P2P, plan.Program,
 		plan.Settings.Args, plan.Producers
 	err = exclusively(ctx, steps, func(ctx context.Context) error {
 		return steps.Attach(ctx, plan, func() error {
-			if l.join != "" {
-				return joinCluster(ctx, con.machine, l)
+			if l.Join != "" {
+				return setup.Join(ctx, con.setupHost(), l)
 			}
-			return initFounder(con.machine, l)
+			return setup.Found(con.setupHost(), l)
 		})
 	}, home, plan.Node.DataDir)
 	if err == nil {
@@ -139,9 +140,9 @@ func runAttach(ctx context.Context, con *console, l initOptions, o attach.Option
 }
 
 // checkAttach validates the flags and fills in defaults.
-func checkAttach(l *initOptions, o *attach.Options) error {
+func checkAttach(l *setup.Options, o *attach.Options) error {
 	switch {
-	case (l.cluster == "") == (l.join == ""):
+	case (l.Cluster == "") == (l.Join == ""):
 		return exit.Usagef("--cluster NAME founds one with this node, --join - joins one: roundtable members add",
 			"name either --cluster or --join")
 	case (o.StartCommand == "") != (o.StopCommand == ""), (o.ManagerStart == "") != (o.ManagerStop == ""):
@@ -151,22 +152,22 @@ func checkAttach(l *initOptions, o *attach.Options) error {
 	case o.ManagerStart == "" && os.Geteuid() != 0:
 		return exit.Usagef("run it as root: sudo roundtable attach ...", "only root can change services")
 	}
-	if l.join != "" {
-		l.id = ""
+	if l.Join != "" {
+		l.ID = ""
 	} else {
-		o.Member = l.id
+		o.Member = l.ID
 	}
-	if l.producers == nil {
-		l.producers = []string{"any"} // a placeholder; the plan finds them
+	if l.Producers == nil {
+		l.Producers = []string{"any"} // a placeholder; the plan finds them
 	}
 	given := *l
-	if l.join != "" {
-		given.producers = nil
+	if l.Join != "" {
+		given.Producers = nil
 	}
-	if err := given.check(); err != nil {
+	if err := given.Check(); err != nil {
 		return err
 	}
-	l.advertise, l.keyFile = given.advertise, given.keyFile
+	l.Advertise, l.KeyFile = given.Advertise, given.KeyFile
 	return nil
 }
 

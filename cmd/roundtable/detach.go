@@ -14,6 +14,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/security"
 )
@@ -59,7 +60,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		hint := "for another home: roundtable detach --home DIR"
-		if isComplete(home) {
+		if setup.IsComplete(home) {
 			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID; " +
 				"to go back to plain nodeos, see \"Go back to plain nodeos\" in the manual"
 		}
