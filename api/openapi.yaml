@@ -1744,6 +1744,7 @@ components:
         | `finality_stands` | warning | finality has stalled |
         | `finalizer_silent` | warning | your finalizer is not voting |
         | `finalizer_setup` | warning | the cluster could not switch the finalizer key, or not to every member |
+        | `finalizer_key_exposed` | warning | `finalizer.key_file` has a key of the account's `owner` or `active` permission |
         | `finalizer_unchecked` | warning | a member could not check its `[finalizer]` section |
         | `member_down` | warning | a member is down |
         | `member_unfit` | warning | a member cannot take over |

@@ -75,6 +75,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertFinalityStands, wire.Warning, 0, linkFinality, ""},
 	{wire.AlertFinalizerSilent, wire.Warning, 0, linkFinalizerKeys, ""},
 	{wire.AlertFinalizerSetup, wire.Warning, 0, linkFinalizerKeys, ""},
+	{wire.AlertFinalizerKeyExposed, wire.Warning, 0, linkFinalizerKeys, ""},
 	{wire.AlertFinalizerUnchecked, wire.Warning, 10 * time.Minute, linkFinalizerKeys, ""},
 	{wire.AlertMemberDown, wire.Warning, 3 * time.Second, linkMemberDown, ""},
 	{wire.AlertMemberUnfit, wire.Warning, time.Minute, linkUnfit, hintMembers},

@@ -41,15 +41,24 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 	ids := s.State.MemberIDs()
 	seenBy := map[string][]string{} // by problem: most are on the chain, so all members report the same one
+	var overprivileged []string
 	for _, id := range ids {
 		switch f := s.Peers[id].Report.Finality; {
 		case !s.Peers[id].Alive:
 		case f.Check == health.CheckFailed:
 			seenBy[f.Problem] = append(seenBy[f.Problem], id)
+		case f.Check == health.CheckPassed && f.Problem != "":
+			overprivileged = append(overprivileged, id)
 		case f.Check == health.CheckUnknown:
 			alerts.Add(wire.AlertFinalizerUnchecked, "it is unknown whether member %s can switch the finalizer key", id).
 				Detail(": %s", f.Problem).Member(id).Planned(s.plannedOutage(id))
 		}
+	}
+	if len(overprivileged) > 0 {
+		alerts.Add(wire.AlertFinalizerKeyExposed, "finalizer.key_file has a key that controls the account %s",
+			s.finalizerAccount()).
+			Detail(" (seen by %s): whoever reads it can act as owner or active", strings.Join(overprivileged, ", ")).
+			Detail("; give the permission for actfinkey a key of its own")
 	}
 	var problems []string
 	for _, problem := range slices.Sorted(maps.Keys(seenBy)) {

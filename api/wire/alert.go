@@ -37,6 +37,7 @@ const (
 	AlertFinalityStands      = "finality_stands"
 	AlertFinalizerSilent     = "finalizer_silent"
 	AlertFinalizerSetup      = "finalizer_setup"
+	AlertFinalizerKeyExposed = "finalizer_key_exposed"
 	AlertFinalizerUnchecked  = "finalizer_unchecked"
 	AlertMemberDown          = "member_down"
 	AlertMemberUnfit         = "member_unfit"

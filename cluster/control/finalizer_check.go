@@ -9,6 +9,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/authority"
 	"roundtable/logkey"
 )
 
@@ -70,11 +71,13 @@ func (f *finalizerSetup) repaired() int {
 func (f *finalizerSetup) checked(problem string, unregistered health.KeySet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if problem == "" && (f.result == health.CheckFailed || len(unregistered) < len(f.unregistered)) {
+	// A key that controls the account works, so the check passes with a remark.
+	works := problem == "" || problem == authority.FinalizerKeyControlsAccount
+	if works && (f.result == health.CheckFailed || len(unregistered) < len(f.unregistered)) {
 		f.repairs++
 	}
 	f.result, f.problem, f.unregistered = health.CheckPassed, problem, unregistered
-	if problem != "" {
+	if !works {
 		f.result = health.CheckFailed
 	}
 }
@@ -182,10 +185,13 @@ func (c *finalizerCheckController) check(ctx context.Context, s *fsm.State, now 
 		c.due = now.Add(recheckEvery)
 	}
 	if c.logged == nil || *c.logged != problem {
-		if c.logged = &problem; problem != "" {
-			c.log.Warn("the check of [finalizer] failed", logkey.Reason, problem)
-		} else {
+		switch c.logged = &problem; problem {
+		case "":
 			c.log.Info("the check of [finalizer] passed")
+		case authority.FinalizerKeyControlsAccount:
+			c.log.Warn("the check of [finalizer] passed", logkey.Reason, problem)
+		default:
+			c.log.Warn("the check of [finalizer] failed", logkey.Reason, problem)
 		}
 	}
 	return nil

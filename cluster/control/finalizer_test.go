@@ -10,6 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/authority"
 )
 
 func TestPlanFinalizer(t *testing.T) {
@@ -287,6 +288,14 @@ func TestSetupIsCheckedBeforeItIsNeeded(t *testing.T) {
 	e.run(time.Minute)
 	want(health.CheckFailed, "not linked")
 	e.contract.problem, e.contract.unreadable = "", nil
+	e.run(recheckEvery)
+	want(health.CheckPassed, "")
+
+	// Other members rely on a member only if its check has passed.
+	e.contract.problem = authority.FinalizerKeyControlsAccount
+	e.run(checkEvery)
+	want(health.CheckPassed, authority.FinalizerKeyControlsAccount)
+	e.contract.problem = ""
 	e.run(recheckEvery)
 	want(health.CheckPassed, "")
 

@@ -104,7 +104,7 @@ type Finality struct {
 
 	Account string `json:"a,omitempty"` // finalizer.account
 	Check   string `json:"c,omitempty"` // result of the last check: CheckPassed, CheckFailed, CheckUnknown; "": none yet
-	Problem string `json:"p,omitempty"` // why the check failed, or could not be made
+	Problem string `json:"p,omitempty"` // why the check failed or could not be made; after a pass, a risk that it found
 	// Unregistered has the members' keys that the chain does not know as the account's.
 	Unregistered KeySet `json:"u,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 
 	"roundtable/attach"
 	"roundtable/cluster/control"
+	"roundtable/internal/authority"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/node/gate"
@@ -133,10 +134,12 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		unregistered, problem, err = localnode.CheckFinalizerAt(ctx, e.chain.api, c, keys)
 	}
 	switch permission := c.Account + "@" + c.Permission; {
-	case problem != "":
+	case problem != "" && problem != authority.FinalizerKeyControlsAccount:
 		l.fail(fix, "%s", problem)
 	case len(unregistered) > 0:
 		l.fail("register it with regfinkey", "%s is not registered for %s", unregistered[0], c.Account)
+	case problem != "":
+		l.warn("give "+permission+" a key of its own; "+fix, "%s", problem)
 	case err != nil:
 		l.unknown("%v", err)
 	case e.chain.own:
