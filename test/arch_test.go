@@ -33,7 +33,13 @@ var siblings = map[string]string{
 	"notify": "", "publicapi": "", "pulse": "", "textfile": "", "watch": "",
 	"test/baseline": "", // its results must not depend on the product's code
 
-	"internal":     "chain textfile node/k1",
+	"internal":            "chain textfile node/k1",
+	"internal/capability": "fsm",
+	"internal/wiring":     "fsm cluster cluster/control cluster/control/operations",
+
+	// The drills' verdict must not depend on the code that it judges.
+	"drill/internal/checker": "chain",
+
 	"download":     "durable",
 	"security":     "durable watch",
 	"web":          "docs",
@@ -67,6 +73,9 @@ var siblings = map[string]string{
 		"manager/localnode node node/versions",
 	"manager/nodebackup": "chain config durable download inflate fsm cluster/control/operations manager/localnode node " +
 		"backup backup/store backup/worker",
+	// The code that moves a node's data knows nothing of the cluster or of repositories.
+	"manager/nodebackup/internal/nodedata": "config durable node",
+
 	"manager/announce": "config fsm api/wire api/status cluster/health node",
 	"manager/watchdog": "chain fsm cluster/health cluster/control cluster/control/operations manager/localnode node",
 }
@@ -84,6 +93,8 @@ var only = []struct {
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
 	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging", "internal/child",
 		"manager/internal/jobs/command"}, false},
+	{"github.com/prometheus/procfs", []string{"internal/proc"}, true},
+	{module + "/internal/wiring", []string{"manager", "test"}, true},
 	{"github.com/labstack/echo", []string{"api", "cmd"}, false},
 	{"github.com/spf13/cobra", []string{"cmd"}, false},
 	{"text/template", []string{"test"}, false},
