@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// given is the folder in ROUNDTABLE_PROGRAMS: `make test-all` builds the programs once for all packages. The programs must not inherit the
+// given is the folder in ROUNDTABLE_PROGRAMS: CI builds the programs once for all packages. The programs must not inherit the
 // variable, because they interpret such names as configuration.
 var given = sync.OnceValue(func() string {
 	const name = "ROUNDTABLE_PROGRAMS"

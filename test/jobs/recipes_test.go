@@ -161,7 +161,7 @@ func (c cluster) buildWorker() string {
 	files.Write(c.T, filepath.Join(shell.dir, "worker.go"), excerpt(c.T, "worker.go"))
 	checkout, err := filepath.Abs(root)
 	box.Must(c.T, err)
-	shell.enter(excerpt(c.T, "build worker.go", "~/roundtable", checkout))
+	shell.enter(excerpt(c.T, "build worker.go", "$HOME/roundtable", checkout))
 	return shell.dir
 }
 

@@ -231,7 +231,7 @@ func TestAnyProcessDiesAtAnyMoment(t *testing.T) {
 }
 
 // thinned selects a part of the cases at each moment: every second one with the race detector, which is ten times as slow and covers the same
-// code with the others, every fourth one with -short. Otherwise all of them run (make test-all).
+// code with the others, every fourth one with -short. Otherwise all of them run.
 func thinned[T any](list []T) []T {
 	step := 1
 	switch {

@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 // eventsPerSeed is the number of events drawn from episodes.
 var eventsPerSeed = 5
 
-// seedsByDefault is the number for `make test-all`; `make test` has 40.
+// seedsByDefault is the number for .ci/run; `make test` has 40.
 var seedsByDefault = uint64(200)
 
 // repeatsByDefault is the number of seeds that TestRepeats runs twice.
