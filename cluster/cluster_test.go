@@ -73,6 +73,7 @@ func newGroup(t testing.TB, n int) *group {
 	t.Helper()
 	t.TempDir() // the first TempDir registers the removal, which must run after the members have ended: cleanups run in reverse order
 	g := &group{t: t, ca: newCA(t), key: bytes.Repeat([]byte{7}, 32), members: map[string]*Cluster{}, configs: map[string]Config{}}
+	t.TempDir() // before the cleanup below, so that the members stop before their folders are removed
 	t.Cleanup(func() {
 		for id := range g.members {
 			g.stop(id)

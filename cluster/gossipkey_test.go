@@ -14,6 +14,7 @@ func TestTheKeyOfGossipIsChanged(t *testing.T) {
 	for i := range len(steps) - 1 {
 		t.Run(fmt.Sprint("step ", i+1), func(t *testing.T) {
 			g := &group{t: t, ca: newCA(t), members: map[string]*Cluster{}, configs: map[string]Config{}}
+			t.TempDir() // before the cleanup below, so that the members stop before their folders are removed
 			t.Cleanup(func() {
 				for id := range g.members {
 					g.stop(id)

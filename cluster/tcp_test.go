@@ -143,6 +143,7 @@ func TestUndecodableEntry(t *testing.T) {
 // TestAdmit: the leader checks every command, forwarded ones included.
 func TestAdmit(t *testing.T) {
 	g := &group{t: t, ca: newCA(t), members: map[string]*Cluster{}, configs: map[string]Config{}}
+	t.TempDir() // before the cleanup below, so that the members stop before their folders are removed
 	t.Cleanup(func() {
 		for id := range g.members {
 			g.stop(id)
