@@ -27,17 +27,17 @@ const (
 // signed while cut off irreversible, and its node could never follow the others again.
 const libLag = 200
 
-func join(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // raftBind is where a member listens for raft, and raftAddress is what the others dial. The pairs below are alike.
-func (m *Member) raftBind() string    { return join(m.host, m.raft) }
-func (m *Member) raftAddress() string { return join(m.front, m.raft) }
+func (m *Member) raftBind() string    { return hostPort(m.host, m.raft) }
+func (m *Member) raftAddress() string { return hostPort(m.front, m.raft) }
 
-func (m *Member) gossipBind() string    { return join(m.host, m.gossip) } // TCP and UDP
-func (m *Member) gossipAddress() string { return join(m.front, m.gossip) }
+func (m *Member) gossipBind() string    { return hostPort(m.host, m.gossip) } // TCP and UDP
+func (m *Member) gossipAddress() string { return hostPort(m.front, m.gossip) }
 
-func (m *Member) p2pBind() string    { return join(m.host, m.p2p) }
-func (m *Member) p2pAddress() string { return join(m.front, m.p2p) }
+func (m *Member) p2pBind() string    { return hostPort(m.host, m.p2p) }
+func (m *Member) p2pAddress() string { return hostPort(m.front, m.p2p) }
 
 // httpBind is where the member's node serves its API. The wire does not proxy it.
 func (m *Member) httpBind() string { return local(m.http) }
@@ -131,7 +131,7 @@ func (s *Sandbox) setHosts() error {
 	if s.opts.Namespaces {
 		for i, m := range ends {
 			m.host = bridgeHost + strconv.Itoa(hostBase+i)
-			m.front, m.API = m.host, "http://"+join(m.host, m.api)
+			m.front, m.API = m.host, "http://"+hostPort(m.host, m.api)
 		}
 		return checkBridge()
 	}

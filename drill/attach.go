@@ -26,9 +26,9 @@ func withOutside(o *Options) {
 	o.Producers = max(o.Producers, 3)
 }
 
-// yieldAtFirst makes the cluster leave production to the operator's node, once that node produces and before it is
+// yieldToOutsideNode makes the cluster leave production to the operator's node, once that node produces and before it is
 // attached.
-func (s *Sandbox) yieldAtFirst(ctx context.Context) error {
+func (s *Sandbox) yieldToOutsideNode(ctx context.Context) error {
 	if s.outside == nil {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (s *Sandbox) yieldAtFirst(ctx context.Context) error {
 // that an operator would.
 func (d *drill) attach(ctx context.Context) (Event, error) {
 	o := d.outside
-	e := Event{What: "attach, handoff and detach", From: plainNode, At: time.Now()}
+	e := Event{What: "attach, handoff and detach", From: outsideNodeName, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
 	join, err := d.invite(ctx, o.ID)
 	if err != nil {
@@ -77,7 +77,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err := d.Handoff(ctx, d.anyMember(), d.other(v.Holder).ID); err != nil {
 		return e, fmt.Errorf("handoff: %w", err)
 	}
-	if err := d.window(ctx, time.Now()); err != nil {
+	if err := d.waitForWindowEnd(ctx, time.Now()); err != nil {
 		return e, err
 	}
 	if err := d.pause(ctx, d.roundTime()); err != nil {

@@ -26,7 +26,7 @@ type baseline struct{ kind string }
 // systemOf returns the system that Options.Baseline names.
 func systemOf(kind string) system {
 	if kind == "" {
-		return ours{}
+		return roundtableSystem{}
 	}
 	return baseline{kind} // writeConfig refuses an unknown one
 }
@@ -102,7 +102,7 @@ func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	for _, o := range s.Members {
 		if o != m {
 			_, address := b.addresses(o)
-			peers = append(peers, baselinePeer{o.ID, "http://" + join(o.front, o.api), address})
+			peers = append(peers, baselinePeer{o.ID, "http://" + hostPort(o.front, o.api), address})
 		}
 	}
 	bind, advertise := b.addresses(m)
@@ -224,7 +224,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 			return fmt.Errorf("%s is not paused, and %s produces", m.ID, holder)
 		case v.HeadNum < 2:
 			return fmt.Errorf("%s has nothing but the genesis", m.ID)
-		case v.HeadSlot+3 < now && !s.gapped():
+		case v.HeadSlot+3 < now && !s.hasGaps():
 			return fmt.Errorf("%s has its head at slot %d, it is %d now", m.ID, v.HeadSlot, now)
 		}
 	}

@@ -65,7 +65,7 @@ const (
 // connectMembers connects one member to a port of another. It returns nil if the dial times out.
 func connectMembers(t *testing.T, from, to *Member, port int, timeout time.Duration) (client, server net.Conn) {
 	t.Helper()
-	l, err := to.namespace.Load().listen(join(to.host, port))
+	l, err := to.namespace.Load().listen(hostPort(to.host, port))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -54,7 +54,7 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 	for _, part := range reports {
 		r.add(part)
 	}
-	r.sum()
+	r.summarize()
 	if c.Sandbox.FullBlocks && len(r.Events) > 0 {
 		r.requireAhead()
 	}
@@ -186,11 +186,11 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 		defer cancel()
 		return s.Close(stop)
 	}
-	defer func() { err = errors.Join(err, d.calm(), finish()) }()
+	defer func() { err = errors.Join(err, d.stopLoad(), finish()) }()
 	if err := s.Start(); err != nil {
 		return 0, r, err
 	}
-	if err := s.yieldAtFirst(ctx); err != nil {
+	if err := s.yieldToOutsideNode(ctx); err != nil {
 		return 0, r, err
 	}
 	if err := d.settle(ctx); err != nil {

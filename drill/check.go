@@ -30,7 +30,7 @@ func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish
 	if err := clock.Sleep(ctx, time.Second+2*d.opts.Latency); err != nil {
 		return err
 	}
-	e := evidence{first: first, last: last, hasRaftLogs: finish != nil && d.system == (ours{})}
+	e := evidence{first: first, last: last, hasRaftLogs: finish != nil && d.system == (roundtableSystem{})}
 	var chainErr error
 	if e.chain, chainErr = d.Chain(ctx, 2); chainErr == nil { // block 1 is the genesis
 		e.chains, chainErr = d.chains(ctx, e.chain, e.hasRaftLogs && r.Unrecovered == 0)
@@ -38,7 +38,7 @@ func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish
 	e.closing = time.Now()
 	if finish != nil {
 		chainErr = errors.Join(chainErr, finish())
-		r.Failures = append(r.Failures, d.crashes()...)
+		r.Failures = append(r.Failures, d.takeCrashes()...)
 	}
 	return d.count(r, e, chainErr)
 }
@@ -57,7 +57,7 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 	signers := members
 	if d.outside != nil { // it was a member for part of the drill
 		members = append(members, d.outside.ID)
-		signers = append(slices.Clone(members), plainNode)
+		signers = append(slices.Clone(members), outsideNodeName)
 	}
 	ledger := slices.DeleteFunc(all, func(s Signature) bool { return !slices.Contains(signers, s.Node) })
 	if n := len(all) - len(ledger); n > 0 {
@@ -92,11 +92,11 @@ func (d *drill) count(r *Report, e evidence, chainErr error) error {
 	r.tally(missed, Lost(e.chain, ledger), ledger)
 	if e.hasRaftLogs {
 		r.checkEpochs(replayed, ledger, members, e.closing)
-		if d.gapped() {
+		if d.hasGaps() {
 			planned := slices.DeleteFunc(slices.Clone(replayed.Epochs), func(s replay.Epoch) bool {
 				return s.At.After(e.closing) || d.faultsInWindow && eventAt(r.Events, slotAt(s.At)) != nil
 			})
-			r.Failures = append(r.Failures, d.outOfGap(planned)...)
+			r.Failures = append(r.Failures, d.handoffsInWindow(planned)...)
 		}
 	}
 	for i := range r.Events {

@@ -131,7 +131,7 @@ func (c *Compose) url(ctx context.Context, service string) (string, error) {
 		return "", err
 	}
 	for _, p := range v.NetworkSettings.Ports["9080/tcp"] {
-		return "https://" + join("127.0.0.1", portNumber(p.HostPort)), nil
+		return "https://" + hostPort("127.0.0.1", portNumber(p.HostPort)), nil
 	}
 	return "", fmt.Errorf("drill: the API of %s is not published: its container is %s", service, v.State.Status)
 }
@@ -146,8 +146,8 @@ func (c *Compose) healthy(ctx context.Context, service string) error {
 	return err
 }
 
-// renew stops and removes the containers of all members, and recreates them on the same volumes in the given order.
-func (c *Compose) renew(ctx context.Context, order []string) error {
+// recreate stops and removes the containers of all members, and recreates them on the same volumes in the given order.
+func (c *Compose) recreate(ctx context.Context, order []string) error {
 	if _, err := c.command(ctx, append([]string{"rm", "--stop", "--force"}, order...)...); err != nil {
 		return err
 	}

@@ -144,7 +144,7 @@ func (d *composeDrill) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &Sandbox{Dir: d.compose.Dir, Producer: "bp", opts: Options{Managers: len(services), Nodeos: StandIn}, system: ours{}, http: client}
+	s := &Sandbox{Dir: d.compose.Dir, Producer: "bp", opts: Options{Managers: len(services), Nodeos: StandIn}, system: roundtableSystem{}, http: client}
 	for _, id := range services {
 		m := &Member{ID: id, Home: filepath.Join(d.compose.Dir, id), remote: true, client: client}
 		if err := os.MkdirAll(m.Home, 0o700); err != nil {
@@ -254,7 +254,7 @@ func (d *composeDrill) move(ctx context.Context) (Event, error) {
 	e.FirstSlot = slotAt(e.At)
 	up, cancel := context.WithTimeout(ctx, composeUp)
 	defer cancel()
-	if err := d.compose.renew(up, order); err != nil {
+	if err := d.compose.recreate(up, order); err != nil {
 		return e, err
 	}
 	for _, m := range d.Members {

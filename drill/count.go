@@ -32,7 +32,7 @@ func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 			e.Doubled++
 		}
 	}
-	signings := inTime(ledger)
+	signings := chronological(ledger)
 	for i := range r.Events {
 		e := &r.Events[i]
 		e.PhaseMs = phase(e.At)
@@ -42,7 +42,7 @@ func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 		}
 		e.FirstBlockMs = firstBlockAfter(signings, e.At, end, e.LastSlot)
 	}
-	r.sum()
+	r.summarize()
 }
 
 // eventAt returns the latest event that had begun by the slot, or nil if that event had already ended.
@@ -68,8 +68,8 @@ func phase(t time.Time) int {
 	return int(t.Sub(slotTime(slotAt(t))).Milliseconds())
 }
 
-// sum computes the distributions from the events. It does not change the totals.
-func (r *Report) sum() {
+// summarize computes the distributions from the events. It does not change the totals.
+func (r *Report) summarize() {
 	var missed, first []int
 	for _, e := range r.Events {
 		missed = append(missed, e.Missed)
@@ -125,8 +125,8 @@ type signing struct {
 	slot uint64
 }
 
-// inTime sorts a ledger by the nodes' clocks. It omits lines without a time.
-func inTime(ledger []Signature) []signing {
+// chronological sorts a ledger by the nodes' clocks. It omits lines without a time.
+func chronological(ledger []Signature) []signing {
 	list := make([]signing, 0, len(ledger))
 	for _, s := range ledger {
 		if at, err := time.Parse(time.RFC3339Nano, s.SignedAt); err == nil {

@@ -55,7 +55,7 @@ func TestReportsOfSeveralSandboxesAddUp(t *testing.T) {
 	var r Report
 	r.add(part(2, 4))
 	r.add(part(1, 0))
-	r.sum()
+	r.summarize()
 	if r.SlotsDue != 20 || r.Missed != (Distribution{Total: 4, P50: 0, P99: 4, Max: 4}) || r.Elsewhere != 2 || r.Doubled != 2 || r.Lost != 4 || r.Forks != 2 || r.Unrecovered != 2 ||
 		r.FalseFailovers != 2 || len(r.Failures) != 2 || len(r.Doubles) != 2 || len(r.Outside) != 2 || len(r.Epochs) != 2 || r.Events[0].Run != 1 || r.Nodeos != "x" || r.FirstBlockMs.Max != 2 {
 		t.Errorf("%+v", r)

@@ -20,21 +20,21 @@ func needChain(o *Options) { o.Wire, o.needsRest = true, true }
 
 // The network faults.
 var (
-	partition = fault{name: "partition", least: minFaultLength, most: maxFaultLength, needs: needWire,
+	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
 		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutOff(m, true, true)
 		}, (*drill).healAll)}
-	splitBrain = fault{name: "split brain", least: minFaultLength, most: maxFaultLength, needs: needChain,
+	splitBrain = fault{name: "split brain", minLength: minFaultLength, maxLength: maxFaultLength, needs: needChain,
 		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.voters(), true, true, false)
 		}, (*drill).healAll)}
-	p2pCut = fault{name: "p2p cut", least: minFaultLength, most: maxFaultLength, needs: needWire,
+	p2pCut = fault{name: "p2p cut", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
 		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.endpoints(), true, true, true)
 		}, (*drill).healAll)}
-	oneway = fault{name: "partition one way", least: minFaultLength, most: maxFaultLength, needs: needWire,
+	oneWayPartition = fault{name: "partition one way", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
 		draw: drawOneWay}
-	packetLoss = fault{name: "packet loss", least: minFaultLength, most: maxFaultLength, needs: needWire,
+	packetLoss = fault{name: "packet loss", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
 		draw: drawPacketLoss}
 )
 
@@ -45,7 +45,7 @@ func drawOneWay(r *rand.Rand) injectedFault {
 	}
 	return injectedFault{
 		detail: detail,
-		do:     func(d *drill, _ context.Context, m *Member) error { return d.cutOff(m, out, !out) },
+		inject: func(d *drill, _ context.Context, m *Member) error { return d.cutOff(m, out, !out) },
 		undo:   (*drill).healAll,
 	}
 }
@@ -54,7 +54,7 @@ func drawPacketLoss(r *rand.Rand) injectedFault {
 	loss, latency := 0.05+0.25*r.Float64(), time.Duration(r.IntN(80))*time.Millisecond
 	return injectedFault{
 		detail: fmt.Sprintf("%.0f %%, %s everywhere", 100*loss, latency),
-		do: func(d *drill, _ context.Context, _ *Member) error {
+		inject: func(d *drill, _ context.Context, _ *Member) error {
 			return errors.Join(d.SetLoss(loss), d.setLatencyIfSupported(latency))
 		},
 		undo: func(d *drill, _ context.Context, _ *Member) error {

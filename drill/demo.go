@@ -17,8 +17,8 @@ const (
 	closeTime         = 30 * time.Second
 )
 
-// up starts the sandbox, calls f once the cluster produces, and closes the sandbox.
-func (s *Sandbox) up(ctx context.Context, f func(d *drill) error) (err error) {
+// withCluster starts the sandbox, calls f once the cluster produces, and closes the sandbox.
+func (s *Sandbox) withCluster(ctx context.Context, f func(d *drill) error) (err error) {
 	defer func() {
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
 		defer cancel()
@@ -83,7 +83,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(begun).Seconds(), fmt.Sprintf(format, args...))
 	}
 	producers := "one producer account on every slot (two a second, no gap)"
-	if s.gapped() {
+	if s.hasGaps() {
 		producers = fmt.Sprintf("one of the chain's %d producer accounts", s.opts.Producers)
 	}
 	printf("starting %d managers, each with its own node, and %s", len(s.Managers()), producers)
@@ -92,7 +92,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	defer machine.Close()
-	err = s.up(ctx, func(d *drill) error {
+	err = s.withCluster(ctx, func(d *drill) error {
 		d.machine = machine
 		o, err := d.Overview(ctx)
 		if err != nil {
@@ -117,20 +117,20 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 				return err
 			}
 		}
-		if err := d.apart(ctx); err != nil {
+		if err := d.waitForSeparateLeader(ctx); err != nil {
 			return err
 		}
 		if unrest := d.checkRest(ctx); unrest != nil && holderLost.needRest(s.opts) {
 			printf("wait for the cluster to come to rest: %v", unrest)
 		}
-		if d.gapped() {
+		if d.hasGaps() {
 			printf("wait for our turn")
 		}
 		restless, err := d.awaitFault(ctx, holderLost, func(ctx context.Context) error {
-			if !d.gapped() {
+			if !d.hasGaps() {
 				return nil
 			}
-			return d.turnOfOurs(ctx)
+			return d.waitForOurWindow(ctx)
 		})
 		if err != nil {
 			return err

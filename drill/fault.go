@@ -8,19 +8,19 @@ import (
 
 // fault is a kind of failure that a drill can inject.
 type fault struct {
-	name        string
-	least, most time.Duration // bounds of its length
-	standIn     bool          // only simnodeos can simulate it
-	within      bool          // the manager injects it itself, only in a sandbox without TLS
-	heals       bool          // the manager recovers from it without the drill
-	needs       func(*Options)
-	draw        func(r *rand.Rand) injectedFault
+	name                 string
+	minLength, maxLength time.Duration // bounds of its length
+	standInOnly          bool          // only simnodeos can simulate it
+	sandboxOnly          bool          // the manager injects it itself, only in a sandbox without TLS
+	selfHeals            bool          // the manager recovers from it without the drill
+	needs                func(*Options)
+	draw                 func(r *rand.Rand) injectedFault
 }
 
 // injectedFault is a fault whose random choices have been made: how to inject it into a member, and how to undo it.
 type injectedFault struct {
-	detail   string // describes the choices
-	do, undo func(d *drill, ctx context.Context, m *Member) error
+	detail       string // describes the choices
+	inject, undo func(d *drill, ctx context.Context, m *Member) error
 }
 
 func (f injectedFault) describe(name string) string {
@@ -32,7 +32,7 @@ func (f injectedFault) describe(name string) string {
 
 // fixedFault returns the draw function of a fault that has no random choices.
 func fixedFault(do, undo func(d *drill, ctx context.Context, m *Member) error) func(*rand.Rand) injectedFault {
-	return func(*rand.Rand) injectedFault { return injectedFault{do: do, undo: undo} }
+	return func(*rand.Rand) injectedFault { return injectedFault{inject: do, undo: undo} }
 }
 
 // ifRunning skips a member that is down, as it may be after an earlier fault.
@@ -63,13 +63,13 @@ func (d *drill) restartIfStopped(_ context.Context, m *Member) error {
 func (*drill) noUndo(context.Context, *Member) error { return nil }
 
 var (
-	killBoth = fault{name: "kill", least: minDowntime, most: maxDowntime,
+	killBoth = fault{name: "kill", minLength: minDowntime, maxLength: maxDowntime,
 		draw: fixedFault(ifRunning((*drill).KillMember), (*drill).restartIfStopped)}
-	killManager = fault{name: "kill of the manager", least: minDowntime, most: maxDowntime,
+	killManager = fault{name: "kill of the manager", minLength: minDowntime, maxLength: maxDowntime,
 		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.KillManager(m)
 		}, (*drill).restartIfStopped)}
-	killNode = fault{name: "kill of the node", heals: true, least: minDowntime, most: maxDowntime,
+	killNode = fault{name: "kill of the node", selfHeals: true, minLength: minDowntime, maxLength: maxDowntime,
 		draw: fixedFault(ifRunning((*drill).KillNode), (*drill).noUndo)}
 	freezeManager = freeze("freeze of the manager", Manager)
 	freezeNode    = freeze("freeze of the node", Node)
@@ -78,7 +78,7 @@ var (
 
 // faults are those that the scenario mix draws from.
 var faults = []fault{
-	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneway, packetLoss, p2pCut,
+	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneWayPartition, packetLoss, p2pCut,
 	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,
 }
 
@@ -94,7 +94,7 @@ func needsOf(list []fault) func(*Options) {
 }
 
 func freeze(name string, what What) fault {
-	return fault{name: name, least: minFreeze, most: maxFreeze, draw: fixedFault(
+	return fault{name: name, minLength: minFreeze, maxLength: maxFreeze, draw: fixedFault(
 		func(d *drill, _ context.Context, m *Member) error {
 			if m.witness {
 				return d.Freeze(m, what&Manager)

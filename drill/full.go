@@ -16,8 +16,8 @@ const (
 	fullInterval = time.Second / 4
 	fullExpiry   = 12 * time.Second
 
-	// leastAhead separates full blocks from others, which are signed less than a slot before their time.
-	leastAhead = 750 * time.Millisecond
+	// minAhead separates full blocks from others, which are signed less than a slot before their time.
+	minAhead = 750 * time.Millisecond
 )
 
 // fullArgs returns the arguments that make a node's blocks full, if Options.FullBlocks is set.
@@ -41,7 +41,7 @@ func (s *Sandbox) minBilledCPU() int {
 
 // observeAhead records how long before its time each block of the counted slots was signed.
 func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
-	for _, m := range inTime(ledger) {
+	for _, m := range chronological(ledger) {
 		if first <= m.slot && m.slot <= last {
 			r.ahead = append(r.ahead, int(slotTime(m.slot).Sub(m.at).Milliseconds()))
 		}
@@ -50,7 +50,7 @@ func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 
 // requireAhead fails a drill with full blocks whose nodes did not run ahead: it has measured something else.
 func (r *Report) requireAhead() {
-	if r.AheadMs.P50 < int(leastAhead.Milliseconds()) {
+	if r.AheadMs.P50 < int(minAhead.Milliseconds()) {
 		r.Failures = append(r.Failures,
 			fmt.Sprintf("the blocks were not full: half of them were signed at most %d ms before their time", r.AheadMs.P50))
 	}

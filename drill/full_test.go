@@ -14,7 +14,7 @@ func TestFullBlocksMustShowInTheLedger(t *testing.T) {
 		}
 		var r Report
 		r.observeAhead(ledger, 120, 131)
-		r.sum()
+		r.summarize()
 		if r.requireAhead(); r.OK() != full {
 			t.Errorf("a block every %v: %+v %v", every, r.AheadMs, r.Failures)
 		}

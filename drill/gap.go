@@ -16,8 +16,8 @@ import (
 // windowMargin is the least time between a fault and our window: 4 s, in which another member must get ready to sign.
 const windowMargin = 8 // slots
 
-// due reports whether a slot is ours.
-func (s *Sandbox) due(slot uint64) bool {
+// isOurSlot reports whether a slot is ours.
+func (s *Sandbox) isOurSlot(slot uint64) bool {
 	schedule := s.Schedule()
 	return schedule[slot/12%uint64(len(schedule))] == s.Producer
 }
@@ -30,15 +30,15 @@ func (s *Sandbox) roundTime() time.Duration {
 	return time.Duration(s.roundSlots()) * 500 * time.Millisecond
 }
 
-// moment draws the time of an event, uniformly over the eligible slots of the next round and within the slot. A fault
+// drawEventTime draws the time of an event, uniformly over the eligible slots of the next round and within the slot. A fault
 // comes in the gap; for planned events, and on a chain without gaps, every slot is eligible. With inWindow, the event
 // comes while one of our blocks is being built.
-func (d *drill) moment(now time.Time, planned bool) time.Time {
+func (d *drill) drawEventTime(now time.Time, planned bool) time.Time {
 	var slots []uint64
 	for s := slotAt(now) + 2; s < slotAt(now)+2+d.roundSlots(); s++ {
-		eligible := planned || !d.due(s) && !d.due(s+windowMargin)
-		if d.inWindow || !d.gapped() {
-			eligible = d.due(s)
+		eligible := planned || !d.isOurSlot(s) && !d.isOurSlot(s+windowMargin)
+		if d.inWindow || !d.hasGaps() {
+			eligible = d.isOurSlot(s)
 		}
 		if eligible {
 			slots = append(slots, s)
@@ -66,31 +66,31 @@ func (s *Sandbox) chooseSchedulePosition() {
 	s.schedulePosition = int((slotAt(time.Now().Add(start))/12 + 1) % uint64(s.opts.Producers))
 }
 
-// turnOfOurs waits for the third slot of our next window, when a fault of the holder costs slots.
-func (d *drill) turnOfOurs(ctx context.Context) error {
+// waitForOurWindow waits for the third slot of our next window, when a fault of the holder costs slots.
+func (d *drill) waitForOurWindow(ctx context.Context) error {
 	s := slotAt(time.Now()) + 1
-	for !d.due(s) || s%12 != 2 {
+	for !d.isOurSlot(s) || s%12 != 2 {
 		s++
 	}
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// window waits for the end of our first window that has a slot after from.
-func (d *drill) window(ctx context.Context, from time.Time) error {
+// waitForWindowEnd waits for the end of our first window that has a slot after from.
+func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	s := slotAt(from) + 1
-	for !d.due(s) {
+	for !d.isOurSlot(s) {
 		s++
 	}
-	for d.due(s) {
+	for d.isOurSlot(s) {
 		s++
 	}
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// outOfGap lists the handoffs that fell into a window of ours.
-func (s *Sandbox) outOfGap(epochs []replay.Epoch) (list []string) {
+// handoffsInWindow lists the handoffs that fell into a window of ours.
+func (s *Sandbox) handoffsInWindow(epochs []replay.Epoch) (list []string) {
 	for _, e := range epochs {
-		if e.By == "lease.transfer" && s.due(e.First) && s.due(e.First-1) {
+		if e.By == "lease.transfer" && s.isOurSlot(e.First) && s.isOurSlot(e.First-1) {
 			list = append(list, fmt.Sprintf("the handoff to %s, epoch %d, fell into our window, at its slot %d of 12",
 				e.Holder, e.Epoch, e.First%12+1))
 		}

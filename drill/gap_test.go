@@ -18,9 +18,9 @@ func TestFaultsAreUniformInOurWindow(t *testing.T) {
 		now := slotTime(252_005).Add(130 * time.Millisecond)
 		var count [bins]int
 		for range draws {
-			at := d.moment(now, false)
+			at := d.drawEventTime(now, false)
 			building := slotAt(at) + 1
-			if at.Before(now) || !d.due(building) {
+			if at.Before(now) || !d.isOurSlot(building) {
 				t.Fatalf("%d producers: at %v it drew %v, when slot %d is being built", producers, now, at, building)
 			}
 			count[int(building%12)*2+phase(at)/250]++
@@ -40,7 +40,7 @@ func TestOurWindowComesSoonAfterTheStart(t *testing.T) {
 	s.chooseSchedulePosition()
 	latest := slotAt(time.Now().Add(standInStart)) + 12
 	first := slotAt(time.Now())
-	for !s.due(first) {
+	for !s.isOurSlot(first) {
 		first++
 	}
 	if first < earliest || first > latest {

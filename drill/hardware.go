@@ -9,24 +9,24 @@ import (
 
 // The faults of a member's disk, clock, signer and node.
 var (
-	diskStall = fault{name: "disk stall", within: true, least: minFaultLength, most: maxFaultLength, draw: fixedFault(
+	diskStall = fault{name: "disk stall", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength, draw: fixedFault(
 		func(d *drill, _ context.Context, m *Member) error { return d.StallDisk(m) },
 		func(d *drill, _ context.Context, m *Member) error { return d.UnstallDisk(m) })}
-	clockStep = fault{name: "clock step", within: true, least: minFaultLength, most: maxFaultLength,
+	clockStep = fault{name: "clock step", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
 		draw: drawClockStep}
-	clockSkew = fault{name: "clock skew", within: true, least: minFaultLength, most: maxFaultLength,
+	clockSkew = fault{name: "clock skew", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
 		draw: drawClockSkew}
-	signerSlow = fault{name: "signer", least: minFaultLength, most: maxFaultLength, needs: needSigner,
+	signerSlow = fault{name: "signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
 		draw: drawSignerFault}
-	signerHangs = fault{name: "hanging signer", least: minFaultLength, most: maxFaultLength, needs: needSigner,
+	signerHangs = fault{name: "hanging signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
 		draw: fixedFault((*drill).hangSigner, (*drill).healSigner)}
-	signerDead = fault{name: "dead signer", least: minFaultLength, most: maxFaultLength, needs: needSigner,
+	signerDead = fault{name: "dead signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
 		draw: fixedFault((*drill).killSigner, (*drill).healSigner)}
-	nodeHangs = fault{name: "node hangs", standIn: true, least: minFaultLength, most: maxFaultLength,
+	nodeHangs = fault{name: "node hangs", standInOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
 		draw: fixedFault(ifRunning(func(d *drill, ctx context.Context, m *Member) error {
 			return d.HangNode(ctx, m, d.lasting)
 		}), (*drill).noUndo)}
-	nodeExits = fault{name: "node exits", heals: true, standIn: true, least: minDowntime, most: maxDowntime,
+	nodeExits = fault{name: "node exits", selfHeals: true, standInOnly: true, minLength: minDowntime, maxLength: maxDowntime,
 		draw: fixedFault(ifRunning((*drill).NodeExit), (*drill).noUndo)}
 )
 
@@ -34,7 +34,7 @@ func drawClockStep(r *rand.Rand) injectedFault {
 	step := randomSign(r, time.Duration(300+r.IntN(20000))*time.Millisecond)
 	return injectedFault{
 		detail: fmt.Sprintf("%+.1f s", step.Seconds()),
-		do:     func(d *drill, _ context.Context, m *Member) error { return d.StepClock(m, step) },
+		inject: func(d *drill, _ context.Context, m *Member) error { return d.StepClock(m, step) },
 		undo:   (*drill).resetClock,
 	}
 }
@@ -43,7 +43,7 @@ func drawClockSkew(r *rand.Rand) injectedFault {
 	ppm := randomSign(r, 200+r.IntN(50000))
 	return injectedFault{
 		detail: fmt.Sprintf("%+d ppm", ppm),
-		do:     func(d *drill, _ context.Context, m *Member) error { return d.SkewClock(m, ppm) },
+		inject: func(d *drill, _ context.Context, m *Member) error { return d.SkewClock(m, ppm) },
 		undo:   (*drill).resetClock,
 	}
 }
@@ -51,13 +51,13 @@ func drawClockSkew(r *rand.Rand) injectedFault {
 func drawSignerFault(r *rand.Rand) injectedFault {
 	switch delay := time.Duration(50+r.IntN(2000)) * time.Millisecond; r.IntN(4) {
 	case 0:
-		return injectedFault{detail: "dead", do: (*drill).killSigner, undo: (*drill).healSigner}
+		return injectedFault{detail: "dead", inject: (*drill).killSigner, undo: (*drill).healSigner}
 	case 1:
-		return injectedFault{detail: "hangs", do: (*drill).hangSigner, undo: (*drill).healSigner}
+		return injectedFault{detail: "hangs", inject: (*drill).hangSigner, undo: (*drill).healSigner}
 	default:
 		return injectedFault{
 			detail: "answers after " + delay.String(),
-			do:     func(d *drill, _ context.Context, m *Member) error { return d.SlowSigner(m, delay) },
+			inject: func(d *drill, _ context.Context, m *Member) error { return d.SlowSigner(m, delay) },
 			undo:   (*drill).healSigner,
 		}
 	}

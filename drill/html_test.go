@@ -61,7 +61,7 @@ func campaignOf(runs int) []Report {
 			b.Missed.Total += e.Missed
 			b.Doubled += e.Doubled
 		}
-		b.sum()
+		b.summarize()
 	}
 	r.addBaseline(leader)
 	r.addBaseline(vrrp)

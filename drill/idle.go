@@ -13,7 +13,7 @@ import (
 // MeasureIdle prints the share of a core and the resident memory that each manager uses while the cluster does nothing
 // but extend the lease.
 func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Duration) error {
-	return s.up(ctx, func(d *drill) error {
+	return s.withCluster(ctx, func(d *drill) error {
 		if err := clock.Sleep(ctx, 10*time.Second); err != nil { // starting costs more
 			return err
 		}

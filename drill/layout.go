@@ -13,7 +13,7 @@ import (
 
 // writeConfig writes a member's config.toml. The first member founds the cluster; the others join through its gossip
 // address.
-func (ours) writeConfig(s *Sandbox, m *Member, keyFile string) error {
+func (roundtableSystem) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	for _, dir := range []string{m.Home, s.Repository()} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return fmt.Errorf("drill: %w", err)

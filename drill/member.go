@@ -173,8 +173,8 @@ func (m *Member) recordCrash() bool {
 	return true
 }
 
-// crashes returns the recorded crashes of all managers and clears them. Running managers add none.
-func (s *Sandbox) crashes() (list []string) {
+// takeCrashes returns the recorded crashes of all managers and clears them. Running managers add none.
+func (s *Sandbox) takeCrashes() (list []string) {
 	for _, m := range s.Managers() {
 		m.recordCrash()
 		list = append(list, m.crashes...)

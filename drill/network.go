@@ -52,7 +52,7 @@ func (s *Sandbox) openWire() error {
 				w.tcp(m, false, m.raftAddress(), m.raftBind()),
 				w.tcp(m, false, m.gossipAddress(), m.gossipBind()),
 				w.udp(m, m.gossipAddress(), m.gossipBind(), s.sender),
-				w.tcp(m, false, join(m.front, m.api), m.apiBind()))
+				w.tcp(m, false, hostPort(m.front, m.api), m.apiBind()))
 		}
 		if !m.witness {
 			all = errors.Join(all, w.tcp(m, true, m.p2pAddress(), m.p2pBind()))

@@ -52,7 +52,7 @@ func operate(ctx context.Context, m *Member, start starter) (o apiwire.Operation
 		case o.Outcome == fsm.Done:
 			return nil
 		case o.Outcome != fsm.Running:
-			return stop{fmt.Errorf("the %s is %s: %s", o.Kind, o.Outcome, o.Reason)}
+			return permanentError{fmt.Errorf("the %s is %s: %s", o.Kind, o.Outcome, o.Reason)}
 		}
 		return fmt.Errorf("the %s is running: %s", o.Kind, o.Message)
 	})
@@ -86,14 +86,14 @@ func (d *drill) operation(
 	if err != nil {
 		return e, err
 	}
-	if d.system != (ours{}) {
+	if d.system != (roundtableSystem{}) {
 		return e, errNoOperations
 	}
 	before, err := d.pids()
 	if err != nil {
 		return e, err
 	}
-	if d.gapped() {
+	if d.hasGaps() {
 		limit += 2 * d.roundTime()
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -32,8 +32,8 @@ type outsideNode struct {
 	originalConfig []byte // the config.ini as its operator wrote it
 }
 
-// plainNode is the node's agent name while its operator runs it. A member's node uses the member's id.
-const plainNode = "plain"
+// outsideNodeName is the node's agent name while its operator runs it. A member's node uses the member's id.
+const outsideNodeName = "plain"
 
 // The operator's scripts, in the node's folder.
 const (
@@ -54,7 +54,7 @@ func (s *Sandbox) setUpOutside() (err error) {
 	id := "m" + strconv.Itoa(len(s.Members)+1)
 	o := &outsideNode{
 		Member: &Member{ID: id, Home: filepath.Join(s.Dir, id), remote: true},
-		dir:    filepath.Join(s.Dir, plainNode),
+		dir:    filepath.Join(s.Dir, outsideNodeName),
 	}
 	if err := reservePorts(&o.raft, &o.gossip, &o.http, &o.p2p, &o.api); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (s *Sandbox) writeOutside() error {
 	set := func(name, value string) { fmt.Fprintf(&b, "%s = %s\n", name, value) }
 	set("http-server-address", o.httpBind())
 	set("p2p-listen-endpoint", o.p2pBind())
-	set("agent-name", plainNode)
+	set("agent-name", outsideNodeName)
 	set("producer-name", s.Producer)
 	set("signature-provider", s.key.Public().String()+"=KEY:"+s.key.Export())
 	if o.finalizer.public != "" {
@@ -293,7 +293,7 @@ func (o *outsideNode) signed(producer string) ([]Signature, error) {
 		}
 		slot := slotAt(at)
 		by[slot] = Signature{
-			Slot: slot, Num: uint32(num), ID: m[2], Node: plainNode, SignedAt: logged.UTC().Format(time.RFC3339Nano),
+			Slot: slot, Num: uint32(num), ID: m[2], Node: outsideNodeName, SignedAt: logged.UTC().Format(time.RFC3339Nano),
 		}
 	}
 	list := make([]Signature, 0, len(by))

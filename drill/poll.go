@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// stop wraps an error that makes Poll return at once.
-type stop struct{ error }
+// permanentError wraps an error that makes Poll return at once.
+type permanentError struct{ error }
 
 // Poll calls f until it returns nil or a permanent error, or ctx ends. When ctx ends, Poll returns f's last error from
 // before that, if there is one, since a later error may only report the cancellation.
@@ -24,7 +24,7 @@ func Poll(ctx context.Context, every time.Duration, f func(context.Context) erro
 		if ctx.Err() == nil || last == nil {
 			last = err
 		}
-		if final, ok := errors.AsType[stop](err); ok {
+		if final, ok := errors.AsType[permanentError](err); ok {
 			return final.error
 		}
 		select {

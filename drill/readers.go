@@ -42,7 +42,7 @@ func (m *Member) Firehose() string {
 	if !m.isReader() {
 		return ""
 	}
-	return join(m.front, m.firehose)
+	return hostPort(m.front, m.firehose)
 }
 
 // SettleReaders waits until every reader listens and has the head block that its node had a moment before.
@@ -57,7 +57,7 @@ func (s *Sandbox) SettleReaders(ctx context.Context) error {
 			case err != nil:
 				return err
 			case r.State == apiwire.ReaderFailed:
-				return stop{errors.New(r.Error)}
+				return permanentError{errors.New(r.Error)}
 			case r.State != apiwire.ReaderRunning || r.Listen == "":
 				return fmt.Errorf("it is %s and does not listen", r.State)
 			}

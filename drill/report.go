@@ -178,7 +178,7 @@ func (r Report) writeFigures(w io.Writer) {
 	} else if r.Missed.Max > 0 && len(r.Events) > 0 {
 		fmt.Fprintf(w, "%s: runs by slots missed: %s\n", r.Scenario, r.histogram())
 	}
-	if r.AheadMs.Max >= int(leastAhead.Milliseconds()) {
+	if r.AheadMs.Max >= int(minAhead.Milliseconds()) {
 		fmt.Fprintf(w, "%s: blocks were signed ahead of their time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
 	}
 	var reserves []int

@@ -58,7 +58,7 @@ func (d *drill) checkRest(ctx context.Context) error {
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
 ) (restless bool, err error) {
-	if d.system != (ours{}) || !l.needRest(d.opts) {
+	if d.system != (roundtableSystem{}) || !l.needRest(d.opts) {
 		return false, awaitMoment(ctx)
 	}
 	return d.awaitMomentAtRest(ctx, awaitMoment)
@@ -132,7 +132,7 @@ func (d *drill) noteLease(ctx context.Context, e *Event) string {
 	if err != nil {
 		return ""
 	}
-	e.HolderLed, e.ReserveMs = v.Leader == v.Holder && d.system == (ours{}), v.reserve.Ms
+	e.HolderLed, e.ReserveMs = v.Leader == v.Holder && d.system == (roundtableSystem{}), v.reserve.Ms
 	return v.Holder
 }
 
@@ -140,7 +140,7 @@ func (d *drill) noteLease(ctx context.Context, e *Event) string {
 // which is quicker than waiting for its reserve to decay, and then waits briefly for the reserve of an idle cluster.
 // previous is zero before the first run.
 func (d *drill) clearTraces(ctx context.Context, s scenario, previous Event) error {
-	if s.limits == nil || d.system != (ours{}) || d.opts.FixedLease || d.opts.windowSoon {
+	if s.limits == nil || d.system != (roundtableSystem{}) || d.opts.FixedLease || d.opts.windowSoon {
 		return nil
 	}
 	v, err := d.look(ctx)

@@ -113,7 +113,7 @@ type drill struct {
 
 // runOnce performs the scenario once and waits until the cluster has recovered.
 func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
-	if err := d.apart(ctx); err != nil {
+	if err := d.waitForSeparateLeader(ctx); err != nil {
 		return Event{}, err
 	}
 	if s.who != nil { // choosing the victim takes time, which must not shift the fault's moment
@@ -121,7 +121,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 			return Event{What: s.name}, err
 		}
 	}
-	at := d.moment(time.Now(), s.planned)
+	at := d.drawEventTime(time.Now(), s.planned)
 	restless, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
 		for at.Before(time.Now()) { // the same place in a later round, so that the seed still decides it
 			at = at.Add(d.roundTime())
@@ -139,12 +139,12 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 		err = d.settle(ctx)
 	}
 	e.RecoveredAt = time.Now()
-	if err == nil && d.gapped() {
+	if err == nil && d.hasGaps() {
 		from := time.Now()
 		if d.inWindow {
 			from = prepared
 		}
-		err = d.window(ctx, from)
+		err = d.waitForWindowEnd(ctx, from)
 	}
 	if err == nil {
 		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
@@ -164,7 +164,7 @@ func (d *drill) settle(ctx context.Context) error {
 	var since time.Time
 	if err := Poll(ctx, settlePoll, func(ctx context.Context) error {
 		if err := d.revive(); err != nil {
-			return stop{err}
+			return permanentError{err}
 		}
 		if err := d.system.settled(ctx, d.Sandbox); err != nil {
 			since = time.Time{}

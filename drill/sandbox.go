@@ -183,13 +183,13 @@ func (s *Sandbox) chooseChain() error {
 	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would go back as far.
 	switch {
 	case !leap:
-		s.opts.Savanna = s.opts.Savanna || s.gapped() || s.opts.Wire
+		s.opts.Savanna = s.opts.Savanna || s.hasGaps() || s.opts.Wire
 	case s.opts.Savanna || s.opts.Contracts != "":
 		return hint.New("drill: Leap has no instant finality", "leave --savanna out, or use Spring")
-	case s.opts.Wire && !s.gapped():
+	case s.opts.Wire && !s.hasGaps():
 		return hint.New("drill: on Leap, network faults need several producers", "add --producers 3")
 	}
-	if !s.opts.Savanna && !s.gapped() {
+	if !s.opts.Savanna && !s.hasGaps() {
 		s.Producer = systemAccount // the only producer of a new chain
 	}
 	return nil
@@ -275,8 +275,8 @@ func (s *Sandbox) genesisKey() *k1.PrivateKey {
 	return s.rest.key
 }
 
-// gapped reports whether the schedule has slots that are not ours.
-func (s *Sandbox) gapped() bool { return s.opts.Producers > 1 }
+// hasGaps reports whether the schedule has slots that are not ours.
+func (s *Sandbox) hasGaps() bool { return s.opts.Producers > 1 }
 
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 

@@ -44,7 +44,7 @@ var scenarios = append([]scenario{
 		"SIGSTOP the holder's manager and node for 0.1 to 60 s", freezeBoth, (*drill).holder)),
 	missesNothing(harmless(on("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
 	within(holderLost, on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
-	on("partition-oneway", "cut one direction of the holder's links", oneway, (*drill).holder),
+	on("partition-oneway", "cut one direction of the holder's links", oneWayPartition, (*drill).holder),
 	on("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
 	within(holderDiskHung, notForBaselines(on("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), ourLog)),
 	within(leaderDiskHung, notForBaselines(on("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), ourLog)),
@@ -58,7 +58,7 @@ var scenarios = append([]scenario{
 	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, free: true, ours: noOperations},
 	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, free: true, ours: noOperations},
 	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, free: true, fresh: true, ours: noOperations},
-	loading(harmless(on("load", "keep every core busy; see --length", busy, (*drill).holder))),
+	loading(harmless(on("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: needsOf(faults), act: (*drill).mix},
 }, watchdogs...)
 
@@ -137,13 +137,13 @@ func on(name, help string, f fault, who victim) scenario {
 // inject applies a fault to a member, waits for its length, and undoes it.
 func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err error) {
 	injected := f.draw(d.rand)
-	length := d.logUniform(f.least, f.most)
+	length := d.logUniform(f.minLength, f.maxLength)
 	if d.length != nil {
 		length = d.length(length)
 	}
 	d.lasting = length
 	e = Event{What: injected.describe(f.name) + " of " + m.ID, From: m.ID, At: time.Now()}
-	if f.heals {
+	if f.selfHeals {
 		length = 0
 	} else {
 		e.What += " for " + length.Round(time.Millisecond).String()
@@ -153,7 +153,7 @@ func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err er
 	}
 	e.At = time.Now()
 	e.FirstSlot = slotAt(e.At)
-	if err := injected.do(d, ctx, m); errors.Is(err, ErrNoTarget) {
+	if err := injected.inject(d, ctx, m); errors.Is(err, ErrNoTarget) {
 		e.What += ", which found no target"
 	} else if err != nil {
 		return e, fmt.Errorf("%s: %w", f.name, err)
@@ -197,7 +197,7 @@ func (d *drill) handTo(ctx context.Context, ask *Member, from, to string) (Event
 // Handoff asks a member for a handoff and waits for its outcome.
 func (s *Sandbox) Handoff(ctx context.Context, ask *Member, to string) error {
 	limit := handoffTime
-	if s.gapped() {
+	if s.hasGaps() {
 		limit += time.Duration(12*s.opts.Producers) * 500 * time.Millisecond // it waits for the gap
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -255,7 +255,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 			return Event{What: "mix"}, err
 		}
 	}
-	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.standIn && !d.simulated() || f.within && d.opts.Secure })
+	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.standInOnly && !d.simulated() || f.sandboxOnly && d.opts.Secure })
 	first := list[d.rand.IntN(len(list))]
 	if d.rand.IntN(3) > 0 {
 		return d.inject(ctx, first, target)
@@ -272,7 +272,7 @@ func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *M
 	}
 	at, slot := time.Now(), slotAt(time.Now())
 	d.lasting = overlap
-	if err := injected.do(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
+	if err := injected.inject(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
 		return Event{What: g.name, At: at, FirstSlot: slot}, err
 	}
 	err := clock.Sleep(ctx, overlap)

@@ -16,7 +16,7 @@ import (
 // Show runs the sandbox for interactive use until ctx ends or, unless it is 0, length has passed. page is optional: it
 // serves the web page for the given servers and returns its address.
 func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, page func(ctx context.Context, servers []string) (string, error)) error {
-	return s.up(ctx, func(d *drill) error {
+	return s.withCluster(ctx, func(d *drill) error {
 		o, err := d.Overview(ctx)
 		if err != nil {
 			return err

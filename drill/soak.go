@@ -42,7 +42,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 		return nil, err
 	}
 	load := pair[0]
-	if err := load.keepBusy(); err != nil {
+	if err := load.startLoad(); err != nil {
 		return nil, err
 	}
 	cpu, err := readCPU()
@@ -67,7 +67,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	}
 	used, err := cpu.usedSince()
 	last := slotAt(time.Now()) - 1
-	err = errors.Join(err, load.calm(), both(func(c *soakCluster) error { return c.finish(ctx, last, used) }))
+	err = errors.Join(err, load.stopLoad(), both(func(c *soakCluster) error { return c.finish(ctx, last, used) }))
 	for _, c := range pair {
 		if broken != nil {
 			c.report.Note = fmt.Sprintf("broken off after %s", slotTime(last).Sub(began).Round(time.Second))
@@ -119,7 +119,7 @@ func (c *soakCluster) start(ctx context.Context, o Options) (err error) {
 	if err := c.settle(ctx); err != nil {
 		return err
 	}
-	return errors.Join(c.checkLease(ctx), c.apart(ctx))
+	return errors.Join(c.checkLease(ctx), c.waitForSeparateLeader(ctx))
 }
 
 func (c *soakCluster) begin(ctx context.Context, at time.Time) (err error) {
@@ -198,5 +198,5 @@ func (c *soakCluster) close(ctx context.Context) error {
 	c.closed = true
 	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
 	defer cancel()
-	return errors.Join(c.calm(), c.Close(stop))
+	return errors.Join(c.stopLoad(), c.Close(stop))
 }

@@ -44,7 +44,7 @@ func (s *Sandbox) look(ctx context.Context) (View, error) { return s.system.look
 
 // checkLease returns an error unless the cluster has the kind of lease that it was given.
 func (s *Sandbox) checkLease(ctx context.Context) error {
-	if s.system != (ours{}) || s.outside != nil {
+	if s.system != (roundtableSystem{}) || s.outside != nil {
 		return nil
 	}
 	v, err := s.look(ctx)
@@ -54,16 +54,16 @@ func (s *Sandbox) checkLease(ctx context.Context) error {
 	return err
 }
 
-// ours is the system that runs Roundtable.
-type ours struct{}
+// roundtableSystem is the system that runs Roundtable.
+type roundtableSystem struct{}
 
-func (ours) name() string { return "roundtable" }
+func (roundtableSystem) name() string { return "roundtable" }
 
-func (ours) command(s *Sandbox, m *Member) (string, []string) {
+func (roundtableSystem) command(s *Sandbox, m *Member) (string, []string) {
 	return cmp.Or(m.Program, s.opts.Roundtable), []string{"run", "--home", m.Home}
 }
 
-func (ours) look(ctx context.Context, s *Sandbox) (View, error) {
+func (roundtableSystem) look(ctx context.Context, s *Sandbox) (View, error) {
 	o, err := s.Overview(ctx)
 	if err != nil {
 		return View{}, err
@@ -82,7 +82,7 @@ func (ours) look(ctx context.Context, s *Sandbox) (View, error) {
 }
 
 // settled checks each member's view of all members, because a report on a member may predate its restart.
-func (ours) settled(ctx context.Context, s *Sandbox) error {
+func (roundtableSystem) settled(ctx context.Context, s *Sandbox) error {
 	if s.outside != nil && !slices.Contains(s.Members, s.outside.Member) {
 		return s.checkOutsideProduces(ctx)
 	}
@@ -101,7 +101,7 @@ func (ours) settled(ctx context.Context, s *Sandbox) error {
 			return errors.New("an operation is running")
 		}
 		for _, p := range s.Members {
-			if err := own.checkHealthy(p, s.gapped()); err != nil {
+			if err := own.checkHealthy(p, s.hasGaps()); err != nil {
 				return fmt.Errorf("%w, as %s reports", err, m.ID)
 			}
 		}
@@ -164,7 +164,7 @@ func (s *Sandbox) checkAllVote(ctx context.Context, via string) error {
 	return nil
 }
 
-func (ours) handoff(ctx context.Context, _ *Sandbox, via *Member, to string) error {
+func (roundtableSystem) handoff(ctx context.Context, _ *Sandbox, via *Member, to string) error {
 	_, err := operate(ctx, via, func(ctx context.Context, c *client.Client) (apiwire.Started, error) {
 		return c.Handoff(ctx, apiwire.HandoffRequest{To: to, When: "safe"})
 	})

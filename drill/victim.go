@@ -18,7 +18,7 @@ func (d *drill) roles(ctx context.Context) (v View, err error) {
 	ctx, cancel := context.WithTimeout(ctx, handoffTime)
 	defer cancel()
 	err = Poll(ctx, settlePoll, func(ctx context.Context) error {
-		if v, err = d.look(ctx); err == nil && (v.Holder == "" || v.Leader == "" && d.system == (ours{})) {
+		if v, err = d.look(ctx); err == nil && (v.Holder == "" || v.Leader == "" && d.system == (roundtableSystem{})) {
 			return errors.New("drill: the holder or the leader is not known")
 		}
 		return err
@@ -45,7 +45,7 @@ func (d *drill) leader(ctx context.Context) (*Member, error) {
 	if v.Leader == "" {
 		return d.other(v.Holder), nil
 	}
-	for tries := 0; v.Leader == v.Holder && d.system == (ours{}); tries++ { // with LeaderSigns they are the same
+	for tries := 0; v.Leader == v.Holder && d.system == (roundtableSystem{}); tries++ { // with LeaderSigns they are the same
 		if tries == 3 { // an election may make the holder the leader, but not repeatedly
 			return nil, errors.New("drill: the holder keeps becoming the raft leader")
 		}
@@ -81,10 +81,10 @@ func (d *drill) standby(ctx context.Context) (*Member, error) {
 // separationTimeout is several times as long as a leader that holds the lease takes to transfer the leadership [L14].
 const separationTimeout = 5 * time.Second
 
-// apart waits until the leader and the holder are different members, if the cluster separates them by itself. A timeout
+// waitForSeparateLeader waits until the leader and the holder are different members, if the cluster separates them by itself. A timeout
 // is not an error here: for faults with a limit, awaitRest waits longer and then fails.
-func (d *drill) apart(parent context.Context) error {
-	if d.system != (ours{}) || d.opts.FixedLease || len(d.voters()) < 3 {
+func (d *drill) waitForSeparateLeader(parent context.Context) error {
+	if d.system != (roundtableSystem{}) || d.opts.FixedLease || len(d.voters()) < 3 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(parent, separationTimeout)
