@@ -23,7 +23,7 @@ const folders = "api attach backup chain clock cluster cmd config deploy docs do
 // basics are leaves that every package may import, except those in bare. The same holds for all of internal.
 const basics = "clock clock/due logkey meter notify"
 
-var bare = []string{"fsm", "api/wire", "test/baseline"}
+var bare = []string{"fsm", "api/wire", "test/baseline", "drill/internal/checker"}
 
 // siblings lists the other packages of this module that those below a folder may import; the longest matching folder
 // applies. A package may always import its own subpackages. Unlisted folders are unrestricted: cmd connects everything,
@@ -38,7 +38,7 @@ var siblings = map[string]string{
 	"internal/wiring":     "fsm cluster cluster/control cluster/control/operations",
 
 	// The drills' verdict must not depend on the code that it judges.
-	"drill/internal/checker": "chain",
+	"drill/internal/checker": "",
 
 	"download":     "durable",
 	"security":     "durable watch",

@@ -292,8 +292,8 @@ func TestFinalityAlerts(t *testing.T) {
 			finality(f, health.Finality{Check: health.CheckFailed, Problem: "no CPU"}, nodes...)
 			f.want("warning finalizer_setup: the cluster cannot switch the finalizer key: no CPU (seen by a, b, c)")
 			finality(f, health.Finality{Check: health.CheckPassed, Problem: "a key of active"}, nodes...)
-			if a := f.alert(wire.AlertFinalizerKeyExposed, ""); !strings.Contains(a.Message, "(seen by a, b, c)") {
-				f.Errorf("message %q", a.Message)
+			if a := f.alert(wire.AlertFinalizerKeyExposed, ""); !strings.Contains(a.Text, "(seen by a, b, c)") {
+				f.Errorf("text %q", a.Text)
 			}
 		},
 	})

@@ -19,9 +19,6 @@ import (
 // errDrill is returned by a drill that ran and found a problem.
 var errDrill = errors.New("the drill did not pass")
 
-// exitNotJudged is the exit code of a drill or demo that found no failure, but could not judge the missed slots.
-const exitNotJudged = 5
-
 // stallHelp explains the verdicts on a machine that stalls.
 const stallHelp = `Slots missed during a measured stall of this machine are excused, and the excuses are counted. If one
 is needed although stalls covered more than half of the slots, the missed slots cannot be judged, and
@@ -180,7 +177,7 @@ func markNotJudged(err error) error {
 	if !errors.Is(err, excuse.ErrNotJudged) {
 		return err
 	}
-	return exit.New(exitNotJudged, err.Error(), "run it again on an idle machine")
+	return exit.New(exit.NotJudged, err.Error(), "run it again on an idle machine")
 }
 
 // checkDrill validates the flags before anything is started.

@@ -31,7 +31,7 @@ func TestDrillExitCodes(t *testing.T) {
 	}{
 		`{"slots_due":0}`:                     {exit.Failed, "FAILED: handoff"},
 		`{"slots_due":10,"missed_slots":[7]}`: {exit.OK, "PASSED, 1 excused"},
-		`{"slots_due":11,"missed_slots":[7]}`: {exitNotJudged, "NOT JUDGED: handoff"},
+		`{"slots_due":11,"missed_slots":[7]}`: {exit.NotJudged, "NOT JUDGED: handoff"},
 	} {
 		text := `{"scenario":"handoff","runs":1,"slots_due":20,"missed":{"total":1},` +
 			`"events":[{"run":1,"missed":1,"missed_slots":[7]}],"stalls":` + stalls + `}`

@@ -28,6 +28,7 @@ const referenceHead = `# Commands
 | 2 | usage error; nothing was sent |
 | 3 | no manager answered |
 | 4 | timed out; the operation may still be running |
+| 5 | a drill or the demo could not judge the missed slots, because the machine was overloaded |
 
 With ` + "`--output json`" + ` or ` + "`yaml`" + `, an error is also printed on stdout, in [the API's format](errors.md): ` +
 	"`{\"error\":{\"code\":...,\"message\":...,\"hint\":...}}`" + `.

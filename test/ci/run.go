@@ -42,13 +42,16 @@ func (r *runner) runStep(ctx context.Context, p plannedStep) {
 	if p.command != "" {
 		fmt.Fprintln(r.out, "$", p.command)
 		cmd := command(ctx, p.env, "sh", "-c", p.command)
-		cmd.Stdout, cmd.Stderr = r.out, r.out
-		r.summary.addCommand(p.command, cmd.Run())
+		var output strings.Builder
+		cmd.Stdout = io.MultiWriter(r.out, &output)
+		cmd.Stderr = cmd.Stdout
+		err := cmd.Run()
+		r.summary.addCommand(p.command, output.String(), err)
 	}
 	if p.clusters == 0 {
 		r.runPackages(ctx, p)
 	} else if err := r.runClusters(ctx, p); err != nil {
-		r.summary.addCommand("preparing the clusters", err)
+		r.summary.addCommand("preparing the clusters", "", err)
 	}
 }
 

@@ -47,17 +47,20 @@ var fastTier = []suite{
 	{"compat", []step{{tests: []selection{{packages: "test/compat"}}}}},
 	{"safety", []step{
 		{clusters: clustersAtOnce, tests: []selection{ // the longest first
+			{packages: "test/drills", names: "Short", clusters: 4},
 			{packages: "test", names: "Recover"},
-			{packages: "test", names: "KillAtEveryStep", clusters: 3},
-			{packages: "test/drills", names: "Short", clusters: 3},
+			{packages: "test", names: "KillAtEveryStep", clusters: 2},
+			{packages: "test/drills", names: "TheUsualWayDoubleSigns LeaderDiskHangs"},
 			{packages: "test/operations", names: "PowerCycle OneFinalizerKeyOnTwoNodes"},
 			{packages: "test/jobs", names: "TransfersTakeEffectOnceThroughKills"},
 			{packages: "test/backup", names: "PowerLoss"},
-			{packages: "test/drills", names: "TheUsualWayDoubleSigns"},
+			{packages: "manager", names: "APanickingFeatureCostsNoSlot"},
 			{packages: "test", names: "TakeOverFromTheOldNode NoSecretIsTold ColdStartKeepsTheNewestBlocks " +
 				"FounderThatLostItsDisk ForgedLine RogueSigner NodeDiesWithItsManager SIGTERMIsAHandoff WrongKey " +
 				"WhoIsRefused ANodeWhoseLogTheGateCannotRead NoCoreDump"},
 		}},
+		{command: "make demo"},
+		{clusters: 1, tests: []selection{{packages: "test/drills", names: "Load"}}}, // it keeps every core busy
 	}},
 }
 
@@ -83,7 +86,7 @@ var fullTier = []suite{
 	}},
 	{"packaging", []step{{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}}}},
 	{"exhaustive", []step{{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}}}},
-	{"mutants", []step{{tests: []selection{{packages: "test/mutation"}}, env: []string{"ROUNDTABLE_MUTANTS=1"}}}},
+	{"mutants", []step{{tests: []selection{{packages: "test/mutation"}}, env: []string{"ROUNDTABLE_MUTANTS=1", "ROUNDTABLE_PROGRAMS="}}}},
 	{"race", []step{
 		{command: "make -s grpcurl"},
 		{flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},

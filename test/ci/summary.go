@@ -10,13 +10,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"roundtable/internal/excuse"
 )
 
 //go:embed skips.txt
 var listedSkips string
-
-// excuseMark is how a test logs a missed slot or a delay that a stall of the machine explains.
-const excuseMark = "excused: "
 
 const (
 	slowestShown = 8
@@ -45,10 +44,10 @@ func (s *summary) add(results ...result) {
 	}
 }
 
-func (s *summary) addCommand(command string, err error) {
-	r := result{test: test{pkg: command}, outcome: passed}
+func (s *summary) addCommand(command, output string, err error) {
+	r := result{test: test{pkg: command}, outcome: passed, output: slices.Collect(strings.Lines(output))}
 	if err != nil {
-		r.outcome, r.output = failed, []string{err.Error() + "\n"}
+		r.outcome, r.output = failed, append(r.output, err.Error()+"\n")
 	}
 	s.add(r)
 }
@@ -114,9 +113,9 @@ func (s *summary) writeExcuses(w io.Writer) {
 	excuses, tests := 0, map[test]bool{}
 	for _, r := range s.results {
 		for _, line := range r.output {
-			if _, text, ok := strings.Cut(line, excuseMark); ok {
+			if _, text, ok := strings.Cut(line, excuse.LogPrefix); ok {
 				excuses, tests[r.test] = excuses+1, true
-				fmt.Fprintf(w, "%s%s: %s\n", excuseMark, r.test, shorten(strings.TrimSpace(text)))
+				fmt.Fprintf(w, "%s%s: %s\n", excuse.LogPrefix, r.test, shorten(strings.TrimSpace(text)))
 			}
 		}
 	}

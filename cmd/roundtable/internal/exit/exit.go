@@ -15,6 +15,7 @@ const (
 	Usage       = 2
 	Unreachable = 3
 	Timeout     = 4 // timed out, still running
+	NotJudged   = 5 // a drill or the demo found no failure, but the machine was too busy to judge the missed slots
 )
 
 // Error ends a command with an exit code. Without a message nothing is printed.
