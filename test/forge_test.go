@@ -99,7 +99,8 @@ func (b *sandbox) signedOnlyWithALease(m *drill.Member, epoch uint64) {
 	box.Must(b.T, err)
 	current, err := m.APIClient().Lease(b.T.Context()) // last, so that it covers everything signed so far
 	box.Must(b.T, err)
-	leases := append(current.Past, wire.PastLease{Epoch: current.Epoch, Holder: current.Holder, First: current.First, Last: current.Last})
+	leases := append(slices.Clone(current.Past),
+		wire.PastLease{Epoch: current.Epoch, Holder: current.Holder, First: current.First, Last: current.Last})
 	leases = slices.DeleteFunc(leases, func(l wire.PastLease) bool { return l.Holder != m.ID || l.Epoch <= epoch })
 	if given != 0 && len(leases) == 0 {
 		b.T.Errorf("the gate of %s gave %v signatures without a lease", m.ID, given)

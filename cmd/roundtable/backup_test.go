@@ -70,7 +70,8 @@ func TestBackupCommands(t *testing.T) {
 	expired.State = fsm.BackupExpired
 	f.on("DELETE /cluster/backups/"+exampleID, wire.BackupSet{Index: 80, Backup: expired})
 	f.answer("DELETE /cluster/backups/"+otherID, http.StatusConflict,
-		`{"error":{"code":"backup.invalid","message":"the backup cannot be used for this request: \"`+otherID+`\" is pinned","hint":"inspect it with: roundtable backup show"}}`)
+		`{"error":{"code":"backup.invalid","message":"the backup cannot be used for this request: \"`+otherID+
+			`\" is pinned","hint":"inspect it with: roundtable backup show"}}`)
 	s.run("backup rm " + exampleID)
 	s.run("backup rm " + exampleID + " " + otherID + " --yes")
 	pinned := exampleBackup()

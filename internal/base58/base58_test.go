@@ -6,7 +6,8 @@ import (
 )
 
 func TestKnownTexts(t *testing.T) {
-	for data, text := range map[string]string{"": "", "\x00\x00": "11", "\x39": "z", "\x3a": "21", "\x00\x0d\x24": "1211"} {
+	known := map[string]string{"": "", "\x00\x00": "11", "\x39": "z", "\x3a": "21", "\x00\x0d\x24": "1211"}
+	for data, text := range known {
 		if got := string(Append(nil, []byte(data))); got != text {
 			t.Errorf("%q is encoded as %q, want %q", data, got, text)
 		}

@@ -81,7 +81,7 @@ func collect(err error, hints *[]string) string {
 	if err == nil {
 		return ""
 	}
-	bare, hint := withoutHint(err)
+	hint, bare := takeHint(err)
 	message := bare.Error()
 	for _, cause := range causes(err) {
 		if cause != nil {
@@ -105,23 +105,23 @@ func causes(err error) []error {
 	return nil
 }
 
-// withoutHint returns a copy of err whose Hint field is empty, and the value of that field. An error without a hint of
+// takeHint returns the Hint field of err, and a copy of err in which that field is empty. An error without a hint of
 // its own is returned unchanged.
-func withoutHint(err error) (bare error, hint string) {
+func takeHint(err error) (hint string, bare error) {
 	value := reflect.Indirect(reflect.ValueOf(err))
 	if value.Kind() != reflect.Struct {
-		return err, ""
+		return "", err
 	}
 	field, ok := value.Type().FieldByName("Hint")
 	if !ok || len(field.Index) > 1 || field.Type.Kind() != reflect.String { // a promoted field may be shared
-		return err, ""
+		return "", err
 	}
 	if hint = value.FieldByIndex(field.Index).String(); hint == "" {
-		return err, ""
+		return "", err
 	}
 	clone := reflect.New(value.Type())
 	clone.Elem().Set(value)
 	clone.Elem().FieldByIndex(field.Index).SetString("")
 	bare, _ = reflect.TypeAssert[error](clone) // a pointer has the methods of its value too
-	return bare, hint
+	return hint, bare
 }

@@ -60,7 +60,8 @@ func TestParseAsBoost(t *testing.T) {
 // TestPathAsBoost: values of a path option; "!" is one that nodeos refuses.
 func TestPathAsBoost(t *testing.T) {
 	for value, want := range map[string]string{
-		`blocks`: "blocks", `"blocks"`: "blocks", `"my blocks"`: "my blocks", `'blocks'`: "'blocks'", `"a\"b"`: `a"b`, `"a\\b"`: `a\b`, `"a\nb"`: "anb",
+		`blocks`: "blocks", `"blocks"`: "blocks", `"my blocks"`: "my blocks", `'blocks'`: "'blocks'",
+		`"a\"b"`: `a"b`, `"a\\b"`: `a\b`, `"a\nb"`: "anb",
 		`" a"`: " a", `""`: "", `blocks"`: `blocks"`, `a"b"`: `a"b"`,
 		`my blocks`: "!", `a\ b`: "!", `"blocks`: "!", `"a"b`: "!", `"a" "b"`: "!", ``: "!", ` b`: "!", `"`: "!", `"a\"`: "!",
 	} {
@@ -76,7 +77,8 @@ func TestPathAsBoost(t *testing.T) {
 
 func TestBoolAsBoost(t *testing.T) {
 	for value, want := range map[string][2]bool{
-		"true": {true, true}, "TRUE": {true, true}, "Yes": {true, true}, "on": {true, true}, "1": {true, true}, "": {true, true},
+		"true": {true, true}, "TRUE": {true, true}, "Yes": {true, true}, "on": {true, true},
+		"1": {true, true}, "": {true, true},
 		"0": {false, true}, "off": {false, true}, "No": {false, true}, "false": {false, true}, "2": {}, `"true"`: {}, "t": {},
 	} {
 		if on, ok := Bool(value); on != want[0] || ok != want[1] {

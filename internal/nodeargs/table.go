@@ -92,7 +92,7 @@ func IsPath(name string) bool { return kinds[name] == pathKind }
 // options the command line wins.
 func Composes(name string) bool { return kinds[name] == composingKind }
 
-// FullName returns the option that name abbreviates. A name that is complete, ambiguous or unknown is returned as it is.
+// FullName returns the option that name abbreviates. A complete, ambiguous or unknown name is returned unchanged.
 func FullName(name string) string { return FullNameIn(name, maps.Keys(kinds)) }
 
 // FullNameIn is [FullName] for a build with the given options.

@@ -80,7 +80,7 @@ func (rs *results) finish(err error, stderr string) (all []result) {
 			rs.of(t).output = []string{"it did not run\n"}
 		}
 	}
-	stray := append(rs.of(test{}).output, stderr)
+	stray := slices.Concat(rs.of(test{}).output, []string{stderr})
 	for _, r := range rs.ordered {
 		if r.name != "" {
 			r.outcome = cmp.Or(r.outcome, failed)

@@ -84,9 +84,14 @@ var fullTier = []suite{
 		{tests: []selection{{packages: "test/docs"}}},
 		{command: "make compose-drill"},
 	}},
-	{"packaging", []step{{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}}}},
+	{"packaging", []step{
+		{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
+	}},
 	{"exhaustive", []step{{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}}}},
-	{"mutants", []step{{tests: []selection{{packages: "test/mutation"}}, env: []string{"ROUNDTABLE_MUTANTS=1", "ROUNDTABLE_PROGRAMS="}}}},
+	{"mutants", []step{{
+		env:   []string{"ROUNDTABLE_MUTANTS=1", "ROUNDTABLE_PROGRAMS="}, // each mutant builds its own programs
+		tests: []selection{{packages: "test/mutation"}},
+	}}},
 	{"race", []step{
 		{command: "make -s grpcurl"},
 		{flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},

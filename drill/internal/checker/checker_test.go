@@ -8,17 +8,23 @@ import (
 	"testing"
 )
 
+func signed(slot uint64, node, digest string) Signature {
+	return Signature{Slot: slot, Node: node, Digest: digest}
+}
+
 func TestDoubles(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		ledger []Signature
 		want   []uint64
 	}{
-		{"none", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 2, Node: "b", Digest: "y"}}, nil},
-		{"the same block requested again", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "a", Digest: "x"}}, nil},
-		{"one node, two blocks", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "a", Digest: "y"}}, []uint64{1}},
-		{"two nodes, two blocks", []Signature{{Slot: 1, Node: "a", Digest: "x"}, {Slot: 1, Node: "b", Digest: "y"}}, []uint64{1}},
-		{"two nodes, byte-identical blocks", []Signature{{Slot: 9, Node: "a", Digest: "x"}, {Slot: 9, Node: "b", Digest: "x"}, {Slot: 3, Node: "a", Digest: "x"}, {Slot: 3, Node: "b", Digest: "z"}}, []uint64{3, 9}},
+		{"none", []Signature{signed(1, "a", "x"), signed(2, "b", "y")}, nil},
+		{"the same block requested again", []Signature{signed(1, "a", "x"), signed(1, "a", "x")}, nil},
+		{"one node, two blocks", []Signature{signed(1, "a", "x"), signed(1, "a", "y")}, []uint64{1}},
+		{"two nodes, two blocks", []Signature{signed(1, "a", "x"), signed(1, "b", "y")}, []uint64{1}},
+		{"two nodes, byte-identical blocks", []Signature{
+			signed(9, "a", "x"), signed(9, "b", "x"), signed(3, "a", "x"), signed(3, "b", "z"),
+		}, []uint64{3, 9}},
 	} {
 		var got []uint64
 		for _, d := range Doubles(c.ledger) {
@@ -43,14 +49,20 @@ func TestMissed(t *testing.T) {
 }
 
 func TestLinkedAndUnsigned(t *testing.T) {
-	chain := []ChainBlock{{Num: 2, Slot: 5, ID: "a", Producer: "us"}, {Num: 3, Slot: 6, ID: "b", Producer: "us"}, {Num: 4, Slot: 8, ID: "c", Producer: "them"}}
+	chain := []ChainBlock{
+		{Num: 2, Slot: 5, ID: "a", Producer: "us"},
+		{Num: 3, Slot: 6, ID: "b", Producer: "us"},
+		{Num: 4, Slot: 8, ID: "c", Producer: "them"},
+	}
 	if err := Linked(chain); err != nil {
 		t.Error(err)
 	}
 	if got := Unsigned(chain, []string{"us"}, []Signature{{ID: "a"}}); len(got) != 1 || got[0].ID != "b" {
 		t.Errorf("unsigned: %v", got)
 	}
-	for _, broken := range [][]ChainBlock{nil, {{Num: 2, Slot: 5}, {Num: 4, Slot: 6}}, {{Num: 2, Slot: 5}, {Num: 3, Slot: 5}}} {
+	for _, broken := range [][]ChainBlock{
+		nil, {{Num: 2, Slot: 5}, {Num: 4, Slot: 6}}, {{Num: 2, Slot: 5}, {Num: 3, Slot: 5}},
+	} {
 		if Linked(broken) == nil {
 			t.Errorf("%v counts as one chain", broken)
 		}
@@ -71,7 +83,8 @@ func TestReadLedgers(t *testing.T) {
 		t.Errorf("%v, %v", got, err)
 	}
 	write("b.jsonl", line[:20]+"\n"+line)
-	if _, err := ReadLedgers(filepath.Join(dir, "*.jsonl")); err == nil || !strings.Contains(err.Error(), "b.jsonl, line 1") {
+	_, err = ReadLedgers(filepath.Join(dir, "*.jsonl"))
+	if err == nil || !strings.Contains(err.Error(), "b.jsonl, line 1") {
 		t.Errorf("a broken line in the middle passed: %v", err)
 	}
 	if _, err := ReadLedgers(filepath.Join(dir, "none*")); err == nil {

@@ -43,7 +43,8 @@ func Found(host Host, opts Options) error {
 	if err := m.complete(); err != nil {
 		return err
 	}
-	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
+	host.printf("%s is the home of %s, the first member of cluster %s. Others reach it at %s.",
+		home, m.id, m.Cluster, m.advertise)
 	host.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
 	tokens()
 	if m.Attached != nil {
@@ -84,7 +85,8 @@ func firstTokens(host Host, home, dir string, more ...fsm.Token) (printTokens fu
 			return
 		}
 		host.printf("")
-		host.printf("Tokens for the API, shown only once (the cluster keeps only their hashes; for more: roundtable token create):")
+		host.printf("Tokens for the API, shown only once " +
+			"(the cluster keeps only their hashes; for more: roundtable token create):")
 		for _, t := range texts {
 			host.printf("  %-8s %s", t[0], t[1])
 		}

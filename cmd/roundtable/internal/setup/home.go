@@ -52,7 +52,9 @@ func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts
 
 // createdLater lists the keys whose files do not exist yet when a home is checked: init or the operator creates them
 // later.
-var createdLater = []string{"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path"}
+var createdLater = []string{
+	"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path",
+}
 
 // check rejects what `roundtable run` would reject, except for files that do not exist yet.
 func (m homeSpec) check() error {
@@ -195,10 +197,12 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("# binaries, on each member yourself.")
 	p("# [upgrade]")
 	p("# auto_install = true")
-	p("# source = \"github.com/AntelopeIO/spring\"      # or file:///..., https://...; {tag}, {version}, {os}, {arch} are filled in")
+	p("# source = \"github.com/AntelopeIO/spring\"      # or file:///..., https://...; " +
+		"{tag}, {version}, {os}, {arch} are filled in")
 	p("# asset = \"antelope-spring_{version}_{arch}.deb\"")
 	p("# hook = \"before-upgrade\"     # runs before this node stops for an upgrade; if it fails, nothing is stopped")
-	p("# rollout = \"manual\"         # a changed config_template waits for: roundtable rollout; \"auto\" does it automatically")
+	p("# rollout = \"manual\"         # a changed config_template waits for: roundtable rollout; " +
+		"\"auto\" does it automatically")
 }
 
 func (m homeSpec) renderSigner(p func(format string, args ...any)) {

@@ -136,7 +136,8 @@ func sendJoin(ctx context.Context, host Host, join security.Join, csr []byte) (j
 			return j, nil
 		case errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError &&
 			refusal.Status != http.StatusTooManyRequests:
-			return j, exit.New(exit.Failed, fmt.Sprintf("the cluster refused: %s (%s)", refusal.Message, refusal.Code), refusal.Hint)
+			message := fmt.Sprintf("the cluster refused: %s (%s)", refusal.Message, refusal.Code)
+			return j, exit.New(exit.Failed, message, refusal.Hint)
 		case errors.As(err, &refusal):
 			err, hint = fmt.Errorf("%s (%s)", refusal.Message, refusal.Code), cmp.Or(refusal.Hint, hint)
 		}

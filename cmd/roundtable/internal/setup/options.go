@@ -68,7 +68,8 @@ func (opts *Options) Check() error {
 	case opts.Reader && opts.KeyFile != "":
 		return exit.Usagef("leave --key-file out", "a reader never signs, so it must not have the producer's key")
 	case opts.Join == "" && (opts.Cluster == "" || len(opts.Producers) == 0):
-		return exit.Usagef(seeHelp, "--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
+		return exit.Usagef(seeHelp,
+			"--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
 	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):
 		return exit.Usagef("leave them out",
 			"--cluster, --producers and --token-dir are for the first member; a joining member gets them from the cluster")

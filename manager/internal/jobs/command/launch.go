@@ -101,7 +101,7 @@ type recoveringWriter struct {
 }
 
 func (r recoveringWriter) Write(p []byte) (n int, err error) {
-	err = errPanicked // unless the call below returns
+	err = errPanicked //nolint:wastedassign // it is the result after a recovered panic
 	defer panics.Recover(r.ctx)
 	return r.w.Write(p)
 }
