@@ -77,3 +77,5 @@ linters:
         linters: [revive]
 formatters:
   enable: [gofmt]
+issues:
+  max-same-issues: 0

@@ -109,7 +109,8 @@ func TestEditingKeepsTheOtherWords(t *testing.T) {
 	check(matching, "--peer-k a b -dx")
 	check(rest, "--blocks-d=b -e --snap s stray --other 1")
 	check(rest.Without(func(o Option) bool { return o.MayBe("snapshot") }), "--blocks-d=b -e stray --other 1")
-	check(line.MapValues(func(string, string) string { return "*" }), "--blocks-d=* --peer-k * * -e --snap * -d* * --other *")
+	check(line.MapValues(func(string, string) string { return "*" }),
+		"--blocks-d=* --peer-k * * -e --snap * -d* * --other *")
 	check(line, text)
 	if parse("--snapshot s")[0].MayBe("snapshots-dir") {
 		t.Error("a complete name counts as an abbreviation")

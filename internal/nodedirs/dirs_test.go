@@ -72,7 +72,8 @@ func TestRealFollowsLinks(t *testing.T) {
 		os.Symlink("data", root+"/current"), os.Symlink("../fast", root+"/data/state"),
 		os.Symlink("../cold/blocks.log", root+"/slow/blocks.log"), os.Symlink("../docs/notes", root+"/data/notes"))
 	var got []string
-	for _, dir := range Of(root+"/config", root+"/current", []nodeargs.Setting{{Key: "blocks-dir", Value: "../slow"}}).Real() {
+	settings := []nodeargs.Setting{{Key: "blocks-dir", Value: "../slow"}}
+	for _, dir := range Of(root+"/config", root+"/current", settings).Real() {
 		got = append(got, strings.TrimPrefix(dir, root+"/"))
 	}
 	want := strings.Fields("cold data data/finalizers data/snapshots data/state-history data/traces fast slow")
