@@ -73,8 +73,8 @@ var siblings = map[string]string{
 		"manager/localnode node node/versions",
 	"manager/nodebackup": "chain config durable download inflate fsm cluster/control/operations manager/localnode node " +
 		"backup backup/store backup/worker",
-	// The code that moves a node's data knows nothing of the cluster or of repositories.
-	"manager/nodebackup/internal/nodedata": "config durable node",
+	// The code that moves a node's data knows nothing of the cluster or of the running node.
+	"manager/nodebackup/internal/nodedata": "backup config durable node",
 
 	"manager/announce": "config fsm api/wire api/status cluster/health node",
 	"manager/watchdog": "chain fsm cluster/health cluster/control cluster/control/operations manager/localnode node",

@@ -142,7 +142,7 @@ func TestExitCodes(t *testing.T) {
 		{"drill mix --runs 5 --only 6", exit.Usage, "--only 6 of 5", "--seed"},
 		{"drill mix --longest -1s", exit.Usage, "-1s", "5s"},
 		{"drill report /nowhere", exit.Failed, "/nowhere", ""},
-		{"drill report testdata/history-kind-json.golden", exit.Failed, "is it the file of a --json?", ""},
+		{"drill report testdata/history-kind-json.golden", exit.Failed, "was the file written by --json?", ""},
 	} {
 		t.Run(tc.args, func(t *testing.T) {
 			t.Setenv("ROUNDTABLE_SERVER", f.URL)

@@ -9,11 +9,11 @@ import (
 	"roundtable/test/seed"
 )
 
-// unitPackages leaves out the packages in which every test starts a cluster, to save linking them.
-const unitPackages = "... -test/backup -test/drills -test/operations"
+// unitPackages leaves out the packages in which every test needs a cluster or a browser.
+const unitPackages = "... -test/backup -test/balance -test/drills -test/operations -test/page"
 
 // clusterPackages have the tests that start clusters of real processes.
-const clusterPackages = "test test/backup test/balance test/baseline test/drills test/jobs test/lastresort " +
+const clusterPackages = "test test/backup test/balance test/drills test/jobs test/lastresort " +
 	"test/observe test/operations test/public test/reader"
 
 // exhaustivePackages repeat a scenario at every byte, step or seed, which takes too long with the race detector.
@@ -66,11 +66,15 @@ var fastTier = []suite{
 
 // fullTier has the suites of .ci/full. Each runs alone in at most about 20 minutes on two cores.
 var fullTier = []suite{
-	{"clusters", []step{{clusters: clustersAtOnce, tests: []selection{{packages: clusterPackages}}}}},
-	{"kill-points", []step{{clusters: clustersAtOnce, env: everyMoment, tests: []selection{
+	{"clusters", []step{
+		{command: "make -s versitygw grpcurl"},
+		{clusters: clustersAtOnce, tests: []selection{{packages: clusterPackages}}},
+	}},
+	{"kill-points", []step{{command: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, tests: []selection{
 		{packages: "test/operations", names: "KillAtEveryStep", clusters: 5},
 		{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
 	}}}},
+	{"baseline", []step{{clusters: 4, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
 	{"stores", []step{
 		{command: "make -s versitygw fake-gcs-server"},
 		{flags: "-race", env: withRace, tests: []selection{{packages: "backup/store"}}},
