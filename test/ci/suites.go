@@ -48,14 +48,14 @@ var fastTier = []suite{
 	{"safety", []step{
 		{clusters: clustersAtOnce, tests: []selection{ // the longest first
 			{packages: "test/drills", names: "Short", clusters: 4},
-			{packages: "test", names: "Recover"},
+			{packages: "test", names: "TakeOverFromTheOldNode Recover"},
 			{packages: "test", names: "KillAtEveryStep", clusters: 2},
 			{packages: "test/drills", names: "TheUsualWayDoubleSigns LeaderDiskHangs"},
 			{packages: "test/operations", names: "PowerCycle OneFinalizerKeyOnTwoNodes"},
 			{packages: "test/jobs", names: "TransfersTakeEffectOnceThroughKills"},
 			{packages: "test/backup", names: "PowerLoss"},
 			{packages: "manager", names: "APanickingFeatureCostsNoSlot"},
-			{packages: "test", names: "TakeOverFromTheOldNode NoSecretIsTold ColdStartKeepsTheNewestBlocks " +
+			{packages: "test", names: "NoSecretIsTold ColdStartKeepsTheNewestBlocks " +
 				"FounderThatLostItsDisk ForgedLine RogueSigner NodeDiesWithItsManager SIGTERMIsAHandoff WrongKey " +
 				"WhoIsRefused ANodeWhoseLogTheGateCannotRead NoCoreDump"},
 		}},
@@ -73,6 +73,12 @@ var fullTier = []suite{
 	{"kill-points", []step{{command: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, tests: []selection{
 		{packages: "test/operations", names: "KillAtEveryStep", clusters: 5},
 		{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
+	}}}},
+	{"crash-points", []step{{extra: true, clusters: clustersAtOnce, env: everyMoment, tests: []selection{
+		{packages: "test", names: "KillAtEveryStep", clusters: 3},
+		{packages: "manager/nodebackup", names: "AManagerKilledInAnOperation", clusters: 2},
+		{packages: "node/reader/internal/child", names: "KilledAtRandomPoints"},
+		{packages: "backup", names: "BackupKilled"},
 	}}}},
 	{"baseline", []step{{clusters: 4, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
 	{"stores", []step{

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,7 +32,7 @@ type finding struct {
 	words string // the failure's message
 }
 
-// TestMutants runs every mutant, one at a time: its tests must pass without it and fail with it.
+// TestMutants runs every mutant: its tests must pass without it and fail with it.
 func TestMutants(t *testing.T) {
 	which := os.Getenv(env)
 	if asked := flag.Lookup("test.run"); which == "" && asked != nil && strings.Contains(asked.Value.String(), "Mutants") {
@@ -44,21 +45,27 @@ func TestMutants(t *testing.T) {
 	if which != "1" && which != "write" {
 		only = regexp.MustCompile(which)
 	}
-	var findings []finding
-	sound := map[string]error{} // results of a package's tests without a mutant
-	for _, m := range mutants() {
-		if only != nil && !only.MatchString(m.name) && !only.MatchString(m.guard) {
-			continue
-		}
-		t.Run(m.name, func(t *testing.T) {
-			if _, ok := sound[m.pkg]; !ok {
-				r, err := suite(t, catchers(m.pkg), "")
-				if err == nil && (r.exit != 0 || strings.Contains(r.output, "no tests to run")) {
-					err = fmt.Errorf("without any mutant:\n%s", r.output)
-				}
-				sound[m.pkg] = err
+	selected := slices.DeleteFunc(mutants(), func(m mutant) bool {
+		return only != nil && !only.MatchString(m.name) && !only.MatchString(m.guard)
+	})
+	findings := make([]finding, len(selected))
+	t.Cleanup(func() { summarize(t, findings, which == "write") }) // after the parallel subtests
+	sound := map[string]func() error{}                             // runs a package's tests without a mutant, once
+	for _, m := range selected {
+		sound[m.pkg] = sync.OnceValue(func() error {
+			r, err := suite(t, catchers(m.pkg), "")
+			if err == nil && (r.exit != 0 || strings.Contains(r.output, "no tests to run")) {
+				err = fmt.Errorf("without any mutant:\n%s", r.output)
 			}
-			if err := sound[m.pkg]; err != nil {
+			return err
+		})
+	}
+	for i, m := range selected {
+		t.Run(m.name, func(t *testing.T) {
+			if !slices.Contains(clusterPackages, m.pkg) {
+				t.Parallel()
+			}
+			if err := sound[m.pkg](); err != nil {
 				t.Fatal(err)
 			}
 			fresh := ""
@@ -70,17 +77,25 @@ func TestMutants(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Logf("caught in %.1f s: %s", f.took.Seconds(), f.words)
-			findings = append(findings, f)
+			findings[i] = f
 		})
 	}
+}
+
+// clusterPackages start clusters of real processes, which a compiler beside them would disturb.
+var clusterPackages = []string{"test", "test/drills"}
+
+// summarize logs the totals of the mutants that were caught, and writes their table if asked.
+func summarize(t *testing.T, findings []finding, table bool) {
+	findings = slices.DeleteFunc(findings, func(f finding) bool { return f.name == "" })
 	var took, cpu time.Duration
 	for _, f := range findings {
 		took, cpu = took+f.took, cpu+f.cpu
 	}
 	t.Logf("%d mutants caught in %v, %v of CPU", len(findings), took.Round(time.Second), cpu.Round(time.Second))
-	if which == "write" && !t.Failed() {
+	if table && !t.Failed() {
 		if err := write(findings); err != nil {
-			t.Fatal(err)
+			t.Error(err)
 		}
 	}
 }
@@ -149,7 +164,8 @@ type result struct {
 func suite(t *testing.T, m mutant, overlay string) (result, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
-	args := []string{"test", "-p=1", "-count=1", "-vet=off", "-timeout=" + (limit - 20*time.Second).String(), "-run=" + m.pattern(), "./" + m.pkg}
+	args := []string{"test", "-p=1", "-count=1", "-vet=off", "-ldflags=-s -w",
+		"-timeout=" + (limit - 20*time.Second).String(), "-run=" + m.pattern(), "./" + m.pkg}
 	if usesRapid(m.pkg) { // the same examples each time, no files left in the tree, no long search for the smallest one
 		args = append(args, "-rapid.seed=1", "-rapid.checks=300", "-rapid.nofailfile", "-rapid.shrinktime=1s")
 	}
