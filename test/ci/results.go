@@ -62,14 +62,21 @@ func (rs *results) add(e event) (progress string) {
 	case passed, failed, skipped:
 		r.outcome, r.seconds = e.Action, e.Elapsed
 		if e.Test == "" {
-			what := r.test
-			if len(rs.expected) == 1 {
-				what = rs.expected[0]
-			}
-			return fmt.Sprintf("%-4s  %6.1f s  %s", strings.Replace(e.Action, failed, "FAIL", 1), e.Elapsed, what)
+			return rs.progress(*r)
 		}
 	}
 	return ""
+}
+
+// progress describes a package that has ended, or its test if only one was selected.
+func (rs *results) progress(r result) string {
+	if len(rs.expected) == 1 {
+		r.test = rs.expected[0]
+		if only := rs.byTest[r.test]; only != nil && only.outcome == skipped {
+			r.outcome = skipped
+		}
+	}
+	return fmt.Sprintf("%-4s  %6.1f s  %s", strings.Replace(r.outcome, failed, "FAIL", 1), r.seconds, r.test)
 }
 
 // finish returns the results after the command has ended with err. Whatever did not report a result has failed.

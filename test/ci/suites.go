@@ -68,7 +68,10 @@ var fastTier = []suite{
 var fullTier = []suite{
 	{"clusters", []step{
 		{command: "make -s versitygw grpcurl"},
-		{clusters: clustersAtOnce, tests: []selection{{packages: clusterPackages}}},
+		{clusters: clustersAtOnce, tests: []selection{
+			{packages: "test/backup", names: "SeededKills", clusters: 2},
+			{packages: clusterPackages},
+		}},
 	}},
 	{"kill-points", []step{{command: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, tests: []selection{
 		{packages: "test/operations", names: "KillAtEveryStep", clusters: 5},
