@@ -9,8 +9,8 @@ import (
 	"roundtable/test/seed"
 )
 
-// unitPackages leaves out the packages in which every test needs a cluster or a browser.
-const unitPackages = "... -test/backup -test/balance -test/drills -test/operations -test/page"
+// unitPackages leaves out the packages in which every test needs a cluster, Docker, Ansible or a browser.
+const unitPackages = "... -test/backup -test/balance -test/drills -test/install -test/operations -test/page"
 
 // clusterPackages have the tests that start clusters of real processes.
 const clusterPackages = "test test/backup test/balance test/drills test/jobs test/lastresort " +
