@@ -73,8 +73,8 @@ var fullTier = []suite{
 			{packages: clusterPackages},
 		}},
 	}},
-	{"kill-points", []step{{command: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, tests: []selection{
-		{packages: "test/operations", names: "KillAtEveryStep", clusters: 5},
+	{"kill-points", []step{{command: "make -s versitygw", clusters: 8, env: everyMoment, tests: []selection{
+		{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},
 		{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
 	}}}},
 	{"crash-points", []step{{extra: true, clusters: clustersAtOnce, env: everyMoment, tests: []selection{
@@ -100,7 +100,18 @@ var fullTier = []suite{
 	{"packaging", []step{
 		{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
 	}},
-	{"exhaustive", []step{{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}}}},
+	{"exhaustive", []step{
+		{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}},
+		{extra: true, flags: "-race -short", env: withRace, tests: []selection{
+			{packages: exhaustivePackages + " node/reader/internal/archive"},
+		}},
+		{extra: true, flags: "-race", env: withRace, tests: []selection{
+			// The race detector would distort the limits on time and memory of TestAnyRepository.
+			{packages: "backup/worker", names: "Jobs Failures.* AWorkerThatIsEnded FuzzRun"},
+			{packages: "test/sim", names: ".*Seeds Schedules"},
+			{packages: "test/wiring"},
+		}},
+	}},
 	{"mutants", []step{{
 		env:   []string{"ROUNDTABLE_MUTANTS=1", "ROUNDTABLE_PROGRAMS="}, // each mutant builds its own programs
 		tests: []selection{{packages: "test/mutation"}},
