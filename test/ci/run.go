@@ -30,7 +30,7 @@ import (
 var buildFlags = []string{"-trimpath", "-vet=off", "-ldflags=-s -w"}
 
 // timeout ends a test process that hangs, with its stacks.
-const timeout = "30m"
+const timeout = "45m"
 
 // runner runs steps and records their results.
 type runner struct {

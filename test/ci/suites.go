@@ -113,7 +113,7 @@ var fullTier = []suite{
 		}},
 	}},
 	{"mutants", []step{{
-		env:   []string{"ROUNDTABLE_MUTANTS=1", "ROUNDTABLE_PROGRAMS="}, // each mutant builds its own programs
+		env:   []string{"ROUNDTABLE_MUTANTS=1", "GOGC=400", "ROUNDTABLE_PROGRAMS="}, // each builds its own programs
 		tests: []selection{{packages: "test/mutation"}},
 	}}},
 	{"race", []step{

@@ -128,6 +128,8 @@ func try(t *testing.T, m mutant, end string) (finding, error) {
 		return finding{}, fmt.Errorf("it survives %v of %s:\n%s", m.by, m.pkg, r.output)
 	case strings.Contains(r.output, "[build failed]") || strings.Contains(r.output, "[setup failed]"):
 		return finding{}, fmt.Errorf("it does not compile:\n%s", r.output)
+	case strings.Contains(r.output, "not judged: "):
+		return finding{}, fmt.Errorf("the machine was too busy to judge it:\n%s", r.output)
 	case strings.Contains(r.output, "panic: test timed out"):
 		return finding{}, fmt.Errorf("a test hangs instead of failing:\n%s", r.output)
 	}
@@ -164,7 +166,8 @@ type result struct {
 func suite(t *testing.T, m mutant, overlay string) (result, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
-	args := []string{"test", "-p=1", "-count=1", "-vet=off", "-ldflags=-s -w",
+	// Compiling takes most of a mutant's time, and half as long without optimization.
+	args := []string{"test", "-p=1", "-count=1", "-vet=off", "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w",
 		"-timeout=" + (limit - 20*time.Second).String(), "-run=" + m.pattern(), "./" + m.pkg}
 	if usesRapid(m.pkg) { // the same examples each time, no files left in the tree, no long search for the smallest one
 		args = append(args, "-rapid.seed=1", "-rapid.checks=300", "-rapid.nofailfile", "-rapid.shrinktime=1s")
