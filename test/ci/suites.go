@@ -41,7 +41,8 @@ var freshSeed = func() int64 {
 var fastTier = []suite{
 	{"short", []step{{extra: true, flags: "-short -p=4", tests: []selection{{packages: unitPackages}}}}},
 	{"core", []step{
-		{tests: []selection{{packages: "fsm/... test/sim test/wiring"}}},
+		{tests: []selection{{packages: "test/sim", names: "Seeds Schedules WhatAFaultCosts"}}},
+		{tests: []selection{{packages: "fsm/... test/wiring"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
 	}},
 	{"compat", []step{{tests: []selection{{packages: "test/compat"}}}}},
@@ -101,7 +102,7 @@ var fullTier = []suite{
 		{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
 	}},
 	{"exhaustive", []step{
-		{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}},
+		{tests: []selection{{packages: exhaustivePackages + " backup/worker test/sim"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{
 			{packages: exhaustivePackages + " node/reader/internal/archive"},
 		}},
