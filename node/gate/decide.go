@@ -35,7 +35,8 @@ func (g *Gate) sign(ctx context.Context, q request) (signature string, signed Si
 		return signature, record, err
 	}
 	// The lock is not held here, so that Close does not wait for a slow signer. That is safe because the slot is already recorded [S4].
-	overdue := time.AfterFunc(signerDue, func() { g.reportSlowSigner(record.Slot) })
+	slot := record.Slot // the timer may still be running when record is replaced below
+	overdue := time.AfterFunc(signerDue, func() { g.reportSlowSigner(slot) })
 	signature, failure := g.ask(ctx, q)
 	overdue.Stop()
 	g.mu.Lock()
