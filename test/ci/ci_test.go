@@ -80,6 +80,9 @@ func TestVerdicts(t *testing.T) {
 			end(failed, ""), exit: "1", fails: true, want: "a.go:1: undefined"},
 		{name: "unlisted skip", events: log("later") + end(skipped, "TestA") + other, fails: true, want: "skips.txt"},
 		{name: "listed skip", events: log("runs a node") + end(skipped, "TestA") + other, short: true, want: "1 skipped"},
+		{name: "a reason of two lines", short: true, want: "1 skipped", events: log("runs a node") +
+			`{"Action":"output","Package":"roundtable/a","Test":"TestA","Output":"        and more\n"}` + "\n" +
+			end(skipped, "TestA") + other},
 		{name: "listed only for -short", events: log("runs a node") + end(skipped, "TestA") + other, fails: true},
 		{name: "excuses", events: log("excused: one") + log("excused: two") + end(passed, "TestA") + other,
 			want: "machine: 2, in 1 tests"},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -63,11 +64,14 @@ func isListed(r result) bool {
 	return false
 }
 
-// skipReason returns the last line that a skipped test logged.
+// logLine matches the start of a message that a test logged. Its further lines are indented.
+var logLine = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
+
+// skipReason returns the first line of the last message that a skipped test logged.
 func skipReason(r result) string {
 	for _, line := range slices.Backward(r.output) {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "--- SKIP") {
-			return line
+		if logLine.MatchString(line) {
+			return strings.TrimSpace(line)
 		}
 	}
 	return ""
