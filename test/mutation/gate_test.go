@@ -193,7 +193,7 @@ var _ = register(
 	},
 	mutant{
 		name: "failing signer: a slow one is not reported", guard: signerReported, file: "node/gate/decide.go",
-		edits: []string{"func() { g.reportSlowSigner(record.Slot) }", "func() {}"},
+		edits: []string{"func() { g.reportSlowSigner(slot) }", "func() { _ = slot }"},
 		pkg:   "node/gate", by: []string{"TestSignerFailureIsReportedWhenItHappens"},
 		world: "a signer that takes a second loses every other slot and never causes a failover, because nodeos waits for it",
 	},
