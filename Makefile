@@ -227,7 +227,7 @@ sim-day:
 	ROUNDTABLE_DAY=24h go test -count=1 -timeout 60m -v -run TestClusterDay ./test/sim
 
 mutants:
-	ROUNDTABLE_MUTANTS=1 go test ./test/mutation -run Mutants -count=1 -timeout 30m
+	ROUNDTABLE_MUTANTS=1 go test ./test/mutation -run Mutants -count=1 -timeout 45m
 
 clean:
 	rm -rf bin

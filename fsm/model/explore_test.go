@@ -164,7 +164,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 }
 
 func TestRandomWalks(t *testing.T) {
-	walks := 100
+	walks := 2000
 	if isLarge {
 		walks = 100_000
 	}
