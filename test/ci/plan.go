@@ -2,6 +2,7 @@ package main
 
 import (
 	"go/ast"
+	"go/doc"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -110,7 +111,7 @@ func plan(suites []suite, tests []test) (steps []plannedStep) {
 	return steps
 }
 
-var testName = regexp.MustCompile(`^(Test|Fuzz|Example)($|[^a-z])`)
+var testName = regexp.MustCompile(`^(Test|Fuzz)($|[^a-z])`)
 
 // findTests parses the test files below root, in all modules.
 func findTests(root string) (tests []test, err error) {
@@ -123,7 +124,7 @@ func findTests(root string) (tests []test, err error) {
 		case !strings.HasSuffix(file, "_test.go"):
 			return nil
 		}
-		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
 		if err != nil {
 			return err
 		}
@@ -132,6 +133,11 @@ func findTests(root string) (tests []test, err error) {
 			f, ok := decl.(*ast.FuncDecl)
 			if ok && f.Recv == nil && testName.MatchString(f.Name.Name) && f.Name.Name != "TestMain" {
 				tests = append(tests, test{pkg, f.Name.Name})
+			}
+		}
+		for _, example := range doc.Examples(parsed) {
+			if example.Output != "" || example.EmptyOutput { // go test only compiles the others
+				tests = append(tests, test{pkg, "Example" + example.Name})
 			}
 		}
 		return err
