@@ -235,7 +235,7 @@ func TestAnEntryHasTheLowestVersion(t *testing.T) {
 	list = append(list,
 		five(PutWindow{Window{Slots: "s"}}), five(PatchCluster{Until: 1}), five(SetMember{Until: 1}), five(SetMember{Paused: ptr(false)}), five(PutMember{Member{Paused: true}}), five(SetCluster{Cluster{MaintenanceUntil: 1}}), five(PutMember{Member{Until: 1}}),
 		five(lost("b")), five(EndMaintenance{}), five(planHandoff("b")), five(fireHandoff("b")),
-		wanted{Entry{At: 1, By: "a", Actor: "token:alice", Command: Extend{1, "x", 2}}, 2},
+		wanted{Entry{At: 1, By: "a", Actor: "token:alice", Command: extendOf(1, "x", 2)}, 2},
 		two(SetMember{ID: "a", Nonvoter: ptr(false)}), two(RemoveMember{ID: "a", Ban: true}),
 		two(PutMember{change(member("a", 0), func(m *Member) { m.Nonvoter = true })}),
 		two(PutToken{tokenOf("t")}), two(RemoveToken{"t"}), two(PutInvite{inviteOf("i", "x")}), two(UseInvite{"i", hash1, "x"}), two(PatchCluster{Slots: ptr(uint64(5))}), two(NoteLeader{"a", 1}),

@@ -157,7 +157,7 @@ func (s *State) changeChain(e Entry, id string) error {
 		return ErrConfig.with("a chain ID must have 64 lowercase hex digits")
 	}
 	if old := s.Cluster.ChainID; old != "" && old != id {
-		s.Round, s.LastBlock, s.After = Round{}, chain.Block{}, chain.Block{}
+		s.Round, s.LastBlock, s.After, s.Final = Round{}, chain.Block{}, chain.Block{}, chain.Block{}
 		s.note(e, "cluster.chain", s.Cluster.Name, "chain id %s, was %s", id, old)
 	}
 	s.Cluster.ChainID = id

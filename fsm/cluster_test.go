@@ -45,7 +45,7 @@ var otherChain = strings.Repeat("ab", 32)
 // produced is a cluster that has signed on its chain.
 func produced(t testing.TB) *State {
 	return must(t, chained(t), grantOf(1, "a", inc("a", 0), 100, 107, ""),
-		PutWindow{Window{Producer: "alice", First: 96, Due: 8, Signed: 8}}, Release{1, inc("a", 0), 107, block(107), ""})
+		PutWindow{Window{Producer: "alice", First: 96, Due: 8, Signed: 8}}, releaseOf(1, inc("a", 0), 107, block(107), ""))
 }
 
 var chainRules = []rule{
@@ -55,7 +55,7 @@ var chainRules = []rule{
 	}},
 	{name: "the same chain again", do: PatchCluster{ChainID: &otherChain},
 		on: func(t testing.TB) *State {
-			return must(t, leased(t), PatchCluster{ChainID: &otherChain}, Release{1, inc("a", 0), 107, block(107), ""})
+			return must(t, leased(t), PatchCluster{ChainID: &otherChain}, releaseOf(1, inc("a", 0), 107, block(107), ""))
 		},
 		check: func(s *State) bool { return s.LastBlock == block(107) },
 	},

@@ -113,7 +113,7 @@ func TestFreeze(t *testing.T) {
 		PlanHandoff{PlannedHandoff{To: "b", When: "now", At: later}}, EndMaintenance{Until: later},
 		FireHandoff{ID: HandoffID(w.live.Index + 11), Start: &StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "b", When: "now"}, Deadline: later + 9000}},
 		PlanHandoff{PlannedHandoff{When: "safe", At: later + 3_600_000}},
-		Yield{From: w.live.Lease.Last + 2, Reason: "to the old host"}, Extend{w.live.Lease.Epoch, w.live.Lease.Incarnation, w.live.Lease.Last + 2}, Reclaim{Yield: w.live.Index + 15},
+		Yield{From: w.live.Lease.Last + 2, Reason: "to the old host"}, extendOf(w.live.Lease.Epoch, w.live.Lease.Incarnation, w.live.Lease.Last+2), Reclaim{Yield: w.live.Index + 15},
 	} {
 		put(stamp(w.live, c))
 	}
@@ -159,6 +159,17 @@ func TestFreeze(t *testing.T) {
 	start(PatchCluster{FixedLease: ptr(false)})
 	start(PatchCluster{FixedLease: ptr(true)})
 	start(FinalizeUpgrade{Version: 6, Members: map[string]string{reader.ID: reader.Incarnation}})
+	signer := member("s", 0)
+	signer.Producers = []string{"alice"}
+	start(PutMember{signer})
+	for _, rollback := range []bool{false, true} {
+		l = w.live.Lease
+		g := grantOf(l.Epoch+1, signer.ID, signer.Incarnation, l.Last+1, l.Last+4, "")
+		g.Rollback = rollback
+		start(g)
+		start(Extend{g.Epoch, g.Incarnation, g.Last + 1, chain.Block{Slot: g.First, Num: 70, ID: "aa"}})
+		start(Release{Epoch: g.Epoch, Incarnation: g.Incarnation, Signed: g.Last, Final: chain.Block{Slot: g.Last, Num: 73}})
+	}
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

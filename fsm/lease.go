@@ -42,14 +42,17 @@ type Grant struct {
 	Last        chain.Slot `json:"last"`
 	Reason      string     `json:"reason,omitempty"` // why this member, for the history
 	Details     Details    `json:"details,omitzero"` // of a failover or a takeover: Cause, Lost and Reason. Version 6
+	// Rollback gives up State.Final, because an operator chose a node that lacks that block. Version 7.
+	Rollback bool `json:"rollback,omitempty"`
 }
 
 // Extend moves Last forward. Accepted iff epoch and incarnation match the lease, it is not released, and the new Last is
 // later by at most MaxLease.
 type Extend struct {
-	Epoch       uint64     `json:"epoch"`
-	Incarnation string     `json:"incarnation"`
-	Last        chain.Slot `json:"last"`
+	Epoch       uint64      `json:"epoch"`
+	Incarnation string      `json:"incarnation"`
+	Last        chain.Slot  `json:"last"`
+	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
 }
 
 // Release shrinks the lease to what was signed and ends it. Accepted under the conditions of an extension, with First-1 <=
@@ -61,6 +64,7 @@ type Release struct {
 	Signed      chain.Slot  `json:"signed"`
 	Block       chain.Block `json:"block"`
 	Reason      string      `json:"reason,omitempty"`
+	Final       chain.Block `json:"final,omitzero"` // advances State.Final. Version 7
 }
 
 // Transfer is a release and the next grant in one entry: the single commit of a handoff. Accepted as Release, then as
@@ -85,7 +89,11 @@ func (Release) Kind() string { return "lease.release" }
 
 func (Transfer) Kind() string { return "lease.transfer" }
 
-func (c Grant) needs() uint32 { return c.Details.needs() }
+func (c Grant) needs() uint32 { return max(c.Details.needs(), sinceIf(finalSince, c.Rollback)) }
+
+func (c Extend) needs() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
+
+func (c Release) needs() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
 
 func (c Grant) apply(s *State, e Entry) error {
 	if c.Epoch != s.Lease.Epoch+1 {
@@ -99,6 +107,9 @@ func (c Grant) apply(s *State, e Entry) error {
 	}
 	if err := s.mayGrant(c.First, c.Last); err != nil {
 		return err
+	}
+	if c.Rollback {
+		s.rollBack(e, c.Holder)
 	}
 	var after chain.Block
 	if s.Lease.Released {
@@ -126,6 +137,7 @@ func (c Extend) apply(s *State, _ Entry) error {
 		return err
 	}
 	s.Lease.Last = c.Last
+	s.advanceFinal(c.Final)
 	return nil
 }
 
@@ -133,6 +145,7 @@ func (c Release) apply(s *State, e Entry) error {
 	if err := s.release(c.Epoch, c.Incarnation, c.Signed, c.Block); err != nil {
 		return err
 	}
+	s.advanceFinal(c.Final)
 	s.record(e, Event{
 		Kind: "lease.released", Subject: s.Lease.Holder, Data: Details{Epoch: c.Epoch, Reason: c.Reason},
 		Text: fmt.Sprintf("epoch %d, signed up to slot %d%s", c.Epoch, c.Signed, because(c.Reason)),

@@ -54,33 +54,33 @@ var leaseRules = []rule{
 	{name: "grant to no incarnation", on: leased, do: grantOf(2, "b", "", 108, 110, ""), want: ErrIncarnation},
 	{name: "grant to the new incarnation of the holder", on: restarted, do: grantOf(2, "a", inc("a", 1), 108, 110, ""), check: holds(2, "a", 1, 108, 110, false)},
 
-	{name: "extend by one", on: leased, do: Extend{1, inc("a", 0), 108}, check: holds(1, "a", 0, 100, 108, false)},
-	{name: "extend to the bound", on: leased, do: Extend{1, inc("a", 0), 107 + MaxLease}, check: holds(1, "a", 0, 100, 123, false)},
-	{name: "extend beyond the bound", on: leased, do: Extend{1, inc("a", 0), 108 + MaxLease}, want: ErrRange},
-	{name: "extend to where it is", on: leased, do: Extend{1, inc("a", 0), 107}, want: ErrRange},
-	{name: "extend backwards", on: leased, do: Extend{1, inc("a", 0), 106}, want: ErrRange},
-	{name: "extend beyond all time", on: farOut, do: Extend{1, inc("a", 0), maxSlot + 1}, want: ErrRange},
-	{name: "extend an older epoch", on: leased, do: Extend{0, inc("a", 0), 108}, want: ErrEpoch},
-	{name: "extend a later epoch", on: leased, do: Extend{2, inc("a", 0), 108}, want: ErrEpoch},
-	{name: "extend without a lease", on: born, do: Extend{0, "", 108}, want: ErrEpoch},
-	{name: "extend by another incarnation", on: leased, do: Extend{1, inc("b", 0), 108}, want: ErrIncarnation},
-	{name: "extend by the holder's next incarnation", on: restarted, do: Extend{1, inc("a", 1), 108}, want: ErrIncarnation},
-	{name: "extend by the incarnation that the record has no more", on: restarted, do: Extend{1, inc("a", 0), 108}, check: holds(1, "a", 0, 100, 108, false)},
-	{name: "extend after release", on: released, do: Extend{1, inc("a", 0), 108}, want: ErrReleased},
+	{name: "extend by one", on: leased, do: extendOf(1, inc("a", 0), 108), check: holds(1, "a", 0, 100, 108, false)},
+	{name: "extend to the bound", on: leased, do: extendOf(1, inc("a", 0), 107+MaxLease), check: holds(1, "a", 0, 100, 123, false)},
+	{name: "extend beyond the bound", on: leased, do: extendOf(1, inc("a", 0), 108+MaxLease), want: ErrRange},
+	{name: "extend to where it is", on: leased, do: extendOf(1, inc("a", 0), 107), want: ErrRange},
+	{name: "extend backwards", on: leased, do: extendOf(1, inc("a", 0), 106), want: ErrRange},
+	{name: "extend beyond all time", on: farOut, do: extendOf(1, inc("a", 0), maxSlot+1), want: ErrRange},
+	{name: "extend an older epoch", on: leased, do: extendOf(0, inc("a", 0), 108), want: ErrEpoch},
+	{name: "extend a later epoch", on: leased, do: extendOf(2, inc("a", 0), 108), want: ErrEpoch},
+	{name: "extend without a lease", on: born, do: extendOf(0, "", 108), want: ErrEpoch},
+	{name: "extend by another incarnation", on: leased, do: extendOf(1, inc("b", 0), 108), want: ErrIncarnation},
+	{name: "extend by the holder's next incarnation", on: restarted, do: extendOf(1, inc("a", 1), 108), want: ErrIncarnation},
+	{name: "extend by the incarnation that the record has no more", on: restarted, do: extendOf(1, inc("a", 0), 108), check: holds(1, "a", 0, 100, 108, false)},
+	{name: "extend after release", on: released, do: extendOf(1, inc("a", 0), 108), want: ErrReleased},
 
-	{name: "release in the range", on: leased, do: Release{1, inc("a", 0), 103, block(103), ""}, check: func(s *State) bool {
+	{name: "release in the range", on: leased, do: releaseOf(1, inc("a", 0), 103, block(103), ""), check: func(s *State) bool {
 		return holds(1, "a", 0, 100, 103, true)(s) && !s.Lease.Open() && s.LastBlock == block(103)
 	}},
-	{name: "release of all that was granted", on: leased, do: Release{1, inc("a", 0), 107, block(107), ""}, check: holds(1, "a", 0, 100, 107, true)},
-	{name: "release with nothing signed", on: leased, do: Release{1, inc("a", 0), 99, chain.Block{}, ""}, check: holds(1, "a", 0, 100, 99, true)},
-	{name: "release below the range", on: leased, do: Release{1, inc("a", 0), 98, block(98), ""}, want: ErrRange},
-	{name: "release beyond the range", on: leased, do: Release{1, inc("a", 0), 108, block(108), ""}, want: ErrRange},
-	{name: "release of the last number", on: leased, do: Release{1, inc("a", 0), math.MaxUint64, chain.Block{}, ""}, want: ErrRange},
-	{name: "release twice", on: released, do: Release{1, inc("a", 0), 103, block(103), ""}, want: ErrReleased},
-	{name: "release by another [S3]", on: leased, do: Release{1, inc("b", 0), 103, block(103), ""}, want: ErrIncarnation},
-	{name: "release by the next incarnation [S3]", on: restarted, do: Release{1, inc("a", 1), 103, block(103), ""}, want: ErrIncarnation},
-	{name: "release of another epoch", on: leased, do: Release{2, inc("a", 0), 103, block(103), ""}, want: ErrEpoch},
-	{name: "release without a lease", on: born, do: Release{0, "", 0, chain.Block{}, ""}, want: ErrEpoch},
+	{name: "release of all that was granted", on: leased, do: releaseOf(1, inc("a", 0), 107, block(107), ""), check: holds(1, "a", 0, 100, 107, true)},
+	{name: "release with nothing signed", on: leased, do: releaseOf(1, inc("a", 0), 99, chain.Block{}, ""), check: holds(1, "a", 0, 100, 99, true)},
+	{name: "release below the range", on: leased, do: releaseOf(1, inc("a", 0), 98, block(98), ""), want: ErrRange},
+	{name: "release beyond the range", on: leased, do: releaseOf(1, inc("a", 0), 108, block(108), ""), want: ErrRange},
+	{name: "release of the last number", on: leased, do: releaseOf(1, inc("a", 0), math.MaxUint64, chain.Block{}, ""), want: ErrRange},
+	{name: "release twice", on: released, do: releaseOf(1, inc("a", 0), 103, block(103), ""), want: ErrReleased},
+	{name: "release by another [S3]", on: leased, do: releaseOf(1, inc("b", 0), 103, block(103), ""), want: ErrIncarnation},
+	{name: "release by the next incarnation [S3]", on: restarted, do: releaseOf(1, inc("a", 1), 103, block(103), ""), want: ErrIncarnation},
+	{name: "release of another epoch", on: leased, do: releaseOf(2, inc("a", 0), 103, block(103), ""), want: ErrEpoch},
+	{name: "release without a lease", on: born, do: releaseOf(0, "", 0, chain.Block{}, ""), want: ErrEpoch},
 
 	{name: "transfer", on: leased, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 107, 0, 0}, check: func(s *State) bool {
 		return holds(2, "b", 0, 104, 107, false)(s) && s.After == block(103) && s.LastBlock == block(103) &&
@@ -132,4 +132,12 @@ func TestSignable(t *testing.T) {
 			t.Errorf("slot %d: signable %v, known %v, want %v", slot, ok, known, want)
 		}
 	}
+}
+
+func extendOf(epoch uint64, incarnation string, last chain.Slot) Extend {
+	return Extend{Epoch: epoch, Incarnation: incarnation, Last: last}
+}
+
+func releaseOf(epoch uint64, incarnation string, signed chain.Slot, block chain.Block, reason string) Release {
+	return Release{Epoch: epoch, Incarnation: incarnation, Signed: signed, Block: block, Reason: reason}
 }

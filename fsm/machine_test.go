@@ -57,7 +57,7 @@ var filled = sync.OnceValue(func() *State {
 		s = must(t, s, StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "b", When: "now"}}, FinishOperation{ID: id, Outcome: Failed, Step: StepValidate})
 	}
 	for i := range maxRequests {
-		e := stamp(s, Extend{s.Lease.Epoch, inc("a", 0), s.Lease.Last + 1})
+		e := stamp(s, extendOf(s.Lease.Epoch, inc("a", 0), s.Lease.Last + 1))
 		e.Key = fmt.Sprint("old", i)
 		s, _ = s.Apply(e)
 	}
@@ -132,9 +132,9 @@ func (m *machine) draw(t *rapid.T) Command {
 		first := slotNear(t, l.Last+1, "first")
 		return grantOf(near(t, l.Epoch+1, "next"), id, of, first, slotNear(t, first+7, "last"), "")
 	case "extend":
-		return Extend{epoch, own, slotNear(t, l.Last+2, "last")}
+		return extendOf(epoch, own, slotNear(t, l.Last+2, "last"))
 	case "release":
-		return Release{epoch, own, slotNear(t, min(signed, l.Last), "signed"), block(signed), ""}
+		return releaseOf(epoch, own, slotNear(t, min(signed, l.Last), "signed"), block(signed), "")
 	case "transfer":
 		return Transfer{epoch, own, slotNear(t, min(signed, l.Last), "signed"), block(signed), id, of, slotNear(t, signed+8, "last"), 0, 0}
 	case "hand":

@@ -27,6 +27,8 @@ type Member struct {
 
 	Reader   bool   `json:"reader,omitempty"`   // has a node and never signs; version 6
 	Firehose string `json:"firehose,omitempty"` // host:port of a reader's gRPC service; version 6
+
+	Producers []string `json:"producers,omitempty"` // the accounts that its node and gate sign for; version 7
 }
 
 // HasNode reports whether the member runs a node, which can be restarted, upgraded and backed up.
@@ -80,7 +82,8 @@ func (RemoveMember) Kind() string { return "member.remove" }
 
 func (c PutMember) needs() uint32 {
 	m := c.Member
-	return max(sinceIf(2, m.Nonvoter), sinceIf(5, m.Until != 0 || m.Paused), sinceIf(6, m.Reader || m.Firehose != ""))
+	return max(sinceIf(2, m.Nonvoter), sinceIf(5, m.Until != 0 || m.Paused), sinceIf(6, m.Reader || m.Firehose != ""),
+		sinceIf(7, len(m.Producers) > 0))
 }
 
 func (c SetMember) needs() uint32 {

@@ -247,6 +247,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		return ErrYielded.with("since slot %d", s.Yielded.From)
 	case !s.Lease.Open() && !c.Vacant:
 		return ErrHandoff.with("no member holds the lease")
+	case c.Vacant && s.Level >= finalSince: // after a rollback, the last holder may be the only member with a node
 	case s.Lease.Open() && s.Lease.Holder == h.To:
 		return ErrHandoff.with("%q already holds the lease", h.To)
 	}

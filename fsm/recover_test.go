@@ -47,10 +47,10 @@ func TestRecovered(t *testing.T) {
 		do   Command
 		want *Refusal
 	}{
-		"the old holder extends":           {Extend{1, inc("a", 0), 110}, ErrEpoch},
+		"the old holder extends":           {extendOf(1, inc("a", 0), 110), ErrEpoch},
 		"the old holder releases":          {Release{Epoch: 1, Incarnation: inc("a", 0), Signed: 104}, ErrEpoch},
 		"the old holder hands over":        {Transfer{Epoch: 1, Incarnation: inc("a", 0), Signed: 104, To: "c", ToIncarnation: inc("c", 0), Last: 110}, ErrEpoch},
-		"nobody extends the fence":         {Extend{2, "", 501}, ErrReleased},
+		"nobody extends the fence":         {extendOf(2, "", 501), ErrReleased},
 		"nobody hands the fence over":      {Transfer{Epoch: 2, Signed: 500, To: "c", ToIncarnation: inc("c", 0), Last: 510}, ErrReleased},
 		"a grant that the lost ones voted": {grantOf(2, "c", inc("c", 0), 108, 112, ""), ErrEpoch},
 		"a grant within the fence":         {grantOf(3, "c", inc("c", 0), 500, 504, ""), ErrRange},

@@ -67,6 +67,9 @@ type State struct {
 	Jobs     map[string]Job     `json:"jobs,omitempty"`      // by id, bounded
 	JobHosts map[string]JobHost `json:"job_hosts,omitempty"` // by member
 	Workers  map[string]Worker  `json:"workers,omitempty"`   // by name, bounded
+
+	// Entry version 7.
+	Final chain.Block `json:"final,omitzero"` // our newest block that a holder has seen become irreversible [L17]
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -137,11 +137,11 @@ func TestLongReasonsAreCutBeforeTheLog(t *testing.T) {
 }
 
 func TestDecodeNeverGuesses(t *testing.T) {
-	good, err := Encode(Entry{At: 7, By: "a", Key: "k", Command: Extend{1, "x", 2}})
+	good, err := Encode(Entry{At: 7, By: "a", Key: "k", Command: extendOf(1, "x", 2)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if e, err := Decode(good); err != nil || e != (Entry{At: 7, By: "a", Key: "k", Command: Extend{1, "x", 2}}) {
+	if e, err := Decode(good); err != nil || e != (Entry{At: 7, By: "a", Key: "k", Command: extendOf(1, "x", 2)}) {
 		t.Fatalf("%+v, %v", e, err)
 	}
 	for name, raw := range map[string]string{

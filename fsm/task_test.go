@@ -286,7 +286,7 @@ var taskTurnRules = []rule{
 	{name: "by a stranger", on: on(makes("b1")), do: turnTo(rollID, 1, StepPrepare, "x"), want: ErrMember},
 	{name: "by a witness", on: on(makes("b1")), do: turnTo(rollID, 1, StepPrepare, "w"), want: ErrMember},
 	{name: "by the holder", on: on(makes("b1")), do: turnTo(rollID, 1, StepPrepare, "a"), want: ErrHolds},
-	{name: "by who held", on: then(on(makes("b1")), with(Release{1, inc("a", 0), 103, block(103), ""})), do: turnTo(rollID, 1, StepPrepare, "a"), check: is(StepPrepare, Running, "b1 running")},
+	{name: "by who held", on: then(on(makes("b1")), with(releaseOf(1, inc("a", 0), 103, block(103), ""))), do: turnTo(rollID, 1, StepPrepare, "a"), check: is(StepPrepare, Running, "b1 running")},
 	{name: "by somebody else than was asked for", on: on(makes("b1", by("c"))), do: turnTo(rollID, 1, StepPrepare, "b"), want: ErrStep},
 	{name: "of a node that is copied elsewhere", on: then(on(makes("b2", elsewhere), "prepare b"), with(makes("b1"))), do: turnTo(rollID+2, 1, StepPrepare, "b"), want: ErrBusy},
 	{name: "of another node than is copied elsewhere", on: then(on(makes("b2", elsewhere), "prepare b"), with(makes("b1"))), do: turnTo(rollID+2, 1, StepPrepare, "c"), check: is(StepPrepare, Running, "b1 running", "b2 running")},

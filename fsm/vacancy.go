@@ -12,6 +12,8 @@ type GrantHandoff struct {
 // Kind implements Command.
 func (GrantHandoff) Kind() string { return "handoff.grant" }
 
+func (c GrantHandoff) needs() uint32 { return c.Grant.needs() }
+
 func (c GrantHandoff) apply(s *State, e Entry) error {
 	o, ok := s.Operation(c.Operation)
 	if !ok || o.Handoff == nil {

@@ -11,7 +11,7 @@ func atHandoffStep(step string) func(testing.TB) *State {
 }
 
 func vacated(t testing.TB) *State {
-	return must(t, leased(t), Release{1, inc("a", 0), 103, block(103), ""})
+	return must(t, leased(t), releaseOf(1, inc("a", 0), 103, block(103), ""))
 }
 
 func vacantHandoff(to string) StartOperation {

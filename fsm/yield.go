@@ -39,7 +39,10 @@ func (Yield) Kind() string { return "lease.yield" }
 func (Reclaim) Kind() string { return "lease.reclaim" }
 
 func (c Reclaim) needs() uint32 {
-	return sinceIf(detailsVersion, c.Grant != nil && c.Grant.Details != Details{})
+	if c.Grant == nil {
+		return 1
+	}
+	return c.Grant.needs()
 }
 
 func (c Yield) clipped() Command {

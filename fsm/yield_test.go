@@ -14,7 +14,7 @@ func yielded(t testing.TB) *State {
 
 // away is yielded, with the lease over: only the other node may sign.
 func away(t testing.TB) *State {
-	return must(t, yielded(t), Extend{1, inc("a", 0), 111}, Release{1, inc("a", 0), 111, block(111), ""})
+	return must(t, yielded(t), extendOf(1, inc("a", 0), 111), releaseOf(1, inc("a", 0), 111, block(111), ""))
 }
 
 // back is a Reclaim of the present yield with a grant to b.
@@ -38,8 +38,8 @@ var yieldRules = []rule{
 	{name: "grant before the yield", on: yielded, do: grantOf(2, "b", inc("b", 0), 108, 111, ""), check: holds(2, "b", 0, 108, 111, false)},
 	{name: "grant into the yield", on: yielded, do: grantOf(2, "b", inc("b", 0), 108, 112, ""), want: ErrYielded},
 	{name: "grant beyond the yield", on: away, do: grantOf(2, "b", inc("b", 0), 500, 503, ""), want: ErrYielded},
-	{name: "extend up to the yield", on: yielded, do: Extend{1, inc("a", 0), 111}, check: holds(1, "a", 0, 100, 111, false)},
-	{name: "extend into the yield", on: yielded, do: Extend{1, inc("a", 0), 112}, want: ErrYielded},
+	{name: "extend up to the yield", on: yielded, do: extendOf(1, inc("a", 0), 111), check: holds(1, "a", 0, 100, 111, false)},
+	{name: "extend into the yield", on: yielded, do: extendOf(1, inc("a", 0), 112), want: ErrYielded},
 	{name: "transfer before the yield", on: yielded, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 111, 0, 0}, check: holds(2, "b", 0, 104, 111, false)},
 	{name: "transfer into the yield", on: yielded, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 112, 0, 0}, want: ErrYielded},
 	{name: "handoff after a yield", on: yielded, do: StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "b", When: "safe"}, Deadline: 20_000}, want: ErrYielded},

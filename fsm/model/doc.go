@@ -9,4 +9,6 @@
 // The invariant: no slot is signed twice. Each of the rules S1 to S4, S6, S11 and S12 of docs/design/lease.md is a
 // switch, and the tests show that the invariant fails without any one of them. Read world_test.go first, then
 // explore_test.go.
+//
+// fence_test.go is a second model, of the two raft groups that can exist after a recovery.
 package model

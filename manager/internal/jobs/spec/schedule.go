@@ -16,7 +16,7 @@ var events = strings.Fields(`
 	alarm.backup alarm.blocks alarm.bootstrap alarm.config alarm.dirty alarm.doubled alarm.finality alarm.join
 	alarm.superseded alarm.votes
 	backup.damaged backup.done backup.dropped backup.expired backup.found backup.set
-	cluster.chain cluster.finalized cluster.overlay cluster.recovered cluster.set
+	chain.rolled_back cluster.chain cluster.finalized cluster.overlay cluster.recovered cluster.set
 	leader.transferred lease.granted lease.released lease.transferred maintenance.ended
 	member.admitted member.back member.invited member.joined member.lost member.removed member.set member.started
 	operation.cancel operation.canceled operation.done operation.expired operation.failed operation.fault

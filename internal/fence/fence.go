@@ -1,0 +1,55 @@
+// Package fence decides when each side of a recovery may begin to sign, if the two sides share nothing but the chain.
+// docs/design/cluster.md has the argument, and fsm/model explores it.
+package fence
+
+import "roundtable/chain"
+
+// Side is one of the two raft groups that can exist after a recovery.
+type Side int
+
+// A side's value is the parity of the rounds in which it has its turn.
+const (
+	Survivor Side = iota
+	OldGroup
+)
+
+const (
+	// ArrivalSlots is how long a block may take to reach the other side.
+	ArrivalSlots = 2
+	// StartSlots is how long a side may take from its decision to its first block.
+	StartSlots = 6
+)
+
+// Chain is what one side's node knows.
+type Chain struct {
+	Round chain.Slot // its length
+	// Ours reports whether a slot is ours by the schedule of its time.
+	Ours func(chain.Slot) bool
+	// Empty reports whether the window that begins with a slot is known to have no block.
+	Empty func(first chain.Slot) bool
+}
+
+// MayBegin reports whether a side may grant its first lease now. It must have seen our latest window stay empty, and
+// that window must be its turn. The side that begins then fills the next window, so the other one never gets a turn.
+//
+// Windows that begin before the slot from are no turn of the survivor, so the old group may use them all.
+func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
+	first, found := latestWindow(c, now+StartSlots)
+	switch {
+	case !found:
+		return false
+	case first < from:
+		return side == OldGroup
+	}
+	return Side(first/c.Round%2) == side && first.WindowLast()+ArrivalSlots < now && c.Empty(first)
+}
+
+// latestWindow returns the first slot of our last window that ends before a slot, at most a round earlier.
+func latestWindow(c Chain, before chain.Slot) (first chain.Slot, found bool) {
+	for back := chain.Slot(chain.WindowSlots); back <= min(c.Round, before); back += chain.WindowSlots {
+		if first := before.WindowFirst() - back; c.Ours(first) {
+			return first, true
+		}
+	}
+	return 0, false
+}
