@@ -24,6 +24,7 @@ type disk struct {
 	now     func() time.Time
 	began   atomic.Int64 // Unix ns when the current canary write started
 	stalled atomic.Bool
+	resumed atomic.Int64  // Unix ns when this process last ran again after a freeze
 	failed  atomic.Uint64 // canary writes that ended with an error
 
 	limit   time.Duration // a write that takes this long hangs
@@ -64,7 +65,15 @@ func (d *disk) busy() time.Duration {
 	if began := d.began.Load(); began != 0 {
 		busy = max(busy, d.now().Sub(time.Unix(0, began)))
 	}
-	return busy
+	return min(busy, d.now().Sub(time.Unix(0, d.resumed.Load())))
+}
+
+// noteFreeze restarts the timing of pending writes if this process was frozen for late: the disk may have finished them
+// long ago.
+func (d *disk) noteFreeze(late time.Duration) {
+	if late > tick {
+		d.resumed.Store(d.now().UnixNano())
+	}
 }
 
 // writeCanary writes the canary until ctx ends, and skips it when raft has just written and synced. It hangs as long as
@@ -105,12 +114,14 @@ func (c *Cluster) guardDisk(ctx context.Context) {
 	timer := time.NewTimer(every)
 	defer timer.Stop()
 	for {
-		timer.Reset(clock.NextTick(every))
+		due := time.Now().Add(clock.NextTick(every))
+		timer.Reset(time.Until(due))
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
 		}
+		c.disk.noteFreeze(time.Since(due))
 		busy := c.disk.busy()
 		stalled := busy > c.cfg.StallAfter
 		if c.disk.stalled.Swap(stalled) != stalled {

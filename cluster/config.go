@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -45,12 +46,15 @@ type Config struct {
 	// panic.
 	OnFatal func(error)
 
-	Network Network      // nil: real TCP and UDP
-	Stores  Stores       // zero: files in Dir
-	Hold    func()       // called before each write of log, term, vote and canary, which waits for it: simulates a hanging disk; may be nil
-	Canary  func() error // one write and sync in Dir; nil: a small file there, none without Dir
-	Now     func() time.Time
-	Log     *slog.Logger
+	Network Network // nil: real TCP and UDP
+	Stores  Stores  // zero: files in Dir
+	Hold    func()  // called before each write of log, term, vote and canary, which waits for it: simulates a hanging disk; may be nil
+
+	// Alerts returns the alerts that only this member can raise, for the others. It must not block, and may be nil.
+	Alerts func() []health.Alert
+	Canary func() error // one write and sync in Dir; nil: a small file there, none without Dir
+	Now    func() time.Time
+	Log    *slog.Logger
 
 	names *names // of the members' hosts; nil: with the real network they are in Dir
 }

@@ -119,7 +119,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	case known && n.Alive && s.Suffrage != raft.Voter && !in.nonvoter[id]:
 		// A filling member would count for the quorum but give no vote: after the loss of the leader no other could be
 		// elected.
-		if lasted >= stableFor && in.now.Sub(n.Seen) < freshFor && n.Applied+caughtUp >= in.applied && n.Group == in.group && !n.Stalled && !n.Filling {
+		if lasted >= stableFor && in.live(id) && n.Applied+caughtUp >= in.applied && n.Group == in.group && !n.Filling {
 			return change{promote, id, string(s.Address), "caught up"}, true
 		}
 	case !n.Alive && (lasted >= in.dead || n.Left && lasted >= in.left):
@@ -130,11 +130,11 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	return change{}, false
 }
 
-// live reports whether a member was heard very recently. Gossip's own detector needs ten seconds to notice a loss, in
-// which one vote too many could be removed.
+// live reports whether a member was heard very recently, and its log advances. Gossip's own detector needs ten seconds to
+// notice a loss, in which one vote too many could be removed.
 func (in membershipInput) live(id string) bool {
 	n := in.nodes[id]
-	return id == in.self || n.Alive && in.now.Sub(n.Seen) < freshFor
+	return id == in.self || n.Alive && in.now.Sub(n.Seen) < freshFor && !n.stuck && !n.Stalled
 }
 
 // safeWithout reports whether the live voters are a quorum before and after the removal of a voter, and enough voters

@@ -38,8 +38,8 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 // answerTime is how long a member may take to answer a ping.
 const answerTime = time.Second
 
-// mayLoseVote returns an error if the group would have no quorum of live voters without a member's vote. It pings every
-// voter, since gossip takes seconds to notice a loss. It runs on the leader.
+// mayLoseVote returns an error if the group would have no quorum of live voters without a member's vote. A voter counts if
+// it answers a ping and has stored the log, since gossip takes seconds to notice a loss. It runs on the leader.
 func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
 	s, ok := c.server(id)
 	if !ok || s.Suffrage != raft.Voter {
@@ -52,7 +52,7 @@ func (c *Cluster) mayLoseVote(ctx context.Context, id string) error {
 	var mu sync.Mutex
 	for _, o := range c.otherVoters() {
 		wg.Go(func() {
-			if c.answers(ctx, o) {
+			if c.readyToLead(ctx, o) == nil {
 				mu.Lock()
 				in.nodes[string(o.ID)] = Node{Alive: true, Seen: in.now}
 				mu.Unlock()

@@ -130,9 +130,12 @@ func (c *Cluster) voters() []string {
 // Stalled reports whether this member's disk does not respond. A stall ends with its write, not with guardDisk's next look.
 func (c *Cluster) Stalled() bool { return c.disk.stalled.Load() && c.disk.busy() > c.cfg.StallAfter }
 
-// Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation and At.
-// A report is fresh for 2.5 s, so publish one about once a second.
-func (c *Cluster) Publish(r health.Report) { c.gossip.setReport(r) }
+// Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At
+// and LogProblem. A report is fresh for 2.5 s, so publish one about once a second.
+func (c *Cluster) Publish(r health.Report) {
+	r.LogProblem = c.logProblem()
+	c.gossip.setReport(r)
+}
 
 // Peers returns the members as seen through gossip, by id, including this one. The map is shared and must not be modified.
 func (c *Cluster) Peers() map[string]health.Peer { return c.gossip.view() }

@@ -11,9 +11,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
-	bberrors "go.etcd.io/bbolt/errors"
 )
 
 // Stores are raft's persistent storage. Tests and benchmarks replace them: a wrapper can stall the disk, and memory stores
@@ -44,15 +41,9 @@ func fileStores(dir string, log hclog.Logger, noSync bool) (Stores, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Stores{}, fmt.Errorf("cluster: raft folder: %w", err)
 	}
-	db, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(dir, raftFile), NoSync: noSync,
-		BoltOptions: &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType},
-	})
-	if errors.Is(err, bberrors.ErrTimeout) {
-		return Stores{}, &ConfigError{fmt.Sprintf("%s is in use", filepath.Join(dir, raftFile)), "another manager runs on this folder: stop it, or use another home"}
-	}
+	db, err := openLog(dir, noSync)
 	if err != nil {
-		return Stores{}, fmt.Errorf("cluster: open the raft log: %w", err)
+		return Stores{}, err
 	}
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, retainSnapshots, log)
 	if err != nil {
@@ -67,6 +58,22 @@ type ioWatch struct {
 	done  atomic.Uint64 // finished writes
 	now   func() time.Time
 	hold  func() // called before each write; may be nil
+
+	failed atomic.Pointer[failedWrite] // the last write of entries; nil if it succeeded
+}
+
+// failedWrite is an entry that could not be stored.
+type failedWrite struct {
+	index uint64
+	err   error
+}
+
+// failure returns the error of the last write of entries, unless a snapshot has brought the log beyond it since.
+func (w *ioWatch) failure(lastIndex uint64) error {
+	if f := w.failed.Load(); f != nil && f.index > lastIndex {
+		return f.err
+	}
+	return nil
 }
 
 func (w *ioWatch) start() {
@@ -101,7 +108,12 @@ func (s watchedLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log
 func (s watchedLog) StoreLogs(logs []*raft.Log) error {
 	s.watch.start()
 	defer s.watch.end()
-	return s.LogStore.StoreLogs(logs)
+	if err := s.LogStore.StoreLogs(logs); err != nil {
+		s.watch.failed.Store(&failedWrite{logs[len(logs)-1].Index, err})
+		return err
+	}
+	s.watch.failed.Store(nil)
+	return nil
 }
 
 // watchedStable times the writes of term and vote.

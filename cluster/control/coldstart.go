@@ -4,30 +4,60 @@ import (
 	"fmt"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After a
 // stop of all members, the node that is ready first may be one that stopped early. If it produced, the chain would split
-// for good. So the leader first waits for the other nodes [L17].
+// for good. The state has our last final block (final.go). This file is about the few blocks that no entry could record,
+// because they were signed after the last extension, or before the first lease [L17].
 
-// coldStartSlots is how long the leader waits: 20 seconds. A node that replays or is restored may need hours.
+// unrecordedBlocks returns why no node with this head may produce yet, or "". A lease that was never released may have
+// been used to its end. Only its holder's node can tell, or that of a member which outlived the lease.
+func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
+	l := s.Lease
+	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
+		return ""
+	}
+	for id, m := range s.Members {
+		p := peers[id]
+		if !hasHead(p) || p.Report.Incarnation != m.Incarnation {
+			continue
+		}
+		if ranThrough(m, l) || id == l.Holder && p.Report.Head.Slot <= head {
+			return ""
+		}
+	}
+	return fmt.Sprintf("%[1]s could sign until %[2]s, so its node may have final blocks that the others lack; "+
+		"start %[1]s, or give those blocks up: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
+}
+
+// hasHead reports whether a member's node is known to run, with a head that is not on a lost fork.
+func hasHead(p health.Peer) bool {
+	return p.Alive && p.Report.Node == "running" && p.Report.Head.Num > 0 && !p.Report.Forked
+}
+
+// coldStartSlots is how long the leader also waits for nodes that are starting: 20 seconds. After a power loss, one of
+// them may have kept a block that the last holder's node lost.
 const coldStartSlots = 40
 
 // newerBlocks returns why a candidate has to wait for the blocks of another member's node, or "".
 func newerBlocks(in leaseInput, candidate string) string {
 	s := in.state
+	if why := unrecordedBlocks(s, in.peers, in.peers[candidate].Report.Head.Slot); why != "" && !in.takeOver {
+		return why
+	}
 	if schedule := s.Round.Schedule; !in.patient || len(schedule) > 0 && !chain.Gapless(schedule, s.Cluster.Ours) {
 		return ""
 	}
 	why := ""
 	for _, id := range s.MemberIDs() {
 		m, p := s.Members[id], in.peers[id]
-		if !p.Alive || !m.HasNode() {
+		if !p.Alive || !m.HasNode() || p.Report.Forked {
 			continue
 		}
-		hasHead := p.Report.Node == "running" && p.Report.Head.Num > 0
-		switch {
+		switch hasHead := hasHead(p); {
 		case hasHead && p.Report.Incarnation == m.Incarnation && ranThrough(m, s.Lease):
 			return "" // an ordinary failover
 		case hasHead && p.Report.Head.Slot > in.peers[candidate].Report.Head.Slot:

@@ -66,7 +66,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		}
 		return again, err
 	}
-	if put, ok := entry.(fsm.PutWindow); ok {
+	if put, ok := entry.(fsm.PutWindow); ok && put.Window.First.WindowLast() <= local.final {
 		c.noteCorrected(s, put.Window.First)
 	}
 	c.slot = 0 // there may be more
@@ -129,6 +129,9 @@ func (c *countController) plan(s *fsm.State, local localChain, now chain.Slot) f
 	if entry := planRecount(s, local, c.Holds(s.Lease), c.corrected); entry != nil {
 		return entry
 	}
+	if w, ok := planOrphaned(s, local); ok && c.Holds(s.Lease) {
+		return fsm.PutWindow{Window: w}
+	}
 	if fill, ok := c.tally.planFill(s); ok {
 		return fill
 	}
@@ -170,6 +173,20 @@ func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slo
 		}
 	}
 	return nil
+}
+
+// planOrphaned returns a new count of a window that has lost blocks in a switch of forks. Without instant finality, the
+// final count would show that only after our next window.
+func planOrphaned(s *fsm.State, c localChain) (fsm.Window, bool) {
+	for _, w := range s.Round.Windows {
+		if s.Round.IsFinal(w.First) || c.head <= w.First.WindowLast() {
+			continue
+		}
+		if again, ok := recount(w, c.signed); ok && again.Missed > w.Missed {
+			return again, true
+		}
+	}
+	return fsm.Window{}, false
 }
 
 // recount counts the same slots of a window again; false if the node does not know them all.

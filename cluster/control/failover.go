@@ -82,6 +82,8 @@ func lostHolder(in leaseInput) string {
 		return notHeard(p.Seen.UnixMilli(), r.Leaving)
 	case r.Stalled:
 		return "its disk does not respond"
+	case r.LogProblem != "":
+		return "its raft log does not advance: " + r.LogProblem
 	case ahead.Abs() > maxOffset:
 		return fmt.Sprintf("its clock is %d ms off the median", ahead.Milliseconds())
 	case r.Sealed != "":

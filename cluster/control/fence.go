@@ -7,12 +7,12 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/fence"
 )
 
 // The fence between a recovered cluster and the group that it replaced (docs/design/cluster.md, "Recovery"). A group that
 // was switched off and starts without one of its members cannot know whether that member was recovered meanwhile. So it
-// resumes on its own only for resumeSlots. The survivor waits until that time and a round have passed, and stays out if
-// the chain shows that the old group did resume.
+// resumes freely only for resumeSlots. After that, the two sides take turns (package fence), or an operator decides.
 
 // resumeSlots is how long after its last lease a restarted group may resume without one of its members: 45 seconds. Both
 // sides of the fence rely on it, so it is not configurable.
@@ -23,12 +23,16 @@ func RecoveredFrom(s *fsm.State) chain.Slot {
 	return s.Lease.Last + resumeSlots + roundOf(s.Round.Schedule) + settleSlots
 }
 
-// Fence returns a message if the fence keeps the cluster from granting the lease: why, and what to do. "" if it does not.
+// Fence returns a message if the fence, or blocks that only an absent node may have, keep the cluster from granting the
+// lease: why, and what to do. Otherwise it returns "".
 func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if wait := survivorWaits(s, now); wait != "" {
 		return wait
 	}
-	return maybeSuperseded(s, peers, now)
+	if doubt := maybeSuperseded(s, peers, now); doubt != "" {
+		return doubt
+	}
+	return unrecordedBlocks(s, peers, BestHead(s, peers))
 }
 
 // survivorWaits is the recovered cluster's side of the fence. No takeover shortens it: an operator can see that the lost
@@ -37,13 +41,14 @@ func survivorWaits(s *fsm.State, now chain.Slot) string {
 	if !s.Lease.Fenced() || now >= RecoveredFrom(s) {
 		return ""
 	}
-	return fmt.Sprintf("after the recovery, production starts automatically at %s, when the lost members can no longer resume it",
+	return fmt.Sprintf("after the recovery, production starts automatically once a window of ours has stayed empty, "+
+		"at %s at the earliest",
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
 }
 
-// maybeSuperseded is the old group's side of the fence.
+// maybeSuperseded is the old group's side of the fence, as far as it needs an operator.
 func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
-	missing := possibleSurvivors(s, peers, now)
+	_, missing := possibleSurvivors(s, peers, now)
 	if len(missing) == 0 {
 		return ""
 	}
@@ -53,7 +58,10 @@ func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 
 // possibleSurvivors returns the members that may have continued alone, long enough ago to sign by now. A recovery needs a
 // moment in which all other members are off, so one manager that has been running all the time rules it out.
-func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slot) []string {
+//
+// A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
+// then enough, provided that the member's program does so too.
+func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (unlikely, likely []string) {
 	var silent []fsm.Member
 	runningSince := now
 	for _, id := range s.MemberIDs() {
@@ -64,13 +72,52 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 			silent = append(silent, m)
 		}
 	}
-	var ids []string
 	for _, m := range silent {
-		if known := max(s.Lease.Last, chain.SlotAt(m.Started)); runningSince > known && now > known+resumeSlots {
-			ids = append(ids, m.ID)
+		switch known := max(s.Lease.Last, chain.SlotAt(m.Started)); {
+		case runningSince <= known || now <= known+resumeSlots:
+		case m.EntryVersion >= turnsSince && (runningSince <= known+resumeSlots || !m.MaySign()):
+			unlikely = append(unlikely, m.ID)
+		default:
+			likely = append(likely, m.ID)
 		}
 	}
-	return ids
+	return unlikely, likely
+}
+
+// turnsSince is the entry version of the first program whose survivor waits for its turn.
+const turnsSince = 7
+
+// awaitsTurn returns why this member's node must not get the first lease after a recovery, or after a restart that may
+// have followed one; "" if it may.
+func (m *Manager) awaitsTurn(s *fsm.State, n NodeView, now chain.Slot) string {
+	side, why := fence.Survivor, "the lost members may have resumed"
+	if !s.Lease.Fenced() {
+		unlikely, likely := possibleSurvivors(s, m.cluster.Peers(), now)
+		if len(unlikely)+len(likely) == 0 {
+			return ""
+		}
+		side, why = fence.OldGroup, strings.Join(append(likely, unlikely...), ", ")+" may have been recovered"
+	}
+	if _, _, seen := m.sights.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
+		return ""
+	}
+	return why + ", so it waits for up to two empty windows of ours; if you have ruled that out: roundtable takeover"
+}
+
+// fenceView returns the local node's chain for package fence. Where others produce, only a later block shows that a
+// window is empty: a node that is cut off has no blocks either.
+func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
+	return fence.Chain{
+		Round: roundOf(n.Schedule),
+		Ours: func(slot chain.Slot) bool {
+			name, known := m.sights.owner(slot)
+			return known && s.Cluster.Ours(name)
+		},
+		Empty: func(first chain.Slot) bool {
+			blocks, known := m.node.Signed(first, first.WindowLast())
+			return known && blocks == 0 && (n.Head.Slot > first.WindowLast() || chain.Gapless(n.Schedule, s.Cluster.Ours))
+		},
+	}
 }
 
 // oldGroupResumed reports whether the account has signed elsewhere between a recovery and the first lease after it. The leader

@@ -12,21 +12,25 @@ import (
 func TestOldGroupIsFenced(t *testing.T) {
 	const last, late = 104, 104 + resumeSlots + 1 // the end of the lease, and the first slot that is too late
 	for _, c := range []struct {
-		name      string
-		now       chain.Slot
-		started   map[string]chain.Slot // a and b were restarted, c is silent, unless this says otherwise
-		cReports  string                // incarnation
-		noLease   bool
-		takeOver  bool
-		wantGrant bool
+		name           string
+		now            chain.Slot
+		started        map[string]chain.Slot // a and b were restarted, c is silent, unless this says otherwise
+		cReports       string                // incarnation
+		noLease        bool
+		older, witness bool // c
+		takeOver       bool
+		wantGrant      bool
 	}{
 		{name: "in time", now: late - 1, wantGrant: true},
 		{name: "too late", now: late},
+		{name: "the managers were back in time", now: 900, started: map[string]chain.Slot{"a": late - 1}, wantGrant: true},
+		{name: "but an older survivor takes no turns", now: 900, started: map[string]chain.Slot{"a": late - 1}, older: true},
+		{name: "the silent one never signs", now: late, witness: true, wantGrant: true},
 		{name: "an operator takes over", now: late, takeOver: true, wantGrant: true},
 		{name: "all are back", now: late, cReports: incC, wantGrant: true},
 		{name: "a process of another group reports", now: late, cReports: strings.Repeat("9", 32)},
 		{name: "one has kept running", now: late, started: map[string]chain.Slot{"b": last}, wantGrant: true},
-		{name: "the silent one was back after the outage", now: 900, started: map[string]chain.Slot{"c": 160}, wantGrant: true},
+		{name: "the silent one was back after the outage", now: 900, started: map[string]chain.Slot{"c": 200}, wantGrant: true},
 		{name: "no lease yet", now: late, noLease: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -35,12 +39,15 @@ func TestOldGroupIsFenced(t *testing.T) {
 			if c.noLease {
 				s.Lease = fsm.Lease{}
 			}
-			for id, slot := range map[string]chain.Slot{"a": 150, "b": 150, "c": 50} {
+			for id, slot := range map[string]chain.Slot{"a": min(late, c.now), "b": min(late, c.now), "c": 50} {
 				if other, ok := c.started[id]; ok {
 					slot = other
 				}
 				m := s.Members[id]
-				m.Started = slot.UnixMilli()
+				m.Started, m.Witness = slot.UnixMilli(), c.witness && id == "c"
+				if c.older && id == "c" {
+					m.EntryVersion = turnsSince - 1
+				}
 				s.Members[id] = m
 			}
 			peers["c"] = health.Peer{Report: health.Report{Incarnation: c.cReports}}

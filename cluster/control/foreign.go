@@ -72,7 +72,7 @@ func (m *Manager) unsure(s *fsm.State, n NodeView) string {
 	if from := max(now-min(now, roundOf(n.Schedule)), l.Last+1); n.Unseen >= from {
 		return fmt.Sprintf("its node has not received the chain's last round yet: %d s are missing", (n.Unseen-from+2)/2)
 	}
-	return ""
+	return m.awaitsTurn(s, n, now)
 }
 
 // cutFromOthers reports whether a node is connected to none of its peers outside the cluster. The members' nodes connect

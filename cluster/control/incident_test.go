@@ -210,6 +210,11 @@ func TestMarks(t *testing.T) {
 	m := newMachine(t, g, "a", incA)
 	m.slot = 200
 	m.Manager.node = knows{m.node}
+	m.node.view.Head = blockOf(104)
+	if got := m.Marks(96); got != "....smsms.s." {
+		t.Errorf("a slot without a later block: %q", got)
+	}
+	m.node.view.Head = blockOf(200)
 	if got := m.Marks(96); got != "....smsmsmsm" {
 		t.Errorf("%q", got)
 	}

@@ -65,6 +65,9 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		n := c.node.View()
 		want.Node, want.Finalizers = n.Version, n.Finalizers
 	}
+	if want.EntryVersion < fsm.Needs(fsm.PutMember{Member: fsm.Member{Producers: want.Producers}}) {
+		want.Producers = nil
+	}
 	if len(want.Finalizers) == 0 {
 		want.Finalizers = nil // as the log returns an empty list; the difference would be proposed forever
 	}

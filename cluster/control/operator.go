@@ -21,10 +21,15 @@ func (m *Manager) Change(ctx context.Context, c fsm.Command, key string) (uint64
 }
 
 // mayPatch refuses what the state cannot check: a lease too short for this manager's raft timing, since an election could
-// then move production, an overlay too long for an entry, and a chain id that the nodes contradict.
+// then move production, an overlay too long for an entry, and a chain id or producers that the nodes contradict.
 func (m *Manager) mayPatch(c fsm.PatchCluster) error {
+	s, _ := m.cluster.View()
+	if c.Producers != nil && len(*c.Producers) > 0 {
+		if err := maySetProducers(s, m.record, *c.Producers); err != nil {
+			return err
+		}
+	}
 	if c.ChainID != nil {
-		s, _ := m.cluster.View()
 		if err := mayBind(s, m.cluster.Peers(), *c.ChainID, m.slotNow()); err != nil {
 			return err
 		}

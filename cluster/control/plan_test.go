@@ -168,7 +168,7 @@ func TestPlanLease(t *testing.T) {
 		{"after a recovery: the fence is not over", func(c change) {
 			c.in.now = 103
 			c.s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 118, Released: true}
-		}, "", 0, "production starts automatically at"},
+		}, "", 0, "production starts automatically once"},
 		{"after a recovery: a head that is early, as heads are", func(c change) {
 			c.in.now = 303
 			c.s.Lease = fsm.Lease{Epoch: 4, First: 90, Last: 100, Released: true}

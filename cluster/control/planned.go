@@ -56,6 +56,9 @@ func planPlanned(s *fsm.State, peers map[string]health.Peer, id string, led, now
 	_, known := s.Members[h.To]
 	_, parent := underWay(s)
 	start, _ := forVacancy(NewHandoff(to, h.When, parent, now), s, peers, now) // if it is refused, no member can sign
+	if lacksFinal(s, peers[to].Report) {
+		start.Vacant = false // a plan from before the outage is no decision to give up final blocks
+	}
 	switch {
 	case h.To != "" && !known:
 		return fsm.FireHandoff{ID: id, Skip: h.To + " is no longer a member"}, true

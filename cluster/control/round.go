@@ -206,13 +206,15 @@ func account(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, boo
 func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) { return m.sights.owner(slot) }
 
 // Marks returns one character for each slot of a window of ours, as the local node's chain has it: s signed, m missed, . not known or
-// still to come. A slot is missed once the clock is settleSlots beyond it, but for those before the first lease.
+// still to come. A slot is missed once the clock is settleSlots beyond it and the node has a later block: a node that is cut off
+// lacks the signed blocks too. Slots before the first lease are not marked.
 func (m *Manager) Marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if m.node == nil {
 		return string(marks)
 	}
 	s, _ := m.cluster.View()
+	head := m.node.View().Head.Slot
 	for i := range marks {
 		slot := first + chain.Slot(i)
 		n, known := m.node.Signed(slot, slot)
@@ -221,7 +223,7 @@ func (m *Manager) Marks(first chain.Slot) string {
 		case !leased:
 		case known && n > 0:
 			marks[i] = 's'
-		case known && m.slotNow() > slot+settleSlots:
+		case known && head > slot && m.slotNow() > slot+settleSlots:
 			marks[i] = 'm'
 		}
 	}

@@ -50,6 +50,9 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		if Unfit(s, to, in.peers[to], best, in.at, true) != "" || len(through) > 0 && !slices.Contains(through, to) {
 			continue
 		}
+		if lacksFinal(s, in.peers[to].Report) && !rollsBack(in, o) {
+			return leaseDecision{reason: "the node of " + to + " lacks our last final block"}, true
+		}
 		if why := unsureOf(in, to); why != "" {
 			return leaseDecision{reason: why}, true
 		}
@@ -61,6 +64,12 @@ func planHandoffGrant(in leaseInput) (leaseDecision, bool) {
 		return leaseDecision{grant: g, handoff: o.ID, reason: g.Reason}, true
 	}
 	return leaseDecision{}, false
+}
+
+// rollsBack reports whether a handoff is an operator's decision to give up our last final block: it was requested while
+// no member could sign, and no running node has that block.
+func rollsBack(in leaseInput, o fsm.Operation) bool {
+	return o.Vacant && o.Parent == 0 && BestHead(in.state, in.peers) < finalSlot(in.state)
 }
 
 // forVacancy marks the start of a handoff if the lease is stranded, or refuses it if it could only expire.

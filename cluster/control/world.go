@@ -76,6 +76,9 @@ type NodeView struct {
 
 	// Voters has the keys in the chain's finalizer policies, each with the newest block that it voted for; nil: unknown.
 	Voters map[string]chain.Slot
+
+	ForkedAt  time.Time // when nodeos last logged that it and a peer are on different forks; zero: not in this run
+	Admission []byte    // see health.Report
 }
 
 // Votes shows how our finalizer and the others vote, according to the node's chain.

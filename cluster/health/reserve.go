@@ -12,7 +12,8 @@ type ReserveCause string
 
 // The causes of a reserve.
 const (
-	ReserveCommit ReserveCause = "commit" // the slowest recent extension took this long
-	ReservePause  ReserveCause = "pause"  // this manager was recently held up
-	ReserveAlone  ReserveCause = "alone"  // no other member could take over, so the limit is used
+	ReserveCommit   ReserveCause = "commit"   // the slowest recent extension took this long
+	ReservePause    ReserveCause = "pause"    // this manager was recently held up
+	ReserveAlone    ReserveCause = "alone"    // no other member could take over, so the limit is used
+	ReserveUnsteady ReserveCause = "unsteady" // a member has recently stalled, so the limit is used
 )

@@ -1,0 +1,165 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// A node that produces without one of our final blocks splits the chain for good. So the holder records our last final
+// block with its extensions and its release, and only an operator can give the lease to a node that lacks it [L17].
+
+// recordsFinal reports whether every member understands entries with a final block.
+func recordsFinal(s *fsm.State) bool { return s.EntryVersion() >= fsm.Needs(fsm.Grant{Rollback: true}) }
+
+// finalSlot returns the slot that a node's head must have reached. Without a recorded block, as before an upgrade is
+// finalized, that is the start of our newest irreversible window.
+func finalSlot(s *fsm.State) chain.Slot {
+	if s.Final.Num != 0 {
+		return s.Final.Slot
+	}
+	for _, w := range slices.Backward(s.Round.Windows) {
+		if w.Signed > 0 && s.Round.IsFinal(w.First) {
+			return w.First
+		}
+	}
+	return 0
+}
+
+// lacksFinal reports whether a member's node lacks our last final block, according to a report.
+func lacksFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
+
+// behindRecord returns how a member's node falls short of the blocks in the state, or "". While a member signs, reports
+// trail the state by a moment, so only a node that is to get a vacant lease must have the very last block.
+func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) string {
+	var problem string
+	switch {
+	case r.Forked:
+		problem = forkedText(s)
+	case r.Head.Slot+maxLost < signed(s):
+		problem = fmt.Sprintf("its head is %d slots behind what we signed", signed(s)-r.Head.Slot)
+	case lacksFinal(s, r) && vacant(s, now):
+		problem = fmt.Sprintf("its head is %d slots behind our last final block", finalSlot(s)-r.Head.Slot)
+	}
+	if problem == "" || restoredByOperator(s, id) {
+		return ""
+	}
+	return problem + ": start a node with newer data; to give those blocks up, as in an agreed rollback: " +
+		"roundtable handoff " + id
+}
+
+func forkedText(s *fsm.State) string {
+	return fmt.Sprintf("its node is on a fork without our final block %d", s.Final.Num)
+}
+
+// bestChain has the newest blocks of the local node's chain. Unlike sightings, it drops those of a fork that lost. Safe
+// for concurrent use.
+type bestChain struct {
+	mu     sync.Mutex
+	blocks []seenBlock // ascending, without gaps
+}
+
+// add appends a block. A repeated number replaces that block and all later ones.
+func (c *bestChain) add(b seenBlock) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	parent := c.index(b.block.Num - 1)
+	c.blocks = append(c.blocks[max(0, parent+1-keptSlots):parent+1], b)
+}
+
+// index returns the position of a block number, or -1. c.mu is held.
+func (c *bestChain) index(num uint32) int {
+	if len(c.blocks) == 0 || num < c.blocks[0].block.Num || num > c.blocks[len(c.blocks)-1].block.Num {
+		return -1
+	}
+	return int(num - c.blocks[0].block.Num)
+}
+
+// newest returns the newest block that matches among head and its ancestors. It finds none until head was added, since
+// the blocks before it may still be those of another fork.
+func (c *bestChain) newest(head chain.Block, match func(seenBlock) bool) (chain.Block, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := c.index(head.Num); i >= 0 && c.blocks[i].block == head {
+		for _, b := range slices.Backward(c.blocks[:i+1]) {
+			if match(b) {
+				return b.block, true
+			}
+		}
+	}
+	return chain.Block{}, false
+}
+
+// newFinal returns our newest irreversible block if the state lacks it; otherwise zero.
+func (m *Manager) newFinal(s *fsm.State) chain.Block {
+	n := m.node.View()
+	b, _ := m.best.newest(n.Head, func(b seenBlock) bool { return b.block.Num <= n.LIB && s.Cluster.Ours(b.producer) })
+	if b.Num <= max(s.Final.Num, 1) || !recordsFinal(s) || m.forked(s, n) {
+		return chain.Block{}
+	}
+	return b
+}
+
+// forkNoticeTime is how long nodeos' line about a forked peer counts. It is repeated at each attempt to connect.
+const forkNoticeTime = 2 * time.Minute
+
+// forked reports whether the local node is known to be on a fork without our last final block.
+func (m *Manager) forked(s *fsm.State, n NodeView) bool {
+	final := s.Final
+	switch {
+	case final.Num == 0 || n.Head.Num == 0:
+		return false
+	case n.Head.Num < final.Num:
+		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // for the blocks in between
+		// A peer can forge nodeos' line, so it only explains why a node is far behind.
+		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTime
+	}
+	if b, known := m.best.newest(n.Head, numbered(final.Num)); known {
+		return !chain.SameID(b.ID, final.ID)
+	}
+	check := m.forkCheck.Load()
+	return check != nil && *check == forkCheck{run: n.Run, final: final, differs: true}
+}
+
+func numbered(num uint32) func(seenBlock) bool {
+	return func(b seenBlock) bool { return b.block.Num == num }
+}
+
+// forkCheck is the result of asking one run of the node for a final block.
+type forkCheck struct {
+	run     uint64
+	final   chain.Block
+	differs bool
+}
+
+// forkController asks the node for our last final block if that is older than the blocks in memory.
+type forkController struct{ *Manager }
+
+func (*forkController) Name() string { return "fork" }
+
+// Reconcile asks until the node has confirmed the block. A node without so old a block is not known to be forked.
+func (c *forkController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	n := c.node.View()
+	check := forkCheck{run: n.Run, final: s.Final}
+	if last := c.forkCheck.Load(); !n.Healthy || s.Final.Num == 0 || n.Head.Num < s.Final.Num || last != nil && *last == check {
+		return 0, nil
+	}
+	b, found := c.best.newest(n.Head, numbered(s.Final.Num))
+	if !found {
+		ctx, cancel := context.WithTimeout(ctx, proposeTime)
+		defer cancel()
+		var err error
+		if b, found, err = c.node.Block(ctx, s.Final.Num); err != nil {
+			return 0, err
+		}
+	}
+	check.differs = found && !chain.SameID(b.ID, s.Final.ID)
+	c.forkCheck.Store(&check)
+	return 0, nil
+}

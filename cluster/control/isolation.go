@@ -1,0 +1,61 @@
+package control
+
+import (
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// Members that are cut off together agree with each other, and our own blocks keep their heads moving. Only the blocks
+// of the other producers show that a node is on the chain.
+
+// emptyAfter is how many slots of a window must have passed for it to count as empty.
+const emptyAfter = 8
+
+// planIsolation judges the last round of a node's chain. The node is isolated if it has no block from more than a third
+// of the producers, which is where finality ends, or from any other producer. before is the previous result.
+func planIsolation(
+	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
+) health.Isolation {
+	round := roundOf(n.Schedule)
+	if len(n.Schedule) == 0 || n.Head.Num == 0 || now < round+emptyAfter {
+		return before
+	}
+	newChain := chain.Slot(n.Head.Num) < round && before.Absent == 0 // its last round began before it existed
+	var found health.Isolation
+	others := 0
+	for back := chain.Slot(0); back < round; back += chain.WindowSlots {
+		first := (now - emptyAfter).WindowFirst() - back
+		if s.Cluster.Ours(n.Schedule[first.Owner(len(n.Schedule))]) {
+			continue
+		}
+		others++
+		if count, known := blocks(first, first.WindowLast()); first > n.Head.Slot || known && count == 0 && !newChain {
+			found.Since = first
+			found.Absent++
+		}
+	}
+	if found.Absent == 0 || found.Absent < others && 3*found.Absent <= len(n.Schedule) {
+		return health.Isolation{}
+	}
+	found.Since = min(found.Since, n.Head.Slot.WindowLast()+1)
+	if before.Absent > 0 {
+		found.Since = min(found.Since, before.Since)
+	}
+	return found
+}
+
+// rejoinSlots is how long an isolation is still reported after its end, so that our orphaned blocks are counted as missed
+// before they stop being unconfirmed.
+const rejoinSlots = 3 * countEvery
+
+// judgeIsolation updates the isolation in this member's reports.
+func (c *reportController) judgeIsolation(s *fsm.State, now chain.Slot) {
+	next := planIsolation(s, c.node.View(), c.node.Signed, now, c.last.Isolation)
+	if next.Absent > 0 {
+		c.isolated = now
+	}
+	if next.Absent > 0 || now > c.isolated+rejoinSlots {
+		c.isolation.Store(&next)
+	}
+}

@@ -1,0 +1,181 @@
+package control
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// A holder can look healthy, and even sign, while its blocks reach the chain late or never. So the outcome moves the
+// lease, whatever the cause [L18]. This needs other producers: without them, the holder's blocks are the chain.
+
+const (
+	// deliveryTime is how long after its slot's time, and after it was signed, a block must be on the other nodes.
+	deliveryTime = time.Second
+	// clearlyBetter is how many slots fewer a member must have lost to get a second try.
+	clearlyBetter = chain.WindowSlots / 4
+)
+
+// sharesChain reports whether the schedule is known to have producers other than ours.
+func sharesChain(s *fsm.State) bool {
+	return len(s.Round.Schedule) > 0 && !chain.Gapless(s.Round.Schedule, s.Cluster.Ours)
+}
+
+// lostSlots counts the missed slots of a window that a lease is to blame for. Its first ones belong to the failover.
+func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
+	for slot := max(w.First, l.First+grantSlots); slot <= l.Last && int(slot-w.First) < len(w.Slots); slot++ {
+		if w.Slots[slot-w.First] == 'm' {
+			n++
+		}
+	}
+	return n
+}
+
+// damagedWindows returns our windows since the last whole round, newest first.
+func damagedWindows(s *fsm.State) (list []fsm.Window) {
+	whole := map[string]bool{} // by producer
+	for _, w := range slices.Backward(s.Round.Windows) {
+		if whole[w.Producer] = whole[w.Producer] || w.Missed == 0; !whole[w.Producer] {
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+// recentLosses returns the most slots that each member has lost in one of the damaged windows.
+func recentLosses(s *fsm.State) map[string]int {
+	lost := map[string]int{}
+	for _, w := range damagedWindows(s) {
+		for _, l := range append(slices.Clip(s.Past), s.Lease) {
+			lost[l.Holder] = max(lost[l.Holder], lostSlots(w, l))
+		}
+	}
+	return lost
+}
+
+// planGiveWay returns why the holder should release the lease between two windows, or "". A move costs nothing there, so
+// one lost slot is enough. Each member gets one try, and another only if it did clearly better, so a fault that all
+// members share soon leaves the lease where it is.
+func planGiveWay(s *fsm.State, successors []string, now chain.Slot) string {
+	if handoff, _ := underWay(s); handoff || near(s, now, awakeAhead) {
+		return ""
+	}
+	total := 0
+	for _, w := range damagedWindows(s) {
+		total += lostSlots(w, s.Lease)
+	}
+	if total == 0 {
+		return ""
+	}
+	lost := recentLosses(s)
+	better := func(id string) bool { return lost[id] == 0 || lost[id]+clearlyBetter <= lost[s.Lease.Holder] }
+	if !slices.ContainsFunc(successors, better) {
+		return ""
+	}
+	return fmt.Sprintf("the chain lacks %d of its blocks", total)
+}
+
+// mayStayOnOwnFork reports whether a holder whose node is behind keeps the lease for now. Before instant finality, a node
+// whose blocks were lost stays on them until the chain is longer. If that happened to every successor too, a move would
+// only repeat it.
+func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) bool {
+	if !ours(s, head) || near(s, now, 2*awakeAhead) {
+		return false
+	}
+	earlier := *s // the window of its head was counted on that fork
+	earlier.Round.Windows = slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
+		return w.First == head.WindowFirst()
+	})
+	lost := recentLosses(&earlier)
+	return !slices.ContainsFunc(successors, func(id string) bool { return lost[id] == 0 })
+}
+
+// delivery follows the holder's blocks to the other members' nodes during one window.
+type delivery struct {
+	followers []string    // the members whose nodes were following the chain when the window began
+	sent      []sentBlock // oldest first
+}
+
+// sentBlock is a block of the holder, with the time by which the others must have it.
+type sentBlock struct {
+	chain.Block
+	due time.Time
+}
+
+// observe notes the followers before a window of ours, and the holder's new blocks in it.
+func (d *delivery) observe(s *fsm.State, peers map[string]health.Peer, head chain.Block, at time.Time) {
+	now := slotAt(at)
+	switch last := len(d.sent) - 1; {
+	case !ours(s, now) && !ours(s, now+1):
+		d.sent = nil
+		d.followers = slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
+			return id == s.Lease.Holder || !hasHead(peers[id]) || peers[id].Report.Head.Slot+maxHeadLag < min(head.Slot, now)
+		})
+	case !sharesChain(s), last >= 0 && head.Slot < d.sent[last].Slot: // the node has left the fork with those blocks
+		*d = delivery{}
+	case ours(s, head.Slot) && head.Slot >= s.Lease.First && (last < 0 || d.sent[last].Slot < head.Slot):
+		early := max(0, timeOf(head.Slot).Sub(at))
+		d.sent = append(d.sent, sentBlock{head, at.Add(early + deliveryTime)})
+	}
+}
+
+// planUndelivered returns why the holder should release the lease within its window, or "". One node that lacks a block
+// may be at fault itself, so it takes two, or one and the missing votes of the chain's finalizers.
+func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n NodeView, successors []string) string {
+	best := OthersHead(s, peers, s.Lease.Holder)
+	i := slices.IndexFunc(d.sent, func(b sentBlock) bool { return b.Slot > best })
+	if i < 0 || n.LIB >= d.sent[i].Num {
+		return ""
+	}
+	b := d.sent[i]
+	lacking := slices.DeleteFunc(slices.Clone(d.followers), func(id string) bool {
+		p := peers[id] // a report that was read late has an older time of its own
+		return !p.Alive || !p.Report.Fit || p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli()
+	})
+	const finalAfter = 4 // blocks; two are normal under Savanna
+	unvoted := n.Savanna && n.Head.Num >= b.Num+finalAfter && n.LIB+finalAfter >= b.Num
+	if len(lacking) < 2 && !unvoted {
+		return ""
+	}
+	mayTakeOver := func(id string) bool { return slices.Contains(successors, id) }
+	if !slices.ContainsFunc(lacking, mayTakeOver) || releasesInWindows(s) >= len(s.Members) {
+		return ""
+	}
+	return fmt.Sprintf("its blocks since #%d have not reached the other nodes", b.Num)
+}
+
+// releasesInWindows counts the leases that were given up within the damaged windows.
+func releasesInWindows(s *fsm.State) (n int) {
+	for _, w := range damagedWindows(s) {
+		for _, l := range s.Past {
+			if l.Released && l.Last.WindowFirst() == w.First {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// withoutUndelivered returns the reports without the blocks of the present window that only a holder which gave way has.
+// The others would count as behind otherwise, and it would get the lease back.
+func withoutUndelivered(s *fsm.State, peers map[string]health.Peer) map[string]health.Peer {
+	l := s.Lease
+	if l.Open() && len(s.Past) > 0 {
+		l = s.Past[len(s.Past)-1]
+	}
+	holder := l.Holder
+	p := peers[holder]
+	head := p.Report.Head
+	if !l.Released || head.Slot > l.Last || !sharesChain(s) || !hasHead(p) || !ours(s, head.Slot) {
+		return peers
+	}
+	p.Report.Head.Slot = min(head.Slot, max(OthersHead(s, peers, holder), head.Slot.WindowFirst()-1, s.Final.Slot))
+	peers = maps.Clone(peers)
+	peers[holder] = p
+	return peers
+}

@@ -1,0 +1,44 @@
+package control
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/fsm"
+)
+
+// A node and its gate take their accounts from config.toml, so the cluster's list can only follow those files.
+
+// lacksAccount reports whether a member is known not to sign for an account.
+func lacksAccount(s *fsm.State, id, account string) bool {
+	has := s.Members[id].Producers
+	return len(has) > 0 && !slices.Contains(has, account)
+}
+
+// maySetProducers refuses to add an account that a member would not sign for, or to remove one that it still would.
+// Records list no accounts until an upgrade is finalized; until then only self, this member, can be checked.
+func maySetProducers(s *fsm.State, self fsm.Member, want []string) error {
+	var problems []string
+	for _, id := range s.MemberIDs() {
+		has := s.Members[id].Producers
+		if id == self.ID {
+			has = self.Producers
+		}
+		for _, account := range want {
+			if len(has) > 0 && !s.Cluster.Ours(account) && !slices.Contains(has, account) {
+				problems = append(problems, fmt.Sprintf("%s does not sign for %q", id, account))
+			}
+		}
+		for _, account := range has {
+			if s.Cluster.Ours(account) && !slices.Contains(want, account) {
+				problems = append(problems, fmt.Sprintf("%s still signs for %q", id, account))
+			}
+		}
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return Refuse(fsm.ErrConfig, strings.Join(problems, ", "), "on one member at a time, set the producers in "+
+		"config.toml, add any new signing key, and restart the manager; then repeat this command")
+}

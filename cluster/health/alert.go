@@ -1,0 +1,11 @@
+package health
+
+// Alert is a problem that only its own member can observe. It has the fields of wire.Alert that its code does not imply.
+type Alert struct {
+	Code     string `json:"c"`
+	Severity string `json:"v"`
+	Subject  string `json:"j,omitempty"`
+	Since    int64  `json:"t"` // Unix ms
+	Summary  string `json:"s"`
+	Detail   string `json:"d,omitempty"` // the text after the summary
+}

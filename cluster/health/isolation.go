@@ -1,0 +1,19 @@
+package health
+
+import "roundtable/chain"
+
+// Isolation says that a member's node has no recent blocks from more than a third of the chain's producers. It is zero
+// while the node follows the chain.
+type Isolation struct {
+	Since  chain.Slot `json:"s"` // the start of the first empty window
+	Absent int        `json:"a"` // producers without a block in the last round
+}
+
+// Outside is what the chain APIs outside the cluster have told a member. It is zero if none gave a usable answer.
+// Nothing but messages may depend on it.
+type Outside struct {
+	Running bool `json:"r,omitempty"` // an API has a recent head
+	Halted  bool `json:"h,omitempty"` // every API that answers has an old head
+	// Confirmed is the slot of the newest block of our nodes' chain that an API has too.
+	Confirmed chain.Slot `json:"c,omitempty"`
+}

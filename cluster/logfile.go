@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+	bberrors "go.etcd.io/bbolt/errors"
+)
+
+// openLog opens or creates raft.db. It verifies an existing file first, because bbolt and raft panic on damage, partly
+// in goroutines of their own.
+func openLog(dir string, noSync bool) (db *raftboltdb.BoltStore, err error) {
+	path := filepath.Join(dir, raftFile)
+	err = catchDamage(func() (err error) {
+		if err := verifyLog(path); err != nil {
+			return err
+		}
+		db, err = raftboltdb.New(raftboltdb.Options{
+			Path: path, NoSync: noSync,
+			BoltOptions: &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType},
+		})
+		return err
+	})
+	var system syscall.Errno
+	switch {
+	case err == nil:
+		return db, nil
+	case errors.Is(err, bberrors.ErrTimeout):
+		return nil, &ConfigError{path + " is in use", "another manager runs on this folder: stop it, or use another home"}
+	case errors.As(err, &system): // such as a missing permission or a full disk
+		return nil, fmt.Errorf("cluster: open the raft log: %w", err)
+	}
+	return nil, &ConfigError{
+		fmt.Sprintf("the raft log %s is damaged: %.200s", path, err),
+		fmt.Sprintf("check the disk. If the other members have a leader, move %s aside and start again with manager.join "+
+			`set: the log is copied from them. Otherwise see "A damaged raft log" in troubleshooting.md`, dir),
+	}
+}
+
+// catchDamage turns a panic of read, or its access beyond the end of a mapped file, into an error.
+func catchDamage(read func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%v", p)
+		}
+	}()
+	return read()
+}
+
+// verifyLog reads every page and entry of the file, if there is one. It changes nothing.
+func verifyLog(path string) error {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+		// With a snapshot, the member would not count as filling, and would vote without its log.
+		if snapshots, _ := os.ReadDir(filepath.Join(filepath.Dir(path), "snapshots")); len(snapshots) > 0 {
+			return errors.New("it is missing or empty, although there are raft snapshots")
+		}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	readOnly := &bbolt.Options{Timeout: time.Second, ReadOnly: true}
+	if keys, err := verifyPages(path, info.Size(), readOnly); err != nil || keys == 0 {
+		return err
+	}
+	return verifyEntries(path, readOnly)
+}
+
+// verifyPages visits every key, both in order and from the root, and returns their number.
+func verifyPages(path string, size int64, options *bbolt.Options) (keys int, err error) {
+	db, err := bbolt.Open(path, 0o600, options)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	err = db.View(func(tx *bbolt.Tx) error {
+		if tx.Size() > size {
+			return fmt.Errorf("it has only %d of %d bytes", size, tx.Size())
+		}
+		return tx.ForEach(func(_ []byte, b *bbolt.Bucket) error {
+			var previous []byte
+			return b.ForEach(func(key, _ []byte) error {
+				if bytes.Compare(key, previous) <= 0 || b.Get(key) == nil {
+					return errors.New("its keys are out of order")
+				}
+				previous = key
+				keys++
+				return nil
+			})
+		})
+	})
+	return keys, err
+}
+
+// verifyEntries decodes the entries from the newest one back. An installed snapshot leaves a gap before older ones.
+func verifyEntries(path string, options *bbolt.Options) (err error) {
+	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	last, err := db.LastIndex()
+	for index := last; index > 0; index-- {
+		var entry raft.Log
+		switch err := db.GetLog(index, &entry); {
+		case errors.Is(err, raft.ErrLogNotFound):
+			return nil
+		case err != nil, entry.Index != index, entry.Type == raft.LogCommand && !json.Valid(entry.Data):
+			return fmt.Errorf("entry %d cannot be decoded", index)
+		case entry.Type == raft.LogConfiguration:
+			raft.DecodeConfiguration(entry.Data) // it panics on damage
+		}
+	}
+	return err
+}

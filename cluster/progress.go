@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/logkey"
+)
+
+// Gossip shows that a manager runs, not that it takes part in raft. So each member checks that its own log advances, and
+// tells the others if it does not.
+
+// catchUpTime is how long a member may lack an entry that another one has applied.
+const catchUpTime = 5 * time.Second
+
+// logProgress compares this member's applied index with the best one among the others.
+type logProgress struct {
+	target uint64    // the index that this member has to reach next
+	since  time.Time // when another member was seen to have it
+}
+
+// lagging adds an observation, and reports whether the log has been behind for longer than catchUpTime.
+func (p *logProgress) lagging(own, best uint64, now time.Time) bool {
+	if own >= min(p.target, best) {
+		p.target, p.since = best, now
+	}
+	return now.Sub(p.since) > catchUpTime
+}
+
+// watchProgress keeps c.overdueIndex up to date, and logs when the log stops or resumes.
+func (c *Cluster) watchProgress() {
+	var progress logProgress
+	stuck := false
+	for clock.Sleep(c.ctx, clock.NextTick(tick)) == nil {
+		var overdue uint64
+		if progress.lagging(c.raft.AppliedIndex(), c.bestApplied(), time.Now()) && !c.IsLeader() {
+			overdue = progress.target
+		}
+		c.overdueIndex.Store(overdue)
+		problem := c.logProblem()
+		switch {
+		case problem != "" && !stuck:
+			c.log.Error("the raft log does not advance", logkey.Reason, problem)
+		case problem == "" && stuck:
+			c.log.Info("the raft log advances again")
+		}
+		stuck = problem != ""
+	}
+}
+
+// bestApplied returns the highest applied index among the other live members of this group.
+func (c *Cluster) bestApplied() (best uint64) {
+	for id, n := range c.gossip.snapshot() {
+		if c.member(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < freshFor {
+			best = max(best, n.Applied)
+		}
+	}
+	return best
+}
+
+// logProblem returns why this member's log does not advance, or "".
+func (c *Cluster) logProblem() string {
+	if failure := c.disk.watch.failure(c.raft.LastIndex()); failure != nil {
+		return "it cannot be written: " + failure.Error()
+	}
+	applied := c.raft.AppliedIndex()
+	if applied >= c.overdueIndex.Load() {
+		return ""
+	}
+	if silence, heard := c.lastContact(); !heard || silence > freshFor {
+		return fmt.Sprintf("no leader reaches its raft port since entry %d; check the firewall and the certificates", applied)
+	}
+	return fmt.Sprintf("it lags at entry %d although the leader reaches it; check its disk and its network", applied)
+}

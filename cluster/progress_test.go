@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/cluster/health"
+)
+
+func TestLogProgress(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, best uint64 // entries per second
+		lagging   bool
+	}{"idle": {0, 0, false}, "in step": {4, 4, false}, "stopped": {0, 4, true}, "falling behind": {1, 40, true}} {
+		var p logProgress
+		lagging := false
+		for second := range uint64(20) {
+			lagging = p.lagging(c.own*second, c.best*(second+1), time.Unix(int64(second), 0))
+		}
+		if lagging != c.lagging {
+			t.Errorf("%s: lagging is %v", name, lagging)
+		}
+	}
+}
+
+func TestAFreezeIsNoStallOfTheDisk(t *testing.T) {
+	now := time.Unix(100, 0)
+	clock := func() time.Time { return now }
+	d := &disk{now: clock, watch: &ioWatch{now: clock}}
+	d.watch.start()
+	now = now.Add(3 * time.Second)
+	d.noteFreeze(3 * time.Second)
+	now = now.Add(time.Second)
+	if d.noteFreeze(time.Millisecond); d.busy() != time.Second {
+		t.Errorf("busy for %v, want the second since the freeze", d.busy())
+	}
+}
+
+func TestAnAlertFitsAPacketAndExpires(t *testing.T) {
+	a, now := shortened(health.Alert{Code: "x", Detail: strings.Repeat("<é", 900)}), time.Unix(100, 0)
+	if encoded, _ := json.Marshal(a); len(encoded) > maxAlertBytes || !strings.HasPrefix(a.Detail, "<é") {
+		t.Errorf("%d bytes: %s", len(encoded), encoded)
+	}
+	list := mergeAlert(mergeAlert(nil, &a, now), &a, now)
+	if list = mergeAlert(list, nil, now.Add(alertLifetime)); len(list) != 1 {
+		t.Fatalf("%d alerts, want 1", len(list))
+	}
+	if list = mergeAlert(list, nil, now.Add(2*alertLifetime)); len(list) != 0 {
+		t.Error("it outlives its cause")
+	}
+}
