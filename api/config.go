@@ -6,9 +6,11 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/nodeargs"
 )
 
 func (s *Server) getConfig(*Request) (Response, error) { return Response{Body: s.configView()}, nil }
@@ -66,13 +68,31 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 			return Response{}, err
 		}
 	}
+	warning := s.droppedBy(body.Overlay)
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		return s.changeConfig(ctx, key, fsm.PatchCluster{
 			ChainID: body.ChainID, Producers: body.Producers, Slots: body.Slots, Overlay: body.Overlay,
 			TakeOver: body.TakeOver, FixedLease: body.FixedLease,
 		})
 	})
-	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView()}}, err
+	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView(), Warning: warning}}, err
+}
+
+// droppedBy names the entries of lists that a new overlay takes from the present one and from the local node.
+func (s *Server) droppedBy(overlay *string) string {
+	if overlay == nil {
+		return ""
+	}
+	var parts []string
+	if lines := nodeargs.MissingEntries(s.state().Cluster.Overlay, *overlay); len(lines) > 0 {
+		parts = append(parts, "from the previous overlay: "+strings.Join(lines, ", "))
+	}
+	if s.cfg.Dropped != nil {
+		if lines := s.cfg.Dropped(*overlay); len(lines) > 0 {
+			parts = append(parts, "on "+s.cfg.Self+": "+strings.Join(lines, ", "))
+		}
+	}
+	return format.Prefixed("an overlay replaces whole lists, so these lines are dropped ", strings.Join(parts, "; "))
 }
 
 // changeConfig proposes a patch. It leaves out a FixedLease that is off and stays off: with it, older programs could no

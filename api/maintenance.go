@@ -44,5 +44,8 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 		until = state.Members[body.Member].Until
 	}
 	set := wire.MaintenanceSet{Index: index, On: *body.On, Member: body.Member, Until: wire.FormatMillis(until)}
+	if *body.On && body.Member != "" {
+		set.Warning = s.source.snapshot().StopRisk(body.Member)
+	}
 	return Response{Body: set}, err
 }

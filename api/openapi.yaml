@@ -1609,6 +1609,7 @@ components:
         yielded: {$ref: "#/components/schemas/Yielded"}
         candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "Best first; in /cluster/lease only"}
         past: {type: array, items: {$ref: "#/components/schemas/PastLease"}, description: "Newest first; in /cluster/lease only"}
+        outdated: {type: boolean, description: "The responding member is cut off, and another one may be signing"}
     Reserve:
       type: object
       description: "The safety margin by which the holder extends its lease earlier than one slot ahead, or the length of a fixed lease."
@@ -1617,7 +1618,7 @@ components:
         fixed: {type: boolean, description: The lease always reaches the limit}
         ms: {type: integer, format: int64, description: Absent if unknown}
         limit_ms: {type: integer, format: int64, description: The setting `slots`}
-        cause: {type: string, description: "What sets the reserve. `commit`: the slowest recent raft commit; `pause`: a recent pause of the holder's manager; `alone`: no other member could take over; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
+        cause: {type: string, description: "What sets the reserve. `commit`: the slowest recent raft commit; `pause`: a recent pause of the holder's manager; `alone`: no other member could take over; `unsteady`: a member had a stall within the last 5 minutes; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
         reason: {type: string, description: The cause in words}
     Yielded:
       type: object
@@ -1770,6 +1771,13 @@ components:
         | `catalogue_full` | warning | the backup catalog is full or nearly full |
         | `plan_failed` | warning | a plan's last run failed |
         | `plan_late` | warning | a plan is an hour overdue |
+        | `chain_lost` | critical | no member's node has recent blocks from enough of the other producers |
+        | `outside_disagrees` | warning | a member's outside APIs lack the blocks of your nodes |
+        | `outside_unusable` | warning | a member can use none of its outside APIs; info for the first 10 minutes |
+        | `log_stuck` | warning | a member's raft log does not advance, so it does not count for the majority |
+        | `rules_differ` | warning | a standby would accept other transactions than the holder; info during a rolling operation |
+        | `producers_differ` | warning | a member's config.toml has other producer accounts than the cluster |
+        | `lines_dropped` | warning | an overlay replaces a member's list, such as actor-blacklist, and lacks some of its entries |
         | `feature_stopped` | warning | an optional feature of a member has panicked, and stays off until its manager restarts |
         | `last_resort_sent` | critical | this member sent `unregprod`; ends when the producer is registered again |
         | `last_resort_unready` | warning | the last resort has no usable outside API or key, or its `unregprod` was refused |
@@ -1851,6 +1859,9 @@ components:
               since: {type: string}
               until: {type: string, description: "Absent: counting has not resumed"}
         yielded: {$ref: "#/components/schemas/Yielded"}
+        counted_since: {type: string, description: "When this cluster began to count, if that is less than 30 days ago"}
+        unconfirmed_since: {type: string, description: "Set while the cluster has lost the chain. Later blocks may exist only on your nodes"}
+        confirmed_until: {type: string, description: "Time of the newest block of your nodes that an outside API has too"}
     Turn:
       type: object
       description: "`now` is the current window, absent if the schedule is unknown. `next` is your next window, absent if you are not scheduled."
@@ -1890,6 +1901,7 @@ components:
         slots: {type: string, pattern: '^[sm.]{12}$', description: "One character per slot: `s` signed, `m` missed, `.` unknown or upcoming"}
         provisional: {type: boolean, description: "The window will be counted again once it is irreversible"}
         counted_by: {type: string, description: "ID of the responding member, if this is that member's own count and the cluster has not stored it yet"}
+        unconfirmed: {type: boolean, description: "Its blocks may exist only on your nodes"}
     Operation:
       type: object
       description: "Fields that do not apply are absent. The fields from `members` to `snapshot` describe rolling operations, and those from `repository` to `avoid` describe backup operations. The remaining fields show progress."
@@ -2751,6 +2763,7 @@ components:
         "on": {type: boolean}
         member: {type: string}
         until: {type: string, description: When it ends automatically}
+        warning: {type: string, description: "Set if stopping the member would take the majority away"}
     TransferRequest:
       type: object
       additionalProperties: false
@@ -2806,6 +2819,7 @@ components:
       properties:
         index: {type: integer, format: int64}
         config: {$ref: "#/components/schemas/ClusterConfig"}
+        warning: {type: string, description: "Names the entries of lists that a new overlay drops"}
     MemberRequest:
       type: object
       additionalProperties: false

@@ -114,6 +114,8 @@ type Config struct {
 	Sandbox bool
 	// Overlay validates config.ini lines for all nodes. It returns an *fsm.Refusal, which must not quote a key.
 	Overlay func(lines string) error
+	// Dropped returns the entries of the local node's lists that an overlay would replace; nil without a node.
+	Dropped func(overlay string) []string
 
 	// The next four are nil on a cluster without TLS, which no member can join over the API.
 

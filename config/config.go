@@ -81,6 +81,8 @@ type Manager struct {
 type Cluster struct {
 	Name      string   `toml:"name" change:"manager"`      // the cluster's name, the same on all members
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
+	// URLs of chain APIs outside the cluster, to confirm our blocks; they only inform; default: those of the last resort
+	OutsideAPIs []string `toml:"outside_apis" change:"manager"`
 }
 
 // Node is the local nodeos.

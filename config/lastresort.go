@@ -51,7 +51,7 @@ func (c *Config) checkLastResort(found *problems) {
 		found.add(c, "last_resort.key_file", "name a file with the permission's private key", "is required")
 	}
 	c.checkLastResortPermission(found)
-	c.checkLastResortAPIs(found)
+	c.checkAPIs(found, "last_resort.apis", l.APIs)
 }
 
 func (c *Config) checkLastResortPermission(found *problems) {
@@ -68,10 +68,9 @@ func (c *Config) checkLastResortPermission(found *problems) {
 	}
 }
 
-// checkLastResortAPIs quotes no URL: a refused one may contain a password.
-func (c *Config) checkLastResortAPIs(found *problems) {
-	const key, example = "last_resort.apis", `such as ["https://api.example.com", "https://api.example.org"]`
-	apis := c.LastResort.APIs
+// checkAPIs checks a list of chain APIs. It quotes no URL: a refused one may contain a password.
+func (c *Config) checkAPIs(found *problems, key string, apis []string) {
+	const example = `such as ["https://api.example.com", "https://api.example.org"]`
 	if len(apis) == 0 || len(apis) > maxLastResortAPIs {
 		found.add(c, key, example, "must have 1 to %d URLs", maxLastResortAPIs)
 	}

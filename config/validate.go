@@ -61,6 +61,9 @@ func (c *Config) validate() error {
 	c.checkNotify(&found)
 	c.checkJobs(&found)
 	c.checkLastResort(&found)
+	if apis := c.Cluster.OutsideAPIs; len(apis) > 0 {
+		c.checkAPIs(&found, "cluster.outside_apis", apis)
+	}
 	c.checkPublicAPI(&found)
 	c.checkReader(&found)
 	if !c.HasNode() {

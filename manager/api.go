@@ -7,6 +7,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/internal/capability"
 	"roundtable/logkey"
@@ -36,6 +37,7 @@ func (m *manager) openAPI(context.Context) (err error) {
 		return fmt.Errorf("manager: %w", err)
 	}
 	conf.Status = m.status
+	m.hasStatus.Store(true)
 	if m.server, err = api.New(conf); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
@@ -47,6 +49,14 @@ func (m *manager) openAPI(context.Context) (err error) {
 		return m.server.Serve(ctx, m.secure(m.listener, m.server.Refuse), socket)
 	})
 	return nil
+}
+
+// sharedAlerts returns the alerts that the other members can learn only from this one.
+func (m *manager) sharedAlerts() []health.Alert {
+	if !m.hasStatus.Load() {
+		return nil
+	}
+	return m.status.SharedAlerts()
 }
 
 func (m *manager) apiConfig() api.Config {
@@ -64,6 +74,7 @@ func (m *manager) apiConfig() api.Config {
 	}
 	if m.local != nil {
 		conf.Local, conf.ResetFinalizer = m.local.status, m.local.update.ResetFinalizer
+		conf.Dropped = m.local.update.Dropped
 		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
 	}
 	return conf

@@ -15,7 +15,7 @@ const EnvHold = "ROUNDTABLE_SANDBOX_HOLD"
 const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 
 // EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, writes of the raft log, of term and
-// vote, and of the canary block, like on a disk that does not respond.
+// vote, and of the canary block, like on a disk that does not respond. If the file contains a duration, each write takes that long.
 const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
 const stallLook = 10 * time.Millisecond
@@ -27,7 +27,12 @@ func stallFile(file string) func() {
 	}
 	return func() {
 		for {
-			if _, err := os.Stat(file); err != nil {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				return
+			}
+			if delay, err := time.ParseDuration(string(text)); err == nil {
+				<-time.After(delay)
 				return
 			}
 			<-time.After(stallLook)

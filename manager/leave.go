@@ -7,6 +7,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/cluster/control"
+	"roundtable/logkey"
 )
 
 // handOffAtStop adds the steps of a stop that give production away.
@@ -26,6 +27,15 @@ func (m *manager) delayStop(context.Context) error {
 	limit := func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }
 	m.stack.pushBound("stop delay", limit, m.leave)
 	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.passKeyBeforeLease)
+	m.stack.push("majority check", time.Second, m.warnOfLostMajority)
+	return nil
+}
+
+// warnOfLostMajority says what a stop will cost. A signal cannot be refused.
+func (m *manager) warnOfLostMajority(context.Context) error {
+	if risk := m.status.Snapshot().StopRisk(m.cfg.Manager.ID); risk != "" {
+		m.log.Warn("this stop takes the majority away", logkey.Reason, risk)
+	}
 	return nil
 }
 

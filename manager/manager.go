@@ -138,6 +138,7 @@ type manager struct {
 	listener    net.Listener // the API's
 	server      *api.Server
 	status      *status.Evaluator // shared by the API, the notifications and the heartbeat
+	hasStatus   atomic.Bool       // status is set; gossip starts before that
 	passKeyOnce sync.Once
 	mayDelay    atomic.Bool // the cluster is open, and the node does not stop with this manager
 	leaving     atomic.Bool // public requests go to other members
@@ -244,7 +245,7 @@ func (m *manager) record() fsm.Member {
 		record.P2P = c.P2PAddr()
 	}
 	if c.MaySign() {
-		record.Fence = c.Node.Fence
+		record.Fence, record.Producers = c.Node.Fence, c.Node.Producers
 	}
 	return record
 }
@@ -379,7 +380,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		Found: m.founds, Founded: func() error { return hasFounded(c.Manager.Home) },
 		GossipKeys: m.gossipKeys, Heartbeat: c.Raft.Heartbeat.D(), Election: c.Raft.Election.D(),
 		SnapshotThreshold: uint64(c.Raft.SnapshotThreshold), TrailingLogs: uint64(c.Raft.TrailingLogs),
-		Admit: m.control.Admit, OnFatal: m.fail, Now: m.opts.Now, Log: m.log,
+		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.fail, Now: m.opts.Now, Log: m.log,
 	}
 	if m.keeper != nil {
 		conf.TLS = m.keeper

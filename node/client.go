@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,6 +33,7 @@ type Client struct {
 	host    string
 	timeout time.Duration
 	http    *http.Client
+	limit   int // bytes of an answer; 0: maxAnswer
 }
 
 // Errors that an *APIError may match with errors.Is.
@@ -153,12 +155,13 @@ func (c *Client) do(ctx context.Context, path string, in, out any, repeatable bo
 		return fmt.Errorf("node: %s: %w", path, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	limit := cmp.Or(c.limit, maxAnswer)
+	b, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))
 	if err != nil {
 		return fmt.Errorf("node: %s: %w", path, err)
 	}
-	if len(b) > maxAnswer {
-		return fmt.Errorf("node: %s: answer is longer than %d bytes", path, maxAnswer)
+	if len(b) > limit {
+		return fmt.Errorf("node: %s: answer is longer than %d bytes", path, limit)
 	}
 	if resp.StatusCode/100 != 2 { // producer and net endpoints answer 201
 		return apiError(path, resp.StatusCode, b)

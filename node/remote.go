@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// maxRemoteAnswer keeps a hostile API from occupying the manager's memory and processor.
+const maxRemoteAnswer = 1 << 20
+
 // NewRemoteClient creates a client for somebody else's chain API, such as https://api.example.com, without connecting.
 // timeout applies to each request. It uses the environment's proxy and follows no redirect.
 func NewRemoteClient(api string, timeout time.Duration) (*Client, error) {
@@ -16,7 +19,7 @@ func NewRemoteClient(api string, timeout time.Duration) (*Client, error) {
 		return nil, errors.New("node: the address of an API must begin with https:// or http://")
 	}
 	return &Client{
-		base: strings.TrimRight(api, "/"), host: u.Host, timeout: timeout,
+		base: strings.TrimRight(api, "/"), host: u.Host, timeout: timeout, limit: maxRemoteAnswer,
 		http: &http.Client{
 			Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -49,6 +49,7 @@ type Draft struct {
 	start     int64 // Unix ms; 0 if unknown
 	estimated bool  // start may vary between evaluations
 	planned   bool
+	shared    bool
 }
 
 // Detail appends to the alert's text, but not to its summary. The format begins with a separator, such as ": ".

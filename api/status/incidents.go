@@ -51,14 +51,32 @@ func Incidents(history []fsm.Event, now int64) []wire.Event {
 
 func incidents(history []fsm.Event, now int64) []*incident {
 	var list []*incident
+	var released fsm.Event
 	for _, e := range history {
+		if e.Kind == "lease.released" {
+			released = e
+		}
 		if i := incidentOf(e, now); i != nil {
+			i.coverVacancy(released)
 			list = append(list, i)
 		}
 	}
 	list = append(addMissedSlots(mergeMemberOutages(list), history), jobIncidents(history)...)
 	slices.SortStableFunc(list, func(a, b *incident) int { return cmp.Compare(b.Index, a.Index) })
 	return slices.DeleteFunc(list, func(i *incident) bool { return i.routine && i.missed == 0 })
+}
+
+// coverVacancy makes a grant that came long after a release explain the slots in between.
+func (i *incident) coverVacancy(released fsm.Event) {
+	if i.Kind != "lease.granted" || released.At == 0 || released.At >= i.blameFrom {
+		return
+	}
+	if d := released.Details(); d.Epoch+1 == i.Details().Epoch {
+		if i.blameFrom = released.At; i.routine {
+			i.text = "no member could take over when " + released.Subject + " released the lease" +
+				format.Prefixed(": ", d.Reason)
+		}
+	}
 }
 
 func (i *incident) view() wire.Event {

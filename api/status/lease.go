@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -45,6 +44,7 @@ func (s *Snapshot) Lease() wire.Lease {
 		Epoch: l.Epoch, Holder: l.Holder, Released: l.Released,
 		First: l.First, FirstAt: format.Slot(l.First), Last: l.Last, LastAt: format.Slot(l.Last),
 		Slot: s.slot(), Reason: s.leaseReason(), Reserve: new(s.Reserve()), Yielded: s.yielded(),
+		Outdated: !s.Held() && s.outdated(),
 	}
 	if l.Epoch > 0 {
 		view.SlotsLeft = int64(l.Last) - int64(s.slot())
@@ -90,13 +90,17 @@ func (s *Snapshot) leaseReason() string {
 		return s.LeaseReason
 	case s.Held():
 		return reasonHeld
+	case s.State.Yielded != nil:
+		return control.Away(s.State)
+	case s.quorumLost(): // blocks that this member knows no lease for may be those of the others
+		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
+	case s.outdated():
+		return "this member's raft log does not advance, so ask another member"
 	}
-	if reason := cmp.Or(control.Away(s.State), control.Elsewhere(s.State, s.Peers, s.slot())); reason != "" {
+	if reason := control.Elsewhere(s.State, s.Peers, s.slot()); reason != "" {
 		return reason
 	}
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
-	case s.quorumLost():
-		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
 	case s.Leaderless():
 		return reasonNoLeader
 	case fence != "":

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,19 +45,23 @@ func (s *Snapshot) Reserve() wire.Reserve {
 		return unknown("holder %s has not reported it", l.Holder)
 	}
 	r := p.Report.Reserve
-	reason := reserveReason(l.Holder, r.Cause)
+	reason := s.reserveReason(l.Holder, r.Cause)
 	if r.Ms >= limit {
 		reason += "; this is the limit, lease.slots"
 	}
 	return wire.Reserve{Ms: &r.Ms, LimitMs: limit, Cause: string(r.Cause), Reason: reason}
 }
 
-func reserveReason(holder string, cause health.ReserveCause) string {
+func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) string {
 	switch cause {
 	case health.ReserveCommit:
 		return "it covers the slowest recent commit of an extension"
 	case health.ReservePause:
 		return "it covers a recent pause of the manager of " + holder
+	case health.ReserveUnsteady:
+		stalled := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return !s.Peers[id].Report.Unsteady })
+		return cmp.Or(strings.Join(stalled, ", "), "a member") +
+			" had a stall within the last 5 minutes, so a failover now costs as much as with the fixed lease"
 	case health.ReserveAlone:
 		return "no other member could take over"
 	}

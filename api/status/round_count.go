@@ -77,6 +77,25 @@ func (s *Snapshot) total(hours []fsm.Hour, period time.Duration) (t wire.Total) 
 	return t
 }
 
+// countedSince returns when counting began, in Unix ms; 0 if nothing is counted yet, or all totals are covered.
+func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
+	first := s.State.Lease
+	if len(s.State.Past) > 0 {
+		first = s.State.Past[0]
+	}
+	if len(hours) == 0 {
+		return 0
+	}
+	since := hours[0].At // exact to the hour, once the first lease is forgotten
+	if first.Epoch == 1 {
+		since = first.First.UnixMilli()
+	}
+	if s.age(since) >= month-time.Hour {
+		return 0
+	}
+	return since
+}
+
 // UncountedSince returns the first slot of our oldest window whose count is overdue. It returns false while the cluster
 // or the local member keeps up with counting.
 func (s *Snapshot) UncountedSince() (chain.Slot, bool) { return s.firstUncounted(countGrace) }

@@ -15,12 +15,15 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkDoubleSigning(alerts)
 	s.checkAlarms(alerts, runs.update(s))
 	s.checkGates(alerts)
+	s.checkChain(alerts)
 	s.checkProduction(alerts)
+	s.checkLogs(alerts)
 	s.checkFinality(alerts)
 	s.checkFinalizerSetup(alerts)
 	s.checkSigningKeys(alerts)
 	s.checkMembers(alerts)
 	s.checkVoters(alerts)
+	s.checkReplacements(alerts)
 	s.checkWatchdogs(alerts)
 	s.checkDataSetAside(alerts)
 	s.checkSchedule(alerts)
@@ -34,6 +37,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkNodeConfigs(alerts)
 	s.checkMaintenance(alerts)
 	s.checkUpgrade(alerts)
+	s.addSharedAlerts(alerts)
 }
 
 // Links and hints that several alert types share.
@@ -64,6 +68,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertDoubleSigned, wire.Critical, 0, linkDoubleSigning, hintAlarms},
 	{wire.AlertGateSealed, wire.Critical, 0, linkDoubleSigning, hintAlarms},
 	{wire.AlertNoHolder, wire.Critical, 0, "troubleshooting.md#no-member-may-sign", hintMembers},
+	{wire.AlertChainLost, wire.Critical, 0, "troubleshooting.md#the-cluster-has-lost-the-chain", hintMembers},
 	{wire.AlertHolderSilent, wire.Warning, 0, "how-it-works.md#what-happens-when-something-fails", ""},
 	{wire.AlertHolderUnfit, wire.Critical, 5 * time.Second, linkUnfit, hintHandoff},
 	{wire.AlertHolderPaused, wire.Critical, 5 * time.Second, linkTroubleshooting, hintHandoff},
@@ -80,6 +85,9 @@ var builtinTypes = []AlertType{
 	{wire.AlertMemberDown, wire.Warning, 3 * time.Second, linkMemberDown, ""},
 	{wire.AlertMemberUnfit, wire.Warning, time.Minute, linkUnfit, hintMembers},
 	{wire.AlertNoStandby, wire.Warning, time.Minute, linkUnfit, hintMembers},
+	{wire.AlertLogStuck, wire.Warning, 0, "troubleshooting.md#a-raft-log-does-not-advance", hintRaft},
+	{wire.AlertRulesDiffer, wire.Warning, 0, linkNodeConfig, ""},
+	{wire.AlertProducersDiffer, wire.Warning, 0, "operate.md#change-the-producer-accounts", ""},
 	{wire.AlertNoQuorumMargin, wire.Warning, 0, linkMemberDown, ""},
 	{wire.AlertNoMajority, wire.Critical, 5 * time.Second, linkQuorum, hintRaft},
 	{wire.AlertOneMember, wire.Warning, 0, "operate.md#add-a-member", "roundtable members add ID"},

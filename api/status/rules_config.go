@@ -20,7 +20,7 @@ const (
 func (s *Snapshot) checkCertificate(alerts *Alerts) {
 	ends, problem := s.CertificateEnds, s.CertificateProblem
 	add := func(state string) *Draft {
-		return alerts.Add(wire.AlertCertificateEnds, "the certificate of member %s%s", s.Self, state).Member(s.Self)
+		return alerts.Add(wire.AlertCertificateEnds, "the certificate of member %s%s", s.Self, state).Member(s.Self).Shared()
 	}
 	switch left := ends.Sub(s.Now); {
 	case ends.IsZero():

@@ -30,6 +30,9 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	case len(s.State.Round.Schedule) == 0:
 		return false, "the producer schedule is not known"
 	}
+	if _, lost := s.lostChain(); lost {
+		return false, "the cluster has lost the chain"
+	}
 	if _, overdue := s.UncountedSince(); overdue {
 		return false, "our slots are not being counted"
 	}

@@ -22,7 +22,7 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {
 		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
 	})
-	var down int
+	var down []string
 	var unplannedDown, fitStandby, plannedStandbyOutage bool
 	for _, m := range members {
 		planned := s.plannedOutage(m.ID)
@@ -32,12 +32,12 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 		case m.Alive:
 			s.checkFit(alerts, m, planned)
 		case m.Role == wire.RoleHolder && s.holderSilent(): // checkHolder reports it
-			down++
+			down = append(down, m.ID)
 			unplannedDown = true
 		case m.SeenSeconds < 0 && s.Uptime < startupGrace:
 		default:
 			s.addMemberDown(alerts, m).Planned(planned)
-			down++
+			down = append(down, m.ID)
 			unplannedDown = unplannedDown || !planned
 		}
 		if m.Role == wire.RoleStandby {
@@ -47,13 +47,31 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 	if len(members) > 1 && !fitStandby && s.Held() {
 		s.addNoStandby(alerts, plannedStandbyOutage)
 	}
-	switch alive, majority := len(members)-down, len(members)/2+1; {
-	case s.Leaderless() || down == 0 || alive > majority:
-	case alive == majority:
-		alerts.Add(wire.AlertNoQuorumMargin, "%d of %d members are alive", alive, len(members)).
-			Detail(": one more loss stops the cluster").Planned(!unplannedDown)
+	s.checkMargin(alerts, members, down, !unplannedDown)
+}
+
+// checkMargin reports a cluster that cannot lose another voter. A voter counts only while its log advances.
+func (s *Snapshot) checkMargin(alerts *Alerts, members []wire.Member, down []string, planned bool) {
+	voters, working, state := 0, 0, "are alive"
+	for _, m := range members {
+		if m.Suffrage == "nonvoter" || m.Suffrage == "none" {
+			continue
+		}
+		voters++
+		switch {
+		case s.logProblem(m.ID) != "":
+			state, planned = "are alive and keep up with the raft log", false
+		case !slices.Contains(down, m.ID):
+			working++
+		}
+	}
+	switch majority := voters/2 + 1; {
+	case s.Leaderless() || working == voters || working > majority:
+	case working == majority:
+		alerts.Add(wire.AlertNoQuorumMargin, "%d of %d members %s", working, voters, state).
+			Detail(": one more loss stops the cluster").Planned(planned)
 	default:
-		alerts.Add(wire.AlertNoMajority, "%d of %d members are alive, which is no majority", alive, len(members)).
+		alerts.Add(wire.AlertNoMajority, "%d of %d members %s, which is no majority", working, voters, state).
 			Detail(": the cluster is about to stop")
 	}
 }
@@ -65,6 +83,7 @@ func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	}
 	switch report := s.Peers[m.ID].Report; {
 	case m.Fit || m.Sealed != "" || m.Role == wire.RoleWitness:
+	case report.LogProblem != "": // checkLogs reports it
 	case !s.Held(): // the reasons explain why no member may sign
 		add("member", m.Reason)
 	case m.Role != wire.RoleStandby || m.Maintenance:

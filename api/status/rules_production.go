@@ -13,6 +13,9 @@ import (
 const regrantSlots = 4
 
 func (s *Snapshot) checkProduction(alerts *Alerts) {
+	if s.logProblem(s.Self) != "" && s.signsElsewhere() {
+		return // only this member's state is old, and checkLogs says so
+	}
 	if s.quorumLost() { // first, since it is the cause of the others
 		s.addQuorumLost(alerts)
 	}
@@ -76,7 +79,11 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 }
 
 func (s *Snapshot) addNoHolder(alerts *Alerts) {
-	d, l := alerts.Add(wire.AlertNoHolder, "no member may sign"), s.State.Lease
+	summary := "no member may sign"
+	if s.outdated() {
+		summary = "this member is cut off; as far as it knows, " + summary
+	}
+	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary), s.State.Lease
 	switch end := (l.Last + 1).UnixMilli(); {
 	case l.Epoch == 0:
 		d.Detail(": there was no lease yet")

@@ -2,10 +2,12 @@ package status
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/fsm"
 )
 
@@ -13,6 +15,8 @@ const (
 	burstPeriod  = 10 * time.Minute
 	burstSlots   = 24               // missing more within burstPeriod is critical; a failover costs fewer
 	missedUrgent = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
+
+	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
 )
 
 func (s *Snapshot) checkSchedule(alerts *Alerts) {
@@ -50,15 +54,36 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		return
 	}
 	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed", missed, due).SinceAbout(first)
-	if refusal := s.lastRefusal(); refusal != nil {
-		d.Detail("; %s", refusal)
-	}
+	d.optionalDetail("; ", s.explainMisses(first, last))
 	switch {
 	case burst > burstSlots:
 		d.Severity(wire.Critical)
 	case s.age(last) > missedUrgent:
 		d.Severity(wire.Info)
 	}
+}
+
+// explainMisses returns the incident that cost the most slots between the starts of two windows, or "". A gate's refusal
+// during the last of them says more than a routine change of the holder.
+func (s *Snapshot) explainMisses(first, last int64) string {
+	worst := &incident{routine: true}
+	for _, i := range incidents(s.State.History, s.Now.UnixMilli()) {
+		if i.blameTo >= first && i.missed > worst.missed {
+			worst = i
+		}
+	}
+	from, until := last-missedAfter, last+chain.WindowSlots*chain.SlotMillis+missedAfter
+	r := s.lastRefusal()
+	refused := worst.routine && r != nil && r.At >= wire.FormatMillis(from) && r.At <= wire.FormatMillis(until)
+	switch {
+	case refused && r.Reason != refusalOutOfRange:
+		return r.String()
+	case worst.missed > 0:
+		return fmt.Sprintf("%s lost to this incident: %s", slotsText(worst.missed), worst.text)
+	case refused:
+		return r.Member + " could not extend its lease in time: an election, a disk or the network was slow"
+	}
+	return ""
 }
 
 func (s *Snapshot) checkCounting(alerts *Alerts) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/health"
 	"roundtable/internal/hint"
 )
 
@@ -29,6 +30,7 @@ type Tracker struct {
 
 	mu     sync.Mutex
 	active map[alertKey]alertSpan
+	shared []health.Alert // of the last evaluation
 }
 
 // alertKey identifies an alert across evaluations. The text is left out because the numbers in it change.
@@ -66,6 +68,7 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 	at := now.UnixMilli()
 	maps.DeleteFunc(t.active, func(_ alertKey, s alertSpan) bool { return at-s.last > flapWindow.Milliseconds() })
 	list := make([]wire.Alert, 0, len(alerts.drafts))
+	t.shared = nil
 	for _, d := range alerts.drafts {
 		a, start := d.alert, t.track(d, at)
 		a.Since = wire.FormatMillis(start)
@@ -73,6 +76,9 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 			a.Severity = lessSevere[a.Severity]
 		}
 		list = append(list, a)
+		if d.shared {
+			t.shared = append(t.shared, forGossip(a, start))
+		}
 	}
 	slices.SortStableFunc(list, func(a, b wire.Alert) int {
 		return cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity))

@@ -73,4 +73,8 @@ const (
 	AlertDataSetAside        = "data_set_aside"
 	AlertUpgradeUnfinalized  = "upgrade_unfinalized"
 	AlertHeartbeatFailed     = "heartbeat_failed"
+	AlertChainLost           = "chain_lost"
+	AlertLogStuck            = "log_stuck"
+	AlertRulesDiffer         = "rules_differ"
+	AlertProducersDiffer     = "producers_differ"
 )

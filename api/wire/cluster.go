@@ -100,8 +100,9 @@ type ConfigPatch struct {
 
 // ConfigSet is the response to PATCH /cluster/config.
 type ConfigSet struct {
-	Index  uint64        `json:"index"`
-	Config ClusterConfig `json:"config"`
+	Index   uint64        `json:"index"`
+	Config  ClusterConfig `json:"config"`
+	Warning string        `json:"warning,omitempty"` // names the entries of lists that a new overlay drops
 }
 
 // MaintenanceRequest is the body of POST /cluster/maintenance.
@@ -113,10 +114,11 @@ type MaintenanceRequest struct {
 
 // MaintenanceSet is the response to POST /cluster/maintenance.
 type MaintenanceSet struct {
-	Index  uint64 `json:"index"`
-	On     bool   `json:"on"`
-	Member string `json:"member"`
-	Until  string `json:"until,omitempty"` // when it ends automatically
+	Index   uint64 `json:"index"`
+	On      bool   `json:"on"`
+	Member  string `json:"member"`
+	Until   string `json:"until,omitempty"`   // when it ends automatically
+	Warning string `json:"warning,omitempty"` // set if stopping the member would take the majority away
 }
 
 // Removed is the response to a DELETE of a member, token or plan.

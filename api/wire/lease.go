@@ -11,10 +11,11 @@ type Lease struct {
 	Last       chain.Slot  `json:"last"`
 	LastAt     string      `json:"last_at"`
 	Released   bool        `json:"released"`
-	Slot       chain.Slot  `json:"slot"`              // the current slot, by the responding member's clock
-	SlotsLeft  int64       `json:"slots_left"`        // after that slot; negative: it has ended, and is not just late
-	Reason     string      `json:"reason"`            // why this member holds the lease, or why none does
-	Reserve    *Reserve    `json:"reserve,omitempty"` // omitted by older managers
+	Slot       chain.Slot  `json:"slot"`               // the current slot, by the responding member's clock
+	SlotsLeft  int64       `json:"slots_left"`         // after that slot; negative: it has ended, and is not just late
+	Reason     string      `json:"reason"`             // why this member holds the lease, or why none does
+	Reserve    *Reserve    `json:"reserve,omitempty"`  // omitted by older managers
+	Outdated   bool        `json:"outdated,omitempty"` // the responding member is cut off; another one may be signing
 	Yielded    *Yielded    `json:"yielded,omitempty"`
 	Candidates []Candidate `json:"candidates,omitempty"` // best first
 	Past       []PastLease `json:"past,omitempty"`       // newest first

@@ -27,6 +27,12 @@ type Round struct {
 	Hours   []Total `json:"hours,omitempty"` // hours in which we had slots, newest first; not in the overview
 
 	Uncounted []Uncounted `json:"uncounted,omitempty"` // periods missing from the totals, newest first
+	// CountedSince is when this cluster began to count, if that is less than 30 days ago.
+	CountedSince string `json:"counted_since,omitempty"`
+	// UnconfirmedSince is set while the cluster has lost the chain: later blocks may exist only on our nodes.
+	UnconfirmedSince string `json:"unconfirmed_since,omitempty"`
+	// ConfirmedUntil is the time of the newest block of our nodes that an outside API has too.
+	ConfirmedUntil string `json:"confirmed_until,omitempty"`
 
 	Yielded *Yielded `json:"yielded,omitempty"`
 }
@@ -74,4 +80,5 @@ type Window struct {
 
 	Provisional bool   `json:"provisional,omitempty"` // will be recounted once irreversible
 	CountedBy   string `json:"counted_by,omitempty"`  // the responding member, if the result is not stored yet
+	Unconfirmed bool   `json:"unconfirmed,omitempty"` // see Round.UnconfirmedSince
 }

@@ -61,6 +61,7 @@ without --for removes the time limit. Without arguments, the command shows the c
 			default:
 				w.Line("maintenance is off for %s", v.Member)
 			}
+			view.Warning(w, v.Warning)
 			if !v.On {
 				printRemaining(cmd.Context(), cl, w)
 			}

@@ -51,7 +51,7 @@ removes the lost members. No member may then sign a slot that a lost member may 
 command is safe to rerun if interrupted.
 
 Afterward, start the survivor's manager. It runs alone, and starts to produce about a minute and one
-round after the recovery, when the lost members can no longer resume production on their own.
+to three rounds after the recovery, once a window of your producer has stayed empty.
 
 Then bring the lost members back. On each one, stop the manager, delete DIR/raft and start the
 manager again. It joins as a new member. For the founder, first set manager.join in its config.toml.`,
@@ -285,6 +285,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("%s", term.Green.Paint("Recovered: "+self+" is the only member."))
 	con.out.Line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
 	con.out.Line("  No member signs before slot %d (%s).", first, view.Stamp(time.UnixMilli(first.UnixMilli())))
+	con.out.Line("  It also waits until a window of ours has stayed empty, which can take two more rounds.")
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)
 	if m, ok := s.Members[self]; ok && !m.HasNode() {
@@ -298,7 +299,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 		con.out.Line("     %s", term.Yellow.Paint("The cluster is in maintenance: nothing is produced until you end it "+
 			"(roundtable maintenance off)."))
 	}
-	con.out.Line("  2. After that time, bring back %s. %s", strings.Join(lost, ", "),
+	con.out.Line("  2. Once it produces, bring back %s. %s", strings.Join(lost, ", "),
 		term.Red.Paint("Switch on one machine at a time, and never run `roundtable takeover` on the old group."))
 	con.out.Line("     On each, stop the manager, delete HOME/raft (nothing else), and start the manager.")
 	con.out.Line("     If its config.toml has no manager.join, add this first: %s.", join)

@@ -92,7 +92,8 @@ func configSetCommand() *cobra.Command {
 		Use: "set [KEY=VALUE...]", Short: "Change cluster settings",
 		Long: `Changes cluster settings atomically. Needs the admin role. The keys are:
 
-  producers    the accounts that the cluster signs for, separated by commas
+  producers    the accounts that the cluster signs for, separated by commas; change them in every
+               member's config.toml first
   slots        the limit of the reserve, in slots
   fixed_lease  true or false: whether the lease always reaches that limit
   chain_id     the chain that the cluster is bound to
@@ -145,6 +146,7 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 				s.print(w)
 			}
 		}
+		view.Warning(w, v.Warning)
 	}
 	if patch.Overlay == nil || !shouldWait(cmd) {
 		return change(cmd.Context(), con, bind(cl.UpdateSettings, patch), func(w *term.Printer, v wire.ConfigSet) {
@@ -170,7 +172,7 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	if err != nil {
 		return err
 	}
-	return con.showValue(wire.ConfigSet{Index: v.Index, Config: r.config}, r.summary)
+	return con.showValue(wire.ConfigSet{Index: v.Index, Config: r.config, Warning: v.Warning}, r.summary)
 }
 
 // parseSettings parses KEY=VALUE arguments. keys lists the settings that they change.

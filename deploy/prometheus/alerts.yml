@@ -342,6 +342,21 @@ groups:
           summary: 'The jobs of {{ $labels.cluster }} have the alert {{ $labels.code }}'
           description: 'Production is not affected. roundtable status names the job and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-jobneedsattention
+      - alert: ChainLost
+        expr: max by (cluster) (roundtable_alerts{code="chain_lost"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The nodes of {{ $labels.cluster }} have lost the chain'
+          description: 'Our blocks may reach nobody. roundtable status names the likely cause.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-chainlost
+      - alert: MemberDegraded
+        expr: max by (cluster, code) (roundtable_alerts{code=~"log_stuck|rules_differ|producers_differ", severity="warning"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A member of {{ $labels.cluster }} has the alert {{ $labels.code }}'
+          description: 'It could not fully replace another member. roundtable status names it and the reason.'
+          runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-memberdegraded
       - alert: FeatureStopped
         expr: max by (cluster) (roundtable_alerts{code="feature_stopped"}) > 0
         labels: {severity: warning}

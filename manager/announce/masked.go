@@ -12,13 +12,13 @@ var (
 	// memberReported alerts are known only from a member's reports.
 	memberReported = []string{
 		wire.AlertMemberUnfit, wire.AlertHolderUnfit, wire.AlertNodeWithoutBlocks,
-		wire.AlertDiskFull, wire.AlertStateFull,
+		wire.AlertDiskFull, wire.AlertStateFull, wire.AlertLogStuck, wire.AlertRulesDiffer,
 	}
 	outages = []string{wire.AlertNoHolder, wire.AlertNoLeader, wire.AlertNoMajority}
 	// superseded alerts are not raised during an outage, although things have become worse.
 	superseded = []string{
 		wire.AlertNoStandby, wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertHolderSilent,
-		wire.AlertHolderUnfit, wire.AlertHolderPaused, wire.AlertProductionWithheld,
+		wire.AlertHolderUnfit, wire.AlertHolderPaused, wire.AlertProductionWithheld, wire.AlertChainLost,
 	}
 )
 

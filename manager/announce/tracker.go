@@ -57,6 +57,7 @@ type trackedAlert struct {
 	order       int        // position in the list of alerts, worst first
 	beginQueued bool       // handed to this member's receivers
 	endQueued   bool
+	stale       bool // saved long ago and not seen since, so its end is old news
 	beginID     eventID
 	endID       eventID
 }
@@ -95,6 +96,7 @@ type tracker struct {
 	cursor    cursor
 	hasCursor bool // false while a new member skips the existing history
 	pending   []*historyEvent
+	hasPeers  bool // another member has been able to send
 
 	failoverAt   time.Time // of the last failover
 	failedMember string
@@ -109,6 +111,7 @@ func newTracker() *tracker {
 
 // update processes the input and returns the notifications that this member must send now.
 func (t *tracker) update(in input) []notification {
+	t.hasPeers = t.hasPeers || in.peersCanSend
 	t.readHistory(in)
 	t.readAlerts(in)
 	t.readPeerReports(in)
@@ -138,6 +141,7 @@ func (t *tracker) readAlerts(in input) {
 			a.Recurrences++
 			if a.Closed {
 				a.restart(in.now)
+				a.Alert.Since = "" // a new incident
 				a.Closed, a.endQueued = false, false
 			}
 			a.Gone = time.Time{}
@@ -149,7 +153,10 @@ func (t *tracker) readAlerts(in input) {
 		if a.unsent() {
 			a.beginID = beginID
 		}
-		a.Alert, a.order = alert, order
+		if earlier := a.Alert.Since; earlier != "" { // the status forgets the start when its manager restarts
+			alert.Since = min(alert.Since, earlier)
+		}
+		a.Alert, a.order, a.stale = alert, order, a.stale && in.startingUp
 	}
 	for key, a := range t.alerts {
 		if active[key] || a.Gone.IsZero() && !a.unsent() && masked(a.Alert, in.alerts) {
@@ -159,7 +166,7 @@ func (t *tracker) readAlerts(in input) {
 			a.Gone = in.now
 		}
 		tooBrief, goneFor := a.unsent() && a.Gone.Sub(a.Began) < minAlertAge, in.now.Sub(a.Gone)
-		if tooBrief || a.Closed && goneFor > maxResolveDelay || goneFor > maxEventAge+maxResolveDelay {
+		if tooBrief || a.stale && !in.startingUp || a.Closed && goneFor > maxResolveDelay || goneFor > maxEventAge+maxResolveDelay {
 			delete(t.alerts, key)
 		}
 	}

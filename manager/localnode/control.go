@@ -70,7 +70,10 @@ func (n *Node) View() control.NodeView {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	out.Unseen = n.unseen(v.Head)
+	out.Unseen, out.Admission = n.unseen(v.Head), n.admission
+	if n.forkedAt.After(st.StartedAt) {
+		out.ForkedAt = n.forkedAt
+	}
 	if n.now().Sub(n.toldAt) < toldFor && n.toldAt.After(st.StartedAt) {
 		out.Paused, out.PausedKnown = n.told, true
 	}

@@ -51,6 +51,9 @@ type Node struct {
 	blocks []chain.Block // the newest blocks of the node's chain, ascending without gaps
 	told   bool          // the last request to nodeos: paused or not
 	toldAt time.Time
+
+	forkedAt  time.Time // of nodeos' last line about a forked peer
+	admission []byte    // see health.Report
 }
 
 // Start configures the start of the node.
@@ -227,6 +230,11 @@ func (n *Node) event(e node.Event) {
 		default: // one per slot is enough
 		}
 	}
+	if e.Kind == node.EventForked {
+		n.mu.Lock()
+		n.forkedAt = n.now()
+		n.mu.Unlock()
+	}
 	n.unrecorded(e)
 	if e.Kind == node.EventProduced && n.Gate != nil {
 		// A mismatch proves nothing here, because a peer can forge a line on stderr. The comparison with the chain decides (control).
@@ -285,7 +293,7 @@ func (n *Node) Run(ctx context.Context, beside ...func(context.Context)) error {
 		serving <- nil
 	} else {
 		go func() { serving <- n.Gate.Serve(serve) }()
-		loops = append(loops, n.followSigner)
+		loops = append(loops, n.followSigner, n.followAdmission)
 	}
 	var following sync.WaitGroup
 	for _, f := range loops {

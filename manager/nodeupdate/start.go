@@ -81,6 +81,10 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	}
 	u.finalizers.Store(&b.BLSKeys)
 	u.peers.Store(&u.adopted.Peers)
+	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})
+	if lines := u.Dropped(u.adopted.Overlay); len(lines) > 0 {
+		u.Log.Warn("an overlay drops entries of a list", "lines", strings.Join(lines, "; "))
+	}
 	if len(b.Notes) > 0 {
 		u.Log.Info("lines of node.config_template are replaced", "lines", strings.Join(b.Notes, "; "))
 	}

@@ -39,8 +39,9 @@ type Updater struct {
 	step func(op string) // called after each disk change; tests kill the process there
 
 	view       notify.Value[operations.UpdaterView]
-	finalizers atomic.Pointer[[]string] // public BLS keys at the node's last start
-	peers      atomic.Pointer[[]string] // p2p-peer-address entries of config.toml at that start
+	finalizers atomic.Pointer[[]string]  // public BLS keys at the node's last start
+	layers     atomic.Pointer[ownLayers] // of the node's last start
+	peers      atomic.Pointer[[]string]  // p2p-peer-address entries of config.toml at that start
 
 	cluster atomic.Pointer[stateView] // set once its View shows the current state
 

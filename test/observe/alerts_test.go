@@ -35,6 +35,8 @@ var undrilled = map[string]string{
 	"CatalogueFull":        "it takes hundreds of backups",
 	"JobFailing":           "it takes five minutes",
 	"JobNeedsAttention":    "the members here have no jobs",
+	"ChainLost":            "it takes other producers, as in the drill chain-lost",
+	"MemberDegraded":       "it takes failing writes, as in the drill log-stuck",
 	"FeatureStopped":       "it takes a bug in a manager",
 	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/lastresort",
 	"LastResortUnready":    "it takes five minutes",

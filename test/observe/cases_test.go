@@ -322,6 +322,18 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
+		name: "the chain is lost", quiet: "55s", end: "1m20s", fires: []string{"ChainLost/critical"},
+		turn: func(s series) {
+			s.one("m2", "roundtable_alerts", `code="chain_lost",severity="critical"`, "_x12 1"+forever)
+		},
+	},
+	{
+		name: "a log is stuck", quiet: "1m55s", end: "2m20s", fires: []string{"MemberDegraded/warning"},
+		turn: func(s series) {
+			s.one("m2", "roundtable_alerts", `code="log_stuck",severity="warning"`, "_x12 1"+forever)
+		},
+	},
+	{
 		name: "a feature has panicked", quiet: "55s", end: "1m20s", fires: []string{"FeatureStopped/warning"},
 		turn: func(s series) {
 			s.one("m2", "roundtable_alerts", `code="feature_stopped",severity="warning"`, "_x12 1"+forever)

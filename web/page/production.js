@@ -46,6 +46,9 @@ function withoutHolder(o) {
   if (!o.leader && !seesMajority(o) && !missedInARow(o.round, o.lease.last + 1)) {
     return unknown(`member ${o.member} cannot reach a majority of the members`, 'critical')
   }
+  if (o.lease.outdated && !missedInARow(o.round, o.lease.last + 1)) {
+    return unknown(`member ${o.member} is cut off from the cluster's log`, 'critical')
+  }
   const planned = o.alerts?.some(a => a.code === 'no_holder' && a.severity === 'info') // the next grant is on its way
   return no('no member holds the lease', planned ? 'warning' : 'critical')
 }
@@ -64,6 +67,7 @@ function withHolder(o, holder) {
   if (alert('production_withheld') || lasting('holder_paused')) return no(`the node of ${who} is paused`)
   const missed = missedInARow(o.round, o.lease.first)
   if (missed >= windowSlots) return no(`${who} missed our last ${missed} slots`)
+  if (alert('chain_lost')) return unknown('the cluster has lost the chain', 'critical')
   if (alert('chain_stands')) return unknown('our nodes are receiving no blocks')
   // Maintenance and nofailover make a member unfit for the next lease, but do not keep it from signing.
   if (lasting('holder_unfit') && !holder.maintenance && !holder.nofailover) return unknown(`${who} is not fit`)

@@ -16,7 +16,7 @@ import (
 	"roundtable/logkey"
 )
 
-// The codes of the alerts. Only the member concerned raises them: it may have nobody to tell.
+// The codes of the alerts. They do not depend on the log, since there may be no quorum.
 const (
 	alertSent    = "last_resort_sent"
 	alertUnready = "last_resort_unready"
@@ -85,11 +85,11 @@ func (s *Switch) addAlerts(snapshot *status.Snapshot, alerts *status.Alerts) {
 		alerts.Add(alertSent, "%s sent unregprod for %s", snapshot.Self, s.producer).
 			Detail(" at %s, after %d missed rounds (transaction %s); register it again when it can produce",
 				chain.UTC(r.sentAt.UnixMilli()), s.cfg.MissedRounds, r.transaction).
-			Member(snapshot.Self).Subject(s.producer).Since(r.sentAt.UnixMilli())
+			Member(snapshot.Self).Subject(s.producer).Since(r.sentAt.UnixMilli()).Shared()
 	}
 	if r.problem != "" {
 		alerts.Add(alertUnready, "the last resort on %s is not ready", snapshot.Self).Detail(": %s", r.problem).
-			Member(snapshot.Self).Since(r.problemSince.UnixMilli())
+			Member(snapshot.Self).Since(r.problemSince.UnixMilli()).Shared()
 	}
 }
 

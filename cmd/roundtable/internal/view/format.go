@@ -120,3 +120,10 @@ func yesOrRedNo(yes bool) any {
 	}
 	return term.Red.Paint("no")
 }
+
+// Warning prints the warning of a response, if it has one.
+func Warning(w *term.Printer, text string) {
+	if text != "" {
+		w.Para(term.Yellow, "warning: ", text)
+	}
+}

@@ -18,6 +18,9 @@ func RoundLine(r wire.Round) string {
 	if n := r.Now; n != nil && n.Ours && r.Current != nil && r.Current.First == n.First &&
 		r.Current.Signed+r.Current.Missed > 0 {
 		text := fmt.Sprintf("%s: %d of %d signed so far", ours(r, n.Producer), r.Current.Signed, chain.WindowSlots)
+		if r.Current.Unconfirmed {
+			text += ", unconfirmed"
+		}
 		if r.Current.Missed > 0 {
 			text += fmt.Sprintf(", %d missed", r.Current.Missed)
 		}
@@ -65,6 +68,9 @@ func MissedLine(r wire.Round) string {
 			gaps = strings.TrimSuffix(gaps, " and earlier") + " and earlier"
 		}
 	}
+	if r.UnconfirmedSince != "" {
+		gaps += "; our blocks since " + DateTime(r.UnconfirmedSince) + " are UNCONFIRMED"
+	}
 	switch counted := countedText(r); {
 	case counted == "" && since == "" && gaps == "":
 		return "no window of ours has been counted yet"
@@ -105,6 +111,9 @@ func countedText(r wire.Round) string {
 	if len(r.Windows) > 0 && r.Windows[0].CountedBy != "" {
 		when += ", by " + r.Windows[0].CountedBy + "'s own count"
 	}
+	if r.CountedSince != "" && withinDay(r.CountedSince, r.WindowFirstAt) {
+		when += "; not counted before " + DateTime(r.CountedSince)
+	}
 	return totalText(total) + " " + when
 }
 
@@ -128,7 +137,7 @@ func Round(w *term.Printer, r wire.Round) {
 	switch {
 	case r.Day.Missed > 0:
 		style = term.Red
-	case len(r.Uncounted) > 0 && withinDay(r.Uncounted[0].Until, r.WindowFirstAt):
+	case r.UnconfirmedSince != "", len(r.Uncounted) > 0 && withinDay(r.Uncounted[0].Until, r.WindowFirstAt):
 		style = term.Yellow
 	}
 	w.Para(style, "missed    ", MissedLine(r)+missedHours(r.Hours))
@@ -139,6 +148,9 @@ func Round(w *term.Printer, r wire.Round) {
 		if !withinDay(u.Until, r.WindowFirstAt) {
 			w.Para("", "          ", UncountedText(u))
 		}
+	}
+	if r.ConfirmedUntil != "" {
+		w.Para("", "outside   ", "an outside API confirms our blocks up to "+DateTime(r.ConfirmedUntil))
 	}
 	if len(r.Schedule) > 0 {
 		w.Para("", "schedule  ", fmt.Sprintf("version %d: %s", r.Version, strings.Join(r.Schedule, ", ")))
@@ -156,7 +168,7 @@ func Round(w *term.Printer, r wire.Round) {
 	}
 	for _, x := range list[:min(len(list), shownWindows)] {
 		missed := missedCell(x.Missed)
-		if x.Signed+x.Missed == 0 {
+		if x.Signed+x.Missed == 0 || x.Unconfirmed {
 			missed = "?"
 		}
 		rows = append(rows, []any{DateTime(x.FirstAt), x.Producer, slotsText(x), signedText(x), missed})
@@ -188,6 +200,8 @@ func signedText(x wire.Window) string {
 	switch {
 	case x.Signed+x.Missed == 0: // a current window of which no slot is known
 		return fmt.Sprintf("? of %d", x.Due)
+	case x.Unconfirmed:
+		return text + " (unconfirmed)"
 	case x.CountedBy != "":
 		return text + " (own count)"
 	case x.Provisional:
@@ -202,6 +216,9 @@ func slotsText(x wire.Window) any {
 		return "-"
 	}
 	text := strings.NewReplacer("s", "#", "m", "!").Replace(x.Slots)
+	if x.Unconfirmed {
+		text = strings.ReplaceAll(text, "#", "?")
+	}
 	if x.Missed > 0 {
 		return term.Red.Paint(text)
 	}

@@ -60,6 +60,8 @@ func holder(l wire.Lease, now string) string {
 		return outsideNode(l.Yielded)
 	case l.Epoch == 0:
 		return "nobody yet"
+	case l.Outdated:
+		return "unknown: this member is cut off; the last lease that it saw ended at " + Clock(l.LastAt)
 	case l.Released:
 		return "nobody: " + l.Holder + " released the lease"
 	case l.SlotsLeft < 0:

@@ -73,7 +73,8 @@ def production_problems(status):
 
 def spare_problems(status, me, others):
     voters = [m for m in status["members"] if m["suffrage"] == "voter"]
-    remaining = [m for m in voters if m["alive"] and m is not me]
+    stuck = {a.get("member") for a in status.get("alerts") or [] if a["code"] == "log_stuck"}
+    remaining = [m for m in voters if m["alive"] and m["id"] not in stuck and m is not me]
     problems = operation_problems(status)
     if 2 * len(remaining) <= len(voters):
         problems.append(f"without {me['id']}, only {len(remaining)} of {len(voters)} voters would be alive")

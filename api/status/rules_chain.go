@@ -1,0 +1,100 @@
+package status
+
+import (
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/health"
+)
+
+// isolationVersion is the first entry version whose members send health.Report.Isolation.
+const isolationVersion = 7
+
+// lostChain reports whether no running node follows the chain, and returns the view of the one that lost it last. A
+// member that is cut off cannot speak for the others.
+func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
+	if s.quorumLost() {
+		return latest, false
+	}
+	for id := range s.State.Members {
+		r := s.Peers[id].Report
+		switch {
+		case !s.Peers[id].Alive || s.entryVersion(id) < isolationVersion:
+		case s.State.Members[id].Reader: // it may have peers of its own, which do not get our blocks
+		case r.Isolation.Since > latest.Since:
+			latest = r.Isolation
+		case r.Isolation.Absent == 0 && s.nodeRunning(id) && r.Head.Num > 0:
+			return health.Isolation{}, false
+		}
+	}
+	return latest, latest.Absent > 0
+}
+
+// outside merges what the outside APIs have told the live members.
+func (s *Snapshot) outside() (merged health.Outside) {
+	for _, p := range s.Peers {
+		if o := p.Report.Outside; p.Alive {
+			merged.Running, merged.Halted = merged.Running || o.Running, merged.Halted || o.Halted
+			merged.Confirmed = max(merged.Confirmed, o.Confirmed)
+		}
+	}
+	return merged
+}
+
+func (s *Snapshot) checkChain(alerts *Alerts) {
+	isolation, lost := s.lostChain()
+	if !lost {
+		return
+	}
+	alerts.Add(wire.AlertChainLost, "the cluster has lost the chain").
+		Detail(": %s; our nodes have no recent block from %d of the %d producers",
+			s.isolationCause(isolation), isolation.Absent, len(s.State.Round.Schedule)).
+		SinceAbout(isolation.Since.UnixMilli())
+}
+
+// isolationCause returns the likely reason why the other producers' blocks are missing.
+func (s *Snapshot) isolationCause(isolation health.Isolation) string {
+	const advice = "check the relays, the firewall and p2p-peer-address"
+	nodes, mostPeers := 0, 0
+	for id := range s.State.Members {
+		if s.nodeRunning(id) {
+			nodes, mostPeers = nodes+1, max(mostPeers, s.Peers[id].Report.Peers)
+		}
+	}
+	switch outside := s.outside(); {
+	case outside.Confirmed > isolation.Since:
+		return "outside APIs have the same blocks, so other producers are down"
+	case outside.Running:
+		return "outside APIs show that it runs, so we are cut off; " + advice
+	case outside.Halted:
+		return "outside APIs get no blocks either, so it has probably halted"
+	case mostPeers < nodes:
+		return "our nodes seem to have no peers but each other; " + advice
+	}
+	return "our peers are cut off too, our nodes reject its blocks, or it has halted"
+}
+
+// unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. Nobody
+// has built on the window before the first empty one either.
+func (s *Snapshot) unconfirmedFrom() chain.Slot {
+	isolation, lost := s.lostChain()
+	if !lost {
+		return 0
+	}
+	return max(isolation.Since-chain.WindowSlots, s.outside().Confirmed+1, s.State.Final.Slot+1)
+}
+
+// markUnconfirmed flags the windows with such blocks.
+func (s *Snapshot) markUnconfirmed(r *wire.Round) {
+	from := s.unconfirmedFrom()
+	if from == 0 {
+		return
+	}
+	r.UnconfirmedSince = wire.FormatMillis(from.UnixMilli())
+	mark := func(w *wire.Window) { w.Unconfirmed = w.Signed > 0 && w.First.WindowLast() >= from }
+	for i := range r.Windows {
+		mark(&r.Windows[i])
+	}
+	if r.Current != nil {
+		mark(r.Current)
+	}
+}

@@ -1,0 +1,30 @@
+package status
+
+import (
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+	"roundtable/internal/admission"
+)
+
+// checkReplacements reports members that would produce differently after a failover: for other accounts, or with other
+// transactions.
+func (s *Snapshot) checkReplacements(alerts *Alerts) {
+	holder, want := s.State.Lease.Holder, slices.Sorted(slices.Values(s.State.Cluster.Producers))
+	rolling := slices.ContainsFunc(s.State.RunningOperations(), fsm.Operation.Rolling)
+	for _, id := range s.State.MemberIDs() {
+		has := slices.Sorted(slices.Values(s.State.Members[id].Producers))
+		if len(has) > 0 && len(want) > 0 && !slices.Equal(has, want) {
+			alerts.Add(wire.AlertProducersDiffer, "member %s signs for other accounts than the cluster", id).
+				Detail(": its config.toml has %s, the cluster has %s", strings.Join(has, ", "), strings.Join(want, ", ")).
+				Member(id)
+		}
+		options := admission.Differences(s.Peers[holder].Report.Admission, s.Peers[id].Report.Admission)
+		if len(options) > 0 && s.Peers[id].Alive {
+			alerts.Add(wire.AlertRulesDiffer, "standby %s would accept other transactions than the holder %s", id, holder).
+				Detail(": their nodes differ in %s", strings.Join(options, ", ")).Member(id).Planned(rolling)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package status
+
+import (
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/health"
+)
+
+// Shared marks an alert about the local member that no other member can observe. Gossip carries it to the others, so
+// that it appears in their status and their notifications.
+func (d *Draft) Shared() *Draft {
+	d.shared = true
+	return d
+}
+
+// SharedAlerts returns the shared alerts of the last evaluation. It never blocks. The result must not be modified.
+func (e *Evaluator) SharedAlerts() []health.Alert {
+	e.tracker.mu.Lock()
+	defer e.tracker.mu.Unlock()
+	return e.tracker.shared
+}
+
+func forGossip(a wire.Alert, start int64) health.Alert {
+	return health.Alert{
+		Code: a.Code, Severity: a.Severity, Subject: a.Subject, Since: start,
+		Summary: a.Summary, Detail: strings.TrimPrefix(a.Text, a.Summary),
+	}
+}
+
+// addSharedAlerts adds the other members' shared alerts. Gossip is not authenticated, so their hints, which are
+// commands, come from the local types.
+func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		for _, a := range s.Peers[id].Alerts {
+			if codePattern.MatchString(a.Code) && slices.Contains(severities, a.Severity) {
+				alerts.Add(a.Code, "%s", a.Summary).Detail("%s", a.Detail).
+					Member(id).Subject(a.Subject).Since(a.Since).Severity(a.Severity)
+			}
+		}
+	}
+}

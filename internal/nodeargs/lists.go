@@ -1,0 +1,21 @@
+package nodeargs
+
+// MissingEntries returns the lines of one config.ini that add to a list, such as actor-blacklist, and that another one
+// lacks. It leaves out private keys, and returns nothing for an invalid file.
+func MissingEntries(before, after string) (lines []string) {
+	had, _ := ParseINI(before)
+	has, err := ParseINI(after)
+	if err != nil {
+		return nil
+	}
+	kept := map[Setting]bool{}
+	for _, s := range has {
+		kept[s] = true
+	}
+	for _, s := range had {
+		if secret := s.Key == "signature-provider" || s.Key == "peer-private-key"; Composes(s.Key) && !kept[s] && !secret {
+			lines = append(lines, s.Key+" = "+s.Value)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,134 @@
+// Package outside asks chain APIs outside the cluster whether the chain runs, and whether it has our nodes' blocks. The
+// answers only inform: they reach alerts and counts, and no decision about the lease.
+package outside
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/clock"
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/internal/panics"
+	"roundtable/node"
+)
+
+const (
+	pollEvery      = 7 * time.Second // not a multiple of a window, whose last block is often orphaned
+	requestTimeout = 3 * time.Second
+	maxHeadAge     = 15 * time.Second // of a chain that runs
+)
+
+// Watcher polls the APIs. Its methods are safe for concurrent use.
+type Watcher struct {
+	urls   []string
+	now    func() time.Time
+	latest atomic.Pointer[verdict]
+}
+
+// New returns a Watcher, which does nothing without URLs.
+func New(urls []string, now func() time.Time) *Watcher {
+	w := &Watcher{urls: urls, now: now}
+	w.latest.Store(&verdict{})
+	return w
+}
+
+// Report returns this member's part of its gossip report.
+func (w *Watcher) Report() health.Outside { return w.latest.Load().Outside }
+
+// Cluster is a read-only view of the cluster.
+type Cluster interface {
+	View() (*fsm.State, <-chan struct{})
+	Peers() map[string]health.Peer
+}
+
+// Run polls until ctx ends. Each poll asks for the head that our nodes had one interval earlier.
+func (w *Watcher) Run(ctx context.Context, c Cluster) {
+	if len(w.urls) == 0 {
+		return
+	}
+	var clients []*node.Client
+	for _, url := range w.urls {
+		client, err := node.NewRemoteClient(url, requestTimeout)
+		if err != nil {
+			w.latest.Store(&verdict{problem: err})
+			return
+		}
+		defer client.Close()
+		clients = append(clients, client)
+	}
+	for {
+		s, _ := c.View()
+		sample := bestHead(s, c.Peers())
+		if clock.Sleep(ctx, pollEvery) != nil {
+			return
+		}
+		if s, _ = c.View(); s.Cluster.ChainID != "" {
+			w.poll(ctx, clients, s.Cluster.ChainID, sample)
+		}
+	}
+}
+
+// bestHead returns the newest block among the members' nodes; zero if none runs.
+func bestHead(s *fsm.State, peers map[string]health.Peer) chain.Block {
+	best := control.BestHead(s, peers)
+	for _, p := range peers {
+		if p.Report.Head.Slot == best {
+			return p.Report.Head
+		}
+	}
+	return chain.Block{}
+}
+
+func (w *Watcher) poll(ctx context.Context, clients []*node.Client, chainID string, sample chain.Block) {
+	answers := make([]answer, len(clients))
+	var wg sync.WaitGroup
+	for i, client := range clients {
+		wg.Go(func() {
+			defer panics.Recover(ctx)
+			if answers[i] = w.ask(ctx, client, chainID, sample); answers[i].err != nil {
+				answers[i].err = fmt.Errorf("%s: %.200q", w.urls[i], answers[i].err.Error())
+			}
+		})
+	}
+	wg.Wait()
+	w.latest.Store(new(w.latest.Load().next(answers, sample)))
+}
+
+// answer is what one API says. If neither has nor lacks is set, it cannot tell whether the sample is on the chain.
+type answer struct {
+	err        error
+	running    bool
+	has, lacks bool
+}
+
+func (w *Watcher) ask(ctx context.Context, api *node.Client, chainID string, sample chain.Block) answer {
+	info, err := api.Info(ctx)
+	age := w.now().Sub(info.HeadTime.Time)
+	switch {
+	case err != nil:
+		return answer{err: err}
+	case info.ChainID != chainID:
+		return answer{err: errors.New("it serves another chain")}
+	case age < -maxHeadAge:
+		return answer{err: errors.New("its head lies in the future")}
+	}
+	a := answer{running: age <= maxHeadAge}
+	switch {
+	case sample.Num == 0 || info.Head().Slot < sample.Slot:
+	case info.HeadNum < sample.Num:
+		a.lacks = true
+	default:
+		if b, err := api.BlockInfo(ctx, sample.Num); err == nil {
+			a.has = b.ID == sample.ID
+			a.lacks = !a.has
+		}
+	}
+	return a
+}

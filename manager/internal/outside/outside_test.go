@@ -1,0 +1,54 @@
+package outside
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/node"
+)
+
+func TestWhatTheAPIsSay(t *testing.T) {
+	now := time.Unix(1.8e9, 0).UTC()
+	sample := chain.Block{Slot: chain.SlotAt(now.UnixMilli()) - 14, Num: 90, ID: "ours"}
+	api := func(chainID string, age time.Duration, blockID string) string { // one body serves both routes
+		return fmt.Sprintf(`{"chain_id":%q,"head_block_num":100,"head_block_time":%q,"id":%q}`,
+			chainID, now.Add(-age).Format("2006-01-02T15:04:05.000"), blockID)
+	}
+	good, confirmed := api("c", 0, "ours"), health.Outside{Running: true, Confirmed: sample.Slot}
+	for name, c := range map[string]struct {
+		bodies  []string
+		want    health.Outside
+		lacking int
+	}{
+		"confirmed":          {[]string{good}, confirmed, 0},
+		"one good among bad": {[]string{"<html>", api("c", time.Hour, ""), api("c", 0, "x"), good}, confirmed, 0},
+		"another fork":       {[]string{api("c", 0, "theirs")}, health.Outside{Running: true}, 1},
+		"halted":             {[]string{api("c", time.Minute, "")}, health.Outside{Halted: true}, 0},
+		"another chain":      {bodies: []string{api("d", 0, "ours")}},
+		"from the future":    {bodies: []string{api("c", -time.Hour, "ours")}},
+		"too long":           {bodies: []string{strings.Repeat(" ", 2<<20) + good}},
+	} {
+		w := New(nil, func() time.Time { return now })
+		var clients []*node.Client
+		for _, body := range c.bodies {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
+			t.Cleanup(server.Close)
+			client, err := node.NewRemoteClient(server.URL, time.Minute)
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.urls, clients = append(w.urls, server.URL), append(clients, client)
+		}
+		w.poll(t.Context(), clients, "c", sample)
+		v := w.latest.Load()
+		if v.Outside != c.want || v.lacking != c.lacking || (v.problem != nil) != (c.want == health.Outside{}) {
+			t.Errorf("%s: %+v", name, v)
+		}
+	}
+}

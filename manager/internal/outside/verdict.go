@@ -1,0 +1,64 @@
+package outside
+
+import (
+	"slices"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/cluster/health"
+)
+
+const (
+	alertDisagrees = "outside_disagrees"
+	alertUnusable  = "outside_unusable"
+)
+
+// lastingDisagreement is how many samples in a row the APIs must lack. One may have been orphaned.
+const lastingDisagreement = 3
+
+// verdict sums up the polls so far.
+type verdict struct {
+	health.Outside
+	lacking int   // samples in a row that an API lacked and none had
+	problem error // of one API, if none is usable
+}
+
+// next returns the verdict after one more poll.
+func (v verdict) next(answers []answer, sample chain.Block) verdict {
+	some := func(is func(answer) bool) bool { return slices.ContainsFunc(answers, is) }
+	usable := some(func(a answer) bool { return a.err == nil })
+	v.Running = some(func(a answer) bool { return a.running })
+	v.Halted, v.problem = usable && !v.Running, nil
+	switch {
+	case !usable:
+		v.problem = answers[0].err
+	case some(func(a answer) bool { return a.has }):
+		v.Confirmed, v.lacking = sample.Slot, 0
+	case some(func(a answer) bool { return a.lacks }):
+		v.lacking++
+	}
+	return v
+}
+
+// Rule returns the watcher's alerts.
+func (w *Watcher) Rule() status.Rule {
+	const link = "troubleshooting.md#the-cluster-has-lost-the-chain"
+	return status.Rule{Check: w.check, Types: []status.AlertType{
+		{Code: alertDisagrees, Severity: wire.Warning, Link: link},
+		{Code: alertUnusable, Severity: wire.Warning, Grace: 10 * time.Minute, Link: link},
+	}}
+}
+
+func (w *Watcher) check(s *status.Snapshot, alerts *status.Alerts) {
+	v := w.latest.Load()
+	if v.problem != nil {
+		alerts.Add(alertUnusable, "member %s can use none of its outside APIs", s.Self).
+			Detail(": %s", v.problem).Member(s.Self).Shared()
+	}
+	if v.lacking >= lastingDisagreement {
+		alerts.Add(alertDisagrees, "the outside APIs of member %s lack our nodes' blocks", s.Self).
+			Detail(": either our nodes or those APIs are on a fork").Member(s.Self).Shared()
+	}
+}

@@ -1,0 +1,53 @@
+package localnode
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/admission"
+	"roundtable/internal/nodeargs"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+const admissionEvery = 5 * time.Second
+
+// followAdmission keeps the digest of the node's rules for transactions up to date. A node that does not answer keeps
+// its last one.
+func (n *Node) followAdmission(ctx context.Context) {
+	for clock.Sleep(ctx, clock.NextTick(admissionEvery)) == nil {
+		program := n.program.Load()
+		if v, _ := n.Monitor.View(); !v.Healthy || program == nil {
+			continue
+		}
+		digest, err := n.readAdmission(ctx, program.Args)
+		if err != nil {
+			n.log.Debug("cannot read the node's rules for transactions", logkey.Err, err)
+			continue
+		}
+		n.mu.Lock()
+		n.admission = digest
+		n.mu.Unlock()
+	}
+}
+
+func (n *Node) readAdmission(ctx context.Context, args []string) ([]byte, error) {
+	text, err := os.ReadFile(filepath.Join(n.cfg.Node.ConfigDir, "config.ini"))
+	if err != nil {
+		return nil, err
+	}
+	file, err := nodeargs.ParseINI(string(text))
+	if err != nil {
+		return nil, err
+	}
+	return admission.Digest(nodeargs.Merge(file, nodeargs.Parse(args)), func(path string) (a admission.Answer, err error) {
+		if err = n.Client.Call(ctx, path, nil, &a); errors.Is(err, node.ErrUnknownEndpoint) {
+			return nil, nil
+		}
+		return a, err
+	})
+}

@@ -1,0 +1,38 @@
+package nodeupdate
+
+import (
+	"slices"
+
+	"roundtable/internal/nodeargs"
+	"roundtable/node"
+)
+
+// Dropped returns the entries of lists, such as actor-blacklist, that this member's node does not get because an overlay
+// replaces their list. It never blocks.
+func (u *Updater) Dropped(overlay string) []string {
+	l := u.layers.Load()
+	if l == nil {
+		return nil
+	}
+	return droppedLines(l.template, overlay, l.version)
+}
+
+// ownLayers are the parts of the running node's config.ini below and above the cluster's overlay.
+type ownLayers struct{ template, version string }
+
+// droppedLines returns the entries of lists that are lost when layers are merged. Invalid layers are reported elsewhere.
+func droppedLines(texts ...string) (lines []string) {
+	var layers []node.Layer
+	for _, text := range texts {
+		layers = append(layers, node.Layer{Text: text})
+	}
+	merged, err := node.Lay(layers...)
+	if err != nil {
+		return nil
+	}
+	for _, text := range texts {
+		lines = append(lines, nodeargs.MissingEntries(text, merged)...)
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines)
+}

@@ -1,0 +1,24 @@
+package manager
+
+import (
+	"context"
+
+	"roundtable/api"
+	"roundtable/cluster/control"
+	"roundtable/manager/internal/outside"
+)
+
+// outsideView is the feature that compares our nodes' chain with that of APIs outside the cluster.
+func (m *manager) outsideView() feature {
+	urls := m.cfg.Cluster.OutsideAPIs
+	if len(urls) == 0 && m.cfg.LastResort.MissedRounds > 0 {
+		urls = m.cfg.LastResort.APIs
+	}
+	w := outside.New(urls, m.opts.Now)
+	return feature{
+		Name:      "outside view",
+		Run:       func(ctx context.Context) { w.Run(ctx, m.cluster) },
+		Report:    func(c *control.Config, g *guard) { c.Outside = guarded(g, w.Report) },
+		Extension: func(api.Config) api.Extension { return api.Extension{Name: "outside view", Alerts: w.Rule()} },
+	}
+}

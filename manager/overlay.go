@@ -1,0 +1,28 @@
+package manager
+
+import (
+	"strings"
+
+	"roundtable/api"
+	"roundtable/api/status"
+	"roundtable/api/wire"
+)
+
+const alertLinesDropped = "lines_dropped"
+
+// droppedLinesAlert names the entries of this member's lists that an overlay replaces. No other member has its template.
+func droppedLinesAlert(c api.Config) api.Extension {
+	check := func(s *status.Snapshot, alerts *status.Alerts) {
+		if c.Dropped == nil {
+			return
+		}
+		if lines := c.Dropped(s.State.Cluster.Overlay); len(lines) > 0 {
+			alerts.Add(alertLinesDropped, "an overlay drops entries of a list on member %s", s.Self).
+				Detail(": %s", strings.Join(lines, "; ")).Member(s.Self).Shared()
+		}
+	}
+	types := []status.AlertType{
+		{Code: alertLinesDropped, Severity: wire.Warning, Link: "operate.md#change-nodeos-configuration"},
+	}
+	return api.Extension{Name: "overlay", Alerts: status.Rule{Types: types, Check: check}}
+}
