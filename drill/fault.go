@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -80,6 +81,13 @@ var (
 var faults = []fault{
 	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneWayPartition, packetLoss, p2pCut,
 	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,
+}
+
+// silencesVoter reports whether the fault takes its member out of the raft group's majority.
+func (f fault) silencesVoter() bool {
+	return slices.ContainsFunc(
+		[]fault{killBoth, killManager, freezeManager, freezeBoth, partition, oneWayPartition, diskStall},
+		func(o fault) bool { return o.name == f.name })
 }
 
 // needsOf combines the sandbox options that the faults need.

@@ -160,11 +160,14 @@ func (s *Sandbox) ResetClock(m *Member) error { return clock.Write(m.clockFile()
 
 // StallDisk blocks every durable write of a member's manager until UnstallDisk. A manager that starts meanwhile blocks
 // too.
-func (s *Sandbox) StallDisk(m *Member) error {
+func (s *Sandbox) StallDisk(m *Member) error { return s.delayWrites(m, "") }
+
+// delayWrites delays each such write by a duration, or blocks it for "".
+func (s *Sandbox) delayWrites(m *Member, delay string) error {
 	if s.opts.Secure {
 		return errSandboxOnly
 	}
-	if err := os.WriteFile(m.stallFile(), nil, 0o600); err != nil {
+	if err := os.WriteFile(m.stallFile(), []byte(delay), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
 	return nil

@@ -13,6 +13,7 @@ var (
 	holderLost       = &limits{adaptive: 2, fixed: 7, adaptiveFull: 3, fixedFull: 12}
 	holderCannotSign = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer fails
 	holderDiskHung   = &limits{adaptive: 3, fixed: 4, adaptiveFull: 3, fixedFull: 12}
+	oneWindow        = &limits{adaptive: 12, fixed: 12, adaptiveFull: 12, fixedFull: 12}
 	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
 )
 
@@ -28,7 +29,7 @@ func (l *limits) in(o Options) int {
 	case fixed:
 		return l.fixed
 	case l.adaptive > 0 && o.tooSmall():
-		return holderLost.fixed
+		return max(holderLost.fixed, l.adaptive)
 	case o.FullBlocks:
 		return l.adaptiveFull
 	}
@@ -37,7 +38,7 @@ func (l *limits) in(o Options) int {
 
 // needRest reports whether the limit in a sandbox assumes a short reserve and a holder that does not lead.
 func (l *limits) needRest(o Options) bool {
-	return l != nil && l.adaptive > 0 && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
+	return l != nil && l.adaptive > 0 && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
 }
 
 // tooSmall reports whether the topology rules out a quick failover. A holder without a standby takes the longest

@@ -110,7 +110,8 @@ type Event struct {
 	Members      []string      `json:"-"`              // rows of the timeline; those that held or signed are added
 	Timeline     *Timeline     `json:"-"`              // for the HTML page
 
-	restless bool // stalls of the machine kept the cluster from coming to rest before the fault
+	restless   bool // stalls of the machine kept the cluster from coming to rest before the fault
+	noMajority bool // two faults at once took the majority of the voters away
 }
 
 // distribute computes a sample's distribution, without the total. It uses nearest-rank percentiles, so each is an
@@ -168,6 +169,33 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
+// writeWithMajority prints the missed slots without the runs that took the majority away, if there were any. In those,
+// no safe system can sign.
+func (r Report) writeWithMajority(w io.Writer) {
+	kept := map[int]bool{}
+	for _, e := range r.Events {
+		if !e.noMajority {
+			kept[e.Run] = true
+		}
+	}
+	if !slices.ContainsFunc(r.Events, func(e Event) bool { return e.noMajority }) {
+		return
+	}
+	missed := func(events []Event) (n int) {
+		for _, e := range events {
+			if kept[e.Run] {
+				n += e.Missed
+			}
+		}
+		return n
+	}
+	fmt.Fprintf(w, "%s: missed in the %d runs with a majority: %d", r.Scenario, len(kept), missed(r.Events))
+	for _, b := range r.Baselines {
+		fmt.Fprintf(w, "; %s: %d", b.Name, missed(b.Events))
+	}
+	fmt.Fprintln(w)
+}
+
 // writeFigures prints the figures that have no column in the table.
 func (r Report) writeFigures(w io.Writer) {
 	if r.Setup != "" {
@@ -178,6 +206,7 @@ func (r Report) writeFigures(w io.Writer) {
 	} else if r.Missed.Max > 0 && len(r.Events) > 0 {
 		fmt.Fprintf(w, "%s: runs by slots missed: %s\n", r.Scenario, r.histogram())
 	}
+	r.writeWithMajority(w)
 	if r.AheadMs.Max >= int(minAhead.Milliseconds()) {
 		fmt.Fprintf(w, "%s: blocks were signed ahead of their time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
 	}

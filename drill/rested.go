@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/cluster/health"
 	"roundtable/internal/excuse"
 )
 
@@ -70,6 +71,9 @@ func (d *drill) awaitMomentAtRest(
 	began := time.Now()
 	var unrest error
 	for range restAttempts {
+		if err := d.forgetStalls(ctx); err != nil {
+			return false, err
+		}
 		if unrest = d.awaitRest(ctx); unrest != nil {
 			break
 		}
@@ -88,6 +92,18 @@ func (d *drill) awaitMomentAtRest(
 			waited.To.Sub(began).Round(time.Second), unrest)
 	}
 	return true, awaitMoment(ctx)
+}
+
+// forgetStalls restarts the managers if they keep a long lease because of a stall [L19], which would last for minutes.
+// It does so only after a fault of the drill or a measured stall, so a cluster that imagines stalls still fails.
+func (d *drill) forgetStalls(ctx context.Context) error {
+	v, err := d.look(ctx)
+	explained := d.lasting > 0 || len(d.stalls()) > 0
+	if err == nil && v.reserve.Cause == string(health.ReserveUnsteady) && explained {
+		_, err := d.rolling(ctx)
+		return err
+	}
+	return ctx.Err()
 }
 
 // awaitRest waits up to restTime until the cluster is at rest. On an overloaded machine it gives up after idleTime.

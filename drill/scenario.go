@@ -60,7 +60,7 @@ var scenarios = append([]scenario{
 	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, free: true, fresh: true, ours: noOperations},
 	loading(harmless(on("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
 	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: needsOf(faults), act: (*drill).mix},
-}, watchdogs...)
+}, slices.Concat(watchdogs, degraded)...)
 
 // Reasons for not running a scenario on the baselines.
 const (
@@ -282,5 +282,6 @@ func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *M
 	}
 	e.What = fmt.Sprintf("%s of %s, then %s", injected.describe(g.name), n.ID, e.What)
 	e.At, e.FirstSlot, e.HealedAt = at, slot, time.Now()
+	e.noMajority = m != n && f.silencesVoter() && g.silencesVoter() && len(d.voters()) < 5
 	return e, errors.Join(err, injected.undo(d, context.WithoutCancel(ctx), n))
 }

@@ -31,8 +31,9 @@ type wire struct {
 
 	mu      sync.Mutex
 	cuts    map[link]bool
-	muted   map[*Member]time.Time // p2p connections opened before this time deliver nothing to the member
-	latency time.Duration         // one way
+	muted   map[*Member]time.Time     // p2p connections opened before this time deliver nothing to the member
+	late    map[*Member]time.Duration // added to what the member's node sends
+	latency time.Duration             // one way
 	loss    float64
 	changed chan struct{} // closed at the next change of the cuts
 }
@@ -50,7 +51,7 @@ func (l link) betweenMembers() bool { return l.from != nil && l.to != nil }
 
 func newWire(caller func(net.Conn) *Member, latency time.Duration, loss float64) *wire {
 	w := &wire{
-		caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{},
+		caller: caller, cuts: map[link]bool{}, muted: map[*Member]time.Time{}, late: map[*Member]time.Duration{},
 		latency: latency, loss: loss, changed: make(chan struct{}),
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
@@ -94,6 +95,13 @@ func (w *wire) mute(m *Member, before time.Time) {
 	w.muted[m] = before
 }
 
+// delayNode delays what a member's node sends from now on.
+func (w *wire) delayNode(m *Member, delay time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.late[m] = delay
+}
+
 // isCut reports whether a link is cut, with a channel that is closed at the next change.
 func (w *wire) isCut(l link) (bool, <-chan struct{}) {
 	w.mu.Lock()
@@ -108,6 +116,9 @@ func (w *wire) arrivalTime(l link, now time.Time) (at time.Time, lost bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if l.p2p {
+		now = now.Add(w.late[l.from])
+	}
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 

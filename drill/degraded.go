@@ -1,0 +1,167 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	apiwire "roundtable/api/wire"
+	"roundtable/internal/hint"
+)
+
+// Scenarios in which a member is alive but useless, or all members share one fault.
+var degraded = []scenario{
+	{name: "disk-slow", help: "each write of the holder takes 250 ms, and the raft leader is killed",
+		act: (*drill).slowElection, limits: oneWindow, fresh: true, ours: ourLog},
+	{name: "log-stuck", help: "a standby cannot write its raft log; every member must say so",
+		act: (*drill).stuckLog, harmless: true, free: true, ours: ourLog},
+	{name: "chain-lost", help: "cut all members off from the other producers; every member must say so",
+		needs: needRivals, act: (*drill).loseChain, ours: "they have no alerts"},
+	{name: "blocks-late", help: "the holder's blocks arrive 3 s late, for two windows",
+		needs: needRivals, act: (*drill).lateBlocks, limits: oneWindow, fresh: true, ours: noWatchdogs},
+	{name: "blocks-lost", help: "the holder's blocks reach nobody, for two windows",
+		needs: needRivals, act: (*drill).lostBlocks, limits: oneWindow, fresh: true, ours: noWatchdogs},
+}
+
+const (
+	slowWrite        = 250 * time.Millisecond
+	slowElectionTime = 10 * time.Second // outlasts the limit, so a cluster that never elects fails
+	blockDelay       = 3 * time.Second
+	alertTime        = 10 * time.Second // for an alert to appear, besides a round of the schedule
+)
+
+// needRivals adds other producers behind the wire.
+func needRivals(o *Options) { o.Wire, o.Producers = true, max(o.Producers, 3) }
+
+// degrade switches a fault on, waits for its effect, and switches it off.
+func (d *drill) degrade(ctx context.Context, what string, set func(on bool) error, wait func() error) (Event, error) {
+	e, err := d.beginEvent(ctx, what)
+	if err == nil {
+		err = set(true)
+	}
+	if err != nil {
+		return e, err
+	}
+	err = wait()
+	e.HealedAt, e.Took = time.Now(), time.Since(e.At)
+	return e, errors.Join(err, set(false))
+}
+
+func (d *drill) lostBlocks(ctx context.Context) (Event, error) {
+	return d.withholdBlocks(ctx, "lost blocks", func(m *Member, on bool) error {
+		if !on {
+			return d.Heal()
+		}
+		return d.cutLinks(m, d.endpoints(), true, false, true)
+	})
+}
+
+func (d *drill) lateBlocks(ctx context.Context) (Event, error) {
+	return d.withholdBlocks(ctx, "late blocks", func(m *Member, on bool) error {
+		switch w, ok := d.network.(*wire); {
+		case !ok:
+			return hint.New("drill: only the proxies can delay the blocks of one node", "leave --netns out")
+		case on:
+			w.delayNode(m, blockDelay)
+		default:
+			w.delayNode(m, 0)
+		}
+		return nil
+	})
+}
+
+// withholdBlocks keeps a fault on the holder for two windows of ours. It must have given way before the second one.
+func (d *drill) withholdBlocks(ctx context.Context, what string, set func(m *Member, on bool) error) (Event, error) {
+	m, err := d.holder(ctx)
+	if err != nil {
+		return Event{What: what}, err
+	}
+	return d.degrade(ctx, what+" of "+m.ID, func(on bool) error { return set(m, on) }, func() error {
+		if err := errors.Join(d.waitForOurWindow(ctx), d.waitForOurWindow(ctx)); err != nil {
+			return err
+		}
+		if holder, err := d.holder(ctx); err != nil || holder == m {
+			return errors.Join(err, fmt.Errorf("drill: %s did not give way before our second window", m.ID))
+		}
+		return d.waitForWindowEnd(ctx, time.Now())
+	})
+}
+
+func (d *drill) loseChain(ctx context.Context) (Event, error) {
+	return d.provokeAlert(ctx, "all members lose the chain", apiwire.AlertChainLost, func(on bool) error {
+		if !on {
+			return d.Heal()
+		}
+		return d.cutLinks(d.rest.Member, d.endpoints(), true, true, true)
+	})
+}
+
+// stuckLog makes the kernel refuse a manager's writes at once, as a full disk does.
+func (d *drill) stuckLog(ctx context.Context) (Event, error) {
+	m, err := d.standby(ctx)
+	if err != nil {
+		return Event{What: "failing writes"}, err
+	}
+	var usual unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_FSIZE, &usual); err != nil {
+		return Event{What: "failing writes"}, err
+	}
+	return d.provokeAlert(ctx, "failing writes of "+m.ID, apiwire.AlertLogStuck, func(on bool) error {
+		limit := usual
+		if on {
+			limit.Cur = 0
+		}
+		return unix.Prlimit(m.process.child.PID(), unix.RLIMIT_FSIZE, &limit, nil)
+	})
+}
+
+// provokeAlert keeps a fault until every member shows an alert, and then waits until none does.
+func (d *drill) provokeAlert(ctx context.Context, what, code string, set func(on bool) error) (Event, error) {
+	e, err := d.degrade(ctx, what, set, func() error { return d.awaitAlert(ctx, code, true, d.roundTime()+alertTime) })
+	if err != nil {
+		return e, err
+	}
+	e.What += fmt.Sprintf(", reported after %.1f s", e.Took.Seconds())
+	return e, d.awaitAlert(ctx, code, false, d.roundTime()+settleTime)
+}
+
+func (d *drill) awaitAlert(ctx context.Context, code string, want bool, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return Poll(ctx, settlePoll, func(ctx context.Context) error {
+		for _, m := range d.Members {
+			o, err := d.overviewOf(ctx, m)
+			switch shown := slices.ContainsFunc(o.Alerts, func(a apiwire.Alert) bool { return a.Code == code }); {
+			case err != nil:
+				return err
+			case want && !shown:
+				return fmt.Errorf("drill: %s does not show the alert %s", m.ID, code)
+			case shown && !want:
+				return fmt.Errorf("drill: %s still shows the alert %s", m.ID, code)
+			}
+		}
+		return nil
+	})
+}
+
+// slowElection leaves two voters, one of which needs longer for a vote than the first election timeout.
+func (d *drill) slowElection(ctx context.Context) (Event, error) {
+	leader, noLeader := d.leader(ctx)
+	holder, noHolder := d.holder(ctx)
+	if err := errors.Join(noLeader, noHolder); err != nil {
+		return Event{What: "slow disk"}, err
+	}
+	return d.degrade(ctx, fmt.Sprintf("slow disk of %s, and kill of %s", holder.ID, leader.ID), func(on bool) error {
+		if !on {
+			return errors.Join(d.UnstallDisk(holder), d.restartIfStopped(ctx, leader))
+		}
+		if err := d.delayWrites(holder, slowWrite.String()); err != nil {
+			return err
+		}
+		return d.KillMember(ctx, leader)
+	}, func() error { return d.watch(ctx, slowElectionTime) })
+}
