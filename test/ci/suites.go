@@ -41,7 +41,7 @@ var freshSeed = func() int64 {
 var fastTier = []suite{
 	{"short", []step{{extra: true, flags: "-short -p=4", tests: []selection{{packages: unitPackages}}}}},
 	{"core", []step{
-		{tests: []selection{{packages: "test/sim", names: "Seeds Schedules WhatAFaultCosts"}}},
+		{tests: []selection{{packages: "test/sim", names: "Seeds Schedules WhatAFaultCosts WhatNoiseCosts"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
 	}},

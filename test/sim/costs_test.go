@@ -160,9 +160,10 @@ func TestWhatAFaultCosts(t *testing.T) {
 
 // The short lease tolerates less noise than the fixed one, but must not lose much more by it.
 func TestWhatNoiseCosts(t *testing.T) {
-	if os.Getenv("ROUNDTABLE_RUNS") == "" {
-		t.Skip("a mean needs many runs: set ROUNDTABLE_RUNS=40")
+	if raced || testing.Short() {
+		t.Skip("many runs")
 	}
+	const runs = 20
 	const stall = 1500 * time.Millisecond
 	short := apart(40 * time.Millisecond)
 	fixed := short
@@ -178,11 +179,12 @@ func TestWhatNoiseCosts(t *testing.T) {
 		{"disks, up to 1 s", noise("disk-stall", time.Second), 1},
 		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 1},
 		{"the holder's disk, once", hit("disk-stall", "holder", stall), 1},
-		{"all disks, once", allDisks(stall), 1},
+		// What is committed ahead when all disks first stall is exactly what a kill would lose.
+		{"all disks, once", allDisks(stall), 1.5},
 		{"a disk during a handoff", stallInHandoff, 0},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			got, peer := measure(t, short, row.fault, 0, unlimited), measure(t, fixed, row.fault, 0, unlimited)
+			got, peer := measure(t, short, row.fault, runs, unlimited), measure(t, fixed, row.fault, runs, unlimited)
 			if t.Logf("\n%v\nfixed lease: %v", got, peer); got.mean() > peer.mean()+row.more {
 				t.Errorf("want at most %v slots more than the fixed lease", row.more)
 			}

@@ -1,7 +1,9 @@
 package sim_test
 
 import (
+	"slices"
 	"strings"
+	"time"
 
 	"roundtable/chain"
 )
@@ -43,9 +45,12 @@ func (e event) group() string {
 	return e.kind()
 }
 
-// limit returns how many slots the event may miss, on a chain with or without other producers and full blocks.
-func (e event) limit(gaps, full bool) int {
-	switch {
+// limit returns how many slots the event may miss in a schedule's world.
+func (e event) limit(s schedule) int {
+	const sentEarly = span(450 * time.Millisecond) // the last block of a window, by nodeos
+	switch gaps, full := s.Producers > 1, s.Fill > 0; {
+	case gaps && e.kind() == "signer-slow holder" && e.steps[0].By+s.P2P-slices.Min(s.Skew[:]) >= sentEarly:
+		return 1 // that block misses the next producer, whatever the lease
 	case gaps && len(e.steps) == 1 && e.kind() == "peerless holder":
 		return chain.WindowSlots // what it signs while it is cut off loses against the others' fork
 	case full && len(e.steps) == 1 && e.kind() == "peerless holder":

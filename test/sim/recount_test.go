@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/control"
 	"roundtable/fsm"
 )
 
@@ -48,6 +49,9 @@ func TestAnOrphanedWindowIsCountedAgain(t *testing.T) {
 					return err
 				}
 				holder, before := w.holder(), missedInTotals(w.newest())
+				for _, m := range w.others(holder) { // or it would give way within the window [L18]
+					m.manager.Configure(control.Settings{NoFailover: true})
+				}
 				window := chain.SlotAt(time.Now().UnixMilli()).WindowLast() + 1
 				cut := func(to string) {
 					w.mu.Lock()
@@ -64,6 +68,9 @@ func TestAnOrphanedWindowIsCountedAgain(t *testing.T) {
 				}
 				if first, _ := w.newest().Round.Counted(window); first.Signed == 0 {
 					return fmt.Errorf("the holder did not count its own fork: %+v", first)
+				}
+				for _, m := range w.others(holder) {
+					m.manager.Configure(control.Settings{})
 				}
 				cut(rivals)
 				rest.deaf(false)

@@ -1,0 +1,51 @@
+package mutation_test
+
+// The rules that judge production by the chain, and members by what they do.
+const (
+	byOutcome   = "a holder whose blocks are lost gives way [L18]"
+	keepsFinal  = "no lease without our final blocks [L17]"
+	sharedStall = "a stall lengthens the lease of every member [L19]"
+	takesTurns  = "the sides of a recovery take turns"
+	byDeeds     = "members are judged by what they do"
+)
+
+// caughtIn is a mutant that one test of a package must notice.
+func caughtIn(pkg, test, guard, name, file, old, changed, world string) mutant {
+	return mutant{name: name, guard: guard, file: file, edits: []string{old, changed}, pkg: pkg, by: []string{test}, world: world}
+}
+
+var _ = register(
+	inControl(byOutcome, "holder: ignores a damaged window", "outcome.go",
+		"if total == 0 {", "if true {", "TestPlanGiveWay", "it loses blocks in every round, beside fit standbys"),
+	inControl(byOutcome, "holder: gives way to a member that did no better", "outcome.go",
+		"lost[id] == 0 || ", "true || ", "TestPlanGiveWay", "a shared fault moves the lease in every round"),
+	inControl(byOutcome, "holder: believes one standby", "outcome.go",
+		"len(lacking) < 2 &&", "len(lacking) < 1 &&", "TestPlanUndelivered", "a standby that gets no blocks takes over"),
+	caughtIn("test/sim", "TestAHolderGivesWayWithinItsWindow", byOutcome, "holder: does not act on the outcome",
+		"cluster/control/release.go", "return in.outcome", `return ""`, "its blocks reach nobody, and it keeps the lease"),
+	inControl(byOutcome, "member: takes a minority's fork for the chain", "isolation.go",
+		" && 3*found.Absent <= len(n.Schedule)", "", "TestPlanIsolation", "status says ok on a fork of two producers"),
+	inControl(keepsFinal, "leader: grants to a node behind the final block", "final.go",
+		"r.Forked || r.Head.Slot < finalSlot(s)", "r.Forked", "TestNoGrantWithoutTheFinalBlocks",
+		"a stale standby replaces final blocks"),
+	inControl(keepsFinal, "leader: does not wait for the last holder's node", "coldstart.go",
+		"if !l.Open() ||", "if true ||", "TestNoGrantWithoutTheFinalBlocks", "its last blocks are replaced"),
+	inControl(keepsFinal, "leader: lets an operation give up final blocks", "vacancy.go",
+		" && o.Parent == 0", "", "TestNoGrantWithoutTheFinalBlocks", "a rolling restart rolls the chain back"),
+	caughtIn("test/sim", "TestStaleNodesDoNotReplaceFinalBlocks", keepsFinal, "holder: records no final block",
+		"cluster/control/final.go", "|| !recordsFinal(s)", "|| true", "the final blocks of the present window are replaced"),
+	inControl(sharedStall, "member: forgets a stall within a round", "unsteady.go",
+		"< stallMemory", "< time.Minute", "TestAStallIsRememberedAndAnOutageIsNot", "a periodic stall costs slots each time"),
+	inControl(sharedStall, "leader: ignores another member's stall", "overdue.go",
+		" || anyUnsteady(peers)", "", "TestAStallOfAnyMemberLengthensTheLease", "each successor loses its short lease"),
+	caughtIn("fsm/model", "TestOnlyOneSideOfARecoveryBegins", takesTurns, "fence: both sides use the same window",
+		"internal/fence/fence.go", "Side(first/c.Round%2) == side && ", "", "both sign the next one"),
+	caughtIn("test/sim", "TestTheFenceWhileVotedOut", takesTurns, "survivor: waits only for a time",
+		"cluster/control/foreign.go", "return m.awaitsTurn(s, n, now)", `return ""`, "12 slots are signed twice"),
+	caughtIn("test/sim", "TestASlowDiskStillElects", byDeeds, "member: elections do not back off",
+		"cluster/backoff.go", "maxElectionFactor = 8", "maxElectionFactor = 1", "one slow disk repeats elections forever"),
+	caughtIn("api/status", "TestMembersAreJudgedByWhatTheyDo", byDeeds, "status: counts a voter whose log is stuck",
+		"api/status/rules_members.go", `case s.logProblem(m.ID) != "":`, "case false:", "a planned reboot stops production"),
+	caughtIn("api/status", "TestALostChain", byOutcome, "status: sends the heartbeat from our own fork",
+		"api/status/rules_heartbeat.go", "s.lostChain(); lost {", "s.lostChain(); lost && false {", "nobody is woken up"),
+)
