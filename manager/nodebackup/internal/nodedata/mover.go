@@ -48,7 +48,18 @@ func Open(o Options) (*Mover, error) {
 	if err := m.readSwap(); err != nil {
 		return nil, err
 	}
+	if m.swapIsObsolete() {
+		return m, m.Settle()
+	}
 	return m, nil
+}
+
+// swapIsObsolete reports whether the node's data was deleted after a restore had worked, but before it was settled.
+// Neither its chain snapshot nor the former data is left, and the node would wait for that snapshot forever.
+func (m *Mover) swapIsObsolete() bool {
+	s := m.swap
+	return s != nil && s.Operation != 0 && s.Up && s.State == InPlace && s.Snapshot != "" &&
+		!Exists(s.Snapshot) && !Exists(s.Aside)
 }
 
 // move renames a path and syncs both folders.

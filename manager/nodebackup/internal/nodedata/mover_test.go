@@ -141,3 +141,21 @@ func TestFinalizersStayInALinkedFolder(t *testing.T) {
 		t.Errorf("the rollback moved safety.dat: %q", files.Names(t, r.home))
 	}
 }
+
+func TestARestoreEndsWhenItsDataIsDeleted(t *testing.T) {
+	r := newRecorder(t)
+	staging := r.paths.Data(StagingFolder, "b")
+	snapshot := filepath.Join(staging, "snapshot.bin")
+	r.must(os.MkdirAll(staging, 0o700))
+	files.Write(t, snapshot, "state")
+	r.must(r.Replace(7, "b", staging, snapshot, ""))
+	r.must(r.MarkUp())
+	for _, want := range []bool{true, false} {
+		m, err := Open(Options{Paths: r.paths, Log: r.log, Now: r.now, Rename: r.rename, Sync: r.sync, Step: r.step})
+		r.must(err)
+		if _, unsettled := m.Unsettled(); unsettled != want {
+			t.Errorf("unsettled is %v, want %v", unsettled, want)
+		}
+		r.must(os.RemoveAll(r.paths.Data()))
+	}
+}
