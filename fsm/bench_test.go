@@ -11,7 +11,7 @@ func BenchmarkExtend(b *testing.B) {
 	s := filled()
 	b.ReportAllocs()
 	for b.Loop() {
-		next, r := s.Apply(Entry{Index: s.Index + 1, By: "a", Command: extendOf(s.Lease.Epoch, s.Lease.Incarnation, s.Lease.Last + 1)})
+		next, r := s.Apply(Entry{Index: s.Index + 1, By: "a", Command: extendOf(s.Lease.Epoch, s.Lease.Incarnation, s.Lease.Last+1)})
 		if r.Err != nil {
 			b.Fatal(r.Err)
 		}
@@ -24,7 +24,7 @@ func BenchmarkExtendDecoded(b *testing.B) {
 	s := filled()
 	b.ReportAllocs()
 	for b.Loop() {
-		raw, err := Encode(Entry{Index: s.Index + 1, By: "a", Command: extendOf(s.Lease.Epoch, s.Lease.Incarnation, s.Lease.Last + 1)})
+		raw, err := Encode(Entry{Index: s.Index + 1, By: "a", Command: extendOf(s.Lease.Epoch, s.Lease.Incarnation, s.Lease.Last+1)})
 		if err != nil {
 			b.Fatal(err)
 		}

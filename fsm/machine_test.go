@@ -57,7 +57,7 @@ var filled = sync.OnceValue(func() *State {
 		s = must(t, s, StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "b", When: "now"}}, FinishOperation{ID: id, Outcome: Failed, Step: StepValidate})
 	}
 	for i := range maxRequests {
-		e := stamp(s, extendOf(s.Lease.Epoch, inc("a", 0), s.Lease.Last + 1))
+		e := stamp(s, extendOf(s.Lease.Epoch, inc("a", 0), s.Lease.Last+1))
 		e.Key = fmt.Sprint("old", i)
 		s, _ = s.Apply(e)
 	}

@@ -182,7 +182,7 @@ func (w *walk) candidates() [][]Entry {
 	tag := tags[1+w.rand.IntN(len(tags)-1)]
 	next, l := s.Lease.Epoch+1, s.Lease
 	world = []Entry{
-		w.entry(PutMember{m}), w.entry(PutMember{m}), w.entry(grantOf(next, id, s.Members[id].Incarnation, l.Last+1, l.Last+4, "")), w.entry(extendOf(l.Epoch, l.Incarnation, l.Last + 2)),
+		w.entry(PutMember{m}), w.entry(PutMember{m}), w.entry(grantOf(next, id, s.Members[id].Incarnation, l.Last+1, l.Last+4, "")), w.entry(extendOf(l.Epoch, l.Incarnation, l.Last+2)),
 		w.entry(Release{Epoch: l.Epoch, Incarnation: l.Incarnation, Signed: l.Last}), w.entry(PutHome{id, Runs{Tag: tag, Config: tag, Overlaid: s.Cluster.Overlaid}}), w.entry(PatchCluster{Overlay: &tag}),
 	}
 	if w.rand.IntN(6) == 0 {

@@ -54,15 +54,18 @@ func (s *Snapshot) checkChain(alerts *Alerts) {
 // isolationCause returns the likely reason why the other producers' blocks are missing.
 func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 	const advice = "check the relays, the firewall and p2p-peer-address"
-	nodes, mostPeers := 0, 0
+	nodes, mostPeers, healthy := 0, 0, false
 	for id := range s.State.Members {
 		if s.nodeRunning(id) {
 			nodes, mostPeers = nodes+1, max(mostPeers, s.Peers[id].Report.Peers)
+			healthy = healthy || s.Peers[id].Report.Fit
 		}
 	}
 	switch outside := s.outside(); {
 	case outside.Confirmed > isolation.Since:
 		return "outside APIs have the same blocks, so other producers are down"
+	case !healthy && mostPeers >= nodes:
+		return "our nodes are still syncing, or none is healthy"
 	case outside.Running:
 		return "outside APIs show that it runs, so we are cut off; " + advice
 	case outside.Halted:

@@ -54,7 +54,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		return
 	}
 	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed", missed, due).SinceAbout(first)
-	d.optionalDetail("; ", s.explainMisses(first, last))
+	d.optionalDetail("; ", s.explainMisses(missed, first, last))
 	switch {
 	case burst > burstSlots:
 		d.Severity(wire.Critical)
@@ -63,9 +63,9 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	}
 }
 
-// explainMisses returns the incident that cost the most slots between the starts of two windows, or "". A gate's refusal
-// during the last of them says more than a routine change of the holder.
-func (s *Snapshot) explainMisses(first, last int64) string {
+// explainMisses returns the incident that cost the most slots between the starts of two windows, or "". A gate's
+// refusal during the last of them says more than a routine change of the holder.
+func (s *Snapshot) explainMisses(missed int, first, last int64) string {
 	worst := &incident{routine: true}
 	for _, i := range incidents(s.State.History, s.Now.UnixMilli()) {
 		if i.blameTo >= first && i.missed > worst.missed {
@@ -78,7 +78,7 @@ func (s *Snapshot) explainMisses(first, last int64) string {
 	switch {
 	case refused && r.Reason != refusalOutOfRange:
 		return r.String()
-	case worst.missed > 0:
+	case !worst.routine || 2*worst.missed >= missed:
 		return fmt.Sprintf("%s lost to this incident: %s", slotsText(worst.missed), worst.text)
 	case refused:
 		return r.Member + " could not extend its lease in time: an election, a disk or the network was slow"

@@ -2,6 +2,7 @@ package control
 
 import (
 	"fmt"
+	"slices"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -20,6 +21,9 @@ func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slo
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
 		return ""
 	}
+	if repairsOutage(s, peers[l.Holder]) {
+		return ""
+	}
 	for id, m := range s.Members {
 		p := peers[id]
 		if !hasHead(p) || p.Report.Incarnation != m.Incarnation {
@@ -32,6 +36,14 @@ func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slo
 	return fmt.Sprintf("%[1]s could sign until %[2]s, so its node may have final blocks that the others lack; "+
 		"start %[1]s, or give those blocks up: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
 }
+
+// repairsOutage reports whether a rolling operation runs while the last holder's node cannot start. It can repair that
+// node only after the lease has moved, so waiting for the node would never end.
+func repairsOutage(s *fsm.State, holder health.Peer) bool {
+	return holder.Alive && cannotStart(holder) && slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling)
+}
+
+func cannotStart(p health.Peer) bool { return p.Report.Node == "failed" || p.Report.Node == "backoff" }
 
 // hasHead reports whether a member's node is known to run, with a head that is not on a lost fork.
 func hasHead(p health.Peer) bool {
@@ -62,7 +74,7 @@ func newerBlocks(in leaseInput, candidate string) string {
 			return "" // an ordinary failover
 		case hasHead && p.Report.Head.Slot > in.peers[candidate].Report.Head.Slot:
 			why = fmt.Sprintf("waiting for %s to receive the newest blocks of %s", candidate, id)
-		case !hasHead && p.Report.Node != "failed" && p.Report.Node != "backoff":
+		case !hasHead && !cannotStart(p):
 			why = fmt.Sprintf("waiting for the node of %s to start, because it may have newer blocks", id)
 		}
 	}

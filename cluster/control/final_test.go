@@ -34,6 +34,12 @@ func TestNoGrantWithoutTheFinalBlocks(t *testing.T) {
 			s.Round.Windows, s.Round.Final = []fsm.Window{{First: 108, Signed: 1}}, []chain.Slot{108}
 		}},
 		{name: "the lease was not released", change: func(s *fsm.State) { s.Lease.Released = false }, refusal: "start a,"},
+		{name: "a rollout repairs the last holder's node next", change: func(s *fsm.State) {
+			s.Lease.Released = false
+			s.Operations = []fsm.Operation{{
+				Kind: fsm.KindRollout, Outcome: fsm.Running, Roll: &fsm.Roll{}, Steps: []fsm.Step{{Name: fsm.StepValidate}},
+			}}
+		}},
 		{name: "an operator's handoff", change: handoff(0), rollback: true},
 		{name: "an operation's handoff", change: handoff(8), refusal: "lacks our last final block"},
 	} {

@@ -14,12 +14,8 @@ import (
 // A holder can look healthy, and even sign, while its blocks reach the chain late or never. So the outcome moves the
 // lease, whatever the cause [L18]. This needs other producers: without them, the holder's blocks are the chain.
 
-const (
-	// deliveryTime is how long after its slot's time, and after it was signed, a block must be on the other nodes.
-	deliveryTime = time.Second
-	// clearlyBetter is how many slots fewer a member must have lost to get a second try.
-	clearlyBetter = chain.WindowSlots / 4
-)
+// deliveryTime is how long after its slot's time, and after it was signed, a block must be on the other nodes.
+const deliveryTime = time.Second
 
 // sharesChain reports whether the schedule is known to have producers other than ours.
 func sharesChain(s *fsm.State) bool {
@@ -59,21 +55,25 @@ func recentLosses(s *fsm.State) map[string]int {
 }
 
 // planGiveWay returns why the holder should release the lease between two windows, or "". A move costs nothing there, so
-// one lost slot is enough. Each member gets one try, and another only if it did clearly better, so a fault that all
+// one lost slot is enough. It moves only to a member whose worst loss is smaller than the holder's, so a fault that all
 // members share soon leaves the lease where it is.
 func planGiveWay(s *fsm.State, successors []string, now chain.Slot) string {
-	if handoff, _ := underWay(s); handoff || near(s, now, awakeAhead) {
+	if handoff, _ := underWay(s); handoff || near(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
 		return ""
+	}
+	tenure := s.Lease // it gets the lease back if the leader sees no fit successor at that moment
+	for i := len(s.Past) - 1; i >= 0 && s.Past[i].Incarnation == tenure.Incarnation && s.Past[i].Last+1 == tenure.First; i-- {
+		tenure.First = s.Past[i].First
 	}
 	total := 0
 	for _, w := range damagedWindows(s) {
-		total += lostSlots(w, s.Lease)
+		total += lostSlots(w, tenure)
 	}
 	if total == 0 {
 		return ""
 	}
 	lost := recentLosses(s)
-	better := func(id string) bool { return lost[id] == 0 || lost[id]+clearlyBetter <= lost[s.Lease.Holder] }
+	better := func(id string) bool { return lost[id] < lost[s.Lease.Holder] }
 	if !slices.ContainsFunc(successors, better) {
 		return ""
 	}

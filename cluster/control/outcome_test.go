@@ -28,8 +28,8 @@ func TestPlanGiveWay(t *testing.T) {
 		{"just before the next window", "a", []int{6}, 33, false},
 		{"the predecessor's loss", "ba", []int{6, 0}, 16, false},
 		{"one member is untried", "ba", []int{6, 6}, 16, true},
-		{"all have tried", "cba", []int{6, 5, 6}, 16, false},
-		{"one did clearly better", "cba", []int{1, 6, 6}, 16, true},
+		{"all have tried", "cba", []int{6, 7, 6}, 16, false},
+		{"one did better", "cba", []int{1, 6, 6}, 16, true},
 		{"but not the second time", "cbca", []int{1, 6, 6, 6}, 16, false},
 		{"a new fault after a whole window", "cbaa", []int{12, 12, 0, 6}, 16, true},
 	} {
@@ -45,6 +45,10 @@ func TestPlanGiveWay(t *testing.T) {
 		}
 		if why := planGiveWay(s, []string{"b", "c"}, first+c.after); (why != "") != c.moves {
 			t.Errorf("%s: %q", c.name, why)
+		}
+		s.Lease.First, s.Lease.Last = first+21, first+28
+		if c.moves && planGiveWay(s, []string{"b", "c"}, first+26) == "" {
+			t.Errorf("%s: it stays once it has got the lease back", c.name)
 		}
 	}
 }

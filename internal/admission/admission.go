@@ -1,5 +1,5 @@
-// Package admission compares the settings that decide which transactions a nodeos puts into its blocks. Members exchange
-// only a digest of them.
+// Package admission compares the settings that decide which transactions a nodeos puts into its blocks. Members
+// exchange only a digest of them.
 package admission
 
 import (

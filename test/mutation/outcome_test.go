@@ -18,7 +18,7 @@ var _ = register(
 	inControl(byOutcome, "holder: ignores a damaged window", "outcome.go",
 		"if total == 0 {", "if true {", "TestPlanGiveWay", "it loses blocks in every round, beside fit standbys"),
 	inControl(byOutcome, "holder: gives way to a member that did no better", "outcome.go",
-		"lost[id] == 0 || ", "true || ", "TestPlanGiveWay", "a shared fault moves the lease in every round"),
+		"lost[id] < lost", "lost[id] <= lost", "TestPlanGiveWay", "a shared fault moves the lease in every round"),
 	inControl(byOutcome, "holder: believes one standby", "outcome.go",
 		"len(lacking) < 2 &&", "len(lacking) < 1 &&", "TestPlanUndelivered", "a standby that gets no blocks takes over"),
 	caughtIn("test/sim", "TestAHolderGivesWayWithinItsWindow", byOutcome, "holder: does not act on the outcome",

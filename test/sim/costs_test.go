@@ -163,7 +163,6 @@ func TestWhatNoiseCosts(t *testing.T) {
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}
-	const runs = 20
 	const stall = 1500 * time.Millisecond
 	short := apart(40 * time.Millisecond)
 	fixed := short
@@ -172,19 +171,20 @@ func TestWhatNoiseCosts(t *testing.T) {
 		name  string
 		fault fault
 		more  float64 // slots in the mean
+		runs  uint64  // more where single runs differ widely
 	}{
-		{"processes, up to 400 ms", noise("freeze", 400*time.Millisecond), 1},
-		{"processes, up to 1 s", noise("freeze", time.Second), 1},
-		{"processes, up to 2 s", noise("freeze", 2*time.Second), 1},
-		{"disks, up to 1 s", noise("disk-stall", time.Second), 1},
-		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 1},
-		{"the holder's disk, once", hit("disk-stall", "holder", stall), 1},
+		{"processes, up to 400 ms", noise("freeze", 400*time.Millisecond), 1, 20},
+		{"processes, up to 1 s", noise("freeze", time.Second), 1, 20},
+		{"processes, up to 2 s", noise("freeze", 2*time.Second), 1, 80},
+		{"disks, up to 1 s", noise("disk-stall", time.Second), 1, 20},
+		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 1, 20},
+		{"the holder's disk, once", hit("disk-stall", "holder", stall), 1, 20},
 		// What is committed ahead when all disks first stall is exactly what a kill would lose.
-		{"all disks, once", allDisks(stall), 1.5},
-		{"a disk during a handoff", stallInHandoff, 0},
+		{"all disks, once", allDisks(stall), 1.5, 20},
+		{"a disk during a handoff", stallInHandoff, 0.3, 80}, // equal, up to the sampling error of two means
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			got, peer := measure(t, short, row.fault, runs, unlimited), measure(t, fixed, row.fault, runs, unlimited)
+			got, peer := measure(t, short, row.fault, row.runs, unlimited), measure(t, fixed, row.fault, row.runs, unlimited)
 			if t.Logf("\n%v\nfixed lease: %v", got, peer); got.mean() > peer.mean()+row.more {
 				t.Errorf("want at most %v slots more than the fixed lease", row.more)
 			}
