@@ -197,6 +197,7 @@ REAL     := --latency 20ms --runs 20 --nodeos $(NODEOS)
 drill: build
 	@mkdir -p $(REPORT)
 	$(DRILL) $(FAULTS) --runs $(RUNS) --parallel 5 --json $(REPORT)/1-faults.json --html $(REPORT)/1-faults.html
+	$(DRILL) blocks-late blocks-lost chain-lost disk-slow log-stuck --runs 10 --parallel 5 --json $(REPORT)/1-degraded.json
 	$(DRILL) handoff --latency 80ms --runs $(RUNS) --parallel 5 --json $(REPORT)/2-latency.json
 	$(DRILL) mix --baselines $(NETNS) --runs 200 --parallel 6 --json $(REPORT)/3-mix.json --html $(REPORT)/3-mix.html
 	$(DRILL) handoff kill-holder freeze-holder kill-leader --producers 21 --longest 30s --runs 16 --parallel 8 --json $(REPORT)/4-gap.json --html $(REPORT)/4-gap.html
