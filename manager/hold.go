@@ -15,7 +15,8 @@ const EnvHold = "ROUNDTABLE_SANDBOX_HOLD"
 const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 
 // EnvStall is an environment variable for sandboxes only: the path of a file. While the file exists, writes of the raft log, of term and
-// vote, and of the canary block, like on a disk that does not respond. If the file contains a duration, each write takes that long.
+// vote, and of the canary block, like on a disk that does not respond. If the file contains a duration, each write
+// takes that long.
 const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
 const stallLook = 10 * time.Millisecond

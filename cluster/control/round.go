@@ -206,8 +206,8 @@ func account(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, boo
 func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) { return m.sights.owner(slot) }
 
 // Marks returns one character for each slot of a window of ours, as the local node's chain has it: s signed, m missed, . not known or
-// still to come. A slot is missed once the clock is settleSlots beyond it and the node has a later block: a node that is cut off
-// lacks the signed blocks too. Slots before the first lease are not marked.
+// still to come. A slot is missed once the clock is settleSlots beyond it and the node has a later block: a node
+// that is cut off lacks the signed blocks too. Slots before the first lease are not marked.
 func (m *Manager) Marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if m.node == nil {
