@@ -190,8 +190,14 @@ func (c *cluster) healthy(m *machine) {
 // until repeats a command until it succeeds and its output matches an expression.
 func (m *machine) until(what, script, want string) {
 	m.t.Helper()
+	m.within(90*time.Second, what, script, want)
+}
+
+// within is until with a time limit of its own.
+func (m *machine) within(limit time.Duration, what, script, want string) {
+	m.t.Helper()
 	expression := regexp.MustCompile(want)
-	box.Eventually(m.t, 90*time.Second, what, func(context.Context) error {
+	box.Eventually(m.t, limit, what, func(context.Context) error {
 		out, err := m.try(script, "")
 		if err == nil && !expression.MatchString(out) {
 			err = fmt.Errorf("%q is not in it", want)

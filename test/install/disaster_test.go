@@ -82,7 +82,8 @@ func (c *cluster) disasters() {
 	page := read(c.t, "troubleshooting.md", "## Lost quorum")
 	bp1.expect(page.take(lost, 0), `No lost member answers \(m2, m3\)`)
 	bp1.run(strings.Replace(page.take(lost, 1), "--lost m2,m3", "--lost m2,m3 --confirm-off m2,m3 --clock-checked", 1)) // what a terminal asks for
-	bp1.until("it gets the lease", "roundtable history --kind lease.granted --limit 1", "after a recovery")
+	const fence = time.Minute + 3*24*time.Second                                                                        // and up to three rounds of four producers
+	bp1.within(fence, "it gets the lease", "roundtable history --kind lease.granted --limit 1", "after a recovery")
 	bp1.until("it produces alone", "roundtable round", `ours: ([6-9]|1\d) of 12`)
 	for i, m := range []*machine{bp2, bp3} {
 		power(true, m)
