@@ -201,6 +201,7 @@ func TestTheOrderOfTheStop(t *testing.T) {
 		got = append(got, p.name)
 	}
 	want := []string{
+		"majority check",
 		"finalizer key of the last producer", "stop delay", "public api", "readiness", "lease", "finalizer key",
 		"agent-check", "heartbeat", "notifications", "api", "controllers", "maintenance", "watchdog", "configuration",
 		"config.toml", "alarms", "cluster", "node", "clocks", "api listener", "home",

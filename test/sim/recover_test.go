@@ -85,6 +85,9 @@ func TestSurvivorStaysOutWhileTheOldGroupPauses(t *testing.T) {
 		if s, _ := survivor.cluster.View(); !s.Lease.Fenced() || !strings.Contains(survivor.manager.LeaseReason(), "roundtable takeover") {
 			return fmt.Errorf("the survivor has %+v: %s", s.Lease, survivor.manager.LeaseReason())
 		}
+		if s, _ := survivor.cluster.View(); s.Yielded == nil { // its memory of those blocks would end with a restart
+			return errors.New("the survivor has not recorded that the old group resumed")
+		}
 		if err := errors.Join(w.killAll(old...), w.pass(10*time.Second)); err != nil {
 			return err
 		}
