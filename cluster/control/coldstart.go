@@ -2,7 +2,6 @@ package control
 
 import (
 	"fmt"
-	"slices"
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
@@ -21,7 +20,7 @@ func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slo
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {
 		return ""
 	}
-	if repairsOutage(s, peers[l.Holder]) {
+	if keepsFailing(s.Members[l.Holder], peers[l.Holder]) {
 		return ""
 	}
 	for id, m := range s.Members {
@@ -37,10 +36,11 @@ func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slo
 		"start %[1]s, or give those blocks up: roundtable takeover", l.Holder, chain.Clock(l.Last.UnixMilli()))
 }
 
-// repairsOutage reports whether a rolling operation runs while the last holder's node cannot start. It can repair that
-// node only after the lease has moved, so waiting for the node would never end.
-func repairsOutage(s *fsm.State, holder health.Peer) bool {
-	return holder.Alive && cannotStart(holder) && slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Rolling)
+// keepsFailing reports whether a member's node still cannot start coldStartSlots after its manager did. An operation can
+// repair the last holder's node only after the lease has moved, so waiting for such a node would never end.
+func keepsFailing(m fsm.Member, p health.Peer) bool {
+	return p.Alive && cannotStart(p) && p.Report.Incarnation == m.Incarnation &&
+		p.Report.At > m.Started+coldStartSlots*chain.SlotMillis
 }
 
 func cannotStart(p health.Peer) bool { return p.Report.Node == "failed" || p.Report.Node == "backoff" }

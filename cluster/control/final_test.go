@@ -26,6 +26,7 @@ func TestNoGrantWithoutTheFinalBlocks(t *testing.T) {
 		forked   bool
 		refusal  string
 		rollback bool
+		failsFor chain.Slot // the last holder's node, since its manager started
 	}{
 		{name: "it has the block", change: func(s *fsm.State) { s.Final = blockOf(100) }},
 		{name: "one block short", change: func(s *fsm.State) { s.Final = blockOf(101) }, refusal: "roundtable handoff b"},
@@ -34,18 +35,14 @@ func TestNoGrantWithoutTheFinalBlocks(t *testing.T) {
 			s.Round.Windows, s.Round.Final = []fsm.Window{{First: 108, Signed: 1}}, []chain.Slot{108}
 		}},
 		{name: "the lease was not released", change: func(s *fsm.State) { s.Lease.Released = false }, refusal: "start a,"},
-		{name: "a rollout repairs the last holder's node next", change: func(s *fsm.State) {
-			s.Lease.Released = false
-			s.Operations = []fsm.Operation{{
-				Kind: fsm.KindRollout, Outcome: fsm.Running, Roll: &fsm.Roll{}, Steps: []fsm.Step{{Name: fsm.StepValidate}},
-			}}
-		}},
+		{name: "the last holder's node keeps failing", change: func(s *fsm.State) { s.Lease.Released = false }, failsFor: 41},
 		{name: "an operator's handoff", change: handoff(0), rollback: true},
 		{name: "an operation's handoff", change: handoff(8), refusal: "lacks our last final block"},
 	} {
 		s, peers := coldStart()
 		c.change(s)
 		changePeer(peers, "a", nodeIs("failed"))
+		changePeer(peers, "a", func(p *health.Peer) { p.Report.At = (120 + c.failsFor).UnixMilli() })
 		changePeer(peers, "c", nodeIs("failed"))
 		changePeer(peers, "b", func(p *health.Peer) { p.Report.Forked = c.forked })
 		g, reason := PlanGrant(s, peers, 1000, timeOf(1000))
