@@ -71,14 +71,19 @@ func (m *serviceManager) await(what string, f func(string) bool) string {
 
 func isPing(s string) bool { return s == "WATCHDOG=1" }
 
-// silence expects no ping for d, apart from one that was already in flight.
+// silence expects no ping for d, apart from those in the socket's queue and one that was already in flight.
 func (m *serviceManager) silence(d time.Duration) {
 	m.t.Helper()
-	m.next(100 * time.Millisecond)
+	go sdNotify("MARK") // the queue may be full
+	m.await("the end of the queue", func(s string) bool { return s == "MARK" })
+	pings := 0
 	for end := time.Now().Add(d); time.Now().Before(end); {
-		if s := m.next(time.Until(end)); isPing(s) {
-			m.t.Error("a ping although the check does not pass")
+		if isPing(m.next(time.Until(end))) {
+			pings++
 		}
+	}
+	if pings > 1 {
+		m.t.Errorf("%d pings although the check does not pass", pings)
 	}
 }
 
