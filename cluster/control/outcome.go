@@ -54,9 +54,21 @@ func recentLosses(s *fsm.State) map[string]int {
 	return lost
 }
 
+// faultIsShared reports whether more leases have lost slots than there are members. Until then, the others' losses may
+// come from separate faults that have passed.
+func faultIsShared(s *fsm.State) bool {
+	damaged, losers := damagedWindows(s), map[uint64]bool{} // by epoch
+	for _, l := range append(slices.Clip(s.Past), s.Lease) {
+		if slices.ContainsFunc(damaged, func(w fsm.Window) bool { return lostSlots(w, l) > 0 }) {
+			losers[l.Epoch] = true
+		}
+	}
+	return len(losers) > len(s.Members)
+}
+
 // planGiveWay returns why the holder should release the lease between two windows, or "". A move costs nothing there, so
-// one lost slot is enough. It moves only to a member whose worst loss is smaller than the holder's, so a fault that all
-// members share soon leaves the lease where it is.
+// one lost slot is enough. Under a shared fault it moves only to a member whose worst loss is smaller than the holder's,
+// so the lease soon stays where it is.
 func planGiveWay(s *fsm.State, successors []string, now chain.Slot) string {
 	if handoff, _ := underWay(s); handoff || near(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
 		return ""
@@ -72,8 +84,8 @@ func planGiveWay(s *fsm.State, successors []string, now chain.Slot) string {
 	if total == 0 {
 		return ""
 	}
-	lost := recentLosses(s)
-	better := func(id string) bool { return lost[id] < lost[s.Lease.Holder] }
+	lost, shared := recentLosses(s), faultIsShared(s)
+	better := func(id string) bool { return !shared || lost[id] < lost[s.Lease.Holder] }
 	if !slices.ContainsFunc(successors, better) {
 		return ""
 	}

@@ -28,8 +28,9 @@ func TestPlanGiveWay(t *testing.T) {
 		{"just before the next window", "a", []int{6}, 33, false},
 		{"the predecessor's loss", "ba", []int{6, 0}, 16, false},
 		{"one member is untried", "ba", []int{6, 6}, 16, true},
-		{"all have tried", "cba", []int{6, 7, 6}, 16, false},
-		{"one did better", "cba", []int{1, 6, 6}, 16, true},
+		{"each has had a fault", "cba", []int{12, 3, 3}, 16, true},
+		{"the first one fails again", "acba", []int{6, 6, 7, 6}, 16, false},
+		{"one did better", "acba", []int{6, 1, 6, 6}, 16, true},
 		{"but not the second time", "cbca", []int{1, 6, 6, 6}, 16, false},
 		{"a new fault after a whole window", "cbaa", []int{12, 12, 0, 6}, 16, true},
 	} {
