@@ -10,13 +10,22 @@ import (
 	"roundtable/internal/child"
 )
 
-// startChild starts nodeos or a helper in its own process group. The child dies with this process [L10], and the rest
-// of its group, such as the helpers of EOS VM OC, with the child.
-func startChild(cmd *exec.Cmd) (*child.Process, error) {
+// startChild starts a helper in its own process group. It dies with this process, and the rest of its group with it.
+func startChild(cmd *exec.Cmd) (*child.Process, error) { return startUntil(cmd, syscall.SIGKILL) }
+
+// startNode starts nodeos. If this process dies, nodeos writes its state and exits [L10], unless it is only a trial.
+func (s *Supervisor) startNode(cmd *exec.Cmd) (*child.Process, error) {
+	if s.cfg.Nice {
+		return startChild(cmd)
+	}
+	return startUntil(cmd, syscall.SIGTERM)
+}
+
+func startUntil(cmd *exec.Cmd, death syscall.Signal) (*child.Process, error) {
 	if err := checkLineEnds(cmd.Path); err != nil {
 		return nil, err
 	}
-	c, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
+	c, err := child.Start(cmd, child.Options{DeathSignal: death})
 	if err != nil {
 		return nil, explainStart(cmd.Path, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/fsutil"
+	"roundtable/internal/hang"
 )
 
 // LockName is the lock file in the data directory.
@@ -133,8 +134,8 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 
 // waitWorking waits for the end of a signalled process for as long as it shows activity.
 func waitWorking(ctx context.Context, fd, pid int, still time.Duration) (gone bool, err error) {
-	wait := newHangDetector(hangLimits{still: still, whole: stopLimit}, pid, time.Now())
-	for !gone && err == nil && wait.look(time.Now(), time.Time{}, workloadOf(pid)) == "" {
+	wait := hang.NewDetector(hang.Limits{Still: still, Whole: stopLimit}, pid, time.Now())
+	for !gone && err == nil && wait.Check(time.Time{}) == "" {
 		gone, err = waitPidfd(ctx, fd, lookEvery(still))
 	}
 	return gone, err

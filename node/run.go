@@ -15,6 +15,7 @@ import (
 	"roundtable/clock"
 	"roundtable/internal/backoff"
 	"roundtable/internal/child"
+	"roundtable/internal/hang"
 	"roundtable/internal/nodeargs"
 	"roundtable/logkey"
 )
@@ -177,7 +178,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child.Process, drain
 	cmd.Stdout = w
 
 	s.cfg.Pipeline.activity.Store(time.Now().UnixNano())
-	if c, err = startChild(cmd); err != nil {
+	if c, err = s.startNode(cmd); err != nil {
 		return nil, nil, err
 	}
 	if s.cfg.Nice {
@@ -238,8 +239,8 @@ func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, a
 	defer func() { cancel(); <-readyDone }()
 
 	// Detects a hanging start and, after SIGTERM, a hanging stop.
-	limits := hangLimits{still: still, busy: spinning * t.StartTimeout, silent: t.StartLimit}
-	wait := newHangDetector(limits, c.PID(), time.Now())
+	limits := hang.Limits{Still: still, Busy: spinning * t.StartTimeout, Silent: t.StartLimit}
+	wait := hang.NewDetector(limits, c.PID(), time.Now())
 	tick := time.NewTicker(lookEvery(still))
 	defer tick.Stop()
 	again := time.NewTicker(s.cfg.TermEvery)
@@ -255,7 +256,7 @@ func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, a
 		s.log.Info("stopping the node", "pid", c.PID(), "timeout", t.StopTimeout, "limit", t.StopLimit)
 		_ = c.Signal(syscall.SIGTERM)
 		again.Reset(s.cfg.TermEvery)
-		wait = newHangDetector(hangLimits{still: t.StopTimeout, whole: t.StopLimit}, c.PID(), time.Now())
+		wait = hang.NewDetector(hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}, c.PID(), time.Now())
 		tick.Reset(lookEvery(t.StopTimeout))
 	}
 	leave := func() {
@@ -312,20 +313,19 @@ func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, a
 			})
 			s.log.Info("node is up", "pid", c.PID())
 		case <-tick.C:
-			now := time.Now()
-			why := wait.look(now, time.Unix(0, s.cfg.Pipeline.activity.Load()), workloadOf(c.PID()))
+			why := wait.Check(time.Unix(0, s.cfg.Pipeline.activity.Load()))
 			switch {
 			case why == "":
 			case ending:
 				s.log.Error("node does not stop, killing it", "pid", c.PID(),
-					"after", now.Sub(wait.began).Round(time.Millisecond), logkey.Reason, why)
+					"after", wait.Elapsed().Round(time.Millisecond), logkey.Reason, why)
 				if forced == "" {
 					forced = CauseStopTimeout
 				}
 				c.Kill()
 			default:
 				s.log.Error("node does not come up, ending it", "pid", c.PID(),
-					"after", now.Sub(wait.began).Round(time.Millisecond), logkey.Reason, why)
+					"after", wait.Elapsed().Round(time.Millisecond), logkey.Reason, why)
 				forced = CauseStartTimeout
 				end()
 			}

@@ -325,6 +325,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 	}()
 	defer func() { <-s.sidecars.ended }() // including those that survived SIGKILL
+	if s.lock.Orphan() != 0 {
+		s.set(func(st *Status) { st.State = StateStopping })
+	}
 	if _, err := s.lock.Reap(ctx, s.tuned().StopTimeout, s.log); err != nil {
 		if ctx.Err() != nil {
 			return nil

@@ -106,7 +106,9 @@ func runManager(parent context.Context, conf *config.Config, logTo io.Writer) er
 	}()
 	level := new(slog.LevelVar)
 	level.Set(conf.Level())
-	log := newLogger(conf, level, logTo)
+	log, queue := newLogger(conf, level, logTo)
+	defer queue.flush()
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE)
 	var notifying sync.WaitGroup
 	defer notifying.Wait() // after stop
 	defer stop(nil)
@@ -118,7 +120,7 @@ func runManager(parent context.Context, conf *config.Config, logTo io.Writer) er
 }
 
 // newLogger returns the configured logger. Lines for the journal get a priority prefix.
-func newLogger(conf *config.Config, level slog.Leveler, w io.Writer) *slog.Logger {
+func newLogger(conf *config.Config, level slog.Leveler, w io.Writer) (*slog.Logger, *logQueue) {
 	o := &slog.HandlerOptions{Level: level}
 	build := func(w io.Writer) slog.Handler {
 		if conf.Manager.LogFormat == "json" {
@@ -126,11 +128,14 @@ func newLogger(conf *config.Config, level slog.Leveler, w io.Writer) *slog.Logge
 		}
 		return slog.NewTextHandler(w, o)
 	}
-	h := build(w)
+	queue := newLogQueue()
+	h := build(queue)
 	if toJournal(w, os.Getenv("JOURNAL_STREAM")) {
-		h = newJournalHandler(w, build)
+		h = newJournalHandler(queue, build)
 	}
-	return slog.New(h).With("member", conf.Manager.ID)
+	log := slog.New(h).With("member", conf.Manager.ID)
+	go queue.copyTo(w, log)
+	return log, queue
 }
 
 // workerCommand is the child process in which a manager runs one repository job: see package worker. It reports errors

@@ -90,7 +90,7 @@ func TestUnitFitsTheProgram(t *testing.T) {
 		t.Errorf("WatchdogSec=%s, and a controller may be busy for %s", keys["WatchdogSec"], manager.Stuck)
 	}
 	for key, want := range map[string]string{
-		"Type": "notify", "KillMode": "mixed", "Restart": "on-failure", "WatchdogSignal": "SIGTERM",
+		"Type": "notify", "KillMode": "process", "Restart": "on-failure", "WatchdogSignal": "SIGTERM",
 		"ExecStart": "/usr/bin/roundtable run --home /var/lib/roundtable", "LimitCORE": "0", "User": "roundtable",
 		"RestartPreventExitStatus": "",         // Go's exit code for a crash is the one for wrong usage
 		"OOMPolicy":                "continue", // a killed backup worker must not stop the manager

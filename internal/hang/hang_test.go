@@ -1,4 +1,4 @@
-package node
+package hang
 
 import (
 	"os/exec"
@@ -14,7 +14,7 @@ import (
 // TestVigil judges a process second by second: "." nothing, "c" CPU time only, "w" work on data, "D" waiting for a disk, "l" a line.
 func TestVigil(t *testing.T) {
 	t.Parallel()
-	p := hangLimits{still: 3 * time.Second, busy: 8 * time.Second, silent: 20 * time.Second, whole: 30 * time.Second}
+	p := Limits{Still: 3 * time.Second, Busy: 8 * time.Second, Silent: 20 * time.Second, Whole: 30 * time.Second}
 	for _, c := range []struct {
 		name, does string
 		at         int    // the second in which it counts as hanging, 0: never
@@ -32,9 +32,9 @@ func TestVigil(t *testing.T) {
 		{"speaks for ever", "llllllllllllllllllllllllllllllllll", 31, "it takes too long"},
 	} {
 		begun := time.Unix(1000, 0)
-		v := newHangDetector(p, -1, begun)
+		v := NewDetector(p, -1, begun)
 		total, spoke, at, why := effort{}, time.Time{}, 0, ""
-		v.seen = workload{7: total}
+		v.seen = Workload{7: total}
 		for i, what := range c.does {
 			now := begun.Add(time.Duration(i+1) * time.Second)
 			total.waits = what == 'D'
@@ -48,7 +48,7 @@ func TestVigil(t *testing.T) {
 			default:
 				total.ticks, total.pages = total.ticks+2, total.pages+3 // its other threads
 			}
-			if why = v.look(now, spoke, workload{7: total}); why != "" {
+			if why = v.look(now, spoke, Workload{7: total}); why != "" {
 				at = i + 1
 				break
 			}
@@ -79,18 +79,18 @@ func TestWorkloadOfRealProcesses(t *testing.T) {
 		}
 		// A busy machine may grant it little at first.
 		poll.True(t, 20*time.Second, "the expected workload", func() bool {
-			before, at := workloadOf(cmd.Process.Pid), time.Now()
+			before, at := WorkloadOf(cmd.Process.Pid), time.Now()
 			time.Sleep(time.Second)
-			advances, spins := workloadOf(cmd.Process.Pid).since(before, time.Since(at))
+			advances, spins := WorkloadOf(cmd.Process.Pid).Since(before, time.Since(at))
 			return !advances && spins == c.spins
 		})
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		_ = cmd.Wait()
 	}
 	group, at := must[int](t)(unix.Getpgid(0)), time.Now()
-	before := workloadOf(group)
+	before := WorkloadOf(group)
 	touchPages(500 * time.Millisecond)
-	if advances, _ := workloadOf(group).since(before, time.Since(at)); !advances {
+	if advances, _ := WorkloadOf(group).Since(before, time.Since(at)); !advances {
 		t.Error("a process that fills memory does not advance")
 	}
 }

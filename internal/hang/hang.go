@@ -1,4 +1,5 @@
-package node
+// Package hang tells a nodeos that works silently from one that hangs, by what the kernel counts.
+package hang
 
 import (
 	"time"
@@ -13,12 +14,12 @@ type effort struct {
 	waits bool   // currently waiting for a disk: an msync of the whole state shows nothing else
 }
 
-// workload is the effort of all processes in a group, by pid: nodeos may run under a script and have helpers.
-type workload map[int]effort
+// Workload is the effort of all processes in a group, by pid: nodeos may run under a script and have helpers.
+type Workload map[int]effort
 
-// workloadOf reads /proc; unreadable processes count as zero.
-func workloadOf(group int) workload {
-	w := workload{}
+// WorkloadOf reads /proc; unreadable processes count as zero.
+func WorkloadOf(group int) Workload {
+	w := Workload{}
 	all, _ := proc.Default.All()
 	for _, s := range all {
 		if s.Group == group {
@@ -43,8 +44,8 @@ const (
 	workTicks = 5 // out of 100: a busy machine may grant no more
 )
 
-// since compares with an earlier workload: advances means that data was processed, busy only that CPU time was used.
-func (w workload) since(before workload, d time.Duration) (advances, busy bool) {
+// Since compares with an earlier workload: advances means that data was processed, busy only that CPU time was used.
+func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) {
 	var ticks, pages uint64
 	for pid, now := range w {
 		was, known := before[pid]
@@ -60,31 +61,40 @@ func (w workload) since(before workload, d time.Duration) (advances, busy bool) 
 	return float64(pages) >= workPages*d.Seconds(), float64(ticks) >= workTicks*d.Seconds()
 }
 
-// hangLimits are the limits after which a starting or stopping nodeos counts as hanging.
-type hangLimits struct {
-	still  time.Duration // neither log lines nor work
-	busy   time.Duration // only CPU time: with a truncated state it spins forever (fact 21)
-	silent time.Duration // working without log lines; 0: no limit
-	whole  time.Duration // in total; 0: no limit
+// Limits are the limits after which a starting or stopping nodeos counts as hanging.
+type Limits struct {
+	Still  time.Duration // neither log lines nor work
+	Busy   time.Duration // only CPU time: with a truncated state it spins forever (fact 21)
+	Silent time.Duration // working without log lines; 0: no limit
+	Whole  time.Duration // in total; 0: no limit
 }
 
-// hangDetector watches one process that starts or stops.
-type hangDetector struct {
-	hangLimits
+// Detector watches one process that starts or stops.
+type Detector struct {
+	Limits
 	group              int
 	began, moved, spun time.Time // moved: last progress or output; spun: last progress, output or CPU use
 	looked             time.Time
-	seen               workload
+	seen               Workload
 }
 
-func newHangDetector(p hangLimits, group int, now time.Time) *hangDetector {
-	return &hangDetector{hangLimits: p, group: group, began: now, moved: now, spun: now, looked: now, seen: workloadOf(group)}
+// NewDetector begins to watch a process group.
+func NewDetector(p Limits, group int, now time.Time) *Detector {
+	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, looked: now, seen: WorkloadOf(group)}
 }
 
-// look records the process's work; spoke is the time of its last output. It returns why the process counts as hanging, "" if it does not.
-func (v *hangDetector) look(now, spoke time.Time, seen workload) (hangs string) {
+// Check returns why the process counts as hanging, or "". spoke is the time of its last output.
+func (v *Detector) Check(spoke time.Time) string {
+	return v.look(time.Now(), spoke, WorkloadOf(v.group))
+}
+
+// Elapsed is how long the process has been watched.
+func (v *Detector) Elapsed() time.Duration { return time.Since(v.began) }
+
+// look is Check for a given workload.
+func (v *Detector) look(now, spoke time.Time, seen Workload) (hangs string) {
 	if d := now.Sub(v.looked); d > 0 {
-		advances, busy := seen.since(v.seen, d)
+		advances, busy := seen.Since(v.seen, d)
 		if advances {
 			v.moved = now
 		}
@@ -98,13 +108,13 @@ func (v *hangDetector) look(now, spoke time.Time, seen workload) (hangs string) 
 	}
 	moved, spun := later(v.moved, spoke), later(v.spun, spoke)
 	switch {
-	case v.whole > 0 && now.Sub(v.began) > v.whole:
+	case v.Whole > 0 && now.Sub(v.began) > v.Whole:
 		return "it takes too long"
-	case v.silent > 0 && now.Sub(spoke) > v.silent:
+	case v.Silent > 0 && now.Sub(spoke) > v.Silent:
 		return "it works but logs nothing"
-	case now.Sub(moved) > v.still && now.Sub(spun) > v.still:
+	case now.Sub(moved) > v.Still && now.Sub(spun) > v.Still:
 		return "it neither logs nor works"
-	case now.Sub(moved) > max(v.still, v.busy):
+	case now.Sub(moved) > max(v.Still, v.Busy):
 		return "it only uses the processor and logs nothing"
 	}
 	return ""

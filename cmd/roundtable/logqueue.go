@@ -1,0 +1,76 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	logQueueLines = 4096
+	logQueueBytes = 4 << 20
+	logFlushTime  = 500 * time.Millisecond
+)
+
+// logQueue writes lines in the background, so that whoever reads the log cannot block this process. It drops what does
+// not fit, and says so once the reader has caught up.
+type logQueue struct {
+	lines   chan queuedLine
+	size    atomic.Int64 // of the queued lines, in bytes
+	dropped atomic.Int64
+}
+
+// queuedLine is a text, or a marker of flush.
+type queuedLine struct {
+	text    []byte
+	reached chan struct{}
+}
+
+func newLogQueue() *logQueue { return &logQueue{lines: make(chan queuedLine, logQueueLines)} }
+
+// Write never blocks or fails.
+func (q *logQueue) Write(p []byte) (int, error) {
+	if q.size.Add(int64(len(p))) <= logQueueBytes {
+		select {
+		case q.lines <- queuedLine{text: bytes.Clone(p)}:
+			return len(p), nil
+		default:
+		}
+	}
+	q.size.Add(-int64(len(p)))
+	q.dropped.Add(1)
+	return len(p), nil
+}
+
+// copyTo writes the queued lines to w. log is the logger that writes to the queue.
+func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
+	for line := range q.lines {
+		if line.reached != nil {
+			close(line.reached)
+			continue
+		}
+		_, err := w.Write(line.text)
+		q.size.Add(-int64(len(line.text)))
+		if err != nil {
+			q.dropped.Add(1)
+		} else if len(q.lines) == 0 && q.dropped.Load() > 0 {
+			log.Warn("log lines were dropped because the output was not read", "lines", q.dropped.Swap(0))
+		}
+	}
+}
+
+// flush waits until the lines queued so far are written, but not for long.
+func (q *logQueue) flush() {
+	marker, timeout := queuedLine{reached: make(chan struct{})}, time.After(logFlushTime)
+	select {
+	case q.lines <- marker:
+	case <-timeout:
+		return
+	}
+	select {
+	case <-marker.reached:
+	case <-timeout:
+	}
+}

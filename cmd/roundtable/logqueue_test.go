@@ -1,0 +1,30 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+)
+
+func TestAnUnreadLogBlocksNothingAndCountsItsLosses(t *testing.T) {
+	const written = 3 * logQueueLines
+	r, w := io.Pipe()
+	q := newLogQueue()
+	defer close(q.lines)
+	log := slog.New(slog.NewTextHandler(q, nil))
+	go q.copyTo(w, log)
+	for range written {
+		log.Info("hello")
+	}
+	q.flush()
+	lines, read := bufio.NewScanner(r), 0
+	for lines.Scan() && strings.Contains(lines.Text(), "hello") {
+		read++
+	}
+	if read < logQueueLines || !strings.HasSuffix(lines.Text(), fmt.Sprint("lines=", written-read)) {
+		t.Errorf("%d of %d lines, and then: %s", read, written, lines.Text())
+	}
+}
