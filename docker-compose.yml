@@ -22,8 +22,8 @@ x-manager: &manager
   <<: *service
   init: true # reaps what nodeos leaves
   restart: unless-stopped
-  # A handoff, then nodeos writes its state to the disk: node.stop_timeout (2m) and half a minute.
-  stop_grace_period: 3m
+  # A handoff, then nodeos writes its state to the disk: node.stop_limit (1h) and a margin.
+  stop_grace_period: 65m
   ulimits:
     core: 0
     nofile: 16384

@@ -22,7 +22,8 @@ func (r *Record) Back(keep bool) string {
 		return fmt.Sprintf("%s starts with its old configuration. If it can sign, the cluster must have yielded.", r.Owner)
 	case r.Produced:
 		return fmt.Sprintf("The cluster stops producing after our window. %s is stopped, "+
-			"%s starts with its old configuration and produces.", r.Member, r.Owner)
+			"%s starts with its old configuration and produces. Nobody signs until nodeos has stopped and started, "+
+			"which takes minutes with a large state: each window that passes costs 12 slots.", r.Member, r.Owner)
 	}
 	return fmt.Sprintf("%s leaves the cluster and is stopped. %s starts with its old configuration. "+
 		"If the chain wants its key by now and it is not paused, the cluster yields to it.", r.Member, r.Owner)

@@ -132,7 +132,7 @@ func (m *move) stopManager(ctx context.Context) error {
 		_, err := m.System.Run(ctx, "systemctl", "disable", "--now", "roundtable.service")
 		return err
 	})
-	err := m.pollUntil(ctx, exitTimeout, "the manager to exit", func(ctx context.Context) (string, error) {
+	err := m.awaitExit(ctx, "the manager to exit", func(ctx context.Context) (string, error) {
 		left, err := m.managerRemains()
 		if left != "" && m.since(began) > stopTimeout {
 			if state, err := m.state(ctx); err == nil && state.Node != "stopping" && state.Node != "stopped" {

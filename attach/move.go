@@ -17,7 +17,7 @@ const (
 	stateTimeout = 5 * time.Second  // for one answer of the manager
 	startTimeout = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
 	readyTimeout = 15 * time.Minute // for a node to be ready
-	exitTimeout  = 15 * time.Minute // for a node to end after its stop command
+	exitTimeout  = 15 * time.Minute // for a node to end after its stop command, unless it still works
 )
 
 // move is one run of attach or detach, with what it has observed so far.
@@ -36,6 +36,7 @@ type move struct {
 	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
 	noStrays     bool // the start command has never run, so looking for its strays would only cost time
 	startChecked bool // the old node's start line has passed checkOneStart
+	early        bool // the cluster may take over while the old node writes its state
 	starts       int  // how often this run has started the manager
 	restarts     int  // how many of those starts replaced a manager that had exited
 	start        *job // the old node's start command, if this run has run it

@@ -38,6 +38,9 @@ func (p *Plan) Lines() []string {
 		add("started: `%s`", r.Manager.Start)
 	}
 	add("stopped: %s%s", r.Owner, p.describeStop())
+	if r.Produced && p.round().gap() > 0 {
+		add("cost: %s", p.describeCost())
+	}
 	add("set aside: %s, so that nothing starts the old node again; roundtable detach puts it back", n.ConfigFile)
 	if r.Founded && !r.Produced {
 		add("the cluster signs nothing until you attach the producing node or run: roundtable takeover")
@@ -85,6 +88,14 @@ func (p *Plan) describeStop() string {
 	default:
 		return fmt.Sprintf(", when our window ends; the next one begins %s later", meter.FormatDuration(gap))
 	}
+}
+
+func (p *Plan) describeCost() string {
+	const slow = "12 slots for each window that passes until nodeos has stopped and started; a large state takes minutes"
+	if r := p.record; r.Founded || r.ProducerAPI.Address == "" {
+		return slow
+	}
+	return "none if another member is fit and nodeos is seen to close its API; otherwise " + slow
 }
 
 func userName(uid int) string {

@@ -171,6 +171,7 @@ func (v service) files() map[string]string {
 	if v.home != standardHome {
 		home := strings.ReplaceAll(quoted(v.home), "$", "$$")
 		fmt.Fprintf(&unit, "ExecStart=\nExecStart=/usr/bin/roundtable run --home %s\n", home)
+		fmt.Fprintf(&unit, "ExecReload=\nExecReload=/usr/bin/roundtable reload --home %s\n", home)
 	}
 	for _, d := range v.directives() {
 		fmt.Fprintf(&unit, "%s=%s\n", d.key, d.value)

@@ -42,13 +42,14 @@ func (m *move) stopOld(ctx context.Context) error {
 		m.Say("stopping %s", r.Owner)
 	}
 	m.oldWorks = false
-	e := &oldNodeStop{move: m, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
+	watched := m.watchableAPI(ctx)
+	e := &oldNodeStop{move: m, api: watched, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
 		return m.System.stop(ctx, r, runs)
 	})}
 	for _, n := range old {
 		e.initial = append(e.initial, n.Process())
 	}
-	if err := m.pollUntil(ctx, exitTimeout, "the old node to exit", e.step); err != nil {
+	if err := m.awaitExit(ctx, "the old node to exit", e.step); err != nil {
 		defer e.stop.kill()
 		if errors.Is(err, context.DeadlineExceeded) { // it can be neither replaced nor started
 			err = &noRollbackError{err}
@@ -75,6 +76,10 @@ type oldNodeStop struct {
 	orphaned time.Time         // when they had all ended, and others were left
 	signaled bool              // those others were sent SIGTERM
 	head     uint32
+
+	api      Endpoint  // whose closing shows that the node's main loop is over; zero: none
+	closed   time.Time // since when it has refused connections
+	tookOver bool
 }
 
 func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
@@ -103,6 +108,9 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 			fmt.Sprintf("%s did not stop the old node: it still works as %s", e.r.Owner, processList(old)),
 			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
 		}
+	}
+	if err := e.takeOverEarly(ctx, old); err != nil {
+		return "", err
 	}
 	if !alive {
 		e.endOrphans(old)

@@ -18,7 +18,9 @@ const (
 // toCluster stops the old node and, if that produced, lets the cluster take over. As a last resort it accepts another
 // member's node; otherwise this member's must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
-	if err := m.stopOld(ctx); err != nil {
+	m.early = m.signs && !lastResort
+	err := m.stopOld(ctx)
+	if m.early = false; err != nil {
 		return err
 	}
 	if err := m.recordStep(Taking); err != nil {
@@ -28,7 +30,9 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		return err
 	}
 	t := &takeover{move: m, lastResort: lastResort}
-	if err := m.pollUntil(ctx, readyTimeout, "the cluster", t.step); err != nil {
+	// The manager ends a start that hangs.
+	starts := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
+	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, starts); err != nil {
 		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow
 			return &noRollbackError{err}
 		}

@@ -74,6 +74,7 @@ func (m *Member) nodeArgs(s *Sandbox) []string {
 	if !s.simulated() {
 		return args
 	}
+	args = append(args, s.profileArgs(m)...)
 	ledger := ledgerFile
 	if s.rest != nil {
 		args = append(args, s.rest.keyArgs()...)

@@ -92,6 +92,7 @@ func (p Plan) setup() string {
 		{o.Producers > 1, fmt.Sprintf("%d producers", o.Producers)},
 		{o.Producers > 1 && p.InWindow, "events in our window"},
 		{o.FullBlocks, "full blocks"},
+		{o.Profile != "", "the profile " + o.Profile},
 		{o.FixedLease, "the fixed lease"},
 		{!isSimulated(o.Nodeos), "a real nodeos"},
 	} {
@@ -118,6 +119,7 @@ func (p Plan) repeatCommand(run int) string {
 		{"savanna", p.Sandbox.Savanna, true}, {"nodeos", p.Sandbox.Nodeos != "", p.Sandbox.Nodeos},
 		{"netns", p.Sandbox.Namespaces, true}, {"witnesses", p.Sandbox.Witnesses > 0, p.Sandbox.Witnesses},
 		{"fixed-lease", p.Sandbox.FixedLease, true}, {"full-blocks", p.Sandbox.FullBlocks, true}, {"in-window", p.InWindow, true},
+		{"profile", p.Sandbox.Profile != "", p.Sandbox.Profile},
 	} {
 		if f.set {
 			text += fmt.Sprintf(" --%s=%v", f.name, f.value)

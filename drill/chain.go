@@ -95,7 +95,7 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 // Remember saves the irreversible part of the chain. The checker counts every block, but a node that is restored from a
 // snapshot has no older ones.
 func (s *Sandbox) Remember(ctx context.Context) error {
-	list, end, err := s.readBestChain(ctx, 2) // block 1 is the genesis
+	list, end, err := s.readBestChain(ctx, s.firstBlock())
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll boo
 			}
 			continue // the node may be down
 		}
-		c, err := readChain(ctx, s.http, m.NodeHTTP(), max(2, t.Head-min(end, t.Head), t.First), t.Head)
+		c, err := readChain(ctx, s.http, m.NodeHTTP(), max(s.firstBlock(), t.Head-min(end, t.Head), t.First), t.Head)
 		if err != nil {
 			return nil, err
 		}

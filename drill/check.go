@@ -32,7 +32,7 @@ func (d *drill) check(ctx context.Context, r *Report, first, last uint64, finish
 	}
 	e := evidence{first: first, last: last, hasRaftLogs: finish != nil && d.system == (roundtableSystem{})}
 	var chainErr error
-	if e.chain, chainErr = d.Chain(ctx, 2); chainErr == nil { // block 1 is the genesis
+	if e.chain, chainErr = d.Chain(ctx, d.firstBlock()); chainErr == nil {
 		e.chains, chainErr = d.chains(ctx, e.chain, e.hasRaftLogs && r.Unrecovered == 0)
 	}
 	e.closing = time.Now()

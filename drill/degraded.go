@@ -115,7 +115,7 @@ func (d *drill) stuckLog(ctx context.Context) (Event, error) {
 		if on {
 			limit.Cur = 0
 		}
-		return unix.Prlimit(m.process.child.PID(), unix.RLIMIT_FSIZE, &limit, nil)
+		return unix.Prlimit(m.PID(), unix.RLIMIT_FSIZE, &limit, nil)
 	})
 }
 

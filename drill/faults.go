@@ -60,7 +60,7 @@ func (s *Sandbox) Freeze(m *Member, what What) error {
 	}
 	var pids []int
 	if what&Manager != 0 {
-		pids = append(pids, m.process.child.PID())
+		pids = append(pids, m.PID())
 	}
 	if what&Node != 0 {
 		pid, err := s.NodePID(m)
@@ -124,7 +124,7 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	var all error
 	var still []int
 	for _, pid := range m.frozen {
-		manager := m.process != nil && pid == m.process.child.PID() || s.belongsToKeepalived(pid)
+		manager := m.process != nil && pid == m.PID() || s.belongsToKeepalived(pid)
 		if manager && what&Manager == 0 || !manager && what&Node == 0 {
 			still = append(still, pid)
 			continue

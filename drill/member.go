@@ -15,26 +15,43 @@ import (
 
 // KillMember kills a manager and its node with SIGKILL.
 func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
-	nodes, err := children(m.process.child.PID())
+	if !m.process.running() {
+		return m.process.kill()
+	}
+	m.noteRestarts()
+	pids, err := helpersOf(m)
 	if err != nil {
 		return err
 	}
-	if err := m.process.signal(syscall.SIGKILL); err != nil {
-		return err
+	pids = append(pids, m.PID())
+	// Like a power loss, it leaves nobody time to react. The keeper's death would send the node SIGTERM.
+	err = m.process.signal(syscall.SIGSTOP)
+	for _, pid := range slices.Backward(pids) {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited
 	}
-	for _, pid := range nodes { // do not rely on the parent-death signal
-		err = errors.Join(err, killPid(ctx, pid))
+	err = errors.Join(err, m.process.signal(syscall.SIGKILL))
+	for _, pid := range pids {
+		err = errors.Join(err, awaitExit(ctx, pid))
 	}
 	<-m.process.done
 	return err
 }
 
-// KillManager kills only the manager, with SIGKILL, and waits for it. The kernel ends its node with the parent-death
-// signal.
-func (s *Sandbox) KillManager(m *Member) error { return m.process.kill() }
+// KillManager kills the manager and its keeper with SIGKILL, and waits for them. The kernel sends their node SIGTERM.
+func (s *Sandbox) KillManager(m *Member) error {
+	m.noteRestarts()
+	if !m.process.running() {
+		return m.process.kill()
+	}
+	if node, err := s.NodePID(m); err == nil {
+		m.orphan, _ = os.FindProcess(node)
+	}
+	return m.process.kill()
+}
 
 // StopManager stops a manager with SIGTERM and waits for it. A nonzero exit code is an error.
 func (s *Sandbox) StopManager(ctx context.Context, m *Member) error {
+	m.noteRestarts()
 	if err := m.process.stop(ctx); err != nil {
 		return err
 	}
@@ -80,7 +97,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	if m.process == nil {
 		return nil, nil, fmt.Errorf("drill: %w: %s was not started", ErrNoTarget, m.ID)
 	}
-	list, err := children(m.process.child.PID())
+	list, err := helpersOf(m)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -130,20 +147,27 @@ func (s *Sandbox) Kill() error {
 	s.closeTraffic()
 	s.killOutside()
 	var all error
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	for _, m := range s.endpoints() {
 		if m.process != nil {
-			all = errors.Join(all, m.process.kill())
+			all = errors.Join(all, s.KillMember(ctx, m))
+		}
+		if m.orphan != nil && m.orphan.Kill() == nil {
+			all = errors.Join(all, awaitExit(ctx, m.orphan.Pid))
 		}
 	}
 	return all
 }
 
 // Revive restarts every manager that exited although the drill did not stop it, as a service manager would
-// (Restart=always). It returns how many of them exited deliberately. A manager does so when it must not continue: its
-// disk hangs, its clock has jumped, or its binary is wrong.
+// (Restart=always). It returns how many exited deliberately, including those that their keepers replaced. A manager
+// does so when it must not continue: its disk hangs, or its binary is wrong.
 func (s *Sandbox) Revive() (int, error) {
 	n := 0
 	for _, m := range s.Managers() {
+		m.noteRestarts()
+		n, m.replaced = n+m.replaced, 0
 		if m.process == nil || m.process.running() || m.process.stopRequested {
 			continue
 		}
@@ -164,8 +188,7 @@ func (m *Member) recordCrash() bool {
 	if m.process == nil || m.process.running() {
 		return false
 	}
-	const panicked = 2
-	if code, signal := m.process.child.Exit(); (signal == 0 || m.process.stopRequested) && code != panicked {
+	if code, signal := m.process.child.Exit(); (signal == 0 || m.process.stopRequested) && code != exitPanic {
 		return false
 	}
 	m.crashes = append(m.crashes, fmt.Sprintf("the manager of %s crashed: %s (see %s)",
@@ -176,6 +199,7 @@ func (m *Member) recordCrash() bool {
 // takeCrashes returns the recorded crashes of all managers and clears them. Running managers add none.
 func (s *Sandbox) takeCrashes() (list []string) {
 	for _, m := range s.Managers() {
+		m.noteRestarts()
 		m.recordCrash()
 		list = append(list, m.crashes...)
 		m.crashes = nil
@@ -187,7 +211,12 @@ func (s *Sandbox) takeCrashes() (list []string) {
 func (m *Member) Running() bool { return m.remote || m.process != nil && m.process.running() }
 
 // PID is the process id of the most recently started manager, or 0 before the first start.
-func (m *Member) PID() int { return int(m.pid.Load()) }
+func (m *Member) PID() int {
+	if pid := int(m.pid.Load()); pid != 0 {
+		return managerOf(pid)
+	}
+	return 0
+}
 
 // P2P is the p2p address of the member's node.
 func (m *Member) P2P() string { return m.p2pBind() }

@@ -96,7 +96,7 @@ func (d *drill) operation(
 	if d.hasGaps() {
 		limit += 2 * d.roundTime()
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit+d.slowness())
 	defer cancel()
 	e.From, e.At = v.Holder, time.Now()
 	e.FirstSlot = slotAt(e.At)

@@ -21,6 +21,9 @@ type process struct {
 	started       time.Time
 	done          <-chan struct{} // closed when it has been reaped
 	stopRequested bool            // the drill killed it or asked it to stop
+
+	restarts     int // by it as a keeper, as far as they were noted
+	managerKills int // those that the drill caused, and that are not noted yet
 }
 
 // startProcess starts a command in a network namespace and in its own process group. It is killed if the sandbox dies.
@@ -67,11 +70,18 @@ func (p *process) stop(ctx context.Context) error {
 
 // kill sends SIGKILL and waits for the process.
 func (p *process) kill() error {
+	if !p.running() {
+		p.stopRequested = true
+		return nil
+	}
+	manager := managerOf(p.child.PID())
 	if err := p.signal(syscall.SIGKILL); err != nil {
 		return err
 	}
 	<-p.done
-	return nil
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	return awaitExit(ctx, manager) // it dies with its keeper, and holds the home's lock until then
 }
 
 // killPid kills a process that is not our child, such as a manager's node, and waits until all its threads have ended.
@@ -82,6 +92,11 @@ func killPid(ctx context.Context, pid int) error {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return fmt.Errorf("drill: kill %d: %w", pid, err)
 	}
+	return awaitExit(ctx, pid)
+}
+
+// awaitExit waits until all threads of a process have ended.
+func awaitExit(ctx context.Context, pid int) error {
 	return Poll(ctx, 5*time.Millisecond, func(context.Context) error {
 		alive, err := proc.Default.Alive(pid)
 		if alive {

@@ -106,9 +106,10 @@ type Event struct {
 	MissedSlots  []uint64      `json:"missed_slots,omitempty"`
 	Doubled      int           `json:"doubled"`
 	Lost         int           `json:"lost"`
-	FirstBlockMs int           `json:"first_block_ms"` // 0: no other node signed in this event
-	Members      []string      `json:"-"`              // rows of the timeline; those that held or signed are added
-	Timeline     *Timeline     `json:"-"`              // for the HTML page
+	FirstBlockMs int           `json:"first_block_ms"`     // 0: no other node signed in this event
+	Members      []string      `json:"-"`                  // rows of the timeline; those that held or signed are added
+	Timeline     *Timeline     `json:"-"`                  // for the HTML page
+	Exposure     *exposure     `json:"exposure,omitempty"` // nil if it was not measured
 
 	restless   bool // stalls of the machine kept the cluster from coming to rest before the fault
 	noMajority bool // two faults at once took the majority of the voters away
@@ -207,6 +208,8 @@ func (r Report) writeFigures(w io.Writer) {
 		fmt.Fprintf(w, "%s: runs by slots missed: %s\n", r.Scenario, r.histogram())
 	}
 	r.writeWithMajority(w)
+	r.writeExposure(w)
+	r.writeComebacks(w)
 	if r.AheadMs.Max >= int(minAhead.Milliseconds()) {
 		fmt.Fprintf(w, "%s: blocks were signed ahead of their time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
 	}

@@ -133,6 +133,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	}
 	prepared := time.Now()
 	d.revived = 0
+	exposed := d.watchExposure(ctx)
 	e, err := s.act(d, ctx)
 	e.PreparedAt, e.Harmless, e.restless = prepared, s.harmless, restless
 	if err == nil {
@@ -149,7 +150,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	if err == nil {
 		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
 	}
-	e.LastSlot, e.Revived = slotAt(time.Now()), d.revived
+	e.LastSlot, e.Revived, e.Exposure = slotAt(time.Now()), d.revived, exposed()
 	if v, lookErr := d.look(ctx); lookErr == nil {
 		e.To = v.Holder
 	}
@@ -159,14 +160,14 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 // settle waits until every running manager is fit and one of them produces. That must hold for a while, because a
 // manager may act on a fault, such as by releasing the lease, just after the fault has ended.
 func (d *drill) settle(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	ctx, cancel := context.WithTimeout(ctx, settleTime+d.slowness())
 	defer cancel()
 	var since time.Time
 	if err := Poll(ctx, settlePoll, func(ctx context.Context) error {
 		if err := d.revive(); err != nil {
 			return permanentError{err}
 		}
-		if err := d.system.settled(ctx, d.Sandbox); err != nil {
+		if err := cmp.Or(d.system.settled(ctx, d.Sandbox), d.checkRecoverable()); err != nil {
 			since = time.Time{}
 			return err
 		}

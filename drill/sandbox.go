@@ -54,6 +54,9 @@ type Options struct {
 	FixedLease bool // the cluster keeps the fixed lease
 	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
 
+	// Profile makes the stand-in as large and slow as a main-net node, scaled down: "mainnet" or "bad-day".
+	Profile string
+
 	needsRest  bool // a node outside of the cluster must follow the chain, even if ours is the only producer
 	windowSoon bool // our producer gets the place in the schedule whose window comes soon after the start
 }
@@ -111,7 +114,9 @@ type Member struct {
 	mu     sync.Mutex
 	frozen []int // processes that Freeze stopped
 
-	crashes []string // see recordCrash
+	crashes  []string    // see recordCrash
+	replaced int         // managers that exited deliberately and that the keeper replaced, since the last Revive
+	orphan   *os.Process // the node of the last keeper that was killed
 }
 
 // chainEpoch is slot 0 of the chain in Unix milliseconds; the drill counts slots for itself (see doc.go).
@@ -229,7 +234,7 @@ func (s *Sandbox) setUp() error {
 		}
 		s.Members = append(s.Members, m)
 	}
-	if err := errors.Join(s.setUpWitnesses(), s.setUpReaders(), s.setUpRest()); err != nil {
+	if err := errors.Join(s.checkProfile(), s.setUpWitnesses(), s.setUpReaders(), s.setUpRest()); err != nil {
 		return err
 	}
 	s.chooseSchedulePosition()
@@ -344,6 +349,7 @@ func (s *Sandbox) Close(ctx context.Context) error {
 				errs <- nil
 				return
 			}
+			m.noteRestarts()
 			errs <- errors.Join(s.Thaw(m, Both), m.process.stop(ctx)) // a frozen one would not handle SIGTERM
 		}()
 	}

@@ -34,7 +34,11 @@ type scenario struct {
 var scenarios = append([]scenario{
 	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true, free: true},
 	within(holderLost, on("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
-	within(holderLost, on("kill-manager", "SIGKILL the holder's manager", killManager, (*drill).holder)),
+	within(holderLost, on("kill-manager", "SIGKILL the holder's manager and keeper", killManager, (*drill).holder)),
+	{name: crashScenario, help: "SIGKILL the holder's manager; its node must keep running", act: (*drill).crash,
+		who: (*drill).holder, limits: holderLost, ours: noKeeper},
+	{name: "reload", help: "replace every manager in turn; the nodes must keep running", act: (*drill).reload,
+		planned: true, free: true, ours: noKeeper},
 	on("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
 	missesNothing(harmless(on("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
 	missesNothing(harmless(on("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
@@ -64,6 +68,7 @@ var scenarios = append([]scenario{
 
 // Reasons for not running a scenario on the baselines.
 const (
+	noKeeper     = "their nodeos has no keeper"
 	noOperations = "they have no such operation"
 	ourLog       = "the drill stalls only Roundtable's raft log"
 	ourSigner    = "their nodeos holds the key itself"

@@ -87,7 +87,7 @@ func (s *Sandbox) suggestions(holder string) []string {
 	}
 	lines = append(lines, "roundtable backup create --wait")
 	if m, err := s.Member(holder); err == nil {
-		lines = append(lines, fmt.Sprintf("kill -9 %-15d # %s: another one takes over", m.PID(), m.ID))
+		lines = append(lines, fmt.Sprintf("kill -9 %-15d # %s: another one takes over", m.pid.Load(), m.ID))
 	}
 	return lines
 }

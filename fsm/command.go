@@ -112,6 +112,8 @@ var kinds = map[string]struct {
 	ForgetItem{}.Kind():        {decoder[ForgetItem], 6},
 	PutWorker{}.Kind():         {decoder[PutWorker], 6},
 	PutJobHost{}.Kind():        {decoder[PutJobHost], 6},
+
+	SetStandstill{}.Kind(): {decoder[SetStandstill], 7},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

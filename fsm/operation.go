@@ -26,6 +26,7 @@ type Operation struct {
 	Ended    int64    `json:"ended,omitempty"`
 	Deadline int64    `json:"deadline"`         // of the current step, Unix ms
 	Vacant   bool     `json:"vacant,omitempty"` // as in StartOperation; version 6
+	Strict   bool     `json:"strict,omitempty"` // as in StartOperation; version 7
 }
 
 // Outcome is the result of an operation, or Running.
@@ -131,6 +132,8 @@ type StartOperation struct {
 	// Vacant marks a handoff that starts while no member can sign. The lease may be released then, and the leader moves it
 	// (GrantHandoff). Version 6.
 	Vacant bool `json:"vacant,omitempty"`
+	// Strict means that an operator chose the time limit, so progress does not extend it. Version 7.
+	Strict bool `json:"strict,omitempty"`
 }
 
 // AdvanceOperation ends step From and starts step To. Accepted iff From is the current step.
@@ -168,7 +171,8 @@ func (FinishOperation) Kind() string { return "operation.finish" }
 func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) needs() uint32 {
-	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant))
+	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
+		sinceIf(7, c.Strict))
 }
 
 func (c FinishOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }
@@ -180,6 +184,7 @@ func (c StartOperation) apply(s *State, e Entry) error { return c.start(s, e, ""
 // start starts the operation, for a plan if one is named.
 func (c StartOperation) start(s *State, e Entry, plan string) error {
 	o := Operation{ID: e.Index, Kind: c.Name, Parent: c.Parent, By: e.By, Actor: clip(e.Actor), Started: e.At, Outcome: Running, Deadline: c.Deadline}
+	o.Strict = c.Strict
 	if taskTurns[c.Name] != nil && c.Task != nil && c.Roll == nil && c.Handoff == nil && c.Parent == 0 {
 		if c.Task.Plan != plan {
 			return ErrAsked.with("a plan's %s can only be started with %s", c.Name, FirePlan{}.Kind())
@@ -234,6 +239,9 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	}
 	if other, ok := s.Halted(h.To); ok && other.Task != nil { // version 3 did not refuse it for other operations
 		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot: %s %d", h.To, other.Kind, other.ID)
+	}
+	if t := s.Standstill; t.Member == h.To && t.Halted && t.Active(e.At) {
+		return ErrHandoff.with("the node of %q is halted while it writes a chain snapshot", h.To)
 	}
 	target, ok := s.Members[h.To]
 	switch {

@@ -17,6 +17,8 @@ type ReportOperation struct {
 	Damaged bool    `json:"damaged,omitempty"` // the fault is that the backup is damaged; version 4
 	Summary string  `json:"summary,omitempty"` // as in Part; version 6
 	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
+
+	Deadline int64 `json:"deadline,omitempty"` // a later one for the step, since the work advances; version 7
 }
 
 // CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Refused
@@ -31,7 +33,8 @@ func (ReportOperation) Kind() string { return "operation.report" }
 func (CancelOperation) Kind() string { return "operation.cancel" }
 
 func (c ReportOperation) needs() uint32 {
-	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""))
+	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""),
+		sinceIf(7, c.Deadline != 0))
 }
 
 func (c ReportOperation) clipped() Command {
@@ -62,6 +65,8 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 		return ErrIncarnation.with("%q now has a different incarnation", c.Member)
 	case c.Percent < 0 || c.Percent > 100 || c.Fault != "" && !c.Ended:
 		return ErrStep.with("progress must be 0 to 100 %%, and only the final report can have a fault")
+	case c.Deadline != 0 && (o.Strict || c.Deadline-MaxTask > e.At):
+		return ErrDeadline.with("the limit of operation %d cannot be extended to %d", c.ID, c.Deadline)
 	}
 	if o.Task != nil {
 		if err := s.reportTask(o, c, e); err != nil {
@@ -74,7 +79,10 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	if c.Ended {
 		part.Ended, part.Fault, part.Summary = max(e.At, 1), clip(c.Fault), cut(c.Summary, maxSaid)
 	}
-	if err := s.changeOperation(c.ID, "", func(o *Operation) { o.report(part, e.At) }); err != nil {
+	if err := s.changeOperation(c.ID, "", func(o *Operation) {
+		o.Deadline = max(o.Deadline, c.Deadline)
+		o.report(part, e.At)
+	}); err != nil {
 		return err
 	}
 	if c.Fault != "" {

@@ -69,7 +69,8 @@ type State struct {
 	Workers  map[string]Worker  `json:"workers,omitempty"`   // by name, bounded
 
 	// Entry version 7.
-	Final chain.Block `json:"final,omitzero"` // our newest block that a holder has seen become irreversible [L17]
+	Final      chain.Block `json:"final,omitzero"`      // our newest block that a holder has seen become irreversible [L17]
+	Standstill Standstill  `json:"standstill,omitzero"` // the current or last turn
 }
 
 // Request remembers the result of an entry with an idempotency key.

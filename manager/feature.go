@@ -77,7 +77,7 @@ func (m *manager) listFeatures() []feature {
 		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(), m.publicFeature(),
 		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(), m.lastResort(),
 		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
-		m.outsideView(), {Name: "overlay", Extension: droppedLinesAlert},
+		m.outsideView(), {Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
 		{Name: "feature status", Extension: m.stoppedFeaturesAlert},
 	}, m.opts.features)
 	for i := range all {

@@ -84,6 +84,8 @@ func (m *manager) passKeyBeforeLease(ctx context.Context) error {
 }
 
 func (m *manager) passKey(ctx context.Context) error {
-	m.passKeyOnce.Do(func() { m.passOwnKey(ctx) })
+	if !m.opts.Keeper.KeepsNode() {
+		m.passKeyOnce.Do(func() { m.passOwnKey(ctx) })
+	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/keeper"
 	"roundtable/logkey"
 	"roundtable/manager/internal/reading"
 	"roundtable/manager/localnode"
@@ -28,7 +29,7 @@ type local struct {
 // openLocal opens the node and its components without starting anything. raise adds an alarm to the history without blocking.
 // reader is nil unless this member is one.
 func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm),
-	reader *reading.Reading, log *slog.Logger) (l *local, err error) {
+	reader *reading.Reading, link *keeper.Link, log *slog.Logger) (l *local, err error) {
 	l = new(local)
 	if l.Node, err = localnode.Open(ctx, c, shifted, now, log); err != nil {
 		return nil, err
@@ -58,9 +59,16 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 	start := localnode.Start{
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(), Down: l.backup.WantsBootstrap(),
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
+		Keeper: link,
 	}
 	if reader != nil {
-		start.Admit = reader.Admit
+		start.Admit = func(ctx context.Context) error {
+			if l.Supervisor.Status().PID != 0 {
+				reader.Adopt()
+				return nil
+			}
+			return reader.Admit(ctx)
+		}
 		l.backup.KeepSnapshotsFor(reader.Needs)
 	}
 	return l, l.Supervise(start)

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"roundtable/api"
@@ -25,6 +26,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
+	"roundtable/internal/keeper"
 	"roundtable/internal/wiring"
 	"roundtable/logkey"
 	"roundtable/manager/internal/reading"
@@ -51,7 +53,8 @@ type Options struct {
 	Log     *slog.Logger
 	Level   *slog.LevelVar // Log's level, which follows manager.log_level; nil: fixed
 	Now     func() time.Time
-	Ready   func(Live) // called once, when the API is up and the controllers run
+	Ready   func(Live)   // called once, when the API is up and the controllers run
+	Keeper  *keeper.Link // lets the node outlive this process; nil: it ends with it
 
 	features []feature // added by tests
 }
@@ -81,7 +84,7 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	defer func() {
 		if errors.Is(err, errFatal) {
 			m.stopSaving()
-			return // this process can no longer be relied on: its exit ends the node and the gate, too
+			return // this process can no longer be relied on: its exit ends raft and the gate
 		}
 		err = errors.Join(err, m.stack.close(hurry))
 	}()
@@ -152,6 +155,14 @@ func (m *manager) fail(err error) {
 	}
 }
 
+// giveUp is fail for the cluster's reasons. A new process would meet each of them again, except for a stalled disk.
+func (m *manager) giveUp(err error) {
+	if !errors.Is(err, cluster.ErrStalled) {
+		m.opts.Keeper.GiveUp()
+	}
+	m.fail(err)
+}
+
 // onRecordRefused ends the process if the cluster rejects its record. If the reason is a finalizer key, it stops only the node, and an operator can
 // remove the key.
 func (m *manager) onRecordRefused(err error) {
@@ -160,7 +171,7 @@ func (m *manager) onRecordRefused(err error) {
 			return
 		}
 	}
-	m.fail(err)
+	m.giveUp(err)
 }
 
 // open opens the parts in order; the node starts paused. They are closed in reverse order.
@@ -225,7 +236,10 @@ func (m *manager) openHome(context.Context) error {
 // openNode opens the local node, if there is one, without starting it.
 func (m *manager) openNode(ctx context.Context) (err error) {
 	if m.cfg.HasNode() {
-		m.local, err = openLocal(context.WithoutCancel(ctx), m.cfg, m.clock, m.opts.Now, m.raiseAlarm, m.reading, m.log)
+		m.local, err = openLocal(context.WithoutCancel(ctx), m.cfg, m.clock, m.opts.Now, m.raiseAlarm, m.reading,
+			m.opts.Keeper, m.log)
+	} else if kept := m.opts.Keeper.Kept(); kept != nil { // this member has become a witness
+		err = kept.Signal(syscall.SIGTERM)
 	}
 	return err
 }
@@ -380,7 +394,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		Found: m.founds, Founded: func() error { return hasFounded(c.Manager.Home) },
 		GossipKeys: m.gossipKeys, Heartbeat: c.Raft.Heartbeat.D(), Election: c.Raft.Election.D(),
 		SnapshotThreshold: uint64(c.Raft.SnapshotThreshold), TrailingLogs: uint64(c.Raft.TrailingLogs),
-		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.fail, Now: m.opts.Now, Log: m.log,
+		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.giveUp, Now: m.opts.Now, Log: m.log,
 	}
 	if m.keeper != nil {
 		conf.TLS = m.keeper

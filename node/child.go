@@ -8,28 +8,51 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/child"
+	"roundtable/internal/keeper"
 )
 
-// startChild starts a helper in its own process group. It dies with this process, and the rest of its group with it.
-func startChild(cmd *exec.Cmd) (*child.Process, error) { return startUntil(cmd, syscall.SIGKILL) }
+// nodeProcess is a nodeos that this process or its keeper has started.
+type nodeProcess interface {
+	PID() int
+	Done() <-chan struct{}
+	Exit() (code int, signal syscall.Signal)
+	Signal(syscall.Signal) error
+	Kill()
+}
 
-// startNode starts nodeos. If this process dies, nodeos writes its state and exits [L10], unless it is only a trial.
-func (s *Supervisor) startNode(cmd *exec.Cmd) (*child.Process, error) {
+// startChild starts a helper in its own process group. It dies with this process, and the rest of its group with it.
+func startChild(cmd *exec.Cmd) (*child.Process, error) {
+	return startExplained(cmd, func() (*child.Process, error) {
+		return child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
+	})
+}
+
+// startNode starts nodeos. If its parent dies, it writes its state and exits [L10], unless it is only a trial.
+func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.File) (nodeProcess, error) {
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	if s.cfg.Nice {
 		return startChild(cmd)
 	}
-	return startUntil(cmd, syscall.SIGTERM)
+	return startExplained(cmd, func() (nodeProcess, error) {
+		switch {
+		case cmd.Err != nil:
+			return nil, cmd.Err
+		case s.cfg.Keeper == nil:
+			return child.Start(cmd, child.Options{DeathSignal: syscall.SIGTERM})
+		}
+		return s.cfg.Keeper.Start(keeper.Node{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Setup: setup}, stdout, stderr)
+	})
 }
 
-func startUntil(cmd *exec.Cmd, death syscall.Signal) (*child.Process, error) {
+// startExplained calls start, and names the usual reasons why a program cannot be run.
+func startExplained[P any](cmd *exec.Cmd, start func() (P, error)) (p P, err error) {
 	if err := checkLineEnds(cmd.Path); err != nil {
-		return nil, err
+		return p, err
 	}
-	c, err := child.Start(cmd, child.Options{DeathSignal: death})
-	if err != nil {
-		return nil, explainStart(cmd.Path, err)
+	if p, err = start(); err != nil {
+		return p, explainStart(cmd.Path, err)
 	}
-	return c, nil
+	return p, nil
 }
 
 // pipe creates a pipe with a large buffer, so that a short pause of the reader does not block nodeos at once.

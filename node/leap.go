@@ -6,8 +6,8 @@ import (
 )
 
 // IsLeap5 reports whether a program says that it is Leap 5.0, which needs [BuildLeapLogging] under the gate. It is false for
-// a program that does not tell its version. A wrong answer cannot cause a wrong signature: the gate takes the version from
-// the log itself.
+// a program that does not tell its version. The gate takes the version from the log itself, except for an adopted node,
+// which has logged it long ago.
 func IsLeap5(ctx context.Context, p Program) bool {
 	out, err := ask(ctx, p.Path, "--full-version", p.Env)
 	if err != nil {

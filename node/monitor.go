@@ -234,15 +234,15 @@ func (m *Monitor) watch() (up bool, changed <-chan struct{}) {
 	m.mu.Unlock()
 	up = st.State == StateRunning
 	if !up {
-		m.down()
+		m.down(false)
 	}
 	return up, changed
 }
 
-// down clears everything that only a running node can report.
-func (m *Monitor) down() {
+// down clears everything that only a running node can report. stuck means that the node is only too slow to answer.
+func (m *Monitor) down(stuck bool) {
 	m.update(func(v *View) {
-		v.Running, v.Stuck, v.Stalled = false, false, false
+		v.Running, v.Stuck, v.Stalled = false, stuck, false
 		v.PausedKnown, v.Paused, v.PausedSince = false, false, time.Time{}
 		v.PeersKnown, v.Peers, v.PeerAddresses, v.PeerHead = false, 0, nil, 0
 		v.Voters = nil
@@ -256,7 +256,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		return
 	}
 	if err != nil {
-		m.down()
+		m.down(errors.Is(err, context.DeadlineExceeded)) // before Spring 1.1, get_info needs the main thread
 		return
 	}
 	answered(info.Head())
@@ -270,6 +270,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		if v.LIB != info.LIBNum || v.LIBAt.IsZero() {
 			v.LIBAt = now
 		}
+		v.Stuck = v.Stuck && v.Running
 		v.Running, v.HeadProducer, v.LIB, v.LIBID = true, info.HeadProducer, info.LIBNum, info.LIBID
 		v.ChainID, v.Version = info.ChainID, info.Version
 		v.Stalled = v.PausedKnown && !v.Paused && stalled(v.Schedule.Names(), m.cfg.Producers, v.Head.Slot, v.PausedSince, now, m.cfg.StallSlots)
@@ -325,7 +326,7 @@ func (m *Monitor) ask(ctx context.Context, call func(context.Context) error) (fi
 	err := call(asking)
 	stuck = errors.Is(err, context.DeadlineExceeded)
 	if held := stuck && m.cfg.Waits() != waits; !held && ctx.Err() == nil {
-		m.update(func(v *View) { v.Stuck = stuck && v.Running })
+		m.update(func(v *View) { v.Stuck = stuck && (v.Running || v.Stuck) })
 	}
 	return err == nil, stuck
 }

@@ -3,6 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"roundtable/internal/proc"
 )
 
 // Program is what one start runs: the nodeos binary, additional arguments, and its sidecars.
@@ -41,4 +46,25 @@ func (s *Supervisor) choose(ctx context.Context) error {
 		return fmt.Errorf("program %s: no path", p.Tag)
 	}
 	return CheckArgs(p.Args)
+}
+
+// Replaced returns the path of the running node's program if another file has taken its place, as after an upgrade of
+// its package, and "" otherwise.
+func (s *Supervisor) Replaced() string {
+	st := s.Status()
+	exe, err := proc.Default.Link(st.PID, "exe")
+	if err != nil || st.State != StateRunning {
+		return ""
+	}
+	if path, deleted := strings.CutSuffix(exe, " (deleted)"); deleted {
+		return path
+	}
+	// A link may point elsewhere now, or the old file may have been renamed. A script is not what runs in any case.
+	path, _ := exec.LookPath(st.Path)
+	args, _ := proc.Default.Args(st.PID)
+	running, err := os.Stat(proc.Default.Path(st.PID, "exe"))
+	if named, _ := os.Stat(path); err == nil && len(args) > 0 && args[0] == st.Path && !os.SameFile(running, named) {
+		return st.Path
+	}
+	return ""
 }

@@ -15,6 +15,7 @@ const (
 	proofSlack  = 750 * time.Millisecond // tolerance for a block's arrival
 	proofJump   = 6                      // largest difference in height between observed heads that still counts as consecutive: blocks may arrive faster than they are polled
 	proofSilent = 13 * chain.SlotMillis * time.Millisecond
+	proofHalted = 20 * time.Second // more than three missed windows
 )
 
 // Proof checks that a node has recovered after a start: it runs and answers, its head is within two slots of the best known one, it has the
@@ -35,6 +36,7 @@ type Proof struct {
 	since, came time.Time   // their arrival times
 	count       int
 	why         string // why the count restarted, "" if it did not
+
 }
 
 // See evaluates the node's current view and the best head of the other members (no slot: none is known). It returns whether the node has
@@ -50,6 +52,7 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 		p.head(v.Head, v.HeadAt, near)
 	}
 	silent := now.Sub(p.came)
+	stands := best.Slot != 0 && v.Head.Slot == best.Slot && v.Lag(now) >= proofHalted
 	switch {
 	case !v.Healthy:
 		return false, v.Reason
@@ -59,6 +62,8 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 		return false, "p2p peers not known yet"
 	case v.Peers < p.Peers:
 		return false, fmt.Sprintf("%d of %d p2p peers", v.Peers, p.Peers)
+	case stands && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // the restart may be what cures the chain
+		return true, fmt.Sprintf("back at #%d, where the chain has halted", v.Head.Num)
 	case silent >= proofSilent:
 		return false, fmt.Sprintf("no block for %s: the chain has stopped at #%d, or this node receives no blocks", silent.Truncate(time.Second), v.Head.Num)
 	case p.count == 0 && p.why != "":

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,19 +13,41 @@ import (
 
 	"roundtable/clock"
 	"roundtable/internal/backoff"
-	"roundtable/internal/child"
 	"roundtable/internal/hang"
 	"roundtable/internal/nodeargs"
 	"roundtable/logkey"
 )
 
-// run starts nodeos once and supervises it until it has exited.
+// running is a nodeos that was just started or adopted.
+type running struct {
+	nodeProcess
+	args     []string
+	drained  chan struct{} // closed when everything it wrote to our pipes has been read
+	outdated bool          // it was adopted only to be stopped
+}
+
+// launch adopts the node that the keeper has kept, or else starts one.
+func (s *Supervisor) launch(ctx context.Context, o order, p plan) (running, error) {
+	if kept := s.kept; kept != nil {
+		s.kept = nil
+		return s.adopt(ctx, kept, o), nil
+	}
+	c, drained, err := s.spawn(ctx, p)
+	if err != nil {
+		return running{}, err
+	}
+	s.log.Info("node started, paused", "pid", c.PID(), "start", s.Status().Starts, "program", s.program.Path,
+		"tag", s.program.Tag, "extra", strings.Join(p.args, " "))
+	return running{nodeProcess: c, args: s.args(p), drained: drained}, nil
+}
+
+// run supervises one process of nodeos until it has exited, or is left to the keeper.
 func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	mark := s.cfg.Pipeline.mark()
 	ups := s.cfg.Pipeline.httpUps.Load()
 	begun := time.Now()
 	again := s.Status().LastExit
-	st := s.set(func(st *Status) {
+	s.set(func(st *Status) {
 		st.State, st.served, st.restart, st.Reason, st.Hint = StateStarting, o.seq, o.restart, "", ""
 		st.Starts++
 		st.StartedAt, st.Replaying, st.Next, st.Sidecars = s.cfg.Now(), p.replay, time.Time{}, nil
@@ -34,7 +55,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 			st.Restarts++
 		}
 	})
-	c, drained, err := s.spawn(ctx, p)
+	c, err := s.launch(ctx, o, p)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = ctx.Err()
@@ -45,17 +66,24 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		}
 		return s.ended(exit)
 	}
+	if err := s.lock.SetChild(c.PID()); err != nil {
+		s.log.Warn("lock file", "err", err)
+	}
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()
 	s.set(func(st *Status) { st.PID = c.PID() })
-	s.log.Info("node started, paused", "pid", c.PID(), "start", st.Starts, "program", s.program.Path, "tag", s.program.Tag,
-		"extra", strings.Join(p.args, " "))
 
-	forced, asked, up := s.supervise(ctx, c, o, s.args(p), ups)
+	forced, asked, up := s.supervise(ctx, c, o, ups)
+	select {
+	case <-c.Done():
+	default:
+		s.log.Info("the node is left to the keeper", "pid", c.PID())
+		return Exit{Asked: true}
+	}
 
 	select { // its last lines; helper processes were killed with its group
-	case <-drained:
+	case <-c.drained:
 	case <-time.After(2 * time.Second):
 	}
 	if err := s.lock.SetChild(0); err != nil {
@@ -111,18 +139,24 @@ func (s *Supervisor) args(p plan) []string {
 	return slices.Concat(nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir), s.program.Args, p.args)
 }
 
-// spawn starts the process. drained is closed when everything it wrote to our pipes has been read.
-func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child.Process, drained chan struct{}, err error) {
+// prepare chooses the program and writes its files. It returns their setupDigest.
+func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
 	if err := s.choose(ctx); err != nil {
-		return nil, nil, err
+		return "", err
 	}
 	if s.cfg.Prepare != nil {
 		if err := s.cfg.Prepare(ctx, s.program); err != nil {
-			return nil, nil, fmt.Errorf("prepare: %w", err)
+			return "", fmt.Errorf("prepare: %w", err)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(s.cfg.ConfigDir, "config.ini")); err != nil {
-		return nil, nil, fmt.Errorf("no config.ini, and nodeos would make one that listens on 0.0.0.0: %w", err)
+	return s.setupDigest()
+}
+
+// spawn starts the process.
+func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained chan struct{}, err error) {
+	setup, err := s.prepare(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
 	layout := s.Layout()
 	if held := layout.inUse(); held != nil {
@@ -162,7 +196,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child.Process, drain
 		return nil, nil, err
 	}
 	ours, theirs = append(ours, stderr), append(theirs, w)
-	cmd.Stderr = w
+	toStderr := w
 	if s.cfg.Stdout != nil {
 		if w, err = s.cfg.Stdout(); err != nil {
 			return nil, nil, fmt.Errorf("stdout: %w", err)
@@ -175,18 +209,14 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c *child.Process, drain
 		ours = append(ours, stdout)
 	}
 	theirs = append(theirs, w)
-	cmd.Stdout = w
 
 	s.cfg.Pipeline.activity.Store(time.Now().UnixNano())
-	if c, err = s.startNode(cmd); err != nil {
+	if c, err = s.startNode(cmd, setup, w, toStderr); err != nil {
 		return nil, nil, err
 	}
 	if s.cfg.Nice {
 		lowPriority(c.PID())
 		_ = Expendable(c.PID())
-	}
-	if err := s.lock.SetChild(c.PID()); err != nil {
-		s.log.Warn("lock file", "err", err)
 	}
 	return c, s.drain(ours), nil
 }
@@ -225,11 +255,10 @@ func environment(env []string) []string {
 
 // supervise watches a running child until it has exited, and runs its sidecars while it is up. forced is the cause if the supervisor killed
 // it; up reports that HTTP answered.
-func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, args []string, ups uint64,
-) (forced Cause, asked, up bool) {
+func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.tuned()
 	still := t.StartTimeout
-	if nodeargs.Parse(args).Has("snapshot", replayOption, hardReplayOption) {
+	if nodeargs.Parse(c.args).Has("snapshot", replayOption, hardReplayOption) {
 		still = max(still, s.cfg.ReplayTimeout)
 	}
 	readyCtx, cancel := context.WithCancel(context.Background())
@@ -285,6 +314,9 @@ func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, a
 		s.log.Info("the node stops after a delay", "delay", wait)
 		delayed = time.After(wait)
 	}
+	if c.outdated {
+		stop()
+	}
 	for {
 		select {
 		case <-c.Done():
@@ -337,6 +369,9 @@ func (s *Supervisor) supervise(ctx context.Context, c *child.Process, o order, a
 				s.set(func(st *Status) { st.served = cur.seq })
 			}
 		case <-ctxDone:
+			if s.cfg.Keeper.KeepsNode() {
+				return forced, asked, up
+			}
 			ctxDone = nil
 			stop()
 			if delayed != nil {

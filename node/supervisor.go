@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/child"
+	"roundtable/internal/keeper"
 	"roundtable/internal/nodeargs"
 	"roundtable/notify"
 )
@@ -63,6 +63,11 @@ type Config struct {
 	// after the start. nil = a pipe into Pipeline.
 	Stdout func() (*os.File, error)
 
+	// Keeper starts nodeos, so that it can outlive this process; nil = nodeos is our own child.
+	Keeper *keeper.Link
+	// AdoptStdout takes over the reading end of an adopted node's stdout; nil = Pipeline does.
+	AdoptStdout func(fd int)
+
 	StartDown     bool          // wait for Start instead of starting at once
 	StartTimeout  time.Duration // as in Tuning, until Tune is called
 	StartLimit    time.Duration // the same
@@ -102,7 +107,7 @@ type Supervisor struct {
 	mu     sync.Mutex
 	order  order
 	status Status
-	child  *child.Process
+	child  nodeProcess
 	exits  []time.Time // unexpected exits within the budget's window
 	tuning Tuning
 
@@ -111,7 +116,8 @@ type Supervisor struct {
 	// Of the current or last start; only for Run's goroutine.
 	program  Program
 	sidecars *sidecars
-	fulls    int // consecutive exits for a full disk
+	kept     *keeper.Process // the node of an earlier manager, until it is adopted
+	fulls    int             // consecutive exits for a full disk
 }
 
 // order is the latest request.
@@ -315,8 +321,8 @@ func (s *Supervisor) isUp(st Status) (bool, error) {
 	return false, nil
 }
 
-// Run supervises the process until ctx ends; then it stops the node as Stop does, releases the lock and returns. Call it once. It returns an
-// error only if an earlier manager's process cannot be stopped.
+// Run supervises the process until ctx ends; then it stops the node as Stop does or leaves it to the keeper, releases
+// the lock and returns. Call it once. It returns an error only if an earlier manager's process cannot be stopped.
 func (s *Supervisor) Run(ctx context.Context) error {
 	defer func() {
 		s.set(func(st *Status) { st.State, st.over = StateStopped, true })
@@ -325,10 +331,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 	}()
 	defer func() { <-s.sidecars.ended }() // including those that survived SIGKILL
-	if s.lock.Orphan() != 0 {
-		s.set(func(st *Status) { st.State = StateStopping })
-	}
-	if _, err := s.lock.Reap(ctx, s.tuned().StopTimeout, s.log); err != nil {
+	s.kept = s.cfg.Keeper.Kept()
+	if err := s.reapOrphan(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -337,7 +341,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	var p plan
 	for ctx.Err() == nil {
 		o := s.peek()
-		if !o.up {
+		if !o.up && s.kept == nil {
 			<-s.sidecars.ended
 			s.set(func(st *Status) {
 				st.State, st.served, st.restart, st.Reason, st.Hint = StateStopped, o.seq, o.restart, "", ""
@@ -379,6 +383,18 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// reapOrphan waits for the end of a node whose keeper is gone.
+func (s *Supervisor) reapOrphan(ctx context.Context) error {
+	if s.kept != nil {
+		return nil
+	}
+	if s.lock.Orphan() != 0 {
+		s.set(func(st *Status) { st.State = StateStopping })
+	}
+	_, err := s.lock.Reap(ctx, s.tuned().StopTimeout, s.log)
+	return err
 }
 
 // outside handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue replaces. It reports

@@ -91,7 +91,7 @@ var only = []struct {
 	inTests  bool // whether the rule also applies to test files
 }{
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
-	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging", "internal/child",
+	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging", "internal/child", "internal/keeper",
 		"manager/internal/jobs/command"}, false},
 	{"github.com/prometheus/procfs", []string{"internal/proc"}, true},
 	{module + "/internal/wiring", []string{"manager", "test"}, true},

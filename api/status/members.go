@@ -121,6 +121,12 @@ func (s *Snapshot) plannedOutage(id string) bool {
 	if s.State.Members[id].Maintenance || p.Report.Leaving && s.Now.Sub(p.Seen) < rebootGrace {
 		return true
 	}
+	if _, halted := s.State.Halted(id); halted {
+		return true
+	}
+	if t := s.State.Standstill; t.Member == id && t.Active(s.Now.UnixMilli()) {
+		return true
+	}
 	return slices.ContainsFunc(s.State.RunningOperations(), func(o fsm.Operation) bool {
 		step := o.Current()
 		involved := step.Assignee == id || slices.ContainsFunc(step.Parts, func(p fsm.Part) bool { return p.Member == id })

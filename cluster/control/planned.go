@@ -93,6 +93,9 @@ func HandoffBlocker(s *fsm.State, to string) string {
 			return fmt.Sprintf("%s %d", o.Kind, o.ID)
 		}
 	}
+	if t := s.Standstill; t.Member == to && t.Halted && t.Active(time.Now().UnixMilli()) {
+		return "the chain snapshot of " + to
+	}
 	o, busy := s.Working(to)
 	if !busy {
 		o, busy = s.Halted(to)

@@ -79,6 +79,12 @@ type NodeView struct {
 
 	ForkedAt  time.Time // when nodeos last logged that it and a peer are on different forks; zero: not in this run
 	Admission []byte    // see health.Report
+
+	Started time.Time // of its process, which may be older than this manager
+	// WorkedAt is when it last advanced with a start, a stop, a chain snapshot or catching up. Work says how far it is,
+	// once that has taken a while.
+	WorkedAt time.Time
+	Work     string
 }
 
 // Votes shows how our finalizer and the others vote, according to the node's chain.

@@ -79,7 +79,7 @@ func rootCommand() *cobra.Command {
 		"run": {
 			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),
 			notifyCommand(), recoverCommand(), readerCommand(),
-			doctorCommand(),
+			doctorCommand(), reloadCommand(),
 		},
 		"try":  {sandboxCommand(), drillCommand()},
 		"self": {contextCommand(), versionCommand()},
@@ -89,7 +89,7 @@ func rootCommand() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	root.AddCommand(workerCommand(), readerWorkerCommand(), manPagesCommand())
+	root.AddCommand(manageCommand(), workerCommand(), readerWorkerCommand(), manPagesCommand())
 	root.SetHelpCommandGroupID("self")
 	root.SetCompletionCommandGroupID("self")
 	return root

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +11,7 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/debug"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,7 +20,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/backup/worker"
+	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
+	"roundtable/internal/hang"
+	"roundtable/internal/keeper"
+	"roundtable/logkey"
 	"roundtable/manager"
 	"roundtable/node"
 	"roundtable/security"
@@ -32,28 +39,93 @@ func runCommand() *cobra.Command {
 override the file.
 
 SIGTERM or SIGINT stops the manager cleanly: a holder hands production over first, then the node is
-stopped. A second signal speeds up the shutdown.
+stopped. A second signal speeds up the shutdown, but the node may always finish writing its state.
+SIGHUP is ignored.
+
+This process stays as a small keeper, which is the parent of the manager and the node. If the manager
+crashes, the node keeps running and a new manager adopts it. See also: roundtable reload.
 
 The exit code is 0 after a clean stop, 1 if the manager could not start or had to give up, and 2 for
-a usage error. A crash ends the process with SIGABRT.`,
+a usage error. A crash of the keeper ends it with SIGABRT.`,
 		Args: cobra.NoArgs, Example: "roundtable run --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conf, err := loadConfig(home)
+			conf, err := prepareProcess(home)
 			if err != nil {
 				return err
 			}
-			if !conf.Sandbox { // drills inspect a sandbox's processes
-				if err := security.NoCoreDumps(); err != nil {
-					return err
-				}
-				crashBySignal()
-			}
-			oneProcessor()
-			return runManager(cmd.Context(), conf, cmd.ErrOrStderr())
+			log, queue := newLogger(conf, conf.Level(), cmd.ErrOrStderr())
+			stop := make(chan os.Signal, 2)
+			signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
+			code, err := keeper.Run(keeper.Config{
+				Home: conf.Manager.Home, Stop: stop, Log: log.With(logkey.Part, "keeper"),
+				Args:       []string{"manage", "--home", home, "--protocol", strconv.Itoa(keeper.Protocol)},
+				StopLimits: hang.Limits{Still: conf.Node.StopTimeout.D(), Whole: conf.Node.StopLimit.D()},
+			})
+			exitThrough(queue, code, err)
+			return nil
 		},
 	}
 	c.Flags().StringVar(&home, "home", ".", "directory with config.toml, keys and data")
 	return c
+}
+
+// manageCommand is the keeper's child process. Keepers of earlier releases call it, so its flags must stay.
+func manageCommand() *cobra.Command {
+	var home string
+	var protocol int
+	var check bool
+	c := &cobra.Command{
+		Use: "manage", Short: "Run the manager of a keeper", Hidden: true, Args: cobra.NoArgs,
+		Long: "Runs one incarnation of a manager. It is started by roundtable run, and ends with it.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if protocol != keeper.Protocol {
+				return exit.Usagef("restart the service", "the keeper's protocol %d is not supported", protocol)
+			}
+			conf, err := prepareProcess(home)
+			if err != nil || check {
+				return err
+			}
+			link, err := keeper.Connect()
+			if err != nil {
+				return exit.Usagef("use: roundtable run", "%v", err)
+			}
+			o := manager.Options{Version: version, Level: new(slog.LevelVar), Keeper: link}
+			o.Level.Set(conf.Level())
+			var queue *logQueue
+			o.Log, queue = newLogger(conf, o.Level, cmd.ErrOrStderr())
+			exitThrough(queue, exit.OK, runManager(cmd.Context(), conf, o))
+			return nil
+		},
+	}
+	c.Flags().StringVar(&home, "home", ".", "directory with config.toml, keys and data")
+	c.Flags().IntVar(&protocol, "protocol", 0, "version of the keeper's messages")
+	c.Flags().BoolVar(&check, "check", false, "only check the protocol and the configuration")
+	return c
+}
+
+// prepareProcess loads the configuration, and sets this process up as a keeper or a manager.
+func prepareProcess(home string) (*config.Config, error) {
+	conf, err := loadConfig(home)
+	if err != nil {
+		return nil, err
+	}
+	if !conf.Sandbox { // drills inspect a sandbox's processes
+		if err := security.NoCoreDumps(); err != nil {
+			return nil, err
+		}
+		crashBySignal()
+	}
+	oneProcessor()
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // children would inherit signal.Ignore
+	return conf, nil
+}
+
+// exitThrough ends the process with a code, or that of an error. Returning the error would print it directly, and a
+// full pipe would then keep a failed raft leader alive.
+func exitThrough(queue *logQueue, code int, err error) {
+	code = cmp.Or(report(err, queue), code)
+	queue.flush()
+	os.Exit(code)
 }
 
 // crashBySignal makes a panic, running out of memory and SIGQUIT end the process with SIGABRT. Go would exit with 2,
@@ -72,7 +144,8 @@ func oneProcessor() {
 }
 
 // runManager runs a manager until a signal stops it, and reports its state to systemd.
-func runManager(parent context.Context, conf *config.Config, logTo io.Writer) error {
+func runManager(parent context.Context, conf *config.Config, o manager.Options) error {
+	systemd := notifier(o.Keeper.Notify)
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)
 	force, forceStop := context.WithCancel(context.WithoutCancel(parent))
@@ -86,37 +159,33 @@ func runManager(parent context.Context, conf *config.Config, logTo io.Writer) er
 	}
 	closing, closed := context.WithCancel(context.WithoutCancel(parent))
 	defer closed()
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
-	defer signal.Stop(signals)
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, keeper.SignalStop, syscall.SIGINT, keeper.SignalHurry, keeper.SignalReload)
+	announceStop := sync.OnceFunc(func() {
+		o.Keeper.StopNodeAtExit()
+		systemd.stopping(bound())
+		go systemd.extendStop(closing, extendEvery, bound)
+	})
 	go func() {
-		for n := 0; ; n++ {
-			select {
-			case <-force.Done():
-				return
-			case s := <-signals:
-				if n == 0 {
-					stop(fmt.Errorf("signal %s", s))
-					go notifyClosing(closing, extendEvery, bound)
-				} else {
+		for s := range signals {
+			switch s {
+			case keeper.SignalHurry:
+				if ctx.Err() != nil {
 					forceStop()
 				}
+			case keeper.SignalReload:
+				stop(errors.New("reload"))
+			default:
+				announceStop()
+				stop(fmt.Errorf("signal %s", s))
 			}
 		}
 	}()
-	level := new(slog.LevelVar)
-	level.Set(conf.Level())
-	log, queue := newLogger(conf, level, logTo)
-	defer queue.flush()
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE)
-	var notifying sync.WaitGroup
-	defer notifying.Wait() // after stop
-	defer stop(nil)
-	ready := func(live manager.Live) {
+	o.Ready = func(live manager.Live) {
 		running.Store(&live)
-		notifying.Go(func() { notifyRunning(ctx, log, live) })
+		go systemd.running(ctx, o.Log, live)
 	}
-	return manager.Run(ctx, force, conf, manager.Options{Version: version, Log: log, Level: level, Ready: ready})
+	return manager.Run(ctx, force, conf, o)
 }
 
 // newLogger returns the configured logger. Lines for the journal get a priority prefix.

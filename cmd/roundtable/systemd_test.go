@@ -15,7 +15,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
 )
+
+// systemd does what the keeper does with a manager's messages.
+var systemd = notifier(func(text string) { _, _ = daemon.SdNotify(false, text) })
 
 // serviceManager is systemd's end of the notification socket.
 type serviceManager struct {
@@ -74,7 +79,7 @@ func isPing(s string) bool { return s == "WATCHDOG=1" }
 // silence expects no ping for d, apart from those in the socket's queue and one that was already in flight.
 func (m *serviceManager) silence(d time.Duration) {
 	m.t.Helper()
-	go sdNotify("MARK") // the queue may be full
+	go systemd("MARK") // the queue may be full
 	m.await("the end of the queue", func(s string) bool { return s == "MARK" })
 	pings := 0
 	for end := time.Now().Add(d); time.Now().Before(end); {
@@ -118,13 +123,13 @@ func (f *fakeService) Check(ctx context.Context) error {
 	return err
 }
 
-// startNotifying runs notifyRunning until the test ends.
+// startNotifying runs notifier.running until the test ends.
 func startNotifying(t *testing.T, s service, log *slog.Logger) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		notifyRunning(ctx, log, s)
+		systemd.running(ctx, log, s)
 	}()
 	t.Cleanup(func() {
 		cancel()
@@ -162,7 +167,8 @@ func TestNotifyMessages(t *testing.T) {
 	}
 	closing, closed := context.WithCancel(t.Context())
 	defer closed()
-	go notifyClosing(closing, 50*time.Millisecond, func() time.Duration { return 170 * time.Second })
+	go systemd.stopping(170 * time.Second) // the queue may be full
+	go systemd.extendStop(closing, 50*time.Millisecond, func() time.Duration { return 170 * time.Second })
 	if s := m.await("stopping", func(s string) bool {
 		return strings.HasPrefix(s, "STOPPING=1\n")
 	}); !strings.Contains(s, "\nEXTEND_TIMEOUT_USEC=170000000") {
@@ -180,13 +186,6 @@ func TestNotifyWithoutAWatchdog(t *testing.T) {
 		t.Errorf("the first message is %q", s)
 	}
 	m.silence(300 * time.Millisecond)
-}
-
-func TestNotifyWithoutAServiceManager(t *testing.T) {
-	t.Setenv("NOTIFY_SOCKET", "")
-	notifyRunning(t.Context(), slog.New(slog.DiscardHandler), &fakeService{}) // returns at once
-	t.Setenv("NOTIFY_SOCKET", "/nowhere/notify")
-	notifyRunning(t.Context(), slog.New(slog.DiscardHandler), &fakeService{})
 }
 
 func TestJournalPriorities(t *testing.T) {

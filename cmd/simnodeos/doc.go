@@ -33,6 +33,8 @@
 //	--sim-clock-file FILE      move it while it runs: a file of package clock, which a drill writes
 //	--sim-slow-start D         more time before HTTP comes up: it works, and logs nothing
 //	--sim-slow-stop D          time that writing the state takes at the end; logged each second, but for database-map-mode = mapped
+//	--sim-profile NAME         mainnet or bad-day: the state's size, the first block's number, the lines about failing
+//	                           transactions, and the times of a stop, a snapshot and a replay (package profile)
 //	--sim-feature-file FILE    protocol features that are active: lines "CODENAME [BLOCK]" (default block 2), active from that height on
 //	--sim-table FILE           rows of get_table_rows: lines {"code":"c","scope":"s","table":"t","key":"1","row":{...}}, without a row
 //	                           just the table. Both files are read at each request and may be missing until then

@@ -23,8 +23,8 @@ spec:
       serviceAccountName: roundtable
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A handoff, then nodeos writes its state to the disk: node.stop_timeout (2m) and half a minute.
-      terminationGracePeriodSeconds: 180
+      # A handoff, then nodeos writes its state to the disk: node.stop_limit (1h) and a margin.
+      terminationGracePeriodSeconds: 3900
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -4,6 +4,7 @@
 package capability
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -31,6 +32,29 @@ type Snapshotter interface {
 	SnapshotReason(ctx context.Context, tag string) string
 	// SnapshotBefore makes that snapshot and keeps it for the way back. what is for the operator.
 	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
+}
+
+// LocalSnapshotter is an operations.BackupRunner that keeps chain snapshots from which its node can recover.
+type LocalSnapshotter interface {
+	// LocalSnapshots never blocks.
+	LocalSnapshots() Snapshots
+	// WriteSnapshot returns once nodeos has written one. It is kept when its block becomes irreversible.
+	WriteSnapshot(context.Context) error
+}
+
+// Snapshots is the state of a member's local chain snapshots.
+type Snapshots struct {
+	Every   time.Duration // 0: none are wanted
+	Newest  time.Time     // zero: there is none
+	Up      time.Time     // since when the node has answered; zero: it does not
+	Takes   time.Duration // how long the next one is expected to halt the node
+	Pending bool          // nodeos has begun one that is not finished
+	Problem string        // why none can be made
+}
+
+// Age returns the age of the newest snapshot or, without one, how long the node has run. It is 0 without either.
+func (s Snapshots) Age(now time.Time) time.Duration {
+	return now.Sub(cmp.Or(s.Newest, s.Up, now))
 }
 
 // Has reports whether v implements the interface T.

@@ -29,6 +29,14 @@ func WorkloadOf(group int) Workload {
 	return w
 }
 
+// Bytes estimates how much memory and disk data the processes have worked on.
+func (w Workload) Bytes() (n int64) {
+	for _, e := range w {
+		n += int64(e.pages) * 4096
+	}
+	return n
+}
+
 func effortOf(s proc.Stat) effort {
 	read, written, _ := proc.Default.DiskIO(s.PID)
 	return effort{

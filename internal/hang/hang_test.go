@@ -1,7 +1,9 @@
 package hang
 
 import (
+	"bytes"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -87,9 +89,9 @@ func TestWorkloadOfRealProcesses(t *testing.T) {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		_ = cmd.Wait()
 	}
-	group, at := must[int](t)(unix.Getpgid(0)), time.Now()
+	group, at := unix.Getpgrp(), time.Now()
 	before := WorkloadOf(group)
-	touchPages(500 * time.Millisecond)
+	runtime.KeepAlive(bytes.Repeat([]byte{1}, 64<<20))
 	if advances, _ := WorkloadOf(group).Since(before, time.Since(at)); !advances {
 		t.Error("a process that fills memory does not advance")
 	}

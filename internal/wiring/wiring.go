@@ -58,6 +58,7 @@ func NewOperations(c operations.Config) (*operations.Coordinator, error) {
 	err := capability.Require("operations.Config", map[string]bool{
 		"Updater.SnapshotBefore": c.Node == nil || snapshots,           // an upgrade has a way back
 		"BeforeStop":             c.Node == nil || c.BeforeStop != nil, // the active finalizer key moves away first
+		"Backups.WriteSnapshot":  c.Backups == nil || capability.Has[capability.LocalSnapshotter](c.Backups),
 	})
 	if err != nil {
 		return nil, err

@@ -62,6 +62,11 @@ func (n *Node) View() control.NodeView {
 			out.Reason += ": " + st.Reason
 		}
 	}
+	w := n.work.Load()
+	out.Started, out.WorkedAt = st.StartedAt, w.at
+	if st.PID != 0 && n.now().Sub(w.at) < workShown {
+		out.Work = w.text
+	}
 	if v.PeersKnown {
 		out.Connected = hostPorts(v.PeerAddresses)
 	}

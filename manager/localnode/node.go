@@ -12,9 +12,11 @@ import (
 	"roundtable/chain"
 	"roundtable/clock"
 	"roundtable/config"
+	"roundtable/internal/keeper"
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/gate"
+	"roundtable/notify"
 )
 
 // Node is this member's nodeos with its gate. Supervisor and Monitor are nil until Supervise.
@@ -44,8 +46,9 @@ type Node struct {
 
 	signing signingKeys
 	halt    halt
+	work    notify.Value[work]
 	program atomic.Pointer[node.Program] // of the last start
-	copied  atomic.Bool                  // its stdout repeats what is on stderr
+	copied  atomic.Bool                  // it is Leap 5, whose stdout repeats what is on stderr
 
 	mu     sync.Mutex
 	blocks []chain.Block // the newest blocks of the node's chain, ascending without gaps
@@ -68,6 +71,7 @@ type Start struct {
 	Ended      func()                                      // see node.Config
 	Admit      func(context.Context) error                 // the last check before a start, after Prepare; nil = none
 	Unrecorded func()                                      // nodeos has no record of its votes; nil = nothing
+	Keeper     *keeper.Link                                // see node.Config
 }
 
 const (
@@ -157,16 +161,21 @@ func (n *Node) Supervise(s Start) (err error) {
 		disk = os.Getenv(EnvDisk)
 	}
 	var stdout func() (*os.File, error)
+	var adoptStdout func(int)
 	var waits func() uint64
 	var expectHead func() func(chain.Block)
 	if n.Gate != nil {
 		stdout, expectHead = n.Gate.Open, n.Gate.ExpectHead
+		adoptStdout = func(fd int) {
+			n.open.Store(int64(n.Supervisor.Status().Starts)) // peers may have been connected for long
+			n.Gate.Adopt(fd, n.copied.Load())
+		}
 		waits = func() uint64 { return n.Gate.Metrics().WaitSeconds.Count }
 	}
 	n.Supervisor, err = node.New(node.Config{
 		ConfigDir: c.Node.ConfigDir, DataDir: c.Node.DataDir, Program: s.Program, Pipeline: n.Pipeline, Client: n.Client, Prepare: n.prepare,
 		Ended: n.ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down,
-		Log: log, Now: n.now, Statfs: statfs(disk),
+		Log: log, Now: n.now, Statfs: statfs(disk), Keeper: s.Keeper, AdoptStdout: adoptStdout,
 		StopDelay: func() time.Duration {
 			if n.StopDelay == nil {
 				return 0
@@ -288,7 +297,7 @@ func (n *Node) Run(ctx context.Context, beside ...func(context.Context)) error {
 	serving := make(chan error, 1)
 	serve, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
-	loops := append([]func(context.Context){n.Monitor.Run, n.identify}, beside...)
+	loops := append([]func(context.Context){n.Monitor.Run, n.identify, n.followWork}, beside...)
 	if n.Gate == nil {
 		serving <- nil
 	} else {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,12 +17,14 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 	"roundtable/node"
+	"roundtable/notify"
 )
 
 // backups performs this member's steps of backup, restore and maintenance operations, and makes its local chain
@@ -41,6 +44,9 @@ type backups struct {
 	now           func() time.Time
 	step          func(op string)
 	log           *slog.Logger
+
+	collecting sync.Mutex // taken before mu
+	local      notify.Value[capability.Snapshots]
 
 	mu      sync.Mutex
 	orphans map[string]bool // volume snapshots that cannot be released and were already logged
@@ -78,27 +84,23 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 	return err
 }
 
-// files lists the data files that belong in a backup, relative to the data folder.
+// files lists the data files that belong in a backup, relative to the folder that it returns.
 func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir string, err error) {
-	layout, err := b.layout()
-	if err != nil {
-		return nil, "", err
-	}
+	layout := b.node.Supervisor.Layout()
 	all, err := layout.Files()
 	if err != nil {
 		return nil, "", err
 	}
 	for _, f := range all {
-		if !wanted(f) {
-			continue
+		// A state-dir may have other owners' files too.
+		foreign := strings.HasPrefix(f.Name, "state/") && !node.IsStateFile(filepath.Base(f.Name)) &&
+			layout.State != node.DefaultLayout(layout.Data).State
+		if wanted(f) && !foreign {
+			files = append(files, f.Name)
 		}
-		name, err := filepath.Rel(layout.Data, f.Path)
-		if err != nil || !filepath.IsLocal(name) {
-			return nil, "", hint.With(fmt.Errorf("%s is not in the node's data folder", f.Path), layoutHint)
-		}
-		files = append(files, filepath.ToSlash(name))
 	}
-	return files, layout.Data, nil
+	dir, err = b.sourceFolder(layout)
+	return files, dir, err
 }
 
 // meta describes the backup from the node's current state; the backup has this head or a later one.
@@ -135,7 +137,7 @@ func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report 
 	if j.Stage != "" { // an earlier process copied it
 		return b.start(ctx)
 	}
-	if _, err := b.layout(); err != nil {
+	if _, err := b.sourceFolder(b.node.Supervisor.Layout()); err != nil {
 		return err
 	}
 	if j.Meta, err = b.meta(ctx, t); err != nil {
@@ -241,6 +243,12 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		return err
 	}
 	defer b.node.Shooting.Unlock()
+	if f, ok := b.snapshotOfHaltedChain(); ok {
+		return b.reuseSnapshot(ctx, t, j, f)
+	}
+	if err := b.awaitOrdered(ctx); err != nil {
+		return err
+	}
 	if j.Meta, err = b.meta(ctx, t); err != nil {
 		return err
 	}
@@ -267,7 +275,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
 	}
 	report(0, "nodeos is writing the snapshot; it is ready once its block is irreversible")
-	ctx, cancel := context.WithTimeoutCause(ctx, b.cfg().Backup.SnapshotTimeout.D(), errSnapshotLate)
+	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
 	defer cancel()
 	s, err := b.node.Client.CreateSnapshot(ctx)
 	if errors.Is(err, node.ErrSnapshotExists) { // there is one of the head block: the chain is not advancing
@@ -278,21 +286,64 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 			err = hint.With(fmt.Errorf("%w in %s", errSnapshotLate, b.cfg().Backup.SnapshotTimeout),
 				"nodeos waits until the block is irreversible; check that the chain advances, or raise backup.snapshot_timeout")
 		}
-		return fmt.Errorf("chain snapshot: %w", err)
+		// If nodeos still finishes it, it becomes a local one.
+		late := b.changeOrder(func(o *snapshotOrder) { o.Head, o.Existing, o.Scheduled = j.Meta.Head, existing, scheduled })
+		return errors.Join(fmt.Errorf("chain snapshot: %w", err), late)
 	}
 	b.step("nodeos made it")
-	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
-	j.Folder = filepath.Dir(filepath.Dir(s.Path))
-	j.Files = []string{filepath.Base(filepath.Dir(s.Path)) + "/" + filepath.Base(s.Path)}
 	if !slices.Contains(existing, s.Path) && !isScheduled(scheduled, s) {
 		j.File = s.Path
 	}
-	j.Stage = stageSnapshot
-	if err := b.save(j, "shot"); err != nil {
+	if err := b.noteSnapshot(j, s); err != nil {
 		return err
 	}
 	report(100, fmt.Sprintf("snapshot of block #%d", s.HeadNum))
 	return nil
+}
+
+// haltedAfter is how long finality must have stood still for a new chain snapshot to be hopeless (fact 26).
+const haltedAfter = 30 * time.Second
+
+// snapshotOfHaltedChain returns the newest local snapshot if no new one could be finished.
+func (b *backups) snapshotOfHaltedChain() (node.SnapshotFile, bool) {
+	view, _ := b.node.Monitor.View()
+	if list := b.paths.LocalSnapshots(); len(list) > 0 && view.Healthy && b.now().Sub(view.LIBAt) > haltedAfter {
+		return list[0], true
+	}
+	return node.SnapshotFile{}, false
+}
+
+// reuseSnapshot makes a local snapshot the content of a backup.
+func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j *journal, f node.SnapshotFile) error {
+	block, err := b.node.Client.BlockInfo(ctx, f.Num)
+	if err != nil {
+		return fmt.Errorf("the chain has halted, and the block of the last chain snapshot is unknown: %w", err)
+	}
+	if j.Meta, err = b.meta(ctx, t); err != nil {
+		return err
+	}
+	if err := b.preHook(ctx, j); err != nil {
+		return err
+	}
+	dir := b.paths.Layout().Snapshots
+	path := filepath.Join(dir, filepath.Base(f.Path))
+	if err := os.Link(f.Path, path); err == nil { // retention may delete the local one meanwhile
+		j.File = path
+	} else if !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	return b.noteSnapshot(j, node.Snapshot{
+		HeadNum: f.Num, HeadID: f.ID, Time: block.Time, Path: path,
+	})
+}
+
+// noteSnapshot records the chain snapshot that a backup is to store.
+func (b *backups) noteSnapshot(j *journal, s node.Snapshot) error {
+	j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime, j.Meta.LIB = s.HeadNum, s.HeadID, s.Time.UnixMilli(), s.HeadNum
+	j.Folder = filepath.Dir(filepath.Dir(s.Path))
+	j.Files = []string{filepath.Base(filepath.Dir(s.Path)) + "/" + filepath.Base(s.Path)}
+	j.Stage = stageSnapshot
+	return b.save(j, "shot")
 }
 
 // snapshotOfHead is the finished chain snapshot of the node's head.
@@ -410,20 +461,29 @@ func (b *backups) start(ctx context.Context) error {
 	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {
 		return b.node.StartNode(ctx)
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.cfg().Upgrade.StepTimeout.D())
+	ctx, cancel := b.whileNodeWorks(context.WithoutCancel(ctx), b.cfg().Upgrade.StepTimeout, context.DeadlineExceeded)
 	defer cancel()
 	return b.node.StartNode(ctx)
 }
 
-// The hint for an operator whose node keeps its files in places a backup does not support.
-const layoutHint = "remove blocks-dir, state-dir and blocks-retained-dir from the node's configuration: " +
-	"backups need blocks and state in the node's data folder"
-
-// layout is the location of the node's files; they must be in its data folder, where a rename can replace them.
-func (b *backups) layout() (node.Layout, error) {
-	l := b.node.Supervisor.Layout()
-	if d := node.DefaultLayout(l.Data); l.Blocks != d.Blocks || l.State != d.State || l.Retained != d.Retained {
-		return l, hint.With(fmt.Errorf("the node's blocks are in %s and its state in %s", l.Blocks, l.State), layoutHint)
+// sourceFolder returns a folder with the layout of a backup: the node's data folder or, if options put its files
+// elsewhere, a folder of links.
+func (b *backups) sourceFolder(l node.Layout) (string, error) {
+	if d := node.DefaultLayout(l.Data); l.Blocks == d.Blocks && l.State == d.State && l.Retained == d.Retained {
+		return l.Data, nil
 	}
-	return l, nil
+	if b.cfg().Backup.VolumeDriver != "" {
+		return "", hint.With(fmt.Errorf("the node's blocks are in %s and its state in %s", l.Blocks, l.State),
+			"a volume driver copies only the data folder: remove backup.volume_driver, or back up chain snapshots")
+	}
+	dir := b.paths.Journal("source")
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
+		return "", err
+	}
+	for name, target := range map[string]string{"blocks": l.Blocks, "state": l.State, "retained": l.Retained} {
+		if err := os.Symlink(target, filepath.Join(dir, name)); err != nil {
+			return "", err
+		}
+	}
+	return dir, nil
 }

@@ -41,6 +41,14 @@ type bootRecord struct {
 	Applied []string `json:"applied"`
 }
 
+// pending reports whether the named backup or chain snapshot is to be applied. Each name replaces a node's data only
+// once. An empty node has nothing to lose, so it uses the source again, unless that is gone or a newer one is wanted.
+func (r bootRecord) pending(b config.Bootstrap, data node.Contents) bool {
+	label := sourceLabel(b)
+	gone := b.Backup == "" && filepath.IsAbs(b.Snapshot) && !nodedata.Exists(b.Snapshot)
+	return label != "" && (!slices.Contains(r.Applied, label) || data.Empty() && !gone && !b.Latest)
+}
+
 func (s *starter) bootPath() string { return s.paths.Journal("bootstrap.json") }
 
 // readJSON reads a file into v, which stays as it is if there is no such file.
@@ -198,7 +206,11 @@ func (s *starter) boot(ctx context.Context) error {
 			return err
 		}
 	}
-	if label != "" && !slices.Contains(known.Applied, label) {
+	holds, err := s.paths.Contents()
+	if err != nil {
+		return err
+	}
+	if known.pending(b, holds) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -214,10 +226,6 @@ func (s *starter) boot(ctx context.Context) error {
 			return err
 		}
 		return begin("[bootstrap] names this backup", staging, snapshot, "")
-	}
-	holds, err := s.node.Supervisor.Layout().Holds()
-	if err != nil {
-		return err
 	}
 	if !holds.Empty() {
 		s.log.Info("the node begins with the data that is there")

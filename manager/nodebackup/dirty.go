@@ -39,7 +39,8 @@ var restoreCauses = []node.Cause{
 // dirtyReason implements Runner.Dirty.
 func (s *starter) dirtyReason() (reason string, restore bool) {
 	st, d := s.node.Supervisor.Status(), s.dirty.Load()
-	if st.State != node.StateFailed || st.LastExit == nil || !slices.Contains(restoreCauses, st.LastExit.Cause) {
+	down := st.State == node.StateFailed || s.awaitsRestore()
+	if !down || st.LastExit == nil || !slices.Contains(restoreCauses, st.LastExit.Cause) {
 		return "", false
 	}
 	switch {
@@ -54,10 +55,15 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
+// awaitsRestore reports whether the node is stopped by preferRestore.
+func (s *starter) awaitsRestore() bool {
+	return s.restoreFirst.Load() && s.node.Supervisor.Status().State == node.StateStopped
+}
+
 // untilReplay is how long a node waits for a restore before it replays; negative: it does not wait. If the catalogue
 // has nothing to restore, it replays at once. During a restore it does not replay.
 func (s *starter) untilReplay() time.Duration {
-	if s.cfg().Backup.AutoRestore != config.RestoreFirst {
+	if s.cfg().Backup.AutoRestore != config.RestoreFirst && !s.awaitsRestore() {
 		return -1
 	}
 	if reason, _ := s.dirtyReason(); reason == "" {
@@ -100,6 +106,11 @@ func hasDoneBackup(s *fsm.State) bool {
 func (s *starter) replay() {
 	d := s.dirty.Load()
 	s.dirty.Store(&dirtyState{d.reason, s.now(), true}) // the next attempt follows later
+	if s.awaitsRestore() && s.node.Changing.TryLock() {
+		defer s.node.Changing.Unlock()
+		s.node.OrderStart() // it fails again, and is then rescued from a local source
+		return
+	}
 	c, err := s.node.Supervisor.Layout().Holds()
 	if err != nil || !c.Replayable() || !s.node.Changing.TryLock() {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,

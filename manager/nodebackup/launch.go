@@ -15,14 +15,18 @@ func (s *starter) program(ctx context.Context) (node.Program, error) {
 	if err != nil {
 		return p, err
 	}
+	_, once := splitOneOffs(p.Args)
+	s.rememberOneOffs(once) // here, since an adopted node is not launched
 	tx := s.lock()
 	defer s.unlock(tx)
-	if id := p.Tag + " " + p.Path; id != s.failedProgram { // another version may read other snapshots
+	if id := programID(p.Tag, p.Path); id != s.failedProgram { // another version may read other snapshots
 		s.failedSnapshots, s.failedProgram = nil, id
 	}
 	p.Launch = s.launch
 	return p, s.mayStart(tx)
 }
+
+func programID(tag, path string) string { return tag + " " + path }
 
 // mayStart returns an error while the node's data is not in place.
 func (s *starter) mayStart(tx nodedata.Tx) error {
@@ -35,7 +39,6 @@ func (s *starter) mayStart(tx nodedata.Tx) error {
 // launch prepares the node's data for a start and returns the arguments for it.
 func (s *starter) launch(l node.Layout, args []string) ([]string, error) {
 	plain, once := splitOneOffs(args)
-	s.rememberOneOffs(once)
 	first, err := s.launchArgs()
 	if err != nil || len(first) > 0 {
 		return slices.Concat(plain, first), err
@@ -61,6 +64,9 @@ func (s *starter) launchArgs() ([]string, error) {
 	tx := s.lock()
 	defer s.unlock(tx)
 	if err := s.mayStart(tx); err != nil {
+		return nil, err
+	}
+	if err := tx.ReturnStateOf(s.failedProgram); err != nil {
 		return nil, err
 	}
 	if err := s.rebuildState(tx); err != nil {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"roundtable/config"
@@ -43,7 +42,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, err
 	}
 	b := c.Bootstrap
-	pending := sourceLabel(b) != "" && !slices.Contains(known.Applied, sourceLabel(b))
+	pending := known.pending(b, data)
 	switch {
 	case pending && b.Backup == "" && b.SnapshotFile():
 		err = o.file("the chain snapshot", b.Snapshot, checkSnapshotFile)
@@ -67,6 +66,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		err = o.file("the chain snapshot", once.path(optSnapshot), checkSnapshotFile)
 	case once.has(optGenesis):
 		o.Genesis, err = once.path(optGenesis), o.file("the genesis", once.path(optGenesis), nil)
+	case b.Snapshot != "":
+		err = o.file("the chain snapshot", b.Snapshot, checkSnapshotFile)
 	default:
 		err = errors.New("the node has no chain data, and [bootstrap] names no source")
 	}

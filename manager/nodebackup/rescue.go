@@ -45,6 +45,9 @@ func unfinished(e node.Exit) bool {
 
 // rescue implements Runner.Rescue.
 func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
+	if s.preferRestore(exit) {
+		return true, ""
+	}
 	tx := s.lock()
 	defer s.unlock(tx)
 	swap, unsettled := tx.Unsettled()
@@ -85,7 +88,15 @@ func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait 
 	case len(snapshots) > 0:
 		source, snapshot = fromSnapshotFile+snapshots[0].Path, snapshots[0].Path
 		if wait = s.space.stateShortage(); wait != "" {
-			return false, wait, nil
+			// A state that another version could load is given up only for a snapshot that is known to fit the block log.
+			if !slices.ContainsFunc(snapshots, func(f node.SnapshotFile) bool {
+				return (f.Num != 0 || exit.Dirty()) && verifySnapshot(f.Path) == nil
+			}) {
+				return false, wait, nil
+			}
+			if err := tx.DeleteState(); err != nil {
+				return false, "", err
+			}
 		}
 	case fresh && c.Unindexed: // nodeos will say what the block log lacks
 	case fresh && c.Last <= 1: // a chain without blocks
@@ -100,7 +111,15 @@ func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait 
 	if exit.Dirty() || fresh {
 		suffix = nodedata.SuffixDirty
 	}
-	return true, "", tx.Rescue(source, snapshot, only, suffix)
+	if err := tx.Rescue(source, snapshot, only, suffix); err != nil {
+		return false, "", err
+	}
+	if c.Clean() && s.lastUp != "" && s.lastUp != s.failedProgram {
+		if err := tx.KeepStateFor(s.lastUp); err != nil {
+			s.log.Warn("a rollback would have to rebuild the state", logkey.Err, err)
+		}
+	}
+	return true, "", nil
 }
 
 // nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
@@ -25,9 +26,6 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 	case ok && s.Operation == t.Operation, j.Stage == stageKept, j.Stage == stageReturned,
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
-	}
-	if _, err := b.layout(); err != nil {
-		return err
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
 		return err
@@ -81,12 +79,23 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	if err != nil {
 		return err
 	}
+	dropState, err := b.planRoom(t, staging, snapshot)
+	if err != nil {
+		return err
+	}
 	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
 	report(0, "stopping the node")
 	if err := b.stop(ctx); err != nil {
 		return errors.Join(err, b.start(ctx))
+	}
+	if dropState {
+		tx := b.data.Lock()
+		err = tx.DeleteState()
+		if tx.Unlock(); err != nil {
+			return errors.Join(err, b.start(ctx))
+		}
 	}
 	report(10, "moving the node's data aside")
 	if t.Auto && snapshot != "" && b.joinsLog(j.Meta.Head) {
@@ -99,6 +108,35 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	}
 	b.log.Info("the node's data was replaced", "backup", t.Backup, "head", j.Meta.Head)
 	return b.startSwapped(ctx, report)
+}
+
+// planRoom checks the disks that a fetched backup is going to, and reports whether the node's state must be deleted to
+// make room. That is allowed if the state is dirty, or can be rebuilt should the restore fail.
+func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
+	l := b.paths.Layout()
+	for name, dir := range map[string]string{"blocks": l.Blocks, "retained": l.Retained} {
+		if size := nodedata.SizeOf(filepath.Join(staging, name)); size > 0 && nodedata.Exists(dir) && !node.SameDisk(dir, staging) {
+			if err := b.space.checkAvailable(dir, size); err != nil {
+				return false, err
+			}
+		}
+	}
+	if snapshot == "" && node.SameDisk(l.State, staging) || b.space.stateShortage() == "" {
+		return false, nil
+	}
+	st := b.node.Supervisor.Status()
+	if t.Auto || st.PID == 0 && st.LastExit != nil && st.LastExit.Dirty() {
+		return true, nil
+	}
+	back, err := b.newestUsable()
+	if err == nil {
+		err = verifySnapshot(back.Path)
+	}
+	if err != nil {
+		return false, hint.With(fmt.Errorf("%w for a second state in %s, and the present one could not be rebuilt: %w",
+			errNoRoom, l.State, err), "free some space, or wait for this member's next local chain snapshot")
+	}
+	return true, nil
 }
 
 // errCameBack is returned when a member requested a restore because its node could not start, but the node has started

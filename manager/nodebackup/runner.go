@@ -11,6 +11,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/panics"
 	"roundtable/logkey"
@@ -116,13 +117,13 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 }
 
 // Run follows the node's process until ctx ends: it records the data the node came up with, tracks a dirty database,
-// performs the bootstrap, makes local chain snapshots and removes expired folders aside.
+// performs the bootstrap, keeps local chain snapshots and removes expired folders aside.
 func (r *Runner) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer panics.Recover(ctx)
 	all.Go(func() { r.data.Run(ctx) })
-	all.Go(func() { r.backups.makeSnapshots(ctx) })
+	all.Go(func() { r.backups.tendSnapshots(ctx) })
 	r.starter.run(ctx)
 }
 
@@ -208,6 +209,12 @@ func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, say func(percent 
 func (r *Runner) Forget(ctx context.Context, needed func(backup string) bool) error {
 	return r.backups.forget(ctx, needed)
 }
+
+// LocalSnapshots returns the state of the local chain snapshots. It never blocks.
+func (r *Runner) LocalSnapshots() capability.Snapshots { return r.backups.local.Load() }
+
+// WriteSnapshot returns once nodeos has written a chain snapshot. Run keeps it when its block is irreversible.
+func (r *Runner) WriteSnapshot(ctx context.Context) error { return r.backups.writeSnapshot(ctx) }
 
 // KeepForUpgrade makes a chain snapshot before the node changes its version, and keeps it for the way back.
 func (r *Runner) KeepForUpgrade(

@@ -3,6 +3,7 @@ package nodebackup
 import (
 	"archive/tar"
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -152,4 +153,29 @@ func readable(path string) bool {
 	head := make([]byte, headSize)
 	n, _ := io.ReadFull(f, head)
 	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
+}
+
+// verifySnapshot checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
+// the header to the end mark. The format has no checksum.
+func verifySnapshot(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	word := make([]byte, 8)
+	if _, err := f.ReadAt(word, 0); err != nil || !bytes.HasPrefix(word, []byte(snapshotMagic)) {
+		return fmt.Errorf("%s is not a chain snapshot", path)
+	}
+	for at := int64(len(word)); ; {
+		_, err := f.ReadAt(word, at)
+		switch size := int64(binary.LittleEndian.Uint64(word)); {
+		case err == nil && size == -1:
+			return nil
+		case err != nil || size <= 0:
+			return fmt.Errorf("the chain snapshot %s is cut off or damaged at byte %d", path, at)
+		default:
+			at += int64(len(word)) + size
+		}
+	}
 }

@@ -1,7 +1,9 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,8 +15,10 @@ import (
 
 	"roundtable/chain"
 	"roundtable/clock"
-	"roundtable/fsm"
-	"roundtable/logkey"
+	"roundtable/config"
+	"roundtable/durable"
+	"roundtable/internal/capability"
+	"roundtable/internal/hang"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 	"roundtable/node"
@@ -22,166 +26,116 @@ import (
 
 // Local chain snapshots: this member's node creates one every node.snapshot_every, and the last node.snapshot_keep stay
 // in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
-// processes no block while it writes one.
+// processes no block while it writes one, so package operations decides when.
 
 const (
-	snapshotCheckInterval = 5 * time.Second
-	snapshotStartDelay    = time.Minute      // after the node's start: other nodes may be starting, too
-	firstTurn             = 20 * time.Second // offset between the members' first snapshots
-	snapshotLag           = 5 * time.Second  // maximum age of a current head
-	snapshotRate          = 50 << 20         // bytes per second that nodeos is assumed to write, until measured
+	snapshotCheckInterval = 2 * time.Second
+	snapshotRate          = 50 << 20 // bytes of state per second that nodeos is assumed to write at best
+	// snapshotReach is how many blocks may pass between a look at the head and nodeos' start on a snapshot.
+	snapshotReach = 2 * chain.WindowSlots
 )
 
-// snapshotTurn is the input for the decision whether to create a chain snapshot.
-type snapshotTurn struct {
-	now    time.Time
-	every  time.Duration
-	newest time.Time // time of the last snapshot, zero if none
-	up     time.Time // since when the node is up, zero if it is not
-	synced bool
-	busy   bool // an operation is running in the cluster
-	turn   int  // position of this member among those with a node
-	of     int
-	takes  time.Duration // expected duration
-	free   time.Duration // time until this node's next slot; negative if it does not sign
+// snapshotOrder is HOME/backup/snapshot.json: the last request to nodeos. nodeos finishes a snapshot even if nobody
+// waits for it any more, and this tells that file from the operator's own.
+type snapshotOrder struct {
+	Head      uint32                 `json:"head"`     // at the request; 0 once its file is kept
+	Existing  []string               `json:"existing"` // the snapshots in nodeos' folder then
+	Scheduled []node.SnapshotRequest `json:"scheduled"`
+	Took      time.Duration          `json:"took"` // to write the last one
 }
 
-// due reports whether to create a chain snapshot now. The members take turns, so that no two standbys pause at the same
-// time; the lease holder creates its snapshot between its production windows or not at all.
-func (s snapshotTurn) due() bool {
-	if s.every <= 0 || s.up.IsZero() || !s.synced || s.busy || s.of == 0 ||
-		s.now.Sub(s.up) < min(snapshotStartDelay, s.every) {
-		return false
-	}
-	if s.free >= 0 && s.free < 3*s.takes+10*time.Second {
-		return false
-	}
-	age, part := s.now.Sub(s.newest), s.every/time.Duration(s.of)
-	if s.newest.IsZero() || age > 2*s.every {
-		part = min(part, firstTurn)
-	} else if age < s.every-part {
-		return false
-	}
-	return part <= 0 || int(s.now.UnixNano()/int64(part)%int64(s.of)) == s.turn
+func (o snapshotOrder) made(f node.SnapshotFile) bool {
+	return o.Head != 0 && f.Num+1 >= o.Head && f.Num <= o.Head+snapshotReach && !slices.Contains(o.Existing, f.Path)
 }
 
-func (b *backups) makeSnapshots(ctx context.Context) {
-	tick := time.NewTicker(snapshotCheckInterval)
-	defer tick.Stop()
-	takes, failed := time.Duration(0), ""
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if !b.currentTurn(takes).due() {
-			continue
-		}
-		begun := time.Now()
-		err := b.makeSnapshot(ctx)
-		if took := time.Since(begun); err == nil {
-			takes = took // includes the wait until its block is irreversible, so it exceeds the pause of nodeos
-		}
-		text := ""
-		if err != nil && ctx.Err() == nil {
-			if text = err.Error(); text != failed {
-				b.log.Warn("no local chain snapshot: after a power loss the node restarts from an older one, "+
-					"or needs a manual restore", logkey.Err, err)
-			}
-			_ = clock.Sleep(ctx, min(b.cfg().Node.SnapshotEvery.D(), 10*time.Minute))
-		}
-		failed = text
+// readOrder returns the zero order if the file is unreadable: then no snapshot counts as ours, and none is deleted.
+func (b *backups) readOrder() (o snapshotOrder) {
+	if readJSON(b.paths.Journal("snapshot.json"), &o) != nil {
+		return snapshotOrder{}
+	}
+	return o
+}
+
+// changeOrder updates the stored order.
+func (b *backups) changeOrder(change func(*snapshotOrder)) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	o := b.readOrder()
+	change(&o)
+	text, _ := json.Marshal(o) // cannot fail
+	return durable.Write(b.paths.Journal("snapshot.json"), append(text, '\n'))
+}
+
+// tendSnapshots keeps the snapshots that nodeos finishes, and publishes their state, until ctx ends.
+func (b *backups) tendSnapshots(ctx context.Context) {
+	for ctx.Err() == nil {
+		_ = b.collectSnapshot(ctx) // the state has the error
+		_ = clock.Sleep(ctx, clock.NextTick(snapshotCheckInterval))
 	}
 }
 
-// currentTurn collects the input for the decision.
-func (b *backups) currentTurn(takes time.Duration) snapshotTurn {
-	now := b.now()
+// collectSnapshot keeps the ordered snapshot if nodeos has finished it, and publishes the state of the snapshots.
+func (b *backups) collectSnapshot(ctx context.Context) error {
+	b.collecting.Lock()
+	defer b.collecting.Unlock()
+	order := b.readOrder()
+	c, err := b.paths.Contents()
+	if i := slices.IndexFunc(c.Snapshots, order.made); i >= 0 {
+		err = b.keepOrdered(ctx, order, c.Snapshots[i])
+	}
 	view, _ := b.node.Monitor.View()
-	st := b.node.Supervisor.Status()
-	out := snapshotTurn{now: now, every: b.cfg().Node.SnapshotEvery.D(), takes: takes, free: -1,
-		synced: view.Healthy && !view.Syncing && view.ChainID != "" && view.Lag(now) < snapshotLag}
-	if st.State == node.StateRunning {
-		out.up = st.Since
+	state := capability.Snapshots{
+		Every: b.cfg().Node.SnapshotEvery.D(), Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
+		Takes: max(order.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second),
 	}
-	if takes == 0 {
-		out.takes = time.Duration(view.DB.Used/snapshotRate) * time.Second
+	if st := b.node.Supervisor.Status(); st.State == node.StateRunning {
+		state.Up = st.Since
 	}
-	if list := b.paths.LocalSnapshots(); len(list) > 0 {
+	local := b.paths.LocalSnapshots()
+	state.Newest = newestTime(local)
+	problem := err
+	if err == nil && state.Every > 0 && b.now().Sub(state.Newest) >= state.Every && !state.Pending {
+		problem = b.makeRoomForSnapshot() // now, so that production does not move in vain
+	}
+	if problem != nil {
+		state.Problem = problem.Error()
+	}
+	b.local.Store(state)
+	return err
+}
+
+// newestTime returns when the first of some snapshots was written; zero if that is unknown.
+func newestTime(list []node.SnapshotFile) time.Time {
+	if len(list) > 0 {
 		if info, err := os.Stat(list[0].Path); err == nil {
-			out.newest = info.ModTime()
+			return info.ModTime()
 		}
 	}
-	s, ok := b.clusterState()
-	if !ok {
-		return out
-	}
-	me := b.cfg().Manager.ID
-	out.busy = len(s.RunningOperations()) > 0
-	out.turn, out.of = turnOf(s, me)
-	if s.Lease.Open() && s.Lease.Holder == me {
-		slot := chain.SlotAt(now.UnixMilli())
-		out.free = 0
-		ours := func(name string) bool { return slices.Contains(b.cfg().Node.Producers, name) }
-		if next, ok := slot.Next(view.Schedule.Names(), ours); ok {
-			out.free = time.Duration(max(next, slot)-slot) * chain.SlotMillis * time.Millisecond
-		}
-	}
-	return out
+	return time.Time{}
 }
 
-// turnOf is a member's position among those with a node.
-func turnOf(s *fsm.State, id string) (turn, of int) {
-	for other, m := range s.Members {
-		if !m.HasNode() {
-			continue
-		}
-		of++
-		if other < id {
-			turn++
-		}
-	}
-	return turn, of
+// unfinished reports whether nodeos may still finish a snapshot. It never removes one that it failed to write.
+func (b *backups) unfinished(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && (awaitsFinality(path) || time.Since(info.ModTime()) < b.cfg().Backup.SnapshotTimeout.D())
 }
 
-// makeSnapshot has nodeos create a snapshot and keeps it.
-func (b *backups) makeSnapshot(ctx context.Context) error {
-	if !b.node.Shooting.TryLock() {
-		return nil // another snapshot is in progress
-	}
-	defer b.node.Shooting.Unlock()
-	if err := b.makeRoomForSnapshot(); err != nil {
+func awaitsFinality(path string) bool { return strings.HasPrefix(filepath.Base(path), ".pending-") }
+
+// keepOrdered moves a snapshot to the local ones, and deletes those that it supersedes.
+func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.SnapshotFile) error {
+	if err := keepSnapshot(ctx, b.node.Client, b.data, f.Path); err != nil {
 		return err
 	}
-	before, err := b.paths.Contents()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, b.cfg().Backup.SnapshotTimeout.D())
-	defer cancel()
-	scheduled, err := b.node.Client.SnapshotRequests(ctx)
-	if err != nil {
-		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
-	}
-	begun := time.Now()
-	s, err := b.node.Client.CreateSnapshot(ctx)
-	if errors.Is(err, node.ErrSnapshotExists) {
-		return nil // the chain is not advancing
-	}
-	if err != nil {
-		return fmt.Errorf("chain snapshot: %w", err)
-	}
-	if err := keepSnapshot(ctx, b.node.Client, b.data, s.Path); err != nil {
-		return err
-	}
-	existed := slices.ContainsFunc(before.Snapshots, func(f node.SnapshotFile) bool { return f.Path == s.Path })
-	if !existed && !isScheduled(scheduled, s) {
-		if err := b.data.DeleteSnapshot(s.Path); err != nil {
+	if !isScheduled(order.Scheduled, node.Snapshot{HeadNum: f.Num}) {
+		if err := b.data.DeleteSnapshot(f.Path); err != nil {
 			return err
 		}
 	}
-	b.log.Info("local chain snapshot made", "block", s.HeadNum, "took", time.Since(begun).Round(time.Millisecond))
+	if err := b.changeOrder(func(o *snapshotOrder) { *o = snapshotOrder{Took: o.Took} }); err != nil {
+		return err
+	}
+	b.log.Info("local chain snapshot made", "block", f.Num, "took", order.Took.Round(time.Millisecond))
 	b.data.ExpireSnapshots(b.cfg().Node.SnapshotKeep)
 	if s, ok := b.data.Unsettled(); ok && s.Snapshot == b.paths.BootSnapshot() {
 		return nil
@@ -190,6 +144,95 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// orderSnapshot records that the next snapshot is ours.
+func (b *backups) orderSnapshot(ctx context.Context) error {
+	if err := errors.Join(b.collectSnapshot(ctx), b.makeRoomForSnapshot()); err != nil {
+		return err
+	}
+	before, err := b.paths.Contents()
+	if err != nil {
+		return err
+	}
+	scheduled, err := b.node.Client.SnapshotRequests(ctx)
+	if err != nil {
+		return fmt.Errorf("list nodeos' scheduled snapshots: %w", err)
+	}
+	info, err := b.node.Client.Info(ctx)
+	if err != nil {
+		return fmt.Errorf("chain snapshot: %w", err)
+	}
+	return b.changeOrder(func(o *snapshotOrder) {
+		o.Head, o.Scheduled, o.Existing = info.HeadNum, scheduled, nil
+		for _, f := range before.Snapshots {
+			o.Existing = append(o.Existing, f.Path)
+		}
+	})
+}
+
+// whileNodeWorks returns a context that ends with a cause when the node has not advanced for so long.
+func (b *backups) whileNodeWorks(
+	ctx context.Context, limit config.Duration, cause error,
+) (context.Context, context.CancelFunc) {
+	return hang.WithTimeout(ctx, limit.D(), cause, b.node.Idle)
+}
+
+// awaitOrdered waits until an earlier order is no longer open, so that two snapshots are never taken for each other.
+// The caller holds Shooting.
+func (b *backups) awaitOrdered(ctx context.Context) error {
+	for b.collectSnapshot(ctx) == nil && b.readOrder().Head != 0 && b.local.Load().Pending {
+		if clock.Sleep(ctx, 200*time.Millisecond) != nil {
+			return fmt.Errorf("nodeos is busy with another chain snapshot: %w", context.Cause(ctx))
+		}
+	}
+	if b.readOrder().Head == 0 {
+		return nil
+	}
+	return b.changeOrder(func(o *snapshotOrder) { o.Head = 0 })
+}
+
+// makeSnapshot has nodeos create a snapshot and keeps it.
+func (b *backups) makeSnapshot(ctx context.Context) error {
+	if err := b.node.LockSnapshots(ctx); err != nil {
+		return err
+	}
+	defer b.node.Shooting.Unlock()
+	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
+	defer cancel()
+	if err := b.awaitOrdered(ctx); err != nil {
+		return err
+	}
+	if err := b.orderSnapshot(ctx); err != nil {
+		return err
+	}
+	_, err := b.node.Client.CreateSnapshot(ctx)
+	if err != nil && !errors.Is(err, node.ErrSnapshotExists) { // which means that the chain is not advancing
+		return fmt.Errorf("chain snapshot: %w", cmp.Or(context.Cause(ctx), err))
+	}
+	return b.collectSnapshot(ctx)
+}
+
+// writeSnapshot implements Runner.WriteSnapshot. The wait for finality takes minutes on Leap, and halts nothing.
+func (b *backups) writeSnapshot(ctx context.Context) error {
+	writing, stop := context.WithCancel(ctx)
+	defer stop()
+	begun, dir, result := time.Now(), b.paths.Layout().Snapshots, make(chan error, 1)
+	go func() {
+		defer stop()
+		result <- b.makeSnapshot(writing)
+	}()
+	written := false
+	for !written && clock.Sleep(writing, 100*time.Millisecond) == nil {
+		entries, _ := os.ReadDir(dir)
+		written = slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return awaitsFinality(e.Name()) })
+	}
+	stop()
+	took := time.Since(begun)
+	if err := <-result; err != nil && !written {
+		return err
+	}
+	return errors.Join(b.changeOrder(func(o *snapshotOrder) { o.Took = took }), b.collectSnapshot(ctx))
 }
 
 // isScheduled reports whether a snapshot is also one that the operator scheduled in nodeos, which makes one file for
@@ -206,16 +249,16 @@ func (b *backups) makeRoomForSnapshot() error {
 	if list := b.paths.LocalSnapshots(); len(list) > 0 {
 		need = max(uint64(list[0].Size), 1<<20) / 4 * 5
 	}
-	tight := func() (found node.Space, is bool) {
+	tight := func() (node.Space, bool) {
 		dir := b.paths.Layout().Snapshots
 		free, err := b.space.free(dir)
 		for _, s := range b.node.Supervisor.Spaces() {
-			if err == nil && s.Dir == b.paths.Layout().Data {
+			if err == nil && node.SameDisk(s.Dir, dir) {
 				s.Free = free
 				return s, free < s.Least+need
 			}
 		}
-		return found, false
+		return node.Space{}, false
 	}
 	for n := len(b.paths.LocalSnapshots()); ; n-- {
 		s, is := tight()

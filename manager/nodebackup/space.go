@@ -100,12 +100,12 @@ func (d diskSpace) stateShortage() string {
 		return ""
 	}
 	free, ferr := d.free(dir)
-	if err != nil || ferr != nil || uint64(nodedata.Allocated(info)) <= free {
+	if err != nil || ferr != nil || uint64(nodedata.Allocated(info)+d.reserve(dir)) <= free {
 		return ""
 	}
 	return hint.Format(fmt.Sprintf("nodeos cannot load its state, and there is not enough space for a new one: "+
 		"%s of the %s needed are free in %s",
-		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(nodedata.Allocated(info)), dir),
+		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(nodedata.Allocated(info)+d.reserve(dir)), dir),
 		"free some space, or delete the unusable state")
 }
 

@@ -36,12 +36,14 @@ type starter struct {
 	pause        time.Duration // first delay between attempts to bootstrap
 	log          *slog.Logger
 
-	dirty atomic.Pointer[dirtyState]
+	dirty        atomic.Pointer[dirtyState]
+	restoreFirst atomic.Bool // a restore was preferred for the current dirty state
 
 	mu              sync.Mutex // taken before the lock of data, never after it
 	blocked         string     // why the node may not start yet; "" if it may
 	failedSnapshots []string   // chain snapshots that nodeos could not load
-	failedProgram   string     // the program that could not load them
+	failedProgram   string     // the current program, which could not load them
+	lastUp          string     // the last program that the node was up with
 	argSnapshot     string     // the chain snapshot in the program's own arguments
 	replayOrder     string     // the replay that those arguments order
 }
@@ -106,6 +108,10 @@ func (s *starter) observe(ctx context.Context, st node.Status) {
 		if d.reason != "" {
 			s.dirty.Store(new(dirtyState))
 		}
+		s.mu.Lock()
+		s.lastUp = programID(st.Tag, st.Path)
+		s.mu.Unlock()
+		s.restoreFirst.Store(false)
 		s.settleBoot(ctx)
 		s.forgetReplays()
 	case st.LastExit != nil && st.LastExit.Dirty() && d.reason == "":

@@ -26,7 +26,7 @@ func (b *backups) keepForUpgrade(
 	if err != nil {
 		return f, err
 	}
-	if order.Rebuild && b.space.stateShortage() != "" {
+	if order.Rebuild && b.space.stateShortage() != "" && verifySnapshot(f.Path) != nil {
 		return f, fmt.Errorf("%w: the new version needs a second state in %s, as large as the present one",
 			errNoRoom, b.paths.Layout().State)
 	}
@@ -46,10 +46,6 @@ func (b *backups) freshSnapshot(ctx context.Context) (node.SnapshotFile, error) 
 	if err != nil {
 		return node.SnapshotFile{}, fmt.Errorf("chain snapshot: %w", err)
 	}
-	if err := b.node.LockSnapshots(ctx); err != nil { // makeSnapshot would not wait for one in progress
-		return node.SnapshotFile{}, err
-	}
-	b.node.Shooting.Unlock()
 	if err := b.makeSnapshot(ctx); err != nil {
 		return node.SnapshotFile{}, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/hang"
 	"roundtable/node"
 )
 
@@ -66,7 +67,7 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	if err := u.Node.Answers(ctx); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, snapshotWait)
+	ctx, cancel := hang.WithTimeout(ctx, snapshotWait, context.DeadlineExceeded, u.Node.Idle)
 	defer cancel()
 	if err := u.Node.LockSnapshots(ctx); err != nil {
 		return "", err

@@ -191,7 +191,8 @@ func (w *Watchdog) lookAtHead(s *fsm.State) headLook {
 	_, halted := s.Halted(w.ID)
 	_, fork := s.HardFork()
 	o, works := s.Working(w.ID)
-	l.busy = m.Maintenance || halted || fork || works && o.Kind != fsm.KindRestart || w.Node.Shooting()
+	l.busy = m.Maintenance || halted || fork || works && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
+		peers[w.ID].Report.Working
 	l.shared = len(s.RunningOperations()) > 0 || s.Cluster.Maintenance
 	return l
 }

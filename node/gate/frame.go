@@ -23,6 +23,10 @@ type framer struct {
 	exceptions bool
 }
 
+// midText returns a framer for a stream that others have read before. Its first packets may be the rest of a long
+// text, which a peer can choose. So they count as such, up to the first newline packet [S5].
+func midText(exceptions bool) framer { return framer{open: true, full: true, exceptions: exceptions} }
+
 // feed processes one packet. done: a text is complete (valid until the next feed), and trusted is whether it is a trusted line. odd: the
 // packet violates the grammar.
 func (f *framer) feed(p []byte) (text []byte, trusted, done, odd bool) {

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"roundtable/clock"
 )
 
 const (
@@ -18,18 +16,15 @@ const (
 	lineQueue   = 4096    // texts waiting for OnLine
 	drainAtOnce = 64      // packets the reader takes before it releases the lock
 	drainMost   = 8192    // packets a request takes before it gives up because nodeos floods its log
-	lookEvery   = 250 * time.Millisecond
-	lookBusy    = 5 * time.Millisecond // while nodeos floods its log, or if the pipe is small
-	busyFor     = time.Second
+	// lookPause is the time between two looks at the pipe, and so the longest that a burst of lines holds nodeos.
+	lookPause = 5 * time.Millisecond
 )
 
 // run is one process of nodeos: its stdout and the block it announced there. The gate's lock protects its fields, except
-// the channels and room, which do not change.
+// the channels and fd, which do not change.
 type run struct {
 	id    uint64
 	fd    int // the reading end; valid until ended
-	room  int // capacity of the pipe in packets
-	taken int // packets read so far
 	ended bool
 	frame framer
 	main  []string // possible names of nodeos' main thread in this run's log; nil before the first line
@@ -40,7 +35,6 @@ type run struct {
 	watch clockWatch // valid until ended
 	lines chan []byte
 
-	wake      chan struct{} // makes the reader poll at once
 	delivered chan struct{} // closed when OnLine has received the last line
 }
 
@@ -60,14 +54,21 @@ func (g *Gate) Open() (child *os.File, err error) {
 			break
 		}
 	}
-	r := &run{
-		fd: fds[0], block: &announced{}, lines: make(chan []byte, lineQueue), watch: watchClock(),
-		wake: make(chan struct{}, 1), delivered: make(chan struct{}),
-	}
+	g.begin(&run{fd: fds[0]})
+	return os.NewFile(uintptr(fds[1]), "nodeos-stdout"), nil
+}
+
+// Adopt is Open for a nodeos that already runs. It takes over the non-blocking reading end of its stdout, which nobody
+// else may read from now on. leap5 says whether it is Leap 5.
+func (g *Gate) Adopt(fd int, leap5 bool) {
+	g.begin(&run{fd: fd, frame: midText(leap5), leap: leapLog{active: leap5, step: stepUnread}})
+}
+
+// begin completes a run and makes it the current one.
+func (g *Gate) begin(r *run) {
+	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueue), watchClock()
+	r.delivered = make(chan struct{})
 	r.leap.clockSet = r.watch.wasSet
-	if size, err := unix.FcntlInt(uintptr(fds[0]), unix.F_GETPIPE_SZ, 0); err == nil {
-		r.room = size / os.Getpagesize()
-	}
 	g.mu.Lock()
 	g.runs++
 	r.id = g.runs
@@ -75,21 +76,16 @@ func (g *Gate) Open() (child *os.File, err error) {
 	g.mu.Unlock()
 	go g.deliver(r)
 	go g.read(r)
-	return os.NewFile(uintptr(fds[1]), "nodeos-stdout"), nil
 }
 
-// Flush returns when OnLine has received all lines of a nodeos that has exited, or when ctx ends. The pipe is polled, so
-// without Flush those lines may arrive after the first ones of the next run.
+// Flush returns when OnLine has received all lines of a nodeos that has exited, or when ctx ends. Without it, those
+// lines may arrive after the first ones of the next run.
 func (g *Gate) Flush(ctx context.Context) error {
 	g.mu.Lock()
 	r := g.run
 	g.mu.Unlock()
 	if r == nil {
 		return nil
-	}
-	select {
-	case r.wake <- struct{}{}:
-	default:
 	}
 	select {
 	case <-r.delivered:
@@ -99,51 +95,44 @@ func (g *Gate) Flush(ctx context.Context) error {
 	}
 }
 
-// read keeps the pipe empty so that nodeos never blocks on it (fact 12). It polls instead of sleeping in the runtime's poller, which each of
-// some thirty packets per block would wake; signature requests drain the pipe themselves. A block's packets fill a tenth of the pipe, a burst
-// of a whole window of full blocks two thirds. Once a quarter has arrived between two polls, it polls often enough that no flood can fill the
-// pipe.
+// read keeps the pipe empty so that nodeos never blocks on it (fact 12). It wakes at the first packet and then
+// pauses, so that the thirty packets of a block are read together. Signature requests drain the pipe themselves.
 func (g *Gate) read(r *run) {
 	defer close(r.lines)
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	before, most, until := 0, drainAtOnce, time.Now() // packets taken by then, the number of further ones that is not a flood, and the time of the next decision
-	for {
-		select {
-		case <-timer.C:
-		case <-r.wake:
+	for ended := false; !ended; {
+		awaitData(r.fd)
+		time.Sleep(lookPause)
+		for empty := false; !empty; {
+			empty, ended = g.look(r)
 		}
-		empty, ended, taken := g.look(r)
-		for !empty {
-			empty, ended, taken = g.look(r)
-		}
-		if ended {
-			break
-		}
-		now := time.Now()
-		switch {
-		case r.room < 2*drainAtOnce || now.Before(until):
-			timer.Reset(lookBusy)
-			continue
-		case taken-before > most:
-			most, until = drainAtOnce*int(busyFor/lookEvery), now.Add(busyFor)
-			timer.Reset(lookBusy)
-		default:
-			most = drainAtOnce
-			timer.Reset(clock.NextTick(lookEvery))
-		}
-		before = taken
 	}
 	_ = unix.Close(r.fd) // unused once the run has ended
 	r.watch.close()
 }
 
+// awaitData returns when a pipe has data or no writer, or at once after an error. It uses a copy of the descriptor, so
+// that the runtime's poller watches the pipe only meanwhile: it would wake this process for every packet.
+func awaitData(fd int) {
+	dup, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return
+	}
+	f := os.NewFile(uintptr(dup), "nodeos-stdout")
+	defer f.Close()
+	if raw, err := f.SyscallConn(); err == nil {
+		_ = raw.Read(func(fd uintptr) bool {
+			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
+			return n > 0 || err != nil
+		})
+	}
+}
+
 // look reads the available packets in parts, so that the lock is free in between.
-func (g *Gate) look(r *run) (empty, ended bool, taken int) {
+func (g *Gate) look(r *run) (empty, ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	empty = g.drain(r, drainAtOnce)
-	return empty, r.ended, r.taken
+	return empty, r.ended
 }
 
 func (g *Gate) deliver(r *run) {
@@ -177,7 +166,6 @@ func (g *Gate) drain(r *run, most int) (empty bool) {
 			return true
 		default:
 			i++
-			r.taken++
 			g.packet(r, g.buf[:n])
 		}
 	}

@@ -259,7 +259,7 @@ func TestAFloodIsReadWithoutPauses(t *testing.T) {
 	for range 20 { // each fills half the pipe
 		n.say(slices.Repeat([]string{"x"}, 64)...)
 	}
-	if took := time.Since(begun); took > 4*lookEvery {
+	if took := time.Since(begun); took > time.Second {
 		t.Errorf("2560 packets took %v", took)
 	}
 }

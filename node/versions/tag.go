@@ -15,7 +15,8 @@ var (
 	tagRE    = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z._+-]*$`)
 	commitRE = regexp.MustCompile(`-[0-9a-f]{8,40}$`)
 
-	numbersRE = regexp.MustCompile(`^[0-9.]*[0-9]`)
+	forkNameRE = regexp.MustCompile(`^(?:[A-Za-z][0-9A-Za-z]*[-_])+(v?[0-9]+\.)`)
+	numbersRE  = regexp.MustCompile(`^[0-9.]*[0-9]`)
 )
 
 // CheckTag refuses tags that cannot be a folder's name: only letters, digits and . _ + - are allowed, at most 64
@@ -35,9 +36,11 @@ func normalizeVersion(version string) string {
 	return commitRE.ReplaceAllString(strings.TrimSuffix(version, "-dirty"), "")
 }
 
-// sameVersion reports whether a binary's reported version matches the tag.
+// sameVersion reports whether a binary's reported version matches the tag. Forks put a name in front of their tags,
+// but not of their versions: ce-v1.3.1wax01 on WAX, teloszero-v1.2.2 on Telos.
 func sameVersion(reported, tag string) bool {
-	return normalizeVersion(reported) == normalizeVersion(tag)
+	version := normalizeVersion(reported)
+	return version == normalizeVersion(tag) || version == normalizeVersion(forkNameRE.ReplaceAllString(tag, "$1"))
 }
 
 // mismatchHint returns the hint for a binary that reports a version other than its tag.

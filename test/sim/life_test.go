@@ -49,6 +49,10 @@ func (w *world) start(m *member) error {
 	if w.store != nil {
 		v := newVault(w.store, m.homeNow, m.frozen)
 		ops.Backups, conf.Repositories = v, v.Repositories
+		if n := m.slow; n != nil {
+			conf.Node, ops.Node, ops.Updater, ops.Backups = n, n, slowHome{m.homeNow, n}, slowVault{v, n}
+			ops.StepLimit = config.Default().Backup.StepLimit.D()
+		}
 	}
 	conf.Hold = func(step string) bool { return w.hold.holds(m.id, step) }
 	if m == w.members[0] {

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/capability"
 )
 
 // Lease is the operations' interface to the controllers of the lease; *control.Manager implements it.
@@ -39,7 +40,7 @@ type Config struct {
 	Gate            control.Gate // nil for a witness and for a reader
 	Updater         NodeUpdater  // nil for a witness, and if nodes cannot be restarted or upgraded
 	Backups         BackupRunner // nil for a witness, and if there are no backups
-	// BeforeStop is called before an operation stops the node, when this member can no longer get the lease; nil: nothing.
+	// BeforeStop is called before the node is stopped, or halted for a chain snapshot; nil: nothing.
 	BeforeStop func(context.Context)
 	// StepLimit is the default time limit for a step of a backup operation; 0: two hours.
 	StepLimit time.Duration
@@ -67,6 +68,7 @@ type Coordinator struct {
 
 	backupIDs atomic.Uint64 // number of backup ids created
 	stops     sync.Mutex    // held from the stop of the node for an operation until it has been started again
+	turns     sync.Mutex    // held during this member's turn for a chain snapshot
 	waiting   waits[uint64] // why operations wait
 	plans     waits[string] // why due plans do not fire
 }
@@ -78,6 +80,9 @@ func New(c Config) *Coordinator {
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
+	}
+	if c.BeforeStop == nil {
+		c.BeforeStop = func(context.Context) {}
 	}
 	if c.Hold == nil {
 		c.Hold = func(string) bool { return false }
@@ -107,6 +112,9 @@ func (m *Coordinator) Run(ctx context.Context) {
 	if m.backups != nil {
 		wg.Go(func() { m.lease.Loop(ctx, &retentionController{Coordinator: m}) })
 		wg.Go(func() { m.lease.Loop(ctx, &dirtyController{Coordinator: m}) })
+	}
+	if local, ok := m.backups.(capability.LocalSnapshotter); ok {
+		wg.Go(func() { m.takeSnapshots(ctx, local) })
 	}
 	if m.updater != nil {
 		wg.Go(func() { m.lease.Loop(ctx, &updaterReporter{m}, m.updater.Changed) })

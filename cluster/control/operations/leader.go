@@ -50,7 +50,8 @@ func (c *operationLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 			reasons[o.ID] = leaderClockOff
 			continue
 		}
-		d := plan(planInput{state: s, op: o, peers: c.cluster.Peers(), at: c.now(), since: c.since})
+		in := planInput{state: s, op: o, peers: c.cluster.Peers(), at: c.now(), since: c.since}
+		d := takingTurns(in, plan(in))
 		if d.wait != "" {
 			if d.lacks {
 				reasons[o.ID] = d.wait

@@ -73,6 +73,8 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err 
 	case fsm.StepTrigger:
 		return c.trigger(ctx, j)
 	case fsm.StepSnapshot:
+		c.beforeStop(ctx)
+		defer c.awaitCaughtUp(ctx, 0)
 		return c.updater.Snapshot(ctx)
 	case fsm.StepRestart, fsm.StepSwitch, fsm.StepUndo:
 		return c.replace(ctx, j)
@@ -99,7 +101,10 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 		tag, config = want.Tag, want.Config
 	default: // a plain restart also fixes what an operation left wrong while this member was away
 		if !runsWrong(want, fsm.Runs{Tag: view.Runs, Config: view.Config}) {
-			return "", "", down || j.part.Incarnation == c.incarnation
+			o, _ := s.Operation(j.op)
+			started := c.node.View().Started
+			survived := !started.IsZero() && started.UnixMilli() < o.Current().Since // its manager was replaced, but not the node
+			return "", "", down || j.part.Incarnation == c.incarnation || survived
 		}
 		tag = want.Tag
 		if view.Config == want.Refused {

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,7 @@ func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 		if _, err := c.snapshot(ctx, j, u.Tag); err != nil {
 			return "", err
 		}
+		c.awaitCaughtUp(ctx, 0)
 	}
 	j.resultCause = fsm.CauseNeedsSnapshot
 	return fmt.Sprintf("%s (%s): %s", needsSnapshot, reason, what), ctx.Err()
@@ -72,6 +74,7 @@ func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (s
 	}
 	c.pauseAt(ctx, "snapshot "+j.step)
 	j.say(0, "takes a chain snapshot")
+	c.beforeStop(ctx)
 	what, err := s.SnapshotBefore(ctx, tag)
 	if err != nil {
 		return "", fmt.Errorf("the node was not stopped, because it has no chain snapshot for %s: %w", versionName(tag), err)
@@ -96,7 +99,7 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 // the planner allowed for a snapshot.
 func withinLimit(ctx context.Context, j *stepRun, work func(context.Context) (string, error)) (string, error) {
 	limit := time.Duration(j.roll.Limit) * time.Millisecond
-	limited, cancel := context.WithTimeoutCause(ctx, limit, errLimit)
+	limited, cancel := j.withLimit(ctx, limit, errLimit)
 	defer cancel()
 	what, err := work(limited)
 	if err != nil && errors.Is(context.Cause(limited), errLimit) {
@@ -113,7 +116,7 @@ func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error
 	for {
 		s, _ := c.cluster.View()
 		o, _ := s.Operation(j.op)
-		reason := snapshotDelay(s, o, c.id)
+		reason := cmp.Or(c.look(s, o).otherSnapshot(), snapshotDelay(s, o, c.id))
 		if reason == "" {
 			return nil
 		}
@@ -163,7 +166,12 @@ func (c *rollingMember) refreshSnapshot(ctx context.Context, j *stepRun) {
 	if moving || s.Lease.Open() && s.Lease.Holder == c.id || c.snapshotReason(ctx, j, tag) == "" {
 		return
 	}
-	if _, err := c.snapshot(ctx, j, tag); err != nil && ctx.Err() == nil {
+	err := c.inTurn(ctx, true, func(*turn) error {
+		_, err := c.snapshot(ctx, j, tag)
+		c.awaitCaughtUp(ctx, 0)
+		return err
+	})
+	if err != nil && ctx.Err() == nil {
 		c.log.Warn("the chain snapshot for the hard fork was not renewed", logkey.Err, err)
 	}
 }

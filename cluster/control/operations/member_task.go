@@ -198,6 +198,8 @@ func (c *taskMember) upToDate(ctx context.Context) bool {
 // snapshot makes nodeos write a chain snapshot. A restart of the node for another reason loses it, so it is requested
 // again.
 func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) error {
+	c.beforeStop(ctx)
+	defer c.awaitCaughtUp(ctx, 0)
 	for {
 		run := c.node.View().Run
 		err := c.backups.Snapshot(ctx, t, j.say)
@@ -219,7 +221,7 @@ const claimTimeout = time.Minute
 // an operator cancels the operation.
 func (c *taskMember) limited(ctx context.Context, j *stepRun) (context.Context, context.CancelFunc) {
 	left := j.until.Sub(c.now())
-	return context.WithTimeoutCause(j.cancelable(ctx), left-min(left/4, c.limit(0)), errTooSlow)
+	return j.withLimit(j.cancelable(ctx), left-min(left/4, c.limit(0)), errTooSlow)
 }
 
 // stopped runs work that stops the node, as soon as that is allowed, and reports whether it was started.
@@ -295,7 +297,7 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 	if !begun || errors.Is(context.Cause(ctx), context.Canceled) { // the manager stops: its next process repeats the step
 		return "", err
 	}
-	keep, cancelKeep := context.WithTimeout(context.WithoutCancel(ctx), settleTime+c.limit(0))
+	keep, cancelKeep := c.whileNodeWorks(context.WithoutCancel(ctx), settleTime+c.limit(0))
 	defer cancelKeep()
 	if err != nil {
 		if back := c.putBack(keep, t); back != nil {

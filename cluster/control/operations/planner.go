@@ -112,7 +112,10 @@ func (p *look) lacks(format string, args ...any) decision {
 
 // waitUntil waits because of a problem, and fails the operation after the deadline.
 func (p *look) waitUntil(deadline int64, reason string) decision {
-	if p.millis() <= max(deadline, p.since.Add(hearTime).UnixMilli()) {
+	if other := p.otherSnapshot(); other != "" {
+		return p.lacks("%s", other)
+	}
+	if p.millis() <= max(deadline, p.since.Add(hearTime).UnixMilli(), p.afterSnapshots()) {
 		return p.lacks("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)

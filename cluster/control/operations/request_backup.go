@@ -110,7 +110,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	if reason := m.cannotTask(s, kind, t); reason != "" && !queued {
 		return 0, control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, t))
 	}
-	return m.cluster.Propose(ctx, m.newTask(kind, t, queue), key)
+	return m.cluster.Propose(ctx, m.strictIf(limit, m.newTask(kind, t, queue)), key)
 }
 
 // noDefaultRepository is the refusal of a request that names no repository, if there is none or several.

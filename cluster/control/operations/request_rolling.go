@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -50,7 +51,7 @@ func (m *Coordinator) Restart(ctx context.Context, r RestartRequest, key string)
 	if reason := m.mayRoll(s, roll.Members); reason != "" {
 		return 0, control.Refuse(ErrRestart, reason, rollHint)
 	}
-	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRestart, Roll: roll}, r.Queue, key)
+	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRestart, Roll: roll}, r.Limit, r.Queue, key)
 }
 
 // Upgrade starts an upgrade and returns the operation's id.
@@ -66,6 +67,12 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 				fmt.Sprintf("the hard fork at block %d is too close or has passed: the head is block %d", r.AtBlock, head),
 				"check --at-block: all nodes need time to prepare before that block")
 		}
+		for _, id := range s.MemberIDs() {
+			if version := s.Members[id].Node; cannotPauseRE.MatchString(version) {
+				return 0, control.Refuse(ErrUpgrade, fmt.Sprintf("nodeos %s on %s cannot stop at a block", version, id),
+					"that needs Spring 1.1 or later; upgrade before the fork, without --hard-fork")
+			}
+		}
 		if named {
 			return 0, control.Refuse(ErrUpgrade, "a hard fork must upgrade all members", "leave out --members")
 		}
@@ -78,8 +85,11 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindUpgrade, Roll: &fsm.Roll{
 		Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &u,
-	}}, r.Queue, key)
+	}}, r.Limit, r.Queue, key)
 }
+
+// cannotPauseRE matches the versions that lack pause_at_block: Leap 5.0 and Spring 1.0.
+var cannotPauseRE = regexp.MustCompile(`^v?[15]\.0\.\d`)
 
 // allButHeld returns the members for an operation on all nodes: nil, which lets the state choose them, unless a reader
 // keeps its node stopped.
@@ -131,7 +141,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: &fsm.Roll{
 		Members: members, Limit: m.limit(limit).Milliseconds(), Configs: configs, TakeOver: s.Cluster.TakeOver,
-	}}, queue, key)
+	}}, limit, queue, key)
 }
 
 // overlayRead returns the state once the members have reported on an overlay that was set a moment ago, or after
@@ -149,14 +159,14 @@ func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 }
 
 // startRolling proposes a rolling operation.
-func (m *Coordinator) startRolling(ctx context.Context, c fsm.StartOperation, queue time.Duration, key string) (uint64, error) {
+func (m *Coordinator) startRolling(ctx context.Context, c fsm.StartOperation, limit, queue time.Duration, key string) (uint64, error) {
 	c.Queue = queue > 0
 	wait := planTime
 	if c.Queue { // if it need not wait, the state sets the normal deadline
 		wait = min(queue, waitTime)
 	}
 	c.Deadline = m.now().Add(wait).UnixMilli()
-	return m.cluster.Propose(ctx, c, key)
+	return m.cluster.Propose(ctx, m.strictIf(limit, c), key)
 }
 
 // mayRoll is cannotRoll with the cases that this member cannot judge left out. Without a leader the reports are

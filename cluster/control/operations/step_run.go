@@ -21,7 +21,12 @@ type stepRun struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	given  time.Duration // time limit of the step
-	until  time.Time     // its deadline
+	until  time.Time     // its first deadline
+
+	began       time.Time
+	extends     bool      // progress extends its limits
+	mostPercent int       // only for observe
+	workedAt    time.Time // the same
 
 	resultCause fsm.Cause // reported with a successful end; only for the work's goroutine
 
@@ -29,6 +34,8 @@ type stepRun struct {
 	now  progress
 	stop context.CancelCauseFunc // cancels the work that can be canceled; nil: none yet
 	beat func()
+
+	advanced time.Time // when it last made progress that extends its limits
 }
 
 // progress is the state of a run for its reports.
@@ -41,6 +48,8 @@ type progress struct {
 	summary string      // the fault without its hint and the node's output, if it has them
 	stored  *fsm.Stored // content of the backup, at the end of its last step
 	damaged bool        // the fault is that the backup is damaged
+
+	deadline int64 // a later one for the step; 0: none
 }
 
 func (j *stepRun) progress() progress {

@@ -33,6 +33,9 @@ type stepRunner struct {
 // reportEvery is the interval of progress reports.
 const reportEvery = 2 * time.Second
 
+// reportNumbers is the interval of reports in which only the numbers of a node's progress have changed.
+const reportNumbers = 30 * time.Second
+
 // reportPercent is the smallest progress that is reported while the text stays the same.
 const reportPercent = 5
 
@@ -95,11 +98,13 @@ func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency fu
 func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, work func(context.Context, *stepRun) (string, error)) {
 	left := time.UnixMilli(o.Deadline).Sub(c.now())
 	ctx, over := context.WithCancelCause(ctx)
-	ctx, cancel := context.WithTimeout(ctx, left-min(left/10, 2*time.Second))
+	s, _ := c.cluster.View()
 	j := &stepRun{
 		op: o.ID, number: o.Number(), step: o.Current().Name, part: part, roll: o.Roll, task: o.Task, kind: o.Kind, cancel: func() { over(ErrOver) }, done: make(chan struct{}), beat: c.beat,
-		given: (time.Duration(o.Deadline-o.Current().Since) * time.Millisecond).Round(time.Second), until: c.now().Add(left),
+		given: (time.Duration(o.Deadline-o.Current().Since) * time.Millisecond).Round(time.Second), until: c.now().Add(left), began: time.Now(),
 	}
+	j.extends = !o.Strict && extendable(s) && j.given <= fsm.MaxTask*time.Millisecond/2
+	ctx, cancel := j.withLimit(ctx, left-min(left/10, 2*time.Second), context.DeadlineExceeded)
 	j.now.percent = part.Percent
 	c.run, c.reported, c.reportedAt = j, progress{percent: part.Percent, text: part.Text}, time.Time{}
 	go func() {
@@ -108,7 +113,7 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 		defer over(nil)
 		defer cancel()
 		text, err := work(ctx, j)
-		if !errors.Is(ctx.Err(), context.Canceled) { // after a cancellation no report is needed
+		if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.DeadlineExceeded) { // a cancellation needs no report
 			j.ended(ctx, text, err)
 		}
 	}()
@@ -117,11 +122,12 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 // report reports the run's end or, now and then, its progress.
 func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	j, now := c.run, c.now()
-	p := j.progress()
+	p := c.observe(j)
 	switch {
 	case p.ended && c.hold("after "+j.step):
 		return control.HoldWait, nil
-	case p.ended:
+	case p.ended, p.deadline != 0:
+	case p.text != c.reported.text && waitsForNode(j.step) && now.Sub(c.reportedAt) > reportNumbers:
 	case control.WithoutNumbers(p.text) == control.WithoutNumbers(c.reported.text) && p.percent-c.reported.percent < reportPercent:
 		return 0, nil
 	case now.Sub(c.reportedAt) < reportEvery:
@@ -152,7 +158,7 @@ func (j *stepRun) refused(err error) {
 func (c *stepRunner) inform(ctx context.Context, op uint64, number int, p progress) error {
 	return control.Propose(ctx, c.cluster, fsm.ReportOperation{
 		ID: op, Number: number, Member: c.id, Incarnation: c.incarnation, Percent: p.percent, Text: p.text, Ended: p.ended, Fault: p.fault,
-		Stored: p.stored, Damaged: p.damaged, Cause: p.cause, Summary: p.summary,
+		Stored: p.stored, Damaged: p.damaged, Cause: p.cause, Summary: p.summary, Deadline: p.deadline,
 	}, "")
 }
 
@@ -184,9 +190,7 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(reason str
 	}
 	c.lease.SetNodeBusy(true)
 	defer c.lease.SetNodeBusy(false)
-	if c.beforeStop != nil {
-		c.beforeStop(ctx)
-	}
+	c.beforeStop(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -245,9 +249,9 @@ func (c *stepRunner) prove(ctx context.Context, say func(percent int, text strin
 }
 
 // bestOther returns the newest head among the other live members.
-func (c *stepRunner) bestOther() chain.Slot {
-	s, _ := c.cluster.View()
-	return control.OthersHead(s, c.cluster.Peers(), c.id)
+func (m *Coordinator) bestOther() chain.Slot {
+	s, _ := m.cluster.View()
+	return control.OthersHead(s, m.cluster.Peers(), m.id)
 }
 
 // connected reports whether the node has the p2p peers that it needs.

@@ -92,12 +92,21 @@ func (p *taskPlan) begin() decision {
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && !calm(p.state, p.slot(), calmSlots, false) { // nodeos does nothing else while it writes
 		reason = "too close to the producer's window"
 	}
+	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) && !p.halfway() {
+		reason = "waiting for another standby to become fit"
+	}
 	if reason != "" {
 		return p.waitUntil(max(p.op.Deadline, p.step.Since+taskPlanTime.Milliseconds()), reason)
 	}
 	d := p.turn(p.op.NextStep(), id)
 	d.turn.Why = why
 	return d
+}
+
+// halfway reports whether half of the time to begin has passed. From then on a backup matters more than a standby that
+// may never become fit.
+func (p *taskPlan) halfway() bool {
+	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
 
 // begins returns why a backup operation should not start yet although the member is fit for it: a later step could not run
@@ -109,7 +118,10 @@ func (p *look) begins(kind string, t fsm.Task, id string) string {
 	if reason := p.unproductive(); reason != "" {
 		return reason
 	}
-	if t.Copies == fsm.CopiesData {
+	switch {
+	case p.state.Standstill.Active(p.millis()):
+		return "" // it starts, so that no further turn begins, and waits for this one
+	case t.Copies == fsm.CopiesData:
 		return p.withoutStandby(id)
 	}
 	return ""
@@ -185,7 +197,7 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return fmt.Sprintf("is busy with %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:
 		return "is in maintenance"
-	case kind == fsm.KindBackup && p.well(id) != "":
+	case kind == fsm.KindBackup && p.well(id) != "" && !p.hasTurn(id):
 		return p.well(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {

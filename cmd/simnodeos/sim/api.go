@@ -86,7 +86,9 @@ func (n *Node) endpoints() map[string]handler {
 	set("/v1/producer/paused", noParams, onMain(func([]byte) response {
 		return ok201(strconv.FormatBool(n.prod.paused || n.chain.finalizers.pause(n.clock.now(), "") != ""))
 	}))
-	set("/v1/producer/pause_at_block", requiredParams, onMain(n.pauseAtBlock))
+	if !n.chain.leap {
+		set("/v1/producer/pause_at_block", requiredParams, onMain(n.pauseAtBlock))
+	}
 	set("/v1/producer/create_snapshot", noParams, n.createSnapshot)
 	set("/v1/producer/schedule_snapshot", optionalParams, onMain(n.scheduleSnapshot))
 	set("/v1/producer/unschedule_snapshot", requiredParams, onMain(n.unscheduleSnapshot))
@@ -110,7 +112,7 @@ func (n *Node) endpoints() map[string]handler {
 
 	set("/v1/db_size/get", noParams, onMain(func([]byte) response {
 		size := uint64(n.opts.num("chain-state-db-size-mb")) << 20
-		free := size - 4364448
+		free := size - max(4364448, uint64(n.opts.profile().State))
 		if mb, left, ok := n.opts.pretended("state"); ok {
 			size, free = mb<<20, left<<20
 		}

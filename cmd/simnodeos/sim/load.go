@@ -2,6 +2,7 @@ package sim
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -258,6 +259,7 @@ func (n *Node) startChain() error {
 		} else {
 			ctl(1968, "startup", "Starting initialization from snapshot and no block log, this may take a significant amount of time")
 		}
+		work(n.opts.profile().Load, n.term)
 		root = n.snapshot.Head.node()
 		ctl(1975, "startup", "Snapshot loaded, head: %d : %s", root.num, root.id)
 		c.mind.start(root.num)
@@ -281,10 +283,12 @@ func (n *Node) startChain() error {
 			return &chainError{exit: 1, what: "bad alloc"}
 		}
 		g := c.genesis.block()
-		root = &node{block: g, id: g.ID(), num: 1, lib: 1}
+		first := max(1, n.opts.profile().Head)
+		binary.BigEndian.PutUint32(g.Previous[:], first-1)
+		root = &node{block: g, id: g.ID(), num: first, lib: first}
 		c.mind.start(root.num)
 		if c.disk == nil {
-			d, err := createBlockLog(n.dirs, n.opts.strides(), c.genesis.raw, 1)
+			d, err := createBlockLog(n.dirs, n.opts.strides(), c.genesis.raw, first)
 			if err != nil {
 				return err
 			}
@@ -328,13 +332,14 @@ func (n *Node) replay(rule finality, root *node) (*node, error) {
 		return root, nil
 	}
 	ctl(1737, "replay_block_log", "existing block log, attempting to replay from %d to %d blocks", root.num+1, d.last())
-	started, from := time.Now(), root.num
+	started, from, perBlock := time.Now(), root.num, n.opts.profile().Block
 	for num := root.num + 1; num <= d.last(); num++ {
 		b, err := d.read(num)
 		if err != nil || b == nil || b.Previous != root.id {
 			return nil, newError(3030001, "unlinkable_block_exception", "Unlinkable block", fmt.Sprintf("unlinkable block %d", num), "",
 				site{"controller.cpp", 4442, "replay_irreversible_block"}).with("", "", site{"chain_plugin.cpp", 1181, "plugin_startup"})
 		}
+		work(perBlock, n.term)
 		next := rule.extend(root, b)
 		n.chain.mind.block(next, root)
 		next.parent = nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/profile"
 	boost "roundtable/node/options"
 )
 
@@ -36,6 +37,7 @@ const simHelp = `  --sim-ledger FILE          append one JSON line per block sig
   --sim-clock-file FILE      move it while it runs: package clock's file
   --sim-slow-start D         extra time before HTTP comes up, at work and without a word
   --sim-slow-stop D          time that writing the state takes at the end
+  --sim-profile NAME         mainnet or bad-day: as large and slow as a main-net node, scaled down
   --sim-feature-file FILE    protocol features that are active, read at each request: lines "CODENAME [BLOCK]", from that height on
   --sim-table FILE           rows of get_table_rows, read at each request: lines {"code","scope","table","key","row"}
   --sim-space-file FILE      room that disk and state database pretend to have, read all the time: lines "disk|state SIZE FREE", in MiB
@@ -56,7 +58,8 @@ const simHelp = `  --sim-ledger FILE          append one JSON line per block sig
 `
 
 var simOptions = map[string]string{
-	"sim-ledger": "", "sim-schedule": "eosio", "sim-schedule-file": "", "sim-keys": "", "sim-lib-lag": "0", "sim-savanna": "flag", "sim-trx-rate": "20",
+	"sim-profile": "",
+	"sim-ledger":  "", "sim-schedule": "eosio", "sim-schedule-file": "", "sim-keys": "", "sim-lib-lag": "0", "sim-savanna": "flag", "sim-trx-rate": "20",
 	"sim-full-blocks": "flag", "sim-p2p-latency": "0s", "sim-p2p-loss": "0", "sim-p2p-reconnect": "30s",
 	"sim-partition-file": "", "sim-control": "flag", "sim-clock-offset": "0s", "sim-clock-file": "", "sim-slow-start": "0s", "sim-slow-stop": "0s", "sim-calibration": "550ms", "sim-version": "", "sim-build": "",
 	"sim-start-line": "", "sim-leap": "flag", "sim-deep-mind": "",
@@ -254,6 +257,9 @@ func (o *options) check() error {
 				return valueError(s.name, s.value)
 			}
 		}
+		if _, err := profile.Scaled(s.value); s.name == "sim-profile" && err != nil {
+			return err
+		}
 		if s.name == "sim-trx-rate" || s.name == "sim-p2p-loss" {
 			if _, err := strconv.ParseFloat(s.value, 64); err != nil {
 				return valueError(s.name, s.value)
@@ -329,6 +335,11 @@ func (o *options) float(name string) float64 {
 func (o *options) duration(name string) time.Duration {
 	d, _ := time.ParseDuration(o.get(name))
 	return d
+}
+
+func (o *options) profile() profile.Profile {
+	p, _ := profile.Scaled(o.get("sim-profile")) // check has seen it
+	return p
 }
 
 // path resolves a name that is relative to a folder.

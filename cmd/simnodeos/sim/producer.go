@@ -23,6 +23,7 @@ type producer struct {
 
 	// startLine is the form of the line that announces a block: "leap5", "none", or anything else for Spring's.
 	startLine string
+	failing   int // debug lines before each block
 
 	offset     time.Duration // produce-block-offset-ms: how early a window's last block is finished
 	maxLibAge  time.Duration // negative: no limit
@@ -193,6 +194,9 @@ func (p *producer) startBlock() startResult {
 		return startFailed
 	}
 	p.pending = &pendingBlock{num: p.chain.head.num + 1, slot: slot, owner: owner, parent: p.chain.head, started: now}
+	for i := range p.failing {
+		p.debug(160, "report", "Dropped 1 trxs, account: spammer%d, reason: assert", i)
+	}
 	switch p.startLine {
 	case "none":
 	case "leap5":

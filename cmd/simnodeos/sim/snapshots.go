@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"time"
 )
 
 // snapshots are the chain snapshots being made and scheduled. Main thread only.
@@ -74,7 +75,9 @@ func (s *snapshots) write(head *node) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.node.chain.writeSnapshot(file, head), file.Close()); err != nil {
+	p := s.node.opts.profile()
+	slow := slowWriter{file, p.Write / time.Duration(max(1, p.State>>20))}
+	if err := errors.Join(s.node.chain.writeSnapshot(slow, head), file.Close()); err != nil {
 		return err
 	}
 	return os.Rename(temporary, s.node.snapshotPath(head.id, ".pending-"))

@@ -66,7 +66,8 @@ func (o *options) stateSize() stateSize {
 	if o.flag("sim-leap") {
 		magic = leapMagic
 	}
-	return stateSize{o.num("chain-state-db-size-mb"), o.num("sim-state-mb"), o.num("sim-state-churn"), o.get("sim-build"), magic}
+	used := max(o.num("sim-state-mb"), o.profile().State>>20)
+	return stateSize{o.num("chain-state-db-size-mb"), used, o.num("sim-state-churn"), o.get("sim-build"), magic}
 }
 
 // checkHeader looks at the flag of a state that is there. nodeos does before it opens the block log: a dirty one is all that is logged, also

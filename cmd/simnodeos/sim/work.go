@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,7 +28,7 @@ func (n *Node) preload() {
 // writeState takes as long as --sim-slow-stop says. It logs its progress each second, but for the mode mapped, which waits for the disk
 // without a word. No signal ends it.
 func (n *Node) writeState() {
-	takes := n.opts.duration("sim-slow-stop")
+	takes := cmp.Or(n.opts.duration("sim-slow-stop"), n.opts.profile().Stop)
 	if n.mapMode() == "mapped" {
 		work(takes, nil)
 		return
@@ -58,4 +60,15 @@ func work(d time.Duration, stop <-chan struct{}) {
 		case <-time.After(min(50*time.Millisecond, time.Until(end))):
 		}
 	}
+}
+
+// slowWriter takes a time for each mebibyte.
+type slowWriter struct {
+	io.Writer
+	perMiB time.Duration
+}
+
+func (w slowWriter) Write(p []byte) (int, error) {
+	time.Sleep(w.perMiB * time.Duration(len(p)) >> 20)
+	return w.Writer.Write(p)
 }

@@ -42,6 +42,13 @@ func (r *Reading) Admit(ctx context.Context) error {
 	return nil
 }
 
+// Adopt replaces Admit for a node that already runs. The last manager may have rotated its file without telling it.
+func (r *Reading) Adopt() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unheard = true
+}
+
 func (r *Reading) awaitFirstStatus(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, firstStatusWait)
 	defer cancel()

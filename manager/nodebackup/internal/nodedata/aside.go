@@ -143,7 +143,7 @@ func (m *Mover) asideName(suffix string) string {
 func (m *Mover) asides() []string {
 	l, all := m.paths.Layout(), []string{m.paths.Data(AsideFolder)}
 	for _, dir := range []string{
-		l.State, l.Blocks,
+		l.State, l.Blocks, l.Retained, m.paths.history(),
 		m.paths.Data("state"), m.paths.Data("blocks"), m.paths.Data("state-history"), m.paths.LocalFolder(),
 	} {
 		if dir = filepath.Join(nodedirs.Resolve(dir), innerAsideFolder); !slices.Contains(all, dir) {

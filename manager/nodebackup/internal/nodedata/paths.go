@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"roundtable/config"
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
 )
 
@@ -34,6 +35,13 @@ func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bo
 func (p Paths) Layout() node.Layout {
 	c := p.Config().Node
 	return node.LayoutOf(c.ConfigDir, c.DataDir, c.Args)
+}
+
+// history is the folder of the state history.
+func (p Paths) history() string {
+	c := p.Config().Node
+	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // as for Layout
+	return dirs.StateHistory
 }
 
 // Contents describes the data that the node has now.

@@ -42,12 +42,16 @@ type Swap struct {
 	Rescue  bool              `json:"rescue,omitempty"`  // replaces data that nodeos cannot load
 	Tried   []string          `json:"tried,omitempty"`   // chain snapshots with which a rescue failed
 	Spared  []string          `json:"spared,omitempty"`  // paths that never move, even in a replaced folder
+	Shared  bool              `json:"shared,omitempty"`  // the state's folder may have other owners, as /dev/shm has
 }
 
 // names are the entries of the data folder that the swap replaces.
 func (s *Swap) names() []string {
 	if len(s.Only) > 0 {
 		return s.Only
+	}
+	if s.Fixed[retained] != "" {
+		return append(slices.Clip(replaced), retained)
 	}
 	return replaced
 }
@@ -65,6 +69,9 @@ const (
 // replaced are the entries of the data folder that a restore replaces. It touches nothing else: not finalizers/ (facts
 // 38 and 39), not snapshots/. The state history goes with the state, because it must not have gaps.
 var replaced = []string{"blocks", "state", "state-history"}
+
+// retained names the strides of the block log in a backup and in a swap, if they have a folder of their own.
+const retained = "retained"
 
 // Folders in the data folder.
 const (
@@ -134,6 +141,9 @@ func (m *Mover) Replace(operation uint64, id, staging, snapshot, genesis string)
 func (m *Mover) exchange(next Swap, suffix string) (err error) {
 	if m.swap != nil {
 		return fmt.Errorf("an earlier replacement of the node's data, by %s, is not finished yet", m.swap.Backup)
+	}
+	if err := m.forgetFormerState(); err != nil {
+		return err
 	}
 	s := &next
 	s.State, s.Aside = Moving, m.paths.Data(AsideFolder, m.asideName(suffix))

@@ -29,12 +29,12 @@ import (
 // innerAsideFolder is the subfolder for former data in a fixed folder. nodeos and backups ignore it.
 const innerAsideFolder = ".aside"
 
-// locate records which of a swap's folders no rename can replace, and what must not move with them. Folders that
-// options put elsewhere count unless data comes in, which needs the default layout.
+// locate records which of a swap's folders no rename can replace, and what must not move with them.
 func (m *Mover) locate(s *Swap) {
 	l := m.paths.Layout()
+	s.Shared = l.State != m.paths.Data("state")
 	for _, path := range []string{
-		l.Finalizers, l.Snapshots, l.Blocks, l.State, m.paths.Config().Node.ConfigDir, s.Snapshot, s.Genesis,
+		l.Finalizers, l.Snapshots, l.Blocks, l.Retained, l.State, m.paths.Config().Node.ConfigDir, s.Snapshot, s.Genesis,
 		m.paths.Data(AsideFolder), m.paths.Data(StagingFolder), m.paths.Data(ImageFolder),
 		m.paths.Data(node.LockName),
 	} {
@@ -43,16 +43,18 @@ func (m *Mover) locate(s *Swap) {
 		}
 	}
 	for _, name := range s.names() {
-		dir := m.paths.Data(name)
-		configured := map[string]string{"blocks": l.Blocks, "state": l.State}[name]
-		if configured != "" && !s.bringsData() {
-			dir = configured
+		dir := map[string]string{"blocks": l.Blocks, "state": l.State, "state-history": m.paths.history()}[name]
+		if name == "state-history" && !Exists(dir) {
+			continue
 		}
 		all, _ := contentsOf(dir) // the move reports an error
 		own, _ := s.contents(name, nodedirs.Resolve(dir))
 		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
 			s.fixAt(name, nodedirs.Resolve(dir))
 		}
+	}
+	if len(s.Only) == 0 && l.Retained != l.Blocks {
+		s.fixAt(retained, nodedirs.Resolve(l.Retained))
 	}
 }
 
@@ -64,7 +66,7 @@ func (s *Swap) bringsData() bool { return s.Staging != "" && s.Snapshot == "" }
 // state's folder.
 func (s *Swap) contents(name, dir string) ([]string, error) {
 	list, err := contentsOf(dir)
-	onlyState := name == "state" && !s.bringsData()
+	onlyState := name == "state" && (!s.bringsData() || s.Shared)
 	return slices.DeleteFunc(list, func(entry string) bool {
 		path := filepath.Join(dir, entry)
 		return entry == "lost+found" || onlyState && !node.IsStateFile(entry) ||

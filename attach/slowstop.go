@@ -1,0 +1,108 @@
+package attach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"syscall"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/hang"
+	"roundtable/node/running"
+)
+
+// A main-net node writes its state for minutes after it has stopped signing.
+
+// closedFor is how long the old node's API must have been closed, so that its last blocks have spread.
+const closedFor = time.Second
+
+// watchableAPI returns the old node's producer API if it answers, and production may move before that node has exited.
+func (m *move) watchableAPI(ctx context.Context) Endpoint {
+	if !m.early || m.r.Config == "" || m.probe(ctx, m.r.ProducerAPI) != nil {
+		return Endpoint{}
+	}
+	return m.r.ProducerAPI
+}
+
+func (m *move) probe(ctx context.Context, e Endpoint) error {
+	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	defer cancel()
+	_, err := query(ctx, m.host, e, nodeAPI.Paused)
+	return err
+}
+
+// takeOverEarly gives production to another member while the old node is still exiting. nodeos closes its listener only
+// after its main loop, which signs, has ended for good; a timeout proves nothing. The guard keeps a new one from starting.
+func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
+	if e.api.Address == "" {
+		return nil
+	}
+	guarded, err := e.r.guarded()
+	if err != nil {
+		return err
+	}
+	if e.tookOver {
+		if guarded {
+			return nil
+		}
+		e.urgent = true
+		return &Problem{"something has rewritten " + e.r.Config + ", so the old node can be started again", ""}
+	}
+	another := slices.ContainsFunc(old, func(n oldNode) bool {
+		return !slices.ContainsFunc(e.initial, func(p running.Process) bool { return p.PID == n.PID })
+	})
+	err = e.probe(ctx, e.api)
+	if !guarded || another || !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, fs.ErrNotExist) {
+		e.closed = time.Time{}
+		return nil
+	}
+	if e.closed = cmp.Or(e.closed, e.Now()); e.since(e.closed) < closedFor {
+		return nil
+	}
+	state, err := e.state(ctx)
+	if err != nil || state.Fit == "" {
+		return err
+	}
+	if e.yielded = false; state.holder() == "" {
+		if err := e.Cluster.TakeOver(ctx); err != nil {
+			return err
+		}
+	}
+	e.tookOver = true
+	e.Say("the old node has stopped signing: the cluster takes over while it writes its state")
+	return nil
+}
+
+// pollWhile is pollUntil with a limit that begins again if the work is found to advance.
+func (m *move) pollWhile(ctx context.Context, limit time.Duration, what string,
+	check func(context.Context) (missing string, err error), advances func() bool,
+) error {
+	for {
+		if err := m.pollUntil(ctx, limit, what, check); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || !advances() {
+			return err
+		}
+	}
+}
+
+// awaitExit waits for as long as the node on the data works.
+func (m *move) awaitExit(ctx context.Context, what string, check func(context.Context) (string, error)) error {
+	return m.pollWhile(ctx, exitTimeout, what, check, func() bool {
+		nodes, _ := m.host.Using(m.r.Data)
+		return m.System.model == nil && slices.ContainsFunc(nodes, func(n running.Node) bool { return works(ctx, n.PID) })
+	})
+}
+
+// works watches a process for a moment, and reports whether it processes data.
+func works(ctx context.Context, pid int) bool {
+	const moment = 5 * time.Second
+	group, err := syscall.Getpgid(pid)
+	before := hang.Workload{pid: hang.WorkloadOf(group)[pid]}
+	if err != nil || clock.Sleep(ctx, moment) != nil {
+		return false
+	}
+	advances, _ := hang.WorkloadOf(group).Since(before, moment)
+	return advances
+}

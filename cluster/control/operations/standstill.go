@@ -1,0 +1,190 @@
+package operations
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+)
+
+// Nodes stand still one at a time, whether for a stop, a backup or a local chain snapshot. This file has the decisions;
+// standstill_member.go carries them out.
+
+// halts reports whether a step takes one member's node out of service.
+func halts(step string) bool { return oneByOne(step) || stops(step) || step == fsm.StepSnapshot }
+
+// takingTurns delays a decision that would halt a second node, or move production while one is halted.
+func takingTurns(in planInput, d decision) decision {
+	p := newLook(in)
+	if d.turn == nil || !halts(d.turn.Step) && d.turn.Step != fsm.StepHandOver || p.outage() {
+		return d
+	}
+	id := p.holder
+	if len(d.turn.Members) > 0 {
+		id = d.turn.Members[0]
+	}
+	if p.peers[id].Report.Node != "running" { // there is nothing to lose
+		return d
+	}
+	if reason := p.otherSnapshot(); reason != "" {
+		return p.lacks("%s", reason)
+	}
+	for _, o := range p.state.RunningOperations() {
+		if p.op.Task != nil && o.ID != p.op.ID && o.Disruptive() {
+			return p.lacks("%s %d must finish first", o.Kind, o.ID)
+		}
+	}
+	if p.expectsStandby(id, p.starting) {
+		return p.lacks("waiting for another standby, whose node is starting")
+	}
+	return d
+}
+
+// hasTurn reports whether it is a member's turn for a local chain snapshot.
+func (p *look) hasTurn(id string) bool {
+	return p.state.Standstill.Member == id && p.state.Standstill.Active(p.millis())
+}
+
+// otherSnapshot describes a chain snapshot in progress that is not part of this operation; "" if there is none.
+func (p *look) otherSnapshot() string {
+	for _, id := range p.state.MemberIDs() {
+		if o, halted := p.state.Halted(id); p.hasTurn(id) || halted && o.ID != p.op.ID {
+			return fmt.Sprintf("waiting for %s to finish a chain snapshot", id)
+		}
+	}
+	return ""
+}
+
+// afterSnapshots returns the earliest deadline for an operation that had to wait for other chain snapshots.
+func (p *look) afterSnapshots() int64 {
+	var ended int64
+	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // its clock may be a little ahead
+		ended = t.Until
+	}
+	for _, o := range p.state.Operations {
+		for _, step := range o.Steps {
+			if o.ID != p.op.ID && step.Name == fsm.StepSnapshot && len(step.Parts) > 0 {
+				ended = max(ended, min(step.Parts[0].Ended, o.Deadline))
+			}
+		}
+	}
+	return ended + fsm.PlanTime
+}
+
+// starting reports whether a member's node is starting, or catching up afterwards. A rebuild is not planned, but
+// whatever is planned waits for it.
+func (p *look) starting(id string) bool {
+	r := p.peers[id].Report
+	return p.alive(id) && (r.Node == "starting" || r.Working)
+}
+
+// standbys returns the members besides one and the holder that a failover could choose now, best first.
+func (p *look) standbys(besides string) (ids []string) {
+	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
+		if c.Fit && c.ID != besides && c.ID != p.holder {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids
+}
+
+// expectsStandby reports whether halting a member's node would take the last fit standby away, although there is
+// another member that is expected to become one.
+func (p *look) expectsStandby(id string, expected func(id string) bool) bool {
+	fit := p.standbys("")
+	if len(fit) != 1 || id != p.holder && id != fit[0] {
+		return false
+	}
+	return slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
+		m := p.state.Members[other]
+		return other != p.holder && other != fit[0] && m.MaySign() && !m.NoFailover && expected(other)
+	})
+}
+
+const (
+	// snapshotStartDelay lets the nodes settle after a start.
+	snapshotStartDelay = time.Minute
+	// briefSnapshot is the duration below which a snapshot is not worth a new finalizer key, or a member's fitness.
+	briefSnapshot = time.Second
+	// turnGap is the head start that each member has over the next one when a turn has ended.
+	turnGap = 2 * time.Second
+	// clockTurn is the length of turns that go by the clock, because the log cannot have them.
+	clockTurn = 20 * time.Second
+	// currentSlots is the greatest age of a head that follows a live chain.
+	currentSlots = 10
+)
+
+// snapshotPlan is a member's decision about a local chain snapshot.
+type snapshotPlan struct {
+	now     bool
+	handoff string // the member that must take over first
+}
+
+// snapshotDue reports whether a member wants a new local chain snapshot.
+func snapshotDue(own capability.Snapshots, now time.Time) bool {
+	settled := !own.Up.IsZero() && now.Sub(own.Up) >= min(snapshotStartDelay, own.Every)
+	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
+}
+
+// planSnapshot decides whether a member takes its turn now. It waits for another standby for at most half an interval:
+// a node that cannot recover is a risk, too.
+func (p *look) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
+	r, age, brief := p.peers[id].Report, own.Age(p.at), own.Takes < briefSnapshot
+	expected := func(other string) bool { return !brief && (age < own.Every*3/2 || p.starting(other)) }
+	switch {
+	case !snapshotDue(own, p.at), !r.Fit, r.Head.Slot+currentSlots < p.slot(),
+		p.state.MayStandStill(id, p.millis()) != nil, !p.isNext(id, own.Every), p.nearHardFork(own.Takes):
+		return snapshotPlan{}
+	case id == p.holder && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
+		return snapshotPlan{now: true}
+	case p.expectsStandby(id, expected):
+		return snapshotPlan{}
+	case id != p.holder:
+		return snapshotPlan{now: true}
+	}
+	// A small state is rebuilt quickly, so its first snapshot is not worth an early handoff.
+	fit := p.standbys(id)
+	if len(fit) == 0 || p.state.Cluster.Maintenance || p.state.Yielded != nil || brief && age < own.Every {
+		return snapshotPlan{}
+	}
+	return snapshotPlan{now: true, handoff: fit[0]}
+}
+
+// logsTurns reports whether a member's turns can go through the log.
+func logsTurns(s *fsm.State, id string) bool {
+	return s.Understood(fsm.SetStandstill{}) == nil && !s.Unconfirmed(id)
+}
+
+// isNext reports whether the members before this one have had their chance. Turns go round, so that no member starves
+// when snapshots take longer than their interval.
+func (p *look) isNext(id string, every time.Duration) bool {
+	ids := p.state.MemberIDs()
+	own, last := slices.Index(ids, id), p.state.Standstill
+	if !logsTurns(p.state, id) {
+		return int(p.at.UnixNano()/int64(min(clockTurn, every))%int64(len(ids))) == own
+	}
+	before := (own - slices.Index(ids, last.Member) - 1 + len(ids)) % len(ids)
+	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(before+1)*turnGap
+}
+
+// untilOurSlot returns the time until our next slot; 0 if the schedule is unknown.
+func (p *look) untilOurSlot() time.Duration {
+	next, ok := p.slot().Next(p.state.Round.Schedule, p.state.Cluster.Ours)
+	if !ok {
+		return 0
+	}
+	return time.UnixMilli(next.UnixMilli()).Sub(p.at)
+}
+
+// nearHardFork reports whether a snapshot could get in the way of a hard fork, which takes its own (refreshAt).
+func (p *look) nearHardFork(takes time.Duration) bool {
+	reach := newestBlock(p.peers) + uint32(3*takes.Milliseconds()/chain.SlotMillis)
+	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {
+		return o.Rolling() && o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork &&
+			reach+uint32(armBlocks+refreshBlocks*len(o.Roll.Members)) >= o.Roll.Upgrade.AtBlock
+	})
+}

@@ -1,0 +1,182 @@
+package operations
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/clock"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+	"roundtable/internal/backoff"
+	"roundtable/internal/capability"
+	"roundtable/internal/hang"
+	"roundtable/logkey"
+)
+
+const (
+	renewTurn = 4 * time.Second
+	// backFor is how long a node must have followed the chain again before its turn ends.
+	backFor = 2 * time.Second
+)
+
+// look returns this member's own view for a decision.
+func (m *Coordinator) look(s *fsm.State, o fsm.Operation) *look {
+	return new(newLook(planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now()}))
+}
+
+// takeSnapshots takes this member's local chain snapshots until ctx ends.
+func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalSnapshotter) {
+	delays := backoff.Backoff{First: 5 * time.Second, Max: 10 * time.Minute}
+	for control.Sleep(ctx, clock.NextTick(time.Second)) {
+		s, _ := m.cluster.View()
+		own := local.LocalSnapshots()
+		var err error
+		switch t := s.Standstill; {
+		case s.Members[m.id].Incarnation != m.incarnation || m.clockOff():
+		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager began it
+			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, backFor); return nil })
+		case snapshotDue(own, m.now()):
+			if plan := m.look(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
+				err = m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan.handoff) })
+			}
+		default:
+			delays.Reset()
+		}
+		if err != nil && !control.Refused(err) && ctx.Err() == nil {
+			m.log.Warn("no local chain snapshot: after a power loss the node restarts from an older one, "+
+				"or needs a manual restore", logkey.Err, err)
+			control.Sleep(ctx, min(max(delays.Next(), own.Takes), own.Every))
+		}
+	}
+}
+
+// turn is this member's turn to stand still.
+type turn struct {
+	*Coordinator
+	mu     sync.Mutex // orders its entries
+	halted bool
+}
+
+// inTurn takes a turn, and renews it until work returns. If ctx ends, the turn is left for the next manager.
+func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) error) error {
+	m.turns.Lock()
+	defer m.turns.Unlock()
+	t := &turn{Coordinator: m}
+	if err := t.setHalted(ctx, halted); err != nil {
+		return err
+	}
+	working, done := context.WithCancel(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for control.Sleep(working, renewTurn) {
+			t.mu.Lock()
+			_ = t.propose(ctx, fsm.SetStandstill{Halted: t.halted}) // a node that writes cannot be called back
+			t.mu.Unlock()
+		}
+	})
+	err := work(t)
+	done()
+	renewing.Wait()
+	if ctx.Err() == nil {
+		_ = t.propose(ctx, fsm.SetStandstill{End: true}) // otherwise it runs out
+	}
+	return err
+}
+
+func (t *turn) propose(ctx context.Context, c fsm.SetStandstill) error {
+	if s, _ := t.cluster.View(); !logsTurns(s, t.id) {
+		return nil
+	}
+	return control.Propose(ctx, t.cluster, c, "")
+}
+
+func (t *turn) setHalted(ctx context.Context, halted bool) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.halted = halted
+	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
+}
+
+// snapshot writes a local chain snapshot. If a deputy is named, it produces meanwhile.
+func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, deputy string) error {
+	if deputy != "" {
+		if err := t.handOver(ctx, deputy); err != nil {
+			return err
+		}
+	}
+	s, _ := t.cluster.View()
+	if local.LocalSnapshots().Takes >= briefSnapshot {
+		t.beforeStop(ctx)
+		if !t.lease.Holds(s.Lease) { // refused if it has got the lease meanwhile
+			if err := t.setHalted(ctx, true); err != nil {
+				return err
+			}
+		}
+	}
+	err := local.WriteSnapshot(ctx)
+	t.awaitCaughtUp(ctx, backFor)
+	if deputy != "" && ctx.Err() == nil {
+		if err := t.takeBack(ctx, s.Lease.Epoch); err != nil {
+			t.log.Info("production stays where it went for a chain snapshot", logkey.Peer, deputy, logkey.Reason, err)
+		}
+	}
+	return err
+}
+
+// takeBack returns production to this member, where an operator may have put it, unless it has moved on since an epoch.
+func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
+	if err := t.setHalted(ctx, false); err != nil {
+		return err
+	}
+	s, _ := t.cluster.View()
+	if s.Lease.Epoch != epoch || s.Cluster.Maintenance || !slices.Contains(t.look(s, fsm.Operation{}).standbys(""), t.id) {
+		return nil
+	}
+	return t.handOver(ctx, t.id)
+}
+
+// handOver moves production between two windows, and waits for the outcome.
+func (t *turn) handOver(ctx context.Context, to string) error {
+	ctx, cancel := context.WithTimeout(ctx, handOverTime)
+	defer cancel()
+	t.log.Info("moving production for a chain snapshot", logkey.Peer, to)
+	id, err := t.cluster.Propose(ctx, control.NewHandoff(to, ownHandoff, 0, t.now()), "")
+	for ; err == nil; err = clock.Sleep(ctx, freeAgain) {
+		s, _ := t.cluster.View()
+		switch o, _ := s.Operation(id); o.Outcome {
+		case fsm.Running:
+		case fsm.Done:
+			return nil
+		default:
+			return fmt.Errorf("handoff %d to %s %s: %s", id, to, o.Outcome, o.Reason)
+		}
+	}
+	return err
+}
+
+// whileNodeWorks returns a context that ends when the node has not advanced for so long.
+func (m *Coordinator) whileNodeWorks(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	idle := func() time.Duration { return m.now().Sub(m.node.View().WorkedAt) }
+	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
+}
+
+// awaitCaughtUp returns when the node has been level with the others for a while after a chain snapshot, or when there
+// is no reason to expect that.
+func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
+	ctx, cancel := m.whileNodeWorks(ctx, m.limit(0))
+	defer cancel()
+	for since := time.Now(); ctx.Err() == nil; control.Sleep(ctx, freeAgain) {
+		switch n := m.node.View(); {
+		case n.State != "running":
+			return
+		case !n.Healthy || n.Head.Slot+2 < min(m.bestOther(), chain.SlotAt(m.now().UnixMilli())):
+			since = time.Now()
+		case time.Since(since) >= steady:
+			return
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package operations
+
+import (
+	"context"
+	"time"
+
+	"roundtable/fsm"
+	"roundtable/internal/hang"
+)
+
+// A configured limit is for a step that makes no progress: a main-net node needs up to an hour for what takes seconds
+// elsewhere. The member moves the step's deadline for as long as its work or its node advances. A limit in a request
+// stays as it is.
+
+// extendable reports whether all members understand a deadline that moves.
+func extendable(s *fsm.State) bool { return s.Understood(fsm.ReportOperation{Deadline: 1}) == nil }
+
+// strictIf marks an operation whose request has a limit.
+func (m *Coordinator) strictIf(limit time.Duration, c fsm.StartOperation) fsm.StartOperation {
+	s, _ := m.cluster.View()
+	c.Strict = limit > 0 && extendable(s)
+	return c
+}
+
+// withLimit returns a context that ends with a cause once the run has made no progress for so long.
+func (j *stepRun) withLimit(ctx context.Context, limit time.Duration, cause error) (context.Context, context.CancelFunc) {
+	return hang.WithTimeout(ctx, limit, cause, func() time.Duration {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return time.Since(j.advanced)
+	})
+}
+
+// waitsForNode reports whether a step can be held up by the member's own node.
+func waitsForNode(step string) bool {
+	return halts(step) || step == fsm.StepFork || step == fsm.StepStage
+}
+
+// observe notes whether the run has advanced since the last call. It returns its progress, with a later deadline if one
+// is needed.
+func (c *stepRunner) observe(j *stepRun) progress {
+	p, n := j.progress(), c.node.View()
+	advanced := p.percent > j.mostPercent
+	if waitsForNode(j.step) && !p.ended {
+		advanced = advanced || n.WorkedAt.After(j.workedAt)
+		if n.Work != "" && p.cause == "" {
+			p.text += " (" + n.Work + ")"
+		}
+	}
+	j.mostPercent, j.workedAt = max(j.mostPercent, p.percent), n.WorkedAt
+	if p.ended || !j.extends || time.Since(j.began) < min(j.given/4, time.Minute) { // most steps are over by then
+		return p
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if advanced {
+		j.advanced = time.Now()
+	}
+	s, _ := c.cluster.View()
+	o, _ := s.Operation(j.op)
+	if needed := c.now().Add(j.given - time.Since(j.advanced)); needed.UnixMilli() > o.Deadline {
+		p.deadline = needed.Add(j.given / 4).UnixMilli() // with a margin, so that few entries are needed
+	}
+	return p
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/hint"
+	"roundtable/internal/keeper"
+)
+
+// reloadTime bounds a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
+const reloadTime = 110 * time.Second
+
+// reloadResult is the output of reload for programs.
+type reloadResult struct {
+	Check string `json:"check"` // the strictest health check that passed before and after
+}
+
+func reloadCommand() *cobra.Command {
+	return atHome(&cobra.Command{
+		Use: "reload", Short: "Replace the manager, and keep its node running", Args: cobra.NoArgs,
+		Long: `Replaces this host's manager with the installed program, as after an upgrade of Roundtable. It is
+what systemctl reload runs. A holder hands production over first. nodeos keeps following the chain
+and voting, unless its own configuration has changed.
+
+Nothing is stopped if the installed program refuses config.toml. The command returns when the member
+is as healthy as it was before. A change of the service's environment needs a restart instead.`,
+		Example: "roundtable reload --home /var/lib/roundtable",
+	}, func(cmd *cobra.Command, _ []string, con *console) error {
+		ctx, cancel := context.WithTimeout(cmd.Context(), reloadTime)
+		defer cancel()
+		home, m := homeOf(cmd), machineOf(cmd)
+		if _, err := keeper.Inspect(home); err != nil {
+			return exit.New(exit.Unreachable, err.Error(),
+				"use sudo and the right --home; a manager that was started before reload existed needs one restart")
+		}
+		cl, err := target.Profile{Home: home}.Connect(client.Config{}, m.stdin, m.now)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		check := strictestCheck(ctx, cl)
+		warnOfReload(ctx, con, cl)
+		if err := keeper.Reload(ctx, home); err != nil {
+			return hint.With(err, "see the service's log")
+		}
+		if err := awaitCheck(ctx, cl, check); err != nil {
+			return err
+		}
+		return con.showValue(reloadResult{check}, func(w *term.Printer) { w.Line("reloaded: the member is %s", check) })
+	})
+}
+
+// strictestCheck returns the strictest health check that a member passes, apart from those for a role.
+func strictestCheck(ctx context.Context, cl *client.Client) string {
+	for _, check := range []string{"synced", "ready"} {
+		if ok, _, _ := cl.Health(ctx, check); ok {
+			return check
+		}
+	}
+	return "live"
+}
+
+// warnOfReload prints the alerts under which a reload may cost slots.
+func warnOfReload(ctx context.Context, con *console, cl *client.Client) {
+	status, err := cl.Overview(ctx)
+	if err != nil {
+		con.err.Line("warning: cannot tell whether this reload costs slots: %v", err)
+		return
+	}
+	for _, a := range status.Alerts {
+		if a.Code == wire.AlertNoQuorumMargin || a.Code == wire.AlertNoStandby {
+			con.err.Line("warning: this reload may cost slots: %s", a.Text)
+		}
+	}
+}
+
+// awaitCheck waits until the new manager has joined the cluster and passes a health check.
+func awaitCheck(ctx context.Context, cl *client.Client, check string) error {
+	for last := "no answer"; ; {
+		ok, reason, _ := cl.Health(ctx, check)
+		if ok && check == "synced" {
+			ok, reason, _ = cl.Health(ctx, "ready")
+		}
+		last = cmp.Or(reason, last)
+		// After a pass, this pause lets the member's report reach the others, one of which may be reloaded next.
+		if late := clock.Sleep(ctx, 500*time.Millisecond) != nil; ok {
+			return nil
+		} else if late {
+			return exit.New(exit.Timeout, fmt.Sprintf("the manager was replaced, but is not %s yet: %s", check, last),
+				"see: roundtable status")
+		}
+	}
+}

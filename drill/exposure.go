@@ -1,0 +1,137 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/clock"
+	"roundtable/node"
+)
+
+// exposure is what an event cost besides slots.
+type exposure struct {
+	// NoStandbyMs is the time in which no member was seen to have a fit standby beside the holder.
+	NoStandbyMs int64 `json:"no_standby_ms"`
+	// VotesMissed counts the blocks that the other finalizers had passed while ours had not voted for them; nil: not seen.
+	VotesMissed   *int `json:"votes_missed"`
+	StatesRebuilt int  `json:"states_rebuilt"`
+}
+
+const exposurePoll = 250 * time.Millisecond
+
+// watchExposure measures until the function that it returns is called. That returns nil for a baseline.
+func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
+	if s.system != (roundtableSystem{}) {
+		return func() *exposure { return nil }
+	}
+	ctx, stop := context.WithCancel(ctx)
+	members, e := slices.Clone(s.Members), new(exposure)
+	var states []stateFile
+	for _, m := range members {
+		states = append(states, stateFileOf(m))
+	}
+	var watching sync.WaitGroup
+	watching.Go(func() { e.NoStandbyMs = s.timeWithoutStandby(ctx, members).Milliseconds() })
+	if s.opts.Savanna && s.rest != nil {
+		watching.Go(func() { e.VotesMissed = s.countMissedVotes(ctx) })
+	}
+	return func() *exposure {
+		stop()
+		watching.Wait()
+		for i, m := range members {
+			if stateFileOf(m) != states[i] {
+				e.StatesRebuilt++
+			}
+		}
+		return e
+	}
+}
+
+// stateFile identifies the file of a node's state. An inode's number alone may be used again.
+type stateFile struct {
+	inode uint64
+	born  unix.StatxTimestamp
+}
+
+func stateFileOf(m *Member) stateFile {
+	var st unix.Statx_t
+	path := filepath.Join(m.Home, "node", "data", "state", "shared_memory.bin")
+	_ = unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st) // a missing file differs, too
+	return stateFile{st.Ino, st.Btime}
+}
+
+func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (total time.Duration) {
+	members = slices.Clone(members)
+	seesStandby := func(m *Member) bool {
+		ctx, cancel := context.WithTimeout(ctx, exposurePoll)
+		defer cancel()
+		o, err := s.overviewOf(ctx, m)
+		return err == nil && slices.ContainsFunc(members, func(other *Member) bool {
+			v, _ := o.member(other.ID)
+			return v.Alive && v.Fit && other.ID != o.Holder() && o.Leader != ""
+		})
+	}
+	for last := time.Now(); clock.Sleep(ctx, 2*exposurePoll) == nil; last = time.Now() {
+		if i := slices.IndexFunc(members, seesStandby); i >= 0 {
+			members[0], members[i] = members[i], members[0] // it is asked first from now on
+		} else if ctx.Err() == nil {
+			total += time.Since(last)
+		}
+	}
+	return total
+}
+
+// countMissedVotes asks the node of the other producers.
+func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
+	var own, counted uint32
+	for clock.Sleep(ctx, exposurePoll) == nil {
+		var f node.Finalizers
+		if s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f) != nil {
+			continue
+		}
+		var newest uint32
+		for _, v := range f.Votes {
+			if newest = max(newest, v.BlockNum); v.Description == s.Producer {
+				own = max(own, v.BlockNum)
+			}
+		}
+		if count == nil && newest > 0 {
+			count, counted = new(int), newest
+		}
+		if from := max(own, counted); newest > from+1 {
+			*count += int(newest - 1 - from)
+			counted = newest - 1
+		}
+	}
+	return count
+}
+
+// writeExposure prints the sums of all events.
+func (r Report) writeExposure(w io.Writer) {
+	var sum exposure
+	measured, voted, missed := 0, 0, 0
+	for _, e := range r.Events {
+		if x := e.Exposure; x != nil {
+			measured++
+			sum.NoStandbyMs, sum.StatesRebuilt = sum.NoStandbyMs+x.NoStandbyMs, sum.StatesRebuilt+x.StatesRebuilt
+			if x.VotesMissed != nil {
+				voted, missed = voted+1, missed+*x.VotesMissed
+			}
+		}
+	}
+	votes := "not measured"
+	if voted == measured {
+		votes = fmt.Sprint(missed)
+	}
+	if measured > 0 {
+		fmt.Fprintf(w, "%s: time without a fit standby: %.1f s; votes missed: %s; states rebuilt: %d\n",
+			r.Scenario, float64(sum.NoStandbyMs)/1000, votes, sum.StatesRebuilt)
+	}
+}

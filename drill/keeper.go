@@ -1,0 +1,148 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"roundtable/internal/keeper"
+	"roundtable/internal/proc"
+)
+
+// managerOf returns the manager below a keeper, or pid itself if it has none: earlier releases and the baselines are
+// a single process.
+func managerOf(pid int) int {
+	list, _ := children(pid)
+	for _, child := range list {
+		if args, _ := proc.Default.Args(child); len(args) > 1 && args[1] == "manage" {
+			return child
+		}
+	}
+	return pid
+}
+
+// helpersOf returns the children of a member's keeper and manager, apart from the manager itself.
+func helpersOf(m *Member) ([]int, error) {
+	top, manager := m.process.child.PID(), m.PID()
+	list, err := children(top)
+	if err != nil || manager == top {
+		return list, err
+	}
+	more, err := children(manager)
+	return append(slices.DeleteFunc(list, func(pid int) bool { return pid == manager }), more...), err
+}
+
+// crashManager kills a member's manager, but not its keeper.
+func (m *Member) crashManager(ctx context.Context) error {
+	pid := m.PID()
+	if pid == m.process.child.PID() {
+		return fmt.Errorf("drill: %w: %s has no manager below a keeper", ErrNoTarget, m.ID)
+	}
+	m.process.managerKills++
+	return killPid(ctx, pid)
+}
+
+// noteRestarts records the managers that a member's keeper has replaced, so that it cannot hide a crash.
+func (m *Member) noteRestarts() {
+	p := m.process
+	if p == nil || !p.running() {
+		return
+	}
+	status, err := keeper.Inspect(m.Home)
+	if err != nil { // there is no keeper, or it has replaced none yet
+		return
+	}
+	for _, e := range status.Exits[max(0, len(status.Exits)-(status.Restarts-p.restarts)):] {
+		switch {
+		case e.Signal == syscall.SIGKILL && p.managerKills > 0:
+			p.managerKills--
+		case e.Signal != 0 || e.Code == exitPanic:
+			m.crashes = append(m.crashes, fmt.Sprintf("the manager of %s crashed: exit code %d, signal %d (see %s)",
+				m.ID, e.Code, e.Signal, filepath.Join(m.Home, "manager.log")))
+		default:
+			m.replaced++
+		}
+	}
+	p.restarts = status.Restarts
+}
+
+// exitPanic is the exit code of a Go program that has panicked.
+const exitPanic = 2
+
+const crashScenario = "crash-manager"
+
+// crash kills the holder's manager. The event takes until its member is fit again.
+func (d *drill) crash(ctx context.Context) (Event, error) {
+	m, err := d.holder(ctx)
+	if err != nil {
+		return Event{What: "crash"}, err
+	}
+	return d.keepingNodes(ctx, "crash of the manager of "+m.ID, func(ctx context.Context) error {
+		if err := m.crashManager(ctx); err != nil {
+			return err
+		}
+		return Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+			o, err := d.overviewOf(ctx, m) // the others may still have the last manager's report
+			return cmp.Or(err, o.checkHealthy(m, d.hasGaps()))
+		})
+	})
+}
+
+// reload runs roundtable reload for one member after another, without a pause.
+func (d *drill) reload(ctx context.Context) (Event, error) {
+	return d.keepingNodes(ctx, "reload of all managers", func(ctx context.Context) error {
+		for _, m := range d.Members {
+			before := m.PID()
+			if out, err := exec.CommandContext(ctx, d.opts.Roundtable, "reload", "--home", m.Home).CombinedOutput(); err != nil {
+				return fmt.Errorf("reload of %s: %w: %s", m.ID, err, out)
+			}
+			if m.PID() == before {
+				return fmt.Errorf("the manager of %s was not replaced", m.ID)
+			}
+		}
+		return nil
+	})
+}
+
+// keepingNodes performs an event after which every node must have its old process.
+func (d *drill) keepingNodes(ctx context.Context, what string, do func(context.Context) error) (Event, error) {
+	before, err := d.pids()
+	if err != nil {
+		return Event{What: what}, err
+	}
+	e := Event{What: what}
+	e.From, e.At = d.noteLease(ctx, &e), time.Now()
+	e.FirstSlot = slotAt(e.At)
+	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	defer cancel()
+	if err := do(ctx); err != nil {
+		return e, err
+	}
+	e.Took, e.HealedAt = time.Since(e.At), time.Now()
+	after, err := d.pids()
+	for i := range after {
+		if after[i].node != before[i].node {
+			return e, fmt.Errorf("the node of %s was restarted", d.Members[i].ID)
+		}
+	}
+	return e, err
+}
+
+// writeComebacks prints how soon crashed members were fit again.
+func (r Report) writeComebacks(w io.Writer) {
+	var took []int
+	for _, e := range r.Events {
+		if r.Scenario == crashScenario && e.Failure == "" {
+			took = append(took, int(e.Took.Milliseconds()))
+		}
+	}
+	if ms := distribute(took); len(took) > 0 {
+		fmt.Fprintf(w, "%s: fit again with the same nodeos: p50 %d ms, max %d ms\n", r.Scenario, ms.P50, ms.Max)
+	}
+}

@@ -1,0 +1,57 @@
+package drill
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"roundtable/internal/profile"
+)
+
+func (s *Sandbox) profile() profile.Profile {
+	p, _ := profile.Scaled(s.opts.Profile) // checkProfile has seen it
+	return p
+}
+
+func (s *Sandbox) checkProfile() error {
+	if s.opts.Profile != "" && (!s.simulated() || s.opts.Baseline != "" || s.opts.Outside) {
+		return errors.New("drill: a profile needs the stand-in, and works with neither the baselines nor attach")
+	}
+	_, err := profile.Scaled(s.opts.Profile)
+	return err
+}
+
+// profileArgs returns a node's arguments for the profile. As in WAX's guide, its blocks are outside the data folder.
+func (s *Sandbox) profileArgs(m *Member) []string {
+	if s.opts.Profile == "" {
+		return nil
+	}
+	return []string{"--sim-profile", s.opts.Profile, "--blocks-dir", filepath.Join(m.Home, "blocks")}
+}
+
+// firstBlock is the number of the block after the genesis.
+func (s *Sandbox) firstBlock() uint32 { return max(1, s.profile().Head) + 1 }
+
+// slowness is what the profile adds to the drill's time limits.
+func (s *Sandbox) slowness() time.Duration {
+	p := s.profile()
+	return 2 * time.Duration(len(s.Members)) * (p.Stop + p.Load + p.Write)
+}
+
+// checkRecoverable returns nil once every node of a profile has had its first chain snapshot for a while. Like a
+// main-net node, it cannot replay its chain from the beginning.
+func (s *Sandbox) checkRecoverable() error {
+	const handBack = 15 * time.Second // for production to return to a holder that has taken one
+	if s.opts.Profile == "" {
+		return nil
+	}
+	for _, m := range s.Members {
+		info, err := os.Stat(filepath.Join(m.Home, "node", "data", "snapshots", "local", "chain"))
+		if err != nil || time.Since(info.ModTime()) < handBack {
+			return fmt.Errorf("%s has not finished its first chain snapshot", m.ID)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package fsm
+
+// standstillTime is how long a turn lasts unless it is renewed, in ms. So a member that dies blocks nothing for long.
+const standstillTime = 15_000
+
+// Standstill is a member's turn to write a local chain snapshot, during which its node processes no blocks. There is
+// one turn at a time, and none begins while an operation needs the nodes. Version 7.
+type Standstill struct {
+	Member string `json:"member"`
+	Since  int64  `json:"since"`            // Unix ms
+	Until  int64  `json:"until"`            // when it runs out, or when it ended
+	Halted bool   `json:"halted,omitempty"` // the node stands still for so long that it must not get the lease
+	Ended  bool   `json:"ended,omitempty"`
+}
+
+// Active reports whether the turn is in force at a time. One from a clock that was far ahead is not.
+func (t Standstill) Active(at int64) bool {
+	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTime
+}
+
+// SetStandstill begins, renews or ends its proposer's turn. Version 7.
+type SetStandstill struct {
+	Halted bool `json:"halted,omitempty"`
+	End    bool `json:"end,omitempty"`
+}
+
+// Kind implements Command.
+func (SetStandstill) Kind() string { return "standstill.set" }
+
+func (c SetStandstill) apply(s *State, e Entry) error {
+	t := s.Standstill
+	if c.End {
+		if t.Member != e.By {
+			return ErrEnded.with("it is not the turn of %q", e.By)
+		}
+		s.Standstill = Standstill{Member: t.Member, Since: t.Since, Until: e.At, Ended: true}
+		return nil
+	}
+	if t.Member != e.By || !t.Active(e.At) {
+		if err := s.MayStandStill(e.By, e.At); err != nil {
+			return err
+		}
+		t = Standstill{Member: e.By, Since: e.At}
+	}
+	_, moving := s.HandoffOf(e.By)
+	if c.Halted && !t.Halted && (moving || s.Lease.Open() && s.Lease.Holder == e.By) {
+		return ErrHolds.with("%q", e.By)
+	}
+	t.Until, t.Halted = e.At+standstillTime, c.Halted
+	s.Standstill = t
+	return nil
+}
+
+// MayStandStill returns the reason why a member's turn cannot begin at a time, or nil.
+func (s *State) MayStandStill(member string, at int64) error {
+	if m, ok := s.Members[member]; !ok || !m.HasNode() {
+		return ErrMember.with("%q", member)
+	}
+	if s.Standstill.Active(at) {
+		return inTheWay("%q is taking a chain snapshot", s.Standstill.Member)
+	}
+	for _, o := range s.RunningOperations() {
+		if o.needsNodes() {
+			return o.inTheWay()
+		}
+	}
+	return nil
+}
+
+// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. A planner that has
+// seen no turn can therefore rely on that.
+func (o Operation) needsNodes() bool {
+	if o.Task != nil && !o.onNode() {
+		return false
+	}
+	switch step := o.Current(); step.Name {
+	case StepQueued, StepStore:
+		return false
+	case StepTrigger, StepPrepare, StepFetch: // these may take days
+		return step.Over()
+	}
+	return true
+}

@@ -1,0 +1,25 @@
+package hang
+
+import (
+	"context"
+	"time"
+
+	"roundtable/clock"
+)
+
+// WithTimeout is context.WithTimeoutCause for a limit that begins again at each sign of progress. idle returns the time
+// since the last one.
+func WithTimeout(
+	parent context.Context, limit time.Duration, cause error, idle func() time.Duration,
+) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	go func() {
+		for left := limit; left > 0; left = limit - min(idle(), limit) {
+			if clock.Sleep(ctx, left) != nil {
+				return
+			}
+		}
+		cancel(cause)
+	}()
+	return ctx, func() { cancel(nil) }
+}

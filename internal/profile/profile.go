@@ -1,0 +1,45 @@
+// Package profile has the figures of a main net such as WAX or Vaulta, for the stand-in, the drills and the simulation.
+// docs/measurements.md has their sources.
+package profile
+
+import (
+	"fmt"
+	"time"
+)
+
+// Profile is how large and slow a node is. The zero Profile is a node that does everything at once.
+type Profile struct {
+	State int64 // bytes
+
+	Write time.Duration // a chain snapshot, with the main thread blocked
+	Load  time.Duration // a chain snapshot
+	Stop  time.Duration
+	Block time.Duration // to replay a block
+
+	Failing int    // transactions per block, each with a debug line
+	Head    uint32 // the block at which the chain begins
+}
+
+// The profiles.
+var (
+	Mainnet = Profile{
+		State: 95e9, Failing: 10, Head: 450_000_000,
+		Write: 3 * time.Minute, Load: 15 * time.Minute, Stop: 3 * time.Minute, Block: 18 * time.Millisecond,
+	}
+	BadDay = Profile{
+		State: 95e9, Failing: 230, Head: 450_000_000,
+		Write: time.Hour, Load: 45 * time.Minute, Stop: 30 * time.Minute, Block: 38 * time.Millisecond,
+	}
+)
+
+// Scaled returns a profile by its name, for real time: a minute becomes a second, and a gigabyte a megabyte. The time
+// of a block stays, since a sandbox has as many fewer blocks to replay.
+func Scaled(name string) (Profile, error) {
+	p, ok := map[string]Profile{"": {}, "mainnet": Mainnet, "bad-day": BadDay}[name]
+	if !ok {
+		return p, fmt.Errorf("there is no profile %q: choose mainnet or bad-day", name)
+	}
+	p.Write, p.Load, p.Stop = p.Write/60, p.Load/60, p.Stop/60
+	p.State /= 1000
+	return p, nil
+}

@@ -1,0 +1,104 @@
+package localnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/hang"
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+const (
+	// longWork is how long a start or a stop must have taken before its progress is shown.
+	longWork = 10 * time.Second
+	// workShown is how long progress is shown after the last sign of it.
+	workShown = 30 * time.Second
+	// minGain is how much a node must gain on the clock to count as catching up.
+	minGain = 2 * time.Second
+)
+
+// work is the last sign that the node advances with something slow.
+type work struct {
+	at   time.Time
+	text string
+}
+
+// workMeter compares each look at one state of the node with those before.
+type workMeter struct {
+	since   time.Time // of that state
+	load    hang.Workload
+	base    int64         // its bytes at the first look
+	written int64         // of a chain snapshot
+	lag     time.Duration // of its head, when it last gained on the clock or fell behind
+}
+
+// followWork looks at the node once a second.
+func (n *Node) followWork(ctx context.Context) {
+	var m workMeter
+	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
+		st := n.Supervisor.Status()
+		v, _ := n.Monitor.View()
+		if !st.Since.Equal(m.since) {
+			m = workMeter{since: st.Since}
+		}
+		var text string
+		var advanced bool
+		switch lag := v.Lag(n.now()); {
+		case st.PID == 0:
+		case st.State != node.StateRunning:
+			text, advanced = m.process(st.PID, n.now().Sub(st.Since))
+		case lag < minGain:
+			m.lag = 0
+			n.work.Store(work{at: n.work.Load().at})
+		default:
+			if text, advanced = m.snapshot(n.Supervisor.Layout().Snapshots); !advanced {
+				text, advanced = m.head(lag)
+			}
+		}
+		if advanced {
+			n.work.Store(work{n.now(), text})
+		}
+	}
+}
+
+// process looks at a start or a stop. CPU time counts, since the supervisor ends a node that only spins.
+func (m *workMeter) process(pid int, took time.Duration) (text string, advanced bool) {
+	before := m.load
+	m.load = hang.WorkloadOf(pid)
+	m.base = cmp.Or(m.base, m.load.Bytes())
+	advances, busy := m.load.Since(before, time.Second)
+	if took >= longWork {
+		text = fmt.Sprintf("%s processed in %s", meter.FormatSize(max(0, m.load.Bytes()-m.base)), took.Round(time.Second))
+	}
+	return text, advances || busy
+}
+
+// snapshot looks at the chain snapshot that nodeos is writing, whoever asked for it.
+func (m *workMeter) snapshot(dir string) (text string, advanced bool) {
+	before := m.written
+	m.written = 0
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), ".incomplete-snapshot-") {
+			m.written += info.Size()
+		}
+	}
+	return meter.FormatSize(m.written) + " of a chain snapshot written", m.written > before
+}
+
+// head looks at a node that is behind the clock.
+func (m *workMeter) head(lag time.Duration) (text string, advanced bool) {
+	if advanced = lag+minGain < m.lag; advanced || lag > m.lag {
+		m.lag = lag
+	}
+	return fmt.Sprintf("catching up, %s behind", lag.Round(time.Second)), advanced
+}
+
+// Idle returns how long ago the node last advanced with a start, a stop, a chain snapshot or catching up.
+func (n *Node) Idle() time.Duration { return n.now().Sub(n.work.Load().at) }
