@@ -27,6 +27,8 @@ type LocalNode struct {
 	Dropped  uint64            // lines that did not reach our log
 	DB       status.LocalDB    // zero: unknown
 	Disks    []LocalDisk
+
+	SnapshotAge float64 // of the newest local chain snapshot, in seconds; 0: unknown
 }
 
 // LocalDisk is a disk with data of the node, in bytes. Left is what nodeos can use until it stops.
@@ -76,6 +78,9 @@ func (n *LocalNode) collect(v *status.Snapshot, out metrics.Writer) {
 	out.Flag(metricProducing, running && !n.Paused)
 	if n.DB.Size > 0 {
 		collectDB(n.DB, out)
+	}
+	if n.SnapshotAge > 0 {
+		out.Value(metricSnapshotAge, n.SnapshotAge)
 	}
 	for _, d := range n.Disks {
 		out.Value(metricNodeDisk, float64(d.Size), d.Dir, "size")

@@ -1777,6 +1777,9 @@ components:
         | `log_stuck` | warning | a member's raft log does not advance, so it does not count for the majority |
         | `rules_differ` | warning | a standby would accept other transactions than the holder; info during a rolling operation |
         | `producers_differ` | warning | a member's config.toml has other producer accounts than the cluster |
+        | `snapshot_old` | warning | a member's newest local chain snapshot is older than two intervals |
+        | `node_working` | info | a node advances with a long start, stop or chain snapshot, or catches up |
+        | `program_replaced` | warning | the file of a running nodeos was replaced |
         | `lines_dropped` | warning | an overlay replaces a member's list, such as actor-blacklist, and lacks some of its entries |
         | `feature_stopped` | warning | an optional feature of a member has panicked, and stays off until its manager restarts |
         | `last_resort_sent` | critical | this member sent `unregprod`; ends when the producer is registered again |

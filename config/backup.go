@@ -22,7 +22,7 @@ type Backup struct {
 	Repository string `toml:"repository" change:"live"`
 	// how many segments to process, and packs to transfer, at the same time; 0: based on the number of CPUs
 	Parallel  int      `toml:"parallel" change:"live"`
-	StepLimit Duration `toml:"step_limit" change:"live"` // time limit per operation step; at most 168h
+	StepLimit Duration `toml:"step_limit" change:"live"` // how long a step may make no progress; at most 168h
 	// directory for `roundtable backup verify --trial`; it needs room for a whole backup; default: backup/scratch in
 	// the home
 	Scratch string `toml:"scratch" change:"live"`
@@ -41,7 +41,7 @@ type Backup struct {
 	AutoRestore string `toml:"auto_restore" change:"manager"`
 	// time limit for the node of `roundtable backup verify --trial` to start
 	TrialLimit Duration `toml:"trial_limit" change:"live"`
-	// time limit for a chain snapshot, including the wait for its block to become irreversible
+	// how long a chain snapshot may make no progress, as in the wait for its block to become irreversible
 	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"`
 	// see below
 	Repositories map[string]Repository `toml:"repositories" change:"live"`

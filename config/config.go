@@ -107,8 +107,8 @@ type Node struct {
 	StartLimit  Duration `toml:"start_limit" change:"live"`
 	StopTimeout Duration `toml:"stop_timeout" change:"live"` // kill a stopping nodeos after this long without I/O or log activity, leaving its database dirty
 	StopLimit   Duration `toml:"stop_limit" change:"live"`   // kill a stopping nodeos after this long, even if it is still writing state
-	// interval between the local chain snapshots from which the node recovers after a power loss; the holder takes none
-	// near its slots; 0s: never
+	// interval between the local chain snapshots from which the node recovers after a power loss; members take turns,
+	// and the holder hands production over if it must; 0s: never
 	SnapshotEvery Duration `toml:"snapshot_every" change:"live"`
 	// number of local chain snapshots to keep
 	SnapshotKeep int `toml:"snapshot_keep" change:"live"`
@@ -191,7 +191,7 @@ type Upgrade struct {
 	Hook string `toml:"hook" change:"live"`
 	// kill the hook after this long, which counts as a failure
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
-	// time limit for each node to stop and become healthy again in a restart, upgrade or rollout; at most 1h; default:
+	// how long a node may make no progress with its stop and start in a restart, upgrade or rollout; at most 1h; default:
 	// 10m, or node.stop_timeout plus 5m if longer
 	StepTimeout Duration `toml:"step_timeout" change:"live"`
 	// how changes to the template, and to `node` keys in this file, reach the node: `auto`, or `manual` (run

@@ -70,6 +70,8 @@ func TestFreeze(t *testing.T) {
 	witness := member("w", 0)
 	witness.Witness = true
 	birth = append(birth, PutMember{witness}, grantOf(1, "a", inc("a", 0), 100, 107, "the first fit candidate"), PutHome{"b", Runs{Tag: "v1.0.0", Config: "c1"}}, restart("b"), CancelOperation{ID: 8})
+	birth = append(birth, SetStandstill{}, SetStandstill{Halted: true}, SetStandstill{End: true},
+		StartOperation{Name: KindRestart, Strict: true}, ReportOperation{ID: 8, Number: 1, Deadline: 1})
 	for i, c := range birth {
 		put(Entry{At: int64(1000 * (i + 1)), By: "a", Command: c})
 	}

@@ -3,12 +3,9 @@ package manager
 import (
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/internal/metrics"
 )
 
 const (
@@ -19,16 +16,11 @@ const (
 
 // nodeStatus reports what only this member knows about its node.
 func (m *manager) nodeStatus(api.Config) api.Extension {
-	e := api.Extension{Name: "node", Alerts: status.Rule{Check: m.checkNode, Types: []status.AlertType{
+	return api.Extension{Name: "node", Alerts: status.Rule{Check: m.checkNode, Types: []status.AlertType{
 		{Code: alertSnapshotOld, Severity: wire.Warning, Link: "troubleshooting.md#a-chain-snapshot-is-overdue"},
 		{Code: alertNodeWorking, Severity: wire.Info, Link: "install.md#sizing-for-a-main-net"},
 		{Code: alertProgramReplaced, Severity: wire.Warning, Link: "troubleshooting.md#nodeos-was-replaced"},
 	}}}
-	c := &snapshotMetrics{m: m}
-	c.age = c.Gauge("node_snapshot_age_seconds",
-		"Age of the newest local chain snapshot or, without one, how long the node has run.")
-	e.Metrics = c
-	return e
 }
 
 func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
@@ -49,21 +41,5 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 	if path := m.local.Supervisor.Replaced(); path != "" {
 		alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
 			Detail(": the next start runs the new %s unchecked", path).Member(s.Self).Shared()
-	}
-}
-
-type snapshotMetrics struct {
-	metrics.Set
-	m   *manager
-	age *metrics.Metric
-}
-
-// Collect implements prometheus.Collector.
-func (c *snapshotMetrics) Collect(ch chan<- prometheus.Metric) {
-	if c.m.local == nil {
-		return
-	}
-	if age := c.m.local.backup.LocalSnapshots().Age(c.m.opts.Now()); age > 0 {
-		metrics.Writer(ch).Value(c.age, age.Seconds())
 	}
 }

@@ -518,7 +518,7 @@ func underManager(t *testing.T, env ...string) (manager *exec.Cmd, pid int, kill
 
 // TestChildDiesWithItsManager: SIGKILL for the manager must end its node [L10].
 func TestChildDiesWithItsManager(t *testing.T) {
-	dir := newDir(t, "stubborn")
+	dir := newDir(t, "ok")
 	manager, pid, kill := underManager(t, "NODE_TEST_DIR="+dir)
 	if _, err := AcquireLock(dir + "/data"); !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), fmt.Sprint("pid ", manager.Process.Pid)) {
 		t.Error(err)

@@ -18,9 +18,8 @@ import (
 	"roundtable/test/files"
 )
 
-// TestNodeDiesWithItsManager kills only the lease holder's manager: the kernel kills its node by the parent-death signal, because without the
-// gate the node would be unsupervised.
-func TestNodeDiesWithItsManager(t *testing.T) {
+// TestNodeStopsCleanlyWithItsKeeper kills both of the holder's Roundtable processes. The kernel tells its node to stop.
+func TestNodeStopsCleanlyWithItsKeeper(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{})
 	holder := b.Get(b.View().Holder())
@@ -36,6 +35,9 @@ func TestNodeDiesWithItsManager(t *testing.T) {
 		return fmt.Errorf("node %d lives: %w", node, err)
 	})
 	t.Logf("the node died within %v", took.Round(time.Millisecond))
+	if _, err := os.Stat(filepath.Join(holder.Home, "node/data/blocks/reversible/fork_db.dat")); err != nil {
+		t.Errorf("its stop was not clean: %v", err)
+	}
 	took = box.Eventually(t, 10*time.Second, "another holder", b.CheckOneHolder)
 	t.Logf("another one holds and signs after %v", took.Round(time.Millisecond))
 	box.Must(t, b.StartMember(holder))

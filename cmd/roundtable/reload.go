@@ -34,7 +34,8 @@ what systemctl reload runs. A holder hands production over first. nodeos keeps f
 and voting, unless its own configuration has changed.
 
 Nothing is stopped if the installed program refuses config.toml. The command returns when the member
-is as healthy as it was before. A change of the service's environment needs a restart instead.`,
+is as healthy as it was before. A change of the service's environment needs a restart instead.
+To change nodeos' configuration on all members, use roundtable rollout.`,
 		Example: "roundtable reload --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), reloadTime)

@@ -35,7 +35,6 @@ var equivalents = map[string]string{
 	"prune":       "backup sweep",
 	"ps":          "members",
 	"reinit":      "backup restore",
-	"reload":      "rollout",
 	"restore":     "backup restore",
 	"resume":      "maintenance off",
 	"rollback":    "upgrade",

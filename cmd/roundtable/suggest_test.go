@@ -17,7 +17,6 @@ func TestSuggestions(t *testing.T) {
 		"resume":        "roundtable maintenance off",
 		"ps":            "roundtable members",
 		"log":           "roundtable logs",
-		"reload":        "roundtable rollout",
 		"statsu":        "roundtable status",
 		"members lst":   "roundtable members list",
 		"members shwo":  "roundtable members show",

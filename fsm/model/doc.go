@@ -10,5 +10,6 @@
 // switch, and the tests show that the invariant fails without any one of them. Read world_test.go first, then
 // explore_test.go.
 //
-// fence_test.go is a second model, of the two raft groups that can exist after a recovery.
+// fence_test.go is a second model, of the two raft groups that can exist after a recovery. adopt_test.go is a third, of
+// a gate that takes over the log of a running nodeos.
 package model

@@ -136,8 +136,7 @@ func (k *keeper) handle(m message) {
 			k.manager.send(failure(errors.New("the node has exited")))
 			return
 		}
-		k.node.stopDraining()
-		k.manager.send(message{Kind: kindReply, fds: k.node.pipes})
+		k.manager.send(message{Kind: kindReply, fds: k.node.passPipes()})
 	case kindSignal:
 		if k.node != nil && m.Node != nil && m.Node.PID == k.node.PID {
 			k.node.signal(m.Signal)

@@ -85,7 +85,13 @@ func (n *keptNode) drain() error {
 	return nil
 }
 
-// stopDraining returns when this process no longer reads: the gate must see every packet after its first [S5].
+// passPipes returns the pipes once this process no longer reads them: a gate must see every packet after its first [S5].
+func (n *keptNode) passPipes() []int {
+	n.stopDraining()
+	return n.pipes
+}
+
+// stopDraining waits for the reads in progress.
 func (n *keptNode) stopDraining() {
 	for _, f := range n.draining {
 		_ = f.Close()

@@ -32,6 +32,8 @@ var allowedUses = map[string][]string{
 	"realSystem": {"os.Rename"}, // handed to the Mover
 	"open":       {"sys.rename"},
 
+	"sourceFolder": {"os.RemoveAll(dir)"}, // links, which it does not follow
+
 	// New data that has not been moved in.
 	"fetch":      {"os.RemoveAll(staging)"},
 	"script":     {"os.RemoveAll(staging)"},

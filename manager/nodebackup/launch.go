@@ -16,7 +16,7 @@ func (s *starter) program(ctx context.Context) (node.Program, error) {
 		return p, err
 	}
 	_, once := splitOneOffs(p.Args)
-	s.rememberOneOffs(once) // here, since an adopted node is not launched
+	s.rememberOneOffs(once) // here too, since an adopted node is not launched
 	tx := s.lock()
 	defer s.unlock(tx)
 	if id := programID(p.Tag, p.Path); id != s.failedProgram { // another version may read other snapshots
@@ -39,6 +39,7 @@ func (s *starter) mayStart(tx nodedata.Tx) error {
 // launch prepares the node's data for a start and returns the arguments for it.
 func (s *starter) launch(l node.Layout, args []string) ([]string, error) {
 	plain, once := splitOneOffs(args)
+	s.rememberOneOffs(once)
 	first, err := s.launchArgs()
 	if err != nil || len(first) > 0 {
 		return slices.Concat(plain, first), err

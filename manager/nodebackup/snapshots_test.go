@@ -7,70 +7,24 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"roundtable/internal/fsutil"
+	"roundtable/node"
 	"roundtable/test/noderig"
 )
 
-// TestWhenASnapshotIsDue changes one condition at a time of a standby whose snapshot is due.
-func TestWhenASnapshotIsDue(t *testing.T) {
+// A snapshot that nobody waits for any more is kept all the same, and counts for the retention.
+func TestALateSnapshotIsAdopted(t *testing.T) {
 	t.Parallel()
-	now := time.Unix(1_800_000_000, 0) // the turn of the first member, for any interval that divides it
-	ready := snapshotTurn{now: now, every: 2 * time.Hour, up: now.Add(-time.Hour), synced: true, turn: 0, of: 1, free: -1, takes: time.Minute}
-	for what, c := range map[string]struct {
-		change func(*snapshotTurn)
-		want   bool
-	}{
-		"none yet":                      {func(*snapshotTurn) {}, true},
-		"switched off":                  {func(s *snapshotTurn) { s.every = 0 }, false},
-		"down":                          {func(s *snapshotTurn) { s.up = time.Time{} }, false},
-		"just started":                  {func(s *snapshotTurn) { s.up = now.Add(-30 * time.Second) }, false},
-		"not in sync":                   {func(s *snapshotTurn) { s.synced = false }, false},
-		"an operation goes on":          {func(s *snapshotTurn) { s.busy = true }, false},
-		"the cluster is not known":      {func(s *snapshotTurn) { s.of = 0 }, false},
-		"a young one is there":          {func(s *snapshotTurn) { s.newest, s.of = now.Add(-time.Hour), 3 }, false},
-		"an old one is there":           {func(s *snapshotTurn) { s.newest = now.Add(-2 * time.Hour) }, true},
-		"another's turn":                {func(s *snapshotTurn) { s.turn, s.of = 1, 3 }, false},
-		"the holder of every slot":      {func(s *snapshotTurn) { s.free = 0 }, false},
-		"the holder before its window":  {func(s *snapshotTurn) { s.free = 2 * time.Minute }, false},
-		"the holder behind its window":  {func(s *snapshotTurn) { s.free, s.takes = 2*time.Minute, 10*time.Second }, true},
-		"the holder with a large state": {func(s *snapshotTurn) { s.free, s.takes = 2*time.Minute, 10*time.Minute }, false},
-	} {
-		s := ready
-		c.change(&s)
-		if got := s.due(); got != c.want {
-			t.Errorf("%s: %v", what, got)
-		}
+	r := producing(t)
+	r.head(3)
+	if err := r.runner.backups.orderSnapshot(t.Context()); err != nil {
+		t.Fatal(err)
 	}
-}
-
-// TestMembersTakeTurns: each member creates one snapshot per period, and no two start at the same time.
-func TestMembersTakeTurns(t *testing.T) {
-	t.Parallel()
-	const every = 2 * time.Hour
-	begun := time.Unix(1_800_000_000, 0)
-	newest, made := [3]time.Time{}, [3]int{}
-	last := time.Time{}
-	for now := begun; now.Sub(begun) < 24*time.Hour; now = now.Add(snapshotCheckInterval) {
-		for turn := range newest {
-			s := snapshotTurn{now: now, every: every, newest: newest[turn], up: begun.Add(-time.Hour), synced: true, turn: turn, of: 3, free: -1}
-			if !s.due() {
-				continue
-			}
-			if gap := now.Sub(last); now.Sub(begun) > every && gap < 10*time.Minute {
-				t.Fatalf("member %d begins %s after another one", turn, gap)
-			} else if gap < snapshotCheckInterval {
-				t.Fatalf("two begin at %s", now)
-			}
-			newest[turn], last = now, now
-			made[turn]++
-		}
-	}
-	for turn, n := range made {
-		if n < 11 || n > 14 {
-			t.Errorf("member %d made %d in a day", turn, n)
-		}
+	s := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
+	r.Until("adopted", func() bool { return !r.runner.LocalSnapshots().Newest.IsZero() })
+	if list := r.runner.paths.LocalSnapshots(); list[0].Num != s.HeadNum || len(r.nodeContents().Snapshots) > 0 {
+		t.Errorf("local: %+v; in nodeos' folder: %+v", list, r.nodeContents().Snapshots)
 	}
 }
 

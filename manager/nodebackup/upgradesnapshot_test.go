@@ -43,12 +43,36 @@ func TestUpgradeAndWayBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	noderig.Must[string](t)(r.runner.ReclaimAside(r.Cfg.Node.DataDir)) // the former state has expired
 	before := noderig.Must[[]uint32](t)(r.blockNums())
 	if err := r.updater.Become(ctx, "genesis", "", quiet); err != nil {
 		t.Fatal(err, r.Said())
 	}
 	if after := noderig.Must[[]uint32](t)(r.blockNums()); after[0] != before[0] || after[1] < before[1] {
 		t.Errorf("it had the blocks %v, and has %v", before, after)
+	}
+}
+
+func TestARollbackPutsTheStateBack(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	r.updater.KeepSnapshot = r.runner.KeepForUpgrade
+	r.VersionFolder("v2.0.0", `exec "`+r.Bin+`" --sim-version v2.0.0 --sim-build other "$@"`, "")
+	r.head(5)
+	file := filepath.Join(r.runner.paths.Layout().State, "shared_memory.bin")
+	former := noderig.Must[*os.File](t)(os.Open(file)) // so that its inode is not used again
+	defer former.Close()
+	noderig.Must[string](t)(r.updater.SnapshotBefore(t.Context(), "v2.0.0"))
+	for _, tag := range []string{"v2.0.0", "genesis"} {
+		if err := r.updater.Become(t.Context(), tag, "", quiet); err != nil {
+			t.Fatal(err, r.Said())
+		}
+		r.Produce()
+		r.head(r.head(0).HeadNum + 4)
+		stat := noderig.Must[os.FileInfo](t)
+		if same := os.SameFile(stat(former.Stat()), stat(os.Stat(file))); same != (tag == "genesis") {
+			t.Errorf("%s runs on the former state: %t", tag, same)
+		}
 	}
 }
 

@@ -81,6 +81,8 @@ type Gate struct {
 	ours map[string]bool
 	turn chan struct{} // serialises requests
 
+	awaitData func(fd int) // tests in virtual time replace it
+
 	mu           sync.Mutex // protects the announced block, the check, the record and close together [S4]
 	permit       Permit
 	newest       uint64 // highest epoch ever permitted
@@ -116,7 +118,7 @@ func New(cfg Config) (*Gate, error) {
 	g := &Gate{
 		jumps: clock.NewJumps(cfg.WallShift),
 		cfg:   cfg, keys: map[k1.PublicKey]string{}, ours: map[string]bool{}, answers: map[chain.Slot][]string{},
-		buf: newPacketBuffer(), turn: make(chan struct{}, 1),
+		buf: newPacketBuffer(), turn: make(chan struct{}, 1), awaitData: awaitData,
 	}
 	g.count.begin()
 	for _, p := range cfg.Producers {

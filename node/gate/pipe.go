@@ -100,7 +100,7 @@ func (g *Gate) Flush(ctx context.Context) error {
 func (g *Gate) read(r *run) {
 	defer close(r.lines)
 	for ended := false; !ended; {
-		awaitData(r.fd)
+		g.awaitData(r.fd)
 		time.Sleep(lookPause)
 		for empty := false; !empty; {
 			empty, ended = g.look(r)

@@ -32,12 +32,14 @@ func play(t *testing.T, change func(*Config), test func(*testing.T, *scene)) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // the pipe's reader ends at its next look
 		s := &scene{signer: newKeys(t, devPrivate), reason: make(chan string, 1)}
 		s.ctx, s.shutDown = context.WithCancel(t.Context())
-		s.fakeNode = openNode(t, newGate(t, func(c *Config) {
+		g := newGate(t, func(c *Config) {
 			c.Signer, c.Patience = s.signer, testPatience
 			if change != nil {
 				change(c)
 			}
-		}))
+		})
+		g.awaitData = func(int) { time.Sleep(100 * time.Millisecond) } // waiting for a real pipe would stop the clock
+		s.fakeNode = openNode(t, g)
 		s.g.Permit(Permit{1, base - 1, base})
 		s.announce(7, base+1)
 		test(t, s)

@@ -57,8 +57,8 @@ var fastTier = []suite{
 			{packages: "test/backup", names: "PowerLoss"},
 			{packages: "manager", names: "APanickingFeatureCostsNoSlot"},
 			{packages: "test", names: "NoSecretIsTold ColdStartKeepsTheNewestBlocks " +
-				"FounderThatLostItsDisk ForgedLine RogueSigner NodeDiesWithItsManager SIGTERMIsAHandoff WrongKey " +
-				"WhoIsRefused ANodeWhoseLogTheGateCannotRead NoCoreDump"},
+				"FounderThatLostItsDisk ForgedLine RogueSigner NodeStopsCleanlyWithItsKeeper SIGTERMIsAHandoff WrongKey " +
+				"WhoIsRefused ANodeWhoseLogTheGateCannotRead NoCoreDump TheKeeper"},
 		}},
 		{command: "make demo"},
 		{clusters: 1, tests: []selection{{packages: "test/drills", names: "Load"}}}, // it keeps every core busy

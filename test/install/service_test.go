@@ -1,6 +1,7 @@
 package install
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -38,8 +39,23 @@ func (c *cluster) service() {
 	m.run("systemctl daemon-reload; systemctl restart roundtable; until roundtable healthcheck --role synced; do sleep 1; done")
 	ping := m.run("systemctl show -P WatchdogTimestampMonotonic roundtable")
 	m.until("it answers the watchdog", "systemctl show -P WatchdogTimestampMonotonic roundtable | grep -vx "+ping, "")
-	m.run("kill -STOP $(systemctl show -P MainPID roundtable)")
-	m.until("the hanging manager is replaced", "systemctl show -P NRestarts roundtable; systemctl is-active roundtable", "^1\nactive")
+	const keeper, node = "$(systemctl show -P MainPID roundtable)", "pgrep -f -- '--pause-on-startu[p]'"
+	const manager = "pgrep -f 'roundtable manag[e]'"
+	pid := m.run(node)
+	for _, end := range []string{"kill -STOP $(" + manager + ")", "kill -9 $(" + manager + ")", "systemctl reload roundtable"} {
+		before := m.run(manager)
+		m.run(end)
+		m.until("a new manager after "+end, manager+" | grep -vx "+before+" && roundtable healthcheck --role synced", "")
+		m.expect("systemctl show -P NRestarts roundtable; "+node, "^0\n"+pid+"$")
+	}
+	for i, signal := range []string{"-9", "-STOP"} {
+		since := m.run("date +%s")
+		m.run("kill " + signal + " " + keeper)
+		m.until("the keeper is replaced", "systemctl show -P NRestarts roundtable; systemctl is-active roundtable",
+			fmt.Sprintf("^%d\nactive", i+1))
+		m.until("it is back", "roundtable healthcheck --role synced", "")
+		m.expect("journalctl -u roundtable --since @"+since+" | grep dirty || echo clean", "^clean$")
+	}
 	m.run("rm /etc/systemd/system/roundtable.service.d/test.conf; systemctl daemon-reload; systemctl restart roundtable")
 	m.until("it is back", "roundtable healthcheck --role synced", "")
 }
@@ -52,7 +68,7 @@ func (c *cluster) upgrade(to release) {
 		m.run("rm roundtable_*.deb")
 		m.put(to.deb, "/root/")
 		before := m.run("systemctl show -P MainPID roundtable")
-		m.expect(install, "systemctl restart roundtable")
+		m.expect(install, "systemctl reload roundtable")
 		m.expect("systemctl show -P MainPID roundtable", "^"+before+"$") // nothing was restarted
 		if i == 0 {                                                      // the old program starts workers although its file is gone
 			m.run("roundtable backup verify " + c.backup + " --queue 1m --member $(sed -n 's/^id = //p' /var/lib/roundtable/config.toml | tr -d '\"') --wait")
@@ -61,6 +77,7 @@ func (c *cluster) upgrade(to release) {
 			m.until("our window runs", "roundtable round", "ours: [1-8] of 12")
 		}
 		m.expect(restart, to.version+`(?s).*`+to.version)
+		m.expect("systemctl show -P MainPID roundtable", "^"+before+"$")
 	}
 	c.healthy(holder)
 	holder.until("the next window runs", "roundtable round", `ours: ([6-9]|1\d) of 12`)

@@ -397,8 +397,8 @@ func TestAScanOfMoreThanFit(t *testing.T) {
 	})
 }
 
-// hang blocks a call until its context ends.
-func hang(call string) func(*atWork, *fakeVault) {
+// neverEnds blocks a call until its context ends.
+func neverEnds(call string) func(*atWork, *fakeVault) {
 	return func(_ *atWork, v *fakeVault) {
 		v.block = func(ctx context.Context, c string, say func(int, string)) error {
 			if c != call {
@@ -415,7 +415,7 @@ func hang(call string) func(*atWork, *fakeVault) {
 func TestAHolderDoesNothingElse(t *testing.T) {
 	for kind, step := range map[string]string{fsm.KindBackup: fsm.StepStore, fsm.KindRestore: fsm.StepFetch, fsm.KindVerify: fsm.StepCheck} {
 		synctest.Test(t, func(t *testing.T) {
-			a, v := worksTask(t, tasks(kind, fsm.CopiesData, step, "b"), hang(step))
+			a, v := worksTask(t, tasks(kind, fsm.CopiesData, step, "b"), neverEnds(step))
 			passes(5 * time.Second)
 			lease := func(holder, incarnation string) {
 				a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = holder, incarnation })
@@ -445,7 +445,7 @@ func TestAHolderDoesNothingElse(t *testing.T) {
 // TestACopyIsCanceled: the running copy ends, the node is checked, and the fault names the cancellation.
 func TestACopyIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), hang("copy"))
+		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), neverEnds("copy"))
 		passes(5 * time.Second)
 		if a.manager.busy.Load() != true {
 			t.Error("nobody knows that its node is stopped")
@@ -467,7 +467,7 @@ func TestACopyIsCanceled(t *testing.T) {
 // TestACopyThatTakesTooLong leaves time for the node's health check.
 func TestACopyThatTakesTooLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), hang("copy"))
+		a, _ := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), neverEnds("copy"))
 		passes(2*time.Hour + time.Minute)
 		if r := a.last(); !r.Ended || !strings.HasPrefix(r.Fault, "not done within") || !slices.Equal(a.home.said(), []string{"prove"}) {
 			t.Errorf("reported %+v, asked %v", r, a.home.said())
@@ -521,7 +521,7 @@ func TestASnapshotIsMadeAgain(t *testing.T) {
 // TestWhatStopsTheNodeGoesFirst: a long read is interrupted for it and resumes afterwards.
 func TestWhatStopsTheNodeGoesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindVerify, "", fsm.StepCheck, "b"), hang("check"))
+		a, v := worksTask(t, tasks(fsm.KindVerify, "", fsm.StepCheck, "b"), neverEnds("check"))
 		passes(5 * time.Second)
 		a.group.Set(func(s *fsm.State) {
 			o := s.Operations[0]
@@ -571,7 +571,7 @@ func TestAManagerThatEndsLeavesAReplacementToTheNext(t *testing.T) {
 			w.op.Deadline = w.at.Add(time.Hour).UnixMilli()
 			v := newFakeVault()
 			a := works(t, w, func(a *atWork) {
-				hang("replace")(a, v)
+				neverEnds("replace")(a, v)
 				a.backups = v
 			})
 			end := runTasks(t, a)

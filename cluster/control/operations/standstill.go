@@ -101,7 +101,8 @@ func (p *look) expectsStandby(id string, expected func(id string) bool) bool {
 	}
 	return slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
 		m := p.state.Members[other]
-		return other != p.holder && other != fit[0] && m.MaySign() && !m.NoFailover && expected(other)
+		eligible := m.MaySign() && !m.NoFailover && !m.Maintenance && !m.Paused
+		return other != p.holder && other != fit[0] && eligible && expected(other)
 	})
 }
 

@@ -34,7 +34,7 @@ func (m *Mover) locate(s *Swap) {
 	l := m.paths.Layout()
 	s.Shared = l.State != m.paths.Data("state")
 	for _, path := range []string{
-		l.Finalizers, l.Snapshots, l.Blocks, l.Retained, l.State, m.paths.Config().Node.ConfigDir, s.Snapshot, s.Genesis,
+		l.Finalizers, l.Snapshots, l.Blocks, l.State, m.paths.Config().Node.ConfigDir, s.Snapshot, s.Genesis,
 		m.paths.Data(AsideFolder), m.paths.Data(StagingFolder), m.paths.Data(ImageFolder),
 		m.paths.Data(node.LockName),
 	} {
@@ -42,7 +42,12 @@ func (m *Mover) locate(s *Swap) {
 			s.Spared = append(s.Spared, nodedirs.Resolve(path))
 		}
 	}
-	for _, name := range s.names() {
+	names := s.names()
+	if len(s.Only) == 0 && l.Retained != l.Blocks {
+		s.fixAt(retained, nodedirs.Resolve(l.Retained))
+		s.Spared = append(s.Spared, s.Fixed[retained]) // it may be inside the folder of the blocks
+	}
+	for _, name := range names {
 		dir := map[string]string{"blocks": l.Blocks, "state": l.State, "state-history": m.paths.history()}[name]
 		if name == "state-history" && !Exists(dir) {
 			continue
@@ -52,9 +57,6 @@ func (m *Mover) locate(s *Swap) {
 		if dir != m.paths.Data(name) || isMountOrLink(dir) || len(own) < len(all) {
 			s.fixAt(name, nodedirs.Resolve(dir))
 		}
-	}
-	if len(s.Only) == 0 && l.Retained != l.Blocks {
-		s.fixAt(retained, nodedirs.Resolve(l.Retained))
 	}
 }
 

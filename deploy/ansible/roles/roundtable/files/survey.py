@@ -37,11 +37,14 @@ def service_property(name):
     return subprocess.check_output(["systemctl", "show", "--value", "--property", name, "roundtable"], text=True).strip()
 
 
-def needs_restart(home, files):
-    """Reports whether the running manager is older than its program or one of the files."""
+def runs_other_version(home):
+    """Reports whether the running manager is not the installed program."""
     versions = json.loads(output("roundtable", "version", "--home", home, "--output", "json") or "{}")
-    if "server" in versions and versions["server"]["version"] != versions["client"]["version"]:
-        return True
+    return "server" in versions and versions["server"]["version"] != versions["client"]["version"]
+
+
+def needs_restart(files):
+    """Reports whether the running service is older than one of the files."""
     uptime = time.monotonic() - int(service_property("ExecMainStartTimestampMonotonic")) / 1e6
     return any(file.exists() and file.stat().st_mtime > time.time() - uptime for file in files)
 
@@ -90,7 +93,8 @@ def main():
         "config_cluster": setting(config, "cluster", "name"),
         "cas": [hashlib.sha256(c.encode()).hexdigest() for c in certificates],
         "running": running,
-        "needs_restart": running and needs_restart(home, [home / name for name in args.restart_for]),
+        "runs_other_version": running and runs_other_version(home),
+        "needs_restart": running and needs_restart([home / name for name in args.restart_for]),
         "cluster": cluster_view(home) if running else None,
     }))
 

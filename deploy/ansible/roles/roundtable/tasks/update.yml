@@ -18,18 +18,27 @@
 - name: Configure the member
   ansible.builtin.import_tasks: configure.yml
 
+- name: Find out whether the running and the installed version can both reload
+  ansible.builtin.shell: test -S {{ rt_home }}/run.sock && systemctl show --value --property CanReload roundtable
+  register: rt_can_reload
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
 - name: Apply the changes
   vars:
     changed_files: "{{ rt_files.results | select('changed') | map(attribute='item') | list }}"
+    upgraded: "{{ rt_new_version or rt_host.runs_other_version }}"
     restart: >-
-      {{ rt_new_version or rt_host.needs_restart or rt_config is changed or rt_service_settings is changed
+      {{ upgraded and rt_can_reload.stdout != 'yes'
+         or rt_host.needs_restart or rt_config is changed or rt_service_settings is changed
          or changed_files | reject('match', rt_followed_files) | list | length > 0 }}
   block:
-    # A holder hands production over before it stops.
+    # A holder hands production over before it stops. A reload leaves nodeos running.
     - name: Restart the manager if its program or settings have changed
       ansible.builtin.systemd:
         name: roundtable
-        state: "{{ 'restarted' if restart else 'started' }}"
+        state: "{{ 'restarted' if restart else 'reloaded' if upgraded else 'started' }}"
         enabled: true
         daemon_reload: "{{ restart }}"
 
@@ -40,7 +49,7 @@
           {{ '--settle 5' if changed_files or rt_config is changed else '' }}
         executable: /usr/bin/python3
       changed_when: false
-      when: restart or changed_files | length > 0
+      when: restart or upgraded or changed_files | length > 0
 
 - name: Check that the cluster is healthy
   ansible.builtin.script:

@@ -1,0 +1,74 @@
+package operations
+
+import (
+	"testing"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+)
+
+func TestPlanSnapshot(t *testing.T) {
+	type own = capability.Snapshots
+	wait, now := snapshotPlan{}, snapshotPlan{now: true}
+	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
+	longGap := func(w *rolled) { w.s.Round.Schedule = append(w.s.Cluster.Producers[:1:1], make([]string, 20)...) }
+	for _, c := range []struct {
+		name, member string
+		change       func(*rolled, *own)
+		want         snapshotPlan
+	}{
+		{"due", "b", func(*rolled, *own) {}, now},
+		{"the first", "b", func(_ *rolled, o *own) { o.Newest = time.Time{} }, now},
+		{"a young one", "b", func(_ *rolled, o *own) { o.Newest = ago(60) }, wait},
+		{"switched off", "b", func(_ *rolled, o *own) { o.Every = 0 }, wait},
+		{"just started", "b", func(_ *rolled, o *own) { o.Up = testNow }, wait},
+		{"one awaits finality", "b", func(_ *rolled, o *own) { o.Pending = true }, wait},
+		{"not in sync", "b", func(w *rolled, _ *own) { w.sick("b") }, wait},
+		{"an operation", "b", func(w *rolled, _ *own) { w.beside(fsm.KindRestart, fsm.StepValidate) }, wait},
+		{"another's turn", "b", func(w *rolled, _ *own) { w.turnOf("c", 9*time.Second) }, wait},
+		{"next in line", "b", func(w *rolled, _ *own) { w.turnOf("a", -3*time.Second) }, now},
+		{"last in line", "b", func(w *rolled, _ *own) { w.turnOf("b", -3*time.Second) }, wait},
+		{"the last fit standby", "b", func(w *rolled, _ *own) { w.dead("c") }, wait},
+		{"which is overdue", "b", func(w *rolled, o *own) { w.dead("c"); o.Newest = ago(181) }, now},
+		{"two nodes", "b", func(w *rolled, _ *own) { delete(w.s.Members, "c") }, now},
+		{"the holder", "a", func(w *rolled, _ *own) { longGap(w) }, snapshotPlan{now: true, handoff: "b"}},
+		{"the holder of a small state", "a", func(w *rolled, o *own) { longGap(w); o.Takes = time.Second }, now},
+		{"the holder in maintenance", "a", func(w *rolled, _ *own) { w.s.Cluster.Maintenance = true }, wait},
+		{"the holder alone", "a", func(w *rolled, _ *own) { w.dead("b").dead("c") }, wait},
+	} {
+		w := rolls(fsm.KindRestart, fsm.StepValidate)
+		w.s.Level, w.s.Cluster.Producers = fsm.EntryVersion, []string{"us"}
+		o := own{Every: 2 * time.Hour, Newest: ago(120), Up: ago(500), Takes: 3 * time.Minute}
+		c.change(w, &o)
+		p := newLook(planInput{state: w.s, peers: w.peers, at: w.at})
+		if got := p.planSnapshot(c.member, o); got != c.want {
+			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
+func (w *rolled) turnOf(id string, left time.Duration) *rolled {
+	w.s.Standstill = fsm.Standstill{Member: id, Halted: true, Until: w.at.Add(left).UnixMilli()}
+	return w
+}
+
+func TestAStopWaitsItsTurn(t *testing.T) {
+	restart := func() *rolled { return rolls(fsm.KindRestart, fsm.StepValidate) }
+	rebuilds := func(p *health.Peer) { p.Report.Node, p.Report.Fit = "starting", false }
+	for name, c := range map[string]struct {
+		*rolled
+		waits bool
+	}{
+		"for a snapshot":              {restart().turnOf("c", time.Second), true},
+		"for a rebuild":               {restart().report("c", rebuilds), true},
+		"not for a turn that is over": {restart().turnOf("c", -time.Second), false},
+		"not if its node is down":     {restart().turnOf("c", time.Second).down("b"), false},
+	} {
+		stop := decision{turn: &fsm.TurnOperation{Step: fsm.StepRestart, Members: []string{"b"}}}
+		if d := takingTurns(planInput{state: c.s, op: c.op, peers: c.peers, at: c.at}, stop); (d.turn == nil) != c.waits {
+			t.Errorf("%s: %+v", name, d)
+		}
+	}
+}

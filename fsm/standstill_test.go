@@ -1,0 +1,41 @@
+package fsm
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestStandstills(t *testing.T) {
+	s := New()
+	for _, id := range []string{"a", "b", "c"} {
+		s.Members[id] = Member{ID: id}
+	}
+	s.Lease = Lease{Epoch: 1, Holder: "a"}
+	handoff := StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "b", When: "safe"}}
+	for i, c := range []struct {
+		what, by string
+		second   int64
+		command  Command
+		want     error
+	}{
+		{"a stranger", "x", 1, SetStandstill{}, ErrMember},
+		{"the holder halts", "a", 1, SetStandstill{Halted: true}, ErrHolds},
+		{"a standby halts", "b", 1, SetStandstill{Halted: true}, nil},
+		{"a second one", "c", 2, SetStandstill{}, ErrBusy},
+		{"another ends it", "c", 2, SetStandstill{End: true}, ErrEnded},
+		{"a handoff to it", "a", 3, handoff, ErrHandoff},
+		{"it is renewed", "b", 10, SetStandstill{Halted: true}, nil},
+		{"so it lasts", "c", 20, SetStandstill{}, ErrBusy},
+		{"until it runs out", "c", 25, SetStandstill{}, nil},
+		{"the end", "c", 26, SetStandstill{End: true}, nil},
+		{"a clock far ahead", "b", 9999, SetStandstill{Halted: true}, nil},
+		{"blocks nothing", "a", 27, handoff, nil},
+		{"during an operation", "c", 28, SetStandstill{}, ErrBusy},
+	} {
+		var r Result
+		s, r = s.Apply(Entry{Index: uint64(i + 1), At: c.second * 1000, By: c.by, Command: c.command})
+		if !errors.Is(r.Err, c.want) {
+			t.Fatalf("%s: %v, want %v", c.what, r.Err, c.want)
+		}
+	}
+}

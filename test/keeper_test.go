@@ -1,0 +1,68 @@
+package test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"roundtable/drill"
+	"roundtable/internal/proc"
+	"roundtable/test/box"
+	"roundtable/test/files"
+)
+
+// TestTheKeeper ends one manager in several ways. Only a change of the node's configuration may cost its process, and
+// nothing its state.
+func TestTheKeeper(t *testing.T) {
+	t.Parallel()
+	b := start(t, drill.Options{Env: []string{"ROUNDTABLE_UPGRADE_ROLLOUT=manual"}})
+	m := b.Get(b.View().Holder())
+	node, err := b.NodePID(m)
+	box.Must(t, err)
+	expect := func(after string, sameNode bool) {
+		t.Helper()
+		b.AwaitHealthy()
+		if now, err := b.NodePID(m); err != nil || (now == node) != sameNode {
+			t.Fatalf("after %s, node %d is %d: %v", after, node, now, err)
+		}
+	}
+	first := m.PID()
+	stat, err := proc.Default.Stat(first)
+	box.Must(t, err)
+	for _, sig := range []syscall.Signal{syscall.SIGHUP, syscall.SIGPIPE, syscall.SIGUSR1} {
+		box.Must(t, errors.Join(syscall.Kill(first, sig), syscall.Kill(stat.Parent, sig)))
+	}
+	path := filepath.Join(m.Home, "config.toml")
+	good := files.Read(t, path)
+	box.Must(t, os.WriteFile(path, []byte("typo = 1\n"+good), 0o600))
+	if code, out := command(t, "reload", "--home", m.Home); code != 1 || !strings.Contains(out, "typo") || m.PID() != first {
+		t.Fatalf("a reload with an invalid file: exit code %d, manager %d is %d: %s", code, first, m.PID(), out)
+	}
+
+	box.Must(t, syscall.Kill(first, syscall.SIGKILL))
+	log := filepath.Join(m.Home, "manager.log")
+	b.Eventually(20*time.Second, "several managers that cannot start", func(context.Context) error {
+		if strings.Count(files.Read(t, log), "the manager has ended") < 4 {
+			return errors.New("too few")
+		}
+		return nil
+	})
+	box.Must(t, os.WriteFile(path, []byte(good), 0o600))
+	expect("a crash with an invalid file", true)
+
+	changed := strings.Replace(good, "args = [", `args = ["--max-clients", "33", `, 1)
+	box.Must(t, os.WriteFile(path, []byte(changed), 0o600))
+	if code, out := command(t, "reload", "--home", m.Home); code != 0 {
+		t.Fatal(out)
+	}
+	expect("a reload with other arguments", false)
+	if strings.Contains(files.Read(t, log), "dirty") {
+		t.Error("the state was dirty")
+	}
+	b.CheckSlots(true)
+}
