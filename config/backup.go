@@ -39,7 +39,7 @@ type Backup struct {
 	// when to restore a backup if nodeos' database is dirty: `last` (only if a replay is impossible), `first`
 	// (immediately, without waiting for a replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
-	// time limit for the node of `roundtable backup verify --trial` to start
+	// how long the node of `roundtable backup verify --trial` may take to start without its state growing
 	TrialLimit Duration `toml:"trial_limit" change:"live"`
 	// how long a chain snapshot may make no progress, as in the wait for its block to become irreversible
 	SnapshotTimeout Duration `toml:"snapshot_timeout" change:"live"`

@@ -114,7 +114,7 @@ func (k *keeper) serve(r request) {
 		k.Log.Info("reloading the manager", "program", k.program)
 		k.reload, k.manager.reloading = r.answer, true
 		_ = k.manager.Signal(SignalReload)
-		k.expectPing(startTime)
+		k.expectPing()
 	}
 }
 

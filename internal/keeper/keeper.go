@@ -34,7 +34,7 @@ type Config struct {
 const (
 	// stableAfter is how long a manager must have run for its successor to start without a delay.
 	stableAfter = 3 * time.Second
-	// startTime is added to the watchdog's interval until a manager is ready.
+	// startTime is added to the watchdog's interval while a manager starts or stops.
 	startTime = 2 * time.Minute
 	// exitUsage is the exit code of a program that does not understand Config.Args.
 	exitUsage = 2
@@ -172,16 +172,21 @@ func (k *keeper) relay(text string) {
 		k.manager.ready, k.wasReady = true, true
 		k.answerReload(nil)
 	}
-	if ready || slices.Contains(lines, daemon.SdNotifyWatchdog) {
-		k.expectPing(0)
+	stops := slices.Contains(lines, daemon.SdNotifyStopping)
+	k.stopping = k.stopping || stops // it may have got the signal directly
+	if ready || stops || slices.Contains(lines, daemon.SdNotifyWatchdog) {
+		k.expectPing()
 	}
-	k.stopping = k.stopping || slices.Contains(lines, daemon.SdNotifyStopping) // it got the signal directly
 	notify(text)
 }
 
-func (k *keeper) expectPing(extra time.Duration) {
-	if k.watchdog > 0 {
-		k.silence = time.After(k.watchdog + extra)
+func (k *keeper) expectPing() {
+	switch {
+	case k.watchdog == 0:
+	case !k.manager.ready || k.manager.reloading || k.stopping:
+		k.silence = time.After(k.watchdog + startTime)
+	default:
+		k.silence = time.After(k.watchdog)
 	}
 }
 
@@ -231,7 +236,7 @@ func (k *keeper) replaceManager() {
 		k.restart = time.After(k.delays.Next())
 		return
 	}
-	k.expectPing(startTime)
+	k.expectPing()
 }
 
 func (k *keeper) nodeEnded() {

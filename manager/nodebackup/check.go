@@ -15,7 +15,9 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/hang"
 	"roundtable/internal/hint"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -85,7 +87,14 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 	if snapshot != "" {
 		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis beside it
 	}
-	bounded, cancel := context.WithTimeout(ctx, b.cfg().Backup.TrialLimit.D())
+	limit, size := b.cfg().Backup.TrialLimit.D(), nodedata.SizeOf(dir)
+	bounded, cancel := hang.WithTimeout(ctx, limit, context.DeadlineExceeded, func() time.Duration {
+		before := size
+		if size = nodedata.SizeOf(dir); size > before { // the node is building its state
+			return 0
+		}
+		return limit
+	})
 	defer cancel()
 	got, err := node.Trial(bounded, node.TrialConfig{
 		Program: program, Dir: dir, Snapshot: snapshot, StateMB: b.stateMB(data), Log: b.log,

@@ -181,6 +181,8 @@ func (b *backups) whileNodeWorks(
 // awaitOrdered waits until an earlier order is no longer open, so that two snapshots are never taken for each other.
 // The caller holds Shooting.
 func (b *backups) awaitOrdered(ctx context.Context) error {
+	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
+	defer cancel()
 	for b.collectSnapshot(ctx) == nil && b.readOrder().Head != 0 && b.local.Load().Pending {
 		if clock.Sleep(ctx, 200*time.Millisecond) != nil {
 			return fmt.Errorf("nodeos is busy with another chain snapshot: %w", context.Cause(ctx))

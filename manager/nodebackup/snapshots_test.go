@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/node"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // A snapshot that nobody waits for any more is kept all the same, and counts for the retention.
@@ -22,7 +24,12 @@ func TestALateSnapshotIsAdopted(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
-	r.Until("adopted", func() bool { return !r.runner.LocalSnapshots().Newest.IsZero() })
+	poll.Until(t, noderig.Patience, "its adoption", func() error {
+		if state := r.runner.LocalSnapshots(); state.Newest.IsZero() {
+			return fmt.Errorf("%+v", state)
+		}
+		return nil
+	})
 	if list := r.runner.paths.LocalSnapshots(); list[0].Num != s.HeadNum || len(r.nodeContents().Snapshots) > 0 {
 		t.Errorf("local: %+v; in nodeos' folder: %+v", list, r.nodeContents().Snapshots)
 	}

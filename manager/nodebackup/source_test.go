@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"errors"
 	"math"
 	"os"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
 	"roundtable/test/noderig"
 )
 
@@ -69,5 +72,55 @@ func TestADirtyStateMakesRoomForAVerifiedSource(t *testing.T) {
 	if err := os.WriteFile(snapshot.Path, whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	r.comesBack(pid)
+}
+
+// The state shares its folder with a stranger's file, and the strides have a folder inside that of the blocks.
+func TestBackupsOfANodeWithOtherFolders(t *testing.T) {
+	t.Parallel()
+	r, blocks, state := newBackupRig(t), t.TempDir(), t.TempDir()
+	r.Cfg.Node.Args = append(r.Cfg.Node.Args, "--blocks-dir", blocks, "--state-dir", state,
+		"--blocks-log-stride", "3", "--blocks-retained-dir", "old")
+	stranger := r.File("stranger", "text", state+"/")
+	r.Up()
+	defer r.End()
+	r.Produce()
+	r.head(8)
+	data := r.backUp(task(1, fsm.KindBackup, fsm.CopiesData, "20260101-000000-data"))
+	r.Produce()
+	shot := r.backUp(task(2, fsm.KindBackup, fsm.CopiesSnapshot, "20260101-000001-shot"))
+	at := r.head(shot.Head + 4).HeadNum
+	r.restore(task(3, fsm.KindRestore, "", "20260101-000001-shot"))
+	if head, c := r.head(0).HeadNum, r.nodeContents(); head != shot.Head || c.First == 1 {
+		t.Errorf("the snapshot of #%d is at #%d: %+v", shot.Head, head, c)
+	}
+	r.restore(task(4, fsm.KindRestore, "", "20260101-000000-data"))
+	if head, c := r.head(0).HeadNum, r.nodeContents(); head < data.Head || head >= at || c.First != 1 {
+		t.Errorf("the data of #%d is at #%d: %+v", data.Head, head, c)
+	}
+	if !nodedata.Exists(stranger) || nodedata.Exists(r.runner.paths.Data("blocks")) {
+		t.Error("the stranger's file was moved, or the blocks went to the data folder")
+	}
+}
+
+// The profile's chain is long, and the bootstrap's snapshot could be of any age.
+func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
+	t.Parallel()
+	r := newBackupRig(t)
+	r.Cfg.Node.Args = append(r.Cfg.Node.Args, "--sim-profile", "mainnet")
+	r.Up()
+	r.Produce()
+	head := r.head(r.head(0).HeadNum + 2).HeadNum
+	made := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
+	if err := errors.Join(os.MkdirAll(r.runner.paths.LocalFolder(), 0o700), os.Rename(made.Path, r.runner.paths.BootSnapshot())); err != nil {
+		t.Fatal(err)
+	}
+	s := fsm.New()
+	s.Backups = map[string]fsm.Backup{"b": {State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head}}}
+	r.updater.cluster.Store(s)
+	pid := r.Supervisor.Status().PID
+	r.Supervisor.Kill()
+	r.Until("asking for a restore", func() bool { _, restore := r.runner.Dirty(); return restore })
+	r.runner.starter.replay() // none has come
 	r.comesBack(pid)
 }

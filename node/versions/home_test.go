@@ -255,6 +255,10 @@ func TestSameVersion(t *testing.T) {
 		{"v1.2.3-04bdb089-dirty", "v1.2.3+mine", true},
 		{"v1.2.3-rc1-04bdb089-dirty", "v1.2.3-rc1", true},
 		{"v1.2.2+again", "v1.2.2+again", true},
+		{"v1.3.1wax01", "ce-v1.3.1wax01", true},
+		{"v1.3.1wax01", "ce-v1.3.1wax02", false},
+		{"v1.2.2", "teloszero-v1.2.2", true},
+		{"v1.2.2", "v5.0.3-v1.2.2", false},
 	}
 	for _, tc := range cases {
 		if got := sameVersion(tc.said, tc.tag); got != tc.want {

@@ -172,11 +172,11 @@ func (p *look) isNext(id string, every time.Duration) bool {
 	return p.at.Sub(time.UnixMilli(last.Until)).Abs() >= time.Duration(before+1)*turnGap
 }
 
-// untilOurSlot returns the time until our next slot; 0 if the schedule is unknown.
+// untilOurSlot returns the time until our next slot. Outside the schedule, that is at least a round.
 func (p *look) untilOurSlot() time.Duration {
 	next, ok := p.slot().Next(p.state.Round.Schedule, p.state.Cluster.Ours)
 	if !ok {
-		return 0
+		next = p.slot() + chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots
 	}
 	return time.UnixMilli(next.UnixMilli()).Sub(p.at)
 }
