@@ -64,6 +64,10 @@ func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Dura
 			fmt.Fprintf(w, "  %s  %5.2f %% of a core  %5.1f MiB resident  (%s)\n",
 				m.ID, share, float64(now[i].Resident)/(1<<20), role)
 		}
-		return nil
+		keeper, err := proc.Default.Fields(int(s.Members[0].pid.Load()), "status")
+		if err == nil {
+			fmt.Fprintf(w, "a keeper: %s resident, of which %s are not shared\n", keeper["VmRSS"], keeper["RssAnon"])
+		}
+		return err
 	})
 }

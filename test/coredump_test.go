@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/proc"
 	"roundtable/security"
 	"roundtable/test/box"
 	"roundtable/test/files"
@@ -101,12 +102,15 @@ func TestNoCoreDump(t *testing.T) {
 	u := newUser(t)
 	manager, out, tokens := u.witness("")
 	sleeper, _ := u.start("exec sleep 60")
+	all, listed := proc.Default.All()
+	box.Must(t, listed)
+	below := all.Children(manager.Process.Pid)[0] // run is only the keeper
 	for _, name := range []string{"mem", "environ"} {
 		proc := func(pid int) string { return filepath.Join("/proc", strconv.Itoa(pid), name) }
 		if !u.opens(proc(sleeper.Process.Pid)) {
 			t.Logf("this system lets nobody open %s of another process of the same user: nothing is shown", name)
 		}
-		if u.opens(proc(manager.Process.Pid)) {
+		if u.opens(proc(manager.Process.Pid)) || u.opens(proc(below)) {
 			t.Errorf("%s of the manager can be read", name)
 		}
 	}

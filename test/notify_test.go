@@ -68,7 +68,7 @@ func (n *notices) count() int {
 	return len(n.list)
 }
 
-// TestServiceManager runs a real manager like systemd: it reports readiness and status, pings while its disk responds and stops while the
+// TestServiceManager runs a real manager like systemd: it reports readiness and status, pings while its disk responds, is replaced if the
 // disk hangs, and announces how long its stop may take. Its nodeos receives none of these variables.
 func TestServiceManager(t *testing.T) {
 	t.Parallel()
@@ -101,13 +101,14 @@ func TestServiceManager(t *testing.T) {
 
 	box.Must(t, b.StallDisk(m))
 	from := told("THE DISK DOES NOT ANSWER", 0)
-	time.Sleep(4 * time.Second) // twice the interval: systemd would have killed it
-	if _, err := n.has("WATCHDOG=1", from); err == nil {
-		t.Error("it pings although its disk hangs")
-	}
+	told("STATUS=the manager has ended", from) // it no longer pings the keeper
 	box.Must(t, b.UnstallDisk(m))
 	told("WATCHDOG=1", n.count())
 	b.AwaitHealthy()
+
+	if now, err := b.NodePID(m); err != nil || now != node {
+		t.Errorf("the watchdog has replaced node %d with %d: %v", node, now, err)
+	}
 
 	b.Stop(m)
 	from = told("STOPPING=1\n", 0)
