@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -11,9 +12,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	nodekeeper "roundtable/internal/keeper"
+	"roundtable/internal/proc"
+	"roundtable/test/box"
 )
 
-// TestCrashIsNoWrongUsage: a manager that crashes ends by a signal, after which systemd starts it again. Go's own exit code for a crash is 2,
+// TestCrashIsNoWrongUsage: a manager or a keeper that crashes ends by a signal, and is started again. Go's own exit code for a crash is 2,
 // the code for wrong usage, and units of earlier releases do not restart after it.
 func TestCrashIsNoWrongUsage(t *testing.T) {
 	t.Parallel()
@@ -35,8 +40,17 @@ func TestCrashIsNoWrongUsage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			u := newUser(t)
 			manager, out, _ := u.witness("unset GOTRACEBACK; ")
-			crash(u, manager.Process.Pid)
-			err := manager.Wait()
+			all, err := proc.Default.All()
+			box.Must(t, err)
+			crash(u, all.Children(manager.Process.Pid)[0])
+			box.Eventually(t, 20*time.Second, "the keeper sees SIGABRT", func(context.Context) error {
+				if s, err := nodekeeper.Inspect(filepath.Join(u.dir, "home")); err != nil || s.Restarts == 0 || s.Exits[0].Signal != syscall.SIGABRT {
+					return errors.Join(err, fmt.Errorf("%+v", s))
+				}
+				return nil
+			})
+			box.Must(t, manager.Process.Signal(syscall.SIGQUIT))
+			err = manager.Wait()
 			status, ok := manager.ProcessState.Sys().(syscall.WaitStatus)
 			if !ok || !status.Signaled() || status.Signal() != syscall.SIGABRT {
 				t.Errorf("the manager ended with %v", err)

@@ -157,8 +157,7 @@ func TestWitness(t *testing.T) {
 
 	// As leader it grants leases by its clock, so a clock jump ends its process.
 	b.TransferLeadership(m1, w.ID)
-	box.Must(t, b.StepClock(w, 10*time.Second))
-	b.ended(w, "the wall clock jumped")
+	b.AwaitNewManager(w, func() error { return b.StepClock(w, 10*time.Second) })
 	box.Eventually(t, 10*time.Second, "production without the witness", func(ctx context.Context) error {
 		o, err := b.Overview(ctx)
 		if err != nil {
@@ -169,8 +168,7 @@ func TestWitness(t *testing.T) {
 		}
 		return b.CheckHead(ctx, b.Get(o.Holder()))
 	})
-	box.Must(t, b.ResetClock(w))
-	b.startMember(w)
+	b.AwaitNewManager(w, func() error { return b.ResetClock(w) })
 	box.Eventually(t, 30*time.Second, "all well at last", well(m1, m2))
 	b.CheckSlots(true)
 }

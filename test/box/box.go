@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	"roundtable/internal/keeper"
 	"roundtable/test/files"
 )
 
@@ -170,6 +171,20 @@ func (b *Box) AwaitExit(m *drill.Member) {
 			return errors.New("it is running")
 		}
 		return nil
+	})
+}
+
+// AwaitNewManager causes a fault, and waits until the member's keeper has replaced its manager.
+func (b *Box) AwaitNewManager(m *drill.Member, fault func() error) {
+	b.T.Helper()
+	before, err := keeper.Inspect(m.Home)
+	Must(b.T, errors.Join(err, fault()))
+	b.Eventually(30*time.Second, "a new manager of "+m.ID, func(ctx context.Context) error {
+		if now, err := keeper.Inspect(m.Home); err != nil || now.Restarts == before.Restarts {
+			return errors.Join(err, errors.New("the old one is running"))
+		}
+		_, err := m.APIClient().Overview(ctx)
+		return err
 	})
 }
 

@@ -260,12 +260,10 @@ func TestMachinesOfOneMember(t *testing.T) {
 	b.AwaitHealthy()
 	t.Run("clock", func(t *testing.T) {
 		p := b.watch(t, clockOff...)
-		box.Must(t, b.StepClock(m, 2*time.Second))
-		b.again(m)
+		b.AwaitNewManager(m, func() error { return b.StepClock(m, 2*time.Second) })
 		p.fires(t, 40*time.Second, clockOff...)
 		p.onlyFired(t, append(clockOff, "ScrapeDown", "MemberDown", "NoQuorumMargin", "GateSealed")...) // the clock step made the manager exit
-		box.Must(t, b.ResetClock(m))
-		b.again(m)
+		b.AwaitNewManager(m, func() error { return b.ResetClock(m) })
 	})
 	b.AwaitHealthy()
 	t.Run("disk", func(t *testing.T) {
@@ -304,13 +302,6 @@ func (b *sandbox) crash(t *testing.T, m *drill.Member, want float64, metric stri
 		}
 		return errors.Join(fmt.Errorf("it is %v", got), b.NodeExit(ctx, m))
 	})
-}
-
-// again restarts a manager that has exited on its own.
-func (b *sandbox) again(m *drill.Member) {
-	b.T.Helper()
-	b.AwaitExit(m)
-	box.Must(b.T, b.StartMember(m))
 }
 
 func short(t *testing.T) {
