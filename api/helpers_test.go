@@ -213,7 +213,8 @@ func (w *world) server(t testing.TB, options ...func(*Config)) *Server {
 			return Local{
 				Node: &LocalNode{
 					State: "running", Head: chain.Block{Slot: slotNow - 1, Num: 999}, LIB: 997, Peers: 2, Starts: 2, Restarts: 1,
-					Lines: map[string]uint64{"warn": 4}, Unknown: 5, DB: status.LocalDB{Size: 10, Used: 7, Free: 3}, SnapshotAge: 60, Disks: []LocalDisk{{"/data", 10, 4}},
+					Lines: map[string]uint64{"warn": 4}, Unknown: 5, DB: status.LocalDB{Size: 10, Used: 7, Free: 3}, SnapshotAge: 60,
+					Disks: []LocalDisk{{"/data", 10, 4}},
 				},
 				Gate: &LocalGate{Open: true, Signatures: 42, Refused: map[string]uint64{"no_lease": 3},
 					SignSeconds: meter.Distribution{Bounds: []time.Duration{time.Millisecond, time.Second}, Counts: []uint64{40, 1, 1},

@@ -271,6 +271,7 @@ func (m *manager) openControl(context.Context) (err error) {
 	if c.MaySign() {
 		check = m.local.Gate.CheckClocks // also seals the gate
 	}
+	check() // later looks compare with the first
 	conf := control.Config{
 		Record: m.record(), OnFatal: m.onRecordRefused, MinSlots: uint64(c.Raft.MinSlots()),
 		First: fsm.Cluster{

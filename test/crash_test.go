@@ -44,7 +44,8 @@ func TestCrashIsNoWrongUsage(t *testing.T) {
 			box.Must(t, err)
 			crash(u, all.Children(manager.Process.Pid)[0])
 			box.Eventually(t, 20*time.Second, "the keeper sees SIGABRT", func(context.Context) error {
-				if s, err := nodekeeper.Inspect(filepath.Join(u.dir, "home")); err != nil || s.Restarts == 0 || s.Exits[0].Signal != syscall.SIGABRT {
+				s, err := nodekeeper.Inspect(filepath.Join(u.dir, "home"))
+				if err != nil || s.Restarts == 0 || s.Exits[0].Signal != syscall.SIGABRT {
 					return errors.Join(err, fmt.Errorf("%+v", s))
 				}
 				return nil

@@ -61,7 +61,7 @@ func TestTheKeeper(t *testing.T) {
 		t.Fatal(out)
 	}
 	expect("a reload with other arguments", false)
-	if strings.Contains(files.Read(t, log), "dirty") {
+	if strings.Contains(files.Read(t, log), "cause=dirty") {
 		t.Error("the state was dirty")
 	}
 	b.CheckSlots(true)

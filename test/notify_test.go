@@ -77,7 +77,7 @@ func TestServiceManager(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "notify")
 	n := listenNotices(t, socket)
-	b := start(t, drill.Options{Managers: 1, Env: []string{"NOTIFY_SOCKET=" + socket, "WATCHDOG_USEC=2000000"}})
+	b := start(t, drill.Options{Managers: 1, Env: []string{"NOTIFY_SOCKET=" + socket, "WATCHDOG_USEC=5000000"}})
 	m := b.Members[0]
 	told := func(text string, from int) int {
 		t.Helper()

@@ -13,7 +13,8 @@ import (
 	"roundtable/test/poll"
 )
 
-// TestVigil judges a process second by second: "." nothing, "c" CPU time only, "w" work on data, "D" waiting for a disk, "l" a line.
+// TestVigil judges a process second by second: "." nothing, "c" CPU time only, "w" work on data,
+// "D" waiting for a disk, "l" a line.
 func TestVigil(t *testing.T) {
 	t.Parallel()
 	p := Limits{Still: 3 * time.Second, Busy: 8 * time.Second, Silent: 20 * time.Second, Whole: 30 * time.Second}

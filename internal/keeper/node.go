@@ -85,7 +85,7 @@ func (n *keptNode) drain() error {
 	return nil
 }
 
-// passPipes returns the pipes once this process no longer reads them: a gate must see every packet after its first [S5].
+// passPipes returns the pipes once this process no longer reads them: a gate must miss no packet [S5].
 func (n *keptNode) passPipes() []int {
 	n.stopDraining()
 	return n.pipes

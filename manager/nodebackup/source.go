@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
@@ -47,11 +48,12 @@ func (s *starter) preferRestore(exit node.Exit) bool {
 		return false
 	}
 	state, known := s.clusterState()
-	for end := time.Now().Add(catalogueWait); !known; state, known = s.clusterState() {
-		if time.Now().After(end) {
+	ctx, cancel := context.WithTimeout(context.Background(), catalogueWait)
+	defer cancel()
+	for ; !known; state, known = s.clusterState() {
+		if clock.Sleep(ctx, 100*time.Millisecond) != nil {
 			return false
 		}
-		time.Sleep(100 * time.Millisecond)
 	}
 	best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {
 		return b.Of.ChainID == state.Cluster.ChainID && slices.Contains(conf.RepositoryNames(), b.Repository)
@@ -62,9 +64,8 @@ func (s *starter) preferRestore(exit node.Exit) bool {
 	s.log.Warn("the node's database is dirty, and a backup is ready sooner than a local rebuild",
 		"backup", best.ID, "block", best.Of.Head, "local_block", local.Num)
 	s.restoreFirst.Store(true)
-	ordered, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = s.node.Supervisor.Stop(ordered) // the order stays in force
+	_ = s.node.Supervisor.Stop(ctx) // this does not wait, and the order stays in force
 	return true
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -112,11 +113,14 @@ func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	r.Produce()
 	head := r.head(r.head(0).HeadNum + 2).HeadNum
 	made := noderig.Must[node.Snapshot](t)(r.Client.CreateSnapshot(t.Context()))
-	if err := errors.Join(os.MkdirAll(r.runner.paths.LocalFolder(), 0o700), os.Rename(made.Path, r.runner.paths.BootSnapshot())); err != nil {
+	boot := r.runner.paths.BootSnapshot()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(boot), 0o700), os.Rename(made.Path, boot)); err != nil {
 		t.Fatal(err)
 	}
 	s := fsm.New()
-	s.Backups = map[string]fsm.Backup{"b": {State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head}}}
+	s.Backups = map[string]fsm.Backup{
+		"b": {State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head}},
+	}
 	r.updater.cluster.Store(s)
 	pid := r.Supervisor.Status().PID
 	r.Supervisor.Kill()

@@ -101,7 +101,7 @@ func (g *Gate) read(r *run) {
 	defer close(r.lines)
 	for ended := false; !ended; {
 		g.awaitData(r.fd)
-		time.Sleep(lookPause)
+		<-time.After(lookPause)
 		for empty := false; !empty; {
 			empty, ended = g.look(r)
 		}

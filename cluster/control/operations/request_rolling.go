@@ -159,7 +159,9 @@ func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 }
 
 // startRolling proposes a rolling operation.
-func (m *Coordinator) startRolling(ctx context.Context, c fsm.StartOperation, limit, queue time.Duration, key string) (uint64, error) {
+func (m *Coordinator) startRolling(
+	ctx context.Context, c fsm.StartOperation, limit, queue time.Duration, key string,
+) (uint64, error) {
 	c.Queue = queue > 0
 	wait := planTime
 	if c.Queue { // if it need not wait, the state sets the normal deadline

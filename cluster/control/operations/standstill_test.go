@@ -13,7 +13,7 @@ func TestPlanSnapshot(t *testing.T) {
 	type own = capability.Snapshots
 	wait, now := snapshotPlan{}, snapshotPlan{now: true}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
-	longGap := func(w *rolled) { w.s.Round.Schedule = append(w.s.Cluster.Producers[:1:1], make([]string, 20)...) }
+	longGap := func(w *rolled) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
 	for _, c := range []struct {
 		name, member string
 		change       func(*rolled, *own)

@@ -101,7 +101,8 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 	s, _ := c.cluster.View()
 	j := &stepRun{
 		op: o.ID, number: o.Number(), step: o.Current().Name, part: part, roll: o.Roll, task: o.Task, kind: o.Kind, cancel: func() { over(ErrOver) }, done: make(chan struct{}), beat: c.beat,
-		given: (time.Duration(o.Deadline-o.Current().Since) * time.Millisecond).Round(time.Second), until: c.now().Add(left), began: time.Now(),
+		given: (time.Duration(o.Deadline-o.Current().Since) * time.Millisecond).Round(time.Second), until: c.now().Add(left),
+		began: time.Now(),
 	}
 	j.extends = !o.Strict && extendable(s) && j.given <= fsm.MaxTask*time.Millisecond/2
 	ctx, cancel := j.withLimit(ctx, left-min(left/10, 2*time.Second), context.DeadlineExceeded)

@@ -69,6 +69,6 @@ type slowWriter struct {
 }
 
 func (w slowWriter) Write(p []byte) (int, error) {
-	time.Sleep(w.perMiB * time.Duration(len(p)) >> 20)
+	stall(w.perMiB * time.Duration(len(p)) >> 20)
 	return w.Writer.Write(p)
 }
