@@ -239,3 +239,24 @@ func TestProve(t *testing.T) {
 		}
 	})
 }
+
+func TestProofOnAHaltedChain(t *testing.T) {
+	head := chain.Block{Num: 70, Slot: 1000}
+	for _, c := range []struct {
+		name string
+		best chain.Slot
+		age  time.Duration
+		want bool
+	}{
+		{"at the others' head", 1000, time.Minute, true},
+		{"a block short", 1001, time.Minute, false},
+		{"the others are unknown", 0, time.Minute, false},
+		{"only a window was missed", 1000, 7 * time.Second, false},
+	} {
+		now := time.UnixMilli(head.Slot.UnixMilli()).Add(c.age)
+		v := &View{Running: true, Healthy: true, Head: head, HeadAt: now.Add(-3 * time.Second)}
+		if proved, text := new(Proof).See(v, chain.Block{Slot: c.best}, now); proved != c.want {
+			t.Errorf("%s: %t, %s", c.name, proved, text)
+		}
+	}
+}

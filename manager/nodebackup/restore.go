@@ -114,8 +114,13 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 // make room. That is allowed if the state is dirty, or can be rebuilt should the restore fail.
 func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (dropState bool, err error) {
 	l := b.paths.Layout()
+	if l.Retained == l.Blocks && nodedata.Exists(filepath.Join(staging, "retained")) {
+		return false, hint.New("the backup has a separate folder of older blocks, but this node has none",
+			"set blocks-retained-dir, as on the member that made the backup")
+	}
 	for name, dir := range map[string]string{"blocks": l.Blocks, "retained": l.Retained} {
-		if size := nodedata.SizeOf(filepath.Join(staging, name)); size > 0 && nodedata.Exists(dir) && !node.SameDisk(dir, staging) {
+		size := nodedata.SizeOf(filepath.Join(staging, name))
+		if size > 0 && nodedata.Exists(dir) && !node.SameDisk(dir, staging) {
 			if err := b.space.checkAvailable(dir, size); err != nil {
 				return false, err
 			}

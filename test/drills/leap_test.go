@@ -18,7 +18,7 @@ func TestLeap(t *testing.T) {
 	if err := os.WriteFile(leap, []byte("#!/bin/sh\nexec '"+spring+"' --sim-leap \"$@\"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"handoff", "backup", "upgrade"} {
+	for _, name := range []string{"handoff", "backup", "upgrade", "reload"} {
 		// The drill knows a node by its executable, which is NodeosNext also behind the script.
 		o := drill.Options{Nodeos: leap, NodeosNext: spring, FullBlocks: name == "handoff"}
 		t.Run(name, func(t *testing.T) {

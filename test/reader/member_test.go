@@ -72,6 +72,14 @@ func TestAReaderAmongProducers(t *testing.T) {
 			r.T.Error("its node was restarted, too")
 		}
 	})
+	step("its manager crashes", func(r *rig) {
+		before := r.nodePID()
+		r.AwaitNewManager(r.reader, func() error { return syscall.Kill(r.reader.PID(), syscall.SIGKILL) })
+		r.servesAll(2)
+		if r.nodePID() != before {
+			r.T.Error("its node was restarted, too")
+		}
+	})
 	step("its node is killed", func(r *rig) { box.Must(r.T, r.KillNode(r.T.Context(), r.reader)) })
 	whole.CheckSlots(true)
 }
