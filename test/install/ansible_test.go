@@ -64,8 +64,8 @@ func newDeployment(t *testing.T, r release) *deployment {
 
 	a.write("nodeos/DEBIAN/control", "Package: nodeos\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: a stand-in\n")
 	a.write("nodeos/usr/bin/nodeos", d.chain.nodeos)
-	a.run("mkdir -p nodeos/usr/local/bin; ln -s /usr/bin/roundtable nodeos" + standIn +
-		"; chmod -R 755 nodeos; dpkg-deb --root-owner-group --build nodeos nodeos.deb")
+	a.run("mkdir -p nodeos/usr/local/bin; cp " + r.program + " nodeos" + standIn +
+		"; chmod -R 755 nodeos; dpkg-deb -Znone --root-owner-group --build nodeos nodeos.deb")
 	a.write("typed", d.guide.take("Install", 1, "5K...", d.chain.key)+"\nroundtable_files: {s3.env: "+plantedSecret+"}\n")
 	a.run("export EDITOR='cp typed'\n" + d.guide.take("Install", 0, "../../bin/release/roundtable_*_amd64.deb", r.deb))
 	must(t, "cp", d.chain.snapshot(t), a.path("snapshot.bin"))

@@ -22,6 +22,7 @@ var producers = []string{"mybp", "alpha", "beta", "gamma"}
 
 // network is a chain that exists before the cluster: peer signs for the other producers, old for ours.
 type network struct {
+	program   string // the file of the stand-in
 	key       string // our producer's
 	nodeos    string // the stand-in as a script at /usr/bin/nodeos
 	peer, old *machine
@@ -52,7 +53,7 @@ func begin(t *testing.T, docker, program string) *network {
 	for _, name := range producers[1:] {
 		script += " --sim-keys " + name + "=" + others.Public().String()
 	}
-	n := &network{key: ours.Export(), nodeos: script + " \"$@\"\n"}
+	n := &network{program: program, key: ours.Export(), nodeos: script + " \"$@\"\n"}
 	genesis, err := drill.Genesis(ours.Public().String(), time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -96,7 +97,7 @@ const standIn = "/usr/local/bin/simnodeos"
 // install puts nodeos on a machine.
 func (n *network) install(m *machine) {
 	m.write("/usr/bin/nodeos", "755", n.nodeos)
-	m.run("ln -s /usr/bin/roundtable " + standIn)
+	m.put(n.program, standIn) // a link would make an upgrade of Roundtable replace nodeos
 }
 
 // snapshot is a file with a snapshot of the chain.
