@@ -7,6 +7,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/cluster/control"
+	"roundtable/fsm"
 	"roundtable/logkey"
 )
 
@@ -28,6 +29,27 @@ func (m *manager) delayStop(context.Context) error {
 	m.stack.pushBound("stop delay", limit, m.leave)
 	m.stack.push("finalizer key of the last producer", control.PassKeyTime, m.passKeyBeforeLease)
 	m.stack.push("majority check", time.Second, m.warnOfLostMajority)
+	if m.opts.Keeper != nil {
+		m.stack.push("handoff for a reload", 3*closeLease, m.handOffForReload)
+	}
+	return nil
+}
+
+// handOffForReload moves production between two windows, since a reload is in no hurry. If that fails, the later steps
+// of the stop give the lease up at once.
+func (m *manager) handOffForReload(ctx context.Context) error {
+	s, _ := m.cluster.View()
+	if !m.opts.Keeper.KeepsNode() || !m.control.Holds(s.Lease) || s.Cluster.Maintenance {
+		return nil
+	}
+	id, err := m.control.Handoff(ctx, "", "safe", "")
+	for ; err == nil; err = clock.Sleep(ctx, control.HoldWait) {
+		s, _ = m.cluster.View()
+		if o, _ := s.Operation(id); o.Outcome != fsm.Running {
+			return nil
+		}
+	}
+	m.log.Warn("no handoff before the reload", logkey.Err, err)
 	return nil
 }
 
