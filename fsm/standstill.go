@@ -51,6 +51,13 @@ func (c SetStandstill) apply(s *State, e Entry) error {
 	return nil
 }
 
+// StandsStill reports whether the log lets a member's node be stopped or halted at a time.
+func (s *State) StandsStill(member string, at int64) bool {
+	_, stopped := s.Working(member)
+	_, halted := s.Halted(member)
+	return stopped || halted || s.Standstill.Member == member && s.Standstill.Active(at)
+}
+
 // MayStandStill returns the reason why a member's turn cannot begin at a time, or nil.
 func (s *State) MayStandStill(member string, at int64) error {
 	if m, ok := s.Members[member]; !ok || !m.HasNode() {

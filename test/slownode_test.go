@@ -14,6 +14,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )
@@ -33,6 +34,32 @@ func TestProgressExtendsOnlyAConfiguredLimit(t *testing.T) {
 	}
 	if code, out := command(t, append(restart, "--limit", "8s")...); code != 1 || !strings.Contains(out, "within 8s") {
 		t.Errorf("with --limit, exit code %d: %s", code, out)
+	}
+}
+
+// Every member, the holder too, stands still for a minute. Nobody is alarmed, and there is always a standby.
+func TestLongSnapshotsTakeTurns(t *testing.T) {
+	t.Parallel()
+	b := box.New(t, built, drill.Options{Profile: "bad-day", Producers: 3, Savanna: true})
+	defer func() { box.Must(t, b.Kill()) }() // a clean stop takes long
+	box.Must(t, b.Start())
+	began, problems := false, map[string]time.Time{}
+	b.Eventually(6*time.Minute, "a snapshot on every member", func(ctx context.Context) error {
+		o, err := b.Members[0].APIClient().Overview(ctx)
+		for _, a := range o.Alerts {
+			began = began || a.Code == "node_working"
+			if began && (a.Severity != wire.Info || a.Code == wire.AlertNoStandby) && problems[a.Code].IsZero() {
+				problems[a.Code] = time.Now()
+			}
+		}
+		made, _ := filepath.Glob(filepath.Join(b.Dir, "m?", "node", "data", "snapshots", "local", "*.bin"))
+		if !began || len(made) < len(b.Members) {
+			return errors.Join(err, fmt.Errorf("%d are there; progress was shown: %t", len(made), began))
+		}
+		return nil
+	})
+	for code, at := range problems {
+		box.ErrorUnlessStalledAt(t, []excuse.Period{excuse.At(at)}, "the alert %s", code)
 	}
 }
 

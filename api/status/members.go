@@ -121,10 +121,7 @@ func (s *Snapshot) plannedOutage(id string) bool {
 	if s.State.Members[id].Maintenance || p.Report.Leaving && s.Now.Sub(p.Seen) < rebootGrace {
 		return true
 	}
-	if _, halted := s.State.Halted(id); halted {
-		return true
-	}
-	if t := s.State.Standstill; t.Member == id && t.Active(s.Now.UnixMilli()) {
+	if s.State.StandsStill(id, s.Now.UnixMilli()) {
 		return true
 	}
 	return slices.ContainsFunc(s.State.RunningOperations(), func(o fsm.Operation) bool {

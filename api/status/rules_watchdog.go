@@ -22,7 +22,7 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 		if s.nodeRunning(id) && (stalledSeconds < 0 || w.Still < stalledSeconds) {
 			stalledSeconds = w.Still
 		}
-		if w.Behind > 0 {
+		if w.Behind > 0 && !s.State.StandsStill(id, s.Now.UnixMilli()) {
 			s.addNodeWithoutBlocks(alerts, id, w)
 		}
 		for _, r := range w.Rooms {

@@ -60,7 +60,7 @@ groups:
           description: 'The holder changed {{ $value | printf "%.0f" }} times in 10 minutes. roundtable history gives each reason. Possible causes are a signer that no member can reach, and hosts that stall.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-leaseflapping
       - alert: NoFitStandby
-        expr: cluster:roundtable_standbys_fit:max < 1
+        expr: cluster:roundtable_standbys_fit:max < 1 unless on (cluster) roundtable_node_standstill == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -178,7 +178,7 @@ groups:
     rules:
       - alert: NodeDown
         # The alerts of readers cover a node that is held on purpose, or that replays a gap.
-        expr: roundtable_node_up == 0 unless on (cluster, instance) (roundtable_reader_node_held == 1 or roundtable_reader_replaying == 1)
+        expr: roundtable_node_up == 0 unless on (cluster, instance) (roundtable_reader_node_held == 1 or roundtable_reader_replaying == 1 or roundtable_node_standstill == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -193,7 +193,7 @@ groups:
           description: 'It restarted several times in 15 minutes, or crashed so often that it stays down. Search the manager''s log for "node ended".'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-nodecrashloop
       - alert: NodeBehind
-        expr: roundtable_node_lag > 10 and roundtable_node_up == 1 unless on (cluster, instance) roundtable_reader_replaying == 1
+        expr: roundtable_node_lag > 10 and roundtable_node_up == 1 unless on (cluster, instance) (roundtable_reader_replaying == 1 or roundtable_node_standstill == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -350,12 +350,12 @@ groups:
           description: 'Our blocks may reach nobody. roundtable status names the likely cause.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-chainlost
       - alert: MemberDegraded
-        expr: max by (cluster, code) (roundtable_alerts{code=~"log_stuck|rules_differ|producers_differ", severity="warning"}) > 0
+        expr: max by (cluster, code) (roundtable_alerts{code=~"log_stuck|rules_differ|producers_differ|snapshot_old|program_replaced", severity="warning"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: 'A member of {{ $labels.cluster }} has the alert {{ $labels.code }}'
-          description: 'It could not fully replace another member. roundtable status names it and the reason.'
+          description: 'It could not fully replace another member, or come back from a crash. roundtable status names it and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/monitoring.md#alert-memberdegraded
       - alert: FeatureStopped
         expr: max by (cluster) (roundtable_alerts{code="feature_stopped"}) > 0

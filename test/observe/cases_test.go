@@ -514,6 +514,14 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { s.one("m2", "roundtable_node_lag", "", "0x11 11"+forever) },
 	},
 	{
+		name: "a node that is still behind after its snapshot", quiet: "3m55s", end: "4m10s",
+		fires: []string{"NodeBehind/warning"},
+		turn: func(s series) {
+			s.one("m2", "roundtable_node_lag", "", "0x11 11"+forever)
+			s.one("m2", "roundtable_node_standstill", "", "1x35 0"+forever)
+		},
+	},
+	{
 		name: "a node that does not run is not behind", quiet: "1m50s", end: "2m10s", fires: []string{"NodeDown/warning"},
 		turn: func(s series) {
 			s.one("m2", "roundtable_node_lag", "", "0x11 11"+forever)
