@@ -1775,7 +1775,7 @@ components:
         | `outside_disagrees` | warning | a member's outside APIs lack the blocks of your nodes |
         | `outside_unusable` | warning | a member can use none of its outside APIs; info for the first 10 minutes |
         | `log_stuck` | warning | a member's raft log does not advance, so it does not count for the majority |
-        | `rules_differ` | warning | a standby would accept other transactions than the holder; info during a rolling operation |
+        | `rules_differ` | warning | a standby would accept other transactions than the holder, or that cannot be checked; info during a rolling operation |
         | `producers_differ` | warning | a member's config.toml has other producer accounts than the cluster |
         | `snapshot_old` | warning | a member's newest local chain snapshot is older than two intervals |
         | `node_working` | info | a node advances with a long start, stop or chain snapshot, or catches up |

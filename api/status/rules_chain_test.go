@@ -8,6 +8,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/admission"
 )
 
 func isolate(r *health.Report) {
@@ -72,6 +73,8 @@ func TestMembersAreJudgedByWhatTheyDo(t *testing.T) {
 			f.report(func(r *health.Report) { r.Admission = []byte{1, 1, 2, 2} }, "a")
 			f.report(func(r *health.Report) { r.Admission = []byte{1, 1, 3, 3} }, "b")
 			f.want("warning rules_differ: standby b*differ in actor-blacklist;")
+			f.report(func(r *health.Report) { r.Admission = []byte(admission.Unreadable) }, "b")
+			f.want("warning rules_differ: member b cannot read which transactions*")
 		},
 		"other accounts": func(f *fixture) {
 			f.member("b", func(m *fsm.Member) { m.Producers = []string{"bob"} })

@@ -21,6 +21,10 @@ func (s *Snapshot) checkReplacements(alerts *Alerts) {
 				Detail(": its config.toml has %s, the cluster has %s", strings.Join(has, ", "), strings.Join(want, ", ")).
 				Member(id)
 		}
+		if p := s.Peers[id]; p.Alive && string(p.Report.Admission) == admission.Unreadable {
+			alerts.Add(wire.AlertRulesDiffer, "member %s cannot read which transactions its node accepts", id).
+				Detail(", so the nodes cannot be compared; its log has the reason").Member(id).Planned(rolling)
+		}
 		options := admission.Differences(s.Peers[holder].Report.Admission, s.Peers[id].Report.Admission)
 		if len(options) > 0 && s.Peers[id].Alive {
 			alerts.Add(wire.AlertRulesDiffer, "standby %s would accept other transactions than the holder %s", id, holder).

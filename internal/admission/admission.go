@@ -51,6 +51,9 @@ var options = []option{
 // hashBytes is each option's share of a digest.
 const hashBytes = 2
 
+// Unreadable stands in for the digest of a healthy node whose settings cannot be read. It is shorter than any hash.
+const Unreadable = "?"
+
 // Answer has the fields of one response of the producer API.
 type Answer map[string]json.RawMessage
 

@@ -14,19 +14,28 @@ import (
 	"roundtable/node"
 )
 
-const admissionEvery = 5 * time.Second
+const (
+	admissionEvery = 5 * time.Second
+	// admissionFailures is how many reads in a row must fail before the last digest no longer counts.
+	admissionFailures = 6
+)
 
-// followAdmission keeps the digest of the node's rules for transactions up to date. A node that does not answer keeps
+// followAdmission keeps the digest of the node's rules for transactions up to date. A node that is not healthy keeps
 // its last one.
 func (n *Node) followAdmission(ctx context.Context) {
+	failures := 0
 	for clock.Sleep(ctx, clock.NextTick(admissionEvery)) == nil {
 		program := n.program.Load()
 		if v, _ := n.Monitor.View(); !v.Healthy || program == nil {
 			continue
 		}
 		digest, err := n.readAdmission(ctx, program.Args)
-		if err != nil {
-			n.log.Debug("cannot read the node's rules for transactions", logkey.Err, err)
+		if err == nil {
+			failures = 0
+		} else if failures++; failures == admissionFailures {
+			n.log.Warn("cannot read the node's rules for transactions", logkey.Err, err)
+			digest = []byte(admission.Unreadable)
+		} else {
 			continue
 		}
 		n.mu.Lock()
