@@ -109,6 +109,10 @@ func (k *sightings) near(slot chain.Slot) (before, after seenBlock) {
 func (k *sightings) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.newest <= s.Lease.Last { // the usual case, at every report
+		k.since = 0
+		return b, 0, false
+	}
 	first := chain.Slot(0)
 	for slot, o := range k.blocks {
 		if slot <= s.Lease.Last || o.block.Num <= 1 || !s.Cluster.Ours(o.producer) {
