@@ -102,6 +102,16 @@ func (r *runner) runClusters(ctx context.Context, p plannedStep) error {
 		return fmt.Errorf("go tool test2json: %w", err)
 	}
 	env := append(slices.Clone(p.env), "TMPDIR="+r.sandboxFolder())
+	if os.Getenv("ROUNDTABLE_PROGRAMS") == "" { // otherwise every test would build its own
+		if out, err := command(ctx, nil, "make", "build").CombinedOutput(); err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		programs, err := filepath.Abs("bin")
+		if err != nil {
+			return err
+		}
+		env = append(env, "ROUNDTABLE_PROGRAMS="+programs)
+	}
 
 	free := semaphore.NewWeighted(int64(p.clusters))
 	var running sync.WaitGroup
