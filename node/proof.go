@@ -36,7 +36,6 @@ type Proof struct {
 	since, came time.Time   // their arrival times
 	count       int
 	why         string // why the count restarted, "" if it did not
-
 }
 
 // See evaluates the node's current view and the best head of the other members (no slot: none is known). It returns whether the node has

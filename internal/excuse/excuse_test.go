@@ -76,15 +76,6 @@ func TestEvent(t *testing.T) {
 	}
 }
 
-func TestDelay(t *testing.T) {
-	short := []Stall{stalled(0, 300*ms)}
-	for took, want := range map[time.Duration]Verdict{2000 * ms: Met, 3300 * ms: Excused, 3301 * ms: Failed} {
-		if r := Delay(period(0, took), 2*time.Second, period(0, time.Minute), short); r.Verdict != want {
-			t.Errorf("%v: %v, want %v", took, r, want)
-		}
-	}
-}
-
 func TestCoveredTimeCountsOverlapsOnce(t *testing.T) {
 	stalls := []Stall{stalled(9*time.Second, 9300*ms), stalled(500*ms, 800*ms), stalled(-time.Second, -700*ms),
 		stalled(0, 300*ms), stalled(time.Minute, 2*time.Minute)}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
 // Verdict is the outcome of a check that a stall can disturb. Worse verdicts are greater, so max combines them. The
@@ -112,15 +111,6 @@ func Event(event, watched Period, stalls []Stall) Result {
 		Stalls:   slices.DeleteFunc(slices.Clone(stalls), func(s Stall) bool { return !s.reach().overlaps(event) }),
 	}
 	r.Verdict = Decide(1, min(1, len(r.Stalls)), 0, r.Coverage)
-	return r
-}
-
-// Delay judges something that took the whole period against its limit. Only the time that the stalls and their
-// aftermath cover is excused. watched is the period of the whole test, which includes took.
-func Delay(took Period, limit time.Duration, watched Period, stalls []Stall) Result {
-	r := Event(took, watched, stalls)
-	ms := func(d time.Duration) int { return int(d.Milliseconds()) }
-	r.Verdict = Decide(ms(took.To.Sub(took.From)), ms(CoveredTime(took, stalls)), ms(limit), r.Coverage)
 	return r
 }
 

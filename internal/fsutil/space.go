@@ -20,12 +20,7 @@ type Space struct {
 	Available uint64    // bytes that an unprivileged user can still write
 	Type      int64     // the magic number, such as unix.TMPFS_MAGIC
 	ID        unix.Fsid // zero if the file system has none
-
-	inodes, freeInodes uint64
 }
-
-// FreeInodes returns how many more files can be created. It is unknown where there is no fixed number, as on btrfs.
-func (s Space) FreeInodes() (n uint64, known bool) { return s.freeInodes, s.inodes > 0 }
 
 // SpaceOf describes the file system of an existing path. Errors are of type *fs.PathError.
 func SpaceOf(path string) (Space, error) { return SpaceWith(Statfs, path) }
@@ -45,7 +40,7 @@ func SpaceWith(statfs func(string, *unix.Statfs_t) error, path string) (Space, e
 	}
 	return Space{
 		Total: blocksToBytes(st.Blocks, st.Bsize), Available: blocksToBytes(st.Bavail, st.Bsize),
-		Type: st.Type, ID: st.Fsid, inodes: st.Files, freeInodes: st.Ffree,
+		Type: st.Type, ID: st.Fsid,
 	}, nil
 }
 

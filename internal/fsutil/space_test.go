@@ -31,16 +31,13 @@ func TestSpaceWith(t *testing.T) {
 		st               unix.Statfs_t
 		total, available uint64
 	}{
-		"reserved blocks": {unix.Statfs_t{Bsize: 512, Blocks: 10, Bfree: 4, Bavail: 3, Files: 9}, 5120, 1536},
+		"reserved blocks": {unix.Statfs_t{Bsize: 512, Blocks: 10, Bfree: 4, Bavail: 3}, 5120, 1536},
 		"full":            {unix.Statfs_t{Bsize: 512, Blocks: 10}, 5120, 0},
 		"unlimited":       {unix.Statfs_t{Bsize: 4096, Blocks: 1 << 60, Bavail: 1 << 51}, math.MaxInt64, math.MaxInt64},
 	} {
 		s, err := SpaceWith(func(_ string, st *unix.Statfs_t) error { *st = c.st; return nil }, "dir")
 		if err != nil || s.Total != c.total || s.Available != c.available {
 			t.Errorf("%s: got %+v, %v", name, s, err)
-		}
-		if _, known := s.FreeInodes(); known != (c.st.Files > 0) {
-			t.Errorf("%s: the free inodes are known: %v", name, known)
 		}
 	}
 }
