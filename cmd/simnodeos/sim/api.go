@@ -98,7 +98,8 @@ func (n *Node) endpoints() map[string]handler {
 			n.opts.num("max-transaction-time"), n.opts.num("max-irreversible-block-age"), n.opts.num("produce-block-offset-ms")*456/450))
 	}))
 	set("/v1/producer/update_runtime_options", requiredParams, fixed(ok201(resultOK)))
-	set("/v1/producer/get_greylist", noParams, fixed(ok201(`{"accounts":[]}`)))
+	set("/v1/producer/get_greylist", noParams, onMain(n.getGreylist))
+	set("/v1/producer/get_whitelist_blacklist", noParams, onMain(n.getLists))
 	set("/v1/producer/get_integrity_hash", noParams, onMain(func([]byte) response {
 		return ok201(fmt.Sprintf(`{"head_block_id":"%s","integrity_hash":"%s"}`, n.chain.head.id, n.chain.head.id))
 	}))

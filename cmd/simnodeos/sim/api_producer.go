@@ -26,6 +26,28 @@ func (n *Node) pauseAtBlock(body []byte) response {
 	return ok201(resultOK)
 }
 
+// getGreylist and getLists only show the options: the stand-in does not apply them to transactions.
+func (n *Node) getGreylist([]byte) response {
+	return ok201(`{"accounts":` + jsonList(n.opts.all("greylist-account")) + `}`)
+}
+
+func (n *Node) getLists([]byte) response {
+	var actions [][]string
+	for _, name := range n.opts.all("action-blacklist") {
+		actions = append(actions, strings.Split(name, "::"))
+	}
+	list := func(option string) string { return jsonList(n.opts.all(option)) }
+	return ok201(fmt.Sprintf(`{"actor_whitelist":%s,"actor_blacklist":%s,"contract_whitelist":%s,`+
+		`"contract_blacklist":%s,"action_blacklist":%s,"key_blacklist":%s}`,
+		list("actor-whitelist"), list("actor-blacklist"), list("contract-whitelist"),
+		list("contract-blacklist"), jsonList(actions), list("key-blacklist")))
+}
+
+func jsonList[T string | []string](items []T) string {
+	text, _ := json.Marshal(append([]T{}, items...)) // cannot fail
+	return string(text)
+}
+
 // createSnapshot answers when the snapshot's block is irreversible, on the connection's goroutine.
 func (n *Node) createSnapshot([]byte) response {
 	answer := make(chan response, 1)
