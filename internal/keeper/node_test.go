@@ -12,10 +12,10 @@ import (
 	"roundtable/test/poll"
 )
 
-// The node writes more than its pipe holds, and a last word at SIGHUP.
+// The node writes more than its pipe holds, and a last word at SIGUSR1. Under nohup, a shell cannot trap SIGHUP.
 func TestTheKeeperReadsOnlyBetweenManagers(t *testing.T) {
 	flooded := filepath.Join(t.TempDir(), "flooded")
-	script := `trap 'printf last; exit' HUP; head -c 999999 /dev/zero; touch "$0"; while :; do sleep 0.05; done`
+	script := `trap 'printf last; exit' USR1; head -c 999999 /dev/zero; touch "$0"; while :; do sleep 0.05; done`
 	m := message{Node: &Node{Path: "/bin/sh", Args: []string{"sh", "-c", script, flooded}}}
 	var managers []int
 	for range 2 {
@@ -39,7 +39,7 @@ func TestTheKeeperReadsOnlyBetweenManagers(t *testing.T) {
 	pipes := n.passPipes()
 	buf := make([]byte, 1<<20)
 	_, _ = unix.Read(pipes[0], buf) // the rest of the flood, if any
-	n.signal(syscall.SIGHUP)
+	n.signal(syscall.SIGUSR1)
 	<-n.exited()
 	n.drained.Wait()
 	if size, err := unix.Read(pipes[0], buf); err != nil || string(buf[:size]) != "last" {
