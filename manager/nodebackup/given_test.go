@@ -43,7 +43,7 @@ func fetcher(t *testing.T, room int64) *testRunner {
 		t.Fatal(err)
 	}
 	r := noderig.Must[*testRunner](t)(openTestRunner(new(localnode.Node), fixed{c: c}, nil, slog.New(slog.DiscardHandler)))
-	r.free = func(string) (uint64, error) { return uint64(max(1<<30+room-nodedata.SizeOf(c.Node.DataDir), 0)), nil }
+	r.setFree(func(string) (uint64, error) { return uint64(max(1<<30+room-nodedata.SizeOf(c.Node.DataDir), 0)), nil })
 	return r
 }
 

@@ -94,9 +94,9 @@ func TestWithoutAnImage(t *testing.T) {
 		why   string
 		spoil func()
 	}{
-		{"not enough disk space", func() { r.runner.free = func(string) (uint64, error) { return 1 << 20, nil } }},
+		{"not enough disk space", func() { r.runner.setFree(func(string) (uint64, error) { return 1 << 20, nil }) }},
 		{"cross-device link", func() {
-			r.runner.free = fsutil.Available
+			r.runner.setFree(fsutil.Available)
 			r.runner.runJob = func(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 				err := work(ctx, j, on)
 				if j.Do == worker.DoImage {

@@ -49,9 +49,9 @@ func TestALostRepository(t *testing.T) {
 	}
 	r.Produce()
 	refused("prepare", v.Prepare(ctx, known(2, fsm.KindBackup, fsm.CopiesData, "two"), quiet))
-	v.free = func(string) (uint64, error) { return 0, nil } // no image: the data is stored at once
+	v.setFree(func(string) (uint64, error) { return 0, nil }) // no image: the data is stored at once
 	refused("copy", v.Copy(ctx, known(2, fsm.KindBackup, fsm.CopiesData, "two"), quiet))
-	v.free = fsutil.Available
+	v.setFree(fsutil.Available)
 	if err := v.Copy(ctx, known(2, fsm.KindBackup, fsm.CopiesData, "two"), quiet); err != nil {
 		t.Error(err)
 	}

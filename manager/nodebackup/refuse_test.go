@@ -83,13 +83,13 @@ func TestWhatGoesWrong(t *testing.T) {
 	elsewhere := restore
 	elsewhere.Repository = "elsewhere"
 	untouched("another repository", v.Fetch(ctx, elsewhere, quiet), `"elsewhere" is not configured`, "main")
-	v.free = func(string) (uint64, error) { return 1 << 20, nil }
+	v.setFree(func(string) (uint64, error) { return 1 << 20, nil })
 	err = v.Fetch(ctx, restore, quiet)
 	untouched("no room", err, "not enough disk space", "are missing", "aside")
 	if !errors.Is(err, errNoRoom) {
 		t.Error(err)
 	}
-	v.free = fsutil.Available
+	v.setFree(fsutil.Available)
 
 	right := *r.Cfg
 	r.key("wrong")
@@ -347,7 +347,7 @@ func TestADiskThatIsFull(t *testing.T) {
 	if err := r.runner.Fetch(t.Context(), restore, quiet); !errors.Is(err, errNoRoom) {
 		t.Errorf("%v", err)
 	}
-	r.runner.free = func(string) (uint64, error) { return 1 << 40, nil } // it fills up midway
+	r.runner.setFree(func(string) (uint64, error) { return 1 << 40, nil }) // it fills up midway
 	if err := r.runner.Fetch(t.Context(), restore, quiet); err == nil || !strings.Contains(err.Error(), "no space left") {
 		t.Errorf("%v", err)
 	}

@@ -82,15 +82,20 @@ func openParts(c *config.Config, n *localnode.Node, o nodeupdate.Options) (p par
 type testRunner struct {
 	*Runner
 	system
-	paths nodedata.Paths
+	paths     nodedata.Paths
+	freeSpace atomic.Pointer[func(string) (uint64, error)]
 }
+
+// setFree replaces the measurement of free space, which the runner also uses in the background.
+func (r *testRunner) setFree(free func(string) (uint64, error)) { r.freeSpace.Store(&free) }
 
 func openTestRunner(n *localnode.Node, u Updater, alarm func(name, subject, text string), log *slog.Logger) (*testRunner, error) {
 	r := &testRunner{system: realSystem(time.Now), paths: nodedata.Paths{Config: u.Config}}
+	r.setFree(r.free)
 	var err error
 	r.Runner, err = open(n, u, func(c fsm.RaiseAlarm) { alarm(c.Name, c.Subject, c.Text) }, log, system{
 		now:       func() time.Time { return r.now() },
-		free:      func(dir string) (uint64, error) { return r.free(dir) },
+		free:      func(dir string) (uint64, error) { return (*r.freeSpace.Load())(dir) },
 		rename:    func(from, to string) error { return r.rename(from, to) },
 		sync:      func(path string) error { return r.sync(path) },
 		runJob:    func(ctx context.Context, j worker.Job, on func(worker.Line)) error { return r.runJob(ctx, j, on) },

@@ -44,12 +44,12 @@ func TestLocalSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	var full atomic.Bool
-	r.runner.free = func(dir string) (uint64, error) {
+	r.runner.setFree(func(dir string) (uint64, error) {
 		if full.Load() {
 			return 1 << 20, nil
 		}
 		return fsutil.Available(dir)
-	}
+	})
 	r.RunNode()
 	if err := r.Supervisor.Start(t.Context()); err != nil {
 		t.Fatal(err)

@@ -41,7 +41,7 @@ func TestADirtyStateMakesRoomForAVerifiedSource(t *testing.T) {
 	}
 	var free atomic.Uint64
 	free.Store(math.MaxInt64)
-	r.runner.free = func(string) (uint64, error) { return free.Load(), nil }
+	r.runner.setFree(func(string) (uint64, error) { return free.Load(), nil })
 	r.RunNode()
 	if err := r.Supervisor.Start(t.Context()); err != nil {
 		t.Fatal(err)
