@@ -23,6 +23,7 @@ import (
 	"roundtable/cmd/simnodeos/sim"
 	"roundtable/drill"
 	"roundtable/node/k1"
+	"roundtable/test/poll"
 )
 
 // Rogue starts a node outside the cluster until the test ends: it has the producer's key as KEY:, is connected to every member's node and
@@ -38,12 +39,34 @@ func Rogue(t *testing.T, s *drill.Sandbox, program string) {
 type Old struct{ url, log, rest, producer string }
 
 // StartOld starts it until the test ends. program is simnodeos or a real nodeos.
+//
+// It produces only once it follows the chain. A node whose first dial is refused, or whose peer drops it for a block of
+// another fork, stays alone for the 30 s until nodeos dials again.
 func StartOld(t *testing.T, s *drill.Sandbox, program string) *Old {
 	t.Helper()
-	args := append(s.OutsideArgs(t.TempDir()), "--enable-stale-production", "--plugin", "eosio::producer_api_plugin", "--p2p-peer-address", s.Rest().P2P(),
+	poll.Until(t, time.Minute, "the rest of the chain listens", func() error {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", s.Rest().P2P())
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	args := append(s.OutsideArgs(t.TempDir()), "--pause-on-startup", "--plugin", "eosio::producer_api_plugin",
+		"--p2p-peer-address", s.Rest().P2P(),
 		"--production-pause-vote-timeout-ms", "0") // the first member has its finalizer key
 	url, log := run(t, s, program, "old", args...)
-	return &Old{url, log, filepath.Join(s.Dir, "rest", "node.log"), s.Producer}
+	old := &Old{url, log, filepath.Join(s.Dir, "rest", "node.log"), s.Producer}
+	poll.Until(t, time.Minute, "the old node follows the chain", func() error {
+		received, err := old.slots(log, "Received", `\S+`)
+		if err != nil {
+			return err
+		}
+		if len(received) == 0 || received[len(received)-1]+1 < drill.SlotNow() {
+			return fmt.Errorf("it has received %d blocks, but not the newest", len(received))
+		}
+		return old.Resume(t.Context())
+	})
+	return old
 }
 
 // Pause stops its production.
@@ -69,19 +92,19 @@ func (o *Old) order(ctx context.Context, what string) error {
 }
 
 // Signed reads the slots it signed for the account from its log, each once: without a gate, nodeos may build a slot's block several times.
-func (o *Old) Signed() ([]uint64, error) { return o.slots(o.log, "Produced") }
+func (o *Old) Signed() ([]uint64, error) { return o.slots(o.log, "Produced", o.producer) }
 
-// Accepted reads from the log of the chain's other node which of these slots it received. A node that has just started may sign a window
-// before it is connected, and the chain goes on without these blocks.
-func (o *Old) Accepted() ([]uint64, error) { return o.slots(o.rest, "Received") }
+// Accepted reads from the log of the chain's other node which of these slots it received.
+func (o *Old) Accepted() ([]uint64, error) { return o.slots(o.rest, "Received", o.producer) }
 
-func (o *Old) slots(log, verb string) ([]uint64, error) {
+// slots returns the slots of the blocks in a log whose producer matches a pattern.
+func (*Old) slots(log, verb, producer string) ([]uint64, error) {
 	text, err := os.ReadFile(log)
 	if err != nil {
 		return nil, err
 	}
 	var list []uint64
-	for _, line := range regexp.MustCompile(verb+` block .* @ (\S+) signed by `+o.producer+` `).FindAllSubmatch(text, -1) {
+	for _, line := range regexp.MustCompile(verb+` block .* @ (\S+) signed by `+producer+` `).FindAllSubmatch(text, -1) {
 		at, err := time.Parse("2006-01-02T15:04:05.000", string(line[1]))
 		if err != nil {
 			return nil, err
