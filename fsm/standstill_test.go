@@ -39,3 +39,16 @@ func TestStandstills(t *testing.T) {
 		}
 	}
 }
+
+func TestABackupOfTheHolderBlocksNoTurn(t *testing.T) {
+	s := New()
+	s.Members["a"], s.Members["b"] = Member{ID: "a"}, Member{ID: "b"}
+	prepared := Step{Name: StepPrepare, Parts: []Part{{Member: "b", Ended: 1}}}
+	s.Operations = []Operation{{Kind: KindBackup, Outcome: Running, Task: &Task{Member: "b"}, Steps: []Step{prepared}}}
+	for holder, want := range map[string]error{"a": ErrBusy, "b": nil} {
+		s.Lease = Lease{Epoch: 1, Holder: holder}
+		if err := s.MayStandStill("b", 1000); !errors.Is(err, want) {
+			t.Errorf("while %s holds the lease: %v, want %v", holder, err, want)
+		}
+	}
+}

@@ -56,6 +56,35 @@ func TestMainnetWeek(t *testing.T) {
 	}
 }
 
+// TestABackupBeginsWhileItsMemberHasADeputy starts a backup on the member that has handed production over for its own
+// snapshot. If it took production back, the backup could never stop its node.
+func TestABackupBeginsWhileItsMemberHasADeputy(t *testing.T) {
+	if testing.Short() {
+		t.Skip("many runs of the controllers")
+	}
+	preparedScenario(t, 21, func(w *world) { w.useProfile(profile.Mainnet) }, func(w *world) (err error) {
+		k := &week{world: w, slot: w.peers.next(), alarms: map[string]bool{}, ended: map[uint64]fsm.Operation{}}
+		if k.status, err = status.NewEvaluator(k.members[0].snapshot); err != nil {
+			return err
+		}
+		now, holder := func() bool { return true }, k.holder().id
+		halted := func() bool { turn := k.newest().Standstill; return turn.Member == holder && turn.Halted }
+		if err := k.until(0, now, halted); err != nil {
+			return err
+		}
+		request := operations.BackupRequest{Copies: fsm.CopiesData, Member: holder}
+		if _, err := k.someone().operations.Backup(context.Background(), request, ""); err != nil {
+			return err
+		}
+		began := time.Now()
+		err = k.until(0, now, func() bool { return k.done(fsm.KindBackup) == 1 || k.holder().id == holder })
+		if err == nil && k.done(fsm.KindBackup) == 0 {
+			err = fmt.Errorf("%s took production back after %s", holder, time.Since(began))
+		}
+		return errors.Join(err, k.verdict(true))
+	})
+}
+
 func (w *world) useProfile(p profile.Profile) {
 	w.store = newStore()
 	w.peers.savanna.Store(true)

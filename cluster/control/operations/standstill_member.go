@@ -127,7 +127,8 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 	return err
 }
 
-// takeBack returns production to this member, where an operator may have put it, unless it has moved on since an epoch.
+// takeBack returns production to this member, where an operator may have put it, unless it has moved on since an
+// epoch, or a backup needs this member as a standby.
 func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 	if err := t.setHalted(ctx, false); err != nil {
 		return err
@@ -135,6 +136,11 @@ func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 	s, _ := t.cluster.View()
 	if s.Lease.Epoch != epoch || s.Cluster.Maintenance || !slices.Contains(t.look(s, fsm.Operation{}).standbys(""), t.id) {
 		return nil
+	}
+	for _, o := range s.RunningOperations() {
+		if o.Kind == fsm.KindBackup && o.Task.Member == t.id {
+			return fmt.Errorf("backup %d needs this member as a standby", o.ID)
+		}
 	}
 	return t.handOver(ctx, t.id)
 }
