@@ -967,6 +967,24 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/jobs/{id}/settle:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    post:
+      tags: [jobs]
+      operationId: settleJob
+      x-role: operate
+      summary: Say whether a firing with an unknown outcome has taken effect
+      description: |
+        For a firing that has `doubt` or `transaction`. One that is not done goes on and signs its action anew. That
+        answer is refused while a transaction of the firing can still take effect.
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SettleRequest"}}}}
+      responses:
+        "200": {description: "Settled", content: {application/json: {schema: {$ref: "#/components/schemas/JobSet"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/jobs/{id}/items:
     parameters: [{$ref: "#/components/parameters/job"}]
     get:
@@ -1755,6 +1773,7 @@ components:
         | `two_members` | warning | only two members |
         | `members_without_vote` | warning | members that should vote do not |
         | `removed_member_runs` | warning | a removed member is still running |
+        | `not_registered` | warning | a producer was unregistered, according to the chain |
         | `not_scheduled` | warning | a producer left the schedule; info if unscheduled for the past day |
         | `signing_key_missing` | warning | a member cannot sign with a key that the chain will want; critical if no member can and the key is in a schedule |
         | `signing_key_retained` | warning | a key was removed from a key file, and is kept while the chain may need it |
@@ -1786,6 +1805,7 @@ components:
         | `last_resort_unready` | warning | the last resort has no usable outside API or key, or its `unregprod` was refused |
         | `job_failing` | warning | a job's last firing failed |
         | `job_overdue` | warning | a job is due and cannot start, or its firings are skipped |
+        | `job_in_doubt` | warning | an action may have been sent without a record, and waits for the operator |
         | `job_stuck` | warning | a firing answers "later", or waits for its transaction, for too long |
         | `job_behind` | warning | a range is far behind the last irreversible block |
         | `job_file_refused` | warning | a member refused a file in jobs.d |
@@ -2138,6 +2158,7 @@ components:
         every_blocks: {type: integer, format: int64}
         at_block: {type: integer, format: int64}
         on: {type: string}
+        follows: {type: string}
         jitter: {type: string}
         late: {type: string}
         catch_up: {type: boolean}
@@ -2155,6 +2176,7 @@ components:
         range: {$ref: "#/components/schemas/JobRange"}
         keep: {type: string, description: "Default lifetime of an item; omitted: forever"}
         removes: {type: boolean}
+        more_actions: {type: array, items: {$ref: "#/components/schemas/JobAction"}, description: "The actions after `action`, in the same transaction"}
     JobAction:
       type: object
       required: [account, name, permission, key_file]
@@ -2165,6 +2187,13 @@ components:
         key_file: {type: string}
         data: {nullable: true, description: "Any JSON; omitted if a program supplies the data"}
         not_yet: {type: array, items: {type: string}}
+        cosigners: {type: array, items: {$ref: "#/components/schemas/JobSigner"}, description: "Further permissions that authorize the action"}
+    JobSigner:
+      type: object
+      required: [permission, key_file]
+      properties:
+        permission: {type: string, description: "Actor@permission"}
+        key_file: {type: string}
     JobRange:
       type: object
       required: [piece, parallel]
@@ -2194,6 +2223,7 @@ components:
         number: {type: integer, format: int64, description: "0 for the removal of an item"}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
         subject: {type: string, description: "The event's subject, or the item's name"}
+        due: {type: string, description: "When the firing was due or requested"}
         started: {type: string}
         from: {type: integer, format: int64}
         to: {type: integer, format: int64}
@@ -2203,6 +2233,7 @@ components:
         message: {type: string, description: "The last message or error"}
         transaction: {type: string, description: "ID of the transaction that was signed and is not irreversible yet"}
         expires: {type: string, description: "When that transaction expires"}
+        doubt: {type: string, description: "Why its action may have taken effect without a record; the firing waits to be settled"}
     JobAttempt:
       type: object
       required: [id, started, advanced]
@@ -2223,7 +2254,7 @@ components:
         firing: {type: integer, format: int64}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
         request: {type: integer, format: int64, description: "The `request` that a run or redo returned, or the index of the event that fired the job"}
-        outcome: {type: string, enum: [done, failed, skipped, canceled, unknown]}
+        outcome: {type: string, enum: [done, failed, skipped, canceled, unknown, unneeded]}
         runner: {type: string, description: "The member or worker of the last attempt"}
         attempts: {type: integer}
         ended: {type: string}
@@ -2248,6 +2279,14 @@ components:
       properties:
         index: {type: integer, format: int64}
         job: {$ref: "#/components/schemas/Job"}
+        warning: {type: string, description: "Set if the chain refuses the job's action now, for a reason that may pass"}
+    SettleRequest:
+      type: object
+      additionalProperties: false
+      required: [firing, done]
+      properties:
+        firing: {type: integer, format: int64}
+        done: {type: boolean, description: "Whether its action has taken effect"}
     RedoRequest:
       type: object
       additionalProperties: false

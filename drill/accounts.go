@@ -32,7 +32,8 @@ type simPermission struct {
 }
 
 // JobKeyFile has the key of our producer's permission jobs. On the stand-in's chain it is linked to claimrewards,
-// voteproducer, eosio.token::transfer, delphioracle::write and eosmechanics::cpu. For a real chain, see DeployToken.
+// voteproducer, powerup, eosio.token::transfer and delphioracle::write. The file payee.key beside it has the key of
+// alice@jobs, which is linked to transfers. For a real chain, see DeployToken.
 func (s *Sandbox) JobKeyFile() string { return filepath.Join(s.JobsDir(), "jobs.key") }
 
 // UnregisterKeyFile has the key of our producer's permission unregprod, which is linked to that action alone. It exists
@@ -52,10 +53,17 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	payeeKey, err := newKeyFile(filepath.Join(s.JobsDir(), "payee.key"))
+	if err != nil {
+		return nil, err
+	}
+	payee := simAccount{Name: payeeAccount, Permissions: []simPermission{
+		{jobPermission, payeeKey.String(), []string{"eosio.token::transfer"}},
+	}}
 	producer := simAccount{Name: s.Producer, Balance: 1_000_000 * 10_000, Permissions: []simPermission{
 		{jobPermission, jobs.String(), []string{
-			"eosio::claimrewards", "eosio::voteproducer", "eosio.token::transfer",
-			"delphioracle::write", "eosmechanics::cpu",
+			"eosio::claimrewards", "eosio::voteproducer", "eosio::powerup", "eosio.token::transfer",
+			"delphioracle::write",
 		}},
 		{"unregprod", unregister.String(), []string{"eosio::unregprod"}},
 	}}
@@ -63,7 +71,7 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	if err := json.Unmarshal(genesis, &fields); err != nil {
 		return nil, fmt.Errorf("drill: genesis: %w", err)
 	}
-	if fields["sim_accounts"], err = json.Marshal([]simAccount{producer, {Name: payeeAccount}}); err != nil {
+	if fields["sim_accounts"], err = json.Marshal([]simAccount{producer, payee}); err != nil {
 		return nil, fmt.Errorf("drill: genesis: %w", err)
 	}
 	return json.MarshalIndent(fields, "", "  ")

@@ -37,10 +37,11 @@ const (
 	exampleAction = `every = "5s"
 
 [action]
-account = "eosmechanics"
-name = "cpu"
-permission = "%s@%s"
-key_file = %q
+account = "eosio.token"
+name = "transfer"
+permission = "%[1]s@%[2]s"
+key_file = %[3]q
+data = { from = "%[1]s", to = "alice", quantity = "0.0001 SYS", memo = "" }
 `
 	exampleCommand = `every = "5s"
 
@@ -53,7 +54,7 @@ run = ["date"]
 func (s *Sandbox) exampleJobs() map[string]string {
 	jobs := map[string]string{"date": exampleCommand}
 	if s.simulated() {
-		jobs["cpu"] = fmt.Sprintf(exampleAction, s.Producer, jobPermission, filepath.Base(s.JobKeyFile()))
+		jobs["pay"] = fmt.Sprintf(exampleAction, s.Producer, jobPermission, filepath.Base(s.JobKeyFile()))
 	}
 	return jobs
 }
@@ -62,7 +63,7 @@ func (s *Sandbox) exampleJobs() map[string]string {
 func (s *Sandbox) suggestJob() ([]string, error) {
 	name := "date"
 	if s.simulated() {
-		name = "cpu"
+		name = "pay"
 	}
 	file := filepath.Join(s.Dir, name+".toml")
 	if err := os.WriteFile(file, []byte(s.exampleJobs()[name]), 0o600); err != nil {

@@ -114,6 +114,8 @@ var kinds = map[string]struct {
 	PutJobHost{}.Kind():        {decoder[PutJobHost], 6},
 
 	SetStandstill{}.Kind(): {decoder[SetStandstill], 7},
+	SettleFiring{}.Kind():  {decoder[SettleFiring], 7},
+	BoundLostLog{}.Kind():  {decoder[BoundLostLog], 7},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

@@ -22,6 +22,8 @@ type Job struct {
 	// DroppedAt is when an event last found the queue full, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
+	Lost LostLog `json:"lost,omitzero"` // version 7
+
 	Firing *Firing `json:"firing,omitempty"` // the one in progress
 	Runner string  `json:"runner,omitempty"` // the member or worker that got the last attempt
 	Cursor uint32  `json:"cursor,omitempty"` // every block of the range up to this one is done
@@ -29,8 +31,8 @@ type Job struct {
 
 	Counts    JobCounts   `json:"counts,omitzero"`
 	Results   []JobResult `json:"results,omitempty"`   // oldest first
-	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the end of the last successful firing, or its block
-	Failures  int         `json:"failures,omitempty"`  // failed firings since then
+	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last firing that was done or not needed
+	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last "later"
 	Announced bool        `json:"announced,omitempty"` // the history says that it is failing
 	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last said so
 
@@ -48,7 +50,7 @@ type JobFile struct {
 type JobCounts struct {
 	Done    uint64 `json:"done,omitempty"`
 	Failed  uint64 `json:"failed,omitempty"`  // or ended with an unknown outcome
-	Skipped uint64 `json:"skipped,omitempty"` // or canceled
+	Skipped uint64 `json:"skipped,omitempty"` // or canceled, or not needed
 	Dropped uint64 `json:"dropped,omitempty"` // events that found the queue full, and so never fired
 }
 
@@ -89,13 +91,17 @@ type SetJob struct {
 	Due      int64  `json:"due,omitempty"` // when enabling: the next due time or block
 }
 
-// RemoveJob removes a job and its record. Without Force, it refuses to forget items or an unresolved transaction.
+// RemoveJob removes a job and its record. Without Force, it refuses to forget items or an unknown outcome.
 type RemoveJob struct {
 	ID    string `json:"id"`
 	Force bool   `json:"force,omitempty"`
 }
 
 func (PutJob) Kind() string { return "job.put" }
+
+func (c PutJob) needs() uint32 {
+	return sinceIf(7, c.Spec.When.Follows != "" || len(c.Spec.MoreActions)+len(c.Spec.Action.Cosigners) > 0)
+}
 
 func (WithdrawJobFile) Kind() string { return "job.withdraw" }
 
@@ -133,7 +139,14 @@ func (c PutJob) apply(s *State, e Entry) error {
 	if err := s.roomForJob(c.Spec); err != nil {
 		return err
 	}
-	if j.Firing != nil && !j.Spec.sameWork(c.Spec) {
+	if err := s.checkFollows(c.Spec); err != nil {
+		return err
+	}
+	work := c.Spec
+	if s.VersionInUse() >= 7 { // a firing cuts its pieces as it goes, so their size may change
+		work.Range.Piece = j.Spec.Range.Piece
+	}
+	if j.Firing != nil && !j.Spec.sameWork(work) {
 		return ErrJobBusy.with("the kind or range of %q cannot change during a firing", c.Spec.ID)
 	}
 	if !known || j.Spec.When != c.Spec.When {
@@ -188,14 +201,14 @@ func (j *Job) setDue(when JobSchedule, due int64) error {
 
 // roomForJob checks the limits that all jobs share, as if spec replaced the job of its name.
 func (s *State) roomForJob(spec JobSpec) error {
-	count, size, rate := 1, encodedSize(spec), spec.hourlyFirings()
-	for id, j := range s.Jobs {
-		if id != spec.ID {
-			count, size, rate = count+1, size+encodedSize(j.Spec), rate+j.Spec.hourlyFirings()
-		}
+	jobs := withKey(s.Jobs, spec.ID, Job{Spec: spec})
+	size, rate := 0, int64(0)
+	for id, j := range jobs {
+		followed := followedJobs(jobs, id) // a follower fires as often as the first job of its line
+		size, rate = size+encodedSize(j.Spec), rate+jobs[followed[len(followed)-1]].Spec.hourlyFirings()
 	}
 	switch {
-	case count > MaxJobs:
+	case len(jobs) > MaxJobs:
 		return ErrJobLimit.with("%d jobs", MaxJobs)
 	case size > maxJobSpecs:
 		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxJobSpecs)
@@ -255,6 +268,8 @@ func (c RemoveJob) apply(s *State, e Entry) error {
 	case c.Force:
 	case j.Firing != nil && j.Firing.Tx != nil:
 		return ErrJobInUse.with("transaction %s of %q may still take effect", j.Firing.Tx.ID, c.ID)
+	case j.InDoubt():
+		return ErrJobInUse.with("firing %d of %q may have taken effect", j.NextFiring(), c.ID)
 	case len(j.Items) > 0:
 		return ErrJobInUse.with("%q has %d items that would never be cleaned up", c.ID, len(j.Items))
 	}

@@ -35,6 +35,10 @@ const (
 	EndFinal Ending = "final"
 	EndLater Ending = "later" // try again without alarm, and without using up a retry
 	EndError Ending = "error"
+
+	// The endings of actions in version 7.
+	EndUnneeded Ending = "unneeded" // the job's program found nothing to do
+	EndInDoubt  Ending = "in_doubt" // the chain has a transaction of the job that its record lacks
 )
 
 // StartAttempt hands a waiting piece to a runner. Attempts must match the firing's.
@@ -62,6 +66,8 @@ type ReportAttempt struct {
 	Block uint32 `json:"block,omitempty"` // with EndFinal of an action: the irreversible block that has its transaction
 	// BlockTime is that block's time in Unix ms. JobSchedule.After counts from it, not from when it became irreversible.
 	BlockTime int64 `json:"block_time,omitempty"`
+	// Works is set with EndLater if the chain or the program gave that answer, which clears earlier failures. Version 7.
+	Works bool `json:"works,omitempty"`
 }
 
 // AbandonAttempt fails an attempt that is silent, overdue or without progress. It loses against a newer report.
@@ -75,6 +81,11 @@ type AbandonAttempt struct {
 func (StartAttempt) Kind() string { return "job.start" }
 
 func (ReportAttempt) Kind() string { return "job.report" }
+
+func (c ReportAttempt) needs() uint32 { return sinceIf(7, c.Works || c.End.unsigned()) }
+
+// unsigned reports whether the ending is only for an action that has no transaction.
+func (e Ending) unsigned() bool { return e == EndUnneeded || e == EndInDoubt }
 
 func (AbandonAttempt) Kind() string { return "job.abandon" }
 
@@ -140,6 +151,9 @@ func (c StartAttempt) apply(s *State, e Entry) error {
 	}
 	if j.Disabled && f.Tx == nil {
 		return ErrJobDisabled.with("%q", c.ID)
+	}
+	if j.InDoubt() && f.Tx == nil {
+		return ErrJobInDoubt.with("%q", c.ID)
 	}
 	i := slices.IndexFunc(f.Pieces, func(p Piece) bool { return p.First == c.Piece && p.Waiting() })
 	if i < 0 {
@@ -211,7 +225,8 @@ func (c ReportAttempt) check(j Job, p Piece) error {
 	switch tx := j.Firing.Tx; {
 	case c.Order != p.Attempt.Order+1:
 		return ErrReportOrder.with("got %d, expected %d", c.Order, p.Attempt.Order+1)
-	case !slices.Contains([]Ending{"", EndFinal, EndLater, EndError}, c.End):
+	case !slices.Contains([]Ending{"", EndFinal, EndLater, EndError, EndUnneeded, EndInDoubt}, c.End),
+		c.End.unsigned() && (j.Spec.Kind != JobAction || tx != nil):
 		return ErrReport.with("it cannot end with %q", c.End)
 	case c.State != "" && (j.Spec.Kind == JobAction || j.Spec.Range.Parallel > 1):
 		return ErrReport.with("an action, or a range with parallel pieces, cannot keep a state")
@@ -261,12 +276,20 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	switch last.End {
 	case EndFinal:
 		p.Done = true
+	case EndUnneeded:
+		s.endFiring(j, e, JobResult{Outcome: JobUnneeded, Attempt: last.Attempt})
+		return
+	case EndInDoubt:
+		s.doubt(j, e, last.Text)
 	case EndLater:
-		p.Laters++
+		if p.Laters++; last.Works {
+			p.Failures, p.FailedOn, j.Failures = 0, "", 0
+			s.announce(j, e, "")
+		}
 	case EndError:
 		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner
-		// A transaction that may still take effect is not a failure yet [J4]. Items have their own retries.
-		f.Failed = f.Failed || p.Failures > j.Spec.Retries && f.Tx == nil || f.Trigger.Kind == TriggerRemoval
+		// An action whose outcome is unknown has not failed yet [J4]. Items have their own retries.
+		f.Failed = f.Failed || p.Failures > j.Spec.Retries && !j.Unsettled() || f.Trigger.Kind == TriggerRemoval
 	}
 	j.advance()
 	for i, next := range f.Pieces { // the workers' turns count from when a piece became available

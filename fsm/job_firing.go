@@ -19,10 +19,12 @@ type Trigger struct {
 	Kind    TriggerKind `json:"kind"`
 	Index   uint64      `json:"index,omitempty"`   // of the entry that queued it
 	At      int64       `json:"at"`                // Unix ms: when it was due or queued
-	Block   uint32      `json:"block,omitempty"`   // the due block, if the schedule has one
-	Subject string      `json:"subject,omitempty"` // of the event, or the name of the item
+	Block   uint32      `json:"block,omitempty"`   // the due block, or the block of the followed job's result
+	Subject string      `json:"subject,omitempty"` // of the event, or the name of the item or the followed job
 	First   uint32      `json:"first,omitempty"`   // the blocks to work through
 	Last    uint32      `json:"last,omitempty"`
+	// MayRepeat is set if it may have fired in a part of the log that was lost [J6]. Version 7.
+	MayRepeat bool `json:"may_repeat,omitempty"`
 }
 
 // Firing is one run of a job, with all its attempts. A job has at most one at a time [J1].
@@ -35,6 +37,10 @@ type Firing struct {
 	Text     string       `json:"text,omitempty"`     // the last message or error
 	Failed   bool         `json:"failed,omitempty"`   // a piece has no retry left: it ends when its attempts have
 	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
+
+	// Version 7.
+	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
+	Settled bool   `json:"settled,omitempty"` // the operator has said that it has not
 }
 
 // Piece is the unit of work that is handed out and retried.
@@ -84,7 +90,8 @@ const (
 	JobFailed   JobOutcome = "failed"
 	JobSkipped  JobOutcome = "skipped"
 	JobCanceled JobOutcome = "canceled"
-	JobUnknown  JobOutcome = "unknown" // given up while its transaction was unresolved
+	JobUnknown  JobOutcome = "unknown"  // given up while its transaction was unresolved
+	JobUnneeded JobOutcome = "unneeded" // the program of an action found nothing to do. Version 7
 )
 
 // JobResult is the record of an ended firing. Its keys are short because a snapshot holds up to 512 of them.
@@ -178,14 +185,19 @@ func (c QueueJob) apply(s *State, e Entry) error {
 // queueEvent queues a firing of every job that waits for this line of the history. Doing so in the same entry means
 // that no change of leader can lose or repeat it.
 func (s *State) queueEvent(line Event) {
+	t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
+	s.queueAll(t, func(when JobSchedule) bool { return when.On == line.Kind })
+}
+
+// queueAll queues a trigger for every enabled job whose schedule waits for it.
+func (s *State) queueAll(t Trigger, waits func(JobSchedule) bool) {
 	for _, j := range s.Jobs {
 		switch {
-		case j.Spec.When.On != line.Kind || j.Disabled:
+		case !waits(j.Spec.When) || j.Disabled:
 			continue
 		case len(j.Queue) >= maxJobQueue:
-			j.Counts.Dropped, j.DroppedAt = j.Counts.Dropped+1, line.At
+			j.Counts.Dropped, j.DroppedAt = j.Counts.Dropped+1, t.At
 		default:
-			t := Trigger{Kind: TriggerEvent, Index: line.Index, At: line.At, Subject: jobText(line.Subject, maxOlderText)}
 			j.Queue = appendBounded(j.Queue, t, maxJobQueue)
 		}
 		s.putJob(j)
@@ -204,10 +216,12 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case j.Disabled:
 		return ErrJobDisabled.with("%q", c.ID)
 	}
+	mayRepeat := c.MayRepeat(j)
 	t, err := c.take(&j, e)
 	if err != nil {
 		return err
 	}
+	t.MayRepeat = mayRepeat
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	if c.Skip == "" {
 		j.cutPieces(c.LIB)
@@ -218,6 +232,8 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case len(j.Firing.Pieces) == 0:
 		j.Firing.Text = "no new irreversible block"
 		s.endFiring(&j, e, JobResult{Outcome: JobSkipped})
+	case mayRepeat && j.Spec.Kind == JobAction:
+		s.doubt(&j, e, lostLogDoubt)
 	case c.On != nil:
 		if err := s.startAttempt(&j, e, 0, *c.On); err != nil {
 			return err
@@ -245,6 +261,9 @@ func (c FireJob) take(j *Job, e Entry) (Trigger, error) {
 		return t, nil
 	case when.After != 0 && (j.Succeeded == 0 || e.At >= j.Succeeded+when.After),
 		when == JobSchedule{} && j.Spec.HasRange():
+		if j.Lost.Until != 0 { // whatever becomes of this firing, the next one is no repeat
+			j.Fired = e.At
+		}
 		return Trigger{Kind: TriggerSchedule, At: e.At}, nil
 	case j.Due == 0 || c.Due != j.Due || !when.ByBlock() && e.At < j.Due:
 		return Trigger{}, ErrJobStale.with("%q is not due", c.ID)
@@ -316,6 +335,8 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 		return err
 	case j.Firing == nil || c.Firing != j.NextFiring() || c.Item != j.Firing.Item() || j.Firing.Running() > 0:
 		return ErrJobStale.with("firing %d of %q is running or has ended", c.Firing, c.ID)
+	case j.InDoubt():
+		return ErrJobInDoubt.with("%q", c.ID)
 	case !slices.Contains([]JobOutcome{JobFailed, JobSkipped, JobCanceled, JobUnknown}, c.Outcome),
 		(j.Firing.Tx != nil) != (c.Outcome == JobUnknown):
 		return ErrJob.with("firing %d of %q cannot end as %q", c.Firing, c.ID, c.Outcome)
@@ -346,6 +367,9 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	switch r.Outcome {
 	case JobDone:
 		j.Counts.Done, j.Succeeded, j.Failures = j.Counts.Done+1, e.At, 0
+		s.queueFollowers(j.Spec.ID, e, r.Block, f.Trigger.MayRepeat)
+	case JobUnneeded:
+		j.Counts.Skipped, j.Succeeded, j.Failures = j.Counts.Skipped+1, e.At, 0
 	case JobFailed, JobUnknown:
 		j.Counts.Failed, j.Failures = j.Counts.Failed+1, j.Failures+1
 	case JobSkipped, JobCanceled:
@@ -355,7 +379,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	s.announce(j, e, r.Text)
 }
 
-// announce tells the history that a job has started failing or has recovered. No other result enters it.
+// announce tells the history that a job has started failing or has recovered. Single results do not enter it.
 func (s *State) announce(j *Job, e Entry, reason string) {
 	switch {
 	case j.Failures == 0 && j.Announced:

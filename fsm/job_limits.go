@@ -9,6 +9,7 @@ const (
 	MaxHourlyFirings = 36_000   // of all schedules together
 	MaxJobState      = 1 << 10
 	MaxJobRetries    = 16
+	MaxJobActions    = 8       // of one transaction
 	MaxParallel      = 8       // pieces of one range at a time
 	MaxAttempts      = 32      // running in the whole cluster
 	MaxTransaction   = 2 << 10 // packed bytes
@@ -19,6 +20,7 @@ const (
 	MaxWorkers       = 32
 	MaxAbilities     = 8 // of one worker
 
+	maxSigners    = 4 // of one transaction
 	maxJobQueue   = 4
 	maxJobResults = 8
 	maxJobText    = 300 // of the newest result and of a firing in progress
@@ -46,6 +48,8 @@ var (
 	ErrJobInUse = &Refusal{"job.in_use", "the job's record is still needed", "to remove it anyway, add --force"}
 
 	ErrJobDisabled = &Refusal{"job.disabled", "the job is disabled", "enable it with: roundtable job enable"}
+	ErrJobInDoubt  = &Refusal{"job.in_doubt", "the firing may have taken effect", "settle it with: roundtable job settle"}
+	ErrJobSettle   = &Refusal{"job.settle", "the firing cannot be settled", "see: roundtable job show"}
 	ErrJobStale    = &Refusal{"job.stale", "the job's state has changed", ""}
 	ErrAttempt     = &Refusal{"job.attempt", "the attempt has ended", "stop this work, and claim the next"}
 	ErrReportOrder = &Refusal{"job.order", "the report is out of order", "number an attempt's reports 1, 2, 3, ..."}

@@ -69,7 +69,8 @@ func (f *fullJobs) attempt(id string, n int, r ReportAttempt, sign bool) {
 	r.ID, r.Attempt, r.Order, r.Text = id, f.s.Index, 1, strings.Repeat("x", maxText)
 	if sign {
 		f.do(CommitTransaction{id, r.Attempt, Transaction{fmt.Sprintf("%064x", r.Attempt), make([]byte, MaxTransaction),
-			strings.Repeat("s", 101), 1_800_000_000_000, 400_000_000}})
+			strings.Repeat("s", 101), 1_800_000_000_000, 400_000_000,
+			slices.Repeat([]string{strings.Repeat("s", 101)}, maxSigners-1)}})
 	}
 	f.do(r)
 }

@@ -44,6 +44,8 @@ type JobSpec struct {
 	Params     string     `json:"params,omitempty"` // JSON, passed to each attempt
 	Range      RangeSpec  `json:"range,omitzero"`
 
+	MoreActions []ActionSpec `json:"more_actions,omitempty"` // after Action, in the same transaction. Version 7
+
 	Keep    int64 `json:"keep,omitempty"`    // default lifetime of an item; 0: forever
 	Removes bool  `json:"removes,omitempty"` // the job itself removes expired items that are not files on a member
 }
@@ -57,7 +59,8 @@ type JobSchedule struct {
 	After   int64  `json:"after,omitempty"` // counted from the last success
 	Blocks  uint32 `json:"blocks,omitempty"`
 	AtBlock uint32 `json:"at_block,omitempty"`
-	On      string `json:"on,omitempty"` // a kind of Event
+	On      string `json:"on,omitempty"`      // a kind of Event
+	Follows string `json:"follows,omitempty"` // the job after whose successes it fires. Version 7
 }
 
 // Periodic reports whether each firing has a next due time or block.
@@ -66,7 +69,7 @@ func (w JobSchedule) Periodic() bool { return w.Every != 0 || w.Cron != "" || w.
 // ByBlock reports whether Job.Due is a block number.
 func (w JobSchedule) ByBlock() bool { return w.Blocks != 0 || w.AtBlock != 0 }
 
-// ActionSpec is the action of an action job.
+// ActionSpec is an action of an action job.
 type ActionSpec struct {
 	Account    string   `json:"account"` // of the contract
 	Name       string   `json:"name"`
@@ -75,6 +78,28 @@ type ActionSpec struct {
 	KeyFile    string   `json:"key_file"`
 	Data       string   `json:"data,omitempty"`    // JSON; "" if a program supplies it
 	NotYet     []string `json:"not_yet,omitempty"` // parts of refusals that mean "later"
+
+	Cosigners []Signer `json:"cosigners,omitempty"` // further permissions that authorize it. Version 7
+}
+
+// Signer is a permission that authorizes an action, and the file with its key.
+type Signer struct {
+	Actor      string `json:"actor"`
+	Permission string `json:"permission"`
+	KeyFile    string `json:"key_file"`
+}
+
+// Signers returns all permissions that authorize the action, in order.
+func (a ActionSpec) Signers() []Signer {
+	return append([]Signer{{a.Actor, a.Permission, a.KeyFile}}, a.Cosigners...)
+}
+
+// Actions returns the actions of the job's transaction, in order; none unless it is an action job.
+func (j JobSpec) Actions() []ActionSpec {
+	if j.Kind != JobAction {
+		return nil
+	}
+	return append([]ActionSpec{j.Action}, j.MoreActions...)
 }
 
 // RangeSpec makes a job work through irreversible blocks. The zero value is no range.
@@ -135,12 +160,17 @@ func (j JobSpec) Check() error {
 	if err := j.checkKind(); err != nil {
 		return err
 	}
+	if err := j.checkActions(); err != nil {
+		return err
+	}
 	return j.checkRange()
 }
 
 func (w JobSchedule) check() error {
 	ways := 0
-	for _, set := range []bool{w.Every != 0, w.Cron != "", w.After != 0, w.Blocks != 0, w.AtBlock != 0, w.On != ""} {
+	for _, set := range []bool{
+		w.Every != 0, w.Cron != "", w.After != 0, w.Blocks != 0, w.AtBlock != 0, w.On != "", w.Follows != "",
+	} {
 		if set {
 			ways++
 		}
@@ -154,6 +184,8 @@ func (w JobSchedule) check() error {
 		return ErrJob.with("a time zone needs a cron expression")
 	case strings.HasPrefix(w.On, "job."):
 		return ErrJob.with("a job cannot be triggered by another job's event")
+	case w.Follows != "" && !JobName(w.Follows):
+		return ErrJob.with("it cannot follow %.64q, which is not the name of a job", w.Follows)
 	}
 	return nil
 }
@@ -165,15 +197,37 @@ func (j JobSpec) checkKind() error {
 		return ErrJob.with("the kind %q is not action, command or worker", j.Kind)
 	case (j.Kind == JobAction) != (a.Account != "" && a.Name != "" && a.Actor != "" && a.Permission != ""):
 		return ErrJob.with("an action job needs an account, a name and a permission; other kinds cannot have them")
-	case a.Permission == "owner" || a.Permission == "active":
-		return ErrJob.with("a job must not sign with the permission %s", a.Permission)
-	case j.Kind == JobAction && (j.HasProgram == (a.Data != "") || a.Data != "" && !json.Valid([]byte(a.Data))):
-		return ErrJob.with("an action needs either data as JSON, or a program that supplies it")
+	case j.Kind != JobAction && len(j.MoreActions)+len(a.Cosigners) > 0:
+		return ErrJob.with("only an action job can have actions")
 	case j.Kind == JobCommand && !j.HasProgram:
 		return ErrJob.with("a command job needs a program")
 	case (j.Kind == JobWorker) != JobName(j.Needs), j.Kind == JobWorker && (j.HasProgram || j.Member != ""):
 		return ErrJob.with(
 			"a worker job needs an ability and cannot have a program or member; other kinds cannot have an ability")
+	}
+	return nil
+}
+
+func (j JobSpec) checkActions() error {
+	supplied, signers := false, map[Signer]bool{}
+	for _, a := range j.Actions() {
+		supplied = supplied || a.Data == ""
+		for _, s := range a.Signers() {
+			switch signers[s] = true; {
+			case a.Account == "" || a.Name == "" || s.Actor == "" || s.Permission == "":
+				return ErrJob.with("each action needs an account, a name and a permission")
+			case s.Permission == "owner" || s.Permission == "active":
+				return ErrJob.with("a job must not sign with the permission %s", s.Permission)
+			case a.Data != "" && !json.Valid([]byte(a.Data)):
+				return ErrJob.with("the data of an action must be JSON")
+			}
+		}
+	}
+	switch {
+	case j.Kind == JobAction && supplied != j.HasProgram:
+		return ErrJob.with("an action needs either data as JSON, or a program that supplies it")
+	case len(j.MoreActions) >= MaxJobActions || len(signers) > maxSigners:
+		return ErrJob.with("a transaction can have up to %d actions and %d permissions", MaxJobActions, maxSigners)
 	}
 	return nil
 }

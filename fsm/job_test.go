@@ -363,6 +363,9 @@ func TestJobWorkers(t *testing.T) {
 
 // frozenJobSteps has every kind of entry about jobs, for TestFreeze.
 func frozenJobSteps() []step {
+	cosigned := func(j *JobSpec) {
+		j.MoreActions, j.Action.Cosigners = []ActionSpec{j.Action}, []Signer{{"payer", "cpu", "payer.key"}}
+	}
 	return steps(
 		register("w1"), register("w2"),
 		as(PutToken{change(tokenOf("t9"), func(k *Token) { k.Role = RoleWorker })}),
@@ -374,6 +377,12 @@ func frozenJobSteps() []step {
 		fireJob(removing("x")), failPiece(0), as(ForgetItem{"j", "x"}), as(WithdrawJobFile{"j"}),
 		putJob(inPieces(2)), request, fireJob(), startPiece(111), finishPiece(111), failPiece(101), startPiece(101),
 		reportOn(101, ReportAttempt{Cursor: 104, Progress: 9, Items: []Item{{Place: "s3://b/k", First: 101, Last: 104}}}),
-		as(QueueJob{"j", 90, 99}),
+		as(QueueJob{"j", 90, 99}), as(RemoveJob{ID: "j", Force: true}),
+
+		// Version 7.
+		follower("k", "j"), putJob(cosigned), request, fireJob(), reportOn(0, ReportAttempt{End: EndLater, Works: true}),
+		startPiece(0), reportOn(0, ReportAttempt{End: EndInDoubt, Text: "block 7 has it"}), settle(false), startPiece(0),
+		signTx("c"), settle(true), request, fireJob(), reportOn(0, ReportAttempt{End: EndUnneeded}),
+		as(BoundLostLog{"j", LostLog{Until: 1, Head: 2}}),
 	)
 }

@@ -10,6 +10,8 @@ type Transaction struct {
 	Signature string `json:"signature"`
 	Expires   int64  `json:"expires"` // Unix ms: no later block can have it
 	LIB       uint32 `json:"lib"`     // the block it refers to: only later blocks can have it
+
+	Cosignatures []string `json:"cosignatures,omitempty"` // by further keys. Version 7
 }
 
 // CommitTransaction stores an attempt's transaction. It is refused while the firing has one.
@@ -31,20 +33,26 @@ type ExpireTransaction struct {
 
 func (CommitTransaction) Kind() string { return "job.sign" }
 
+func (c CommitTransaction) needs() uint32 { return sinceIf(7, len(c.Tx.Cosignatures) > 0) }
+
 func (ExpireTransaction) Kind() string { return "job.expire" }
 
 func (c CommitTransaction) apply(s *State, _ Entry) error {
 	const maxSignature = 128
+	tooLong := func(signature string) bool { return encodedSize(signature) > maxSignature }
 	j, _, err := s.attempt(c.ID, c.Attempt)
 	switch {
 	case err != nil:
 		return err
-	case j.Spec.Kind != JobAction || !hashed(c.Tx.ID) || encodedSize(c.Tx.Signature) > maxSignature:
+	case j.Spec.Kind != JobAction || !hashed(c.Tx.ID) || tooLong(c.Tx.Signature),
+		len(c.Tx.Cosignatures) >= maxSigners || slices.ContainsFunc(c.Tx.Cosignatures, tooLong):
 		return ErrReport.with("%q is not an action job, or the transaction is malformed", c.ID)
 	case len(c.Tx.Packed) > MaxTransaction:
 		return ErrReport.with("the transaction has %d bytes; the limit is %d", len(c.Tx.Packed), MaxTransaction)
 	case j.Firing.Tx != nil:
 		return ErrTransaction.with("%s is still unresolved", j.Firing.Tx.ID)
+	case j.InDoubt():
+		return ErrJobInDoubt.with("%q", c.ID)
 	}
 	unresolved := 0
 	for _, other := range s.Jobs {
@@ -53,7 +61,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 		}
 	}
 	switch {
-	case s.usedTransaction(c.Tx.ID):
+	case s.HasTransaction(c.Tx.ID):
 		return ErrJobStale.with("another firing has signed the same bytes")
 	case unresolved >= MaxTransactions:
 		return ErrJobLimit.with("%d transactions are waiting for an irreversible block", unresolved)
@@ -63,9 +71,9 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// usedTransaction reports whether a firing has or had this transaction. Two equal actions that are signed at the same
+// HasTransaction reports whether a firing has or had this transaction. Two equal actions that are signed at the same
 // head block give the same bytes, which would take effect once and be counted twice.
-func (s *State) usedTransaction(id string) bool {
+func (s *State) HasTransaction(id string) bool {
 	for _, j := range s.Jobs {
 		if j.Firing != nil && j.Firing.Tx != nil && j.Firing.Tx.ID == id ||
 			slices.ContainsFunc(j.Results, func(r JobResult) bool { return r.Text == id }) {
@@ -87,6 +95,8 @@ func (c ExpireTransaction) apply(s *State, e Entry) error {
 	}
 	j.Firing.Tx = nil
 	switch {
+	case j.InDoubt(): // another transaction of this firing may have taken effect
+		p.Attempt, p.Ended = nil, e.At
 	case p.Failures > j.Spec.Retries:
 		s.endFiring(&j, e, JobResult{Outcome: JobFailed, Attempt: c.Attempt})
 	case j.Disabled:

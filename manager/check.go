@@ -8,12 +8,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"roundtable/cluster"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
+	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
@@ -68,6 +72,8 @@ func (v *Verdict) note(err error) {
 	switch {
 	case known:
 		v.Problem, v.Hint = problem.Text, problem.Hint
+	case errors.Is(err, action.ErrRefusedNow):
+		v.Warning, v.Hint = err.Error(), "correct its data, or list the refusal under not_yet if it only means: later"
 	case errors.Is(err, action.ErrUnchecked):
 		v.Unchecked = err.Error()
 	case err != nil:
@@ -78,44 +84,83 @@ func (v *Verdict) note(err error) {
 // CheckJobs checks the job files of a home, and the jobs in added, which have no file. Without an API, actions stay
 // unchecked. The API sees no signature.
 func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKeys []string, added []fsm.JobSpec) []Verdict {
-	jobs, refused := spec.Read(c.Jobs.Dir)
+	files, refused := spec.Read(c.Jobs.Dir)
 	var all []Verdict
 	for _, file := range refused {
 		all = append(all, Verdict{Subject: file.File, Problem: file.Message(), Hint: file.Hint})
 	}
-	for _, job := range added {
-		jobs = append(jobs, spec.Job{Spec: job})
+	specs := slices.Clone(added)
+	for _, job := range files {
+		specs = append(specs, job.Spec)
 	}
-	jobs = slices.DeleteFunc(jobs, func(j spec.Job) bool { return j.Spec.Member != "" && j.Spec.Member != c.Manager.ID })
+	for _, job := range added {
+		files = append(files, spec.Job{Spec: job})
+	}
 	sender := action.New(action.Config{Node: api, Dir: c.Jobs.Dir, BlockKeys: func() []string { return blockKeys }})
-	for _, job := range jobs {
+	for _, job := range runnableHere(c, files) {
 		v := Verdict{Subject: job.Spec.ID, Passed: "its definition is valid"}
 		if job.Command != nil {
-			v.checkCommand(c, *job.Command)
+			v.checkCommand(c, job, specs)
 		}
-		switch a := job.Spec.Action; {
+		switch {
 		case job.Spec.Kind != fsm.JobAction || !c.HasNode() || v.Problem != "":
 		case api == nil:
 			v.Unchecked = "its key and permission can only be checked against the chain"
 		default:
-			v.Passed = "its key may send " + a.Account + "::" + a.Name + " as " + a.Actor + "@" + a.Permission
-			v.note(sender.Check(ctx, a))
+			v.Passed = "its key may send " + actionsText(job.Spec)
+			v.note(sender.Check(ctx, job.Spec))
 		}
 		all = append(all, v)
 	}
 	return all
 }
 
-func (v *Verdict) checkCommand(c *config.Config, run spec.Command) {
-	program, err := command.Program(run)
-	if err == nil {
-		err = c.CheckProgram(program)
+func runnableHere(c *config.Config, all []spec.Job) []spec.Job {
+	return slices.DeleteFunc(all, func(j spec.Job) bool { return j.Spec.Member != "" && j.Spec.Member != c.Manager.ID })
+}
+
+func actionsText(job fsm.JobSpec) string {
+	var texts []string
+	for _, a := range job.Actions() {
+		var levels []string
+		for _, s := range a.Signers() {
+			levels = append(levels, s.Actor+"@"+s.Permission)
+		}
+		texts = append(texts, a.Account+"::"+a.Name+" as "+strings.Join(levels, " and "))
 	}
+	return strings.Join(texts, ", ")
+}
+
+// JobPaths returns the files and folders that the job files of a home ask to read and to change.
+func JobPaths(c *config.Config) (reads, writes []string) {
+	files, _ := spec.Read(c.Jobs.Dir) // CheckJobs reports the refused ones
+	for _, job := range runnableHere(c, files) {
+		for _, file := range spec.KeyFiles(job.Spec) {
+			reads = append(reads, spec.Path(c.Jobs.Dir, file))
+		}
+		if run := job.Command; run != nil {
+			programs := slices.Concat(run.Run[:1], run.Remove[:min(len(run.Remove), 1)])
+			isBare := func(program string) bool { return !filepath.IsAbs(program) }
+			reads, writes = slices.Concat(reads, slices.DeleteFunc(programs, isBare), run.Read), append(writes, run.Write...)
+		}
+	}
+	return reads, writes
+}
+
+func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) {
+	program, err := jobs.CheckCommand(c, job, all)
 	if err != nil {
-		v.Problem, v.Hint = err.Error(), "install the program, or correct run in [command]"
+		v.Problem, v.Hint = err.Error(), "correct that, or [command] in "+job.Spec.ID+".toml"
 		return
 	}
 	v.Passed = "it can run " + program
+	for mode, paths := range map[uint32][]string{unix.R_OK: job.Command.Read, unix.W_OK: job.Command.Write} {
+		for _, path := range paths {
+			if err := unix.Access(path, mode); err != nil {
+				v.Warning, v.Hint = "it cannot use "+path+": "+err.Error(), "give that path to the manager's user"
+			}
+		}
+	}
 	if why := command.Unconfined(); why != "" {
 		v.Warning = "its program could read the manager's keys: " + why
 		v.Hint = "use a kernel with Landlock and seccomp, or run only programs that you trust"

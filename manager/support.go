@@ -57,4 +57,4 @@ func (s Saved) Logs(after int64, last int, since time.Time, level, source string
 }
 
 // RedactJSON hides whatever has the form of a secret in a JSON document.
-func RedactJSON(document []byte) string { return support.RedactJSON(string(document), support.Redact) }
+func RedactJSON(document []byte) string { return support.RedactJSON(string(document)) }

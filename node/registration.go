@@ -9,7 +9,7 @@ import (
 
 // Registration requests the signing keys that a producer has registered with the system contract (regproducer or
 // regproducer2). They enter a schedule when the contract next proposes one. found is false if the account is not an active
-// candidate, or if the chain has no such contract.
+// candidate, or if the chain has no such contract. For an account that was unregistered (unregprod), p has only its name.
 func (c *Client) Registration(ctx context.Context, name string) (p Producer, found bool, err error) {
 	var answer struct {
 		Rows []struct {
@@ -31,8 +31,11 @@ func (c *Client) Registration(ctx context.Context, name string) (p Producer, fou
 		return Producer{}, false, err
 	}
 	row := answer.Rows[0]
-	if active := string(row.Active); row.Owner != name || active == "0" || active == "false" {
+	switch active := string(row.Active); {
+	case row.Owner != name:
 		return Producer{}, false, nil
+	case active == "0" || active == "false":
+		return Producer{Name: name}, false, nil
 	}
 	if len(row.Authority) > 0 {
 		if err := json.Unmarshal(fmt.Appendf(nil, `{"authority":%s}`, row.Authority), &p); err != nil {

@@ -62,6 +62,11 @@ func (c *Client) RedoJob(
 	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/redo", wait), req, opts)
 }
 
+// SettleJob says whether a firing with an unknown outcome has taken effect.
+func (c *Client) SettleJob(ctx context.Context, id string, req wire.SettleRequest, opts ...Option) (wire.JobSet, error) {
+	return call[wire.JobSet](ctx, c, http.MethodPost, jobPath(id)+"/settle", req, opts)
+}
+
 // JobItems lists what a job has produced, newest first.
 func (c *Client) JobItems(ctx context.Context, id string, opts ...Option) ([]wire.JobItem, error) {
 	return get[[]wire.JobItem](ctx, c, jobPath(id)+"/items", opts)

@@ -26,6 +26,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkReplacements(alerts)
 	s.checkWatchdogs(alerts)
 	s.checkDataSetAside(alerts)
+	s.checkRegistration(alerts)
 	s.checkSchedule(alerts)
 	s.checkMissedSlots(alerts)
 	s.checkCounting(alerts)
@@ -96,6 +97,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertVoteTaken, wire.Info, 0, linkVotes, ""},
 	{wire.AlertMemberUnconfirmed, wire.Info, 0, "operate.md#add-a-member", ""},
 	{wire.AlertRemovedMemberRuns, wire.Warning, time.Minute, "operate.md#remove-a-member", ""},
+	{wire.AlertNotRegistered, wire.Warning, 0, linkMissedSlots, ""},
 	{wire.AlertNotScheduled, wire.Warning, 0, linkMissedSlots, hintRound},
 	{wire.AlertSlotsMissed, wire.Warning, 0, linkMissedSlots, hintRound},
 	{wire.AlertSlotsNotCounted, wire.Warning, 0, "monitoring.md#alert-slotsnotcounted", hintRound},

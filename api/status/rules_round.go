@@ -19,6 +19,18 @@ const (
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
 )
 
+// checkRegistration reports the producers that were unregistered, according to any node that is up to date.
+func (s *Snapshot) checkRegistration(alerts *Alerts) {
+	for _, name := range s.State.Cluster.Producers {
+		reports := func(id string) bool { return slices.Contains(s.signingReport(id).Unregistered, name) }
+		if slices.ContainsFunc(s.signers(), reports) {
+			alerts.Add(wire.AlertNotRegistered, "producer %s is not registered", name).
+				Detail(": it loses its place in the schedule and its rewards until you send regproducer").
+				Subject(name).Hint("cleos system regproducer %s PUBLIC_KEY URL LOCATION", name)
+		}
+	}
+}
+
 func (s *Snapshot) checkSchedule(alerts *Alerts) {
 	r := s.State.Round
 	for _, name := range s.State.Cluster.Producers {

@@ -50,6 +50,7 @@ const (
 	AlertVoteTaken           = "vote_taken"
 	AlertMemberUnconfirmed   = "member_unconfirmed"
 	AlertRemovedMemberRuns   = "removed_member_runs"
+	AlertNotRegistered       = "not_registered"
 	AlertNotScheduled        = "not_scheduled"
 	AlertSlotsMissed         = "slots_missed"
 	AlertSlotsNotCounted     = "slots_not_counted"

@@ -72,6 +72,7 @@ type JobDefinition struct {
 	EveryBlocks uint32 `json:"every_blocks,omitempty"`
 	AtBlock     uint32 `json:"at_block,omitempty"`
 	On          string `json:"on,omitempty"`
+	Follows     string `json:"follows,omitempty"`
 
 	Jitter  string `json:"jitter,omitempty"`
 	Late    string `json:"late,omitempty"`
@@ -91,9 +92,11 @@ type JobDefinition struct {
 	Range   *JobRange       `json:"range,omitempty"`
 	Keep    string          `json:"keep,omitempty"` // default lifetime of an item; omitted: forever
 	Removes bool            `json:"removes,omitempty"`
+
+	MoreActions []JobAction `json:"more_actions,omitempty"` // after Action, in the same transaction
 }
 
-// JobAction is the action of an action job.
+// JobAction is an action of an action job.
 type JobAction struct {
 	Account    string          `json:"account"`
 	Name       string          `json:"name"`
@@ -101,6 +104,13 @@ type JobAction struct {
 	KeyFile    string          `json:"key_file"`
 	Data       json.RawMessage `json:"data,omitempty"` // omitted: a program supplies it
 	NotYet     []string        `json:"not_yet,omitempty"`
+	Cosigners  []JobSigner     `json:"cosigners,omitempty"`
+}
+
+// JobSigner is a further permission that authorizes an action.
+type JobSigner struct {
+	Permission string `json:"permission"` // actor@permission
+	KeyFile    string `json:"key_file"`
 }
 
 // JobRange is the blocks that a job works through.
@@ -121,7 +131,7 @@ type UnconfinedMember struct {
 type JobCounts struct {
 	Done    uint64 `json:"done"`
 	Failed  uint64 `json:"failed"`  // or ended with an unknown outcome
-	Skipped uint64 `json:"skipped"` // or canceled
+	Skipped uint64 `json:"skipped"` // or canceled, or not needed
 	Dropped uint64 `json:"dropped"` // events that found the queue full
 }
 
@@ -130,6 +140,7 @@ type JobFiring struct {
 	Number      uint64          `json:"number"` // 0 for the removal of an item
 	Trigger     fsm.TriggerKind `json:"trigger"`
 	Subject     string          `json:"subject,omitempty"` // of the event, or the name of the item
+	Due         string          `json:"due,omitempty"`     // when it was due or requested; omitted by an older member
 	Started     string          `json:"started"`
 	From        uint32          `json:"from,omitempty"`
 	To          uint32          `json:"to,omitempty"`
@@ -139,6 +150,7 @@ type JobFiring struct {
 	Message     string          `json:"message,omitempty"`     // the last message or error
 	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
 	Expires     string          `json:"expires,omitempty"`     // of that transaction
+	Doubt       string          `json:"doubt,omitempty"`       // why it may have taken effect without a record; it waits to be settled
 }
 
 // JobAttempt is a running attempt. It has either a member or a worker.
@@ -183,6 +195,14 @@ type JobPatch struct {
 type JobSet struct {
 	Index uint64 `json:"index"`
 	Job   Job    `json:"job"`
+	// Warning is set if the chain refuses the job's action now, for a reason that may pass.
+	Warning string `json:"warning,omitempty"`
+}
+
+// SettleRequest is the body of POST /cluster/jobs/:id/settle.
+type SettleRequest struct {
+	Firing uint64 `json:"firing"`
+	Done   *bool  `json:"done"` // whether its action has taken effect; if not, the firing goes on
 }
 
 // RedoRequest is the body of POST /cluster/jobs/:id/redo. Both blocks are included.

@@ -14,6 +14,7 @@ const (
 	AlertJobFailing       = "job_failing"
 	AlertJobOverdue       = "job_overdue"
 	AlertJobStuck         = "job_stuck"
+	AlertJobInDoubt       = "job_in_doubt"
 	AlertJobBehind        = "job_behind"
 	AlertJobFileRefused   = "job_file_refused"
 	AlertJobFilesDiffer   = "job_files_differ"

@@ -59,7 +59,8 @@ func (a *ABI) lookup(types map[string]*node, name string) (Type, bool) {
 	return Type{n, a.firehose}, ok
 }
 
-// Encode returns the binary form of one JSON value. It refuses unknown, repeated and missing fields, numbers out of
+// Encode returns the binary form of one JSON value. As for cleos, a struct may be a list of its values, an integer may
+// be written as 7312.0, and a text as a whole number. Unlike cleos, Encode refuses unknown, repeated and missing fields, numbers out of
 // range, and times that the type would have to round. An error begins with the path of the field, such as
 // quotes[2].pair, and never repeats a value.
 func (t Type) Encode(text []byte) ([]byte, error) {

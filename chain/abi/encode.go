@@ -75,10 +75,13 @@ func (e *encoder) allFields(n *node) ([]field, error) {
 }
 
 func (e *encoder) structure(n *node, v *value, depth int, last bool) error {
-	if err := v.expect(formObject); err != nil {
-		return err
-	}
 	fields, err := e.allFields(n)
+	if err == nil && v.form == formArray {
+		v, err = byPosition(fields, v)
+	}
+	if err == nil {
+		err = v.expect(formObject)
+	}
 	if err != nil {
 		return err
 	}
@@ -105,6 +108,22 @@ func (e *encoder) structure(n *node, v *value, depth int, last bool) error {
 		}
 	}
 	return nil
+}
+
+// byPosition returns the object for a list of a struct's values, such as ["alice", "bob"].
+func byPosition(fields []field, list *value) (*value, error) {
+	if len(list.elements) > len(fields) {
+		return nil, hint.New(fmt.Sprintf("has %d values for %d fields", len(list.elements), len(fields)),
+			"the ABI has "+listNames(fields))
+	}
+	object := &value{form: formObject, members: make(map[string]*value, len(list.elements))}
+	for i, element := range list.elements {
+		if object.members[fields[i].name] != nil {
+			return nil, errors.New("must be an object, because the ABI repeats the name of a field")
+		}
+		object.members[fields[i].name] = element
+	}
+	return object, nil
 }
 
 // checkKeys refuses the first key of an object that is not a field.
@@ -166,11 +185,13 @@ func packScalar(dst []byte, n *node, v *value) ([]byte, error) {
 	case kindBool:
 		return packBool(dst, v.text)
 	case kindInt, kindUint, kindVarint, kindVaruint:
-		return packInteger(dst, n, v.text)
+		return packInteger(dst, n, v.integer())
 	case kindFloat:
 		return packFloat(dst, n.size, v.text)
 	}
-	if err := v.expect(formString); err != nil {
+	// Cleos turns these into text, too. It would rewrite a fraction.
+	isWord := v.form == formBoolean || v.form == formNumber && !strings.ContainsAny(v.text, ".eE")
+	if err := v.expect(formString); err != nil && (!isWord || n.kind != kindString && n.kind != kindName) {
 		return nil, err
 	}
 	return packText(dst, n, v.text)

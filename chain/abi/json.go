@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -35,6 +38,18 @@ func (v *value) expect(f form) error {
 		return fmt.Errorf("must be %s, not %s", f, v.form)
 	}
 	return nil
+}
+
+// integer returns the digits of a whole number, also of one that is written as 7312.0 or 1e3. It returns the text as it
+// is if a float64, as which cleos reads such a number, may have lost digits.
+func (v *value) integer() string {
+	const exact = 1 << 53
+	if v.form == formNumber && strings.ContainsAny(v.text, ".eE") {
+		if f, err := strconv.ParseFloat(v.text, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < exact {
+			return strconv.FormatInt(int64(f), 10)
+		}
+	}
+	return v.text
 }
 
 func parseValue(text []byte) (*value, error) {

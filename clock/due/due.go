@@ -6,10 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"strings"
 	"time"
-
-	"github.com/adhocore/gronx"
 )
 
 // Step returns the first of first, first+period, first+2*period... that is greater than after. The unit may be
@@ -30,21 +27,14 @@ func Jitter(name string, due, most int64) int64 {
 	return int64(binary.BigEndian.Uint64(sum[:8]) % uint64(most+1))
 }
 
-// cronYears is how far ahead an expression may be due: two 29ths of February are at most eight years apart.
-const cronYears = 9
-
 // Cron returns the first due time of a cron expression after a moment, in UTC. The expression is read in zone.
 //
 // Times that a change of the clocks skips are due once, at the change. A time that it repeats is due only the first
 // time. Neither applies if the hour is "*": such an expression keeps its rhythm.
 func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) {
-	fields := strings.Fields(expr)
-	switch {
-	case len(fields) != 5:
-		return time.Time{}, fmt.Errorf(
-			"cron %q has not five fields: minute, hour, day of the month, month, day of the week", expr)
-	case !gronx.IsValid(expr):
-		return time.Time{}, fmt.Errorf("cron %q is not understood", expr)
+	table, err := parseCron(expr)
+	if err != nil {
+		return time.Time{}, err
 	}
 	// Each round searches a span of time in which the zone's offset is constant.
 	for from := after.Truncate(time.Second).Add(time.Second); ; {
@@ -57,13 +47,13 @@ func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) 
 		if !start.IsZero() {
 			// Up to here the wall clock had come before the change.
 			reached := start.Add(offsetAt(start.Add(-time.Second), zone))
-			if fields[1] != "*" && (from.Equal(start) || reached.After(earliest)) {
+			if !table.everyHour && (from.Equal(start) || reached.After(earliest)) {
 				earliest = reached
 			}
 		}
-		wall, err := tick(expr, earliest.UTC().Add(-time.Second))
-		if err != nil {
-			return time.Time{}, err
+		wall, ok := table.next(earliest.UTC())
+		if !ok {
+			return time.Time{}, fmt.Errorf("cron %q is never due", expr)
 		}
 		switch at := wall.Add(-offset); {
 		case at.Before(from):
@@ -78,19 +68,4 @@ func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) 
 func offsetAt(t time.Time, zone *time.Location) time.Duration {
 	_, seconds := t.In(zone).Zone()
 	return time.Duration(seconds) * time.Second
-}
-
-// tick returns the first match after a reading of a wall clock. Both are given as UTC, which has no changes.
-func tick(expr string, after time.Time) (time.Time, error) {
-	for at := after; at.Before(after.AddDate(cronYears, 0, 0)); {
-		var err error
-		if at, err = gronx.NextTickAfter(expr, at, false); err != nil {
-			return time.Time{}, fmt.Errorf("cron %q: %w", expr, err)
-		}
-		// gronx 1.20 returns a day of the next month if this one is too short.
-		if is, err := gronx.New().IsDue(expr, at); err == nil && is {
-			return at.UTC(), nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("cron %q is never due", expr)
 }

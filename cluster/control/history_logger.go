@@ -76,7 +76,8 @@ func levelOf(e fsm.Event) slog.Level {
 	case strings.HasPrefix(e.Kind, "alarm."):
 		return slog.LevelError
 	case e.Kind == "lease.released", e.Kind == "operation.failed", e.Kind == "operation.expired", e.Kind == "operation.fault", e.Kind == "round.missed", e.Kind == "backup.damaged",
-		e.Kind == fsm.MemberLost, e.Kind == fsm.QuorumLost, e.Kind == fsm.ProductionWithheld, e.Kind == "job.failing":
+		e.Kind == fsm.MemberLost, e.Kind == fsm.QuorumLost, e.Kind == fsm.ProductionWithheld, e.Kind == "job.failing",
+		e.Kind == "job.in_doubt":
 		return slog.LevelWarn
 	}
 	return slog.LevelInfo

@@ -8,6 +8,8 @@ type Signing struct {
 	Unmet   Stages       `json:"u,omitempty"` // where the chain wants keys that this member cannot sign with
 	Problem string       `json:"p,omitempty"` // with its key file
 	Refusal Refusal      `json:"r,omitzero"`  // the last one of its gate, if it is recent
+
+	Unregistered []string `json:"n,omitempty"` // its producers that were unregistered, according to its node
 }
 
 // SigningKey is one public key in a report.

@@ -26,7 +26,8 @@ Define a job in a TOML file. Then either copy the file to jobs.d on the members,
 		RunE:    showHelp,
 	}
 	cmd.AddCommand(jobListCommand(), jobShowCommand(), jobAddCommand(), jobToggleCommand(false), jobToggleCommand(true),
-		jobRunCommand(), jobRedoCommand(), jobLogsCommand(), jobItemsCommand(), jobWorkersCommand(), jobRemoveCommand())
+		jobRunCommand(), jobRedoCommand(), jobSettleCommand(), jobLogsCommand(), jobItemsCommand(), jobWorkersCommand(),
+		jobRemoveCommand())
 	return cmd
 }
 

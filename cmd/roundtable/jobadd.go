@@ -31,7 +31,8 @@ func jobAddCommand() *cobra.Command {
 replaced, but keeps its cursor and results. Needs the admin role.
 
 An action's key_file must be in jobs.d on each member that may send the action. The member that
-answers first checks the key, its permission and the action's data against the chain.
+answers first checks the key, its permission and the action's data against the chain, and has its
+node try the action. A lack of authority is an error, and any other refusal a warning.
 
 A job with a [command] section is refused, because no token may start a program on a member. Copy
 such a file to jobs.d instead.`,
@@ -46,6 +47,9 @@ such a file to jobs.d instead.`,
 		send := bind(cl.AddJob, wire.JobRequest{ID: jobName(cmd, args[0]), TOML: text})
 		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.JobSet) {
 			w.Line("job %s: %s; next firing: %s", v.Job.ID, view.JobSummary(v.Job), view.JobNext(v.Job, con.now()))
+			if v.Warning != "" {
+				w.Para(term.Yellow, "warning: ", v.Warning)
+			}
 		})
 	})
 	cmd.Flags().String("name", "", "the job's `NAME` (default: the file name without .toml)")

@@ -31,7 +31,7 @@ func jobRunCommand() *cobra.Command {
 		ValidArgsFunction: firstArg(completeJobs),
 		Long: `Fires a job once, and waits for the result. If a firing is already in progress, the new one follows
 it. An action is done when its block is irreversible. The exit code is 0 only if the command saw the
-firing succeed. Needs the operate role.`,
+firing succeed, or find nothing to do. Needs the operate role.`,
 		Example: "roundtable job run claim\nroundtable job run claim --no-wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return fire(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
@@ -91,7 +91,7 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 			return err
 		}
 	}
-	if run.Result.Outcome != fsm.JobDone {
+	if run.Result.Outcome != fsm.JobDone && run.Result.Outcome != fsm.JobUnneeded {
 		return cmp.Or(con.showValue(run, func(*term.Printer) {}), view.JobFailure(id, *run.Result))
 	}
 	return con.showLine(run, "%s", view.JobEnding(id, *run.Result))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -47,8 +48,8 @@ responds at a known address. It uses this machine's clock to work out which slot
 may have signed. If the clock is not synchronized, you must confirm that it is right.
 
 The recovery keeps a copy of the raft folder, treats every entry in the log as committed, and
-removes the lost members. No member may then sign a slot that a lost member may have signed. The
-command is safe to rerun if interrupted.
+removes the lost members. No member may then sign a slot that a lost member may have signed, and
+no job sends an action that one may have sent. The command is safe to rerun if interrupted.
 
 Afterward, start the survivor's manager. It runs alone, and starts to produce about a minute and one
 to three rounds after the recovery, once a window of your producer has stayed empty.
@@ -116,6 +117,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		}
 		o.off, o.clockChecked = lost, true
 	}
+	before := r.Found().State
 	saved, err := r.Go(lost)
 	if saved != "" {
 		con.out.Line("The original raft folder is saved as: %s", saved)
@@ -125,7 +127,32 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 			"To abort it, replace the raft folder with the saved copy", err)
 	}
 	printRecoverySteps(con, self, conf.GossipAddr(), r, lost)
+	printJobsInDoubt(con, before, r.Found().State)
 	return nil
+}
+
+// printJobsInDoubt lists the actions that the lost members may have sent.
+func printJobsInDoubt(con *console, before, after *fsm.State) {
+	var waiting, disabled []string
+	for _, id := range slices.Sorted(maps.Keys(after.Jobs)) {
+		switch j := after.Jobs[id]; {
+		case j.Spec.Kind != fsm.JobAction:
+		case j.Disabled && !before.Jobs[id].Disabled:
+			disabled = append(disabled, id)
+		case j.MayHaveFired():
+			waiting = append(waiting, id)
+		}
+	}
+	const warning = "The lost members may have sent the actions of these jobs: "
+	if len(waiting) > 0 {
+		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
+		con.out.Line("     None is sent again without you. For each one that `roundtable status` names, look on the chain,")
+		con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
+	}
+	if len(disabled) > 0 {
+		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(disabled, ", ")+"."))
+		con.out.Line("     They are now disabled. Look on the chain before you run `roundtable job enable NAME`.")
+	}
 }
 
 // printSurvivor prints the contents of a home's raft folder.

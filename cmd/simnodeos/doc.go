@@ -65,9 +65,10 @@
 // Its data directory is nodeos': the same files, of formats of its own but for their names, the first bytes of blocks.log and
 // blocks.index, with the same answers to what is missing, cut off, damaged or mixed up. A copy of it, complete or in one of the sets that nodeos can come back from, starts elsewhere and syncs.
 //
-// For jobs it has a few built-in actions with their ABIs: eosio::claimrewards (once in 24 hours), voteproducer and
-// unregprod (which changes no schedule), eosio.token::transfer, delphioracle::write (once in 55 s) and
-// eosmechanics::cpu. Their signatures, links, expiry and duplicates are checked. genesis.json may list accounts:
+// For jobs it has a few built-in actions with their ABIs: eosio::claimrewards (once in 24 hours), voteproducer, powerup
+// and unregprod (which changes no schedule), eosio.token::transfer, delphioracle::write (once in 55 s) and
+// eosmechanics::cpu (only for that account). Their authority, signatures, links, expiry and duplicates are checked.
+// genesis.json may list accounts:
 //
 //	"sim_accounts": [{"name": "mybp", "balance": 10000, "permissions": [
 //	  {"name": "jobs", "key": "EOS...", "links": ["eosio::claimrewards"]}]}]

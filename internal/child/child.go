@@ -91,13 +91,6 @@ func Run(cmd *exec.Cmd, o Options) error {
 	return p.Wait()
 }
 
-// StartUnreaped starts cmd for a caller that reaps all its children itself, as a subreaper does; SpareGroup has no
-// effect. It locks the calling goroutine to its thread for good: the child gets DeathSignal when that goroutine ends.
-func StartUnreaped(cmd *exec.Cmd, o Options) error {
-	runtime.LockOSThread()
-	return o.start(cmd)
-}
-
 // reap first waits without reaping. A zombie keeps its pid and its group's ID from being reused, so the rest of the
 // group can be killed without hitting an unrelated process.
 func (p *Process) reap(spareGroup bool) {

@@ -21,8 +21,9 @@ const (
 
 // chainKeys are the signing keys that the chain wants for this member's producers.
 type chainKeys struct {
-	known       bool
-	authorities []stagedKeys // the active ones first
+	known        bool
+	authorities  []stagedKeys // the active ones first
+	unregistered []string     // the producers that the system contract has deactivated
 	// lingering has each key that was seen registered, and until when that may have consequences. Under Savanna nodeos shows
 	// a proposed schedule only when it becomes pending, up to a round later, and the registration may have changed by then.
 	lingering map[string]time.Time
@@ -88,6 +89,7 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	var registered []node.Producer
+	var unregistered []string
 	for _, name := range n.cfg.Node.Producers {
 		p, found, err := n.Client.Registration(ctx, name)
 		if err != nil {
@@ -95,13 +97,15 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 		}
 		if found {
 			registered = append(registered, p)
+		} else if p.Name != "" {
+			unregistered = append(unregistered, name)
 		}
 	}
 	s, err := n.Client.Schedule(ctx)
 	if err != nil {
 		return chainKeys{}, err
 	}
-	c := chainKeys{known: true, lingering: map[string]time.Time{}}
+	c := chainKeys{known: true, unregistered: unregistered, lingering: map[string]time.Time{}}
 	c.add(health.StageActive, n.ours(s.Active)...)
 	if v, _ := n.Monitor.View(); v.ScheduleKnown && v.Schedule.Version != s.Active.Version {
 		c.add(health.StageActive, n.ours(v.Schedule)...) // the member's fitness is judged by that one until it is refreshed

@@ -144,7 +144,7 @@ func (s keySet) state(key string) health.KeyState {
 // describe compares the keys with those that the chain wants. If there are too many for a report, unused keys are left out,
 // but those in added, which an operator may be waiting for, only last.
 func (s keySet) describe(wants chainKeys, added []string) health.Signing {
-	r := health.Signing{Known: wants.known}
+	r := health.Signing{Known: wants.known, Unregistered: wants.unregistered}
 	for _, w := range wants.authorities {
 		if s.cannotSign(w.Producer) != "" {
 			r.Unmet |= w.stage

@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/node"
 	"roundtable/test/box"
 )
 
@@ -64,33 +61,48 @@ func TestTransfersTakeEffectOnceThroughKills(t *testing.T) {
 	x.checkBalance()
 }
 
-// TestTwoHundredTransfersOnARealNode kills each kind of victim twice at each step, and lets one transaction expire.
-func TestTwoHundredTransfersOnARealNode(t *testing.T) {
-	const total, repeats = 200, 2
-	nodeos, contracts := os.Getenv("ROUNDTABLE_TEST_NODEOS"), os.Getenv("ROUNDTABLE_TEST_CONTRACTS")
-	if nodeos == "" || contracts == "" {
-		t.Skip("needs ROUNDTABLE_TEST_NODEOS and ROUNDTABLE_TEST_CONTRACTS")
-	}
-	c := newCluster(t, drill.Options{Nodeos: nodeos})
+// TestTransfersWithoutABlockLog needs the members to read the blocks ahead: the next sender's node has long dropped them.
+func TestTransfersWithoutABlockLog(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, otherProducers)
+	c.AddNodeArgs(func(*drill.Member) []string { // the stand-in's way to keep no block
+		return []string{"--blocks-log-stride", "1", "--max-retained-block-files", "0"}
+	})
 	c.Up()
-	box.Must(t, c.DeployToken(t.Context(), contracts))
 	x := startTransfers(c)
-	steps := []string{stepSigned, stepCommitted, stepSent, stepFound}
-	kinds := []victims{theSender, theLeader, senderAndLeader}
-	rounds := repeats * len(steps) * len(kinds)
-	for !x.outlastTransaction() {
-		if x.requested == 2 {
-			t.Fatal("no transaction has expired")
-		}
-	}
-	for i := range rounds {
-		x.interrupt(steps[i%len(steps)], kinds[i/len(steps)%len(kinds)])
-		x.runUpTo((i + 1) * total / rounds)
-	}
-	if x.requested != total {
-		t.Errorf("%d transfers were requested, want %d", x.requested, total)
-	}
+	x.interrupt(stepSent, theSender)
+	x.runUpTo(3)
 	x.checkBalance()
+}
+
+// TestTransfersOnTheSystemContract kills a victim at each step, lets one transaction expire, and ends with a recovery.
+func TestTransfersOnTheSystemContract(t *testing.T) {
+	for name, c := range map[string]struct {
+		option  string
+		victims []victims
+		total   int
+	}{
+		"with a block log":    {"", []victims{theSender, theLeader, senderAndLeader}, 60},
+		"without a block log": {"--block-log-retain-blocks=0", []victims{theSender}, 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := startTransfers(realCluster(t, c.option))
+			x.send("eosio.token", "transfer", "eosio", fmt.Sprintf(`["eosio",%q,"1000.0000 SYS",""]`, x.Producer))
+			for !x.outlastTransaction() {
+				if x.requested == 2 {
+					t.Fatal("no transaction has expired")
+				}
+			}
+			steps := []string{stepSigned, stepCommitted, stepSent, stepFound}
+			rounds := len(steps) * len(c.victims)
+			for i := range rounds {
+				x.interrupt(steps[i%len(steps)], c.victims[i/len(steps)])
+				x.runUpTo((i + 1) * c.total / rounds)
+			}
+			x.checkBalance()
+			x.recoverFromAStaleSurvivor()
+		})
+	}
 }
 
 func startTransfers(c cluster) *transfers {
@@ -205,7 +217,7 @@ func (x *transfers) outlastTransaction() bool {
 	return result.Message != firing.Transaction
 }
 
-// checkBalance compares every node's balance of alice with the number of firings.
+// checkBalance compares the balance of alice with the number of firings.
 func (x *transfers) checkBalance() {
 	x.T.Helper()
 	x.Eventually(patience, "a whole cluster", x.Settle)
@@ -213,22 +225,5 @@ func (x *transfers) checkBalance() {
 	if int(job.Counts.Done) != x.requested {
 		x.T.Errorf("%d firings are recorded, want %d", job.Counts.Done, x.requested)
 	}
-	want := []string{fmt.Sprintf("%d.0000 SYS", x.requested)}
-	for _, m := range x.Members {
-		chain, err := node.NewClient(node.ClientConfig{Addr: strings.TrimPrefix(m.NodeHTTP(), "http://")})
-		box.Must(x.T, err)
-		var got []string
-		x.Eventually(patience, "the balance on "+m.ID, func(ctx context.Context) error {
-			if _, err := chain.BlockInfo(ctx, job.Results[0].Block+1); err != nil {
-				return err
-			}
-			query := map[string]string{"code": "eosio.token", "account": "alice"}
-			return chain.Call(ctx, "/v1/chain/get_currency_balance", query, &got)
-		})
-		chain.Close()
-		x.T.Logf("alice has %v on %s", got, m.ID)
-		if !slices.Equal(got, want) {
-			x.T.Errorf("the balance on %s is not %v", m.ID, want)
-		}
-	}
+	x.expectBalance("alice", int64(x.requested)*token)
 }

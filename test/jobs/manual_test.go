@@ -29,10 +29,20 @@ func excerpt(t *testing.T, name string, places ...string) string {
 	if len(found) != 1 {
 		t.Fatalf("%s has %d blocks named %q", manual, len(found), name)
 	}
-	code := found[0][1]
+	return localized(t, name, found[0][1], places)
+}
+
+// example is excerpt for a program in docs/examples.
+func example(t *testing.T, name string, places ...string) string {
+	t.Helper()
+	return localized(t, name, files.Read(t, filepath.Join(root, "docs", "examples", name)), places)
+}
+
+func localized(t *testing.T, name, code string, places []string) string {
+	t.Helper()
 	for i := 0; i < len(places); i += 2 {
 		if !strings.Contains(code, places[i]) {
-			t.Fatalf("the block %q of %s does not have %s", name, manual, places[i])
+			t.Fatalf("%q in the manual does not have %s", name, places[i])
 		}
 	}
 	return strings.NewReplacer(places...).Replace(code)

@@ -57,7 +57,7 @@ func TestNewcomer(t *testing.T) {
 	}
 	var before uint64
 	box.Eventually(t, patience, "a success after the kill", func(ctx context.Context) error {
-		job, err := api.Job(ctx, "cpu")
+		job, err := api.Job(ctx, "pay")
 		if err != nil {
 			return err
 		}

@@ -40,11 +40,20 @@ func TestRecipes(t *testing.T) {
 
 	// This one comes first, while the chain is short.
 	t.Run("follow the chain", func(t *testing.T) { c.in(t).followChain(worker) })
-	t.Run("claim rewards", func(t *testing.T) { c.in(t).claimRewards() })
-	t.Run("refresh a vote", func(t *testing.T) { c.in(t).refreshVote() })
+	c.runActionRecipes()
 	t.Run("feed an oracle", func(t *testing.T) { c.in(t).feedOracle() })
 	t.Run("publish a snapshot", func(t *testing.T) { c.in(t).publishSnapshot() })
 	c.CheckSlots(false)
+}
+
+// TestRecipesOnTheSystemContract runs the recipes whose contracts a real chain has.
+func TestRecipesOnTheSystemContract(t *testing.T) { realCluster(t, "").runActionRecipes() }
+
+func (c cluster) runActionRecipes() {
+	c.T.Run("claim, then transfer", func(t *testing.T) { c.in(t).claimRewards() })
+	c.T.Run("refresh a vote", func(t *testing.T) { c.in(t).refreshVote() })
+	c.T.Run("two actions", func(t *testing.T) { c.in(t).payAndVote() })
+	c.T.Run("power up", func(t *testing.T) { c.in(t).powerUp() })
 }
 
 func (c cluster) backupKey() string { return filepath.Join(c.Dir, "backup.key") }
@@ -72,10 +81,10 @@ func (c cluster) install(id string, places ...string) {
 	c.until(id, "its file on all members", func(j wire.Job) bool { return len(j.Members) == len(c.Members) })
 }
 
-// installScript puts a script of the manual into the jobs folder.
+// installScript puts a script of docs/examples into the jobs folder.
 func (c cluster) installScript(name string, places ...string) {
 	c.T.Helper()
-	files.WriteMode(c.T, filepath.Join(c.JobsDir(), name), excerpt(c.T, name, places...), 0o755)
+	files.WriteMode(c.T, filepath.Join(c.JobsDir(), name), example(c.T, name, places...), 0o755)
 }
 
 // expectOnChain checks that the block of an action's result has its transaction.
@@ -110,10 +119,21 @@ func (c cluster) block(ctx context.Context, num uint32) (string, error) {
 }
 
 func (c cluster) claimRewards() {
-	shell := c.terminal()
+	needPrograms(c.T, "curl", "jq")
+	c.installScript("sweep.sh")
+	c.install("sweep")
+	shell, before := c.terminal(), c.balance(c.Producer)
 	files.Write(c.T, filepath.Join(shell.dir, "claim.toml"), excerpt(c.T, "claim.toml"))
 	shell.enter(excerpt(c.T, "add claim"))
 	c.expectOnChain("claim")
+	c.expectOnChain("sweep")
+	c.expectBalance(c.Producer, 10*token)
+	if swept := c.balance("alice"); swept <= max(before-10*token, 0) {
+		c.T.Errorf("alice got %d, so none of the rewards: the producer had %d before its claim", swept, before)
+	}
+	if out := c.run("job", "run", "sweep"); !strings.Contains(out, "found nothing to do") {
+		c.T.Errorf("a second sweep: %s", out)
+	}
 
 	c.run("job", "run", "claim", "--no-wait")
 	job := c.until("claim", "the refusal of a second claim", func(j wire.Job) bool {
@@ -131,6 +151,35 @@ func (c cluster) refreshVote() {
 	c.expectOnChain("vote")
 }
 
+func (c cluster) payAndVote() {
+	file, before := filepath.Join(c.T.TempDir(), "both.toml"), c.balance("alice")
+	files.Write(c.T, file, excerpt(c.T, "both.toml"))
+	c.run("job", "add", file)
+	c.run("job", "run", "both")
+	c.expectBalance("alice", before+3*token)
+
+	files.Write(c.T, file, excerpt(c.T, "both.toml", `"3.0000 SYS"`, `"999999999.0000 SYS"`))
+	if out := c.run("job", "add", file); !strings.Contains(out, "overdrawn") {
+		c.T.Errorf("no warning about the dry run: %s", out)
+	}
+	files.Write(c.T, file, excerpt(c.T, "both.toml", `voter = "mybp"`, `voter = "alice"`))
+	_, err := c.try(c.T.Context(), "job", "add", file)
+	if err == nil || !strings.Contains(err.Error(), "authority of alice") {
+		c.T.Errorf("a vote for another account: %v", err)
+	}
+}
+
+func (c cluster) powerUp() {
+	needPrograms(c.T, "curl", "jq")
+	c.installScript("powerup.sh")
+	before := c.cpuTime("alice")
+	c.install("powerup", `"5000"`, strconv.Quote(fmt.Sprint(2*before)))
+	first, second := c.run("job", "run", "powerup"), c.run("job", "run", "powerup")
+	if !strings.Contains(first, "is done") || !strings.Contains(second, "found nothing to do") {
+		c.T.Errorf("alice had %d us, and now has %d:\n%s%s", before, c.cpuTime("alice"), first, second)
+	}
+}
+
 func (c cluster) feedOracle() {
 	needPrograms(c.T, "curl", "jq")
 	var asked atomic.Int32
@@ -142,7 +191,7 @@ func (c cluster) feedOracle() {
 		fmt.Fprint(w, `{"price": "0.7312"}`)
 	}))
 	defer prices.Close()
-	c.installScript("price.sh")
+	files.WriteMode(c.T, filepath.Join(c.JobsDir(), "price.sh"), excerpt(c.T, "price.sh"), 0o755)
 	c.install("oracle", "https://prices.example.com", prices.URL)
 	c.run("job", "run", "oracle")
 	c.expectOnChain("oracle")
@@ -158,7 +207,7 @@ func (c cluster) feedOracle() {
 // buildWorker builds the manual's worker in Go, and returns its folder.
 func (c cluster) buildWorker() string {
 	shell := c.terminal()
-	files.Write(c.T, filepath.Join(shell.dir, "worker.go"), excerpt(c.T, "worker.go"))
+	files.Write(c.T, filepath.Join(shell.dir, "main.go"), example(c.T, "worker/main.go"))
 	checkout, err := filepath.Abs(root)
 	box.Must(c.T, err)
 	shell.enter(excerpt(c.T, "build worker.go", "$HOME/roundtable", checkout))
@@ -170,7 +219,7 @@ func (c cluster) followChain(dir string) {
 	needPrograms(t, "curl", "jq", "sqlite3")
 	shell := terminal{t, dir, c.env()}
 	files.Write(t, filepath.Join(shell.dir, "blocks.toml"), excerpt(t, "blocks.toml"))
-	files.WriteMode(t, filepath.Join(shell.dir, "worker.sh"), excerpt(t, "worker.sh"), 0o755)
+	files.WriteMode(t, filepath.Join(shell.dir, "worker.sh"), example(t, "worker.sh"), 0o755)
 	files.Write(t, filepath.Join(shell.dir, "ca.pem"), files.Read(t, c.Members[0].Files().CA))
 	shell.enter(excerpt(t, "add blocks"))
 	settings := excerpt(t, "settings of a worker", "https://bp1.example.org:9080", c.Members[0].API,

@@ -7,6 +7,7 @@ const (
 	jobFenced    = "only the running attempt reports [J3]"
 	jobActsOnce  = "an action takes effect once [J4]"
 	jobNoGap     = "a range has no gap [J5]"
+	jobDoubted   = "a missing record is no proof [J6]"
 
 	jobPlanner = "manager/internal/jobs/schedule"
 )
@@ -47,6 +48,24 @@ var _ = register(
 		edits: []string{"case c.Searched <= j.Firing.Tx.Expires:", "case false:"},
 		pkg:   "fsm", by: []string{"TestAnActionTakesEffectOnce"},
 		world: "as above, when a block takes the first transaction late",
+	},
+	mutant{
+		name: "job: a recovery leaves the jobs as they were", guard: jobDoubted, file: "fsm/job_firing.go",
+		edits: []string{"mayRepeat := c.MayRepeat(j)", "mayRepeat := false"},
+		pkg:   jobPlanner, by: []string{"TestSeedsWithRecoveries"},
+		world: "the survivor pays again what the lost members have paid",
+	},
+	mutant{
+		name: "job: a follower forgets the doubt", guard: jobDoubted, file: "fsm/job_follow.go",
+		edits: []string{", MayRepeat: mayRepeat}", "}"},
+		pkg:   jobPlanner, by: []string{"TestSeedsWithRecoveries"},
+		world: "a report runs again after a recovery, and so does the transfer that follows it",
+	},
+	mutant{
+		name: "job: a search with a hole lets a transaction expire", guard: jobActsOnce,
+		file: "manager/internal/jobs/action/settle.go", edits: []string{"case d.expired() && d.lacks != 0:", "case false:"},
+		pkg: "manager/internal/jobs/action", by: []string{"TestANodeWithoutABlockLog"},
+		world: "a node without a block log misses the block with the transfer, and sends it again",
 	},
 	mutant{
 		name: "job: final before the last block", guard: jobNoGap, file: "fsm/job_attempt.go",

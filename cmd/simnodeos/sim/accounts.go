@@ -52,13 +52,29 @@ func (a account) permissionsJSON() string {
 	return text.String()
 }
 
-// authorize checks that each declared permission is linked to the action and, except in a dry run, has signed.
-func (c *controller) authorize(a action, signers []k1.PublicKey, dry bool) *chainRefusal {
+// authorize checks that each declared permission is linked to its action. Except in a dry run, each must have signed,
+// and nobody else.
+func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
+	signers, used := c.signers(t), map[k1.PublicKey]bool{}
+	for _, a := range t.actions {
+		if r := c.authorizeAction(a, signers, used, dry); r != nil {
+			return r
+		}
+	}
+	if !dry && len(used) < len(signers) {
+		return &chainRefusal{3090002, "tx_irrelevant_sig", "Irrelevant signature included",
+			"transaction bears irrelevant or duplicate signatures"}
+	}
+	return nil
+}
+
+// authorizeAction is authorize for one action. It adds the signers that it needs to used.
+func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[k1.PublicKey]bool, dry bool) *chainRefusal {
 	for _, l := range a.auth {
 		actor, exists := c.account(l.actor)
 		i := slices.IndexFunc(actor.Permissions, func(p permission) bool { return p.Name == l.permission })
 		declared := fmt.Sprintf(`{"actor":%q,"permission":%q}`, l.actor, l.permission)
-		keys := slices.Clone(c.sched.auth(l.actor).keys) // a parent satisfies its children
+		keys := c.sched.auth(l.actor).keys
 		switch {
 		case !exists || i < 0 && l.permission != "active" && l.permission != "owner":
 			return &chainRefusal{3040000, "transaction_exception", "Transaction exception",
@@ -68,11 +84,12 @@ func (c *controller) authorize(a action, signers []k1.PublicKey, dry bool) *chai
 			return &chainRefusal{3090005, "irrelevant_auth_exception", "Irrelevant authority included",
 				"action declares irrelevant authority '" + declared + "'"}
 		default:
-			if key, err := k1.ParsePublic(actor.Permissions[i].Key); err == nil {
-				keys = append(keys, key)
-			}
+			key, _ := k1.ParsePublic(actor.Permissions[i].Key) // nobody can sign for an invalid one
+			keys = []k1.PublicKey{key}
 		}
-		if !dry && !slices.ContainsFunc(keys, func(key k1.PublicKey) bool { return slices.Contains(signers, key) }) {
+		if signed := slices.IndexFunc(keys, func(key k1.PublicKey) bool { return slices.Contains(signers, key) }); signed >= 0 {
+			used[keys[signed]] = true
+		} else if !dry {
 			return &chainRefusal{3090003, "unsatisfied_authorization",
 				"Provided keys, permissions, and delays do not satisfy declared authorizations",
 				"transaction declares authority '" + declared + "', but does not have signatures for it"}

@@ -302,7 +302,8 @@ func (n *Node) getAccount(body []byte) response {
 	auth, further := n.chain.sched.auth(q.Name), n.chain.finalizers.permissionsJSON(q.Name)+a.permissionsJSON()
 	h := n.chain.head
 	required := strings.TrimSuffix(strings.TrimPrefix(auth.json(), "[0,"), "}]") + `,"accounts":[],"waits":[]}`
-	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,"permissions":[`+
+	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,`+
+		`"cpu_limit":{"available":%d},"permissions":[`+
 		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}%s]}`,
-		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", required, required, further))
+		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", h.effects.cpu(q.Name), required, required, further))
 }

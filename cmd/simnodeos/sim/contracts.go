@@ -26,6 +26,7 @@ const (
 var contracts = map[string][]string{
 	"eosio": {
 		"claimrewards owner:name", "voteproducer voter:name proxy:name producers:name[]", "unregprod producer:name",
+		"powerup payer:name receiver:name days:uint32 net_frac:int64 cpu_frac:int64 max_payment:asset",
 	},
 	tokenAccount:   {"transfer from:name to:name quantity:asset memo:string"},
 	"delphioracle": {"write owner:name quotes:quote[]", "quote value:uint64 pair:name"},
@@ -74,6 +75,8 @@ func (e effects) with(t transaction, slot uint32) effects {
 			next.Balances[args.to] += args.amount
 		case "claimrewards":
 			next.Balances[args.caller] += reward
+		case "powerup":
+			next.Called["powered "+args.to] = slot
 		}
 	}
 	return next
@@ -91,7 +94,7 @@ func (e effects) after(b *Block) effects {
 
 // arguments are the fields of a built-in action that matter.
 type arguments struct {
-	caller string // whose authority it needs; "" for anybody's
+	caller string // whose authority it needs
 	to     string
 	amount int64
 	symbol uint64
@@ -100,8 +103,11 @@ type arguments struct {
 
 func (a action) arguments() (args arguments) {
 	r := unpacker{rest: a.data}
-	if a.name != "cpu" {
+	if args.caller = a.account; a.name != "cpu" {
 		args.caller = r.name()
+	}
+	if a.name == "powerup" {
+		args.to = r.name()
 	}
 	if a.name == "transfer" {
 		args.to, args.amount, args.symbol = r.name(), int64(r.uint64()), r.uint64() // an asset is signed
@@ -143,7 +149,7 @@ func (c *controller) refusal(e effects, a action, slot uint32) *chainRefusal {
 	switch {
 	case args.err != nil:
 		return contractRefusal("datastream attempted to read past the end")
-	case a.name != "cpu" && !byCaller:
+	case !byCaller:
 		return &chainRefusal{3090004, "missing_auth_exception", "Missing required authority",
 			"missing authority of " + args.caller}
 	case limited && called && slotStart(slot).Sub(slotStart(last)) <= cooldown.pause:
@@ -211,6 +217,14 @@ func packABI(account string) []byte {
 	p.Raw([]byte{0, 0, 0, 0}) // no tables, clauses, error messages or extensions
 	packed, _ := p.Bytes()    // the names are valid
 	return packed
+}
+
+// cpu returns the microseconds of CPU time that an account has left: little, unless it was powered up.
+func (e effects) cpu(account string) int {
+	if _, powered := e.Called["powered "+account]; powered {
+		return 1_000_000
+	}
+	return 1000
 }
 
 // active returns is_active of a producer, which unregprod clears.

@@ -46,11 +46,8 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 		return &chainRefusal{3040007, "invalid_ref_block_exception", "Invalid Reference Block",
 			"Transaction's reference block did not match. Is this transaction from a different fork?"}
 	}
-	signers := c.signers(t)
-	for _, a := range t.actions {
-		if r := c.authorize(a, signers, dry); r != nil {
-			return r
-		}
+	if r := c.authorize(t, dry); r != nil {
+		return r
 	}
 	if _, r := c.execute(pending, t, slot); r != nil || dry {
 		return r

@@ -23,8 +23,13 @@ var (
 	errInconsistent = errors.New("the node's blocks do not fit together, as after a switch to another fork")
 )
 
+// ErrTooEarly matches the error for a slot before a node's earliest block.
+var ErrTooEarly = errors.New("the slot is before the earliest block")
+
 // tooEarlyError means that a node's blocks begin after what was asked for.
 type tooEarlyError struct{ earliest node.BlockInfo }
+
+func (tooEarlyError) Unwrap() error { return ErrTooEarly }
 
 func (e tooEarlyError) Error() string {
 	return fmt.Sprintf("the node's earliest block is %d, of %s", e.earliest.Num, chain.UTC(e.earliest.Time.UnixMilli()))

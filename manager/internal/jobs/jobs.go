@@ -54,34 +54,48 @@ type Jobs struct {
 // New connects the parts, without starting anything or touching a file.
 func New(cfg Config) *Jobs {
 	c := cfg.Settings()
-	home := filepath.Join(c.Manager.Home, "jobs")
-	j := &Jobs{cfg: cfg, logs: runner.Logs(filepath.Join(home, "logs")), delays: meter.NewHistogram(monitor.Delays)}
+	logs := runner.Logs(filepath.Join(c.Manager.Home, "jobs", "logs"))
+	j := &Jobs{cfg: cfg, logs: logs, delays: meter.NewHistogram(monitor.Delays)}
 	j.files = spec.NewFiles(spec.Config{
 		Dir: c.Jobs.Dir, Member: c.Manager.ID, Cluster: cfg.Cluster, FirstDue: j.firstDue,
 		Unconfined: command.Unconfined, Log: cfg.Log,
 	})
-	commands := command.New(command.Config{
-		Lookup: j.files.Lookup, Temp: filepath.Join(home, "tmp"), Check: c.CheckProgram,
-		Guard: func() command.Guard {
-			state, _ := cfg.Cluster.View()
-			return guard(cfg.Settings(), c.Jobs.Dir, state)
-		},
+	commands := newCommands(c, j.files.Lookup, func() command.Guard {
+		state, _ := cfg.Cluster.View()
+		var specs []fsm.JobSpec
+		for _, job := range state.Jobs {
+			specs = append(specs, job.Spec)
+		}
+		return guard(cfg.Settings(), c.Jobs.Dir, specs)
 	})
 	run := runner.Config{
-		Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster, Dir: filepath.Join(home, "work"),
-		Logs: j.logs, Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: commands}, Now: cfg.Now, Log: cfg.Log,
-		Started: j.delays.Observe,
+		Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster, Dir: workDir(c),
+		Logs: j.logs, Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: commands.Redacting(commands)},
+		Now: cfg.Now, Log: cfg.Log, Started: j.delays.Observe,
 	}
 	if cfg.Node != nil {
 		run.Node = "http://" + c.Node.HTTP
 		j.actions = action.New(action.Config{
 			Node: cfg.Node, Cluster: cfg.Cluster, Dir: c.Jobs.Dir, Data: actionData(commands), BlockKeys: cfg.BlockKeys,
-			Hold: cfg.Hold,
+			Hold: cfg.Hold, Started: cfg.Now(),
 		})
-		run.Executors[fsm.JobAction] = j.actions
+		run.Executors[fsm.JobAction] = commands.Redacting(j.actions)
 	}
 	j.runner = runner.New(run)
 	return j
+}
+
+func workDir(c *config.Config) string { return filepath.Join(c.Manager.Home, "jobs", "work") }
+
+func newCommands(c *config.Config, lookup func(string) (spec.Job, bool), g func() command.Guard) *command.Executor {
+	temp := filepath.Join(c.Manager.Home, "jobs", "tmp")
+	return command.New(command.Config{Lookup: lookup, Guard: g, Temp: temp, Check: c.CheckProgram})
+}
+
+// CheckCommand plans a job's command as a manager with this configuration and these jobs would, and returns its program.
+func CheckCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) (program string, err error) {
+	commands := newCommands(c, nil, func() command.Guard { return guard(c, c.Jobs.Dir, all) })
+	return commands.Check(*job.Command, filepath.Join(workDir(c), job.Spec.ID))
 }
 
 // actionData gets the data of an action from its program.
@@ -111,6 +125,12 @@ func (j *Jobs) Run(ctx context.Context) {
 		defer panics.Recover(ctx)
 		j.files.Run(ctx)
 	})
+	if j.actions != nil {
+		wg.Go(func() {
+			defer panics.Recover(ctx)
+			j.actions.Follow(ctx)
+		})
+	}
 	j.runner.Run(ctx)
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,8 +12,11 @@ import (
 	"roundtable/backup/store"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/textfile"
 )
 
 // hostSecrets are the places of credentials that no setting names.
@@ -44,8 +48,8 @@ func stores(c *config.Config) []config.Repository {
 }
 
 // guard lists what commands are kept from.
-func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
-	g := command.Guard{Jobs: jobsDir, Shared: []string{c.Node.DataDir}}
+func guard(c *config.Config, jobsDir string, jobs []fsm.JobSpec) command.Guard {
+	g := command.Guard{Jobs: jobsDir, Shared: nodeFiles(c)}
 	secrets := slices.Concat(hostSecrets, SecretFiles(c),
 		[]string{c.Manager.Home, c.File(), c.Node.ConfigDir, c.Node.ConfigTemplate})
 	if home, err := os.UserHomeDir(); err == nil {
@@ -58,8 +62,8 @@ func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
 			g.Shared = append(g.Shared, u.Path)
 		}
 	}
-	for _, job := range state.Jobs {
-		if file := job.Spec.Action.KeyFile; file != "" {
+	for _, job := range jobs {
+		for _, file := range spec.KeyFiles(job) {
 			secrets = append(secrets, spec.Path(jobsDir, file))
 		}
 	}
@@ -69,6 +73,22 @@ func guard(c *config.Config, jobsDir string, state *fsm.State) command.Guard {
 		}
 	}
 	return g
+}
+
+// nodeFiles returns the node's program, and its folders wherever its options and links put them.
+func nodeFiles(c *config.Config) []string {
+	if !c.HasNode() {
+		return []string{c.Node.DataDir}
+	}
+	template, _ := textfile.Read(c.Node.ConfigTemplate) // there may be none
+	next, _ := nodeargs.ParseINI(string(template))      // a node does not start with an invalid one
+	current, _ := nodedirs.Load(c.Node.ConfigDir, c.Node.DataDir, c.Node.Args)
+	planned := nodedirs.Of(c.Node.ConfigDir, c.Node.DataDir, nodeargs.Merge(next, nodeargs.Parse(c.Node.Args)))
+	files := append(current.Real(), planned.Real()...)
+	if program, err := exec.LookPath(c.Node.Path); err == nil {
+		files = append(files, program)
+	}
+	return files
 }
 
 // credentials returns the files with credentials that an environment names.

@@ -5,6 +5,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/nodeargs"
+	"roundtable/manager/internal/redact"
 )
 
 // ConfigFiles returns the member's configuration, without secrets.
@@ -14,7 +15,7 @@ func (l *Log) ConfigFiles() []wire.SupportFile {
 	if !c.HasNode() {
 		return files
 	}
-	text, err := readFile(nodeConfigFile(c))
+	text, err := redact.ReadFile(nodeConfigFile(c))
 	return append(files,
 		l.file("nodeos-args.txt", listOptions(nodeargs.Parse(c.Node.Args).Settings()), nil),
 		l.optionsFile("config.ini", text, err))
@@ -31,9 +32,9 @@ func (l *Log) optionsFile(name, text string, err error) wire.SupportFile {
 func (l *Log) file(name, text string, err error) wire.SupportFile {
 	switch {
 	case err != nil:
-		return wire.SupportFile{Name: name, Problem: l.secrets.redact(err.Error())}
+		return wire.SupportFile{Name: name, Problem: l.redact(err.Error())}
 	case strings.HasSuffix(name, ".json"):
-		return wire.SupportFile{Name: name, Text: RedactJSON(text, l.secrets.redact)}
+		return wire.SupportFile{Name: name, Text: redact.JSON(text, l.redact)}
 	}
-	return wire.SupportFile{Name: name, Text: l.secrets.redact(text)}
+	return wire.SupportFile{Name: name, Text: l.redact(text)}
 }

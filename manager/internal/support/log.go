@@ -20,6 +20,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/logkey"
+	"roundtable/manager/internal/redact"
 )
 
 // Sizes in bytes.
@@ -33,7 +34,7 @@ const (
 // Log is a member's recent log. It is safe for concurrent use.
 type Log struct {
 	settings func() *config.Config
-	secrets  redactor
+	secrets  redact.Redactor
 	learning sync.Mutex // held while the secrets are read from disk
 
 	mu      sync.Mutex
@@ -89,7 +90,7 @@ func (l *Log) Page(q Query) wire.LogPage {
 	page := l.rawPage(q)
 	for i := range page.Lines {
 		line := &page.Lines[i]
-		line.Message, line.Fields = l.secrets.redact(line.Message), l.secrets.redact(line.Fields)
+		line.Message, line.Fields = l.redact(line.Message), l.redact(line.Fields)
 	}
 	return page
 }
@@ -152,7 +153,7 @@ func (l *Log) await(ctx context.Context, after int64) {
 func (l *Log) learnSecrets() {
 	l.learning.Lock()
 	defer l.learning.Unlock()
-	l.secrets.learn(secretsOf(l.settings()))
+	l.secrets.Learn(secretsOf(l.settings()))
 }
 
 // Handler returns a handler that records what next accepts, and then passes it on.

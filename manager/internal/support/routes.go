@@ -96,7 +96,7 @@ func (s server) refreshSecrets(ctx context.Context) {
 		defer close(done)
 		defer s.log.learning.Unlock()
 		defer panics.Recover(ctx)
-		s.log.secrets.learn(secretsOf(s.log.settings()))
+		s.log.secrets.Learn(secretsOf(s.log.settings()))
 	}()
 	select {
 	case <-done:

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/fsutil"
+	"roundtable/manager"
 )
 
 // writes returns the folders that the manager and its node write to. They need not exist yet.
@@ -161,14 +162,15 @@ func (e *exam) checkService(ctx context.Context) {
 		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, e.cfg.Manager.Home),
 			"it runs as user %s, but these checks ran as %s", u, userName())
 	}
-	writes := e.writes()
+	jobReads, jobWrites := manager.JobPaths(e.cfg)
+	writes := append(e.writes(), jobWrites...)
 	for _, name := range e.cfg.Backup.RepositoryNames() {
 		if dir := localPath(e.cfg.Backup.Repositories[name].URL, "file"); dir != "" {
 			writes = append(writes, dir)
 		}
 	}
 	var denied []string
-	for i, path := range append(writes, e.reads()...) {
+	for i, path := range slices.Concat(writes, e.reads(), jobReads) {
 		if slices.ContainsFunc(denied, func(dir string) bool { return within(path, dir) }) {
 			continue
 		}
@@ -178,6 +180,6 @@ func (e *exam) checkService(ctx context.Context) {
 		}
 	}
 	if len(e.checks) == before {
-		l.ok("the sandbox of roundtable.service allows the paths in config.toml")
+		l.ok("the sandbox of roundtable.service allows the paths in config.toml and in the job files")
 	}
 }

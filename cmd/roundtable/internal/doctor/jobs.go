@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/manager"
 	"roundtable/node"
@@ -42,16 +43,27 @@ func (e *exam) addedActions(ctx context.Context) (specs []fsm.JobSpec) {
 		e.about("job", "").unknown("the cluster's jobs cannot be listed: %v", err)
 	}
 	for _, job := range list.Jobs {
-		a := job.Definition.Action
-		if a == nil || job.FromFile || job.Disabled {
+		d := job.Definition
+		if d.Action == nil || job.FromFile || job.Disabled {
 			continue
 		}
-		actor, permission, _ := strings.Cut(a.Permission, "@")
-		specs = append(specs, fsm.JobSpec{ID: job.ID, Kind: job.Kind, Member: job.Definition.Member, Action: fsm.ActionSpec{
-			Account: a.Account, Name: a.Name, Actor: actor, Permission: permission, KeyFile: a.KeyFile, Data: string(a.Data),
-		}})
+		spec := fsm.JobSpec{ID: job.ID, Kind: job.Kind, Member: d.Member, Action: actionSpec(*d.Action)}
+		for _, a := range d.MoreActions {
+			spec.MoreActions = append(spec.MoreActions, actionSpec(a))
+		}
+		specs = append(specs, spec)
 	}
 	return specs
+}
+
+func actionSpec(a wire.JobAction) fsm.ActionSpec {
+	spec := fsm.ActionSpec{Account: a.Account, Name: a.Name, KeyFile: a.KeyFile, Data: string(a.Data), NotYet: a.NotYet}
+	spec.Actor, spec.Permission, _ = strings.Cut(a.Permission, "@")
+	for _, s := range a.Cosigners {
+		actor, permission, _ := strings.Cut(s.Permission, "@")
+		spec.Cosigners = append(spec.Cosigners, fsm.Signer{Actor: actor, Permission: permission, KeyFile: s.KeyFile})
+	}
+	return spec
 }
 
 func (e *exam) checkLastResort(ctx context.Context) {

@@ -71,6 +71,7 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 	l := e.about("signing key", account)
 	var registered []node.Producer
 	registration, found, unread := e.chain.api.Registration(ctx, account)
+	unregistered := !found && registration.Name != ""
 	if found = found && !slices.Contains(registration.Keys, ""); found { // a contract's table may have no keys
 		registered = append(registered, registration)
 	}
@@ -83,6 +84,8 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 		l.unknown("%s", e.chain.stale)
 	case unread != nil:
 		l.unknown("its registration cannot be read: %v", unread)
+	case unregistered:
+		l.warn("when it can produce, send regproducer", "it is not registered, so the chain takes it out of the schedule")
 	case slices.Contains(schedules.Active.Names(), account):
 		l.ok("the signer has its key in schedule %d", schedules.Active.Version)
 	case found:

@@ -59,10 +59,20 @@ func jobStatus(j wire.Job) term.Styled {
 // JobSummary describes what a job does and when.
 func JobSummary(j wire.Job) string {
 	what := string(j.Kind)
-	if a := j.Definition.Action; a != nil {
+	for i, a := range jobActions(j.Definition) {
+		if i > 0 {
+			what += " +"
+		}
 		what += " " + a.Account + "::" + a.Name
 	}
 	return what + ", " + j.Schedule
+}
+
+func jobActions(d wire.JobDefinition) []wire.JobAction {
+	if d.Action == nil {
+		return nil
+	}
+	return append([]wire.JobAction{*d.Action}, d.MoreActions...)
 }
 
 // JobNext describes when a job fires next.
@@ -80,6 +90,8 @@ func JobNext(j wire.Job, now time.Time) string {
 		return Relative(j.Next, now)
 	case d.On != "":
 		return "at the event"
+	case d.Follows != "":
+		return "after " + d.Follows
 	case d.After != "" && j.Firing != nil:
 		return "after this one"
 	case d.Every != "" || d.Cron != "" || d.After != "" || d.EveryBlocks != 0 || d.AtBlock != 0:
@@ -125,6 +137,11 @@ func jobState(w *term.Printer, j wire.Job) {
 	if f := j.Firing; f != nil {
 		field("firing", firingSummary(*f, w.Now()))
 		field("message", f.Message)
+		if f.Doubt != "" {
+			field("in doubt", term.Red.Paint(f.Doubt))
+			field("due", DateTime(f.Due))
+			field("settle it", "roundtable job settle "+j.ID+" --done, or --not-done")
+		}
 		if f.Transaction != "" {
 			field("transaction", f.Transaction+", not irreversible yet, expires "+DateTime(f.Expires))
 		}
@@ -165,8 +182,14 @@ func firingSummary(f wire.JobFiring, now time.Time) string {
 
 func jobSettings(w *term.Printer, d wire.JobDefinition) {
 	field := func(name, value string) { w.Field(jobLabel, name, value) }
-	if a := d.Action; a != nil {
+	for _, a := range jobActions(d) {
+		if len(d.MoreActions) > 0 {
+			field("action", a.Account+"::"+a.Name)
+		}
 		field("permission", a.Permission+", key in "+a.KeyFile)
+		for _, s := range a.Cosigners {
+			field("permission", s.Permission+", key in "+s.KeyFile)
+		}
 		field("data", cmp.Or(string(a.Data), "from its command"))
 		if len(a.NotYet) > 0 {
 			field("not yet", `"`+strings.Join(a.NotYet, `", "`)+`"`)

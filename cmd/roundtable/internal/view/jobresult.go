@@ -35,7 +35,7 @@ func jobTook(r wire.JobResult) string {
 
 func jobOutcome(o fsm.JobOutcome) term.Styled {
 	switch o {
-	case fsm.JobDone:
+	case fsm.JobDone, fsm.JobUnneeded:
 		return term.Plain.Paint(string(o))
 	case fsm.JobSkipped, fsm.JobCanceled:
 		return term.Yellow.Paint(string(o))
@@ -77,6 +77,8 @@ func JobEnding(id string, r wire.JobResult) string {
 	switch r.Outcome {
 	case fsm.JobDone:
 		verb = "is done"
+	case fsm.JobUnneeded:
+		verb = "found nothing to do"
 	case fsm.JobFailed:
 		verb = "failed"
 	case fsm.JobUnknown:
@@ -104,7 +106,7 @@ func JobFailure(id string, r wire.JobResult) error {
 		hint = "its transaction may have taken effect: look for it on the chain before you run the job again"
 	case fsm.JobFailed:
 		hint += fmt.Sprintf("; a command's output: roundtable job logs %s --firing %d", id, r.Firing)
-	case fsm.JobDone, fsm.JobSkipped, fsm.JobCanceled:
+	case fsm.JobDone, fsm.JobUnneeded, fsm.JobSkipped, fsm.JobCanceled:
 	}
 	return exit.New(exit.Failed, term.Printable(JobEnding(id, r)), hint)
 }

@@ -3,14 +3,20 @@
 // Three rules make it so. Signed bytes leave the process only after the log has them. While the log has a transaction,
 // every attempt sends those bytes and no others. The log drops them only after irreversible blocks were searched,
 // without a hole, up to one that is later than their expiry.
+//
+// A node without a block log forgets a block when it becomes irreversible, so its blocks are read ahead (recent.go). A
+// log that was put back to an older state lacks transactions, so a firing that is older than this process is first
+// compared with the chain (unrecorded.go).
 package action
 
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/manager/internal/blocktime"
 	"roundtable/manager/internal/jobs/runner"
 	"roundtable/node"
 )
@@ -42,6 +48,7 @@ type Caller interface {
 // Node is the member's nodeos: a *node.Client.
 type Node interface {
 	Caller
+	blocktime.Blocks
 	Info(ctx context.Context) (node.Info, error)
 	ComputeTransaction(ctx context.Context, t node.Transaction) error
 	SendTransaction(ctx context.Context, t node.Transaction) (uint32, error)
@@ -58,9 +65,11 @@ type Config struct {
 	Node    Node
 	Cluster Cluster
 	Dir     string // the jobs folder, which key files are relative to
-	// Data runs the job's program and returns the JSON object that it printed. An error that matches ErrLater ends the
-	// attempt with "later".
+	// Data runs the job's program and returns what it printed. An error that matches ErrLater ends the attempt with
+	// "later".
 	Data func(context.Context, runner.Attempt) ([]byte, error)
+	// Started is when this process began to follow the log. If it is zero, no firing is compared with the chain.
+	Started time.Time
 	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
 	BlockKeys func() []string
 	// Hold reports whether an attempt must wait at a step. It is nil outside of sandboxes.
@@ -68,10 +77,14 @@ type Config struct {
 }
 
 // Sender checks and runs action jobs on one member. It is safe for concurrent use.
-type Sender struct{ cfg Config }
+type Sender struct {
+	cfg      Config
+	recent   recent
+	compared sync.Map // by job: the start of the last firing that was compared with the chain
+}
 
 // New creates a Sender.
-func New(cfg Config) *Sender { return &Sender{cfg} }
+func New(cfg Config) *Sender { return &Sender{cfg: cfg, recent: recent{node: cfg.Node}} }
 
 // ErrLater matches the errors that end an attempt with "later".
 var ErrLater = errors.New("later")
@@ -80,6 +93,17 @@ var ErrLater = errors.New("later")
 type later struct{ error }
 
 func (later) Is(target error) bool { return target == ErrLater }
+
+// ending is an answer of the chain or of the job's program that ends an attempt without a failure.
+type ending struct {
+	end  fsm.Ending
+	text string
+}
+
+func (e ending) Error() string { return e.text }
+
+// ErrRefusedNow matches the result of a check whose dry run was refused for a reason that may pass.
+var ErrRefusedNow = errors.New("a firing would fail now")
 
 // ErrUnchecked means that the node did not answer, so that a job is neither accepted nor refused.
 var ErrUnchecked = errors.New("cannot check the action against the chain")

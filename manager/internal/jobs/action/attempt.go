@@ -13,7 +13,9 @@ import (
 	"roundtable/clock"
 	"roundtable/fsm"
 	"roundtable/manager/internal/jobs/runner"
+	"roundtable/manager/internal/jobs/schedule"
 	"roundtable/node"
+	"roundtable/node/k1"
 	"roundtable/node/tx"
 )
 
@@ -36,7 +38,9 @@ type inclusion struct {
 func (s *Sender) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	r := &run{Sender: s, attempt: a}
 	in, err := r.deliver(ctx)
-	switch {
+	switch answer, answered := errors.AsType[ending](err); {
+	case answered:
+		return runner.Result{End: answer.end, Text: answer.text, Works: answer.end == fsm.EndLater}
 	case err == nil:
 		r.log("it is in block %d, which is irreversible", in.block)
 		return runner.Result{End: fsm.EndFinal, Block: in.block, BlockTime: in.time}
@@ -58,6 +62,12 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 		if _, expired := errors.AsType[*expiredError](err); !expired {
 			return in, err
 		}
+		if state, _ := r.cfg.Cluster.View(); !schedule.MayRun(state, job, r.attempt.Member) {
+			return inclusion{}, later{err}
+		}
+	}
+	if err := r.findUnrecorded(ctx, job); err != nil {
+		return inclusion{}, err
 	}
 	t, err := r.signAndCommit(ctx)
 	if err != nil {
@@ -67,7 +77,7 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 		return inclusion{}, err
 	}
 	in, err := r.settle(ctx, t)
-	return in, classify(job.Spec.Action, err)
+	return in, classify(job.Spec, err)
 }
 
 // job returns the job as this member's state has it, as long as the attempt is running.
@@ -83,12 +93,11 @@ func (r *run) job() (fsm.Job, error) {
 // signAndCommit returns a new transaction once the log has it.
 func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 	job := r.attempt.Job
-	spec := job.Spec.Action
-	key, err := r.key(ctx, spec)
+	keys, err := r.keys(ctx, job.Spec)
 	if err != nil {
 		return fsm.Transaction{}, err
 	}
-	act, err := r.action(ctx, job.Spec)
+	actions, err := r.actions(ctx, job.Spec)
 	if err != nil {
 		return fsm.Transaction{}, err
 	}
@@ -97,10 +106,11 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 		if err != nil {
 			return fsm.Transaction{}, err
 		}
-		err = r.dryRun(ctx, info, act)
+		r.recent.read(ctx, info) // the search will begin at this irreversible block
+		err = r.dryRun(ctx, info, actions)
 		if err == nil {
 			var signed node.Transaction
-			if signed, err = tx.Sign(info, lifetime, key, act); err != nil {
+			if signed, err = sign(info, keys, actions); err != nil {
 				return fsm.Transaction{}, err
 			}
 			var t fsm.Transaction
@@ -110,7 +120,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 		}
 		// Another job has signed the same action at the same block. A later block gives other bytes.
 		if !errors.Is(err, fsm.ErrJobStale) && !errors.Is(err, node.ErrDuplicateTransaction) {
-			return fsm.Transaction{}, classify(spec, err)
+			return fsm.Transaction{}, classify(job.Spec, err)
 		}
 		if err := clock.Sleep(ctx, pollEvery); err != nil {
 			return fsm.Transaction{}, err
@@ -118,19 +128,17 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 	}
 }
 
-// action gets the data and encodes it.
-func (r *run) action(ctx context.Context, spec fsm.JobSpec) (tx.Action, error) {
-	dataType, err := r.dataType(ctx, spec.Action)
-	if err != nil {
-		return tx.Action{}, err
-	}
-	data := []byte(spec.Action.Data)
-	if spec.HasProgram {
-		if data, err = r.cfg.Data(ctx, r.attempt); err != nil {
-			return tx.Action{}, err
+// sign returns the transaction with a signature by each key.
+func sign(info node.Info, keys []*k1.PrivateKey, actions []tx.Action) (signed node.Transaction, err error) {
+	var signatures []string
+	for _, key := range keys {
+		if signed, err = tx.Sign(info, lifetime, key, actions...); err != nil {
+			return signed, err
 		}
+		signatures = append(signatures, signed.Signatures...)
 	}
-	return encode(spec.Action, dataType, data)
+	signed.Signatures = signatures
+	return signed, nil
 }
 
 // lastBlock returns the block that has the job's last transaction; 0 if the record has none.
@@ -158,9 +166,9 @@ func (r *run) caughtUp(ctx context.Context, block uint32) (node.Info, error) {
 	}
 }
 
-// dryRun executes the action without a signature, and discards its effects.
-func (s *Sender) dryRun(ctx context.Context, info node.Info, act tx.Action) error {
-	unsigned, err := tx.Unsigned(info, lifetime, act)
+// dryRun executes the actions without a signature, and discards their effects.
+func (s *Sender) dryRun(ctx context.Context, info node.Info, actions []tx.Action) error {
+	unsigned, err := tx.Unsigned(info, lifetime, actions...)
 	if err != nil {
 		return err
 	}
@@ -177,7 +185,8 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 		return fsm.Transaction{}, err
 	}
 	t := fsm.Transaction{
-		ID: signed.ID, Packed: packed, Signature: signed.Signatures[0], Expires: signed.Expires.UnixMilli(), LIB: lib,
+		ID: signed.ID, Packed: packed, Expires: signed.Expires.UnixMilli(), LIB: lib,
+		Signature: signed.Signatures[0], Cosignatures: signed.Signatures[1:],
 	}
 	cmd := fsm.CommitTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: t}
 	committed, err := r.propose(ctx, cmd, fsm.ErrTransaction, func(now *fsm.Transaction) bool { return now != nil })
@@ -253,16 +262,18 @@ func asRefusal(err error) error {
 	return err
 }
 
-// classify makes a refusal that the job lists under not_yet match ErrLater. It compares with the chain's own words.
-func classify(spec fsm.ActionSpec, err error) error {
+// classify turns a refusal that the job lists under not_yet into "later". It compares with the chain's own words.
+func classify(spec fsm.JobSpec, err error) error {
 	var refused refusedError
 	if !errors.As(err, &refused) {
 		return err
 	}
 	text := strings.ToLower(refused.Name + "\n" + refused.Message)
-	for _, part := range spec.NotYet {
-		if part != "" && strings.Contains(text, strings.ToLower(part)) {
-			return later{err}
+	for _, a := range spec.Actions() {
+		for _, part := range a.NotYet {
+			if part != "" && strings.Contains(text, strings.ToLower(part)) {
+				return ending{fsm.EndLater, err.Error()}
+			}
 		}
 	}
 	return err

@@ -10,6 +10,18 @@ import (
 	"roundtable/node"
 )
 
+func jobOf(a fsm.ActionSpec) fsm.JobSpec { return fsm.JobSpec{Kind: fsm.JobAction, Action: a} }
+
+func TestAnyOtherRefusalIsShown(t *testing.T) {
+	inWorld(t, "overdrawn", func(t *testing.T, w *world) {
+		w.refusals["compute"] = "overdrawn"
+		err := w.sender.Check(t.Context(), jobOf(testAction()))
+		if !errors.Is(err, ErrRefusedNow) || !strings.Contains(err.Error(), "overdrawn") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestCheck(t *testing.T) {
 	type spec = fsm.ActionSpec
 	const wholeContract = `{"account":"eosio"}`
@@ -20,7 +32,7 @@ func TestCheck(t *testing.T) {
 		problem string // "": it is accepted
 	}{
 		{"as it is", func(*world, *spec) {}, ""},
-		{"the contract refuses it now", func(w *world, _ *spec) { w.refusals["compute"] = "no pay" }, ""},
+		{"the contract says not yet", func(w *world, _ *spec) { w.refusals["compute"] = "already claimed" }, ""},
 		{"a program has the data", func(_ *world, s *spec) { s.Data = "" }, ""},
 		{"the second of two keys", func(w *world, _ *spec) { w.writeKeys(newKey(w.t), w.key) }, ""},
 		{"a link to the contract", func(w *world, _ *spec) { edit(w, claimLink, wholeContract) }, ""},
@@ -63,6 +75,9 @@ func TestCheck(t *testing.T) {
 			w.account = strings.ReplaceAll(w.account, "linked_actions", "ignored")
 			w.before = failing("compute", 1, &node.APIError{Name: "irrelevant_auth_exception"})
 		}, "not linked"},
+		{"another account's authority", func(w *world, _ *spec) {
+			w.before = failing("compute", 1, &node.APIError{Name: "missing_auth_exception", Message: "missing authority of x"})
+		}, "missing authority of x"},
 		{"no account", func(w *world, _ *spec) {
 			w.before = failing("get_account", 1, &node.APIError{Name: "account_query_exception"})
 		}, "no account bp"},
@@ -79,7 +94,7 @@ func TestCheck(t *testing.T) {
 		inWorld(t, c.name, func(t *testing.T, w *world) {
 			s := testAction()
 			c.change(w, &s)
-			err := w.sender.Check(t.Context(), s)
+			err := w.sender.Check(t.Context(), jobOf(s))
 			if c.problem == "" {
 				must(t, err)
 				return
@@ -98,7 +113,7 @@ func TestASilentNodeLeavesTheActionUnchecked(t *testing.T) {
 	for _, call := range []string{"get_producer_schedule", "get_account", "get_raw_abi", "get_info", "compute"} {
 		inWorld(t, call, func(t *testing.T, w *world) {
 			w.before = failing(call, 1, errDown)
-			if err := w.sender.Check(t.Context(), testAction()); !errors.Is(err, ErrUnchecked) {
+			if err := w.sender.Check(t.Context(), jobOf(testAction())); !errors.Is(err, ErrUnchecked) {
 				t.Errorf("got %v", err)
 			}
 		})

@@ -42,16 +42,17 @@ type world struct {
 	// before and after surround each call of the node or the log. An error replaces the call, or only its answer.
 	before, after func(call string) error
 
-	genesis  time.Time
-	blocks   [][]string // packed transactions in hex; block n is at n-1
-	pool     []string
-	lag      uint32 // from the head to the last irreversible block
-	behind   uint32 // further blocks that the node has not seen become irreversible
-	missing  uint32 // a block that the node does not have
-	deaf     bool   // no producer gets transactions
-	status   string // of all receipts
-	relay    func(packed []byte) (compression string, relayed []byte)
-	refusals map[string]string // by "compute" and "send": the contract's assertion
+	genesis   time.Time
+	blocks    [][]string // packed transactions in hex; block n is at n-1
+	pool      []string
+	lag       uint32 // from the head to the last irreversible block
+	behind    uint32 // further blocks that the node has not seen become irreversible
+	missing   uint32 // a block that the node does not have
+	forgetful bool   // the node has no irreversible blocks
+	deaf      bool   // no producer gets transactions
+	status    string // of all receipts
+	relay     func(packed []byte) (compression string, relayed []byte)
+	refusals  map[string]string // by "compute" and "send": the contract's assertion
 
 	key, active, blockKey *k1.PrivateKey
 	account               string   // the answer of get_account
@@ -147,7 +148,7 @@ func (w *world) start(id string) runner.Attempt {
 		must(w.t, w.apply(fire))
 	}
 	return runner.Attempt{
-		Job: w.state.Jobs[id], Work: wire.Work{Job: id, Attempt: w.state.Index}, Log: io.Discard,
+		Job: w.state.Jobs[id], Member: "m1", Work: wire.Work{Job: id, Attempt: w.state.Index}, Log: io.Discard,
 		Report: func(wire.WorkReport) error { return nil },
 	}
 }
@@ -245,7 +246,10 @@ func (w *world) Info(ctx context.Context) (info node.Info, err error) {
 		lib := w.head() - w.lag - w.behind
 		info = node.Info{
 			ChainID: blockID(0), HeadNum: w.head(), HeadTime: node.Time{Time: w.timeOf(w.head())},
-			LIBNum: lib, LIBID: blockID(lib),
+			HeadID: blockID(w.head()), LIBNum: lib, LIBID: blockID(lib),
+		}
+		if w.forgetful {
+			info.Earliest = lib
 		}
 		return nil
 	})
@@ -295,14 +299,26 @@ func (w *world) Call(ctx context.Context, path string, in, out any) error {
 		case "get_raw_abi":
 			answer = fmt.Sprintf(`{"abi":"%s="}`, base64.StdEncoding.EncodeToString(claimABI()))
 		default:
-			num := in.(map[string]uint32)["block_num_or_id"]
-			if num == w.missing || num > w.head() {
+			num := blockNumber(in)
+			if num == w.missing || num > w.head() || w.forgetful && num <= w.head()-w.lag {
 				return &node.APIError{Name: "unknown_block_exception"}
 			}
 			answer = w.blockJSON(num, name == "get_raw_block")
 		}
 		return json.Unmarshal([]byte(answer), out)
 	})
+}
+
+// blockNumber returns the block that a request asks for, by its number or its id.
+func blockNumber(request any) uint32 {
+	if byID, ok := request.(map[string]string); ok {
+		return binary.BigEndian.Uint32(unhex(byID["block_num_or_id"]))
+	}
+	return request.(map[string]uint32)["block_num_or_id"]
+}
+
+func (w *world) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, error) {
+	return node.BlockInfo{Num: num, Time: node.Time{Time: w.timeOf(num)}}, nil
 }
 
 // blockJSON returns a block, with a stranger's compressed transaction before ours.

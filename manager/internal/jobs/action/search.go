@@ -2,6 +2,7 @@ package action
 
 import (
 	"bytes"
+	"cmp"
 	"compress/zlib"
 	"context"
 	"encoding/binary"
@@ -22,33 +23,39 @@ const (
 	// searchBatch is how many blocks are read in a row, so that a long search still reports progress and resends.
 	searchBatch = 128
 
-	executed = "executed"
+	executed     = "executed"
+	rawBlockPath = "/v1/chain/get_raw_block"
 )
 
-// search looks for a transaction in irreversible blocks, in order and without a hole.
+// search looks for a transaction in irreversible blocks, in order.
 type search struct {
-	node Node
-	tx   fsm.Transaction
+	node   Node
+	recent *recent
+	tx     fsm.Transaction
 
-	searched uint32 // the last block that was read
-	time     int64  // its timestamp in Unix ms
+	searched uint32 // the last block that was read or left out
+	time     int64  // of the last block that was read, in Unix ms
 	found    bool   // that block has the transaction
+	lacks    uint32 // the first block that the node no longer has; after it, the search can only prove a success
 }
 
-func newSearch(n Node, t fsm.Transaction) search { return search{node: n, tx: t, searched: t.LIB} }
-
-// expired reports whether no block has the transaction, and none ever can.
+// expired reports whether none of the blocks that were read has the transaction, and no later one can.
 func (s *search) expired() bool { return !s.found && s.time > s.tx.Expires }
 
-// upTo continues the search as far as the last irreversible block. A block that cannot be read stops it.
-func (s *search) upTo(ctx context.Context, lib uint32) error {
+// upTo continues the search as far as the last irreversible block. It leaves out the blocks that the node has dropped;
+// any other block that cannot be read stops it.
+func (s *search) upTo(ctx context.Context, seen node.Info) error {
 	if len(s.tx.Packed) < headerSize {
 		return errors.New("the committed transaction is cut off")
 	}
-	next := *s
+	next, lib := *s, seen.LIBNum
 	var failure error
-	for failure == nil && next.searched < min(lib, s.searched+searchBatch) && !next.found && !next.expired() {
-		failure = next.read(ctx, next.searched+1)
+	for n := 0; failure == nil && n < searchBatch && next.searched < lib && !next.found && !next.expired(); n++ {
+		num := next.searched + 1
+		if failure = next.read(ctx, num); num <= seen.Earliest && errors.Is(failure, node.ErrUnknownBlock) {
+			resume := min(s.recent.firstAfter(num), max(seen.Earliest, num+1))
+			failure, next.lacks, next.searched = nil, cmp.Or(next.lacks, num), min(resume-1, lib)
+		}
 	}
 	if next.searched == s.searched {
 		return failure
@@ -79,7 +86,7 @@ type receipt struct {
 
 // read searches one block. It prefers get_raw_block, for which nodeos decodes no action with its ABI.
 func (s *search) read(ctx context.Context, num uint32) error {
-	b, err := s.fetch(ctx, "/v1/chain/get_raw_block", num)
+	b, err := s.fetch(ctx, rawBlockPath, num)
 	found, certain := false, false
 	switch {
 	case err == nil:
@@ -100,9 +107,13 @@ func (s *search) read(ctx context.Context, num uint32) error {
 }
 
 // fetch requests a block, and checks that the answer is that block of the transaction's chain.
-func (s *search) fetch(ctx context.Context, path string, num uint32) (b block, err error) {
-	if err := s.node.Call(ctx, path, map[string]uint32{"block_num_or_id": num}, &b); err != nil {
-		return b, fmt.Errorf("block %d: %w", num, err)
+func (s *search) fetch(ctx context.Context, path string, num uint32) (block, error) {
+	b, kept := s.recent.block(num)
+	if !kept || path != rawBlockPath {
+		var err error
+		if b, err = getBlock(ctx, s.node, path, num); err != nil {
+			return b, err
+		}
 	}
 	previous, err := hex.DecodeString(b.Previous)
 	switch {
@@ -111,6 +122,14 @@ func (s *search) fetch(ctx context.Context, path string, num uint32) (b block, e
 		return b, fmt.Errorf("the node's answer is not block %d", num)
 	case num-1 == s.tx.LIB && !bytes.Equal(previous[8:12], s.tx.Packed[6:headerSize]):
 		return b, fmt.Errorf("the node's block %d is not the one that the transaction refers to", s.tx.LIB)
+	}
+	return b, nil
+}
+
+// getBlock requests a block by its number or its id.
+func getBlock[T uint32 | string](ctx context.Context, api Caller, path string, which T) (b block, err error) {
+	if err := api.Call(ctx, path, map[string]T{"block_num_or_id": which}, &b); err != nil {
+		return b, fmt.Errorf("block %v: %w", which, err)
 	}
 	return b, nil
 }

@@ -36,7 +36,7 @@ type delivery struct {
 
 // settle sends a committed transaction until it is in an irreversible block, which it returns, or has expired.
 func (r *run) settle(ctx context.Context, t fsm.Transaction) (inclusion, error) {
-	d := &delivery{search: newSearch(r.cfg.Node, t)}
+	d := &delivery{search: search{node: r.cfg.Node, recent: &r.recent, tx: t, searched: t.LIB}}
 	r.log("transaction %s is committed, and expires at %s", t.ID, time.UnixMilli(t.Expires).UTC().Format(time.RFC3339))
 	for helped := time.Now(); ; {
 		if _, err := r.job(); err != nil {
@@ -47,6 +47,9 @@ func (r *run) settle(ctx context.Context, t fsm.Transaction) (inclusion, error) 
 		switch {
 		case d.found:
 			return inclusion{d.searched, d.time}, r.hold(ctx, StepFound)
+		case d.expired() && d.lacks != 0:
+			return inclusion{}, fmt.Errorf("cannot tell whether transaction %.8s took effect: the node of %s lacks block %d",
+				t.ID, r.attempt.Member, d.lacks)
 		case d.expired():
 			return inclusion{}, r.expire(ctx, d)
 		case d.searched != before:
@@ -69,20 +72,22 @@ func (r *run) advance(ctx context.Context, d *delivery) error {
 	if err != nil {
 		return err
 	}
+	r.recent.read(ctx, info)
 	if info.HeadTime.UnixMilli() < d.tx.Expires && (d.sent.IsZero() || time.Since(d.sent) >= resendEvery) {
 		r.send(ctx, d)
 		if err := r.hold(ctx, StepSent); err != nil {
 			return err
 		}
 	}
-	return d.upTo(ctx, info.LIBNum)
+	return d.upTo(ctx, info)
 }
 
 // send submits the committed bytes. No answer settles anything: an accepted transaction may be lost in a fork, and a
 // refused one may have reached another node before.
 func (r *run) send(ctx context.Context, d *delivery) {
 	_, err := r.cfg.Node.SendTransaction(ctx, node.Transaction{
-		Signatures: []string{d.tx.Signature}, Compression: "none", Packed: hex.EncodeToString(d.tx.Packed),
+		Signatures:  append([]string{d.tx.Signature}, d.tx.Cosignatures...),
+		Compression: "none", Packed: hex.EncodeToString(d.tx.Packed),
 	})
 	d.sent = time.Now()
 	switch {

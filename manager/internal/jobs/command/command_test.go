@@ -32,14 +32,9 @@ func TestHowACommandEnds(t *testing.T) {
 		"final, then fails": {`echo '{"final":true}'; seq 5 >&2; exit 3`, fsm.EndError, "exit status 3: 3 | 4 | 5"},
 		"error, then fails": {`echo '{"error":"no price"}'; exit 1`, fsm.EndError, "no price; exit status 1"},
 		"signal":            {`kill -KILL $$`, fsm.EndError, "ended by SIGKILL"},
-		"broken report":     {`echo x; echo '{"final":'; sleep 3600`, fsm.EndError, "line 2 of stdout is not valid"},
-		"unknown field":     {`echo '{"finale":true}'`, fsm.EndError, `unknown field "finale"`},
-		"wrong type":        {`echo '{"cursor":"1"}'`, fsm.EndError, "cursor cannot be a string"},
-		"two objects":       {`echo '{}{}'`, fsm.EndError, "text after"},
 		"two endings":       {`echo '{"final":true,"later":true}'`, fsm.EndError, "only one of"},
-		"after the end":     {`echo '{"final":true}'; echo '{}'`, fsm.EndError, "follows the one with final"},
+		"after the end":     {`echo '{"final":true}'; echo '{"error":"no"}'`, fsm.EndFinal, ""},
 		"long plain line":   {`head -c 99999 /dev/zero | tr '\0' x`, fsm.EndFinal, ""},
-		"long report":       {`head -c 99999 /dev/zero | tr '\0' '{'`, fsm.EndError, "longer than 64 KiB"},
 		"endless output":    {`yes aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa`, fsm.EndError, "printed more than 200000 bytes"},
 		"a key":             {`echo key ` + testKey + ` >&2; exit 1`, fsm.EndError, "key ***"},
 	} {
@@ -93,9 +88,16 @@ func TestAProgramThatCannotRun(t *testing.T) {
 		plain:                              "make it executable",
 		r.file(t, "bare", "echo\n"):        "#!/bin/sh",
 		r.file(t, "crlf", "#!/bin/sh\r\n"): "CR LF",
+
+		r.file(t, "lost", "#!/usr/bin/env no-such-language\n"): "there is no program",
 	} {
 		expect(t, r.run(t.Context(), program), fsm.EndError, text)
+		e, _ := r.prepare(program)
+		if _, err := e.Check(r.command, r.work); err == nil || !strings.Contains(err.Error(), text) {
+			t.Errorf("the check of %s: %v", program, err)
+		}
 	}
+	expect(t, r.run(t.Context(), r.file(t, "binary", "\x7fELF\x00")), fsm.EndError, "exec format error")
 	e, a := r.prepare("true")
 	e.cfg.Check = func(string) error { return os.ErrPermission }
 	expect(t, e.Execute(t.Context(), a), fsm.EndError, "permission denied")
@@ -111,14 +113,32 @@ func TestARemovalRunsItsOwnProgram(t *testing.T) {
 	expect(t, r.run(t.Context(), "false"), fsm.EndFinal, "")
 }
 
-func TestDataIsOneObject(t *testing.T) {
+func TestNoOutputEndsAProgram(t *testing.T) {
+	for line, fails := range map[string]bool{
+		`echo '{"final":'`: false, `echo '{"finale":true}'`: false, `echo '{"cursor":"1"}'`: false, `echo '{}{}'`: false,
+		`echo '{"cursor":7}'`: false, `printf '{\n"price": 1\n}\n'`: false, `head -c 99999 /dev/zero | tr '\0' '{'`: false,
+		`head -c 17000000 /dev/zero`:   false,
+		`echo '{"error":"not found"}'`: true, `echo '{"items":[{"size":1}]}'; echo '{"progress":1}'`: true,
+	} {
+		for _, noReports := range []bool{false, true} {
+			r := newRig(t)
+			r.command.NoReports = noReports
+			got := r.shell(t.Context(), line+`; sleep 0.05; echo >second-step`)
+			_, err := os.Stat(filepath.Join(r.work, "second-step"))
+			if err != nil || (got.End == fsm.EndError) != (fails && !noReports) || len(r.reports) > 1 {
+				t.Errorf("%s, reports off %t: %+v, %v, reports %+v", line, noReports, got, err, r.reports)
+			}
+		}
+	}
+}
+
+func TestDataIsAllOfStdout(t *testing.T) {
 	r := newRig(t)
 	for script, want := range map[string]string{
-		`echo note >&2; printf '{\n"final": 1\n}\n'`: "{\n\"final\": 1\n}",
-		`true`: "", `echo '[1]'`: "", `echo '{}'; echo '{}'`: "", `echo '{}'; exit 1`: "", `yes '{'`: "",
+		`echo note >&2; printf '{\n"final": 1\n}'`: "{\n\"final\": 1\n}\n", `echo '{}'; exit 1`: "", `yes '{'`: "",
 	} {
 		e, a := r.prepare("sh", "-c", script)
-		if data, err := e.Data(t.Context(), a); string(data) != want || (err == nil) != (want != "") {
+		if data, err := e.Data(t.Context(), a); (err == nil) != (want != "") || err == nil && string(data) != want {
 			t.Errorf("%s: got %q, %v", script, data, err)
 		}
 	}

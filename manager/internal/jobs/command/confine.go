@@ -2,9 +2,10 @@ package command
 
 import (
 	"cmp"
-	"errors"
+	"encoding/binary"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -28,85 +29,110 @@ var Unconfined = sync.OnceValue(func() string {
 	return strings.Join(reasons, "; ")
 })
 
-// become confines the calling thread, and replaces this process by the program. It returns only with an error. A guard
-// that the host lacks is left out, as Unconfined says; one that it has must work.
-func become(p plan) error {
+// start runs the program in a confined child, and returns its pid, which is also its group. The calling goroutine must
+// stay on its thread, with which the child dies. A guard that the host lacks is left out, as Unconfined says; one that
+// it has must work.
+//
+// The child waits until this process has set its limits and completed its rules, which need its pid. Then it confines
+// itself and becomes the program.
+func start(p plan) (pid int, err error) {
 	if err := os.Chdir(p.Dir); err != nil {
-		return fmt.Errorf("cannot enter the job's folder: %w", err)
+		return 0, fmt.Errorf("cannot enter the job's folder: %w", err)
 	}
-	_ = node.Expendable(os.Getpid()) // some containers forbid it
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("cannot keep the command from gaining privileges: %w", err)
+	files, err := newRuleset(p.Rules)
+	if err != nil {
+		return 0, fmt.Errorf("cannot confine the command with Landlock: %w", err)
 	}
-	if version, err := landlockVersion(); err == nil {
-		own := rule{proc.Default.Path(os.Getpid(), ""), accessRead}
-		if err := restrictFiles(version, append(p.Rules, own)); err != nil {
-			return fmt.Errorf("cannot confine the command with Landlock: %w", err)
-		}
+	defer files.close()
+	var release, failures [2]int
+	if err := cmp.Or(unix.Pipe2(release[:], unix.O_CLOEXEC), unix.Pipe2(failures[:], unix.O_CLOEXEC)); err != nil {
+		return 0, fmt.Errorf("cannot start the command: %w", err)
 	}
-	if seccompAvailable() == nil {
-		if err := restrictSockets(); err != nil {
-			return fmt.Errorf("cannot confine the command with seccomp: %w", err)
-		}
+	var pins runtime.Pinner
+	defer pins.Unpin()
+	calls, err := childCalls(p, files, release, &pins)
+	if err != nil {
+		return 0, fmt.Errorf("cannot run %s: %w", p.Program, err)
 	}
-	if err := dropCapabilities(); err != nil {
-		return fmt.Errorf("cannot drop the command's capabilities: %w", err)
+	pid, errno := fork(calls, uintptr(failures[1]))
+	if errno != 0 {
+		return 0, fmt.Errorf("cannot start the command: %w", errno)
 	}
-	if err := lowerPriority(); err != nil {
-		return fmt.Errorf("cannot lower the command's priority: %w", err)
+	_ = unix.Close(failures[1])
+	if err := limit(pid, p.Memory, files); err != nil {
+		return pid, err
 	}
-	err := execute(p)
-	return fmt.Errorf("cannot run %s: %w%s", p.Program, err, execHint(err))
+	if _, err := unix.Write(release[1], []byte{1}); err != nil {
+		return pid, fmt.Errorf("cannot start the command: %w", err)
+	}
+	var failed failedCall
+	if binary.Read(os.NewFile(uintptr(failures[0]), "failures"), binary.NativeEndian, &failed) != nil {
+		return pid, nil //nolint:nilerr // the pipe closes when the child becomes the program
+	}
+	return pid, fmt.Errorf("cannot %s: %w", calls[failed.Index].purpose, syscall.Errno(failed.Errno))
 }
 
-func execHint(err error) string {
-	switch {
-	case errors.Is(err, unix.EACCES):
-		return "; make it executable, and list an interpreter outside the system's folders under read in [command]"
-	case errors.Is(err, unix.ENOEXEC):
-		return "; a script needs a first line such as #!/bin/sh"
-	case errors.Is(err, unix.ENOENT):
-		return "; check the interpreter in its first line, and that its lines do not end with CR LF"
-	}
-	return ""
-}
-
-// dropCapabilities matters if the manager runs as root. Without new privileges, exec does not bring them back.
-func dropCapabilities() error {
-	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-	var held, none [2]unix.CapUserData
-	if unix.Capget(&header, &held[0]) == nil && held[0].Permitted|held[1].Permitted == 0 {
-		return nil // the systemd unit forbids capset
-	}
-	return unix.Capset(&header, &none[0])
-}
-
-// lowerPriority gives the calling thread nice 19 and the idle I/O class.
-func lowerPriority() error {
-	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
-	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, 0, idle) // not every kernel has I/O classes
-	return unix.Setpriority(unix.PRIO_PROCESS, 0, nice)
-}
-
-// execute limits the memory and replaces this process. It allocates nothing in between, as syscall.Exec would: this
-// process may be above the limit already.
+// limit prepares a waiting child: its group, priority and memory, and its own folder in /proc.
 //
 // The limit is on writable private memory. One on the address space would break Go and Java programs, which reserve far
 // more than they use.
-func execute(p plan) error {
+func limit(pid int, memory uint64, files ruleset) error {
+	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
+	_ = node.Expendable(pid)                                                               // some containers forbid it
+	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, proc.IOPrioWhoProcess, uintptr(pid), idle) // not every kernel has it
+	if err := cmp.Or(unix.Setpgid(pid, pid), unix.Setpriority(unix.PRIO_PROCESS, pid, nice)); err != nil {
+		return fmt.Errorf("cannot lower the command's priority: %w", err)
+	}
+	var data unix.Rlimit
+	err := unix.Getrlimit(unix.RLIMIT_DATA, &data)
+	if memory = min(memory, data.Max); err == nil {
+		err = unix.Prlimit(pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: memory, Max: memory}, nil)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot limit the command's memory: %w", err)
+	}
+	if err := files.add(rule{proc.Default.Path(pid, ""), accessRead}); err != nil {
+		return fmt.Errorf("cannot confine the command with Landlock: %w", err)
+	}
+	return nil
+}
+
+// childCalls returns what the child does, from waiting for a byte in the pipe release to running the program.
+func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]call, error) {
 	program, programErr := syscall.BytePtrFromString(p.Program)
 	args, argsErr := syscall.SlicePtrFromStrings(p.Args)
 	env, envErr := syscall.SlicePtrFromStrings(p.Env)
-	var limit unix.Rlimit
-	if err := cmp.Or(programErr, argsErr, envErr, unix.Getrlimit(unix.RLIMIT_DATA, &limit)); err != nil {
-		return err
+	if err := cmp.Or(programErr, argsErr, envErr); err != nil {
+		return nil, err
 	}
-	limit.Max = min(p.Memory, limit.Max)
-	limit.Cur = limit.Max
-	if err := unix.Setrlimit(unix.RLIMIT_DATA, &limit); err != nil {
-		return fmt.Errorf("cannot limit its memory: %w", err)
+	var calls []call
+	add := func(purpose string, trap uintptr, args ...uintptr) {
+		calls = append(calls, call{purpose: purpose, trap: trap})
+		copy(calls[len(calls)-1].args[:], args)
 	}
-	_, _, errno := unix.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(program)), uintptr(unsafe.Pointer(&args[0])),
-		uintptr(unsafe.Pointer(&env[0])))
-	return errno
+	add("start the command", unix.SYS_PRCTL, unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL))
+	add("start the command", unix.SYS_CLOSE, uintptr(release[1]))
+	add("start the command", unix.SYS_READ, uintptr(release[0]), pinned(pins, new(byte)), 1)
+	add("keep the command from gaining privileges", unix.SYS_PRCTL, unix.PR_SET_NO_NEW_PRIVS, 1)
+	if files.enforced() {
+		add("confine the command with Landlock", unix.SYS_LANDLOCK_RESTRICT_SELF, files.fd)
+	}
+	if seccompAvailable() == nil {
+		add("confine the command with seccomp", unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
+			pinned(pins, socketFilter()))
+	}
+	// A manager that runs as root has capabilities. Without new privileges, exec does not bring them back. Other
+	// managers must not try: the systemd unit forbids capset.
+	header, held := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
+	if unix.Capget(header, &held[0]) != nil || held[0].Permitted|held[1].Permitted != 0 {
+		add("drop the command's capabilities", unix.SYS_CAPSET, pinned(pins, header), pinned(pins, new([2]unix.CapUserData)))
+	}
+	add("run "+p.Program, unix.SYS_EXECVE, pinned(pins, program), pinned(pins, &args[0]), pinned(pins, &env[0]))
+	return calls, nil
+}
+
+// pinned returns the address of a value, which stays there, with all that it points to, until it is unpinned.
+func pinned[T any](pins *runtime.Pinner, value *T) uintptr {
+	pins.Pin(value)
+	return uintptr(unsafe.Pointer(value))
 }

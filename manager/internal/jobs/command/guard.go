@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,7 +10,9 @@ import (
 
 	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/manager/internal/redact"
 	"roundtable/node"
+	"roundtable/node/gate"
 )
 
 // Guard says what commands are kept from. All paths are absolute, and need not exist.
@@ -41,7 +44,7 @@ var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
 func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	jobs := nodedirs.Resolve(g.Jobs)
 	r := &ruleList{jobs: jobs, shared: []string{jobs}, secrets: []string{"/proc"}}
-	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs)) {
+	for _, path := range slices.Concat(g.Secrets, keyFiles(jobs, append(slices.Clone(c.Read), p.Args...))) {
 		if path != "" {
 			r.secrets = append(r.secrets, nodedirs.Resolve(path))
 		}
@@ -146,22 +149,37 @@ func (r *ruleList) read(path string) {
 	}
 }
 
-// keyFiles returns the files in a folder that have a private key on a line of its own, whether or not a job names them.
-func keyFiles(dir string) (found []string) {
-	const largest = 4 << 10
-	entries, _ := os.ReadDir(dir) // what the manager cannot list, a command is not granted
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > largest {
-			continue
+// keyFiles returns the key files of the jobs folder, whether or not a job names them. It looks into the folders below
+// only as far as the requested paths would grant them.
+func keyFiles(jobs string, requested []string) (found []string) {
+	for i, path := range requested {
+		requested[i] = nodedirs.Resolve(path)
+	}
+	_ = filepath.WalkDir(jobs, func(path string, e fs.DirEntry, err error) error {
+		overlaps := func(other string) bool { return nodedirs.Within(path, other) || nodedirs.Within(other, path) }
+		switch {
+		case err != nil: // what the manager cannot list, a command cannot read
+		case e.IsDir() && path != jobs && !slices.ContainsFunc(requested, overlaps):
+			return filepath.SkipDir
+		case !e.IsDir() && isKeyFile(path):
+			found = append(found, path)
 		}
-		text, _ := os.ReadFile(path)
-		for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
-			if line = strings.TrimSpace(line); line != "***" && node.Mask(line) == "***" {
-				found = append(found, path)
-				break
-			}
+		return nil
+	})
+	return found
+}
+
+// isKeyFile reports whether the key reader accepts a file, or one of its lines is a private key of any kind. A program
+// or a configuration that contains a key of its own is no key file.
+func isKeyFile(path string) bool {
+	text, _ := redact.ReadFile(path)
+	if _, err := gate.ParseKeys([]byte(text)); err == nil {
+		return true
+	}
+	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		if line = strings.TrimSpace(line); line != redact.Hidden && node.Mask(line) == redact.Hidden {
+			return true
 		}
 	}
-	return found
+	return false
 }

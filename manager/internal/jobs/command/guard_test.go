@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"roundtable/fsm"
@@ -23,11 +24,13 @@ func TestACommandCannotReadKeys(t *testing.T) {
 		outside, linked, named, filepath.Join(r.root, "etc/alias"), r.file(t, "home/keys", "secret"),
 		r.file(t, "home/jobs.d/unused", "# new\r\n"+testKey+"\r\n"), r.file(t, "home/jobs/work/other/f", "secret"),
 		r.file(t, "home/node/data/config/config.ini", "secret"), r.file(t, "elsewhere", "secret"),
+		r.file(t, "home/jobs.d/keys/deep/from-cleos", "Private key: "+testKey+"\n"),
+		r.file(t, "home/jobs.d/notepad", "\xff\xfe"+strings.Join(strings.Split(testKey, ""), "\x00")+"\x00"),
 		fmt.Sprintf("/proc/%d/cmdline", os.Getpid()), fmt.Sprintf("/proc/%d/environ", os.Getpid()),
 	}
 	open := []string{
 		r.file(t, "etc/roundtable/notes", ""), r.file(t, "etc/other/deep/file", ""),
-		r.file(t, "home/jobs.d/lib.sh", ""),
+		r.file(t, "home/jobs.d/lib.sh", ""), r.file(t, "home/jobs.d/keys/bot.env", "PAIR=eosusd\nKEY="+testKey),
 		r.file(t, "home/node/data/snapshots/s.bin", ""), r.file(t, "home/jobs/work/j/own", ""), "/dev/null",
 	}
 	data := filepath.Join(r.home, "node/data")
@@ -67,6 +70,22 @@ func TestACommandWritesOnlyWhereItMay(t *testing.T) {
 	expect(t, r.shell(t.Context(), `echo >"$1" && mkdir d && echo >d/f && mv d/f "$1.new"`, writable), fsm.EndFinal, "")
 	for _, script := range []string{`echo >>"$1"`, `rm -f "$1"`, `echo >"$2/new"`, `echo >../new`} {
 		expect(t, r.shell(t.Context(), script, readOnly, r.guard.Jobs), fsm.EndError, "Permission denied")
+	}
+}
+
+func TestADenialPointsToReadAndWrite(t *testing.T) {
+	r := confinedRig(t)
+	r.file(t, "home/jobs.d/helper.py", "")
+	r.file(t, "home/jobs.d/config.json", "{}")
+	for _, args := range [][]string{
+		{"sh", "-c", "touch " + r.root + "/lock 2>&1"},
+		{"python3", r.file(t, "home/jobs.d/main.py", "import helper")},
+		{"node", r.file(t, "home/jobs.d/main.js", "require('./config.json')")},
+	} {
+		if _, err := findProgram(args[0], defaultPath); err == nil {
+			r.command.Memory = 8 << 30
+			expect(t, r.run(t.Context(), args...), fsm.EndError, "missing from read or write in [command]")
+		}
 	}
 }
 

@@ -63,28 +63,47 @@ func handled(version int) unix.LandlockRulesetAttr {
 	return attr
 }
 
-// restrictFiles forbids the calling thread all access to files that the rules do not grant.
-func restrictFiles(version int, rules []rule) error {
-	attr := handled(version)
-	ruleset, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)),
-		unsafe.Sizeof(attr), 0)
-	if errno != 0 {
-		return errno
-	}
-	defer func() { _ = unix.Close(int(ruleset)) }()
-	for _, r := range rules {
-		if err := addRule(ruleset, r.Path, r.Access&access(attr.Handled_access_fs)); err != nil {
-			return fmt.Errorf("%s: %w", r.Path, err)
-		}
-	}
-	if _, _, errno := unix.Syscall(unix.SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0, 0); errno != 0 {
-		return errno
-	}
-	return nil
+// ruleset forbids a process that enforces it all access to files that its rules do not grant. The zero value is for a
+// kernel without Landlock.
+type ruleset struct {
+	fd      uintptr
+	handled access
 }
 
-// addRule adds a rule for a path without links. If one has become a link since it was checked, it grants nothing.
-func addRule(ruleset uintptr, path string, rights access) error {
+func newRuleset(rules []rule) (ruleset, error) {
+	version, err := landlockVersion()
+	if err != nil {
+		return ruleset{}, nil //nolint:nilerr // Unconfined reports it
+	}
+	attr := handled(version)
+	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)), unsafe.Sizeof(attr), 0)
+	if errno != 0 {
+		return ruleset{}, errno
+	}
+	set := ruleset{fd, access(attr.Handled_access_fs)}
+	for _, r := range rules {
+		if err := set.add(r); err != nil {
+			set.close()
+			return ruleset{}, fmt.Errorf("%s: %w", r.Path, err)
+		}
+	}
+	return set, nil
+}
+
+func (s ruleset) enforced() bool { return s.handled != 0 }
+
+func (s ruleset) close() {
+	if s.enforced() {
+		_ = unix.Close(int(s.fd))
+	}
+}
+
+// add adds a rule for a path without links. If one has become a link since it was checked, it grants nothing.
+func (s ruleset) add(r rule) error {
+	if !s.enforced() {
+		return nil
+	}
+	path, rights := r.Path, r.Access&s.handled
 	fd, err := unix.Openat2(unix.AT_FDCWD, path,
 		&unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS})
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // as under systemd's RestrictSUIDSGID
@@ -105,7 +124,7 @@ func addRule(ruleset uintptr, path string, rights access) error {
 		rights &= accessOfFiles
 	}
 	attr := unix.LandlockPathBeneathAttr{Allowed_access: uint64(rights), Parent_fd: int32(fd)}
-	_, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, ruleset, unix.LANDLOCK_RULE_PATH_BENEATH,
+	_, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, s.fd, unix.LANDLOCK_RULE_PATH_BENEATH,
 		uintptr(unsafe.Pointer(&attr)), 0, 0, 0)
 	if errno != 0 {
 		return errno

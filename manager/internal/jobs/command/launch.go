@@ -27,16 +27,6 @@ const (
 	pipeWait = 5 * time.Second
 )
 
-// plan is what the manager tells the launcher. It goes through a pipe, since Env may hold secrets.
-type plan struct {
-	Program string   `json:"program"`
-	Args    []string `json:"args"`
-	Env     []string `json:"env"`
-	Dir     string   `json:"dir"`
-	Memory  uint64   `json:"memory"`
-	Rules   []rule   `json:"rules"`
-}
-
 // notice is a line from the launcher: one when the program has started, and one when all its processes are gone.
 type notice struct {
 	Group   int    `json:"group,omitempty"`
@@ -47,7 +37,7 @@ type notice struct {
 // launch runs a plan through a launcher, and returns when all its processes are gone.
 func launch(ctx context.Context, p plan, request []byte, out *output, until func() time.Time) error {
 	cmd := exec.Command(proc.OwnProgram, launcherArg) //nolint:noctx // it is ended by SIGTERM
-	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", helperEnv, "/"
+	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
 	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeWait
 	cmd.Stdout, cmd.Stderr = recoveringWriter{ctx, &out.stdout}, recoveringWriter{ctx, &out.stderr}
 	// Not a new session: the kernel may give each session an equal share of the CPU, whatever its priority.
@@ -147,16 +137,10 @@ func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 
 // verdict returns why a command has failed, or nil.
 func verdict(n notice, out *output) error {
-	switch stderr, err := out.finish(); {
-	case err != nil:
+	if err := out.finish(); err != nil || n.Problem == "" {
 		return err
-	case n.Problem == "":
-		return nil
-	case stderr == "":
-		return errors.New(n.Problem)
-	default:
-		return fmt.Errorf("%s: %s", n.Problem, stderr)
 	}
+	return errors.New(out.explain(n.Problem))
 }
 
 // monotonic returns the time on a clock that all processes share.

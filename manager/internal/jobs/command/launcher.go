@@ -8,22 +8,17 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"os/signal"
 	"runtime"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"roundtable/internal/child"
-	"roundtable/internal/proc"
 )
 
-// The hidden subcommands, and the pipes that each gets from its parent.
+// The hidden subcommand, and the pipes that it gets from the manager.
 const (
 	launcherArg = "job-launcher"
-	confineArg  = "job-confine"
 	ordersFD    = 3
 	noticesFD   = 4
 )
@@ -34,12 +29,9 @@ const (
 	maxProcesses = 512
 )
 
-// helperEnv is the environment of both subcommands. They need no more than one CPU.
-var helperEnv = []string{"GOMAXPROCS=1"}
-
-// Main does not return if this process was started as one of the hidden subcommands. Call it first in main.
+// Main does not return if this process was started as a launcher. Call it first in main.
 func Main() {
-	if len(os.Args) != 2 || os.Args[1] != launcherArg && os.Args[1] != confineArg {
+	if len(os.Args) != 2 || os.Args[1] != launcherArg {
 		return
 	}
 	for _, fd := range []int{ordersFD, noticesFD} {
@@ -50,17 +42,12 @@ func Main() {
 		}
 		unix.CloseOnExec(fd)
 	}
-	// The confinement applies to one thread.
-	runtime.LockOSThread()
+	runtime.LockOSThread() // the program dies with the thread that forked it
 	orders, notices := bufio.NewReader(os.NewFile(ordersFD, "orders")), os.NewFile(noticesFD, "notices")
 	line, err := orders.ReadBytes('\n')
 	var p plan
 	if err != nil || json.Unmarshal(line, &p) != nil {
 		os.Exit(1) // the parent is gone
-	}
-	if os.Args[1] == confineArg {
-		fmt.Fprint(notices, become(p))
-		os.Exit(1)
 	}
 	end := notice{Ended: true}
 	if err := supervise(p, orders, json.NewEncoder(notices)); err != nil {
@@ -85,24 +72,17 @@ func supervise(p plan, orders io.Reader, notices *json.Encoder) error {
 		return errSilent
 	}
 
-	cmd := exec.Command(proc.OwnProgram, confineArg) //nolint:noctx // the tree ends it
-	cmd.Args[0], cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = "roundtable", helperEnv, os.Stdin, os.Stdout, os.Stderr
-	toChild, fromChild, err := startWithPipes(cmd, func() error {
-		return child.StartUnreaped(cmd, child.Options{DeathSignal: syscall.SIGKILL})
-	})
+	pid, err := start(p)
+	if pid == 0 {
+		return err
+	}
+	t := &tree{first: pid}
+	defer t.kill()
 	if err != nil {
-		return fmt.Errorf("cannot start the command: %w", err)
+		return err
 	}
-	t := &tree{first: cmd.Process.Pid}
-	_ = notices.Encode(notice{Group: t.first})
-	_ = json.NewEncoder(toChild).Encode(p) // if the child is dead, its status says why
-
-	err = t.watch(p.Memory, deadline, deadlines, stop, children)
-	t.kill()
-	if why, _ := io.ReadAll(fromChild); len(why) > 0 { // the pipe closes when the child becomes the program
-		return errors.New(string(why))
-	}
-	return err
+	_ = notices.Encode(notice{Group: pid})
+	return t.watch(p.Memory, deadline, deadlines, stop, children)
 }
 
 var (

@@ -6,31 +6,34 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
-
-	"roundtable/node"
+	"time"
 )
 
 const (
 	maxLine   = 64 << 10 // bytes of a line; the rest is dropped
 	lastLines = 3        // of stderr, in the reason of a failure
 	lastBytes = 240      // of these lines together: the state keeps 300 bytes of a reason
+
+	// Beyond floodSize, output is read at floodRate bytes a second, so that it cannot take the manager's CPU.
+	floodSize, floodRate = 16 << 20, 1 << 20
 )
 
-// output takes what a command prints: it limits it, logs it without private keys, and splits it into lines.
+// output takes what a command prints: it splits it into lines, logs them, and keeps those that explain a failure.
 type output struct {
 	stdout, stderr lineWriter
 	failed         chan struct{} // closed when err is set
 
-	mu    sync.Mutex
-	log   io.Writer
-	limit uint64
-	env   map[string]string // the command's
-	size  uint64
-	last  []string // of stderr
-	crash string   // why a Go program has crashed, which it prints before its stacks
-	err   error    // why the command must be stopped
+	mu     sync.Mutex
+	log    io.Writer
+	limit  uint64 // 0: none
+	size   uint64
+	last   []string // of stderr
+	crash  string   // why a Go program has crashed, which it prints before its stacks
+	denial string   // the last line that may be about the confinement
+	err    error    // why the command must be stopped
 }
 
 func newOutput(log io.Writer, limit uint64, stdout func(line []byte, cut bool) error) *output {
@@ -48,7 +51,7 @@ func (o *output) fail(err error) {
 
 func (o *output) remember(line []byte, _ bool) error {
 	if line = bytes.TrimSpace(line); len(line) > 0 {
-		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], o.mask(string(line)))
+		o.last = append(o.last[max(len(o.last)-lastLines+1, 0):], string(line))
 		switch text := o.last[len(o.last)-1]; {
 		case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 			o.crash = text
@@ -59,20 +62,13 @@ func (o *output) remember(line []byte, _ bool) error {
 	return nil
 }
 
-var secretVariable = regexp.MustCompile(`(?i)key|secret|token|pass`)
+// denied matches how programs say that they could not open a file. Python, Node, Perl and Ruby take a module that they
+// may not read for one that does not exist.
+var denied = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|Cannot find (module|package)|` +
+	`Can't locate .* in @INC|cannot load such file|unable to open database file|cannot open shared object file`)
 
-// mask hides private keys and the values of secret variables. A failure's reason goes to members that do not know them.
-func (o *output) mask(line string) string {
-	for name, value := range o.env {
-		if len(value) >= 6 && secretVariable.MatchString(name) {
-			line = strings.ReplaceAll(line, value, "***")
-		}
-	}
-	return node.Mask(line)
-}
-
-// finish takes the last lines if they lack a newline. It returns the end of stderr, and what was wrong with the output.
-func (o *output) finish() (stderr string, err error) {
+// finish takes the last lines if they lack a newline. It returns what was wrong with the output.
+func (o *output) finish() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, w := range []*lineWriter{&o.stdout, &o.stderr} {
@@ -80,11 +76,21 @@ func (o *output) finish() (stderr string, err error) {
 			w.endLine()
 		}
 	}
+	return o.err
+}
+
+// explain adds to the problem of a finished command what it has said about it.
+func (o *output) explain(problem string) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.denial != "" && o.crash == "" {
+		lines := slices.Compact(append([]string{o.denial}, o.last[max(len(o.last)-1, 0):]...))
+		return problem + ", perhaps because a path is missing from read or write in [command]: " + strings.Join(lines, " | ")
+	}
 	for len(o.last) > 1 && len(strings.Join(o.last, " | ")) > lastBytes {
 		o.last = o.last[1:]
 	}
-	stderr = cmp.Or(o.crash, strings.Join(o.last, " | "))
-	return strings.ToValidUTF8(stderr[:min(len(stderr), lastBytes)], "?"), o.err
+	return strings.TrimSuffix(problem+": "+cmp.Or(o.crash, strings.Join(o.last, " | ")), ": ")
 }
 
 // lineWriter is one stream of an output.
@@ -96,10 +102,20 @@ type lineWriter struct {
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
+	if total := w.split(p); total > floodSize && w.limit == 0 {
+		<-time.After(time.Duration(len(p)) * time.Second / floodRate)
+	}
+	return len(p), nil
+}
+
+// split passes on the complete lines, and returns the size of all output so far.
+func (w *lineWriter) split(p []byte) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	room := w.limit - w.size
-	allowed := p[:min(uint64(len(p)), room)]
+	allowed := p
+	if w.limit != 0 {
+		allowed = p[:min(uint64(len(p)), w.limit-w.size)]
+	}
 	w.size += uint64(len(allowed))
 	for part := range bytes.Lines(allowed) {
 		text, ended := bytes.CutSuffix(part, []byte("\n"))
@@ -112,11 +128,14 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	if len(allowed) < len(p) {
 		w.fail(fmt.Errorf("the command printed more than %d bytes; raise output in [command]", w.limit))
 	}
-	return len(p), nil
+	return w.size
 }
 
 func (w *lineWriter) endLine() {
-	_, _ = io.WriteString(w.log, node.Mask(string(w.line))+"\n") // the log never fails
+	_, _ = io.WriteString(w.log, string(w.line)+"\n") // the log never fails
+	if denied.Match(w.line) {
+		w.denial = string(bytes.TrimSpace(w.line))
+	}
 	if w.err == nil {
 		w.fail(w.take(w.line, w.cut))
 	}

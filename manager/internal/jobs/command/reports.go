@@ -6,66 +6,83 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/manager/internal/jobs/runner"
-	"roundtable/node"
 )
 
-// reports reads the reports in a command's stdout.
+// reports reads the reports in a command's stdout. No line ends the program: it may be halfway through its work.
 type reports struct {
-	pass   func(wire.WorkReport) error
-	lines  int
-	result runner.Result // from the line that ended the attempt
+	attempt runner.Attempt
+	lines   int
+	result  runner.Result // from the line that ended the attempt
+	refused error         // of the first report that was refused; it fails the attempt, and later ones are dropped
+	noted   bool
 }
 
-// line takes one line of stdout. One that does not begin with a brace is plain output.
+// line takes one line of stdout. One that is not a report is ordinary output, such as the answer of an API.
 func (r *reports) line(text []byte, cut bool) error {
 	r.lines++
-	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) {
+	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
 		return nil
 	}
-	if err := r.report(text, cut); err != nil {
-		return fmt.Errorf("the report on line %d of stdout is not valid: %s", r.lines, node.Mask(err.Error()))
-	}
-	return nil
-}
-
-func (r *reports) report(text []byte, cut bool) error {
-	switch {
-	case cut:
-		return fmt.Errorf("it is longer than %d KiB", maxLine>>10)
-	case r.result.End != "":
-		return fmt.Errorf("it follows the one with %s", r.result.End)
-	}
-	var w wire.WorkReport
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(&w)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("%s cannot be a %s", wrong.Field, wrong.Value)
-	}
+	w, err := r.parse(text, cut)
 	if err != nil {
-		return fmt.Errorf("%w; print other JSON on stderr", err)
+		if !r.noted { // for the author of a mistyped report
+			r.noted = true
+			_, _ = io.WriteString(r.attempt.Log, fmt.Sprintf("[line %d of stdout is not a report: %v]\n", r.lines, err))
+		}
+		return nil
 	}
-	if decoder.InputOffset() != int64(len(text)) {
-		return errors.New("it has text after the JSON object")
-	}
-	w.Message, w.Error = node.Mask(w.Message), node.Mask(w.Error)
-	if err := r.pass(w); err != nil {
-		return err
+	if err := r.attempt.Report(w); err != nil {
+		r.refused = fmt.Errorf("the report on line %d of stdout is not valid: %w", r.lines, err)
+		return nil
 	}
 	switch {
 	case w.Final:
-		r.result.End = fsm.EndFinal
+		r.result = runner.Result{End: fsm.EndFinal, Text: w.Message}
 	case w.Later:
-		r.result.End = fsm.EndLater
+		r.result = runner.Result{End: fsm.EndLater, Text: w.Message, Works: true}
 	case w.Error != "":
-		r.result.End = fsm.EndError
-	default:
-		return nil
+		r.result = runner.Result{End: fsm.EndError, Text: w.Error}
 	}
-	r.result.Text = cmp.Or(w.Error, w.Message)
 	return nil
+}
+
+// parse returns the report in a line, or why it is none.
+func (r *reports) parse(text []byte, cut bool) (w wire.WorkReport, err error) {
+	switch {
+	case cut:
+		return w, fmt.Errorf("it is longer than %d KiB", maxLine>>10)
+	case r.result.End != "":
+		return w, fmt.Errorf("it follows the one with %s", r.result.End)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	err = decoder.Decode(&w)
+	switch wrong, isWrong := errors.AsType[*json.UnmarshalTypeError](err); {
+	case isWrong:
+		return w, fmt.Errorf("%s cannot be a %s", wrong.Field, wrong.Value)
+	case err == nil && decoder.InputOffset() != int64(len(text)):
+		return w, errors.New("it has text after the JSON object")
+	case err == nil && w.Cursor != 0 && r.attempt.Work.To == 0:
+		return w, errors.New("it has a cursor, but the job has no range")
+	}
+	return w, err
+}
+
+// verdict returns the attempt's result. err is why the program failed, if it did.
+func (r *reports) verdict(err error) runner.Result {
+	switch {
+	case r.refused != nil:
+		return runner.Failed(r.refused)
+	case err != nil && r.result.End == fsm.EndError:
+		return runner.Failed(fmt.Errorf("%s; %w", r.result.Text, err))
+	case err != nil:
+		return runner.Failed(err)
+	}
+	r.result.End = cmp.Or(r.result.End, fsm.EndFinal)
+	return r.result
 }

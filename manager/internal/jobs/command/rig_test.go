@@ -127,7 +127,7 @@ func (r *rig) prepare(args ...string) (*Executor, runner.Attempt) {
 
 func (r *rig) run(ctx context.Context, args ...string) runner.Result {
 	e, a := r.prepare(args...)
-	return e.Execute(ctx, a)
+	return e.Redacting(e).Execute(ctx, a)
 }
 
 func (r *rig) shell(ctx context.Context, script string, args ...string) runner.Result {

@@ -24,7 +24,7 @@ type seccompData struct {
 	args   [6]uint64
 }
 
-// seccompAvailable returns why restrictSockets cannot work on this host, or nil.
+// seccompAvailable returns why socketFilter cannot work on this host, or nil.
 func seccompAvailable() error {
 	const consequence = "commands can open the manager's local socket"
 	if auditArch == 0 {
@@ -37,9 +37,9 @@ func seccompAvailable() error {
 	return nil
 }
 
-// restrictSockets forbids the calling thread to create unix sockets, other than connected pairs. Landlock does not
+// socketFilter forbids a process to create unix sockets, other than connected pairs. Landlock does not
 // govern connecting to one, and the manager's API, the gate and keosd trust every process of the manager's user.
-func restrictSockets() error {
+func socketFilter() *unix.SockFprog {
 	const (
 		load    = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
 		equal   = unix.BPF_JMP | unix.BPF_JEQ
@@ -64,11 +64,5 @@ func restrictSockets() error {
 		{Code: verdict, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)},
 		{Code: verdict, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)},
 	}
-	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	_, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
-		uintptr(unsafe.Pointer(&program)))
-	if errno != 0 {
-		return errno
-	}
-	return nil
+	return &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 }

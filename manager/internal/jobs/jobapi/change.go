@@ -26,12 +26,15 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
+	warning := ""
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		put := fsm.PutJob{Spec: job}
 		if err := s.state().Understood(put); err != nil { // before the operator is sent to repair a key
 			return 0, err
 		}
-		if err := s.checkJob(ctx, job); err != nil {
+		if err := s.checkJob(ctx, job); errors.Is(err, action.ErrRefusedNow) {
+			warning = err.Error()
+		} else if err != nil {
 			return 0, err
 		}
 		if put.Due, err = s.firstDue(job); err != nil {
@@ -42,7 +45,7 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	resp, err := s.changed(index, job.ID)
+	resp, err := s.changed(index, job.ID, warning)
 	resp.Status, resp.Location = http.StatusCreated, "/cluster/jobs/"+job.ID
 	return resp, err
 }
@@ -64,10 +67,14 @@ func parseJob(q wire.JobRequest) (fsm.JobSpec, error) {
 	return job, &wire.Error{Status: http.StatusBadRequest, Code: code, Message: invalid.Message(), Hint: hint}
 }
 
-// checkJob refuses a job that could never run, and an action that this member cannot check.
+// checkJob refuses a job that could never run, and an action that this member cannot check. An error that matches
+// action.ErrRefusedNow is only a warning.
 func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 	if _, known := s.state().Members[job.Member]; job.Member != "" && !known {
 		return notFound(fsm.ErrMember, job.Member)
+	}
+	if _, known := s.state().Jobs[job.When.Follows]; job.When.Follows != "" && !known {
+		return notFound(fsm.ErrNoJob, job.When.Follows)
 	}
 	if job.Kind != fsm.JobAction {
 		return nil
@@ -75,9 +82,9 @@ func (s *server) checkJob(ctx context.Context, job fsm.JobSpec) error {
 	if s.Check == nil {
 		return s.unchecked("it has no node")
 	}
-	err := s.Check(ctx, job.Action)
-	if err == nil {
-		return nil
+	err := s.Check(ctx, job)
+	if err == nil || errors.Is(err, action.ErrRefusedNow) {
+		return err
 	}
 	text, hint := err.Error(), "nothing was changed"
 	if problem, ok := errors.AsType[*action.Problem](err); ok {
@@ -118,13 +125,14 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 }
 
 // changed is the response to a change of a job.
-func (s *server) changed(index uint64, id string) (api.Response, error) {
+func (s *server) changed(index uint64, id, warning string) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
 	if err != nil { // it was removed since
 		return api.Response{}, err
 	}
-	return api.Response{Body: wire.JobSet{Index: index, Job: jobView(state, s.cluster.Peers(), j, s.now())}}, nil
+	view := jobView(state, s.cluster.Peers(), j, s.now())
+	return api.Response{Body: wire.JobSet{Index: index, Job: view, Warning: warning}}, nil
 }
 
 // change proposes the command that build makes for the job in the request's path. The job is looked up only after the
@@ -163,7 +171,25 @@ func (s *server) update(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	return s.changed(index, r.PathValue("id"))
+	return s.changed(index, r.PathValue("id"), "")
+}
+
+// settle ends the doubt about a firing.
+func (s *server) settle(r *api.Request) (api.Response, error) {
+	var body wire.SettleRequest
+	if err := r.Decode(&body); err != nil {
+		return api.Response{}, err
+	}
+	if body.Firing == 0 || body.Done == nil {
+		return api.Response{}, badInput(`such as {"firing":7,"done":true}`, `"firing" and "done" are required`)
+	}
+	index, err := s.change(r, body, func(j fsm.Job) (fsm.Command, error) {
+		return fsm.SettleFiring{ID: j.Spec.ID, Firing: body.Firing, Done: *body.Done}, nil
+	})
+	if err != nil {
+		return api.Response{}, err
+	}
+	return s.changed(index, r.PathValue("id"), "")
 }
 
 func (s *server) remove(r *api.Request) (api.Response, error) {

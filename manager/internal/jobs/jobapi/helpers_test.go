@@ -77,7 +77,7 @@ func newWorld(t *testing.T) *world {
 		m := &member{world: w, logs: runner.Logs(t.TempDir())}
 		cfg := Config{Logs: m.logs}
 		if id != "w" {
-			cfg.Check = func(context.Context, fsm.ActionSpec) error { return w.checkErr }
+			cfg.Check = func(context.Context, fsm.JobSpec) error { return w.checkErr }
 		}
 		conf := api.Config{Self: id, Cluster: m, Control: m, Client: &http.Client{Transport: w}}
 		conf.Extensions = []api.Extension{{Name: "jobs", Routes: Routes(conf, cfg)}}

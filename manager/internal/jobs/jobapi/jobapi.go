@@ -20,7 +20,7 @@ type Config struct {
 	Logs runner.Logs
 	// Check checks an action's key, permission and data against the chain, like action.Sender.Check. It is nil on a
 	// member without a node.
-	Check func(context.Context, fsm.ActionSpec) error
+	Check func(context.Context, fsm.JobSpec) error
 }
 
 // server implements the handlers.
@@ -60,6 +60,7 @@ func Routes(c api.Config, cfg Config) []api.Route {
 		{Method: http.MethodDelete, Path: job, Role: wire.Admin, Query: []string{"force"}, Handle: s.remove},
 		{Method: post, Path: job + "/run", Role: wire.Operate, Query: wait, Handle: s.run},
 		{Method: post, Path: job + "/redo", Role: wire.Operate, Query: wait, Body: true, Handle: s.redo},
+		{Method: post, Path: job + "/settle", Role: wire.Operate, Body: true, Handle: s.settle},
 
 		{Method: get, Path: "/cluster/workers", Role: wire.Read, Handle: s.workers},
 		{Method: post, Path: "/cluster/work/claim", Role: wire.Worker, Query: wait, Body: true, Handle: s.claim},

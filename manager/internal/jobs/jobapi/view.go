@@ -88,6 +88,8 @@ func scheduleText(spec fsm.JobSpec) string {
 		return fmt.Sprintf("at block %d", w.AtBlock)
 	case w.On != "":
 		return "on " + w.On
+	case w.Follows != "":
+		return "after each success of " + w.Follows
 	case spec.Range.To != 0:
 		return fmt.Sprintf("blocks %d to %d", spec.Range.From, spec.Range.To)
 	case spec.HasRange():
@@ -100,22 +102,33 @@ func definition(spec fsm.JobSpec) wire.JobDefinition {
 	w, length := spec.When, wire.FormatLength
 	d := wire.JobDefinition{
 		Every: length(w.Every), Cron: w.Cron, Timezone: w.Zone, After: length(w.After),
-		EveryBlocks: w.Blocks, AtBlock: w.AtBlock, On: w.On,
+		EveryBlocks: w.Blocks, AtBlock: w.AtBlock, On: w.On, Follows: w.Follows,
 		Jitter: length(spec.Jitter), Late: length(spec.Late), CatchUp: spec.CatchUp,
 		Member: spec.Member, Holder: spec.Holder, Timeout: length(spec.Timeout), Stall: length(spec.Stall),
 		Retries: spec.Retries, Backoff: length(spec.Backoff), Space: spec.Space, Program: spec.HasProgram,
 		Needs: spec.Needs, Params: json.RawMessage(spec.Params), Keep: length(spec.Keep), Removes: spec.Removes,
 	}
-	if a := spec.Action; spec.Kind == fsm.JobAction {
-		d.Action = &wire.JobAction{
-			Account: a.Account, Name: a.Name, Permission: a.Actor + "@" + a.Permission, KeyFile: a.KeyFile,
-			Data: json.RawMessage(a.Data), NotYet: a.NotYet,
-		}
+	if spec.Kind == fsm.JobAction {
+		d.Action = new(actionView(spec.Action))
+	}
+	for _, a := range spec.MoreActions {
+		d.MoreActions = append(d.MoreActions, actionView(a))
 	}
 	if spec.HasRange() {
 		d.Range = new(wire.JobRange(spec.Range))
 	}
 	return d
+}
+
+func actionView(a fsm.ActionSpec) wire.JobAction {
+	v := wire.JobAction{
+		Account: a.Account, Name: a.Name, Permission: a.Actor + "@" + a.Permission, KeyFile: a.KeyFile,
+		Data: json.RawMessage(a.Data), NotYet: a.NotYet,
+	}
+	for _, s := range a.Cosigners {
+		v.Cosigners = append(v.Cosigners, wire.JobSigner{Permission: s.Actor + "@" + s.Permission, KeyFile: s.KeyFile})
+	}
+	return v
 }
 
 func firingView(j fsm.Job) *wire.JobFiring {
@@ -126,6 +139,7 @@ func firingView(j fsm.Job) *wire.JobFiring {
 	v := &wire.JobFiring{
 		Trigger: f.Trigger.Kind, Subject: f.Trigger.Subject, Started: wire.FormatMillis(f.Started),
 		From: f.Trigger.First, To: f.Trigger.Last, Attempts: f.Attempts, Running: []wire.JobAttempt{}, Message: f.Text,
+		Due: wire.FormatMillis(f.Trigger.At), Doubt: f.Doubt,
 	}
 	if f.Trigger.Kind != fsm.TriggerRemoval {
 		v.Number = j.NextFiring()

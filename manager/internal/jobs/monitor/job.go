@@ -24,6 +24,8 @@ const (
 	// finalityPatience is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
 	finalityPatience = 10 * time.Minute
+	// failedSearches is how many attempts may fail to find an expired transaction: enough for every usual member.
+	failedSearches = 5
 	// A range is behind if it lacks the blocks of its period and of behindBy. It has behindGrace to catch up.
 	behindBy    = 10 * time.Minute
 	behindGrace = 30 * time.Minute
@@ -48,7 +50,7 @@ func (j job) checkFailures() {
 	}
 	reason, since := "", int64(0)
 	for _, r := range slices.Backward(j.Results) {
-		if r.Outcome == fsm.JobDone {
+		if r.Outcome == fsm.JobDone || r.Outcome == fsm.JobUnneeded {
 			break
 		}
 		if r.Outcome == fsm.JobFailed || r.Outcome == fsm.JobUnknown {
@@ -66,7 +68,22 @@ func (j job) checkFailures() {
 
 // unresolved reports whether the job's transaction should long have been found or given up.
 func (j job) unresolved() bool {
-	return j.Firing != nil && j.Firing.Tx != nil && age(j.snapshot, j.Firing.Tx.Expires) > finalityPatience
+	if j.Firing == nil || j.Firing.Tx == nil {
+		return false
+	}
+	expired := age(j.snapshot, j.Firing.Tx.Expires)
+	return expired > finalityPatience || expired > 0 && j.Firing.Pieces[0].Failures >= failedSearches
+}
+
+func (j job) askToSettle(d *status.Draft) {
+	d.Hint("look for it on the chain, then: roundtable job settle %s --done, or --not-done", j.Spec.ID)
+}
+
+func (j job) checkDoubt() {
+	if j.InDoubt() && j.Firing.Tx == nil {
+		j.askToSettle(j.add(wire.AlertJobInDoubt, "job %s may have sent its action already, and waits for you", j.Spec.ID).
+			Detail(": %s", j.Firing.Doubt).SinceAbout(j.Firing.Started))
+	}
 }
 
 func (j job) outlook() schedule.Outlook {
@@ -81,15 +98,15 @@ func (j job) checkTransaction() {
 	if o := j.outlook(); o.Stuck {
 		reason = o.Waits
 	}
-	j.add(wire.AlertJobStuck, "job %s does not know whether its transaction took effect", j.Spec.ID).
+	j.askToSettle(j.add(wire.AlertJobStuck, "job %s does not know whether its transaction took effect", j.Spec.ID).
 		Detail(": %s expired %s ago%s", tx.ID, ageText(j.snapshot, tx.Expires), because(reason)).
-		Since(tx.Expires).Severity(wire.Warning)
+		Since(tx.Expires).Severity(wire.Warning))
 }
 
 // checkProgress raises at most one alert, for the most direct cause. Where the state does not tell when the problem
 // began, the alert is raised at once, and its grace period does the waiting.
 func (j job) checkProgress() {
-	if j.snapshot.Leaderless() || j.unresolved() { // without a leader, this member's state may be out of date
+	if j.snapshot.Leaderless() || j.unresolved() || j.InDoubt() { // without a leader, this member's state may be out of date
 		return
 	}
 	s, id, o := j.snapshot, j.Spec.ID, j.outlook()

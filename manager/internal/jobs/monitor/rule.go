@@ -24,6 +24,7 @@ func Rule() status.Rule {
 		warning(wire.AlertJobFailing, 0),
 		warning(wire.AlertJobOverdue, startPatience),
 		warning(wire.AlertJobStuck, laterPatience),
+		warning(wire.AlertJobInDoubt, 0),
 		warning(wire.AlertJobBehind, behindGrace),
 		warning(wire.AlertJobFileRefused, 0),
 		warning(wire.AlertJobFilesDiffer, copyGrace),
@@ -38,6 +39,7 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Jobs)) {
 		j := job{Job: s.State.Jobs[id], snapshot: s, alerts: alerts}
 		j.checkTransaction()
+		j.checkDoubt()
 		switch {
 		case j.Disabled:
 		case j.Orphaned():

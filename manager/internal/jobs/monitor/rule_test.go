@@ -140,6 +140,12 @@ var ruleCases = []struct {
 	{"a transaction awaits finality", func(_ snapshot, j jobState) { sign(j, 4*time.Minute) }, ""},
 	{"an unresolved transaction", func(_ snapshot, j jobState) { sign(j, 11*time.Minute); j.Disabled = true },
 		"warning job_stuck: job feed does not know whether its transaction took effect: 8f1c expired 11 min ago"},
+	{"no member has its blocks", func(_ snapshot, j jobState) {
+		sign(j, 2*time.Minute)
+		j.Firing.Pieces[0].Failures = failedSearches
+	}, "warning job_stuck: job feed does not know whether its transaction took effect"},
+	{"a firing in doubt", func(_ snapshot, j jobState) { sign(j, time.Minute); j.Firing.Tx, j.Firing.Doubt = nil, "why" },
+		"warning job_in_doubt: job feed may have sent its action already, and waits for you: why"},
 
 	{"a range keeps up", func(_ snapshot, j jobState) { follow(j, 1200) }, ""},
 	{"a range is behind", func(_ snapshot, j jobState) { follow(j, 7200) },

@@ -146,7 +146,8 @@ func (a *attempt) perform(ctx context.Context, advanced func()) Result {
 	output, closeOutput := a.openLog()
 	defer closeOutput()
 	return executor.Execute(ctx, Attempt{
-		Job: a.job, Work: a.work, Dir: a.dir, Log: output, Until: func() time.Time { return *a.until.Load() },
+		Job: a.job, Work: a.work, Member: a.cfg.Member, Dir: a.dir, Log: output,
+		Until:  func() time.Time { return *a.until.Load() },
 		Report: func(r wire.WorkReport) error { return a.report(r, advanced) },
 	})
 }
@@ -212,7 +213,7 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	var err error
 	for last := false; !last && err == nil; {
 		if r, last = a.pending.take(); last {
-			r.End, r.Block, r.BlockTime = result.End, result.Block, result.BlockTime
+			r.End, r.Block, r.BlockTime, r.Works = result.End, result.Block, result.BlockTime, result.Works
 			if r.Text = result.Text; r.Text == "" {
 				r.Text = a.pending.message()
 			}
@@ -225,7 +226,7 @@ func (a *attempt) finish(ctx context.Context, result Result) {
 	if !errors.Is(err, fsm.ErrGap) { // before a gap, the cursor and the items are valid
 		r = fsm.ReportAttempt{}
 	}
-	r.End, r.Text = fsm.EndError, err.Error()
+	r.End, r.Text, r.Works = fsm.EndError, err.Error(), false
 	if err := a.commit(ctx, r); err != nil && !errors.Is(err, errGone) {
 		a.cfg.Log.Warn("cannot report the end of an attempt", "job", a.work.Job, logkey.Err, err)
 	}
@@ -237,9 +238,10 @@ func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 	for first := time.Now(); ctx.Err() == nil; {
 		sent := time.Now()
 		limited, cancel := context.WithTimeout(ctx, schedule.Heartbeat)
-		_, err := a.cfg.Cluster.Propose(limited, r, "")
-		cancel()
 		state, _ := a.cfg.Cluster.View()
+		_, err := a.cfg.Cluster.Propose(limited, Understandable(state, r), "")
+		cancel()
+		state, _ = a.cfg.Cluster.View()
 		piece, current := state.Jobs[r.ID].PieceOf(r.Attempt)
 		refusal, refused := errors.AsType[*fsm.Refusal](err)
 		switch {

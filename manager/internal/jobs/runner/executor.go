@@ -20,10 +20,11 @@ type Executor interface {
 
 // Attempt is one attempt as its executor sees it.
 type Attempt struct {
-	Job  fsm.Job   // as it was when the attempt began
-	Work wire.Work // Work.Attempt is the attempt's id
-	Dir  string    // the job's folder on this member; it exists if the job has a program
-	Log  io.Writer // the attempt's output; safe for concurrent use, and never fails
+	Job    fsm.Job   // as it was when the attempt began
+	Work   wire.Work // Work.Attempt is the attempt's id
+	Member string    // who runs it
+	Dir    string    // the job's folder on this member; it exists if the job has a program
+	Log    io.Writer // the attempt's output; safe for concurrent use, and never fails
 
 	// Report passes on progress, and never waits for the cluster. It ignores Final, Later and Error: the result ends
 	// the attempt. After an error, the executor must end the work with that error.
@@ -40,6 +41,7 @@ type Result struct {
 	Block uint32 // with EndFinal of an action: the irreversible block that has its transaction
 	// BlockTime is the time of Block in Unix ms.
 	BlockTime int64
+	Works     bool // with EndLater: the chain or the program gave that answer
 }
 
 // Failed returns the result of an attempt that ended with an error.

@@ -32,6 +32,9 @@ func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 	}
 	if trigger.Kind == fsm.TriggerEvent {
 		w.Event = &wire.WorkEvent{Kind: job.Spec.When.On, Subject: trigger.Subject}
+		if job.Spec.When.Follows != "" {
+			w.Event.Kind = "job.done"
+		}
 	}
 	if trigger.Kind == fsm.TriggerRemoval {
 		w.Firing, w.Space, w.Remove = 0, 0, expiredItem(job)
@@ -75,7 +78,7 @@ func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	case r.Final:
 		c.End = fsm.EndFinal
 	case r.Later:
-		c.End = fsm.EndLater
+		c.End, c.Works = fsm.EndLater, true
 	case failed:
 		c.End, c.Text = fsm.EndError, r.Error
 	}
@@ -99,6 +102,19 @@ func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 		c.Items = append(c.Items, item)
 	}
 	return c, nil
+}
+
+// Understandable returns a report, or the nearest one that the members understand until their upgrade is finalized.
+func Understandable(state *fsm.State, r fsm.ReportAttempt) fsm.ReportAttempt {
+	if state.Understood(r) == nil {
+		return r
+	}
+	if r.Works = false; r.End == fsm.EndUnneeded {
+		r.End = fsm.EndLater
+	} else if r.End == fsm.EndInDoubt {
+		r.End = fsm.EndError
+	}
+	return r
 }
 
 func reportedItem(w wire.WorkItem, member string) (fsm.Item, error) {

@@ -22,6 +22,7 @@ type look struct {
 
 	unfit     map[string]string // by member: why its node is not synced and well; "": it is
 	head, lib uint32            // the highest of the fit members; 0: unknown
+	headTime  int64             // Unix ms: of head
 	attempts  int               // running or proposed
 	actions   int               // action jobs that have a transaction, or may soon
 }
@@ -32,6 +33,7 @@ func newLook(s *fsm.State, peers map[string]health.Peer, at time.Time) *look {
 	for id := range s.Members {
 		if l.unfit[id] = control.NodeUnfit(s, id, peers[id], best, at); l.unfit[id] == "" {
 			l.head, l.lib = max(l.head, peers[id].Report.Head.Num), max(l.lib, peers[id].Report.LIB)
+			l.headTime = max(l.headTime, peers[id].Report.Head.Slot.UnixMilli())
 		}
 	}
 	for _, j := range s.Jobs {
@@ -111,9 +113,13 @@ func (l *look) fire(j fsm.Job) decision {
 	case len(j.Queue) > 0:
 		fire := newFire(j)
 		fire.Queued = j.Queue[0].Index
-		return l.start(j, fire, j.Queue[0].At, j.Queue[0].Last)
+		return l.start(j, fire, j.Queue[0].At, max(j.Queue[0].Last, followedBlock(j, j.Queue[0])))
 	case j.Orphaned():
 		return decision{wait: orphaned, stuck: true}
+	case when.Follows != "" && l.state.Jobs[when.Follows].Revision == 0:
+		return decision{wait: fmt.Sprintf("there is no job %q, which it follows", when.Follows), stuck: true}
+	case when.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0:
+		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:
 		return decision{}
 	case when.After != 0, when == fsm.JobSchedule{} && j.Spec.HasRange():
@@ -122,6 +128,22 @@ func (l *look) fire(j fsm.Job) decision {
 		return l.fireWhenDue(j)
 	}
 	return decision{}
+}
+
+// followedBlock returns the block with the result of the job that a firing follows; 0 if there is none.
+func followedBlock(j fsm.Job, t fsm.Trigger) uint32 {
+	if j.Spec.When.Follows == "" {
+		return 0
+	}
+	return t.Block
+}
+
+// boundLostLog waits for a block that is newer than a recovery. Only later blocks are certain not to have fired [J6].
+func (l *look) boundLostLog(j fsm.Job) decision {
+	if l.headTime <= j.Lost.Until {
+		return stuck(j.Lost.Until, "no synced node has reported a block since the recovery")
+	}
+	return decision{command: fsm.BoundLostLog{ID: j.Spec.ID, Lost: fsm.LostLog{Until: j.Lost.Until, Head: l.head}}}
 }
 
 // fireAfterLast plans a job that counts from its last firing: one with After, or a range that follows the chain.
@@ -186,6 +208,9 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 		if last := lastResult(j); last.Ended > since && last.Attempts > 0 {
 			why = fmt.Sprintf("firing %d was still running", last.Firing)
 		}
+		if fire.MayRepeat(j) {
+			why = "the log of that time was lost, so it may or may not have fired"
+		}
 		fire.Skip = fmt.Sprintf("it was due at %s: %s", dueText(j), cmp.Or(d.wait, why))
 		d.command, d.starts = fire, false
 	}
@@ -198,6 +223,9 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 func (l *look) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
 	if j.Orphaned() {
 		return stuck(since, orphaned)
+	}
+	if j.Spec.Kind == fsm.JobAction && fire.MayRepeat(j) { // it begins in doubt, and needs no runner
+		return decision{command: fire, at: since}
 	}
 	on, reason := l.choose(j, "", needs)
 	if reason != "" {

@@ -17,6 +17,8 @@ func (l *look) proceed(j fsm.Job) decision {
 	}
 	p, at, ok := l.nextPiece(j)
 	switch {
+	case j.InDoubt() && f.Tx == nil:
+		return decision{wait: "the operator must say whether it took effect"}
 	case !ok:
 		return decision{}
 	case l.millis() < at && p.Laters > 0:
@@ -24,7 +26,7 @@ func (l *look) proceed(j fsm.Job) decision {
 	case l.millis() < at:
 		return decision{at: at, wait: "the last attempt failed on " + p.FailedOn}
 	}
-	on, reason := l.choose(j, p.FailedOn, p.Last)
+	on, reason := l.choose(j, p.FailedOn, max(p.Last, followedBlock(j, f.Trigger)))
 	switch {
 	case reason != "":
 		return stuck(at, reason)
@@ -65,11 +67,11 @@ func (l *look) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	return l.pauseEnd(p.Ended, pause)
 }
 
-// giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose transaction may still take
-// effect always goes on [J4].
+// giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose outcome is unknown always
+// goes on [J4].
 func (l *look) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
-	if f.Tx != nil || f.Running() > 0 {
+	if j.Unsettled() || f.Running() > 0 {
 		return "", ""
 	}
 	first := f.Pieces[0]

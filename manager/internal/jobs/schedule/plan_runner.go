@@ -21,7 +21,7 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 	}
 	var able, unable []string
 	for _, id := range l.state.MemberIDs() {
-		if j.Spec.Member != id && (j.Spec.Member != "" || !l.state.Members[id].TakesTransactions()) {
+		if !candidate(l.state, j, id) {
 			continue
 		}
 		if why := l.unable(j, id, needs); why != "" {
@@ -29,6 +29,9 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 		} else {
 			able = append(able, id)
 		}
+	}
+	if searcher := l.searcher(j, len(able) > 0); searcher != "" {
+		able = []string{searcher}
 	}
 	switch {
 	case len(able)+len(unable) == 0 && j.Spec.Member != "":
@@ -41,7 +44,7 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 	id := slices.MinFunc(able, func(a, b string) int {
 		return cmp.Or(
 			control.CompareBool(a == failedOn, b == failedOn),
-			control.CompareBool(l.holds(a), l.holds(b)),
+			control.CompareBool(holds(l.state, a), holds(l.state, b)),
 			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key lies beside the file
 			control.CompareBool(l.unheard(a), l.unheard(b)),
 			cmp.Compare(runningOn(j, a), runningOn(j, b)),
@@ -55,31 +58,64 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 	return &fsm.Runner{Member: id, Incarnation: l.state.Members[id].Incarnation}, ""
 }
 
-// unable returns why a member cannot run a job now, or "".
-func (l *look) unable(j fsm.Job, id string, needs uint32) string {
-	report := l.peers[id].Report
+// searcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
+// Searching needs only the blocks, so once the usual members have failed, or if none is able, every node gets a turn.
+func (l *look) searcher(j fsm.Job, anyAble bool) string {
+	const usualTries = 2
+	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
+		return ""
+	}
+	fit := slices.DeleteFunc(l.state.MemberIDs(), func(id string) bool {
+		return l.unfit[id] != "" || l.peers[id].Report.Leaving
+	})
+	if len(fit) == 0 {
+		return ""
+	}
+	return fit[max(slices.IndexFunc(fit, func(id string) bool { return id > j.Runner }), 0)]
+}
+
+func candidate(s *fsm.State, j fsm.Job, id string) bool {
+	return j.Spec.Member == id || j.Spec.Member == "" && s.Members[id].TakesTransactions()
+}
+
+// MayRun reports whether a job's definition lets a member run it. Any other member only searches for its transaction.
+func MayRun(s *fsm.State, j fsm.Job, id string) bool {
+	return candidate(s, j, id) && barred(s, j, id) == ""
+}
+
+// barred returns why a job's definition keeps a member from running it, or "".
+func barred(s *fsm.State, j fsm.Job, id string) string {
 	switch {
-	case j.Spec.Kind == fsm.JobAction && l.state.Members[id].Reader:
+	case j.Spec.Kind == fsm.JobAction && s.Members[id].Reader:
 		return "is a reader: its node takes no transactions"
-	case l.unfit[id] != "":
-		return l.unfit[id]
-	case report.Leaving:
-		return "is about to stop"
-	case j.Spec.Member == "" && l.state.Members[id].Maintenance:
+	case j.Spec.Member == "" && s.Members[id].Maintenance:
 		return "is in maintenance"
 	case j.Spec.HasProgram && j.Files[id] == "":
 		return "does not have the job's file"
 	case j.Spec.HasProgram && !j.HasFile(id):
 		return "has another version of the job's file"
-	case l.holds(id) && !j.Spec.Holder:
+	case holds(s, id) && !j.Spec.Holder:
 		return "holds the lease, and the job does not have holder = true"
+	}
+	return ""
+}
+
+// unable returns why a member cannot run a job now, or "".
+func (l *look) unable(j fsm.Job, id string, needs uint32) string {
+	switch report, why := l.peers[id].Report, barred(l.state, j, id); {
+	case l.unfit[id] != "":
+		return l.unfit[id]
+	case report.Leaving:
+		return "is about to stop"
+	case why != "":
+		return why
 	case report.LIB < needs:
 		return fmt.Sprintf("block %d is not irreversible on its node yet", needs)
 	}
 	return ""
 }
 
-func (l *look) holds(id string) bool { return l.state.Lease.Open() && l.state.Lease.Holder == id }
+func holds(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
 
 // unheard reports whether a member's last report is older than this leadership: one that died together with the
 // previous leader looks alive for another second.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -25,6 +26,8 @@ type world struct {
 	dir     string
 	execute func(context.Context, *process, runner.Attempt) runner.Result
 	applied func(before, after *fsm.State, e fsm.Entry) // called with mu held, for accepted entries
+	skew    map[string]time.Duration                    // by member: how far its clock is ahead
+	records map[string]fsm.Member                       // as they were at first
 	wg      sync.WaitGroup
 
 	mu        sync.Mutex
@@ -54,6 +57,7 @@ var (
 func newWorld(t *testing.T, seed uint64, dir string) *world {
 	w := &world{T: t, seed: seed, born: time.Now(), dir: dir, processes: map[string]*process{}, depose: func() {}}
 	w.state, _ = controltest.World()
+	w.skew, w.records = map[string]time.Duration{}, w.state.Members
 	w.applied = func(_, _ *fsm.State, _ fsm.Entry) {}
 	return w
 }
@@ -115,13 +119,13 @@ func (w *world) start(id string) {
 	p := &process{w: w, id: id, changed: make(chan struct{})}
 	p.incarnation = fmt.Sprintf("%s%031x", id, time.Now().UnixNano())
 	p.ctx, p.stop = context.WithCancel(context.Background())
-	var m fsm.Member
-	w.locked(func() { w.processes[id], m = p, w.state.Members[id] })
+	w.locked(func() { w.processes[id] = p })
+	m := w.records[id]
 	m.Incarnation, m.Raft, m.API, m.Fence = p.incarnation, id+":1", "https://"+id, "gate"
 	if _, err := w.append(fsm.Entry{At: time.Now().UnixMilli(), By: id, Command: fsm.PutMember{Member: m}}); err != nil {
 		w.Fatal(err)
 	}
-	r := runner.New(runner.Config{Member: id, Incarnation: p.incarnation, Cluster: p, Dir: w.dir,
+	r := runner.New(runner.Config{Member: id, Incarnation: p.incarnation, Cluster: p, Dir: w.dir, Now: p.now,
 		Executors: map[fsm.JobKind]runner.Executor{fsm.JobAction: p, fsm.JobCommand: p}})
 	w.wg.Go(func() { r.Run(p.ctx) })
 }
@@ -136,7 +140,7 @@ func (w *world) lead(id string) {
 		w.locked(func() { off = w.clockOff })
 		return off, 0
 	}
-	w.wg.Go(func() { schedule.Lead(ctx, schedule.Config{Cluster: p, Clock: clock}, time.Now()) })
+	w.wg.Go(func() { schedule.Lead(ctx, schedule.Config{Cluster: p, Clock: clock, Now: p.now}, p.now()) })
 }
 
 func (w *world) cutOff(id string, cut bool) {
@@ -153,6 +157,8 @@ func (w *world) end() {
 	w.wg.Wait()
 }
 
+func (p *process) now() time.Time { return time.Now().Add(p.w.skew[p.id]) }
+
 func (p *process) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	return p.w.execute(ctx, p, a)
 }
@@ -168,15 +174,15 @@ func (p *process) Peers() map[string]health.Peer {
 	p.w.locked(func() {
 		for id, other := range p.w.processes {
 			r := health.Report{Incarnation: other.incarnation, Node: "running", Fit: true, LIB: p.w.lib()}
-			r.Head.Num = r.LIB + 2
-			peers[id] = health.Peer{Alive: !other.cut && other.ctx.Err() == nil, Seen: time.Now(), Report: r}
+			r.Head = chain.Block{Num: r.LIB + 2, Slot: chain.SlotAt(time.Now().UnixMilli())}
+			peers[id] = health.Peer{Alive: !other.cut && other.ctx.Err() == nil, Seen: p.now(), Report: r}
 		}
 	})
 	return peers
 }
 
 func (p *process) Propose(ctx context.Context, c fsm.Command, _ string) (uint64, error) {
-	w, e := p.w, fsm.Entry{At: time.Now().UnixMilli(), By: p.id, Command: c}
+	w, e := p.w, fsm.Entry{At: p.now().UnixMilli(), By: p.id, Command: c}
 	var cut, lossy bool
 	w.locked(func() { cut, lossy = p.cut, w.lossy })
 	if cut {

@@ -71,17 +71,18 @@ func (d *document) syntaxError(err error) *Error {
 }
 
 // fail records a problem with a key, unless there is one already.
-func (d *document) fail(key, hint, cause string) {
+func (d *document) fail(key string, repeat int, hint, cause string) {
 	if d.err == nil {
-		d.err = &Error{File: d.file, Line: d.line(key), Key: printable(key), Cause: printable(cause), Hint: hint}
+		d.err = &Error{File: d.file, Line: d.line(key, repeat), Key: printable(key), Cause: printable(cause), Hint: hint}
 	}
 }
 
-// line returns the line of a key, or of the innermost table around it; 0 if there is neither.
-func (d *document) line(key string) int {
+// line returns the line of a key, or of the innermost table around it; 0 if there is neither. Of repeated sections, it
+// looks only into the one with the number repeat.
+func (d *document) line(key string, repeat int) int {
 	var p unstable.Parser
 	p.Reset(d.text)
-	section, line, longest := "", 0, 0
+	section, line, longest, repeats := "", 0, 0, 0
 	for p.NextExpression() {
 		e := p.Expression()
 		var parts []string
@@ -95,7 +96,10 @@ func (d *document) line(key string) int {
 		} else {
 			section = name
 		}
-		if len(name) > longest && strings.HasPrefix(key+".", name) {
+		if e.Kind == unstable.ArrayTable && strings.HasPrefix(key+".", name) {
+			repeats++
+		}
+		if (repeat == 0 || repeats == 0 || repeats == repeat) && len(name) > longest && strings.HasPrefix(key+".", name) {
 			line, longest = p.Shape(last).Start.Line, len(name)
 		}
 	}

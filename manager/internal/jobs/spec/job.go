@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/authority"
-	"roundtable/internal/chainname"
 )
 
 const (
@@ -26,7 +24,6 @@ const (
 	defaultBackoff = 5 * time.Second
 	defaultPiece   = 1000
 	defaultMemory  = 1 << 30
-	defaultOutput  = 16 << 20
 )
 
 var (
@@ -37,7 +34,7 @@ var (
 // readJob reads all sections. The result is only meaningful if the document has no error afterwards.
 func readJob(id string, root table) Job {
 	root.refuseUnknown()
-	action, command, worker := root.section("action"), root.section("command"), root.section("worker")
+	actions, command, worker := root.sections("action"), root.section("command"), root.section("worker")
 	blocks, items := root.section("range"), root.section("items")
 
 	job := Job{Spec: fsm.JobSpec{ID: id, Kind: readKind(root), HasProgram: root.has("command")}}
@@ -48,9 +45,10 @@ func readJob(id string, root table) Job {
 	}
 	switch s.Kind {
 	case fsm.JobAction:
-		s.Action = readAction(action, s.HasProgram)
+		readActions(root, actions, s)
 		root.refuse("an action has no blocks, files or items", "range", "items", "space")
 		command.refuse("an action has no items", "remove")
+		command.refuse("the command of an action prints data, not reports", "reports")
 		if !s.HasProgram {
 			root.refuse("only a command or a worker can use it", "params", "stall")
 		}
@@ -62,8 +60,11 @@ func readJob(id string, root table) Job {
 	if root.has("range") {
 		s.Range = readRange(blocks)
 	}
+	if s.HasProgram && job.Command.NoReports && (root.has("range") || root.has("items")) {
+		command.fail("reports", "remove it", "a job with [range] or [items] needs its reports")
+	}
 	s.Keep = items.millis("keep", 0, time.Second)
-	if s.Params = root.object("params", time.RFC3339Nano); s.Params == "{}" {
+	if s.Params = root.json("params", time.RFC3339Nano, false); s.Params == "{}" {
 		s.Params = ""
 	}
 	readSchedule(root, s)
@@ -71,7 +72,7 @@ func readJob(id string, root table) Job {
 
 	var refusal *fsm.Refusal
 	if errors.As(s.Check(), &refusal) {
-		root.fail("", "shorten its data or params", "%s", refusal.Message)
+		root.fail("", "shorten its data or params, or split the job", "%s", refusal.Message)
 	}
 	return job
 }
@@ -115,55 +116,6 @@ func readAttempts(root table, s *fsm.JobSpec) {
 	s.Space = root.size("space", 0, 0)
 }
 
-func readAction(t table, hasProgram bool) fsm.ActionSpec {
-	t.require("account", `"eosio"`)
-	t.require("name", `"claimrewards"`)
-	t.require("permission", `"myproducer@claim"`)
-	t.require("key_file", `"claim.key"`)
-	a := fsm.ActionSpec{Account: t.text("account"), Name: t.text("name"), KeyFile: t.text("key_file")}
-	checkName(t, "account", a.Account)
-	checkName(t, "name", a.Name)
-
-	var ok bool
-	if a.Actor, a.Permission, ok = strings.Cut(t.text("permission"), "@"); !ok {
-		t.fail("permission", `such as "myproducer@claim"`, "must be written as ACCOUNT@PERMISSION")
-	}
-	checkName(t, "permission", a.Actor)
-	checkName(t, "permission", a.Permission)
-	if authority.ControlsAccount(a.Permission) {
-		t.fail("permission", "create a permission with a key of its own, and link it to this action only",
-			"a job must not sign with %s, which controls the whole account", a.Permission)
-	}
-
-	t.refusePrivateKey("key_file", a.KeyFile)
-	if !strings.ContainsAny(a.KeyFile, "./") && longWord.MatchString(a.KeyFile) {
-		t.fail("key_file", `name the file that holds the key, such as "claim.key"`, "looks like a key, not a file name")
-	}
-	a.NotYet = t.texts("not_yet", `["already claimed rewards"]`)
-	for _, part := range a.NotYet {
-		t.refusePrivateKey("not_yet", part)
-		if strings.TrimSpace(part) == "" {
-			t.fail("not_yet", "quote a part of the contract's message", "an empty text would match every refusal")
-		}
-	}
-	switch {
-	case hasProgram:
-		t.refuse("the command supplies the data", "data")
-	case t.has("data"):
-		a.Data = t.object("data", chainTime)
-	default:
-		a.Data = "{}"
-	}
-	return a
-}
-
-func checkName(t table, key, name string) {
-	if !chainname.Valid(name) {
-		t.fail(key, "a name has up to 12 of the characters a-z, 1-5 and '.'", "%q is not a name on the chain",
-			shorten(name))
-	}
-}
-
 // shorten cuts a wrong value for a message. It hides keys first, because a cut key would not be recognized.
 func shorten(text string) string { return fmt.Sprintf("%.40s", printable(text)) }
 
@@ -172,7 +124,8 @@ func readCommand(t table) *Command {
 	return &Command{
 		Run: readProgram(t, "run"), Remove: readProgram(t, "remove"), Env: readEnv(t),
 		Read: readPaths(t, "read"), Write: readPaths(t, "write"),
-		Memory: t.size("memory", defaultMemory, 1<<20), Output: t.size("output", defaultOutput, 1<<10),
+		Memory: t.size("memory", defaultMemory, 1<<20), Output: t.size("output", 0, 1<<10),
+		NoReports: t.has("reports") && !t.flag("reports"),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"roundtable/fsm"
 )
 
-// events lists the kinds of lines in the history that can fire a job. Those of jobs cannot, so that no loop forms.
+// events lists the kinds of lines in the history that can fire a job. Those of jobs cannot: see follows.
 var events = strings.Fields(`
 	alarm.backup alarm.blocks alarm.bootstrap alarm.config alarm.dirty alarm.doubled alarm.finality alarm.join
 	alarm.superseded alarm.votes
@@ -25,7 +25,7 @@ var events = strings.Fields(`
 	round.corrected round.filled round.missed round.schedule round.uncounted token.created token.removed`)
 
 func readSchedule(root table, s *fsm.JobSpec) {
-	ways := slices.DeleteFunc([]string{"every", "cron", "after", "every_blocks", "at_block", "on"},
+	ways := slices.DeleteFunc([]string{"every", "cron", "after", "every_blocks", "at_block", "on", "follows"},
 		func(key string) bool { return !root.has(key) })
 	if len(ways) > 1 {
 		root.fail(ways[1], "keep one of them, or make two jobs", "cannot be combined with %s", ways[0])
@@ -33,7 +33,10 @@ func readSchedule(root table, s *fsm.JobSpec) {
 	s.When = fsm.JobSchedule{
 		Every: root.millis("every", 0, time.Second), After: root.millis("after", 0, time.Second),
 		Blocks: root.blocks("every_blocks", 2), AtBlock: root.blocks("at_block", 1),
-		Cron: readCron(root), Zone: readZone(root), On: readEvent(root),
+		Cron: readCron(root), Zone: readZone(root), On: readEvent(root), Follows: root.text("follows"),
+	}
+	if follows := s.When.Follows; follows == s.ID || follows != "" && !fsm.JobName(follows) {
+		root.fail("follows", `such as follows = "claim" for claim.toml`, "must be the name of another job")
 	}
 	s.Jitter, s.Late = root.millis("jitter", 0, 0), root.millis("late", 0, time.Second)
 	s.CatchUp = root.flag("catch_up")
@@ -79,7 +82,7 @@ func readEvent(root table) string {
 	switch {
 	case kind == "" || slices.Contains(events, kind):
 	case strings.HasPrefix(kind, "job."):
-		root.fail("on", "let one command do both steps", "an event of a job cannot fire a job")
+		root.fail("on", `to fire after each success of another job, write follows = "NAME"`, "an event of a job cannot fire a job")
 	default:
 		hint := `such as "backup.done" or "lease.granted"; roundtable events shows recent ones`
 		if near := config.Nearest(kind, events); near != "" {

@@ -5,6 +5,7 @@
 package spec
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -37,7 +38,9 @@ type Command struct {
 	Read   []string // further absolute paths that it may read
 	Write  []string // and write
 	Memory uint64   // bytes
-	Output uint64   // bytes of one attempt
+	Output uint64   // bytes of one attempt; 0: no limit
+
+	NoReports bool `json:",omitempty"` // its stdout is only output. The tag keeps the digests of older files
 }
 
 // Parse reads the file of the job id. Its command's relative paths, and arguments such as "./feed.py", are resolved
@@ -80,14 +83,26 @@ func ParseRequest(id string, text []byte) (fsm.JobSpec, error) {
 		return fsm.JobSpec{}, doc.err
 	}
 	spec := readJob(id, root).Spec
-	if name := spec.Action.KeyFile; strings.Contains(name, "/") || strings.HasPrefix(name, ".") {
-		root.fail("action.key_file", `put the key into jobs.d on each member, and write its name, such as "claim.key"`,
-			"must be a plain file name in a job that is added through the API")
+	for _, name := range KeyFiles(spec) {
+		if strings.Contains(name, "/") || strings.HasPrefix(name, ".") {
+			root.fail("action.key_file", `put the key into jobs.d on each member, and write its name, such as "claim.key"`,
+				"must be a plain file name in a job that is added through the API")
+		}
 	}
 	if doc.err != nil {
 		return fsm.JobSpec{}, doc.err
 	}
 	return spec, nil
+}
+
+// KeyFiles returns the key files that a job names, as it names them.
+func KeyFiles(job fsm.JobSpec) (files []string) {
+	for _, a := range job.Actions() {
+		for _, s := range a.Signers() {
+			files = append(files, s.KeyFile)
+		}
+	}
+	return files
 }
 
 // Path resolves a path of a definition, such as an action's key file, against the jobs folder.
@@ -98,7 +113,13 @@ func Path(dir, path string) string {
 	return filepath.Join(dir, path)
 }
 
+// digest must stay the same for an unchanged file: members with different programs compare it.
 func (j Job) digest() string {
+	const formerOutputLimit = 16 << 20
+	if j.Command != nil {
+		j.Command = new(*j.Command)
+		j.Command.Output = cmp.Or(j.Command.Output, formerOutputLimit)
+	}
 	meaning, _ := json.Marshal([]any{j.Spec, j.Command}) //nolint:errchkjson // these types always encode
 	sum := sha256.Sum256(meaning)
 	return hex.EncodeToString(sum[:8])

@@ -42,7 +42,7 @@ func TestParse(t *testing.T) {
 	action := fsm.ActionSpec{
 		Account: "eosio", Name: "claimrewards", Actor: "mybp", Permission: "claim", KeyFile: "claim.key", Data: "{}",
 	}
-	plain := &Command{Run: []string{"report"}, Memory: 1 << 30, Output: 16 << 20}
+	plain := &Command{Run: []string{"report"}, Memory: 1 << 30}
 	for name, c := range map[string]struct {
 		text    string
 		change  func(*fsm.JobSpec)
@@ -124,10 +124,46 @@ func TestDataBecomesJSON(t *testing.T) {
 		`{ quotes = [{ value = 0x10, pair = "é&" }], x = 0.25 }`: `{"quotes":[{"pair":"é&","value":16}],"x":0.25}`,
 		"{ at = 2030-01-02T03:04:05.5+01:00, l = [] }":           `{"at":"2030-01-02T02:04:05.5","l":[]}`,
 		"{ at = 2030-01-02T03:04:05, day = 2030-01-02 }":         `{"at":"2030-01-02T03:04:05","day":"2030-01-02"}`,
-		`'{"n": 18446744073709551615, "a": null}'`:               `{"a":null,"n":18446744073709551615}`,
+		`["mybp", 7]`: `["mybp",7]`,
+		`'{"n": 18446744073709551615, "a": null}'`: `{"a":null,"n":18446744073709551615}`,
 	} {
 		if got := mustParse(t, claim+"data = "+data).Spec.Action.Data; got != want {
 			t.Errorf("%s: got %s, want %s", data, got, want)
+		}
+	}
+}
+
+func TestSeveralActionsAndPermissions(t *testing.T) {
+	const text = `follows = "claim"
+[[action]]
+account = "eosio"
+name = "first"
+permission = ["payer@cpu", "bp@jobs"]
+key_file = ["payer.key", "jobs.key"]
+data = ["bp"]
+[[action]]
+account = "eosio"
+name = "second"
+permission = "bp@jobs"
+key_file = "jobs.key"
+[command]
+run = ["true"]`
+	want := []fsm.ActionSpec{
+		{Account: "eosio", Name: "first", Actor: "payer", Permission: "cpu", KeyFile: "payer.key", Data: `["bp"]`,
+			Cosigners: []fsm.Signer{{Actor: "bp", Permission: "jobs", KeyFile: "jobs.key"}}},
+		{Account: "eosio", Name: "second", Actor: "bp", Permission: "jobs", KeyFile: "jobs.key"},
+	}
+	got := mustParse(t, text).Spec
+	if diff := cmp.Diff(want, got.Actions()); diff != "" || got.When.Follows != "claim" || fsm.Needs(fsm.PutJob{Spec: got}) != 7 {
+		t.Errorf("%+v: %s", got, diff)
+	}
+}
+
+// The digests are those that df4db59 computes. A member with another one would not run the job during an upgrade.
+func TestDigestsStayTheSame(t *testing.T) {
+	for text, want := range map[string]string{report: "39a15fa3f8c29786", claim: "6ecdbef841a4a7d8"} {
+		if got := mustParse(t, text).Digest; got != want {
+			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
 }
@@ -201,6 +237,13 @@ func TestRefusals(t *testing.T) {
 		{claim + `not_yet = [" "]`, "would match every refusal"},
 		{claim + `data = "owner"`, "action.data: must be a table"},
 		{claim + "data = {}" + report, "action.data: the command supplies the data"},
+		{`follows = "job"` + report, "follows: must be the name of another job"},
+		{"follows = \"a\"\nevery = \"1m\"" + report, "follows: cannot be combined with every"},
+		{report + "reports = false\n[range]", "needs its reports"},
+		{"action = []", "must have 1 to 8 actions"},
+		{strings.Repeat(action("[action]", "[[action]]"), 9), "must have 1 to 8 actions"},
+		{action("[action]", "[[action]]") + "[[action]]\naccount = 1", "job.toml:7: action.name: is missing"},
+		{action(`"claim.key"`, `["a.key", "b.key"]`), "names 2 files for 1 permissions"},
 		{claim + "[range]", "range: an action has no blocks"},
 		{claim + "[params]", "params: only a command or a worker"},
 		{claim + report + `remove = ["x"]`, "command.remove: an action has no items"},

@@ -20,11 +20,11 @@ const (
 
 // keys lists the keys of each section; "" is the top level.
 var keys = map[string][]string{
-	"": {"every", "cron", "timezone", "after", "every_blocks", "at_block", "on", "jitter", "late", "catch_up", "member",
-		"holder", "timeout", "stall", "retries", "backoff", "space", "params", "action", "command", "worker", "range",
-		"items"},
+	"": {"every", "cron", "timezone", "after", "every_blocks", "at_block", "on", "follows", "jitter", "late", "catch_up",
+		"member", "holder", "timeout", "stall", "retries", "backoff", "space", "params", "action", "command", "worker",
+		"range", "items"},
 	"action":  {"account", "name", "permission", "key_file", "not_yet", "data"},
-	"command": {"run", "remove", "env", "read", "write", "memory", "output"},
+	"command": {"run", "remove", "env", "read", "write", "memory", "output", "reports"},
 	"worker":  {"needs", "removes"},
 	"range":   {"from", "to", "piece", "parallel"},
 	"items":   {"keep"},
@@ -35,6 +35,7 @@ var keys = map[string][]string{
 type table struct {
 	doc    *document
 	name   string
+	repeat int            // counts the sections [[name]] from 1; 0 for [name]
 	values map[string]any // nil: the section is missing
 }
 
@@ -43,7 +44,7 @@ func (d *document) root() table { return table{doc: d, values: d.values} }
 func (t table) has(key string) bool { return t.values[key] != nil }
 
 func (t table) fail(key, hint, format string, args ...any) {
-	t.doc.fail(strings.Trim(t.name+"."+key, "."), hint, fmt.Sprintf(format, args...))
+	t.doc.fail(strings.Trim(t.name+"."+key, "."), t.repeat, hint, fmt.Sprintf(format, args...))
 }
 
 // section returns a section of the top level, after checking its keys.
@@ -52,9 +53,26 @@ func (t table) section(name string) table {
 	if !ok && t.has(name) {
 		t.fail(name, "write it as ["+name+"], with its keys on the following lines", "must be a section")
 	}
-	inner := table{t.doc, name, values}
+	inner := table{doc: t.doc, name: name, values: values}
 	inner.refuseUnknown()
 	return inner
+}
+
+// sections returns the sections [[name]], or else the one section [name].
+func (t table) sections(name string) (all []table) {
+	list, repeated := t.values[name].([]any)
+	if !repeated {
+		return []table{t.section(name)}
+	}
+	for i, element := range list {
+		values, ok := element.(map[string]any)
+		if !ok {
+			t.fail(name, "write each as [["+name+"]], with its keys on the following lines", "must be a list of sections")
+		}
+		all = append(all, table{doc: t.doc, name: name, repeat: i + 1, values: values})
+		all[i].refuseUnknown()
+	}
+	return all
 }
 
 func (t table) refuseUnknown() {
@@ -117,6 +135,14 @@ func (t table) texts(key, example string) []string {
 		t.fail(key, "such as "+key+" = "+example, "must be a list of strings")
 	}
 	return texts
+}
+
+// oneOrMore returns a text, or a list of them. The result is never empty.
+func (t table) oneOrMore(key, example string) []string {
+	if list, _ := t.values[key].([]any); len(list) == 0 {
+		return []string{t.text(key)}
+	}
+	return t.texts(key, example)
 }
 
 func (t table) flag(key string) bool {

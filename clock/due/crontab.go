@@ -1,0 +1,145 @@
+package due
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/adhocore/gronx"
+)
+
+// cronYears is how far ahead an expression may be due: the 29th of February falls on a given weekday at least every 40.
+const cronYears = 41
+
+var nicknames = map[string]string{
+	"@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
+	"@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
+}
+
+// cronField is one of the five fields of an expression.
+type cronField struct {
+	low, high int
+	names     []string // of the values from low on
+	of        func(time.Time) int
+}
+
+const minute, hour, monthDay, month, weekday = 0, 1, 2, 3, 4
+
+var cronFields = [...]cronField{
+	minute:   {0, 59, nil, time.Time.Minute},
+	hour:     {0, 23, nil, time.Time.Hour},
+	monthDay: {1, 31, nil, time.Time.Day},
+	month: {1, 12, strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec"),
+		func(t time.Time) int { return int(t.Month()) }},
+	weekday: {0, 7, strings.Fields("sun mon tue wed thu fri sat"), func(t time.Time) int { return int(t.Weekday()) }},
+}
+
+// crontab is a parsed expression. Its times are readings of a wall clock, given as UTC.
+type crontab struct {
+	matches   [len(cronFields)]func(time.Time) bool
+	eitherDay bool // both days are restricted, so one of them is enough
+	everyHour bool
+}
+
+// parseCron reads an expression as cron(8) does. A field in a form that a crontab lacks, such as L for the last day of
+// the month, is left to gronx.
+func parseCron(expr string) (crontab, error) {
+	var c crontab
+	texts := strings.Fields(cmp.Or(nicknames[expr], expr))
+	if len(texts) != len(cronFields) {
+		return c, fmt.Errorf("cron %q has not five fields: minute, hour, day of the month, month, day of the week", expr)
+	}
+	for i, text := range texts {
+		if set, ok := cronFields[i].parse(strings.ToLower(text)); ok {
+			c.matches[i] = func(t time.Time) bool { return set&(1<<cronFields[i].of(t)) != 0 }
+			continue
+		}
+		alone := slices.Repeat([]string{"*"}, len(texts))
+		if alone[i] = text; !gronx.IsValid(strings.Join(alone, " ")) {
+			return c, fmt.Errorf("cron %q is not understood: %q", expr, text)
+		}
+		c.matches[i] = func(t time.Time) bool {
+			is, err := gronx.New().IsDue(strings.Join(alone, " "), t)
+			return is && err == nil
+		}
+	}
+	restricted := func(text string) bool { return text[0] != '*' && text != "?" }
+	c.eitherDay, c.everyHour = restricted(texts[monthDay]) && restricted(texts[weekday]), texts[hour] == "*"
+	return c, nil
+}
+
+// parse returns the values of a list of *, N and N-M, each with an optional /STEP, as bits.
+func (f cronField) parse(list string) (set uint64, ok bool) {
+	const saturday, sunday = 6, 7 // and 0
+	isWeekday := f.high == sunday
+	for item := range strings.SplitSeq(list, ",") {
+		span, stepText, stepped := strings.Cut(item, "/")
+		firstText, lastText, ranged := strings.Cut(span, "-")
+		first, last, step := f.value(firstText), f.value(lastText), 1
+		switch {
+		case span == "*":
+			first, last = f.low, f.high
+		case !ranged && stepped && isWeekday:
+			last = max(first, saturday)
+		case !ranged && stepped:
+			last = f.high
+		case !ranged:
+			last = first
+		case isWeekday && last == 0 && first > 0: // as in sat-sun
+			last = sunday
+		}
+		if stepped {
+			step, _ = strconv.Atoi(stepText) // 0 if it is no number
+		}
+		if first < f.low || last > f.high || first > last || step < 1 {
+			return 0, false
+		}
+		for v := first; v <= last; v += min(step, f.high+1) {
+			set |= 1 << v
+		}
+	}
+	if isWeekday {
+		set |= set >> sunday
+	}
+	return set, true
+}
+
+// value returns the number of a name or of digits; -1 for anything else.
+func (f cronField) value(text string) int {
+	if i := slices.Index(f.names, text); i >= 0 {
+		return f.low + i
+	}
+	if n, err := strconv.ParseUint(text, 10, 16); err == nil {
+		return int(n)
+	}
+	return -1
+}
+
+// next returns the first whole minute that matches, at or after a time.
+func (c crontab) next(from time.Time) (time.Time, bool) {
+	const day = 24 * time.Hour
+	end := from.AddDate(cronYears, 0, 0)
+	for t := from.Add(time.Minute - 1).Truncate(time.Minute); t.Before(end); {
+		switch {
+		case !c.matches[month](t) || !c.onDay(t):
+			t = t.Truncate(day).Add(day)
+		case !c.matches[hour](t):
+			t = t.Truncate(time.Hour).Add(time.Hour)
+		case !c.matches[minute](t):
+			t = t.Add(time.Minute)
+		default:
+			return t, true
+		}
+	}
+	return time.Time{}, false
+}
+
+func (c crontab) onDay(t time.Time) bool {
+	if c.eitherDay {
+		return c.matches[monthDay](t) || c.matches[weekday](t)
+	}
+	return c.matches[monthDay](t) && c.matches[weekday](t)
+}

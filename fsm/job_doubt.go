@@ -1,0 +1,146 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+)
+
+// LostLog bounds the part of the log that a recovery has lost. The job may have fired in it without a record [J6].
+type LostLog struct {
+	Until int64  `json:"until"`          // Unix ms
+	Head  uint32 `json:"head,omitempty"` // a block after Until, for a schedule by blocks; 0: none was seen yet
+}
+
+const (
+	lostLogDoubt = "it was due in the part of the log that was lost with the majority"
+	// settleAfter is how long after it was signed a transaction can still get into a block, in ms.
+	settleAfter = 30_000
+)
+
+// InDoubt reports whether the job's action may have taken effect by a transaction that its record lacks.
+func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
+
+// Unsettled reports whether it is unknown if the job's firing has taken effect. Such a firing neither fails nor is
+// skipped.
+func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
+
+// MayHaveFired reports whether the lost part of the log may have a firing that the job's record lacks.
+func (j Job) MayHaveFired() bool {
+	mayRepeat := func(t Trigger) bool { return t.MayRepeat }
+	return j.Firing != nil && mayRepeat(j.Firing.Trigger) || slices.ContainsFunc(j.Queue, mayRepeat) ||
+		!j.Disabled && j.dueInLostLog()
+}
+
+// dueInLostLog reports whether the next scheduled firing may have been due in the lost part of the log.
+func (j Job) dueInLostLog() bool {
+	switch when := j.Spec.When; {
+	case j.Lost.Until == 0:
+		return false
+	case when.After != 0:
+		return max(j.Succeeded+when.After, j.Fired) <= j.Lost.Until
+	case when.ByBlock():
+		return j.Due != 0 && (j.Lost.Head == 0 || j.Due <= int64(j.Lost.Head))
+	}
+	return j.Due != 0 && j.Due <= j.Lost.Until
+}
+
+// MayRepeat reports whether the firing may have happened in the lost part of the log.
+func (c FireJob) MayRepeat(j Job) bool {
+	if c.Queued != 0 {
+		return len(j.Queue) > 0 && j.Queue[0].MayRepeat
+	}
+	return c.Item == "" && j.dueInLostLog()
+}
+
+// doubt makes a firing wait for the operator.
+func (s *State) doubt(j *Job, e Entry, reason string) {
+	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = jobText(reason, maxJobText), true
+	s.note(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
+}
+
+// doubtJobs marks whatever the lost members may have fired until a time. Commands and workers are marked too: they run
+// again, but an action that follows them must not.
+//
+// A cluster that is held at version 6 cannot store the marks, so there the actions concerned are disabled instead.
+func (s *State) doubtJobs(e Entry, until int64) {
+	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
+		unmarked, _ := s.job(id) // it exists
+		j, _ := s.job(id)
+		j.Lost, j.Queue = LostLog{Until: max(until, j.Lost.Until)}, slices.Clone(j.Queue)
+		for i := range j.Queue {
+			j.Queue[i].MayRepeat = true
+		}
+		if j.Firing != nil {
+			j.Firing.Trigger.MayRepeat = true
+		}
+		switch isAction := j.Spec.Kind == JobAction; {
+		case s.VersionInUse() >= 7:
+			if s.Level = max(s.Level, 7); isAction && j.Firing != nil && !j.InDoubt() {
+				s.doubt(&j, e, lostLogDoubt)
+			}
+			s.putJob(j)
+		case isAction && j.MayHaveFired() && !j.Disabled:
+			unmarked.Disabled, unmarked.Queue = true, nil
+			s.putJob(unmarked)
+			s.note(e, "job.disabled", id, "%s", lostLogDoubt)
+		}
+	}
+}
+
+// BoundLostLog tells a job with a schedule by blocks which blocks the lost members cannot have seen. Version 7.
+type BoundLostLog struct {
+	ID   string  `json:"id"`
+	Lost LostLog `json:"lost"`
+}
+
+func (BoundLostLog) Kind() string { return "job.bound" }
+
+func (c BoundLostLog) apply(s *State, _ Entry) error {
+	j, err := s.job(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case c.Lost.Until == 0 || j.Lost != LostLog{Until: c.Lost.Until}:
+		return ErrJobStale.with("%q is not waiting for a block after this recovery", c.ID)
+	}
+	j.Lost = c.Lost
+	s.putJob(j)
+	return nil
+}
+
+// SettleFiring is the operator's word on a firing whose outcome is unknown. One that is not done goes on, and may sign
+// its action again. Version 7.
+type SettleFiring struct {
+	ID     string `json:"id"`
+	Firing uint64 `json:"firing"`
+	Done   bool   `json:"done,omitempty"`
+}
+
+func (SettleFiring) Kind() string { return "job.settle" }
+
+func (c SettleFiring) apply(s *State, e Entry) error {
+	j, err := s.job(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case !j.Unsettled() || c.Firing != j.NextFiring():
+		return ErrJobSettle.with("the outcome of firing %d of %q is not in doubt", c.Firing, c.ID)
+	}
+	f, open := j.Firing, j.Lost.Until+settleAfter
+	if f.Tx != nil {
+		open = max(open, f.Tx.Expires)
+	}
+	if !c.Done && e.At <= open {
+		return ErrJobSettle.with("its transaction can still take effect; look again in %d s", (open-e.At)/1000+1)
+	}
+	f.Pieces, f.Text = []Piece{{Ended: e.At}}, "settled by the operator"
+	if c.Done {
+		s.endFiring(&j, e, JobResult{Outcome: JobDone})
+		s.note(e, "job.settled", c.ID, "firing %d is done", c.Firing)
+	} else {
+		f.Tx, f.Doubt, f.Settled, f.Trigger.MayRepeat = nil, "", true, false
+		s.note(e, "job.settled", c.ID, "firing %d is not done", c.Firing)
+	}
+	s.putJob(j)
+	return nil
+}

@@ -1,0 +1,189 @@
+package action
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"roundtable/chain/abi"
+	"roundtable/fsm"
+	"roundtable/node"
+	"roundtable/node/tx"
+)
+
+const (
+	// maxData is for the data of a transaction's only action. It leaves room for the header, names and lengths.
+	maxData = fsm.MaxTransaction - 64
+	// The room that each further action and each further permission takes.
+	actionSize, permissionSize = 19, 16
+)
+
+// draft is a job's actions with the types of their data.
+type draft struct {
+	specs []fsm.ActionSpec
+	types []abi.Type
+	open  []int // the actions whose data a program supplies
+}
+
+// draft reads the contracts' ABIs.
+func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
+	d := draft{specs: job.Actions()}
+	for i, spec := range d.specs {
+		dataType, err := s.dataType(ctx, spec)
+		if err != nil {
+			return d, err
+		}
+		if d.types = append(d.types, dataType); spec.Data == "" {
+			d.open = append(d.open, i)
+		}
+	}
+	return d, nil
+}
+
+// actions returns the actions of an attempt with their data, for which it runs the job's program if there is one.
+func (r *run) actions(ctx context.Context, job fsm.JobSpec) ([]tx.Action, error) {
+	d, err := r.draft(ctx, job)
+	if err != nil {
+		return nil, err
+	}
+	if job.HasProgram {
+		output, err := r.cfg.Data(ctx, r.attempt)
+		if err != nil {
+			return nil, err
+		}
+		if err := d.fill(output); err != nil {
+			return nil, err
+		}
+	}
+	return d.encode()
+}
+
+// fill takes the data of the open actions from a program's output: one JSON value for each, or a list of them all. The
+// error is an ending if the program has asked for one instead.
+func (d draft) fill(output []byte) error {
+	values, err := jsonValues(output)
+	if err == nil && len(values) == 1 {
+		// An action that has a field named skip or later keeps it.
+		if answer, ok := requestedEnding(values[0]); ok && (len(d.open) > 1 || !d.fits(d.open[0], values[0])) {
+			return answer
+		}
+		if len(d.open) > 1 {
+			err = json.Unmarshal(values[0], &values)
+		}
+	}
+	if err != nil || len(values) != len(d.open) {
+		wanted := "the action's data as one JSON object"
+		if len(d.open) > 1 {
+			wanted = fmt.Sprintf("%d JSON objects, one for each action without data", len(d.open))
+		}
+		return fmt.Errorf(`the command must print %s, or {"skip":true} if there is nothing to do, and the rest on stderr`,
+			wanted)
+	}
+	for i, action := range d.open {
+		d.specs[action].Data = string(values[i])
+	}
+	return nil
+}
+
+func (d draft) fits(action int, data []byte) bool {
+	_, err := d.types[action].Encode(data)
+	return err == nil
+}
+
+func jsonValues(text []byte) (values []json.RawMessage, err error) {
+	for decoder := json.NewDecoder(bytes.NewReader(text)); ; {
+		var value json.RawMessage
+		if err := decoder.Decode(&value); errors.Is(err, io.EOF) {
+			return values, nil
+		} else if err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+}
+
+// requestedEnding reads a program's "nothing to do" or "later".
+func requestedEnding(value []byte) (ending, bool) {
+	var answer struct {
+		Skip    bool   `json:"skip"`
+		Later   bool   `json:"later"`
+		Message string `json:"message"`
+	}
+	decoder := json.NewDecoder(bytes.NewReader(value))
+	decoder.DisallowUnknownFields()
+	switch {
+	case decoder.Decode(&answer) != nil || answer.Skip == answer.Later:
+		return ending{}, false
+	case answer.Skip:
+		return ending{fsm.EndUnneeded, cmp.Or(answer.Message, "the command found nothing to do")}, true
+	}
+	return ending{fsm.EndLater, cmp.Or(answer.Message, "the command asked for a later attempt")}, true
+}
+
+// encode returns the actions. One that is still open has no data.
+func (d draft) encode() ([]tx.Action, error) {
+	var actions []tx.Action
+	size, room := 0, maxData+actionSize+permissionSize
+	for i, spec := range d.specs {
+		a := tx.Action{Account: tx.Name(spec.Account), Name: tx.Name(spec.Name)}
+		for _, s := range spec.Signers() {
+			a.Auth = append(a.Auth, tx.Permission{Actor: tx.Name(s.Actor), Name: tx.Name(s.Permission)})
+		}
+		if spec.Data != "" {
+			var err error
+			if a.Data, err = d.types[i].Encode([]byte(spec.Data)); err != nil {
+				return nil, &Problem{
+					fmt.Sprintf("the data does not fit %s::%s: %v", spec.Account, spec.Name, err),
+					"compare it with: cleos get abi " + spec.Account,
+				}
+			}
+		}
+		actions, size, room = append(actions, a), size+len(a.Data), room-actionSize-len(a.Auth)*permissionSize
+	}
+	if size > room {
+		return nil, &Problem{
+			fmt.Sprintf("the data takes %d bytes, and the limit is %d", size, room), "split it over several jobs",
+		}
+	}
+	return actions, nil
+}
+
+// dataType returns the type of the action's data in the contract's present ABI.
+func (s *Sender) dataType(ctx context.Context, spec fsm.ActionSpec) (none abi.Type, err error) {
+	const hint = "check account and name under [action]"
+	var answer struct {
+		ABI string `json:"abi"`
+	}
+	err = s.cfg.Node.Call(ctx, "/v1/chain/get_raw_abi", map[string]string{"account_name": spec.Account}, &answer)
+	switch {
+	case errors.Is(err, node.ErrNoTable):
+		return none, &Problem{fmt.Sprintf("the chain has no account %s", spec.Account), hint}
+	case err != nil:
+		return none, unchecked(err)
+	}
+	// Versions of nodeos differ in their padding.
+	packed, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(answer.ABI, "="))
+	switch {
+	case err != nil:
+		return none, unchecked(fmt.Errorf("the ABI of %s: %w", spec.Account, err))
+	case len(packed) == 0:
+		return none, &Problem{fmt.Sprintf("the account %s has no ABI", spec.Account), hint}
+	}
+	contract, err := abi.Parse(packed)
+	if err != nil {
+		return none, &Problem{
+			fmt.Sprintf("the ABI of %s is not usable: %v", spec.Account, err), "tell the contract's owner",
+		}
+	}
+	dataType, ok := contract.Action(spec.Name)
+	if !ok {
+		return none, &Problem{fmt.Sprintf("the contract %s has no action %s", spec.Account, spec.Name), hint}
+	}
+	return dataType, nil
+}

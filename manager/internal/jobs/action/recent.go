@@ -1,0 +1,155 @@
+package action
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/fsm"
+	"roundtable/node"
+)
+
+const (
+	// followEvery is the pause between two looks at a node without a block log. Under Savanna, a block is reversible for
+	// about a second.
+	followEvery = 100 * time.Millisecond
+	// shortLog is the length in blocks below which a block log may drop a transaction before another member looks for it.
+	shortLog = 2400
+	// spareBlocks is how many irreversible blocks are kept for a transaction that is signed, but not in the log yet.
+	spareBlocks = 60
+	// maxReversible bounds the blocks that are kept while finality stands still.
+	maxReversible = 1200
+)
+
+// recent keeps the blocks of a node that has no block log, or a short one. It reads them by id while they are
+// reversible, and counts one as irreversible once the ids link it to the node's last irreversible block.
+type recent struct {
+	node Node
+
+	mu           sync.Mutex
+	reversible   map[string]numbered // by id
+	irreversible map[uint32]block
+}
+
+type numbered struct {
+	block
+	num uint32
+}
+
+// forgetful reports whether a node drops its blocks soon. The log of a chain's first node begins at block 1 or 2.
+func forgetful(info node.Info) bool {
+	return info.Earliest > 2 && info.Earliest+shortLog > info.LIBNum
+}
+
+// read fetches the blocks that it lacks from the head backwards, and notes which ones have become irreversible. A block
+// that cannot be fetched leaves a hole, which the search reports.
+func (r *recent) read(ctx context.Context, info node.Info) {
+	if !forgetful(info) {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.reversible == nil {
+		r.reversible, r.irreversible = map[string]numbered{}, map[uint32]block{}
+	}
+	for id, num := info.HeadID, info.HeadNum; num > info.LIBNum; num-- {
+		b, known := r.reversible[id]
+		if !known {
+			fetched, err := getBlock(ctx, r.node, rawBlockPath, id)
+			if err != nil || len(r.reversible) >= maxReversible {
+				break
+			}
+			b = numbered{fetched, num}
+			r.reversible[id] = b
+		}
+		id = b.Previous
+	}
+	for b, known := r.reversible[info.LIBID]; known; b, known = r.reversible[b.Previous] {
+		r.irreversible[b.num] = b.block
+	}
+	maps.DeleteFunc(r.reversible, func(_ string, b numbered) bool { return b.num <= info.LIBNum })
+}
+
+// block returns an irreversible block, if it was kept.
+func (r *recent) block(num uint32) (block, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b, kept := r.irreversible[num]
+	return b, kept
+}
+
+// firstAfter returns the number of the next irreversible block that was kept; math.MaxUint32 if there is none.
+func (r *recent) firstAfter(num uint32) uint32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	first := uint32(math.MaxUint32)
+	for kept := range r.irreversible {
+		if kept > num {
+			first = min(first, kept)
+		}
+	}
+	return first
+}
+
+// keep drops the irreversible blocks that no search for these transactions needs.
+func (r *recent) keep(unresolved []fsm.Transaction, lib uint32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	needed := map[uint32]bool{}
+	nums := slices.Sorted(maps.Keys(r.irreversible))
+	for _, t := range unresolved {
+		expired := false
+		for _, num := range nums {
+			if num > t.LIB && !expired {
+				needed[num], expired = true, r.irreversible[num].Time.UnixMilli() > t.Expires
+			}
+		}
+	}
+	maps.DeleteFunc(r.irreversible, func(num uint32, _ block) bool { return !needed[num] && num+spareBlocks < lib })
+}
+
+func (r *recent) clear() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reversible, r.irreversible = nil, nil
+}
+
+// Follow keeps the blocks of a node without a block log while any member sends an action, until ctx ends. So this
+// member can finish the search of one that dies.
+func (s *Sender) Follow(ctx context.Context) {
+	for ctx.Err() == nil {
+		state, changed := s.cfg.Cluster.View()
+		unresolved, signing := actionsUnderWay(state)
+		if len(unresolved) == 0 && !signing {
+			s.recent.clear()
+			select {
+			case <-ctx.Done():
+			case <-changed:
+			}
+			continue
+		}
+		pause := time.Second // for a node that has a block log, or does not answer
+		if info, err := s.cfg.Node.Info(ctx); err == nil && forgetful(info) {
+			s.recent.read(ctx, info)
+			s.recent.keep(unresolved, info.LIBNum)
+			pause = followEvery
+		}
+		_ = clock.Sleep(ctx, pause) // the loop ends with ctx
+	}
+}
+
+// actionsUnderWay returns the unresolved transactions, and whether an attempt is about to sign one.
+func actionsUnderWay(state *fsm.State) (unresolved []fsm.Transaction, signing bool) {
+	for _, j := range state.Jobs {
+		if j.Firing != nil && j.Firing.Tx != nil {
+			unresolved = append(unresolved, *j.Firing.Tx)
+		} else if j.Spec.Kind == fsm.JobAction && j.Firing.Running() > 0 {
+			signing = true
+		}
+	}
+	return unresolved, signing
+}

@@ -1,0 +1,121 @@
+package redact
+
+import (
+	"io"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"roundtable/backup/store"
+)
+
+const (
+	maxFile = 64 << 10 // bytes read of a file
+	minWord = 12       // bytes of a word in a secret text that count as a secret by themselves
+)
+
+var secretName = regexp.MustCompile(`(?i)(KEY|KEY_ID|SECRET|TOKEN|PASS|PASSWD|PASSWORD|PWD|CONNECTION_STRING)$`)
+
+// IsSecretName reports whether the name of a variable or an option says that its value is a secret.
+func IsSecretName(name string) bool {
+	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
+}
+
+// InText returns the secrets in a secret text of keys, URLs, NAME=value pairs or JSON: its lines, and those parts of
+// them that a program may print by themselves. Their order depends only on the text.
+func InText(text string) (values []string) {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
+	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {
+		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") || strings.HasPrefix(line, "-----") {
+			continue
+		}
+		values = append(append(values, line), InURL(line, true)...)
+		if name, value, _ := strings.Cut(line, "="); IsSecretName(strings.TrimSpace(name)) {
+			values = append(values, strings.Trim(value, ` "'`))
+		}
+		words := strings.FieldsFunc(line, isSeparator)
+		for i, word := range words {
+			if len(word) >= minWord || i > 0 && IsSecretName(words[i-1]) {
+				values = append(values, word)
+			}
+			if word != line {
+				values = append(values, InURL(word, true)...)
+			}
+			if _, password, ok := strings.Cut(word, ":"); ok && !strings.HasPrefix(password, "//") {
+				password, _, _ = strings.Cut(password, "@") // as in user:password@tcp(host)/database
+				values = append(values, password)
+			}
+		}
+	}
+	return values
+}
+
+// InFile returns the secrets in a file.
+func InFile(file string) []string {
+	text, _ := ReadFile(file) // what the manager cannot read, it cannot pass on
+	return InText(text)
+}
+
+// InPrivateFiles returns the secrets in a small data file that only its owner can read, or in such files of a folder. Job
+// files are left out, since most of their text is public.
+func InPrivateFiles(path string) (values []string) {
+	files := []string{path}
+	entries, _ := os.ReadDir(path) // it may be a file
+	for _, e := range entries {
+		files = append(files, filepath.Join(path, e.Name()))
+	}
+	for _, file := range files {
+		info, err := os.Stat(file)
+		if err == nil && info.Mode().Perm()&0o177 == 0 && info.Size() <= maxFile && filepath.Ext(file) != ".toml" {
+			values = append(values, InFile(file)...)
+		}
+	}
+	return values
+}
+
+// InURL returns a URL's password and secret parameters, and optionally the parts of its path.
+func InURL(address string, withPath bool) (values []string) {
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme == "" {
+		return nil
+	}
+	password, _ := u.User.Password()
+	if password == "" {
+		password = u.User.Username() // a token
+	}
+	parts, parameters, shown := []string{password}, u.Query(), store.Mask(address)
+	for _, name := range slices.Sorted(maps.Keys(parameters)) {
+		parts = append(parts, slices.DeleteFunc(parameters[name], func(v string) bool { return strings.Contains(shown, v) })...)
+	}
+	if withPath {
+		segments := strings.Split(strings.Trim(u.Path, "/"), "/")
+		for i, s := range segments {
+			if isWord := strings.Trim(s, "abcdefghijklmnopqrstuvwxyz") == ""; !isWord || i == len(segments)-1 {
+				parts = append(parts, s, strings.TrimPrefix(s, "bot"))
+			}
+		}
+	}
+	for _, part := range parts {
+		values = append(values, part, url.QueryEscape(part))
+	}
+	return values
+}
+
+// ReadFile reads the start of a file. Neither a named pipe nor a file of the kernel, which has no size, blocks it.
+func ReadFile(file string) (string, error) {
+	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return "", err
+	}
+	text, err := io.ReadAll(io.LimitReader(f, maxFile))
+	return string(text), err
+}

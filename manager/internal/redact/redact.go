@@ -1,0 +1,112 @@
+// Package redact hides secrets in the texts that leave a member: its logs, its support files, and whatever the commands
+// of its jobs print. It knows a secret by its value or by its form.
+package redact
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"roundtable/node"
+)
+
+const (
+	// Hidden stands for a secret.
+	Hidden = "***"
+	// MinSecret is the length in bytes below which hiding a value would garble ordinary words.
+	MinSecret = 6
+)
+
+// The forms of secrets whose values a member cannot know. The groups of an alternative are kept.
+var (
+	credentials = regexp.MustCompile(strings.Join([]string{
+		`(rti?1_[0-9a-z]+_|rtj1_)[\w+/=.-]+`,
+		`(AGE-SECRET-KEY-)[\w-]+`,
+		`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w+/=\s\\]*`,
+		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
+		`(unrecognised option '[^='\s]*=)[^']*`,
+		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`, // a wallet's password
+	}, "|"))
+	login = regexp.MustCompile(`://[^/\s"]+@`)
+	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
+)
+
+// Keys hides private keys and tokens.
+func Keys(text string) string {
+	return credentials.ReplaceAllString(node.Mask(text), "${1}${2}${3}${4}${5}"+Hidden)
+}
+
+// Forms hides whatever has the form of a secret: private keys, tokens, and the logins and queries of URLs.
+func Forms(text string) string {
+	if text = Keys(text); strings.Contains(text, "://") {
+		text = query.ReplaceAllString(login.ReplaceAllString(text, "://"+Hidden+"@"), "${1}"+Hidden)
+	}
+	return text
+}
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// JSON applies redact to each string of a JSON document, which stays valid.
+func JSON(document string, redact func(string) string) string {
+	return jsonString.ReplaceAllStringFunc(document, func(quoted string) string {
+		var text string
+		err := json.Unmarshal([]byte(quoted), &text) // an invalid string becomes empty
+		redacted := redact(text)
+		if err == nil && redacted == text {
+			return quoted
+		}
+		encoded, _ := json.Marshal(redacted)
+		return string(encoded)
+	})
+}
+
+// Redactor hides the values of secrets. It never forgets one: a replaced secret may be in old lines. The zero value is
+// ready for use, and it is safe for concurrent use.
+type Redactor struct {
+	mu       sync.Mutex
+	known    map[string]bool
+	replacer atomic.Pointer[strings.Replacer]
+}
+
+// Learn adds secrets.
+func (r *Redactor) Learn(values []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.known == nil {
+		r.known = map[string]bool{}
+	}
+	before := len(r.known)
+	for _, v := range values {
+		if len(v) >= MinSecret {
+			quoted := strconv.Quote(v)
+			r.known[v], r.known[quoted[1:len(quoted)-1]] = true, true
+		}
+	}
+	if len(r.known) > before {
+		r.replacer.Store(Replacer(r.known, func(string) string { return Hidden }))
+	}
+}
+
+// Redact hides the secrets that it has learned, and whatever has the form of one.
+func (r *Redactor) Redact(text string) string {
+	if replacer := r.replacer.Load(); replacer != nil {
+		text = replacer.Replace(text)
+	}
+	return Forms(text)
+}
+
+// Replacer replaces each key of a map by what with returns for it. Of two keys that begin alike, the longer one wins.
+func Replacer[V any](keys map[string]V, with func(key string) string) *strings.Replacer {
+	var pairs []string
+	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) }
+	for _, key := range slices.SortedFunc(maps.Keys(keys), longestFirst) {
+		pairs = append(pairs, key, with(key))
+	}
+	return strings.NewReplacer(pairs...)
+}
