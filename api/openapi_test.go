@@ -78,6 +78,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"UnconfinedMember": wire.UnconfinedMember{}, "JobCounts": wire.JobCounts{}, "JobFiring": wire.JobFiring{},
 		"JobAttempt": wire.JobAttempt{}, "JobResult": wire.JobResult{}, "JobRequest": wire.JobRequest{},
 		"JobPatchRequest": wire.JobPatch{}, "JobSet": wire.JobSet{}, "RedoRequest": wire.RedoRequest{},
+		"JobSigner": wire.JobSigner{}, "SettleRequest": wire.SettleRequest{},
 		"JobRun": wire.JobRun{}, "JobItem": wire.JobItem{}, "JobLog": wire.JobLog{},
 		"JobSummary": wire.JobSummary{}, "RemoteWorker": wire.RemoteWorker{}, "ClaimRequest": wire.ClaimRequest{},
 		"ReportRequest": wire.ReportRequest{}, "Reported": wire.Reported{}, "Work": wire.Work{},

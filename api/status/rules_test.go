@@ -349,6 +349,12 @@ func TestRoundAlerts(t *testing.T) {
 			f.schedule(fsm.NotProducing, "bob")
 			f.want("warning not_scheduled: producer alice is not in the schedule")
 		},
+		"not registered": func(f *fixture) {
+			f.report(func(r *health.Report) { r.Signing.Unregistered = []string{"alice"} }, "b")
+			f.want("warning not_registered: producer alice is not registered*regproducer")
+			f.report(func(r *health.Report) { r.Signing.Unregistered = nil }, "b")
+			f.want()
+		},
 		"missed slots name the last refusal": func(f *fixture) {
 			f.apply(window(slotNow.WindowFirst(), 2))
 			for id, age := range map[string]time.Duration{"a": time.Minute, "b": time.Second, "c": 2 * time.Hour} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -33,7 +34,7 @@ func realCluster(t *testing.T, option string) cluster {
 	if nodeos == "" || contracts == "" {
 		t.Skip("needs ROUNDTABLE_TEST_NODEOS and ROUNDTABLE_TEST_CONTRACTS")
 	}
-	c := newCluster(t, drill.Options{Nodeos: nodeos, Contracts: contracts, Producers: 4})
+	c := newCluster(t, drill.Options{Nodeos: nodeos, Contracts: withShortDay(t, contracts), Producers: 4})
 	c.AddNodeArgs(func(*drill.Member) []string { return strings.Fields(option) })
 	box.Must(t, c.Start())
 	c.Eventually(5*time.Minute, "instant finality", func(ctx context.Context) error {
@@ -49,14 +50,36 @@ func realCluster(t *testing.T, option string) cluster {
 	const delegated = `{"threshold":1,"keys":[],"waits":[],"accounts":[[["eosio","active"],1]]}`
 	c.transact(c.action("eosio", "newaccount", "eosio", `["eosio","alice",`+delegated+","+delegated+"]"),
 		c.action("eosio", "buyrambytes", "eosio", `["eosio","alice",20000]`),
+		c.action("eosio", "buyrambytes", "eosio", fmt.Sprintf(`["eosio",%q,40000]`, c.Producer)),
+		c.action("eosio", "buyrambytes", "eosio", `["eosio","eosio.reserv",20000]`),
 		c.action("eosio", "delegatebw", "eosio", `["eosio","alice","10.0000 SYS","10.0000 SYS",false]`))
 	c.permit(c.Producer, "jobs.key", "eosio claimrewards", "eosio voteproducer", "eosio powerup", "eosio.token transfer")
 	c.permit("alice", "payee.key", "eosio.token transfer")
-	c.send("eosio", "delegatebw", "eosio", fmt.Sprintf(`["eosio",%q,"1000.0000 SYS","1000.0000 SYS",true]`, c.Producer))
+	c.send("eosio", "delegatebw", "eosio", fmt.Sprintf(`["eosio",%q,"100000.0000 SYS","100000.0000 SYS",true]`, c.Producer))
 	const market = `{"current_weight_ratio":10000000000000,"target_weight_ratio":10000000000000,"exponent":1,
-		"assumed_stake_weight":1000000000000,"decay_secs":86400,"min_price":"1000.0000 SYS","max_price":"1000.0000 SYS"}`
+		"assumed_stake_weight":10000000000,"decay_secs":86400,"min_price":"1000.0000 SYS","max_price":"1000.0000 SYS"}`
 	c.send("eosio", "cfgpowerup", "eosio", `[[`+market+","+market+`,1,"0.0001 SYS"]]`)
 	return c
+}
+
+// withShortDay copies the contracts, and cuts the system contract's wait before a claim from a day to a minute. That
+// wait begins with a producer's registration.
+func withShortDay(t *testing.T, contracts string) string {
+	t.Helper()
+	longerThan := func(d time.Duration) string { // in WebAssembly: i64.const, padded to six bytes, and i64.gt_s
+		code := binary.AppendUvarint([]byte{0x42}, uint64(d.Microseconds())|1<<42)
+		code[6] &^= 0x80
+		return string(code[:7]) + "\x55"
+	}
+	dir := t.TempDir()
+	box.Must(t, os.CopyFS(dir, os.DirFS(contracts)))
+	path := filepath.Join(dir, "eosio.system", "eosio.system.wasm")
+	code, day := files.Read(t, path), longerThan(24*time.Hour)
+	if n := strings.Count(code, day); n != 1 {
+		t.Fatalf("%s has %d comparisons with a day, want 1", path, n)
+	}
+	files.Write(t, path, strings.Replace(code, day, longerThan(time.Minute), 1))
+	return dir
 }
 
 // permit gives an account the permission jobs with a new key, and links it to actions, given as "CONTRACT ACTION".
