@@ -47,7 +47,12 @@ func TestRecipes(t *testing.T) {
 }
 
 // TestRecipesOnTheSystemContract runs the recipes whose contracts a real chain has.
-func TestRecipesOnTheSystemContract(t *testing.T) { realCluster(t, "").runActionRecipes() }
+func TestRecipesOnTheSystemContract(t *testing.T) {
+	c := realCluster(t, "")
+	// The rewards of a few minutes are less than the recipes spend.
+	c.send("eosio.token", "transfer", "eosio", fmt.Sprintf(`["eosio",%q,"20.0000 SYS",""]`, c.Producer))
+	c.runActionRecipes()
+}
 
 func (c cluster) runActionRecipes() {
 	c.T.Run("claim, then transfer", func(t *testing.T) { c.in(t).claimRewards() })
