@@ -52,7 +52,7 @@ func realCluster(t *testing.T, option string) cluster {
 		c.action("eosio", "buyrambytes", "eosio", `["eosio","alice",20000]`),
 		c.action("eosio", "buyrambytes", "eosio", fmt.Sprintf(`["eosio",%q,40000]`, c.Producer)),
 		c.action("eosio", "buyrambytes", "eosio", `["eosio","eosio.reserv",20000]`),
-		c.action("eosio", "delegatebw", "eosio", `["eosio","alice","10.0000 SYS","10.0000 SYS",false]`))
+		c.action("eosio", "delegatebw", "eosio", `["eosio","alice","200.0000 SYS","200.0000 SYS",false]`))
 	c.permit(c.Producer, "jobs.key", "eosio claimrewards", "eosio voteproducer", "eosio powerup", "eosio.token transfer")
 	c.permit("alice", "payee.key", "eosio.token transfer")
 	c.send("eosio", "delegatebw", "eosio", fmt.Sprintf(`["eosio",%q,"100000.0000 SYS","100000.0000 SYS",true]`, c.Producer))
