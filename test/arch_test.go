@@ -33,9 +33,10 @@ var siblings = map[string]string{
 	"notify": "", "publicapi": "", "pulse": "", "textfile": "", "watch": "",
 	"test/baseline": "", // its results must not depend on the product's code
 
-	"internal":            "chain textfile node/k1",
-	"internal/capability": "fsm",
-	"internal/wiring":     "fsm cluster cluster/control cluster/control/operations",
+	"internal":              "chain textfile node/k1",
+	"internal/capability":   "fsm",
+	"internal/snapshotfile": "inflate",
+	"internal/wiring":       "fsm cluster cluster/control cluster/control/operations",
 
 	// The drills' verdict must not depend on the code that it judges.
 	"drill/internal/checker": "",
@@ -44,6 +45,8 @@ var siblings = map[string]string{
 	"security":     "durable watch",
 	"web":          "docs",
 	"drill/replay": "fsm",
+
+	"docs/examples": "api/client api/wire", // as a user's program does
 
 	"fsm":             "chain",
 	"cluster":         "chain fsm durable api/wire",
@@ -92,7 +95,7 @@ var only = []struct {
 }{
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
 	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging", "internal/child", "internal/keeper",
-		"manager/internal/jobs/command"}, false},
+		"manager/internal/jobs", "docs/examples"}, false},
 	{"github.com/prometheus/procfs", []string{"internal/proc"}, true},
 	{module + "/internal/wiring", []string{"manager", "test"}, true},
 	{"github.com/labstack/echo", []string{"api", "cmd"}, false},

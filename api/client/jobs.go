@@ -63,7 +63,9 @@ func (c *Client) RedoJob(
 }
 
 // SettleJob says whether a firing with an unknown outcome has taken effect.
-func (c *Client) SettleJob(ctx context.Context, id string, req wire.SettleRequest, opts ...Option) (wire.JobSet, error) {
+func (c *Client) SettleJob(
+	ctx context.Context, id string, req wire.SettleRequest, opts ...Option,
+) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, jobPath(id)+"/settle", req, opts)
 }
 

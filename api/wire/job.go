@@ -150,7 +150,7 @@ type JobFiring struct {
 	Message     string          `json:"message,omitempty"`     // the last message or error
 	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
 	Expires     string          `json:"expires,omitempty"`     // of that transaction
-	Doubt       string          `json:"doubt,omitempty"`       // why it may have taken effect without a record; it waits to be settled
+	Doubt       string          `json:"doubt,omitempty"`       // why it waits for an operator to settle it
 }
 
 // JobAttempt is a running attempt. It has either a member or a worker.

@@ -48,9 +48,10 @@ func TestEveryFormOfEveryField(t *testing.T) {
 		for finer := range min(i, monthDay) {
 			fields[finer] = "5"
 		}
-		if i == month {
+		switch i {
+		case month:
 			fields[monthDay] = "9"
-		} else if i == weekday {
+		case weekday:
 			high-- // the other implementation has no 7
 		}
 		for _, form := range forms(f, high) {

@@ -1,4 +1,4 @@
-// Worker stores each block in blocks.db. Usage: worker NAME, with SERVERS and NODE in the environment.
+// Command worker stores each block in blocks.db. Usage: worker NAME, with SERVERS and NODE in the environment.
 package main
 
 import (

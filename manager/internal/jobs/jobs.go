@@ -92,7 +92,7 @@ func newCommands(c *config.Config, lookup func(string) (spec.Job, bool), g func(
 	return command.New(command.Config{Lookup: lookup, Guard: g, Temp: temp, Check: c.CheckProgram})
 }
 
-// CheckCommand plans a job's command as a manager with this configuration and these jobs would, and returns its program.
+// CheckCommand plans a job's command as a manager with this configuration and these jobs would. It returns the program.
 func CheckCommand(c *config.Config, job spec.Job, all []fsm.JobSpec) (program string, err error) {
 	commands := newCommands(c, nil, func() command.Guard { return guard(c, c.Jobs.Dir, all) })
 	return commands.Check(*job.Command, filepath.Join(workDir(c), job.Spec.ID))

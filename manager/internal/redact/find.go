@@ -61,8 +61,8 @@ func InFile(file string) []string {
 	return InText(text)
 }
 
-// InPrivateFiles returns the secrets in a small data file that only its owner can read, or in such files of a folder. Job
-// files are left out, since most of their text is public.
+// InPrivateFiles returns the secrets in a small data file that only its owner can read, or in such files of a folder.
+// Job files are left out, since most of their text is public.
 func InPrivateFiles(path string) (values []string) {
 	files := []string{path}
 	entries, _ := os.ReadDir(path) // it may be a file
@@ -90,7 +90,8 @@ func InURL(address string, withPath bool) (values []string) {
 	}
 	parts, parameters, shown := []string{password}, u.Query(), store.Mask(address)
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		parts = append(parts, slices.DeleteFunc(parameters[name], func(v string) bool { return strings.Contains(shown, v) })...)
+		isShown := func(v string) bool { return strings.Contains(shown, v) }
+		parts = append(parts, slices.DeleteFunc(parameters[name], isShown)...)
 	}
 	if withPath {
 		segments := strings.Split(strings.Trim(u.Path, "/"), "/")

@@ -12,7 +12,7 @@ import (
 )
 
 // Check tells whether this member could send a job's transaction: it checks keys, permissions, links and data as an
-// attempt does, and has the node try the transaction. The error is a *Problem, or matches ErrUnchecked or ErrRefusedNow.
+// attempt does, and has the node try it. The error is a *Problem, or matches ErrUnchecked or ErrRefusedNow.
 func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	if _, err := s.keys(ctx, job); err != nil {
 		return err

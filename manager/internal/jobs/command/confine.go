@@ -67,7 +67,7 @@ func start(p plan) (pid int, err error) {
 	}
 	var failed failedCall
 	if binary.Read(os.NewFile(uintptr(failures[0]), "failures"), binary.NativeEndian, &failed) != nil {
-		return pid, nil //nolint:nilerr // the pipe closes when the child becomes the program
+		return pid, nil // the pipe closes when the child becomes the program
 	}
 	return pid, fmt.Errorf("cannot %s: %w", calls[failed.Index].purpose, syscall.Errno(failed.Errno))
 }

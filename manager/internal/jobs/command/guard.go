@@ -158,7 +158,8 @@ func keyFiles(jobs string, requested []string) (found []string) {
 	_ = filepath.WalkDir(jobs, func(path string, e fs.DirEntry, err error) error {
 		overlaps := func(other string) bool { return nodedirs.Within(path, other) || nodedirs.Within(other, path) }
 		switch {
-		case err != nil: // what the manager cannot list, a command cannot read
+		case err != nil:
+			return nil //nolint:nilerr // what the manager cannot list, a command cannot read
 		case e.IsDir() && path != jobs && !slices.ContainsFunc(requested, overlaps):
 			return filepath.SkipDir
 		case !e.IsDir() && isKeyFile(path):

@@ -64,8 +64,9 @@ func (o *output) remember(line []byte, _ bool) error {
 
 // denied matches how programs say that they could not open a file. Python, Node, Perl and Ruby take a module that they
 // may not read for one that does not exist.
-var denied = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|Cannot find (module|package)|` +
-	`Can't locate .* in @INC|cannot load such file|unable to open database file|cannot open shared object file`)
+var denied = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|` +
+	`Cannot find (module|package)|Can't locate .* in @INC|cannot load such file|` +
+	`unable to open database file|cannot open shared object file`)
 
 // finish takes the last lines if they lack a newline. It returns what was wrong with the output.
 func (o *output) finish() error {

@@ -26,7 +26,7 @@ type reports struct {
 func (r *reports) line(text []byte, cut bool) error {
 	r.lines++
 	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
-		return nil
+		return nil //nolint:nilerr // a refused report fails the attempt only when the program has ended
 	}
 	w, err := r.parse(text, cut)
 	if err != nil {

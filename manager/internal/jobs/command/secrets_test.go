@@ -41,7 +41,8 @@ func TestSecretsInArgumentsAndFiles(t *testing.T) {
 	file := r.file(t, "etc/bot.env", "ANY="+planted+"file\n")
 	must(t, os.Chmod(file, 0o600))
 	r.command.Read = []string{file}
-	got := r.shell(t.Context(), `echo "$@" $(cat "$1") >&2; exit 1`, file, "--password", planted+"a", "--api-key="+planted+"b")
+	got := r.shell(t.Context(), `echo "$@" $(cat "$1") >&2; exit 1`,
+		file, "--password", planted+"a", "--api-key="+planted+"b")
 	if expect(t, got, fsm.EndError, "--password ***"); strings.Contains(got.Text, planted) {
 		t.Errorf("got %q", got.Text)
 	}
@@ -50,7 +51,8 @@ func TestSecretsInArgumentsAndFiles(t *testing.T) {
 func TestNamesAndPathsStayReadableInReports(t *testing.T) {
 	r := newRig(t)
 	r.command.Env = map[string]string{"PAIR": "eosusd", "DIR": r.root, "SITE": "https://files.example.org/snapshots"}
-	got := r.shell(t.Context(), `printf '{"state":{"pair": "%s"},"items":[{"place":"%s/1"},{"place":"%s/2"}]}' $PAIR $DIR $SITE`)
+	got := r.shell(t.Context(),
+		`printf '{"state":{"pair": "%s"},"items":[{"place":"%s/1"},{"place":"%s/2"}]}' $PAIR $DIR $SITE`)
 	expect(t, got, fsm.EndFinal, "")
 	if w := r.reports[0]; string(w.State) != `{"pair": "eosusd"}` || w.Items[0].Place != r.root+"/1" ||
 		w.Items[1].Place != "https://files.example.org/snapshots/2" {

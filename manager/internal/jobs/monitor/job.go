@@ -106,7 +106,8 @@ func (j job) checkTransaction() {
 // checkProgress raises at most one alert, for the most direct cause. Where the state does not tell when the problem
 // began, the alert is raised at once, and its grace period does the waiting.
 func (j job) checkProgress() {
-	if j.snapshot.Leaderless() || j.unresolved() || j.InDoubt() { // without a leader, this member's state may be out of date
+	// Without a leader, this member's state may be out of date.
+	if j.snapshot.Leaderless() || j.unresolved() || j.InDoubt() {
 		return
 	}
 	s, id, o := j.snapshot, j.Spec.ID, j.outlook()

@@ -35,7 +35,8 @@ func payments() []fsm.JobSpec {
 	return all
 }
 
-// ledger is a chain that remembers what each payment was for, whatever the log has forgotten. The world's lock guards it.
+// ledger is a chain that remembers what each payment was for, whatever the log has forgotten. The world's lock guards
+// it.
 type ledger struct {
 	*world
 	paid     map[string]time.Time // by occasion
@@ -190,8 +191,8 @@ func runRecoverySeed(t *testing.T, seed uint64, dir string) (settled int) {
 	return l.settled
 }
 
-// TestSeedsWithRecoveries adds to the faults of TestSeeds recoveries from a stale survivor, nodes that are restored from
-// a snapshot, and clocks that differ. No occasion may be paid twice.
+// TestSeedsWithRecoveries adds to the faults of TestSeeds recoveries from a stale survivor, nodes that are restored
+// from a snapshot, and clocks that differ. No occasion may be paid twice.
 func TestSeedsWithRecoveries(t *testing.T) {
 	seeds, dir, settled := uint64(300), t.TempDir(), 0
 	if testing.Short() {

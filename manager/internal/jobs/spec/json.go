@@ -13,8 +13,9 @@ import (
 // chainTime is how nodeos writes a time point: in UTC, without a zone.
 const chainTime = "2006-01-02T15:04:05.999999"
 
-// json returns a table, or a list if that is allowed, as compact JSON with sorted keys and its times in the given layout;
-// "" if it is missing. A text that holds such JSON is accepted too, because TOML has no null and no integer above 2^63-1.
+// json returns a table, or a list if that is allowed, as compact JSON with sorted keys and its times in the given
+// layout; "" if it is missing. A text that holds such JSON is accepted too, because TOML has no null and no integer
+// above 2^63-1.
 func (t table) json(key, timeLayout string, allowList bool) string {
 	if !t.has(key) {
 		return ""

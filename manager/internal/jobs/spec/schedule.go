@@ -82,7 +82,8 @@ func readEvent(root table) string {
 	switch {
 	case kind == "" || slices.Contains(events, kind):
 	case strings.HasPrefix(kind, "job."):
-		root.fail("on", `to fire after each success of another job, write follows = "NAME"`, "an event of a job cannot fire a job")
+		root.fail("on", `to fire after each success of another job, write follows = "NAME"`,
+			"an event of a job cannot fire a job")
 	default:
 		hint := `such as "backup.done" or "lease.granted"; roundtable events shows recent ones`
 		if near := config.Nearest(kind, events); near != "" {

@@ -154,7 +154,8 @@ run = ["true"]`
 		{Account: "eosio", Name: "second", Actor: "bp", Permission: "jobs", KeyFile: "jobs.key"},
 	}
 	got := mustParse(t, text).Spec
-	if diff := cmp.Diff(want, got.Actions()); diff != "" || got.When.Follows != "claim" || fsm.Needs(fsm.PutJob{Spec: got}) != 7 {
+	diff := cmp.Diff(want, got.Actions())
+	if diff != "" || got.When.Follows != "claim" || fsm.Needs(fsm.PutJob{Spec: got}) != 7 {
 		t.Errorf("%+v: %s", got, diff)
 	}
 }
