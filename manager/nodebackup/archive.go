@@ -14,10 +14,10 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 )
 
 const (
-	archiveMemory  = 1 << 31   // the node is not running yet, and its state needs far more: zstd --long=31 is accepted
 	archiveEntries = 1_000_000 // maximum number of entries in an archive
 	archiveBlock   = 64 << 10  // blocks of zeros become holes
 	entrySize      = 4 << 10   // disk space of an empty file
@@ -58,15 +58,15 @@ func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging stri
 
 // untar extracts below root; os.Root refuses paths that escape it. take is called before each write.
 func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int64) error) error {
-	plain, err := decompress(r)
+	plain, err := snapshotfile.Decompress(r)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
-	if bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
+	if bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
 		return hint.New("it is a chain snapshot", "use bootstrap.snapshot instead")
 	}
-	if err := checkFormat(plain.head); err != nil {
+	if err := snapshotfile.CheckFormat(plain.Head); err != nil {
 		return err
 	}
 	t := tar.NewReader(plain)
@@ -74,7 +74,7 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 		h, err := t.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return readTrailer(plain)
+			return snapshotfile.ReadTrailer(plain)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // names are checked here
 			return fmt.Errorf("it cannot be read: %w", err)
 		case n > archiveEntries:
@@ -108,18 +108,6 @@ func untar(ctx context.Context, r io.Reader, root *os.Root, take func(bytes int6
 			return err
 		}
 	}
-}
-
-// readTrailer reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
-func readTrailer(r io.Reader) error {
-	const largestRecord = 64 << 20 // tar --blocking-factor
-	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
-	case err == nil:
-		return errors.New("there is data after the end of the archive")
-	case !errors.Is(err, io.EOF):
-		return fmt.Errorf("it cannot be read: %w", err)
-	}
-	return nil
 }
 
 // unpackFile writes one file.

@@ -11,6 +11,7 @@ import (
 	"roundtable/config"
 	"roundtable/inflate"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 )
 
 // chainSnapshot returns a chain snapshot as nodeos reads it: the file that bootstrap.snapshot names or, if that is on a
@@ -22,16 +23,16 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 			return "", err
 		}
 		defer in.Close()
-		plain, err := decompress(in)
+		plain, err := snapshotfile.Decompress(in)
 		if err != nil {
 			return "", err
 		}
 		defer plain.Close()
-		if inflate.Format(plain.head) == "" {
-			if err := checkFormat(plain.head); err != nil {
+		if inflate.Format(plain.Head) == "" {
+			if err := snapshotfile.CheckFormat(plain.Head); err != nil {
 				return "", err
 			}
-			if strings.HasSuffix(redacted(b.Snapshot), ".br") && !bytes.HasPrefix(plain.head, []byte(snapshotMagic)) {
+			if strings.HasSuffix(redacted(b.Snapshot), ".br") && !bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
 				return "", hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file") // no magic
 			}
 			if !in.fetched && !plain.Packed {
@@ -46,7 +47,7 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 		if err != nil {
 			return "", err
 		}
-		err = plain.unwrap(maxLayers, func(snapshot io.Reader) error {
+		err = plain.Unwrap(func(snapshot io.Reader) error {
 			return u.data.PlaceBootSnapshot(func(f *os.File) error { return fill(ctx, f, snapshot, d.take) })
 		})
 		if err != nil {

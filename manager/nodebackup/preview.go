@@ -10,6 +10,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/inflate"
+	"roundtable/internal/snapshotfile"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
@@ -99,13 +100,13 @@ func (o *Origin) file(kind, name string, check func(io.Reader) error) error {
 
 // checkSnapshotFile refuses a file whose first bytes show that it holds no chain snapshot.
 func checkSnapshotFile(r io.Reader) error {
-	plain, err := decompress(r)
+	plain, err := snapshotfile.Decompress(r)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
-	if inflate.Format(plain.head) != "" {
+	if inflate.Format(plain.Head) != "" {
 		return nil
 	}
-	return checkFormat(plain.head)
+	return snapshotfile.CheckFormat(plain.Head)
 }

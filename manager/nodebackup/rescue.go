@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -90,7 +91,7 @@ func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait 
 		if wait = s.space.stateShortage(); wait != "" {
 			// A state that another version could load is given up only for a snapshot that is known to fit the block log.
 			if !slices.ContainsFunc(snapshots, func(f node.SnapshotFile) bool {
-				return (f.Num != 0 || exit.Dirty()) && verifySnapshot(f.Path) == nil
+				return (f.Num != 0 || exit.Dirty()) && snapshotfile.Verify(f.Path) == nil
 			}) {
 				return false, wait, nil
 			}
@@ -219,7 +220,7 @@ func (s *starter) snapshots() []node.SnapshotFile {
 		}
 	}
 	for _, file := range []string{s.paths.BootSnapshot(), s.cfg().Bootstrap.Snapshot, s.argSnapshot} {
-		if info, err := os.Stat(file); err == nil && filepath.IsAbs(file) && info.Mode().IsRegular() && readable(file) {
+		if info, err := os.Stat(file); err == nil && filepath.IsAbs(file) && info.Mode().IsRegular() && snapshotfile.Readable(file) {
 			all = append(all, node.SnapshotFile{Path: file, Size: info.Size()})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -135,7 +136,7 @@ func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (d
 	}
 	back, err := b.newestUsable()
 	if err == nil {
-		err = verifySnapshot(back.Path)
+		err = snapshotfile.Verify(back.Path)
 	}
 	if err != nil {
 		return false, hint.With(fmt.Errorf("%w for a second state in %s, and the present one could not be rebuilt: %w",

@@ -13,6 +13,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -80,7 +81,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	}
 	const advice = "roundtable status says why none is made; see also node.snapshot_every"
 	usable := (&starter{cfg: cfg, paths: paths}).usable(data)
-	usable = slices.DeleteFunc(usable, func(f node.SnapshotFile) bool { return verifySnapshot(f.Path) != nil })
+	usable = slices.DeleteFunc(usable, func(f node.SnapshotFile) bool { return snapshotfile.Verify(f.Path) != nil })
 	if len(usable) == 0 {
 		text := fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", data.Last)
 		switch {

@@ -7,6 +7,7 @@ import (
 
 	"roundtable/cluster/control/operations"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 	"roundtable/node"
 )
 
@@ -26,7 +27,7 @@ func (b *backups) keepForUpgrade(
 	if err != nil {
 		return f, err
 	}
-	if order.Rebuild && b.space.stateShortage() != "" && verifySnapshot(f.Path) != nil {
+	if order.Rebuild && b.space.stateShortage() != "" && snapshotfile.Verify(f.Path) != nil {
 		return f, fmt.Errorf("%w: the new version needs a second state in %s, as large as the present one",
 			errNoRoom, b.paths.Layout().State)
 	}

@@ -1,4 +1,5 @@
-package nodebackup
+// Package snapshotfile finds a chain snapshot in a file as people publish it: compressed, in a .tar, or both.
+package snapshotfile
 
 import (
 	"archive/tar"
@@ -19,35 +20,38 @@ import (
 // A file's format is detected from its content. Names only help to choose among the entries of a .tar.
 
 const (
-	snapshotMagic = "\x50\x05\x51\x30"
-	headSize      = 512 // enough to recognize every format
-	maxLayers     = 4   // of compression and tar around a snapshot
+	// Magic begins a chain snapshot.
+	Magic = "\x50\x05\x51\x30"
+
+	memory    = 1 << 31 // the node is not running yet, and its state needs far more: zstd --long=31 is accepted
+	headSize  = 512     // enough to recognize every format
+	maxLayers = 4       // of compression and tar around a snapshot
 )
 
 var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
 
-// opened is a file without its compression.
-type opened struct {
+// File is a file without its compression.
+type File struct {
 	*inflate.Reader
-	head []byte
+	Head []byte // its first bytes
 }
 
-// decompress removes one layer of compression, if there is one.
-func decompress(r io.Reader) (opened, error) {
-	plain, err := inflate.Open(r, archiveMemory)
+// Decompress removes one layer of compression, if there is one.
+func Decompress(r io.Reader) (File, error) {
+	plain, err := inflate.Open(r, memory)
 	if err != nil {
-		return opened{}, err
+		return File{}, err
 	}
 	head, err := plain.Peek(headSize)
 	if err != nil && !errors.Is(err, io.EOF) {
 		plain.Close()
-		return opened{}, fmt.Errorf("it cannot be read: %w", err)
+		return File{}, fmt.Errorf("it cannot be read: %w", err)
 	}
-	return opened{plain, bytes.Clone(head)}, nil
+	return File{plain, bytes.Clone(head)}, nil
 }
 
-// checkFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
-func checkFormat(head []byte) error {
+// CheckFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
+func CheckFormat(head []byte) error {
 	if format := inflate.Foreign(head); format != "" {
 		return hint.With(fmt.Errorf("it is packed with %s, which is not supported", format),
 			"unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly")
@@ -67,20 +71,22 @@ func checkFormat(head []byte) error {
 	return nil
 }
 
-// unwrap passes the chain snapshot in a file to use. It may call use again with a better candidate.
-func (f opened) unwrap(layers int, use func(io.Reader) error) error {
-	switch format := inflate.Format(f.head); {
+// Unwrap passes the chain snapshot in a file to use. It may call use again with a better candidate.
+func (f File) Unwrap(use func(io.Reader) error) error { return f.unwrap(maxLayers, use) }
+
+func (f File) unwrap(layers int, use func(io.Reader) error) error {
+	switch format := inflate.Format(f.Head); {
 	case format == "":
-		if err := checkFormat(f.head); err != nil {
+		if err := CheckFormat(f.Head); err != nil {
 			return err
 		}
 		return use(f)
 	case layers == 0:
 		return hint.New("it is packed too many times", "unpack it, and use the resulting file")
 	case format == inflate.Tar:
-		return onlySnapshot(f, func(entry opened) error { return entry.unwrap(layers-1, use) })
+		return onlySnapshot(f, func(entry File) error { return entry.unwrap(layers-1, use) })
 	}
-	inner, err := decompress(f)
+	inner, err := Decompress(f)
 	if err != nil {
 		return err
 	}
@@ -90,7 +96,7 @@ func (f opened) unwrap(layers int, use func(io.Reader) error) error {
 
 // onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like
 // one.
-func onlySnapshot(r io.Reader, use func(opened) error) error {
+func onlySnapshot(r io.Reader, use func(File) error) error {
 	var sure, named []string
 	failed := errNoSnapshot // the result for the best entry so far
 	for t := tar.NewReader(r); ; {
@@ -101,25 +107,25 @@ func onlySnapshot(r io.Reader, use func(opened) error) error {
 		case errors.Is(err, io.EOF) && failed != nil:
 			return failed
 		case errors.Is(err, io.EOF):
-			return readTrailer(r)
+			return ReadTrailer(r)
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
 			return fmt.Errorf("it cannot be read: %w", err)
 		case path.Base(h.Name) == "shared_memory.bin":
 			return hint.New("it is a copy of a node's data folder", "use bootstrap.archive instead")
-		case !regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
+		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
 			continue
 		}
 		looksLike := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
-		entry, err := decompress(t)
+		entry, err := Decompress(t)
 		if err != nil {
 			return fmt.Errorf("entry %.200q: %w", h.Name, err)
 		}
 		switch {
-		case bytes.HasPrefix(entry.head, []byte(snapshotMagic)):
+		case bytes.HasPrefix(entry.Head, []byte(Magic)):
 			if sure = append(sure, h.Name); len(sure) == 1 {
 				failed = use(entry)
 			}
-		case looksLike && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.head) != ""):
+		case looksLike && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.Head) != ""):
 			if named = append(named, h.Name); len(sure) == 0 && len(named) == 1 {
 				failed = use(entry)
 			}
@@ -138,13 +144,13 @@ func severalSnapshots(names []string) error {
 	return fmt.Errorf("it contains more than one chain snapshot: %.200q and %.200q", names[0], names[1])
 }
 
-// regular reports whether an entry of a .tar is a file with content.
-func regular(h *tar.Header) bool {
+// Regular reports whether an entry of a .tar is a file with content.
+func Regular(h *tar.Header) bool {
 	return h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont
 }
 
-// readable reports whether nodeos can read a chain snapshot as it is.
-func readable(path string) bool {
+// Readable reports whether nodeos can read a chain snapshot as it is.
+func Readable(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
 		return false
@@ -155,16 +161,16 @@ func readable(path string) bool {
 	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
 }
 
-// verifySnapshot checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
+// Verify checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
 // the header to the end mark. The format has no checksum.
-func verifySnapshot(path string) error {
+func Verify(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	word := make([]byte, 8)
-	if _, err := f.ReadAt(word, 0); err != nil || !bytes.HasPrefix(word, []byte(snapshotMagic)) {
+	if _, err := f.ReadAt(word, 0); err != nil || !bytes.HasPrefix(word, []byte(Magic)) {
 		return fmt.Errorf("%s is not a chain snapshot", path)
 	}
 	for at := int64(len(word)); ; {
@@ -178,4 +184,16 @@ func verifySnapshot(path string) error {
 			at += int64(len(word)) + size
 		}
 	}
+}
+
+// ReadTrailer reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
+func ReadTrailer(r io.Reader) error {
+	const largestRecord = 64 << 20 // tar --blocking-factor
+	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
+	case err == nil:
+		return errors.New("there is data after the end of the archive")
+	case !errors.Is(err, io.EOF):
+		return fmt.Errorf("it cannot be read: %w", err)
+	}
+	return nil
 }
