@@ -244,51 +244,79 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 	return body, nil
 }
 
-// page lists everything at once.
-func (f *folder) page(ctx context.Context, prefix, _ string) (objects []backup.Object, next string, err error) {
+// page lists a folder in two parts, so that a caller who needs only a few names does not wait for millions. A folder
+// has no order to continue in, so next is the names of the first part.
+func (f *folder) page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	if err := f.checkRoot(); err != nil {
 		return nil, "", err
 	}
-	top := f.root + "/" // WalkDir does not follow a root that is a link, except with a slash
-	if i := strings.LastIndexByte(prefix, '/'); i >= 0 {
-		top = f.path(prefix[:i])
+	listed := map[string]bool{}
+	for name := range strings.Lines(from) {
+		listed[strings.TrimSuffix(name, "\n")] = true
 	}
-	err = filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // no object has this prefix, or the folder was just deleted
+	top := prefix[:strings.LastIndexByte(prefix, '/')+1]
+	err = f.walk(ctx, top, prefix, func(name string, d fs.DirEntry) error {
+		if listed[name] {
+			return nil
 		}
-		if err != nil {
-			return err
+		if from == "" && len(objects) == pageSize {
+			return fs.SkipAll
 		}
+		info, err := d.Info()
+		if err == nil {
+			objects = append(objects, backup.Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
+		} else if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return err
+	})
+	slices.SortFunc(objects, func(a, b backup.Object) int { return strings.Compare(a.Name, b.Name) })
+	if !errors.Is(err, fs.SkipAll) {
+		return objects, "", err
+	}
+	var names strings.Builder
+	for _, o := range objects {
+		names.WriteString(o.Name + "\n")
+	}
+	return objects, names.String(), nil
+}
+
+// walk visits the objects with a prefix in dir and below it, until visit fails. dir is empty or ends with a slash.
+func (f *folder) walk(ctx context.Context, dir, prefix string, visit func(string, fs.DirEntry) error) error {
+	file, err := os.Open(f.path(dir))
+	if err == nil {
+		defer file.Close()
+	}
+	for err == nil {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		name, err := filepath.Rel(f.root, path)
-		if err != nil {
-			return err
-		}
-		name = filepath.ToSlash(name)
-		if d.IsDir() {
-			hidden := name != "." && !validName(name) || name == "lost+found" // files of the file system itself
-			if hidden || name != "." && !strings.HasPrefix(name, prefix) && !strings.HasPrefix(prefix, name) {
-				return fs.SkipDir
+		var entries []fs.DirEntry
+		entries, err = file.ReadDir(pageSize)
+		for _, d := range entries {
+			if err := f.walkEntry(ctx, dir+d.Name(), d, prefix, visit); err != nil {
+				return err
 			}
-			return nil
 		}
-		if !d.Type().IsRegular() || !strings.HasPrefix(name, prefix) || !validName(name) {
-			return nil
-		}
-		info, err := d.Info()
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		objects = append(objects, backup.Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
+	}
+	// Either no object has this prefix, or the folder was just deleted.
+	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) && dir != "" {
 		return nil
-	})
-	return objects, "", err
+	}
+	return err
+}
+
+func (f *folder) walkEntry(
+	ctx context.Context, name string, d fs.DirEntry, prefix string, visit func(string, fs.DirEntry) error,
+) error {
+	switch {
+	case !strings.HasPrefix(name, prefix) || !validName(name): // which excludes the file system's own lost+found
+	case d.IsDir():
+		return f.walk(ctx, name+"/", prefix, visit)
+	case d.Type().IsRegular():
+		return visit(name, d)
+	}
+	return nil
 }
 
 // remove deletes a file, and the folders that become empty.
