@@ -1820,6 +1820,7 @@ components:
         | `reader_gap` | warning | a reader lacks blocks; info while its node replays them |
         | `reader_uploads_late` | warning | a file has waited more than 5 minutes for the store |
         | `reader_conflict` | warning | a file in the store has blocks that differ from the reader's |
+        | `reader_setting` | warning | a reader needs another value of `reader.console` or `reader.one_blocks` |
         | `reader_node_held` | warning | a reader's node is stopped until its backlog or spool shrinks |
         | `produced_outside` | info | production was yielded; warning if the external node misses a window |
         | `node_without_blocks` | warning | a node receives no blocks while others do |
@@ -2388,6 +2389,7 @@ components:
         conflicts: {type: array, items: {type: string}, description: "Files in the store whose blocks differ from this reader's"}
         backlog_bytes: {type: integer, format: int64, description: "Bytes of deep-mind output that nodeos has written and the reader has not read yet"}
         gaps: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Oldest first"}
+        advice: {type: string, enum: [no_console, one_blocks], description: "A setting that should be changed"}
         fill_error: {type: string, description: "Error of the last attempt to fill a gap from other readers"}
         listen: {type: string, description: "The gRPC address; empty while it does not listen"}
         listen_error: {type: string, description: "Why the reader cannot listen; it keeps reading, and tries again"}
@@ -2439,6 +2441,7 @@ components:
         missing_blocks: {type: integer, format: int64, description: "Number of blocks in all gaps"}
         streams: {type: integer}
         listen_failed: {type: boolean}
+        advice: {type: string}
         start_block: {type: integer, format: int64}
         stop_block: {type: integer, format: int64}
     RemoteWorker:

@@ -32,8 +32,12 @@ type Reader struct {
 	StartBlock int `toml:"start_block" change:"manager"`
 	// last block to keep; once it is final and uploaded, the node is stopped; 0: never stop
 	StopBlock int `toml:"stop_block" change:"live"`
-	// also upload each block as a one-block file, for an outside merger
+	// keep what contracts print in the blocks; any account can then stop the node. `init` writes false
+	Console bool `toml:"console" change:"manager"`
+	// also upload each block as a one-block file, for Firehose's relayer or merger
 	OneBlocks bool `toml:"one_blocks" change:"live"`
+	// delete this reader's one-block files 1,000 blocks after they are bundled; not with an outside merger
+	PruneOneBlocks bool `toml:"prune_one_blocks" change:"live"`
 	// keep the node stopped while its unread deep-mind output, or the files waiting for upload, exceed this size
 	MaxBacklog Size `toml:"max_backlog" change:"live"`
 	MaxStreams int  `toml:"max_streams" change:"live"` // maximum concurrent gRPC streams
@@ -42,7 +46,9 @@ type Reader struct {
 	MaxReplay int `toml:"max_replay" change:"live"`
 }
 
-var defaultReader = Reader{TLS: true, Auth: true, MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000}
+var defaultReader = Reader{
+	TLS: true, Auth: true, Console: true, MaxBacklog: 8 << 30, MaxStreams: 100, MaxReplay: 1_000_000,
+}
 
 const (
 	readerPort = "10015" // the usual one of Firehose

@@ -18,7 +18,8 @@ import (
 func (m *manager) newReading() *reading.Reading {
 	conf := reading.Config{
 		Settings: m.config, Log: m.log.With(logkey.Part, "reader"),
-		State: func() (*fsm.State, bool) { return m.local.update.State() },
+		State:   func() (*fsm.State, bool) { return m.local.update.State() },
+		NodeLog: func() []string { return m.local.Pipeline.Lines(0) },
 		Rewind: func(ctx context.Context, first, most uint32) (uint32, error) {
 			return m.local.backup.Rewind(ctx, first, most)
 		},

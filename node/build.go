@@ -101,7 +101,7 @@ func Build(s Settings) (Built, error) {
 		s.SignerMillis = 1600
 	}
 	if s.DeepMind != nil {
-		if err := checkDeepMind(template, s.Args); err != nil {
+		if err := s.DeepMind.check(template, s.Args); err != nil {
 			return Built{}, err
 		}
 		template = slices.DeleteFunc(template, isDeepMindOption)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"roundtable/internal/nodeargs"
@@ -15,26 +16,32 @@ type DeepMind struct {
 	File string // where it prints; reopened at each SIGHUP
 	// TiersUp is the result of [TiersUp] for the program. A build without that option refuses to start with it.
 	TiersUp bool
+	// NoConsole leaves what contracts print out of the blocks.
+	NoConsole bool
 }
 
 const tierUpOption = "eos-vm-oc-enable"
 
-// deepMindOptions are the options that a reader's node must have, each with the reason.
-var deepMindOptions = []struct {
+// deepMindOption is an option that a reader's node must have, with the reason.
+type deepMindOption struct {
 	Setting
 	why string
-}{
-	{Setting{Key: "deep-mind", Value: "true"}, "its blocks come from deep mind"},
-	{Setting{Key: "api-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
-	{Setting{Key: "p2p-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
-	{Setting{Key: "contracts-console", Value: "true"}, "what contracts print is part of a block"},
-	{Setting{Key: "read-mode", Value: "head"}, "its streams have reversible blocks, and no speculative ones"},
-	{Setting{Key: tierUpOption, Value: "none"}, "a transaction that tier-up interrupts would be printed twice"},
+}
+
+func (d DeepMind) options() []deepMindOption {
+	return []deepMindOption{
+		{Setting{Key: "deep-mind", Value: "true"}, "its blocks come from deep mind"},
+		{Setting{Key: "api-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
+		{Setting{Key: "p2p-accept-transactions", Value: "false"}, "nodeos requires that for deep mind"},
+		{Setting{Key: "contracts-console", Value: strconv.FormatBool(!d.NoConsole)}, "reader.console decides that"},
+		{Setting{Key: "read-mode", Value: "head"}, "its streams have reversible blocks, and no speculative ones"},
+		{Setting{Key: tierUpOption, Value: "none"}, "a transaction that tier-up interrupts would be printed twice"},
+	}
 }
 
 // settings returns the lines of config.ini for deep mind.
 func (d DeepMind) settings() (all []Setting) {
-	for _, o := range deepMindOptions {
+	for _, o := range d.options() {
 		if o.Key != tierUpOption || d.TiersUp {
 			all = append(all, o.Setting)
 		}
@@ -42,15 +49,15 @@ func (d DeepMind) settings() (all []Setting) {
 	return all
 }
 
-// checkDeepMind refuses what would let a reader's node sign, or print other blocks than another reader's.
-func checkDeepMind(template []Setting, args []string) error {
+// check refuses what would let a reader's node sign, or print other blocks than another reader's.
+func (d DeepMind) check(template []Setting, args []string) error {
 	const remove = "remove the line, or set manager.reader = false"
 	for _, t := range template {
 		if t.Key == "producer-name" || t.Key == "signature-provider" {
 			return &ConfigError{Key: t.Key, Text: "a reader never signs blocks or votes", Hint: remove}
 		}
 	}
-	for _, o := range deepMindOptions {
+	for _, o := range d.options() {
 		for _, t := range template {
 			if t.Key == o.Key && !sameValue(t.Value, o.Value) {
 				return &ConfigError{Key: t.Key, Text: "must be " + o.Value + " on a reader: " + o.why, Hint: remove}
@@ -93,7 +100,7 @@ func WithoutDeepMind(lines string) string {
 }
 
 func isDeepMindOption(s Setting) bool {
-	for _, o := range deepMindOptions {
+	for _, o := range (DeepMind{}).options() {
 		if o.Key == s.Key {
 			return true
 		}

@@ -56,6 +56,7 @@ func TestConflictsWithDeepMind(t *testing.T) {
 		{readerSettings("api-accept-transactions = true"), "api-accept-transactions: must be false"},
 		{readerSettings("p2p-accept-transactions = maybe"), "p2p-accept-transactions: must be false"},
 		{readerSettings("contracts-console = off"), "contracts-console: must be true"},
+		{Settings{Template: "contracts-console = true", DeepMind: &DeepMind{NoConsole: true}}, "reader.console decides"},
 		{readerSettings("read-mode = irreversible"), "read-mode: must be head"},
 		{readerSettings("eos-vm-oc-enable = auto"), "eos-vm-oc-enable: must be none"},
 		{readerSettings("", "--eos-vm-oc-enable"), "node.args: --eos-vm-oc-enable must be none"},

@@ -19,16 +19,23 @@ const (
 	HeldForStopBlock = "stop_block" // the reader has finished
 )
 
+// Values of Reader.Advice.
+const (
+	AdviceNoConsole = "no_console" // the node is stuck at a block in which a contract has printed too much
+	AdviceOneBlocks = "one_blocks" // a relayer is connected, and there are no one-block files for it
+)
+
 // Reader is the response to GET /v1/reader: the state of one member's reader. A block number of 0 means that there is
 // no such block yet.
 type Reader struct {
 	Member    string `json:"member"`
 	State     string `json:"state"`
-	Error     string `json:"error,omitempty"` // why it has failed or stopped
-	Hint      string `json:"hint,omitempty"`  // what to do about Error
-	Held      string `json:"held,omitempty"`  // why the manager keeps the node stopped
-	Replaying bool   `json:"replaying"`       // the node replays blocks to fill a gap
-	Restarts  uint64 `json:"restarts"`        // of the reader's process, since the manager started
+	Error     string `json:"error,omitempty"`  // why it has failed or stopped
+	Hint      string `json:"hint,omitempty"`   // what to do about Error
+	Held      string `json:"held,omitempty"`   // why the manager keeps the node stopped
+	Advice    string `json:"advice,omitempty"` // a setting that should be changed
+	Replaying bool   `json:"replaying"`        // the node replays blocks to fill a gap
+	Restarts  uint64 `json:"restarts"`         // of the reader's process, since the manager started
 
 	// NeedsNodeRestart means that lines were lost. Reading resumes when the manager has restarted the node.
 	NeedsNodeRestart bool `json:"needs_node_restart,omitempty"`
@@ -91,6 +98,7 @@ type ReaderSummary struct {
 	State        string  `json:"state"`
 	Error        string  `json:"error,omitempty"` // may be shortened
 	Held         string  `json:"held,omitempty"`
+	Advice       string  `json:"advice,omitempty"`
 	Replaying    bool    `json:"replaying,omitempty"`
 	Head         uint32  `json:"head"`
 	Final        uint32  `json:"final"`
@@ -128,7 +136,7 @@ func (r Reader) Summary() ReaderSummary {
 	s := ReaderSummary{
 		State: r.State, Error: r.Error, Held: r.Held, Replaying: r.Replaying, Head: r.Head, Final: r.Final,
 		LastUploaded: r.LastUploaded, SpoolSeconds: r.Spool.AgeSeconds, Conflicts: len(r.Conflicts), Streams: r.Streams,
-		ListenFailed: r.ListenError != "", StartBlock: r.StartBlock, StopBlock: r.StopBlock,
+		ListenFailed: r.ListenError != "", StartBlock: r.StartBlock, StopBlock: r.StopBlock, Advice: r.Advice,
 	}
 	for _, gap := range r.Gaps {
 		s.Missing += gap.To - gap.From + 1
@@ -147,5 +155,6 @@ const (
 	AlertReaderGap          = "reader_gap"
 	AlertReaderUploads      = "reader_uploads_late"
 	AlertReaderConflict     = "reader_conflict"
+	AlertReaderSetting      = "reader_setting"
 	AlertReaderHeld         = "reader_node_held"
 )

@@ -6,6 +6,7 @@ type Reader struct {
 	State        string  `json:"s"`
 	Error        string  `json:"e,omitempty"`
 	Held         string  `json:"h,omitempty"`
+	Advice       string  `json:"v,omitempty"`
 	Replaying    bool    `json:"r,omitempty"`
 	Head         uint32  `json:"n,omitempty"`
 	Final        uint32  `json:"f,omitempty"`

@@ -29,7 +29,7 @@ func PreviewStart(c *config.Config) (Preview, error) {
 	u := &Updater{Options: Options{Node: new(localnode.Node), Settings: localnode.SettingsOf(c)}}
 	u.conf.Store(c)
 	if c.Manager.Reader {
-		u.Settings.DeepMind = &node.DeepMind{File: os.DevNull} // which file makes no difference
+		u.Settings.DeepMind = &node.DeepMind{File: os.DevNull, NoConsole: !c.Reader.Console} // any file will do
 	}
 	stored, err := openConfigs(filepath.Join(c.Manager.Home, configsName))
 	if err != nil {

@@ -3,6 +3,7 @@ package reader
 import (
 	"context"
 	"io"
+	"os"
 
 	"roundtable/node/reader/internal/child"
 	"roundtable/node/reader/internal/follow"
@@ -17,6 +18,11 @@ type Job = child.Job
 // RunChild is the child process. It reads a Job from each line of stdin, and writes a wire.Reader on each line of
 // stdout and its log on stderr, all as JSON. It stops in order when stdin or ctx ends.
 func RunChild(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
+	if os.Getenv("GOGC") == "" {
+		pacing, stop := context.WithCancel(ctx)
+		defer stop()
+		go child.PaceCollections(pacing)
+	}
 	return child.Run(ctx, stdin, stdout, stderr)
 }
 

@@ -54,7 +54,7 @@ func (r *Reading) configuredJob() reader.Job {
 	s := c.Reader
 	return reader.Job{
 		Dir: r.dir, Member: c.Manager.ID, LogLevel: slog.LevelDebug, // the manager's level applies when lines are relayed
-		Store: s.Store, EnvFile: s.EnvFile, OneBlocks: s.OneBlocks,
+		Store: s.Store, EnvFile: s.EnvFile, OneBlocks: s.OneBlocks, PruneOneBlocks: s.PruneOneBlocks,
 		StartBlock: blockNumber(s.StartBlock), StopBlock: blockNumber(s.StopBlock),
 		Listen: s.Listen, ChainName: s.ChainName, MaxStreams: s.MaxStreams, Open: !s.Auth || c.Sandbox,
 		Identity: r.cfg.Identity, TLS: c.ReaderTLS(), Cert: s.Cert, Key: s.Key,

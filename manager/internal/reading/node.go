@@ -21,7 +21,9 @@ const (
 )
 
 // DeepMind returns the settings that make the node print for this reader.
-func (r *Reading) DeepMind() *node.DeepMind { return &node.DeepMind{File: reader.Link(r.dir)} }
+func (r *Reading) DeepMind() *node.DeepMind {
+	return &node.DeepMind{File: reader.Link(r.dir), NoConsole: !r.cfg.Settings().Reader.Console}
+}
 
 // Admit is called before each start of the node. It returns a *node.HeldError if the node must stay stopped, which
 // costs none of its crash budget. Otherwise it gives the node a new piece, so that a torn line can only end one.

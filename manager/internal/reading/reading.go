@@ -35,7 +35,9 @@ type Config struct {
 	State func() (*fsm.State, bool)
 	// Rewind is nodebackup.Runner.Rewind.
 	Rewind func(ctx context.Context, first, most uint32) (from uint32, err error)
-	Log    *slog.Logger
+	// NodeLog returns the last lines of nodeos' log.
+	NodeLog func() []string
+	Log     *slog.Logger
 }
 
 // Reading is one member's reader. Its methods are safe for concurrent use.
@@ -43,13 +45,14 @@ type Reading struct {
 	cfg Config
 	dir string
 
-	runWorker func(context.Context, node.WorkerConfig) error
-	access    notify.Value[access]
-	child     notify.Value[childState] // written by one goroutine at a time
-	hold      notify.Value[hold]
-	backlog   atomic.Int64 // as measured on disk
-	replaying atomic.Bool
-	noReplay  atomic.Pointer[string] // why the node cannot replay a gap
+	runWorker      func(context.Context, node.WorkerConfig) error
+	access         notify.Value[access]
+	child          notify.Value[childState] // written by one goroutine at a time
+	hold           notify.Value[hold]
+	backlog        atomic.Int64 // as measured on disk
+	replaying      atomic.Bool
+	printedTooMuch atomic.Bool            // the node is stuck at a block in which a contract did
+	noReplay       atomic.Pointer[string] // why the node cannot replay a gap
 
 	mu      sync.Mutex // serializes rotations and decisions about the hold
 	unheard bool       // nodeos has not been told of the last rotation
@@ -70,8 +73,12 @@ func (r *Reading) Run(ctx context.Context, n Node) {
 	wg.Go(func() { r.supervise(ctx) })
 	wg.Go(func() { r.replayGaps(ctx, n) })
 	var resync resync
+	var console consoleWatch
 	every(ctx, tendEvery, func() {
 		r.tend(n)
+		if r.cfg.Settings().Reader.Console {
+			r.printedTooMuch.Store(console.observe(r.child.Load().last.Head, time.Now(), r.cfg.NodeLog))
+		}
 		if resync.due(r.child.Load(), n.Status().State, time.Now()) {
 			r.cfg.Log.Warn("deep-mind lines were lost: restarting the node, which then prints its ABIs again")
 			n.Cycle()
@@ -115,6 +122,9 @@ func (r *Reading) Status() wire.Reader {
 			s.FillError += "; "
 		}
 		s.FillError += *why
+	}
+	if r.printedTooMuch.Load() {
+		s.Advice = wire.AdviceNoConsole
 	}
 	s.Member, s.Restarts, s.Held, s.Replaying = c.Manager.ID, child.restarts, r.hold.Load().cause, r.replaying.Load()
 	s.StartBlock, s.StopBlock = blockNumber(c.Reader.StartBlock), blockNumber(c.Reader.StopBlock)

@@ -59,6 +59,7 @@ func (r *rig) start(t *testing.T) {
 		return r.cluster, nil
 	}
 	r.Reading = New(Config{
+		NodeLog:  func() []string { return nil },
 		Settings: r.settings.Load, Rewind: r.rewind, Log: slog.New(slog.DiscardHandler),
 		State: func() (*fsm.State, bool) { s, _ := view(); return s, true },
 	})

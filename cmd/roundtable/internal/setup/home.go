@@ -219,8 +219,9 @@ func (m homeSpec) renderSigner(p func(format string, args ...any)) {
 }
 
 func renderReader(p func(format string, args ...any)) {
-	p("# Without this section the files go to reader/store, and gRPC listens on port 10015 with TLS and tokens.")
-	p("# [reader]")
+	p("# By default the files go to reader/store, and gRPC listens on port 10015 with TLS and tokens.")
+	p("[reader]")
+	p("console = false              # with what contracts print, any account can stop the node")
 	p("# store = \"s3://bucket/prefix?region=eu-central-1\"")
 	p("# env_file = \"store.env\"     # the store's credentials, mode 0600")
 	p("# chain_name = \"eos\"")

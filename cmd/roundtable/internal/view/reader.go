@@ -22,6 +22,11 @@ var holdReasons = map[string]string{
 	wire.HeldForStopBlock: "after the stop block",
 }
 
+var readerAdvice = map[string]string{
+	wire.AdviceNoConsole: "a contract has printed too much: set reader.console = false, and restart the manager",
+	wire.AdviceOneBlocks: "a relayer is connected, and needs reader.one_blocks = true",
+}
+
 // readerLine describes a member's reader in status. The alerts explain its problems.
 func readerLine(m wire.Member) string {
 	r := *m.Reader
@@ -60,6 +65,7 @@ func printReader(w *term.Printer, r wire.Reader) {
 	problem("error", r.Error)
 	field("try", r.Hint)
 	field("node", readerNode(r))
+	problem("setting", readerAdvice[r.Advice])
 	if !r.Summary().Known() {
 		return
 	}

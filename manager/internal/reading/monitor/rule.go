@@ -32,6 +32,7 @@ func rule() status.Rule {
 		warning(wire.AlertReaderUploads, 0),
 		warning(wire.AlertReaderConflict, 0),
 		warning(wire.AlertReaderHeld, 0),
+		warning(wire.AlertReaderSetting, 0),
 	}}
 }
 
@@ -44,6 +45,7 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 		r := reader{ReaderSummary: *m.Reader, member: m, alerts: alerts}
 		r.checkProcess()
 		r.checkHold()
+		r.checkSettings()
 		if r.Known() {
 			r.checkLag()
 			r.checkFiles()
@@ -96,6 +98,19 @@ func (r reader) checkHold() {
 		r.add(wire.AlertReaderHeld, text).Detail(" until the reader has caught up with its deep mind")
 	case wire.HeldForSpool:
 		r.add(wire.AlertReaderHeld, text).Detail(" until the waiting files are uploaded")
+	}
+}
+
+func (r reader) checkSettings() {
+	switch r.Advice {
+	case wire.AdviceNoConsole:
+		r.add(wire.AlertReaderSetting, "the node of reader %s cannot pass a block").
+			Detail(": a contract has printed more than nodeos can write to deep mind").
+			Hint("set console = false under [reader] in its config.toml, and restart its manager")
+	case wire.AdviceOneBlocks:
+		r.add(wire.AlertReaderSetting, "reader %s serves a relayer without one-block files").
+			Detail(": a relayer that misses blocks for long stops for good").
+			Hint("set one_blocks = true and prune_one_blocks = true under [reader] in its config.toml")
 	}
 }
 

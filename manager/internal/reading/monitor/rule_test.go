@@ -70,6 +70,16 @@ func TestRule(t *testing.T) {
 			&health.Reader{State: wire.ReaderFailed, Error: "line 7: 100%d wrong", Held: wire.HeldForFailure}, 0,
 			"warning reader_down: reader r1 has failed: line 7: 100%d wrong; its node stays stopped meanwhile",
 		},
+		"too much printed": {
+			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceNoConsole}, 0,
+			"warning reader_setting: the node of reader r1 cannot pass a block: " +
+				"a contract has printed more than nodeos can write to deep mind",
+		},
+		"a relayer": {
+			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceOneBlocks}, 0,
+			"warning reader_setting: reader r1 serves a relayer without one-block files: " +
+				"a relayer that misses blocks for long stops for good",
+		},
 		"port in use": {
 			&health.Reader{State: running, Head: 1000, ListenFailed: true}, 0,
 			"warning reader_not_listening: reader r1 cannot listen for gRPC clients; it keeps reading",

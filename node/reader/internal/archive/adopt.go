@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"roundtable/node/reader/internal/block"
@@ -44,13 +43,25 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	return a.Sync()
 }
 
-// adoptRange reads only the bundles at both ends of a range.
+// maxRefused is how many bundles of a gap are read in vain before the rest is taken as it is.
+const maxRefused = 4
+
+// adoptRange reads only the bundles at both ends of a range. One that cannot be read stays missing if it is in a gap,
+// which another source may fill. Otherwise it is taken like those between the ends, so that a client gets an error for
+// its blocks, and not a stream that begins after them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
-	var top, bottom block.ID // the last block of the whole bundles, and the parent of their first
-	for r.First <= r.Last && bottom == (block.ID{}) {
-		// From the top, where the blocks link to ours, then from the bottom, until a bundle is whole and intact.
+	patience := 0
+	a.mu.Lock()
+	if a.chain.inGap(r.First) {
+		patience = maxRefused
+	}
+	a.mu.Unlock()
+
+	var top *ends
+	for r.First <= r.Last {
+		// From the top, where the blocks link to ours, then from the bottom, until a bundle is whole.
 		number := r.Last
-		if top != (block.ID{}) {
+		if top != nil {
 			number = r.First
 		}
 		bundle := bundleOf(number)
@@ -58,52 +69,56 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 		if err != nil && !dbin.IsBad(err) {
 			return err
 		}
-		whole := err == nil && r.contains(bundle.First) && r.contains(bundle.Last) && e.first.Number() == bundle.First
-		switch {
-		case whole && top != block.ID{}:
-			bottom = e.first.Parent
+		whole := r.contains(bundle.First) && r.contains(bundle.Last)
+		if err == nil {
+			whole = whole && e.first.Number() == bundle.First
+		} else {
+			whole, patience = whole && patience <= 0, patience-1
+		}
+		switch belowTip := bundle.Last < a.span.Load().Final.Number(); { // the tip must be in the journal
+		case whole && top != nil:
+			return a.adoptBundles(r, e.first.Parent, top.last.ID)
+		case whole && belowTip && bundle.First == r.First:
+			return a.adoptBundles(r, e.first.Parent, e.last.ID)
+		case whole && belowTip:
+			top = &e
 			continue
-		case whole && bundle.Last < a.span.Load().Final.Number(): // the tip must be in the journal
-			if top = e.last.ID; bundle.First == r.First {
-				bottom = e.first.Parent
-			}
-			continue
+		case whole && err != nil:
+			return nil //nolint:nilerr // it is a conflict, and waits until our node has made a later block final
 		case err == nil:
 			if err := a.adoptBlocks(data, number, r); err != nil {
 				return err
 			}
 		}
-		if top == (block.ID{}) {
+		if top == nil {
 			r.Last = bundle.First - 1
 		} else {
 			r.First = bundle.Last + 1
 		}
 	}
-	if bottom != (block.ID{}) {
-		if err := a.adoptBundles(bottom, top); err != nil {
-			return a.refuse(top.Number(), err)
-		}
-	}
 	return nil
 }
 
-func (a *Archive) adoptBundles(parent, last block.ID) error {
+// adoptBundles takes in whole bundles. The ids at their ends are zero if they could not be read.
+func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	c := &a.chain
 	if err := c.agrees(parent, last); err != nil {
-		return err
+		return a.refuseLocked(r.Last, err)
 	}
-	r := Range{parent.Number() + 1, last.Number()}
 	for e := range c.all() {
 		if r.contains(e.Number()) && !e.is(final) {
 			e.marks |= inForked // it has just come from a replay, and must not be taken for a lost one
 		}
 	}
-	c.addBundles(parent, last)
+	c.addBundles(r, parent, last)
 	c.due = true
 	defer a.publish(true)
-	return c.finalize(c.find(parent))
+	if err := c.finalize(c.find(parent)); err != nil {
+		return a.refuseLocked(r.Last, err)
+	}
+	return nil
 }
 
 // adoptBlocks copies the wanted blocks of a bundle to the journal, where they complete a hundred of ours.
@@ -149,7 +164,7 @@ func (a *Archive) adoptOneBlocks(ctx context.Context, gap Range) error {
 		}
 		if names == nil || number == bundleOf(number).Last {
 			var err error
-			if names, err = a.remote.names(ctx, fmt.Sprintf("%s%08d", dbin.OneBlocks, number/dbin.BundleSize)); err != nil {
+			if names, err = a.remote.oneBlockNames(ctx, number); err != nil {
 				return err
 			}
 		}

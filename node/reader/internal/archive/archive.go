@@ -4,7 +4,7 @@
 // chain.go and finality.go decide whether it is final, lost or after a gap. Each complete hundred becomes a bundle in
 // the spool (spool.go), which is uploaded when the store can be reached (upload.go). One-block files and forked blocks
 // go from the journal straight to the store. search.go closes gaps with what the store already has, and source.go
-// serves clients from all three places.
+// serves clients from all three places, with the bundles that they read on a shelf (shelf.go).
 package archive
 
 import (
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 
@@ -30,6 +31,7 @@ type Archive struct {
 	log    *slog.Logger
 	lock   io.Closer
 	remote *remote
+	shelf  *shelf
 	span   notify.Value[block.Span]
 
 	packer, uploader task
@@ -88,10 +90,12 @@ func Open(config Config) (_ *Archive, err error) {
 	if a.lock, err = dirlock.Lock(a.journal.dir); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(a.remote.clearCache(), a.spool.load(), a.recover()); err != nil {
+	cacheDir := filepath.Join(config.Dir, "cache")
+	if err := errors.Join(os.RemoveAll(cacheDir), a.spool.load(), a.recover()); err != nil {
 		a.lock.Close()
 		return nil, err
 	}
+	a.shelf = newShelf(cacheDir, a.bundleFile)
 	a.publish(true)
 	return a, nil
 }
@@ -102,11 +106,13 @@ func (a *Archive) Close() error {
 	if errors.Is(err, ErrClosed) {
 		return nil
 	}
+	a.shelf.close()
+	a.remote.close()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.failed = ErrClosed
 	a.journal.close()
-	return errors.Join(err, a.remote.close(), a.lock.Close())
+	return errors.Join(err, a.lock.Close())
 }
 
 // Append adds a block that our own node has accepted. Clients see it at once; it is durable after Sync. A repeated
@@ -161,7 +167,7 @@ func (a *Archive) write(b *block.Block, m marks) error {
 		payload, m = nil, m|headerOnly
 	}
 	if len(payload) > dbin.MaxPayload {
-		return fmt.Errorf("block %d has %d bytes, and the limit is %d", b.Number(), len(payload), dbin.MaxPayload)
+		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", block.ErrTooLarge, len(payload), dbin.MaxPayload)
 	}
 	e, err := a.journal.append(b.Header, payload, m)
 	if err != nil {

@@ -15,6 +15,7 @@ type cache struct {
 
 func (c *cache) add(e *entry, b *block.Block) {
 	e.cached = b
+	_, _ = share(&e.shared, len(b.Payload), func() (*block.Block, error) { return b, nil }) // for after it has left
 	c.entries = append(c.entries, e)
 	c.bytes += cap(b.Payload)
 	for len(c.entries) > cacheBlocks || len(c.entries) > 1 && c.bytes > cacheBytes {
@@ -23,4 +24,12 @@ func (c *cache) add(e *entry, b *block.Block) {
 		oldest.cached = nil
 		c.entries[0], c.entries = nil, c.entries[1:]
 	}
+}
+
+// share loads a block of a known size. Clients that need a large one at the same time get the same copy.
+func share(s *block.Shared[block.Block], size int, load func() (*block.Block, error)) (*block.Block, error) {
+	if size < block.Large {
+		return load()
+	}
+	return s.Get(load)
 }

@@ -29,6 +29,7 @@ type entry struct {
 	marks  marks
 	added  time.Time
 	cached *block.Block
+	shared block.Shared[block.Block]
 }
 
 func (e *entry) is(m marks) bool { return e.marks&m != 0 }
@@ -46,6 +47,8 @@ type chain struct {
 	have    ranges              // the final blocks: in the journal, or bundled
 	bundled ranges              // the final blocks in the spool or in the store
 	edges   map[uint32]block.ID // ids of final blocks at and next to the ends of bundled ranges
+
+	firstKnown bool // the store has said what it has before our own blocks
 
 	stray block.ID // the last ignored block that is known to be off the final chain
 	split uint32   // where its branch has left that chain, at the latest
@@ -139,6 +142,9 @@ func (c *chain) span() block.Span {
 	}
 	if i := c.have.search(c.start); i < len(c.have) {
 		s.First = max(c.have[i].First, c.start)
+	}
+	if earliest := max(c.start, block.First); s.First > earliest && (c.start != 0 || !c.firstKnown) {
+		s.Earliest, s.Searching = earliest, !c.firstKnown
 	}
 	return s
 }

@@ -29,6 +29,8 @@ type checkpoint struct {
 	Bundled ranges     `json:"bundled"`
 	Edges   []savedID  `json:"edges"`
 	Entries [][3]int64 `json:"entries"` // segment, offset, marks
+
+	FirstKnown bool `json:"first_known,omitempty"`
 }
 
 type savedTip struct {
@@ -88,6 +90,7 @@ func (a *Archive) Sync() error {
 func (a *Archive) snapshot() checkpoint {
 	c := &a.chain
 	saved := checkpoint{Version: checkpointVersion, End: a.journal.end, Bundled: slices.Clone(c.bundled)}
+	saved.FirstKnown = c.firstKnown
 	if c.tip.Number() != 0 {
 		saved.Tip = &savedTip{savedID(c.tip.ID), savedID(c.tip.Parent), c.tip.LIB, c.tip.Time}
 	}
@@ -166,7 +169,7 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 
 func (a *Archive) restore(saved checkpoint) error {
 	c := &a.chain
-	c.bundled = saved.Bundled
+	c.bundled, c.firstKnown = saved.Bundled, saved.FirstKnown
 	if t := saved.Tip; t != nil {
 		c.tip = block.Header{ID: block.ID(t.ID), Parent: block.ID(t.Parent), LIB: t.LIB, Time: t.Time}
 	}

@@ -29,6 +29,8 @@ type Config struct {
 	Start     uint32   // the first block to keep; 0: whichever comes first
 	Stop      uint32   // the last block to keep; 0: none
 	OneBlocks bool     // upload each block as a one-block file too
+	// PruneOneBlocks deletes the one-block files with our suffix some time after their bundle has reached the store.
+	PruneOneBlocks bool
 
 	// Patience is how long Finish and Throttle wait for a store or a disk that keeps failing; 0: until their context
 	// ends.

@@ -82,12 +82,16 @@ func (c *chain) remove(e *entry) {
 	}
 }
 
-// addBundles records that final blocks are in the spool or in the store. parent precedes the first of them.
-func (c *chain) addBundles(parent, last block.ID) {
-	r := Range{parent.Number() + 1, last.Number()}
+// addBundles records that final blocks are in the spool or in the store. edges are the ids of the block before them
+// and of their last, or zero if they are unknown.
+func (c *chain) addBundles(r Range, edges ...block.ID) {
 	c.have.add(r)
 	c.bundled.add(r)
-	c.edges[parent.Number()], c.edges[last.Number()] = parent, last
+	for _, id := range edges {
+		if id != (block.ID{}) {
+			c.edges[id.Number()] = id
+		}
+	}
 }
 
 // dropBundles records that bundles no longer exist. What the journal lacks of them is missing from now on.

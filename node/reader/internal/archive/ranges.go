@@ -24,6 +24,11 @@ func (r Range) wholeBundles() Range {
 	return r
 }
 
+// touchedBundles widens a range to complete bundles.
+func (r Range) touchedBundles() Range {
+	return Range{bundleOf(min(r.First, dbin.MaxNumber)).First, bundleOf(min(r.Last, dbin.MaxNumber)).Last}
+}
+
 // ranges is a set of block numbers: sorted ranges that do not touch.
 type ranges []Range
 
@@ -43,6 +48,14 @@ func (s ranges) last() uint32 {
 		return 0
 	}
 	return s[len(s)-1].Last
+}
+
+// size returns how many numbers the set has.
+func (s ranges) size() (n int) {
+	for _, r := range s {
+		n += int(r.Last-r.First) + 1
+	}
+	return n
 }
 
 func (s *ranges) add(r Range) {

@@ -191,10 +191,7 @@ func (a *Archive) farBehind() bool {
 	if a.appended < maxWaitingBlocks/10 { // counting takes time
 		return false
 	}
-	blocks := 0
-	for _, r := range a.chain.complete() {
-		blocks += int(r.Last-r.First) + 1
-	}
+	blocks := a.chain.complete().size()
 	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // until then uploads may wait for a comparison with the store
 		blocks = max(blocks, len(a.owing()))
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -20,14 +19,16 @@ const searchInterval = 15 * time.Second
 
 // survey is what the uploader knows about the store.
 type survey struct {
-	doubt atomic.Bool // a client has missed a bundle
+	doubt atomic.Uint32 // a block whose bundle was missed in the store; 0: none
 
-	listed   bool      // stored is from a complete listing
-	stored   ranges    // bundles that were seen in the store
+	checked  bool      // the bundles that we count on were looked for
+	empty    bool      // the store had no bundle then
 	compared bool      // nothing suggests that the store holds another chain
-	explored bool      // the bundles before our first block have been taken in
+	explored bool      // the bundles before our first block have been taken in since then
+	probed   uint32    // our first block when a bundle was last found just before it
 	searched ranges    // the gaps of the last search
 	next     time.Time // when to search them again
+	pruned   uint32    // the last uploaded block when one-block files were last deleted
 }
 
 // ends are the first and the last block of a bundle.
@@ -38,17 +39,17 @@ type ends struct{ first, last block.Header }
 func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	v := &a.survey
 	due := !time.Now().Before(v.next)
-	if due && v.doubt.Swap(false) || errors.Is(a.uploader.lastError(), ErrOtherChain) {
-		v.listed = false
+	if due && v.doubt.Load() != 0 || errors.Is(a.uploader.lastError(), ErrOtherChain) {
+		v.checked = false
 	}
-	if due && v.listed {
+	if due && v.checked {
 		if err := a.probe(ctx); err != nil {
 			return false, err
 		}
 	}
-	fresh := !v.listed
+	fresh := !v.checked
 	if fresh {
-		if err := a.list(ctx); err != nil {
+		if err := a.check(ctx); err != nil {
 			return false, err
 		}
 	}
@@ -71,42 +72,70 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	wanted = wanted.within(ranges{{block.First, horizon}})
 	if due || fresh || len(wanted.without(v.searched)) > 0 {
 		for _, gap := range slices.Backward(wanted) {
-			if err := a.searchGap(ctx, gap, !fresh); err != nil {
+			if err := a.searchGap(ctx, gap); err != nil {
 				return false, err
 			}
 		}
 		v.searched, v.next = wanted, time.Now().Add(searchInterval)
 	}
 	v.explored = v.explored || hasFinal
-	return v.compared || len(v.stored) == 0 || finishing, nil
+	if v.explored || v.empty {
+		a.mu.Lock()
+		c.firstKnown = true
+		a.publish(false)
+		a.mu.Unlock()
+	}
+	return v.compared || v.empty || finishing, nil
 }
 
 // probe looks for the bundle before our first block, which a reader that started earlier may have uploaded by now.
 func (a *Archive) probe(ctx context.Context) error {
 	span := a.span.Load()
-	if a.config.Start != 0 || span.First <= block.First || a.survey.stored.contains(span.First-1) {
+	if a.config.Start != 0 || span.First <= block.First || a.survey.probed == span.First {
 		return nil
 	}
-	_, err := a.remote.get(ctx, dbin.Bundles+dbin.BundleName(span.First-1))
-	if errors.Is(err, backup.ErrNotFound) {
-		return nil
+	found, err := a.remote.survey(ctx, Range{span.First - 1, span.First - 1})
+	if len(found) > 0 {
+		a.survey.checked, a.survey.probed = false, span.First
 	}
-	a.survey.listed = err != nil
 	return err
 }
 
-// list reads the names of all bundles, and gives up those that we took to be in the store and are not.
-func (a *Archive) list(ctx context.Context) error {
-	stored, err := a.remote.listBundles(ctx, "")
-	if err != nil {
+// check gives up the bundles that we took to be in the store and are not. In a large store it looks only at the oldest,
+// the newest, and those around one that was missed.
+func (a *Archive) check(ctx context.Context) (err error) {
+	v := &a.survey
+	if v.empty, err = a.remote.isEmpty(ctx); err != nil {
 		return err
 	}
-	v := &a.survey
-	v.listed, v.stored, v.compared, v.explored = true, stored, false, false
+	a.mu.Lock()
+	expected := a.chain.bundled.without(a.spool.blocks())
+	for base := range a.conflicts {
+		expected.add(bundleOf(base))
+	}
+	a.mu.Unlock()
+
+	doubt, gone := v.doubt.Load(), expected
+	if len(expected) > 0 && !v.empty {
+		split := max(dbin.Base(doubt), expected[0].First)
+		for _, part := range []Range{{expected[0].First, split - 1}, {split, expected.last()}} {
+			if part.First > part.Last {
+				continue
+			}
+			found, err := a.remote.survey(ctx, part)
+			if err != nil {
+				return err
+			}
+			gone = gone.without(found)
+		}
+	}
+	v.doubt.CompareAndSwap(doubt, 0)
+	v.checked, v.compared, v.explored = true, false, false
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	maps.DeleteFunc(a.conflicts, func(base uint32, _ conflict) bool { return !stored.contains(bundleOf(base).Last) })
-	if gone := a.chain.bundled.without(stored).without(a.spool.blocks()); len(gone) > 0 {
+	maps.DeleteFunc(a.conflicts, func(base uint32, _ conflict) bool { return gone.contains(bundleOf(base).Last) })
+	if gone = gone.within(a.chain.bundled).without(a.spool.blocks()); len(gone) > 0 {
 		a.log.Warn("bundles have disappeared from the store", "first", gone[0].First, "last", gone.last())
 		a.chain.dropBundles(gone)
 		a.publish(true)
@@ -116,16 +145,21 @@ func (a *Archive) list(ctx context.Context) error {
 
 // compare reads the highest bundle of the store that overlaps or touches our final blocks.
 func (a *Archive) compare(ctx context.Context, have ranges) error {
-	var near ranges
-	for _, r := range have {
-		near.add(Range{max(r.First-1, block.First), r.Last + 1})
-	}
-	common := a.survey.stored.within(near)
-	if len(common) == 0 {
-		return nil
-	}
-	if _, err := a.inspect(ctx, common.last()); err != nil && !dbin.IsBad(err) {
+	s, err := a.remote.store(ctx)
+	if err != nil {
 		return err
+	}
+	for _, r := range slices.Backward(have) {
+		near := lister{store: s, wanted: Range{r.First - 1, r.Last + 1}.touchedBundles()}
+		if _, err := near.scan(ctx, slices.Backward, 1); err != nil {
+			return err
+		}
+		if len(near.found) > 0 {
+			if _, err := a.inspect(ctx, near.found.last()); !dbin.IsBad(err) {
+				return err
+			}
+			break
+		}
 	}
 	return nil
 }
@@ -144,9 +178,13 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, ends, er
 	if known.stands() {
 		return nil, ends{}, known.err
 	}
-	data, err := a.remote.get(ctx, dbin.Bundles+dbin.BundleName(number))
+	data, err := a.remote.bundle(ctx, number)
 	if errors.Is(err, backup.ErrNotFound) {
-		a.survey.listed = false
+		a.survey.doubt.Store(number)
+		a.survey.checked = false
+	}
+	if dbin.IsBad(err) {
+		err = a.refuse(number, err)
 	}
 	if err != nil {
 		return nil, ends{}, err
@@ -167,22 +205,15 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, ends, er
 }
 
 // searchGap closes as much of a gap as the store can.
-func (a *Archive) searchGap(ctx context.Context, gap Range, relist bool) error {
+func (a *Archive) searchGap(ctx context.Context, gap Range) error {
 	if err := a.learnEdges(ctx, gap); err != nil {
 		return err
 	}
-	if relist {
-		for _, prefix := range prefixes(gap) {
-			found, err := a.remote.listBundles(ctx, prefix)
-			if err != nil {
-				return err
-			}
-			for _, r := range found {
-				a.survey.stored.add(r)
-			}
-		}
+	found, err := a.remote.survey(ctx, gap)
+	if err != nil {
+		return err
 	}
-	if err := a.adopt(ctx, a.survey.stored.within(ranges{gap})); err != nil {
+	if err := a.adopt(ctx, found.within(ranges{gap})); err != nil {
 		return err
 	}
 	a.mu.Lock()
@@ -228,16 +259,4 @@ func (a *Archive) learnEdges(ctx context.Context, gap Range) error {
 		}
 	}
 	return nil
-}
-
-// prefixes returns at most two beginnings of names that together cover the bundles of a range.
-func prefixes(r Range) []string {
-	first, last, digits := r.First/dbin.BundleSize, r.Last/dbin.BundleSize, 8
-	for last-first > 1 {
-		first, last, digits = first/10, last/10, digits-1
-	}
-	if digits == 0 {
-		return []string{""}
-	}
-	return slices.Compact([]string{fmt.Sprintf("%0*d", digits, first), fmt.Sprintf("%0*d", digits, last)})
 }

@@ -43,7 +43,7 @@ func (a *Archive) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
 	c := &a.chain
 	e := c.find(id)
 	local := e != nil && !e.is(headerOnly) && (!e.is(filled) || e.is(final|onBranch))
-	bundled, inGap := c.bundled.contains(number) && c.agrees(id) == nil, c.inGap(number)
+	bundled, inGap := c.bundled.contains(number) && c.agrees(id) == nil, c.inGap(number) || c.span().Pending(number)
 	a.mu.Unlock()
 
 	if local {
@@ -77,6 +77,8 @@ func (a *Archive) locate(number uint32) (*entry, error) {
 	c := &a.chain
 	switch {
 	case number < c.start:
+	case !c.firstKnown && number >= block.First && number < c.span().First:
+		return nil, block.ErrGap
 	case c.have.contains(number):
 		return c.finalEntry(number), nil
 	case c.inGap(number):
@@ -92,7 +94,7 @@ func (a *Archive) locate(number uint32) (*entry, error) {
 // blocks yields a range of the head's branch, and ends after an error.
 func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
-		next, stopped := r.First, false
+		next, stopped, ahead := r.First, false, readAhead{last: r.Last}
 		send := func(b *block.Block) bool {
 			stopped = !yield(b, nil) || next == r.Last
 			next++
@@ -105,7 +107,7 @@ func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, e
 				err = context.Cause(ctx)
 			case err != nil:
 			case e == nil:
-				err = a.readBundle(ctx, next, send)
+				err = a.readBundle(ctx, next, &ahead, send)
 			default:
 				var b *block.Block
 				if b, err = a.load(e); err == nil {
@@ -120,42 +122,69 @@ func (a *Archive) blocks(ctx context.Context, r Range) iter.Seq2[*block.Block, e
 	}
 }
 
+// readAhead is how far a client's bundles are downloaded before it needs them.
+type readAhead struct {
+	last    uint32 // the last block that the client may need
+	bundles int
+}
+
+const (
+	maxAheadBundles = 32
+	maxAheadBytes   = shelfBytes / 4 // unpacked
+)
+
 // readBundle sends the blocks from a number to the end of its bundle, until send returns false.
-func (a *Archive) readBundle(ctx context.Context, from uint32, send func(*block.Block) bool) error {
-	file, err := a.openBundle(ctx, from)
+func (a *Archive) readBundle(ctx context.Context, from uint32, ahead *readAhead, send func(*block.Block) bool) error {
+	a.downloadAhead(from, *ahead)
+	bundle, waited, err := a.shelf.borrow(ctx, dbin.Base(from))
 	if errors.Is(err, backup.ErrNotFound) {
-		a.survey.doubt.Store(true)
+		a.survey.doubt.Store(from)
 		a.uploader.wake()
-		return fmt.Errorf("%w: the store no longer has %s", block.ErrGap, dbin.BundleName(from))
+		return fmt.Errorf("%w: the store does not have %s", block.ErrGap, dbin.BundleName(from))
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%s%s: %w", dbin.Bundles, dbin.BundleName(from), err)
 	}
-	defer file.Close()
-	next := from
-	for b, err := range dbin.Bundle(file, from) {
-		switch {
-		case err != nil:
-			return fmt.Errorf("%s: %w", dbin.BundleName(from), err)
-		case ctx.Err() != nil:
+	defer a.shelf.giveBack(bundle)
+	if waited { // only a client that is faster than the store gets more
+		ahead.bundles = 2*ahead.bundles + 1
+	}
+	ahead.bundles = min(ahead.bundles, maxAheadBundles, max(maxAheadBytes/(bundle.size+1), 1))
+
+	if first := bundle.blocks[0].Number(); first > from {
+		return fmt.Errorf("%s: %w: it begins at block %d", dbin.BundleName(from), dbin.ErrShort, first)
+	}
+	for number := from; number <= bundleOf(from).Last; number++ {
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
-		case b.Number() > next:
-			return fmt.Errorf("%s: %w: it begins at block %d", dbin.BundleName(from), dbin.ErrShort, b.Number())
-		case b.Number() == next:
-			if next++; !send(b) {
-				return nil
-			}
+		}
+		b, err := bundle.read(number)
+		if err != nil || !send(b) {
+			return err
 		}
 	}
 	return nil
 }
 
-func (a *Archive) openBundle(ctx context.Context, number uint32) (io.ReadCloser, error) {
-	file, err := os.Open(a.spool.path(number))
-	if errors.Is(err, fs.ErrNotExist) {
-		return a.remote.bundle(ctx, number)
+// downloadAhead starts the downloads of the bundles after that of a block, as far as there is room.
+func (a *Archive) downloadAhead(number uint32, ahead readAhead) {
+	for range ahead.bundles {
+		if number = bundleOf(number).Last + 1; number > ahead.last {
+			return
+		}
+		if e, err := a.locate(number); e != nil || err != nil || !a.shelf.order(number) {
+			return
+		}
 	}
-	return file, err
+}
+
+// bundleFile returns a bundle from the spool or from the store.
+func (a *Archive) bundleFile(ctx context.Context, base uint32) ([]byte, error) {
+	data, err := os.ReadFile(a.spool.path(base))
+	if errors.Is(err, fs.ErrNotExist) {
+		return a.remote.bundle(ctx, base)
+	}
+	return data, err
 }
 
 // readHeaders reads and checks the whole bundle of a block. Without an error there is at least one header.

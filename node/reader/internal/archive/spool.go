@@ -147,7 +147,7 @@ func (a *Archive) packBundle(entries []*entry) error {
 	a.mu.Lock()
 	_, exists := a.spool.search(first.Number()) // from just before a crash
 	if exists {
-		a.chain.addBundles(first.Parent, last.ID)
+		a.chain.addBundles(bundleOf(first.Number()), first.Parent, last.ID)
 	}
 	a.mu.Unlock()
 	if exists {
@@ -159,7 +159,7 @@ func (a *Archive) packBundle(entries []*entry) error {
 	}
 	a.mu.Lock()
 	a.spool.add(made)
-	a.chain.addBundles(first.Parent, last.ID)
+	a.chain.addBundles(bundleOf(first.Number()), first.Parent, last.ID)
 	a.mu.Unlock()
 	a.uploader.wake()
 	a.progress.Store(struct{}{})
@@ -190,7 +190,13 @@ func (a *Archive) load(e *entry) (*block.Block, error) {
 	if cached != nil {
 		return cached, nil
 	}
-	_, payload, err := a.journal.read(e.at, true)
+	b, err := share(&e.shared, int(e.size), func() (*block.Block, error) {
+		_, payload, err := a.journal.read(e.at, true)
+		if err != nil {
+			return nil, err
+		}
+		return &block.Block{Header: e.Header, Payload: payload}, nil
+	})
 	if errors.Is(err, errBadRecord) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -201,8 +207,5 @@ func (a *Archive) load(e *entry) (*block.Block, error) {
 			a.publish(true)
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &block.Block{Header: e.Header, Payload: payload}, nil
+	return b, err
 }

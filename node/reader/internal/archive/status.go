@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"fmt"
 	"maps"
 	"math/bits"
 	"slices"
@@ -8,6 +9,9 @@ import (
 
 	"roundtable/node/reader/internal/dbin"
 )
+
+// maxListedConflicts bounds the status and the log.
+const maxListedConflicts = 20
 
 // Status returns the present state.
 func (a *Archive) Status() Status {
@@ -47,7 +51,11 @@ func (a *Archive) Status() Status {
 	for _, u := range a.owing() {
 		count(bits.OnesCount8(uint8(u.files)), int64(u.size), u.added)
 	}
-	for _, base := range slices.Sorted(maps.Keys(a.conflicts)) {
+	for i, base := range slices.Sorted(maps.Keys(a.conflicts)) {
+		if i == maxListedConflicts {
+			s.Conflicts = append(s.Conflicts, fmt.Sprintf("%d more bundles", len(a.conflicts)-i))
+			break
+		}
 		s.Conflicts = append(s.Conflicts, a.conflicts[base].err.Error())
 	}
 	return s

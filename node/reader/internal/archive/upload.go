@@ -37,8 +37,11 @@ func (a *Archive) exchange(ctx context.Context) error {
 			return err
 		}
 		blocks, err := a.uploadBlocks(ctx)
-		if err != nil || bundles+blocks == 0 {
+		if err != nil {
 			return err
+		}
+		if bundles+blocks == 0 {
+			return a.pruneOneBlocks(ctx)
 		}
 		a.record(a.uploader, nil)
 	}
@@ -125,16 +128,23 @@ type conflict struct {
 // stands reports whether a bundle was found damaged so recently that it is not worth another download.
 func (c conflict) stands() bool { return dbin.IsBad(c.err) && time.Since(c.seen) < 5*time.Minute }
 
-// refuse records that a bundle in the store is damaged, or else of another chain, and returns that as an error.
+// refuse records that a bundle in the store cannot be read, or else is of another chain, and returns that as an error.
 func (a *Archive) refuse(number uint32, cause error) error {
-	name := dbin.Bundles + dbin.BundleName(number)
-	err := fmt.Errorf("%s: %w; remove it from the store, so that it can be written again", name, cause)
-	if !dbin.IsBad(cause) {
-		err = fmt.Errorf("%s: %w: %w; give each chain a store of its own", name, ErrOtherChain, cause)
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.conflicts[dbin.Base(number)].err == nil {
+	return a.refuseLocked(number, cause)
+}
+
+func (a *Archive) refuseLocked(number uint32, cause error) (err error) {
+	switch name := dbin.Bundles + dbin.BundleName(number); {
+	case errors.Is(cause, dbin.ErrFormat):
+		err = fmt.Errorf("%s: %w; keep it, because another program or a newer Roundtable may read it", name, cause)
+	case dbin.IsBad(cause):
+		err = fmt.Errorf("%s: %w; move it out of the store, so that it can be written again", name, cause)
+	default:
+		err = fmt.Errorf("%s: %w: %w; give each chain a store of its own", name, ErrOtherChain, cause)
+	}
+	if a.conflicts[dbin.Base(number)].err == nil && len(a.conflicts) < maxListedConflicts {
 		a.log.Error("the store has a bundle that the reader cannot accept", logkey.Err, err)
 	}
 	a.conflicts[dbin.Base(number)] = conflict{err, time.Now()}

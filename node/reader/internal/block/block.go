@@ -4,6 +4,7 @@ package block
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -16,6 +17,9 @@ const (
 	// First is the lowest block that nodeos executes: block 1 is the genesis state.
 	First = 2
 )
+
+// ErrTooLarge means that no file can hold a block.
+var ErrTooLarge = errors.New("the block is too large for a block file")
 
 // ID is a block's id. Its first four bytes are the block's number.
 type ID [32]byte

@@ -18,7 +18,15 @@ type Span struct {
 	First uint32 // the lowest block
 	Final Header // the last irreversible block; zero while none of the Source's blocks is
 	Head  Header
+
+	// Earliest is not 0 if the blocks from there up to First may still turn up.
+	Earliest uint32
+	// Searching means that they may be in a store that has not answered yet. Otherwise they are a gap.
+	Searching bool
 }
+
+// Pending reports whether a request for the blocks from a number on could begin before First once more is known.
+func (s Span) Pending(from uint32) bool { return s.Earliest != 0 && from < s.First }
 
 // Source is a chain of blocks that grows and forks. It is safe for concurrent use. An error other than ErrNotFound and
 // ErrGap leaves open whether the block exists.

@@ -14,11 +14,12 @@ type Job struct {
 	Member   string
 	LogLevel slog.Level
 
-	Store      string // a URL of package store
-	EnvFile    string // with the store's credentials; may be empty
-	StartBlock uint32
-	StopBlock  uint32 // 0: none
-	OneBlocks  bool   // upload one-block files too
+	Store          string // a URL of package store
+	EnvFile        string // with the store's credentials; may be empty
+	StartBlock     uint32
+	StopBlock      uint32 // 0: none
+	OneBlocks      bool   // upload one-block files too
+	PruneOneBlocks bool   // and delete them once they are bundled
 
 	Listen     string // host:port; empty: no gRPC
 	ChainName  string

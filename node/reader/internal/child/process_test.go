@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		os.Exit(m.Run())
 	}
+	go PaceCollections(context.Background())
 	c := &child{checkpointBytes: checkpointBytes}
 	if err := c.run(context.Background(), os.Stdin, os.Stdout, os.Stderr); err != nil {
 		fmt.Fprintln(os.Stderr, err)

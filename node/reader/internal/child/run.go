@@ -150,7 +150,8 @@ func (c *child) open() (err error) {
 	}
 	c.archive, err = archive.Open(archive.Config{
 		Dir: c.blocksDir(), Store: job.Store, Env: env, Suffix: job.Member,
-		Start: job.StartBlock, Stop: job.StopBlock, OneBlocks: job.OneBlocks, Log: c.log,
+		Start: job.StartBlock, Stop: job.StopBlock, OneBlocks: job.OneBlocks, PruneOneBlocks: job.PruneOneBlocks,
+		Log: c.log,
 	})
 	if err != nil {
 		return err
@@ -163,8 +164,9 @@ func (c *child) open() (err error) {
 		return errors.Join(err, c.archive.Close())
 	}
 	c.certificates = &certificates{job: c.job.Load, log: c.log}
+	span, _ := c.archive.Span()
 	server := firehose.Config{
-		Source: c.archive, ChainName: job.ChainName, AskPeers: c.askPeers,
+		Source: c.archive, ChainName: job.ChainName, AskPeers: c.askPeers, Restarted: span.First != 0,
 		Limits: firehose.Limits{Streams: job.MaxStreams}, Log: c.log,
 	}
 	if !job.Open {

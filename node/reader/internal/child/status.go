@@ -52,6 +52,9 @@ func (c *child) status(s wire.Reader) wire.Reader {
 
 	serving := c.server.Status()
 	s.Streams = serving.Streams
+	if serving.Relayers > 0 && !job.OneBlocks {
+		s.Advice = wire.AdviceOneBlocks
+	}
 	s.Counters.Streams, s.Counters.StreamsRefused = serving.Opened, serving.Refused[firehose.ReasonStreams]
 	s.Counters.SentBlocks, s.Counters.SentBytes = serving.Blocks, serving.Bytes
 	return s

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
 )
 
 const (
@@ -99,6 +101,9 @@ func Run(ctx context.Context, r io.Reader, o Options) (Summary, error) {
 	}
 	if err == nil {
 		err = c.checkResult()
+	}
+	if err == nil && c.files != nil {
+		err = c.checkBundles(ctx)
 	}
 	if err == nil && c.files != nil && c.stopped() {
 		err = c.files.discard()
@@ -229,6 +234,36 @@ func (c *conversion) checkResult() error {
 			"%s ends at block %d, before the stop block %d", c.Name, seen.last, c.Stop)
 	case s.Final < c.Stop:
 		c.warn("%s ends before the stop block %d is irreversible", c.Name, c.Stop)
+	}
+	return nil
+}
+
+// checkBundles fails unless the whole bundles of a range are stored, and completes those that it shares with the ranges
+// next to it.
+func (c *conversion) checkBundles(ctx context.Context) error {
+	if last := max(dbin.Base(c.Stop+1), 1) - 1; c.Stop != 0 && c.summary.Final < last && last >= c.Start {
+		return errorf("run this again, and let nodeos run until the stop block is irreversible",
+			"the bundles up to block %d are not complete: %s ends before that block is irreversible", last, c.Name)
+	}
+	var seams []uint32
+	if first, _ := dbin.Bounds(c.Start); first < c.Start {
+		seams = append(seams, first)
+	}
+	if first, last := dbin.Bounds(c.Stop); c.Stop != 0 && last > c.Stop && !slices.Contains(seams, first) {
+		seams = append(seams, first)
+	}
+	for _, seam := range seams {
+		if c.summary.Interrupted {
+			break
+		}
+		joined, err := c.files.archive.Join(ctx, seam)
+		if err != nil {
+			return c.files.uploadError(err)
+		}
+		if first, last := dbin.Bounds(seam); !joined {
+			c.warn("the range has only a part of %s, so their bundle is missing until a run has converted the rest",
+				span{first, last})
+		}
 	}
 	return nil
 }

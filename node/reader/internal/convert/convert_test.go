@@ -23,6 +23,7 @@ import (
 
 	"roundtable/node/reader/internal/dmlogtest"
 	"roundtable/node/reader/internal/readertest"
+	"roundtable/test/files"
 )
 
 // run returns the lines of a nodeos that executes the blocks from first to last.
@@ -318,4 +319,29 @@ func TestJSONEqualsThePublicReferences(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestRangesThatMeetInsideABundleCompleteIt(t *testing.T) {
+	for _, order := range [][]span{{{2, 200}, {201, 399}}, {{201, 399}, {2, 200}}} {
+		o, dir := folder(t)
+		for i, r := range order {
+			o.Start, o.Stop = r.first, r.last
+			if s := mustConvert(t, run(r.first, r.last+5), o); (len(s.Warnings) > 0) != (i == 0) {
+				t.Errorf("%s: the warnings are %q", r, s.Warnings)
+			}
+		}
+		whole, wholeDir := folder(t)
+		mustConvert(t, run(2, 405), whole)
+		const name = "/merged-blocks/0000000200.dbin.zst"
+		if files.Read(t, dir+name) != files.Read(t, wholeDir+name) {
+			t.Errorf("%v: the joined bundle differs from that of one pass", order)
+		}
+	}
+}
+
+func TestARangeFailsWithoutItsLastBundle(t *testing.T) {
+	o, _ := folder(t)
+	o.Start, o.Stop = 100, 199
+	_, err := convert(t, run(2, 199), o)
+	expectError(t, err, "not complete")
 }

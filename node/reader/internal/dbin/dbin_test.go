@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/klauspost/compress/zstd"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -116,20 +117,53 @@ func TestDamagedFiles(t *testing.T) {
 	plain := string(decompress(t, file))
 	header := plain[:7+len(block.TypeURL)]
 	for text, want := range map[string]string{
-		"DMLOG START_BLOCK 2": "not in the dbin format",
-		"dbin\x00EOS01":       "version 0",
-		strings.Replace(plain, "antelope", "ethereum", 1):                        "not Antelope blocks",
-		header + "\xff\xff\xff\xff":                                              "the limit is",
-		header + "\x00\x00\x00\x00":                                              "entry 1: a block id",
-		header + "\x00\x00\x00\x01\xff":                                          "entry 1",
-		strings.Replace(plain, "\x08\x02", "\x08\x03", 1):                        "block 3 has the id of block 2",
-		zstdMagic + "\x00\xf8\x01\x00\x00":                                       "window",
-		string(file[:len(file)-4]) + "\x00\x00\x00\x00":                          "CRC",
-		header + strings.Replace(plain[len(header):], "antelope", "ethereum", 1): "not an Antelope block",
+		header + "\xff\xff\xff\xff":                       "the limit is",
+		header + "\x00\x00\x00\x01\xff":                   "entry 1",
+		strings.Replace(plain, "\x08\x02", "\x08\x03", 1): "block 3 has the id of block 2",
+		string(file[:len(file)-4]) + "\x00\x00\x00\x00":   "CRC",
 	} {
 		if _, err := read([]byte(text)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
+	}
+}
+
+func TestAnUnknownFormatIsNoDamage(t *testing.T) {
+	plain := string(decompress(t, write(t, chain(2, 5))))
+	header := plain[:7+len(block.TypeURL)]
+	for text, want := range map[string]string{
+		"DMLOG START_BLOCK 2":                             "not in the dbin format",
+		"dbin\x02EOS01":                                   "version 2",
+		"dbin\x00ETH01":                                   "not Antelope blocks",
+		header + "\x00\x00\x00\x00":                       "no Antelope payload",
+		zstdMagic + "\x00\xf8\x01\x00\x00":                "window",
+		strings.Replace(plain, "antelope", "ethereum", 1): "not Antelope blocks",
+		header + strings.Replace(plain[len(header):], "antelope", "ethereum", 1): "not an Antelope block",
+	} {
+		_, err := read([]byte(text))
+		if !errors.Is(err, ErrFormat) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func TestFilesFromBeforeFirehoseCore1(t *testing.T) {
+	blocks, file := chain(2, 5), []byte("dbin\x00EOS01")
+	for _, b := range blocks {
+		entry, err := proto.Marshal(&bstream.Block{
+			Number: uint64(b.Number()), Id: b.ID.String(), ParentId: b.Parent.String(), Timestamp: timestamppb.New(b.Time),
+			LibNum: uint64(b.LIB),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		entry = append(entry, 6<<3, 1, 7<<3, 1) // the protocol and its version
+		entry = append(appendLength(entry, 8, len(b.Payload)), b.Payload...)
+		file = append(binary.BigEndian.AppendUint32(file, uint32(len(entry))), entry...)
+	}
+	got, err := read(file)
+	if diff := cmp.Diff(blocks, got, cmpopts.EquateEmpty()); err != nil || diff != "" {
+		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 }
 

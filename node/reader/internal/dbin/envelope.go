@@ -2,7 +2,6 @@ package dbin
 
 import (
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"time"
 
@@ -16,6 +15,12 @@ import (
 const (
 	fieldSeconds, fieldNanos = 1, 2
 	fieldTypeURL, fieldValue = 1, 2
+)
+
+// Before firehose-core 1.0, an envelope had a number for the protocol, and the block as plain bytes.
+const (
+	fieldLegacyKind, fieldLegacyPayload = 6, 8
+	legacyAntelope                      = 1
 )
 
 // appendEnvelope appends a block's sf.bstream.v1.Block without its last bytes, which are the payload.
@@ -93,6 +98,14 @@ func parseEnvelope(data []byte) (*block.Block, error) {
 	}
 
 	b := &block.Block{Payload: payload[fieldValue].bytes}
+	switch url, legacy := payload[fieldTypeURL].bytes, m[field.Envelope_Payload].bytes == nil; {
+	case legacy && m[fieldLegacyKind].varint == legacyAntelope && m[fieldLegacyPayload].bytes != nil:
+		b.Payload = m[fieldLegacyPayload].bytes
+	case legacy:
+		return nil, fmt.Errorf("%w: a block has no Antelope payload", ErrFormat)
+	case !isAntelope(string(url)):
+		return nil, fmt.Errorf("%w: a payload is a %.80q, not an Antelope block", ErrFormat, url)
+	}
 	var err error
 	if b.ID, err = block.ParseID(string(m[field.Envelope_Id].bytes)); err != nil {
 		return nil, err
@@ -109,13 +122,6 @@ func parseEnvelope(data []byte) (*block.Block, error) {
 	}
 	b.LIB = uint32(lib)
 	b.Time = time.Unix(int64(stamp[fieldSeconds].varint), int64(stamp[fieldNanos].varint)).UTC()
-
-	switch url := payload[fieldTypeURL].bytes; {
-	case m[field.Envelope_Payload].bytes == nil:
-		return nil, errors.New("the block has no payload")
-	case !isAntelope(string(url)):
-		return nil, fmt.Errorf("the payload is a %.80q, not an Antelope block", url)
-	}
 	return b, nil
 }
 

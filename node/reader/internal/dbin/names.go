@@ -55,6 +55,14 @@ func OneBlockName(h block.Header, suffix string) string {
 	return fmt.Sprintf("%s%s-%d-%s%s", OneBlockPrefix(h.ID), shortID(h.Parent), h.LIB, Suffix(suffix), extension)
 }
 
+// ParseOneBlockName returns the block's number and the writer's suffix in the name of a one-block file.
+func ParseOneBlockName(name string) (number uint32, suffix string, ok bool) {
+	name, ok = strings.CutSuffix(name, extension)
+	parts := strings.Split(name, "-")
+	n, err := strconv.ParseUint(parts[0], 10, 32)
+	return uint32(n), parts[len(parts)-1], ok && err == nil && len(parts) == 5
+}
+
 // OneBlockPrefix returns how the names of a block's one-block files begin, whoever wrote them.
 func OneBlockPrefix(id block.ID) string { return fmt.Sprintf("%010d-%s-", id.Number(), shortID(id)) }
 

@@ -19,25 +19,43 @@ var (
 	ErrDamaged = errors.New("damaged block file")
 	ErrShort   = errors.New("incomplete bundle")
 	ErrLink    = errors.New("broken parent link")
+	// ErrFormat is not damage: another program may read the file.
+	ErrFormat = errors.New("unknown format")
 )
 
 const (
 	maxWindow  = 128 << 20 // what the zstd command accepts by default
 	maxMessage = MaxPayload + 1<<10
 	zstdMagic  = "\x28\xb5\x2f\xfd"
+
+	// legacyContent is the protocol and its version in the header of a file from before firehose-core 1.0.
+	legacyContent = "EOS01"
 )
+
+// Decoder reads one file after another, and keeps its buffers in between. The zero Decoder is ready for use.
+type Decoder struct{ zstd *zstd.Decoder }
+
+// Blocks is Decoder.Blocks for a single file.
+func Blocks(r io.Reader) iter.Seq2[*block.Block, error] { return new(Decoder).Blocks(r) }
+
+// Bundle is Decoder.Bundle for a single file.
+func Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
+	return new(Decoder).Bundle(r, number)
+}
 
 // Blocks yields the blocks of a file, compressed or not, and ends after an error. The checksum is at the end of the
 // file: only a caller that reads everything knows that it matched.
-func Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
+func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
 		source := &watchedReader{Reader: r}
-		switch err := readFile(source, func(b *block.Block) bool { return yield(b, nil) }); {
+		switch err := d.readFile(source, func(b *block.Block) bool { return yield(b, nil) }); {
 		case err == nil:
 		case source.err != nil:
 			yield(nil, source.err)
-		case errors.Is(err, ErrDamaged):
+		case errors.Is(err, ErrDamaged), errors.Is(err, ErrFormat):
 			yield(nil, err)
+		case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrUnknownDictionary):
+			yield(nil, fmt.Errorf("%w: %w", ErrFormat, err))
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			yield(nil, fmt.Errorf("%w: it ends too early", ErrDamaged))
 		default:
@@ -48,11 +66,11 @@ func Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 
 // Bundle is Blocks for the bundle that a block belongs to. It checks that the blocks form a chain up to the bundle's
 // last. They may begin late, as in the first bundle of a store that starts in the middle of a chain.
-func Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
+func (d *Decoder) Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 	first, last := Bounds(number)
 	return func(yield func(*block.Block, error) bool) {
 		var previous block.ID
-		for b, err := range Blocks(r) {
+		for b, err := range d.Blocks(r) {
 			started := previous != block.ID{}
 			switch {
 			case err != nil:
@@ -87,7 +105,7 @@ func Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 
 // IsBad reports whether an error is about a file's content, so that reading it again would not help.
 func IsBad(err error) bool {
-	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrShort) || errors.Is(err, ErrLink)
+	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrShort) || errors.Is(err, ErrLink) || errors.Is(err, ErrFormat)
 }
 
 // watchedReader tells a failing disk from a damaged file.
@@ -104,7 +122,7 @@ func (w *watchedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func readFile(source io.Reader, yield func(*block.Block) bool) error {
+func (d *Decoder) readFile(source io.Reader, yield func(*block.Block) bool) error {
 	buffered := bufio.NewReader(source)
 	start, err := buffered.Peek(len(magic))
 	if err != nil {
@@ -112,12 +130,17 @@ func readFile(source io.Reader, yield func(*block.Block) bool) error {
 	}
 	var r io.Reader = buffered
 	if string(start) == zstdMagic {
-		decoder, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
-		if err != nil {
+		if d.zstd == nil { // with a concurrency of 1 it starts no goroutine, and needs no Close
+			if d.zstd, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1),
+				zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
+				return err
+			}
+		}
+		if err := d.zstd.Reset(r); err != nil {
 			return err
 		}
-		defer decoder.Close()
-		r = decoder
+		defer func() { _ = d.zstd.Reset(nil) }() // lets go of the file
+		r = d.zstd
 	}
 	if err := readHeader(r); err != nil {
 		return err
@@ -134,6 +157,9 @@ func readFile(source io.Reader, yield func(*block.Block) bool) error {
 			return err
 		}
 		b, err := parseEnvelope(data)
+		if errors.Is(err, ErrFormat) {
+			return err
+		}
 		if err != nil {
 			return fmt.Errorf("%w: entry %d: %w", ErrDamaged, count, err)
 		}
@@ -144,22 +170,31 @@ func readFile(source io.Reader, yield func(*block.Block) bool) error {
 }
 
 func readHeader(r io.Reader) error {
-	var start [len(magic) + 3]byte
+	var start [len(magic) + 1]byte
 	if _, err := io.ReadFull(r, start[:]); err != nil {
 		return err
 	}
 	if string(start[:len(magic)]) != magic {
-		return errors.New("it is not in the dbin format")
+		return fmt.Errorf("%w: it is not in the dbin format", ErrFormat)
 	}
-	if version := start[len(magic)]; version != 1 {
-		return fmt.Errorf("it has dbin version %d, and only version 1 is supported", version)
+	size := uint32(len(legacyContent))
+	switch version := start[len(magic)]; version {
+	case 0:
+	case 1:
+		var length [2]byte
+		if _, err := io.ReadFull(r, length[:]); err != nil {
+			return err
+		}
+		size = uint32(binary.BigEndian.Uint16(length[:]))
+	default:
+		return fmt.Errorf("%w: it has dbin version %d, and this program reads 0 and 1", ErrFormat, version)
 	}
-	content, err := readBytes(r, uint32(binary.BigEndian.Uint16(start[len(magic)+1:])))
+	content, err := readBytes(r, size)
 	if err != nil {
 		return err
 	}
-	if !isAntelope(string(content)) {
-		return fmt.Errorf("it holds %.80q, not Antelope blocks", content)
+	if name := string(content); !isAntelope(name) && name != legacyContent && name != legacyContent[:3] {
+		return fmt.Errorf("%w: it holds %.80q, not Antelope blocks", ErrFormat, content)
 	}
 	return nil
 }

@@ -25,6 +25,11 @@ type contract struct {
 	weight int                   // 0 until it has been parsed
 	broken bool
 
+	// asNodeos is the same ABI as nodeos reads it, for data that Firehose's dialect cannot decode. It is made when it
+	// is first needed, and has no such twin itself.
+	asNodeos *contract
+	plain    bool
+
 	parsed *abi.ABI      // nil unless it is in the cache
 	entry  *list.Element // likewise
 	round  uint64        // the last in which it was paid for
@@ -36,6 +41,13 @@ func newContract(raw []byte) *contract {
 		return nil
 	}
 	return &contract{raw: unique.Make(string(raw))}
+}
+
+func (k *contract) nodeos() *contract {
+	if k.asNodeos == nil {
+		k.asNodeos = &contract{raw: k.raw, plain: true}
+	}
+	return k.asNodeos
 }
 
 // cache keeps the parsed ABIs that were used last.
@@ -114,7 +126,11 @@ func (c *cache) drop(k *contract) {
 
 func (k *contract) parse() *abi.ABI {
 	raw := k.raw.Value()
-	parsed, err := abi.ParseFirehose([]byte(raw))
+	parse := abi.ParseFirehose
+	if k.plain {
+		parse = abi.Parse
+	}
+	parsed, err := parse([]byte(raw))
 	k.weight, k.broken = len(raw), err != nil
 	if !k.broken {
 		k.weight += parsed.Size()

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -38,7 +39,7 @@ func checkLastLineFails(t *testing.T, s *script, want string) {
 	if _, again := d.Decode([]byte("DMLOG DEEP_MIND_VERSION spring 1 0")); !errors.Is(again, err) {
 		t.Errorf("the next line gives %v", again)
 	}
-	if d.Save(&bytes.Buffer{}) == nil {
+	if d.Save(io.Discard, io.Discard, new(deepmind.Catalog)) == nil {
 		t.Error("a failed Decoder can be saved")
 	}
 }
@@ -165,7 +166,7 @@ func TestHeaderAndOpen(t *testing.T) {
 	s.start(10)
 	d := feed(t, s.Bytes())
 	equal(t, "Open after the start", fmt.Sprint(d.Open()), "10 true")
-	if d.Save(&bytes.Buffer{}) == nil {
+	if d.Save(io.Discard, io.Discard, new(deepmind.Catalog)) == nil {
 		t.Error("Save succeeds in the middle of a block")
 	}
 	s.accept()
@@ -177,12 +178,13 @@ func TestHeaderAndOpen(t *testing.T) {
 func TestLoadRefusesADamagedState(t *testing.T) {
 	s := started(v(1))
 	s.block(10, setabi("app", v(2)))
-	state := save(t, feed(t, s.Bytes()))
+	whole := save(t, feed(t, s.Bytes()))
+	state := whole.state
 	for i := range state {
 		changed := bytes.Clone(state)
 		changed[i] ^= 1
 		for _, damaged := range [][]byte{state[:i], changed} {
-			if _, err := deepmind.Load(bytes.NewReader(damaged)); err == nil {
+			if _, err := load(saved{damaged, whole.abis}); err == nil {
 				t.Fatalf("a state that is damaged at byte %d loads", i)
 			}
 		}
@@ -192,7 +194,7 @@ func TestLoadRefusesADamagedState(t *testing.T) {
 func TestALoadedDecoderNoticesLostLines(t *testing.T) {
 	s := started(nil)
 	s.block(10)
-	d, err := deepmind.Load(bytes.NewReader(save(t, feed(t, s.Bytes()))))
+	d, err := load(save(t, feed(t, s.Bytes())))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,11 +37,14 @@ func checkGrowth(small, large cost) error {
 }
 
 // sample is a few blocks of a recording, with the state that precedes them.
-type sample struct{ state, lines []byte }
+type sample struct {
+	state saved
+	lines []byte
+}
 
 // decode returns the blocks up to the first error, and whether there was none.
 func (s sample) decode() (blocks []*block.Block, complete bool) {
-	d, err := deepmind.Load(bytes.NewReader(s.state))
+	d, err := load(s.state)
 	if err != nil {
 		panic(err)
 	}
@@ -66,7 +69,7 @@ func (s sample) check(t testing.TB) (used cost, complete bool, err error) {
 	}()
 	var blocks []*block.Block
 	used = measure(t, func() { blocks, complete = s.decode() })
-	size := len(s.state) + len(s.lines)
+	size := len(s.state.abis) + len(s.lines)
 	if used.bytes > uint64(32<<20+256*size) || used.cpu > time.Second+time.Duration(size)*2*time.Microsecond {
 		return used, complete, fmt.Errorf("%d bytes take %v and allocate %d bytes", size, used.cpu, used.bytes)
 	}

@@ -168,7 +168,7 @@ func TestDataThatDoesNotFitHasNoJSON(t *testing.T) {
 	equal(t, "JSON", []string{
 		got.ActionTraces[0].Action.JsonData, got.ActionTraces[0].JsonReturnValue,
 		got.DbOps[0].OldDataJson, got.DbOps[0].NewDataJson, got.DbOps[1].OldDataJson, got.DbOps[1].NewDataJson,
-	}, []string{"", `{"n":1}`, "", "", `{"n":7}`, ""})
+	}, []string{"", `{"n":1}`, "", `{"n":7}`, `{"n":7}`, ""})
 }
 
 func TestTokenTransfersNeedNoABI(t *testing.T) {
@@ -189,7 +189,8 @@ func TestTheStateDoesNotGrowWithIrreversibleChanges(t *testing.T) {
 			s.restart(199+i, v(int(100+i)))
 			s.block(200+i, setabi("app", v(int(101+i))))
 		}
-		return len(save(t, feed(t, s.Bytes())))
+		written := save(t, feed(t, s.Bytes()))
+		return len(written.state) + len(written.abis)
 	}
 	equal(t, "size after 200 changes", size(200), size(20))
 }
@@ -263,4 +264,10 @@ func TestARestartChangesNoByte(t *testing.T) {
 		s.activate()
 		s.restart(10, v(1))
 	}), want)
+}
+
+func TestWhatFirehoseCannotDecodeGetsTheJSONOfNodeos(t *testing.T) {
+	s := started(abiOf(structDef{"s", "pair", "uint8[2]"}))
+	s.block(10, action{account: "app", name: "act", data: []byte{7, 8}}, act)
+	equal(t, "JSON", actionJSON(s.decode(t)...), []string{`{"pair":[7,8]}`, ""})
 }

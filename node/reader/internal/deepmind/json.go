@@ -1,6 +1,8 @@
 package deepmind
 
 import (
+	"unsafe"
+
 	"roundtable/chain/abi"
 	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
@@ -48,7 +50,8 @@ var tokenTransfer = func() abi.Type {
 type abis struct {
 	history
 	credit, spent int64
-	actionJSON    unpack.ActionJSON // appendAction, bound once because binding allocates
+	name          [maxNameLength]byte // of the action at hand
+	actionJSON    unpack.ActionJSON   // appendAction, bound once because binding allocates
 }
 
 func (a *abis) startBlock() {
@@ -62,44 +65,42 @@ func (a *abis) startTransaction() (mark int) {
 	return len(a.changes)
 }
 
-func (a *abis) of(account unpack.Name) *abi.ABI { return a.cache.get(a.current[account]) }
-
-func (a *abis) table(code unpack.Name, table []byte) (abi.Type, bool) {
-	if contract := a.of(code); contract != nil {
-		return contract.Table(string(table))
-	}
-	return abi.Type{}, false
-}
-
-func (a *abis) result(account, action unpack.Name) (abi.Type, bool) {
-	if contract := a.of(account); contract != nil {
-		return contract.Result(string(action.Append(make([]byte, 0, maxNameLength))))
-	}
-	return abi.Type{}, false
-}
+// lookup finds a type in an ABI. It is abi.ABI's method for actions, tables or results.
+type lookup func(*abi.ABI, string) (abi.Type, bool)
 
 func (a *abis) appendAction(dst []byte, account, action unpack.Name, data []byte) []byte {
 	if account == eosioToken && action == transfer && len(data) >= minTransferSize {
-		return a.appendJSON(dst, tokenTransfer, data)
-	}
-	if contract := a.of(account); contract != nil {
-		if t, ok := contract.Action(string(action.Append(make([]byte, 0, maxNameLength)))); ok {
-			return a.appendJSON(dst, t, data)
+		if out := a.appendJSON(dst, tokenTransfer, data); len(out) > len(dst) {
+			return out
 		}
 	}
-	return dst
+	return a.appendData(dst, account, (*abi.ABI).Action, action.Append(a.name[:0]), data)
 }
 
-// writeJSON writes the JSON of data as a field. It reports false if there is data that it could not convert.
-func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, t abi.Type, data []byte) bool {
-	if len(data) == 0 {
-		return true
+// writeJSON writes the JSON of data as a field.
+func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, account unpack.Name, find lookup, name, data []byte) {
+	if len(data) > 0 && a.current[account] != nil {
+		start := out.Begin(f)
+		out.Buf = a.appendData(out.Buf, account, find, name, data)
+		out.EndString(start)
 	}
-	start := out.Begin(f)
-	out.Buf = a.appendJSON(out.Buf, t, data)
-	converted := len(out.Buf) > start
-	out.EndString(start)
-	return converted
+}
+
+// appendData appends the JSON that Firehose gives for data or, where that has none, the JSON that nodeos gives.
+func (a *abis) appendData(dst []byte, account unpack.Name, find lookup, name, data []byte) []byte {
+	for k := a.current[account]; ; k = k.nodeos() {
+		parsed := a.cache.get(k)
+		if parsed == nil {
+			return dst
+		}
+		t, ok := find(parsed, unsafe.String(unsafe.SliceData(name), len(name))) // a lookup does not keep it
+		if !ok {
+			return dst
+		}
+		if out := a.appendJSON(dst, t, data); len(out) > len(dst) || k.plain {
+			return out
+		}
+	}
 }
 
 func (a *abis) appendJSON(dst []byte, t abi.Type, data []byte) []byte {

@@ -70,7 +70,7 @@ func checkResumption(t *testing.T, recording []byte, want []*block.Block) {
 			t.Fatalf("block %d differs after Save and Load", b.Number())
 		}
 		want = want[1:]
-		if d, err = deepmind.Load(bytes.NewReader(save(t, d))); err != nil {
+		if d, err = load(save(t, d)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -79,11 +79,22 @@ func checkResumption(t *testing.T, recording []byte, want []*block.Block) {
 	}
 }
 
-func save(t testing.TB, d *deepmind.Decoder) []byte {
+// saved is what Save writes with an empty catalog.
+type saved struct{ state, abis []byte }
+
+func save(t testing.TB, d *deepmind.Decoder) saved {
 	t.Helper()
-	var state bytes.Buffer
-	if err := d.Save(&state); err != nil {
+	var state, abis bytes.Buffer
+	if err := d.Save(&state, &abis, new(deepmind.Catalog)); err != nil {
 		t.Fatal(err)
 	}
-	return state.Bytes()
+	return saved{state.Bytes(), abis.Bytes()}
+}
+
+func load(s saved) (*deepmind.Decoder, error) {
+	catalog, err := deepmind.ReadCatalog(bytes.NewReader(s.abis))
+	if err != nil {
+		return nil, err
+	}
+	return deepmind.Load(bytes.NewReader(s.state), catalog)
 }

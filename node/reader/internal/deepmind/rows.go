@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"roundtable/chain/abi"
 	"roundtable/node/reader/internal/pb/field"
 	"roundtable/node/reader/internal/protobuf"
 	"roundtable/node/reader/internal/unpack"
@@ -79,12 +80,9 @@ func (o *rowOps) write(out *protobuf.Writer, abis *abis) {
 		row := &o.list[i]
 		start := out.Begin(field.TransactionTrace_DbOps)
 		out.Buf = append(out.Buf, row.fields.of(o.Buf)...)
-		if t, ok := abis.table(row.code, row.table.of(o.Buf)); ok {
-			// As in Firehose, the new row has no JSON if the old one does not fit the ABI.
-			if abis.writeJSON(out, field.DBOp_OldDataJson, t, row.oldRow.of(o.Buf)) {
-				abis.writeJSON(out, field.DBOp_NewDataJson, t, row.newRow.of(o.Buf))
-			}
-		}
+		table := row.table.of(o.Buf)
+		abis.writeJSON(out, field.DBOp_OldDataJson, row.code, (*abi.ABI).Table, table, row.oldRow.of(o.Buf))
+		abis.writeJSON(out, field.DBOp_NewDataJson, row.code, (*abi.ABI).Table, table, row.newRow.of(o.Buf))
 		out.End(start)
 	}
 }

@@ -4,18 +4,20 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+
+	"roundtable/node/reader/internal/block"
 )
 
 const (
-	// MaxLine is the length of the longest line, without its newline.
-	MaxLine = 200 << 20
+	// MaxLine is the length of the longest line, without its newline: the hex of the largest block that a file can hold.
+	MaxLine = 2 << 30
 
 	minBuffer = 256 << 10
 	// keptBuffer is the largest buffer that outlives the line or block that needed it.
 	keptBuffer = 8 << 20
 )
 
-var errLongLine = fmt.Errorf("the line is longer than %d MiB", MaxLine>>20)
+var errLongLine = fmt.Errorf("%w: the line is longer than %d MiB", block.ErrTooLarge, MaxLine>>20)
 
 // Scanner splits a stream into lines. Unlike bufio.Scanner, it can go on after io.EOF.
 type Scanner struct {

@@ -16,14 +16,18 @@ import (
 )
 
 // A saved state is stateMagic, the fields in nodeos' binary format, and a CRC-32 of both. An ABI is written as a
-// number: 0 for none, n for the nth distinct one. Its bytes follow the first use of that number.
-const stateMagic = "deep-mind state 1\n"
+// number: 0 for none, n for the nth of a Catalog. In the first format, its bytes followed the first use of that number.
+const (
+	stateMagic    = "deep-mind state 2\n"
+	oldStateMagic = "deep-mind state 1\n"
+)
 
 var errStateDamaged = errors.New("the decoder's saved state is damaged")
 
-// Save writes the state that Load needs to go on with the next line. It fails in the middle of a block or of a list of
-// ABIs; right after Decode has returned a block, it is in neither.
-func (d *Decoder) Save(w io.Writer) error {
+// Save writes the state that Load needs to go on with the next line, and appends to abis those that the catalog lacks.
+// It fails in the middle of a block or of a list of ABIs; right after Decode has returned a block, it is in neither.
+// After an error, the catalog no longer matches what was written.
+func (d *Decoder) Save(w, abis io.Writer, catalog *Catalog) error {
 	switch {
 	case d.err != nil:
 		return d.err
@@ -31,7 +35,8 @@ func (d *Decoder) Save(w io.Writer) error {
 		return errors.New("the decoder's state can be saved only between blocks")
 	}
 	sum := crc32.NewIEEE()
-	s := stateWriter{out: bufio.NewWriter(io.MultiWriter(w, sum)), numbers: map[unique.Handle[string]]int{}}
+	s := stateWriter{out: bufio.NewWriter(io.MultiWriter(w, sum)), abis: bufio.NewWriter(abis), catalog: catalog}
+	catalog.startCount()
 	s.raw(stateMagic)
 	s.flag(d.versioned)
 	s.number(uint64(d.head))
@@ -48,17 +53,17 @@ func (d *Decoder) Save(w io.Writer) error {
 		s.number(uint64(c.block))
 		s.contract(c.account, c.previous)
 	}
-	if err := s.out.Flush(); err != nil {
+	if err := errors.Join(s.abis.Flush(), s.out.Flush()); err != nil {
 		return err
 	}
 	_, err := w.Write(sum.Sum(nil))
 	return err
 }
 
-// stateWriter leaves errors to the Flush of its bufio.Writer.
+// stateWriter leaves errors to the Flush of its writers.
 type stateWriter struct {
-	out     *bufio.Writer
-	numbers map[unique.Handle[string]]int
+	out, abis *bufio.Writer
+	catalog   *Catalog
 }
 
 func (s stateWriter) raw(text string) { _, _ = s.out.WriteString(text) }
@@ -82,20 +87,15 @@ func (s stateWriter) blob(text string) {
 
 func (s stateWriter) contract(account unpack.Name, c *contract) {
 	_, _ = s.out.Write(binary.LittleEndian.AppendUint64(s.out.AvailableBuffer(), uint64(account)))
-	switch {
-	case c == nil:
+	if c == nil {
 		s.number(0)
-	case s.numbers[c.raw] != 0:
-		s.number(uint64(s.numbers[c.raw]))
-	default:
-		s.numbers[c.raw] = len(s.numbers) + 1
-		s.number(uint64(len(s.numbers)))
-		s.blob(c.raw.Value())
+	} else {
+		s.number(uint64(s.catalog.use(c.raw, s.abis)))
 	}
 }
 
-// Load returns the Decoder that Save wrote. It reads r to its end.
-func Load(r io.Reader) (*Decoder, error) {
+// Load returns the Decoder that Save wrote with a catalog. It reads r to its end.
+func Load(r io.Reader, catalog *Catalog) (*Decoder, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {
 		return nil, err
@@ -105,11 +105,15 @@ func Load(r io.Reader) (*Decoder, error) {
 		return nil, fmt.Errorf("%w: its checksum is wrong", errStateDamaged)
 	}
 	fields, ok := bytes.CutPrefix(data[:end], []byte(stateMagic))
+	inline := !ok
+	if inline {
+		fields, ok = bytes.CutPrefix(data[:end], []byte(oldStateMagic))
+	}
 	if !ok {
 		return nil, errors.New("the decoder's saved state has an unknown format: a newer Roundtable may have written it")
 	}
 	const minEntrySize = 9
-	s, d := stateReader{Reader: unpack.NewReader(fields)}, NewDecoder()
+	s, d := stateReader{Reader: unpack.NewReader(fields), abis: slices.Clip(catalog.abis), inline: inline}, NewDecoder()
 	d.versioned, d.head = s.Bool(), s.Varuint()
 	copy(d.headID[:], s.Digest())
 	d.genesis = genesis{recording: s.Bool(), lines: bytes.Clone(s.Bytes())}
@@ -128,7 +132,8 @@ func Load(r io.Reader) (*Decoder, error) {
 
 type stateReader struct {
 	unpack.Reader
-	abis []unique.Handle[string]
+	abis   []unique.Handle[string]
+	inline bool // the state is of the first format, and has no catalog
 }
 
 func (s *stateReader) contract() *contract {
@@ -136,7 +141,7 @@ func (s *stateReader) contract() *contract {
 	switch {
 	case number == 0:
 		return nil
-	case number == known+1:
+	case number == known+1 && s.inline:
 		s.abis = append(s.abis, unique.Make(string(s.Bytes())))
 	case number > known:
 		s.Fail(fmt.Errorf("ABI %d is used before it is defined", number))

@@ -3,6 +3,7 @@ package deepmind
 import (
 	"bytes"
 
+	"roundtable/chain/abi"
 	"roundtable/node/reader/internal/pb/antelope"
 	"roundtable/node/reader/internal/pb/field"
 	"roundtable/node/reader/internal/protobuf"
@@ -126,9 +127,8 @@ func (a *actionTrace) write(out *protobuf.Writer, index uint32, origin []byte, a
 	out.Uint(field.ActionTrace_ErrorCode, a.errorCode)
 	if len(a.returnValue) > 0 {
 		out.Bytes(field.ActionTrace_RawReturnValue, a.returnValue)
-		if t, ok := abis.result(a.action.Account, a.action.Name); ok {
-			abis.writeJSON(out, field.ActionTrace_JsonReturnValue, t, a.returnValue)
-		}
+		abis.writeJSON(out, field.ActionTrace_JsonReturnValue, a.action.Account, (*abi.ABI).Result,
+			a.action.Name.Append(abis.name[:0]), a.returnValue)
 	}
 	out.End(start)
 }

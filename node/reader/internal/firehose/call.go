@@ -36,6 +36,9 @@ type call struct {
 	ended bool // the ResponseWriter must no longer be used
 }
 
+// callKey finds the call in a handler's context.
+type callKey struct{}
+
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	// connect also speaks JSON, for which it would decode every block.
 	if kind := r.Header.Get("Content-Type"); r.ProtoMajor != 2 ||
@@ -61,7 +64,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer context.AfterFunc(ctx, func() {
 		c.control(func(rc *http.ResponseController) error { return rc.SetReadDeadline(time.Unix(1, 0)) })
 	})()
-	r = r.WithContext(ctx)
+	r = r.WithContext(context.WithValue(ctx, callKey{}, c))
 	r.Body = causeReader{http.MaxBytesReader(w, r.Body, maxRequestBody), ctx}
 	c.route.handler.ServeHTTP(c, r)
 }

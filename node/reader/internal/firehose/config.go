@@ -3,7 +3,7 @@
 //
 // Each stream pulls from the Source at its own position, so there is no queue to overflow and no seam between files and
 // live blocks. Payloads are passed on without being decoded. A cursor holds the whole position, and is valid on every
-// reader of the chain.
+// reader of the chain, and on Firehose's own server.
 //
 // Read cursor.go first, then follower.go and undo.go, which decide what a stream sends next.
 package firehose
@@ -32,8 +32,10 @@ type Config struct {
 	// AskPeers looks at other readers for a lost block that Source does not have. It returns block.ErrNotFound only if
 	// all of them answered so. It may be nil.
 	AskPeers func(context.Context, block.ID) (*block.Block, error)
-	Limits   Limits
-	Log      *slog.Logger
+	// Restarted means that relayers may have got the Source's blocks from an earlier process.
+	Restarted bool
+	Limits    Limits
+	Log       *slog.Logger
 }
 
 // Credentials are what a client presented. Both fields can be empty.
@@ -47,11 +49,10 @@ var ErrNotReady = errors.New("this reader cannot check credentials now")
 
 // Limits bound what clients can use. A zero field has its default.
 type Limits struct {
-	Streams      int           // streams of blocks, those of relayers included; DefaultStreams
-	Connections  int           // twice Streams, and at least 256
-	HistoryReads int           // concurrent reads of old blocks; 4
-	SendTimeout  time.Duration // a client that takes no data for this long is dropped; 1 minute
-	GapTimeout   time.Duration // how long a stream waits for a missing block; 10 seconds
+	Streams     int           // streams of blocks, those of relayers included; DefaultStreams
+	Connections int           // twice Streams, and at least 256
+	SendTimeout time.Duration // a client that takes no data for this long is dropped; 1 minute
+	GapTimeout  time.Duration // how long a stream waits for a missing block; 10 seconds
 }
 
 // DefaultStreams is the default of Limits.Streams.
@@ -72,7 +73,6 @@ const (
 func (l Limits) withDefaults() Limits {
 	l.Streams = cmp.Or(l.Streams, DefaultStreams)
 	l.Connections = cmp.Or(l.Connections, max(2*l.Streams, 256))
-	l.HistoryReads = cmp.Or(l.HistoryReads, 4)
 	l.SendTimeout = cmp.Or(l.SendTimeout, time.Minute)
 	l.GapTimeout = cmp.Or(l.GapTimeout, 10*time.Second)
 	return l
@@ -92,12 +92,11 @@ var reasons = []string{ReasonCredentials, ReasonRevoked, ReasonStreams, ReasonCa
 
 // Status is what a Server is doing, and its counters since it started.
 type Status struct {
-	Connections    int
-	Streams        int // those of relayers included
-	MaxStreams     int
-	HistoryReads   int
-	HistoryWaiting int
-	Draining       bool
+	Connections int
+	Streams     int // those of relayers included
+	MaxStreams  int
+	Relayers    int
+	Draining    bool
 
 	Opened  uint64            // streams
 	Blocks  uint64            // sent by streams and by Fetch, undone ones included

@@ -2,23 +2,24 @@ package firehose
 
 import (
 	"encoding/base64"
-	"encoding/binary"
-	"hash/crc32"
+	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"connectrpc.com/connect"
+	"golang.org/x/crypto/nacl/secretbox"
 
 	"roundtable/node/reader/internal/block"
 )
 
 // position is what a client has received and not undone: the chain from block number start to tip.
 type position struct {
-	start uint32
+	start uint32   // 0 if it is not known, or no longer matters because that block is final
 	tip   block.ID // zero while the client has no block
 	// final is the newest irreversible block that tip is or descends from; zero if none is known. It identifies the
 	// chain, and no reader may undo it, not even one that is on a losing fork.
-	final     block.ID
-	finalTime time.Time
+	final block.ID
 }
 
 func (p position) empty() bool { return p.tip == block.ID{} }
@@ -32,20 +33,20 @@ func (p position) next() uint32 {
 }
 
 // advance adds a block of the branch that has the given final block.
-func (p *position) advance(b, final block.Header) {
-	p.tip = b.ID
+func (p *position) advance(b, final block.ID) {
+	p.tip = b
 	if b.Number() < final.Number() {
 		final = b
 	}
 	if final.Number() > p.final.Number() {
-		p.final, p.finalTime = final.ID, final.Time
+		p.final = final
 	}
 }
 
-// retreat removes the tip.
-func (p *position) retreat(tip block.Header) {
-	p.tip = tip.Parent
-	if tip.Number() <= p.start {
+// retreat replaces the tip by its parent.
+func (p *position) retreat(parent block.ID) {
+	p.tip = parent
+	if parent.Number() < p.start {
 		p.tip = block.ID{}
 	}
 }
@@ -53,61 +54,127 @@ func (p *position) retreat(tip block.Header) {
 // cursor is the position after a response, and that response's block.
 type cursor struct {
 	position
-	block block.ID // differs from tip after an undo
+	block block.ID
+	// undone means that the client has undone the tip, whose parent the cursor does not name.
+	undone    bool
+	finalTime time.Time // zero if the cursor does not have it
 }
 
-// A cursor's text is URL-safe base64 of: the version, start, finalTime in Unix milliseconds, final, tip, block unless
-// it equals tip, and a CRC-32 of all that. Clients store cursors, so a new layout needs a new version.
+// Firehose's cursor is a line of text in one of three forms, sealed with a key and a nonce that everybody knows:
+//
+//	c1:STEP:BLOCK:FINAL       the head is BLOCK
+//	c2:STEP:BLOCK:HEAD        BLOCK is final
+//	c3:STEP:BLOCK:HEAD:FINAL
+//
+// A block is written as NUMBER:ID. Firehose only passes the head on, so ours has what the format lacks: after an undo
+// it is the parent of BLOCK, and while the client's first block is reversible, its id ends with a dot and that number.
+//
+// The constants are those of streamingfast/bstream and streamingfast/opaque.
 const (
-	cursorVersion = 1
-	idSize        = len(block.ID{})
-	cursorSize    = 1 + 4 + 8 + 2*idSize + crc32.Size
+	stepNew          = 1
+	stepUndo         = 2
+	stepIrreversible = 16
 )
 
-func (c cursor) String() string {
-	var millis int64
-	if c.final != (block.ID{}) {
-		millis = c.finalTime.UnixMilli()
+var (
+	cursorKey = [32]byte{
+		0x7b, 0xfc, 0xac, 0xee, 0x25, 0x74, 0x09, 0x09, 0x9e, 0xdd, 0x2b, 0xb6, 0xa4, 0x42, 0x63, 0x8b,
+		0x55, 0x9a, 0x80, 0xbf, 0xbf, 0xc0, 0xb9, 0xac, 0xde, 0xa0, 0xd8, 0x34, 0x4b, 0x10, 0xeb, 0x00,
 	}
-	raw := append(make([]byte, 0, cursorSize+idSize), cursorVersion)
-	raw = binary.BigEndian.AppendUint32(raw, c.start)
-	raw = binary.BigEndian.AppendUint64(raw, uint64(millis))
-	raw = append(raw, c.final[:]...)
-	raw = append(raw, c.tip[:]...)
-	if c.block != c.tip {
-		raw = append(raw, c.block[:]...)
+	cursorNonce = [24]byte{
+		0x26, 0x15, 0x54, 0xc4, 0x5a, 0xb9, 0xb7, 0x52, 0xab, 0xad, 0x4f, 0x19,
+		0xc2, 0x42, 0x60, 0x57, 0x02, 0xd5, 0x5a, 0x0d, 0x91, 0x61, 0x6a, 0x1b,
 	}
-	raw = binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw))
-	return base64.RawURLEncoding.EncodeToString(raw)
+)
+
+// cursorAfter returns the cursor of a response that has led to this position.
+func (p position) cursorAfter(step Step, b block.Header) string {
+	code, head, suffix := stepNew, b.ID, ""
+	switch {
+	case step == Undo:
+		code, head = stepUndo, b.Parent
+	case b.ID == p.final:
+		code |= stepIrreversible
+	}
+	if p.start > p.final.Number() {
+		suffix = "." + strconv.Itoa(int(p.start))
+	}
+	if head == b.ID && suffix == "" {
+		return seal(fmt.Sprintf("c1:%d:%s:%s", code, reference(b.ID), reference(p.final)))
+	}
+	return seal(fmt.Sprintf("c3:%d:%s:%s%s:%s", code, reference(b.ID), reference(head), suffix, reference(p.final)))
 }
 
-func parseCursor(text string) (cursor, error) {
-	raw, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	if err != nil || len(raw) <= crc32.Size {
-		return cursor{}, errBadCursor()
+func reference(id block.ID) string { return strconv.Itoa(int(id.Number())) + ":" + id.String() }
+
+func seal(text string) string {
+	return base64.URLEncoding.EncodeToString(secretbox.Seal(nil, []byte(text), &cursorNonce, &cursorKey))
+}
+
+func unseal(sealed string) (string, bool) {
+	raw, err := base64.URLEncoding.Strict().DecodeString(sealed)
+	if err != nil {
+		return "", false
 	}
-	body, sum := raw[:len(raw)-crc32.Size], raw[len(raw)-crc32.Size:]
-	switch {
-	case crc32.ChecksumIEEE(body) != binary.BigEndian.Uint32(sum):
-		return cursor{}, errBadCursor()
-	case body[0] != cursorVersion:
-		return cursor{}, errorf(connect.CodeInvalidArgument,
-			"the cursor has version %d, and this reader knows only %d: use a newer reader", body[0], cursorVersion)
-	case len(raw) != cursorSize && len(raw) != cursorSize+idSize:
-		return cursor{}, errBadCursor()
+	text, ok := secretbox.Open(nil, raw, &cursorNonce, &cursorKey)
+	return string(text), ok
+}
+
+func parseCursor(sealed string) (c cursor, err error) {
+	if text, ok := unseal(sealed); ok {
+		c, err = parseFirehoseCursor(text)
+	} else {
+		c, err = parseOldCursor(sealed)
 	}
-	var c cursor
-	c.start = binary.BigEndian.Uint32(body[1:])
-	c.finalTime = time.UnixMilli(int64(binary.BigEndian.Uint64(body[5:])))
-	ids := body[13:]
-	c.final, c.tip, c.block = block.ID(ids), block.ID(ids[idSize:]), block.ID(ids[len(ids)-idSize:])
-	if c.next() < max(c.start, c.final.Number()+1, block.First) {
+	if err == nil && c.next() < max(c.start, c.final.Number()+1, block.First) {
+		err = errBadCursor()
+	}
+	return c, err
+}
+
+func parseFirehoseCursor(text string) (c cursor, err error) {
+	parts := strings.Split(text, ":")
+	var own, head, final []string
+	switch form := parts[0]; {
+	case form == "c1" && len(parts) == 6:
+		own, head, final = parts[2:4], parts[2:4], parts[4:]
+	case form == "c2" && len(parts) == 6:
+		own, head, final = parts[2:4], parts[4:], parts[2:4]
+	case form == "c3" && len(parts) == 8:
+		own, head, final = parts[2:4], parts[4:6], parts[6:]
+	default:
+		return c, errBadCursor()
+	}
+	valid := true
+	parse := func(number, text string) block.ID {
+		id, err := block.ParseID(text)
+		valid = valid && err == nil && number == strconv.Itoa(int(id.Number()))
+		return id
+	}
+	headText, startText, hasStart := strings.Cut(head[1], ".")
+	headID := parse(head[0], headText)
+	c.block, c.final = parse(own[0], own[1]), parse(final[0], final[1])
+	if c.tip = c.block; hasStart {
+		start, err := strconv.ParseUint(startText, 10, 32)
+		c.start, valid = uint32(start), valid && err == nil
+	}
+	switch step, _ := strconv.Atoi(parts[1]); {
+	case step == stepUndo && headID.Number()+1 == c.block.Number():
+		c.retreat(headID)
+	case step == stepUndo:
+		c.undone = true
+	case step != stepNew && step != stepIrreversible && step != stepNew|stepIrreversible:
+		valid = false
+	case c.final.Number() > c.block.Number():
+		c.final = c.block
+	}
+	if !valid {
 		return cursor{}, errBadCursor()
 	}
 	return c, nil
 }
 
 func errBadCursor() error {
-	return errorf(connect.CodeInvalidArgument, "the cursor is damaged or is not from a Roundtable reader: "+
-		"send one exactly as you received it, or leave it out and set start_block_num")
+	return errorf(connect.CodeInvalidArgument, "the cursor is damaged or is not from a Firehose server of an Antelope "+
+		"chain: send one exactly as you received it, or leave it out and set start_block_num")
 }

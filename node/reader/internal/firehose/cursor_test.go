@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"testing"
 	"testing/synctest"
@@ -14,26 +15,66 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// Clients store cursors, so these texts must stay valid.
-func TestCursorFormatIsFrozen(t *testing.T) {
+// Clients have stored these cursors of an earlier release.
+func TestOldCursorsStayValid(t *testing.T) {
 	c := newChain("main", 9, 0)
-	at := position{start: 3, tip: c[8].ID, final: c[6].ID, finalTime: time.UnixMilli(c[6].Time.UnixMilli())}
-	for _, test := range []struct {
-		cursor cursor
-		text   string
-	}{
-		{cursor{at, c[8].ID}, "AQAAAAMAAAGbdtqxxAAAAAbFz_Tmt5rgIOujXJumikSMT1m0qD244R077PsXAAAACJIUmhz-T92Y" +
-			"FkMNcLxhRHvaXcDtOwh40yODgC1EPPZ_"},
-		{cursor{at, c[9].ID}, "AQAAAAMAAAGbdtqxxAAAAAbFz_Tmt5rgIOujXJumikSMT1m0qD244R077PsXAAAACJIUmhz-T92Y" +
-			"FkMNcLxhRHvaXcDtOwh40yODgC0AAAAJZVFvz04ZlaBLMDq2fpIdx8KPV4XQquhi9pO2k5_lcz8"},
+	at, finalTime := position{start: 3, tip: c[8].ID, final: c[6].ID}, time.UnixMilli(c[6].Time.UnixMilli())
+	for text, want := range map[string]cursor{
+		"AQAAAAMAAAGbdtqxxAAAAAbFz_Tmt5rgIOujXJumikSMT1m0qD244R077PsXAAAACJIUmhz-T92Y" +
+			"FkMNcLxhRHvaXcDtOwh40yODgC1EPPZ_": {position: at, block: c[8].ID, finalTime: finalTime},
+		"AQAAAAMAAAGbdtqxxAAAAAbFz_Tmt5rgIOujXJumikSMT1m0qD244R077PsXAAAACJIUmhz-T92Y" +
+			"FkMNcLxhRHvaXcDtOwh40yODgC0AAAAJZVFvz04ZlaBLMDq2fpIdx8KPV4XQquhi9pO2k5_lcz8": {
+			position: at, block: c[9].ID, finalTime: finalTime,
+		},
 	} {
-		if got := test.cursor.String(); got != test.text {
-			t.Errorf("got %s, want %s", got, test.text)
-		}
-		if got, err := parseCursor(test.text); err != nil || got != test.cursor {
-			t.Errorf("parsed %+v, %v; want %+v", got, err, test.cursor)
+		if got, err := parseCursor(text); err != nil || got != want {
+			t.Errorf("parsed %+v, %v; want %+v", got, err, want)
 		}
 	}
+}
+
+// firehoseCursor returns a cursor as Firehose writes it.
+func firehoseCursor(form string, step int, blocks ...*block.Block) string {
+	text := fmt.Sprintf("%s:%d", form, step)
+	for _, b := range blocks {
+		text += fmt.Sprintf(":%d:%s", b.Number(), b.ID)
+	}
+	return seal(text)
+}
+
+func TestCursorsAreThoseOfFirehose(t *testing.T) {
+	const theirs = "rajhRBzHwgupVS5ZVeGRMqWzLpc_DF5qVQvlKhBEhYH3oSbH2pinBml3YB3Vwf-kiBC5HV2l19bEHSwpo8QG79fqwbg36CM9Qng" +
+		"pwoDn-LfuLvSnOgpJc-lkCe-JYdHSUTjSYgr7erMF5N_ma6fbYEc1N853LDXnh21S9NZScKQXuHoxwTWrcprbhv6R8tZJ_ep2FeyplyiqAzd6" +
+		"ek4LPZ7QYvDNt2pzZX1r" // from firehose-core 1.6.5
+	parsed, err := parseCursor(theirs)
+	if err != nil || parsed.next() != 450_000_151 {
+		t.Fatalf("parsed %+v, %v", parsed, err)
+	}
+	if text, _ := unseal(theirs); seal(text) != theirs {
+		t.Errorf("we seal %s as %s", text, seal(text))
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		c := newChain("main", 16, 0)
+		lost := c.fork("lost", 11, 12)
+		m := newMemory(lost[2:]...)
+		m.add(c[11:]...)
+		r := serveInBubble(t, Config{Source: m})
+		for cursor, want := range map[string]string{
+			firehoseCursor("c1", 17, c[5], c[5]):           "+6..16",
+			firehoseCursor("c2", 16, c[9], c[11]):          "+10..16",
+			firehoseCursor("c1", 1, lost[12], c[8]):        "-12 -11 +11..16",
+			firehoseCursor("c3", 2, lost[12], c[13], c[8]): "-11 +11..16",
+			firehoseCursor("c3", 2, lost[11], c[13], c[8]): "+11..16",
+			firehoseCursor("c3", 2, c[12], lost[12], c[8]): "+12..16", // the fork has switched back
+			firehoseCursor("c3", 1, c[11], c[13], c[8]):    "+12..16",
+		} {
+			watch(t, r.Client, Request{Cursor: cursor}).expect(want)
+		}
+		if got, want := cursorAt(t, r.Client, 16), firehoseCursor("c1", 1, c[16], c[14]); got != want {
+			t.Errorf("the cursor at the head is %s, want %s", got, want)
+		}
+	})
 }
 
 func TestBadCursors(t *testing.T) {
@@ -45,9 +86,8 @@ func TestBadCursors(t *testing.T) {
 	}
 	bad := []string{
 		" ", "not a cursor", good + "A", good + "=", sealed(), sealed(cursorVersion, 1, 2),
-		cursor{}.String(),
-		cursor{position: position{start: 10, tip: c[5].ID}}.String(),
-		cursor{position: position{start: 2, tip: c[5].ID, final: c[6].ID}}.String(),
+		seal(""), seal("c1:1:5:abc:3:def"), firehoseCursor("c4", 1, c[5], c[3]), firehoseCursor("c1", 4, c[5], c[3]),
+		firehoseCursor("c3", 1, c[5], c[3]), firehoseCursor("c3", 2, c[5], c[4], c[6]),
 	}
 	for i := range good {
 		changed := []byte(good)
@@ -64,15 +104,13 @@ func TestBadCursors(t *testing.T) {
 
 func TestCursorOfAnotherChain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ours, other := newChain("main", 100, 0), newChain("other", 90, 0)
-		for _, b := range other[1:] {
-			b.Time = b.Time.Add(-time.Hour)
-		}
+		ours, other := newChain("main", 100, 0), newChain("other", 9000, 0)
+		time.Sleep(time.Until(ours[100].Time))
 		older := serveInBubble(t, Config{Source: newMemory(other[2:]...)})
 		sameAge := serveInBubble(t, Config{Source: newMemory(newChain("twin", 90, 0)[2:]...)})
 		m := newMemory(ours[2:51]...)
 		r := serveInBubble(t, Config{Source: m})
-		for _, number := range []uint64{3, 48, 50, 90} {
+		for _, number := range []uint64{3, 48, 9000} {
 			for _, finalOnly := range []bool{false, true} {
 				w := watch(t, r.Client, Request{Cursor: cursorAt(t, older.Client, number), FinalOnly: finalOnly})
 				w.expect("invalid_argument")

@@ -68,8 +68,8 @@ func TestDrainGivesUpOnAStuckClient(t *testing.T) {
 		if err := r.Drain(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
-		if took := time.Since(began); took > time.Second+shutdownTimeout || m.open != 0 {
-			t.Errorf("Drain returned after %s of virtual time, with %d reads open", took, m.open)
+		if took := time.Since(began); took > time.Second+shutdownTimeout || m.open.Load() != 0 {
+			t.Errorf("Drain returned after %s of virtual time, with %d reads open", took, m.open.Load())
 		}
 	})
 }

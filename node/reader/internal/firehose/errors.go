@@ -20,7 +20,20 @@ func errOtherChain(number uint32) error {
 		"this one; check the address, or leave the cursor out and set start_block_num", number)
 }
 
+// errPending is for a client that needs blocks before the first, which may still turn up.
+func errPending(span block.Span) error {
+	if span.Searching {
+		return errorf(connect.CodeUnavailable, "this reader does not know yet which blocks before %d its store has: "+
+			"retry later, or use another reader", span.First)
+	}
+	return errorf(connect.CodeUnavailable, "this reader has a gap from block %d to %d: start after it, "+
+		"use another reader, or retry once the gap is filled", span.Earliest, span.First-1)
+}
+
 func errBeforeFirst(number uint32, span block.Span) error {
+	if span.Pending(number) && number >= span.Earliest {
+		return missingError{errPending(span)}
+	}
 	return errorf(connect.CodeOutOfRange, "the stream needs block %d, but this reader begins at %d: "+
 		"resume on a reader with older blocks", number, span.First)
 }

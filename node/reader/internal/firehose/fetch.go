@@ -12,25 +12,32 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-// fetch implements sf.firehose.v2.Fetch/Block.
+// fetch implements sf.firehose.v2.Fetch/Block. In gRPC, a single response is the same as a stream of one.
 func (s *Server) fetch(
-	ctx context.Context, req *pbfirehose.SingleBlockRequest,
-) (*pbfirehose.SingleBlockResponse, error) {
+	ctx context.Context, req *pbfirehose.SingleBlockRequest, out *connect.ServerStream[pbfirehose.SingleBlockResponse],
+) error {
 	if len(req.Transforms) > 0 {
-		return nil, errTransforms()
+		return errTransforms()
 	}
 	b, err := s.lookUp(ctx, req)
 	switch {
 	case errors.Is(err, block.ErrNotFound):
-		return nil, s.errNoSuchBlock()
+		return s.errNoSuchBlock()
 	case errors.Is(err, block.ErrGap):
-		return nil, errorf(connect.CodeUnavailable,
-			"the block is in a gap of this reader: ask another reader, or retry once the gap is filled")
+		return errorf(connect.CodeUnavailable, "the block is in a gap of this reader, or its store has not answered "+
+			"yet: ask another reader, or retry later")
 	case err != nil:
-		return nil, err
+		return err
+	}
+	to, err := startResponse(ctx, out)
+	if err != nil {
+		return err
 	}
 	s.count(New)
-	return &pbfirehose.SingleBlockResponse{Block: payload(b), Metadata: metadata(b.Header)}, nil
+	if err := to.send(&pbfirehose.SingleBlockResponse{Metadata: metadata(b.Header)}, fieldBlock, b); err != nil {
+		return err
+	}
+	return to.flush()
 }
 
 func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest) (*block.Block, error) {
@@ -39,7 +46,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 		if ref.BlockNumber.GetNum() > math.MaxUint32 {
 			return nil, block.ErrNotFound
 		}
-		return s.history.byNumber(ctx, uint32(ref.BlockNumber.GetNum()))
+		return s.cfg.Source.ByNumber(ctx, uint32(ref.BlockNumber.GetNum()))
 	case *pbfirehose.SingleBlockRequest_BlockHashAndNumber_:
 		id, err := block.ParseID(strings.TrimPrefix(ref.BlockHashAndNumber.GetHash(), "0x"))
 		if err != nil {
@@ -50,7 +57,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 				id.Number(), number)
 		}
 		// Readers ask each other this way, so passing the question on would make a loop.
-		return s.history.byID(ctx, id)
+		return s.cfg.Source.ByID(ctx, id)
 	case *pbfirehose.SingleBlockRequest_Cursor_:
 		c, err := parseCursor(ref.Cursor.GetCursor())
 		if err != nil {
@@ -64,7 +71,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 func (s *Server) errNoSuchBlock() error {
 	span, _ := s.cfg.Source.Span()
 	if span.First == 0 {
-		return errorf(connect.CodeNotFound, "this reader has no blocks yet: retry later")
+		return errorf(connect.CodeUnavailable, "this reader has no blocks yet: retry later")
 	}
 	return errorf(connect.CodeNotFound, "no such block: this reader has blocks %d to %d, and the forks that it saw",
 		span.First, span.Head.Number())
@@ -76,9 +83,12 @@ func (s *Server) info(ctx context.Context, _ *pbfirehose.InfoRequest) (*pbfireho
 	if span.First == 0 {
 		return nil, errorf(connect.CodeUnavailable, "this reader has no blocks yet: retry later")
 	}
+	if span.Searching {
+		return nil, errPending(span)
+	}
 	first := s.firstID.Load()
 	if first == nil || first.Number() != span.First {
-		b, err := s.history.byNumber(ctx, span.First)
+		b, err := s.cfg.Source.ByNumber(ctx, span.First)
 		if err != nil {
 			return nil, err
 		}

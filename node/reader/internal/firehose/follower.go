@@ -3,12 +3,14 @@ package firehose
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
 	"connectrpc.com/connect"
 
 	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
 )
 
 // Step says what a response does to the client's chain. The values are those of sf.firehose.v2.ForkStep.
@@ -21,7 +23,17 @@ const (
 	Final
 )
 
-const noStop = math.MaxUint32
+const (
+	noStop = math.MaxUint32
+	// recentBlocks is how far below the final block a client still counts as live. Before Savanna, finality moves
+	// twelve blocks at a time.
+	recentBlocks = 24
+)
+
+// isOld reports whether reading a block probably means opening a bundle.
+func isOld(number uint32, span block.Span) bool {
+	return uint64(number)+recentBlocks < uint64(span.Final.Number())
+}
 
 var (
 	errIdle    = errors.New("nothing to send until the chain changes")
@@ -38,9 +50,12 @@ type follower struct {
 	stop      uint32
 	finalOnly bool
 	send      func(Step, *block.Block) error // called after at has moved
+	flush     func() error                   // called before any wait
 
-	unverified bool     // at.final is from a cursor, and is not yet known to be final here
-	notSeen    block.ID // a tip above the head that the Source did not have
+	unverified bool      // at.final is from a cursor, and is not yet known to be final here
+	finalTime  time.Time // of at.final, if that cursor had it
+	undone     bool      // the client has undone at.tip already
+	notSeen    block.ID  // a tip above the head that the Source did not have
 }
 
 // run sends blocks until the stop block, an error or the end of a drain.
@@ -51,6 +66,9 @@ func (f *follower) run(ctx context.Context) error {
 		span, changed := f.cfg.Source.Span()
 		before := f.at.tip
 		err := f.step(ctx, span)
+		if err := f.flush(); err != nil {
+			return err
+		}
 		if errors.Is(err, block.ErrGap) {
 			err = missingError{errorf(connect.CodeUnavailable, "this reader has a gap at or near block %d: "+
 				"resume from your last cursor on another reader, or here once the gap is filled", f.at.next())}
@@ -95,6 +113,11 @@ func (f *follower) step(ctx context.Context, span block.Span) error {
 	if err := f.verifyChain(ctx, span); err != nil {
 		return err
 	}
+	if f.undone {
+		if err := f.findTip(ctx, span); err != nil {
+			return err
+		}
+	}
 	next, last := f.at.next(), span.Head.Number()
 	if f.finalOnly {
 		last = span.Final.Number()
@@ -128,22 +151,23 @@ func (f *follower) forward(ctx context.Context, span block.Span) error {
 		}
 		return f.extend(ctx, span, b)
 	}
-	var forked bool
-	for b, err := range f.history.read(ctx, next, min(f.stop, span.Final.Number())) {
-		if err != nil {
+	for b, err := range f.cfg.Source.Final(ctx, next) {
+		switch {
+		case err != nil:
 			return err
+		case b.Number() != f.at.next():
+			return fmt.Errorf("the source gave block %d in place of %d", b.Number(), f.at.next())
+		case !f.links(b):
+			return f.undo(ctx, span)
 		}
-		if forked = !f.links(b); forked {
-			break // undo needs a turn of its own
+		if err = f.extend(ctx, span, b); err == nil && dbin.Base(f.at.next()) == f.at.next() {
+			err = f.flush() // the next bundle may have to be downloaded
 		}
-		if err := f.extend(ctx, span, b); err != nil {
+		if err != nil || b.Number() == span.Final.Number() {
 			return err
 		}
 	}
-	if forked {
-		return f.undo(ctx, span)
-	}
-	return nil
+	return fmt.Errorf("the source did not give its final block %d", f.at.next())
 }
 
 func (f *follower) links(b *block.Block) bool { return f.at.empty() || b.Parent == f.at.tip }
@@ -153,7 +177,7 @@ func (f *follower) extend(ctx context.Context, span block.Span, b *block.Block) 
 	if !f.links(b) {
 		return f.undo(ctx, span)
 	}
-	f.at.advance(b.Header, span.Final)
+	f.at.advance(b.ID, span.Final.ID)
 	step := New
 	if f.finalOnly {
 		step = Final
@@ -169,7 +193,7 @@ func (f *follower) extend(ctx context.Context, span block.Span, b *block.Block) 
 
 // byNumber returns a block between span's first and its head.
 func (f *follower) byNumber(ctx context.Context, span block.Span, number uint32) (*block.Block, error) {
-	b, err := f.history.byNumber(ctx, number)
+	b, err := f.cfg.Source.ByNumber(ctx, number)
 	if errors.Is(err, block.ErrNotFound) && number > span.Final.Number() {
 		return nil, errIdle // a fork switch has lowered the head since span was read
 	}

@@ -82,7 +82,7 @@ func TestClientsEndOnTheWinningBranch(t *testing.T) {
 					t.Fatalf("step %d for block %d", step, b.Number())
 				}
 				client.apply(t, Event{Block: b, Step: step})
-				c, err := parseCursor(cursor{f.at, b.ID}.String())
+				c, err := parseCursor(f.at.cursorAfter(step, b.Header))
 				if err != nil || c.tip != client.tip() {
 					t.Fatalf("cursor %+v, %v; the client's tip is %s", c, err, client.tip())
 				}

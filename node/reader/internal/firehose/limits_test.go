@@ -2,7 +2,11 @@ package firehose
 
 import (
 	"context"
+	"io"
+	"math/rand/v2"
 	"net"
+	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,26 +29,21 @@ func TestClientThatNeverReadsHarmsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newChain("main", 121, bigBlock)
 		m := newMemory(c[2:121]...)
-		r := serveInBubble(t, Config{Source: m, Limits: Limits{HistoryReads: 1}})
+		r := serveInBubble(t, Config{Source: m})
 		pull(t, r.client(t, own), Request{})()
 		synctest.Wait()
-		if s := r.Status(); s.HistoryReads != 1 {
-			t.Fatalf("the stuck client does not hold the only slot: %+v", s)
-		}
 
-		// No time passes for live clients.
+		// No time passes for the others.
 		live, final := watch(t, r.Client, Request{Start: -1}), watch(t, r.Client, Request{Start: -3, FinalOnly: true})
 		old := watch(t, r.Client, Request{Stop: 30})
 		m.add(c[121])
 		live.expect("+119 +120 +121")
 		final.expect("=117 =118 =119")
-		old.expect("")
-		time.Sleep(turn)
 		old.expect("+2..30 end")
 
 		time.Sleep(r.limits.SendTimeout)
 		synctest.Wait()
-		if s := r.Status(); s.Streams != 2 || s.Refused[ReasonSlow] != 1 || s.HistoryReads != 0 {
+		if s := r.Status(); s.Streams != 2 || s.Refused[ReasonSlow] != 1 {
 			t.Errorf("after the timeout: %+v", s)
 		}
 	})
@@ -85,11 +84,11 @@ func TestClientWhoseSocketIsFullIsDropped(t *testing.T) {
 	})
 }
 
-func TestSlowClientsShareHistory(t *testing.T) {
+func TestSlowClientsGetAllOfHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newChain("main", 90, bigBlock)
 		m := newMemory(c[2:]...)
-		r := serveInBubble(t, Config{Source: m, Limits: Limits{HistoryReads: 2}})
+		r := serveInBubble(t, Config{Source: m})
 		var clients sync.WaitGroup
 		chains := make([]held, 4)
 		for i := range chains {
@@ -108,9 +107,6 @@ func TestSlowClientsShareHistory(t *testing.T) {
 		clients.Wait()
 		for _, got := range chains {
 			got.mustEqual(t, c[2:])
-		}
-		if m.mostOpen != 2 {
-			t.Errorf("%d reads of history at a time, want 2", m.mostOpen)
 		}
 	})
 }
@@ -201,4 +197,52 @@ func TestClientAsksForCompression(t *testing.T) {
 	if sent := r.Status().Bytes; sent > bigBlock/10 {
 		t.Errorf("sent %d bytes", sent)
 	}
+}
+
+func TestClientsShareALargeBlock(t *testing.T) {
+	const size, clients = 16 << 20, 8
+	c := newChain("main", 2, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(c[2].Payload)
+	for _, encoding := range []string{"identity", "gzip", "zstd"} {
+		t.Run(encoding, func(t *testing.T) {
+			r := serve(t, Config{Source: newMemory(c[2])})
+			before := heapSize()
+			var bodies []io.Reader
+			for range clients { // each gets as far as its window allows
+				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, r.url+streamPath,
+					strings.NewReader("\x00\x00\x00\x00\x00"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				req.Header = http.Header{"Content-Type": {"application/grpc"}, "Grpc-Accept-Encoding": {encoding}}
+				res, err := caller{r.client(t, own)}.Do(req)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer res.Body.Close()
+				bodies = append(bodies, res.Body)
+			}
+			for _, body := range bodies {
+				if _, err := body.Read(make([]byte, 1)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			const clientBuffer = 4 << 20
+			if grown := heapSize() - before; grown > 3*size+clients*clientBuffer {
+				t.Errorf("%d clients need %d MiB for a block of %d", clients, grown>>20, size>>20)
+			}
+			b, err := r.client(t, func(c *ClientConfig) { c.Compress = encoding == "zstd" }).ByID(t.Context(), c[2].ID)
+			if err != nil {
+				t.Fatal(err)
+			}
+			held{b}.mustEqual(t, c[2:])
+		})
+	}
+}
+
+func heapSize() int {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc)
 }

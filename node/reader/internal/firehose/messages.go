@@ -11,7 +11,8 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-func payload(b *block.Block) *anypb.Any { return &anypb.Any{TypeUrl: block.TypeURL, Value: b.Payload} }
+// fieldBlock has the payload in the responses of Stream and Fetch.
+const fieldBlock = 1
 
 func metadata(h block.Header) *pbfirehose.BlockMetadata {
 	return &pbfirehose.BlockMetadata{
@@ -21,15 +22,16 @@ func metadata(h block.Header) *pbfirehose.BlockMetadata {
 	}
 }
 
-func envelope(b *block.Block) *bstream.Block {
+// envelope returns a block for a relayer, without the payload.
+func envelope(b block.Header) *bstream.Block {
 	return &bstream.Block{
 		Number: uint64(b.Number()), Id: b.ID.String(),
 		ParentNum: uint64(b.Parent.Number()), ParentId: b.Parent.String(),
-		LibNum: uint64(b.LIB), Timestamp: timestamppb.New(b.Time), Payload: payload(b),
+		LibNum: uint64(b.LIB), Timestamp: timestamppb.New(b.Time),
 	}
 }
 
-// parseBlock is the inverse of payload and metadata.
+// parseBlock returns the block of a response.
 func parseBlock(body *anypb.Any, meta *pbfirehose.BlockMetadata) (*block.Block, error) {
 	if body.GetTypeUrl() != block.TypeURL {
 		return nil, fmt.Errorf("received a %.100q, not a %s", body.GetTypeUrl(), block.Type)

@@ -9,6 +9,7 @@ import (
 	"connectrpc.com/grpchealth"
 	"connectrpc.com/grpcreflect"
 
+	"roundtable/node/reader/internal/block"
 	_ "roundtable/node/reader/internal/pb/antelope" // reflection must describe the payload
 )
 
@@ -45,7 +46,7 @@ func (s *Server) newRoutes() map[string]route {
 		connect.WithReadMaxBytes(maxRequest),
 		connect.WithCompression("gzip", gzipReaders(maxRequest), newGzipWriter),
 		connect.WithCompression("zstd", zstdReaders(maxRequest), newZstdWriter),
-		connect.WithCompressMinBytes(1<<10),
+		connect.WithCompressMinBytes(compressMin),
 	)
 	// Separate quotas, so that long calls and those without credentials cannot crowd out the others.
 	calls := func() *quota { return &quota{limit: max(minCalls, s.limits.Streams)} }
@@ -56,7 +57,7 @@ func (s *Server) newRoutes() map[string]route {
 	return map[string]route{
 		streamPath:                {handler: streamHandler(s, streamPath, s.stream, options), quota: &s.streams},
 		relayPath:                 {handler: streamHandler(s, relayPath, s.relay, options), quota: &s.streams},
-		fetchPath:                 {handler: unaryHandler(s, fetchPath, s.fetch, options), quota: calls()},
+		fetchPath:                 {handler: streamHandler(s, fetchPath, s.fetch, options), quota: calls()},
 		infoPath:                  {handler: unaryHandler(s, infoPath, s.info, options), quota: calls()},
 		healthCheckPath:           {handler: health, quota: calls(), public: true},
 		healthWatchPath:           {handler: health, quota: calls(), public: true},
@@ -84,15 +85,17 @@ func unaryHandler[Req, Res any](
 	}, options)
 }
 
-// healthChecker reports SERVING from the first block until a drain.
+// healthChecker reports SERVING until a drain, once the Source has a block and knows where its blocks begin.
 type healthChecker struct{ *Server }
+
+func serving(span block.Span) bool { return span.First != 0 && !span.Searching }
 
 func (h healthChecker) Check(_ context.Context, req *grpchealth.CheckRequest) (*grpchealth.CheckResponse, error) {
 	if req.Service != "" && !slices.Contains(services, req.Service) {
 		return nil, errorf(connect.CodeNotFound, "no service %.100q: leave the name empty", req.Service)
 	}
 	status := grpchealth.StatusServing
-	if span, _ := h.cfg.Source.Span(); span.First == 0 || h.draining.Err() != nil {
+	if span, _ := h.cfg.Source.Span(); !serving(span) || h.draining.Err() != nil {
 		status = grpchealth.StatusNotServing
 	}
 	return &grpchealth.CheckResponse{Status: status}, nil
@@ -101,7 +104,7 @@ func (h healthChecker) Check(_ context.Context, req *grpchealth.CheckRequest) (*
 func (h healthChecker) Watch(ctx context.Context, _ *grpchealth.CheckRequest, changed func()) (func(), error) {
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
-		if _, err := h.awaitBlocks(ctx); err != nil {
+		if _, err := h.await(ctx, serving); err != nil {
 			return
 		}
 		changed()

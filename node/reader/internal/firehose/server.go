@@ -1,6 +1,7 @@
 package firehose
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -14,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"connectrpc.com/connect"
 	"golang.org/x/time/rate"
@@ -30,7 +32,9 @@ type Server struct {
 	http        *http.Server
 	routes      map[string]route
 	errorWriter *connect.ErrorWriter
-	history     *history
+	compressors map[string]*sync.Pool // by encoding
+	packed      packedMessages
+	relayers    relayers
 	firstID     atomic.Pointer[block.ID] // once it is final
 	readErrors  rate.Sometimes
 
@@ -56,13 +60,19 @@ func NewServer(cfg Config) *Server {
 	s := &Server{
 		cfg: cfg, limits: limits, log: cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
 		errorWriter: connect.NewErrorWriter(),
-		history:     &history{source: cfg.Source, slots: make(chan struct{}, limits.HistoryReads)},
-		readErrors:  rate.Sometimes{Interval: time.Minute},
-		calls:       map[*call]struct{}{},
-		streams:     quota{limit: limits.Streams},
+		compressors: map[string]*sync.Pool{
+			"gzip": {New: func() any { return newGzipWriter() }}, "zstd": {New: func() any { return newZstdWriter() }},
+		},
+		packed:     packedMessages{messages: map[string]weak.Pointer[block.Shared[bytes.Buffer]]{}},
+		readErrors: rate.Sometimes{Interval: time.Minute},
+		calls:      map[*call]struct{}{},
+		streams:    quota{limit: limits.Streams},
 	}
 	s.draining, s.startDrain = context.WithCancel(context.Background())
 	s.routes = s.newRoutes()
+	if span, _ := cfg.Source.Span(); cfg.Restarted {
+		s.relayers.leave(span.Final.Number())
+	}
 	for _, reason := range reasons {
 		s.refused.Add(reason, 0)
 	}
@@ -222,7 +232,7 @@ func (s *Server) Status() Status {
 	defer s.mu.Unlock()
 	return Status{
 		Connections: int(s.connections.Load()), Streams: s.streams.used, MaxStreams: s.streams.limit,
-		HistoryReads: len(s.history.slots), HistoryWaiting: int(s.history.waiting.Load()),
+		Relayers: int(s.relayers.open.Load()),
 		Draining: s.draining.Err() != nil, Opened: s.opened.Load(),
 		Blocks: s.blocks.Load(), Undos: s.undos.Load(), Bytes: s.bytes.Load(), Refused: s.refused.Read(),
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -66,7 +67,7 @@ type memory struct {
 	gap     map[uint32]bool
 	failure error // of every read
 
-	open, mostOpen int // iterations of Final
+	open atomic.Int32 // iterations of Final
 }
 
 func newMemory(blocks ...*block.Block) *memory {
@@ -139,8 +140,8 @@ func (m *memory) found(b *block.Block) (*block.Block, error) {
 
 func (m *memory) Final(ctx context.Context, from uint32) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
-		m.opened(1)
-		defer m.opened(-1)
+		m.open.Add(1)
+		defer m.open.Add(-1)
 		span, _ := m.Span()
 		for n := from; n <= span.Final.Number(); n++ {
 			if b, err := m.ByNumber(ctx, n); !yield(b, err) || err != nil {
@@ -148,11 +149,4 @@ func (m *memory) Final(ctx context.Context, from uint32) iter.Seq2[*block.Block,
 			}
 		}
 	}
-}
-
-func (m *memory) opened(n int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.open += n
-	m.mostOpen = max(m.mostOpen, m.open)
 }

@@ -2,11 +2,11 @@ package firehose
 
 import (
 	"context"
+	"errors"
 
 	"connectrpc.com/connect"
 
 	"roundtable/node/reader/internal/block"
-	"roundtable/node/reader/internal/pb/bstream"
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
@@ -23,36 +23,37 @@ func (s *Server) stream(
 	}
 	var err error
 	if f.unverified = req.Cursor != ""; f.unverified {
-		f.at, err = resumeAt(req.Cursor, f.stop)
+		err = f.resume(req.Cursor)
 	} else {
 		f.at, err = s.startAt(ctx, req.StartBlockNum, f.stop)
 	}
 	if err != nil {
 		return err
 	}
-	f.send = func(step Step, b *block.Block) error {
-		s.count(step)
-		return out.Send(&pbfirehose.Response{
-			Block: payload(b), Metadata: metadata(b.Header), Step: pbfirehose.ForkStep(step),
-			Cursor: cursor{position: f.at, block: b.ID}.String(),
-		})
-	}
-	if err := out.Send(nil); err != nil { // the headers tell the client that its start is fixed
+	to, err := startResponse(ctx, out) // the headers tell the client that its start is fixed
+	if err != nil {
 		return err
+	}
+	f.flush, f.send = to.flush, func(step Step, b *block.Block) error {
+		s.count(step)
+		return to.send(&pbfirehose.Response{
+			Metadata: metadata(b.Header), Step: pbfirehose.ForkStep(step), Cursor: f.at.cursorAfter(step, b.Header),
+		}, fieldBlock, b)
 	}
 	return f.run(ctx)
 }
 
-func resumeAt(text string, stop uint32) (position, error) {
+func (f *follower) resume(text string) error {
 	c, err := parseCursor(text)
 	if err != nil {
-		return position{}, err
+		return err
 	}
-	if at := max(c.start, c.tip.Number()); at > stop {
-		return position{}, errorf(connect.CodeInvalidArgument,
-			"the cursor is at block %d, after the stop block %d: raise stop_block_num, or set it to 0", at, stop)
+	if at := max(c.start, c.tip.Number()); at > f.stop {
+		return errorf(connect.CodeInvalidArgument,
+			"the cursor is at block %d, after the stop block %d: raise stop_block_num, or set it to 0", at, f.stop)
 	}
-	return c.position, nil
+	f.at, f.undone, f.finalTime = c.position, c.undone, c.finalTime
+	return nil
 }
 
 func (s *Server) startAt(ctx context.Context, start int64, stop uint32) (position, error) {
@@ -61,14 +62,18 @@ func (s *Server) startAt(ctx context.Context, start int64, stop uint32) (positio
 			"start_block_num is %d, but block numbers end at %d", start, uint32(noStop))
 	}
 	if start <= int64(stop) { // otherwise it is wrong on any chain, and need not wait for a block
-		span, err := s.awaitBlocks(ctx)
+		span, err := s.await(ctx, hasBlocks)
 		if err != nil {
 			return position{}, err
 		}
 		if start < 0 {
 			start += int64(span.Head.Number())
 		}
-		start = max(start, int64(span.First))
+		first, err := s.firstFrom(ctx, uint32(max(start, 0)))
+		if err != nil {
+			return position{}, err
+		}
+		start = int64(first)
 	}
 	if start > int64(stop) {
 		return position{}, errorf(connect.CodeInvalidArgument,
@@ -78,13 +83,15 @@ func (s *Server) startAt(ctx context.Context, start int64, stop uint32) (positio
 	return position{start: uint32(start)}, nil
 }
 
-// awaitBlocks returns the span once the Source has a block.
-func (s *Server) awaitBlocks(ctx context.Context) (block.Span, error) {
+func hasBlocks(span block.Span) bool { return span.First != 0 }
+
+// await returns the span once it is ready.
+func (s *Server) await(ctx context.Context, ready func(block.Span) bool) (block.Span, error) {
 	for {
 		draining := s.draining.Err() != nil
 		span, changed := s.cfg.Source.Span()
 		switch {
-		case span.First != 0:
+		case ready(span):
 			return span, nil
 		case draining:
 			return span, errStopping()
@@ -98,46 +105,13 @@ func (s *Server) awaitBlocks(ctx context.Context) (block.Span, error) {
 	}
 }
 
-// relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo, but need
-// every block of a new branch, also those below their first.
-func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *connect.ServerStream[bstream.Block]) error {
-	before, _ := s.cfg.Source.Span()
-	span, err := s.awaitBlocks(ctx)
-	if err != nil {
-		return err
+// firstFrom returns the first block that the Source has from a number on. It waits while an earlier one may turn up.
+func (s *Server) firstFrom(ctx context.Context, start uint32) (uint32, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.limits.GapTimeout, errIdle)
+	defer cancel()
+	span, err := s.await(ctx, func(span block.Span) bool { return !span.Pending(start) })
+	if errors.Is(err, errIdle) {
+		err = errPending(span)
 	}
-	f := &follower{Server: s, stop: noStop, at: position{start: span.First}}
-	if before.First != 0 { // otherwise every block is new to this relayer
-		if first := burstStart(req.Burst, span); first > span.Head.Number() {
-			f.at.tip = span.Head.ID
-		} else {
-			f.at.start = first
-		}
-	}
-	f.send = func(step Step, b *block.Block) error {
-		f.at.start = span.First
-		if step == Undo {
-			return nil
-		}
-		s.count(step)
-		return out.Send(envelope(b))
-	}
-	if err := out.Send(nil); err != nil {
-		return err
-	}
-	return f.run(ctx)
-}
-
-// burstStart returns the first block for a relayer. As in Firehose's own relayer, a burst of -1 means the final block,
-// and a lower one is a negated block number.
-func burstStart(burst int64, span block.Span) uint32 {
-	next := int64(span.Head.Number()) + 1
-	first := next - burst
-	switch {
-	case burst == -1:
-		first = int64(span.Final.Number())
-	case burst < -1:
-		first = -max(burst, -next)
-	}
-	return uint32(max(first, int64(span.First)))
+	return max(start, span.First), err
 }

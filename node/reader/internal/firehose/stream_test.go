@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"connectrpc.com/grpchealth"
 
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/pb/bstream"
@@ -180,4 +181,56 @@ func TestRelayerGetsParentsFirst(t *testing.T) {
 	m.add(main[11:]...)
 	withBurst(main[11:]...)
 	without(main[11:]...)
+}
+
+func TestRelayerGetsWhatItMissedDuringARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newChain("main", 131, 0)
+		m := newMemory(c[2:101]...)
+		r := serveInBubble(t, Config{Source: m, Restarted: true})
+		m.add(c[101:131]...)
+		relayer(t, r.Client, 0)(c[98-recentBlocks : 131]...)
+
+		time.Sleep(2 * relayerMemory)
+		newcomer := relayer(t, r.Client, 0)
+		m.add(c[131])
+		newcomer(c[131])
+	})
+}
+
+func TestHistoryWaitsForTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newChain("main", 52, 0)
+		cursor := cursorAt(t, serveInBubble(t, Config{Source: newMemory(c[2:]...)}).Client, 30)
+		m := newMemory(c[50:]...)
+		m.span.Earliest, m.span.Searching = block.First, true
+		r := serveInBubble(t, Config{Source: m})
+		expectHealth := func(want grpchealth.Status) {
+			t.Helper()
+			got, err := healthChecker{r.Server}.Check(t.Context(), &grpchealth.CheckRequest{})
+			if err != nil || got.Status != want {
+				t.Errorf("the health is %v, %v; want %v", got, err, want)
+			}
+		}
+		expectHealth(grpchealth.StatusNotServing)
+		watch(t, r.Client, Request{Start: 51}).expect("+51 +52")
+		impatient := []*watcher{watch(t, r.Client, Request{Start: 20}), watch(t, r.Client, Request{Cursor: cursor})}
+		time.Sleep(r.limits.GapTimeout)
+		for _, w := range impatient {
+			w.expect("unavailable")
+		}
+
+		first, old := watch(t, r.Client, Request{}), watch(t, r.Client, Request{Start: 20})
+		resumed := watch(t, r.Client, Request{Cursor: cursor})
+		m.change(func() {
+			for _, b := range c[10:50] {
+				m.branch[b.Number()] = b
+			}
+			m.span.First, m.span.Earliest, m.span.Searching = 10, 0, false
+		})
+		first.expect("+10..52")
+		old.expect("+20..52")
+		resumed.expect("+31..52")
+		expectHealth(grpchealth.StatusServing)
+	})
 }

@@ -23,11 +23,11 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 	}
 	theirs, ours := f.at.final.Number(), span.Final.Number()
 	if theirs < span.First { // nothing to compare with; the parent of the next block decides
-		f.unverified = false
+		f.unverified = span.Pending(theirs)
 		return nil
 	}
 	// Otherwise a cursor of a longer chain would wait for years.
-	if theirs > ours && ours > 0 && f.at.finalTime.Sub(span.Final.Time) < time.Duration(theirs-ours)*blockInterval {
+	if theirs > ours && ours > 0 && f.tooFarAhead(span.Final) {
 		return errOtherChain(theirs)
 	}
 	switch onBranch, err := f.onBranch(ctx, span, f.at.final); {
@@ -42,6 +42,27 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 		return errIdle
 	}
 	return nil
+}
+
+// tooFarAhead reports whether this chain has not had the time to get from one of our blocks to the cursor's final one.
+func (f *follower) tooFarAhead(ours block.Header) bool {
+	needed := time.Duration(f.at.final.Number()-ours.Number()) * blockInterval
+	if !f.finalTime.IsZero() {
+		return f.finalTime.Sub(ours.Time) < needed
+	}
+	const clockError = time.Hour
+	passed := time.Since(ours.Time)
+	return passed >= 0 && passed+clockError < needed
+}
+
+// findTip steps back from a block that the client has undone.
+func (f *follower) findTip(ctx context.Context, span block.Span) error {
+	b, err := f.findLost(ctx, span, f.at.tip)
+	if err == nil {
+		f.at.retreat(b.Parent)
+		f.undone = false
+	}
+	return err
 }
 
 // onBranch reports whether a block is the head or one of its ancestors.
@@ -73,7 +94,7 @@ func (f *follower) undo(ctx context.Context, span block.Span) error {
 		if err != nil {
 			return err
 		}
-		f.at.retreat(b.Header)
+		f.at.retreat(b.Parent)
 		if err := f.send(Undo, b); err != nil {
 			return err
 		}
@@ -89,7 +110,7 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 		if tip == f.notSeen {
 			return nil, errIdle
 		}
-		if _, err := f.history.byID(ctx, tip); err != nil {
+		if _, err := f.cfg.Source.ByID(ctx, tip); err != nil {
 			f.notSeen = tip
 			return nil, errIdle
 		}
@@ -115,7 +136,7 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 			return nil, err
 		}
 		lost = append(lost, b.ID)
-		at.retreat(b.Header)
+		at.retreat(b.Parent)
 	}
 	if len(lost) == 0 || at.tip == span.Head.ID { // the branch has changed again, or the client is merely ahead
 		return nil, errIdle
@@ -147,7 +168,7 @@ func (f *follower) findLost(ctx context.Context, span block.Span, id block.ID) (
 
 // findAnywhere looks for a block in the Source, and then at other readers.
 func (s *Server) findAnywhere(ctx context.Context, id block.ID) (*block.Block, error) {
-	b, err := s.history.byID(ctx, id)
+	b, err := s.cfg.Source.ByID(ctx, id)
 	if err == nil || s.cfg.AskPeers == nil {
 		return b, err
 	}
@@ -159,7 +180,7 @@ func (s *Server) findAnywhere(ctx context.Context, id block.ID) (*block.Block, e
 }
 
 func (f *follower) restartHint() string {
-	if final := f.at.final.Number(); final >= f.at.start {
+	if final := f.at.final.Number(); final >= f.at.start && final != 0 {
 		return fmt.Sprintf("discard your blocks after the last final one, %d, and start without a cursor at %d",
 			final, final+1)
 	}

@@ -18,7 +18,9 @@ import (
 
 const (
 	checkpointName  = "checkpoint"
-	checkpointMagic = 0x52544301 // "RTC" and the format's version
+	checkpointMagic = 0x52544302 // "RTC" and the format's version
+	// In version 1 no abiExtent follows the header, and the state has the ABIs.
+	oldCheckpointMagic = 0x52544301
 )
 
 var errDamaged = errors.New("it is damaged, or from a later release")
@@ -34,8 +36,8 @@ func (p position) after(other position) bool {
 	return cmp.Or(cmp.Compare(p.Piece, other.Piece), cmp.Compare(p.Offset, other.Offset)) > 0
 }
 
-// header begins a checkpoint. The decoder's state follows, or nothing if lines were lost before the position. The
-// header has its own checksum because the manager reads it often and the state can have many megabytes.
+// header begins a checkpoint. An abiExtent and the decoder's state follow, or nothing if lines were lost before the
+// position. The header has its own checksum because the manager reads it often and the state can be large.
 type header struct {
 	Magic    uint32
 	Position position
@@ -55,7 +57,8 @@ func (h header) checksum() uint32 {
 
 func readHeader(r io.Reader) (header, error) {
 	var h header
-	if binary.Read(r, binary.BigEndian, &h) != nil || h.Magic != checkpointMagic || h.Sum != h.checksum() {
+	err := binary.Read(r, binary.BigEndian, &h)
+	if err != nil || h.Magic != checkpointMagic && h.Magic != oldCheckpointMagic || h.Sum != h.checksum() {
 		return header{}, errDamaged
 	}
 	return h, nil
@@ -72,8 +75,8 @@ func (f Folder) checkpointed() position {
 	return h.Position
 }
 
-// load reads the checkpoint. Without a decoder, reading must resume at a start of nodeos.
-func (f Folder) load() (position, *deepmind.Decoder, error) {
+// load reads the checkpoint and its ABIs. Without a decoder, reading must resume at a start of nodeos.
+func (f Folder) load(abis *abiFile) (position, *deepmind.Decoder, error) {
 	path := f.path(checkpointName)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,14 +85,14 @@ func (f Folder) load() (position, *deepmind.Decoder, error) {
 	if err != nil {
 		return position{}, nil, err
 	}
-	at, decoder, err := parseCheckpoint(data)
+	at, decoder, err := parseCheckpoint(data, abis)
 	if err != nil {
 		return position{}, nil, badCheckpoint(path, err)
 	}
 	return at, decoder, nil
 }
 
-func parseCheckpoint(data []byte) (position, *deepmind.Decoder, error) {
+func parseCheckpoint(data []byte, abis *abiFile) (position, *deepmind.Decoder, error) {
 	rest := bytes.NewBuffer(data)
 	h, err := readHeader(rest)
 	if err != nil || h.StateSum != crc32.ChecksumIEEE(rest.Bytes()) {
@@ -98,24 +101,36 @@ func parseCheckpoint(data []byte) (position, *deepmind.Decoder, error) {
 	if rest.Len() == 0 {
 		return h.Position, nil, nil
 	}
-	decoder, err := deepmind.Load(rest)
+	if h.Magic != oldCheckpointMagic {
+		if binary.Read(rest, binary.BigEndian, &abis.abiExtent) != nil {
+			return position{}, nil, errDamaged
+		}
+		if err := abis.read(); err != nil {
+			return position{}, nil, err
+		}
+	}
+	decoder, err := deepmind.Load(rest, abis.catalog)
 	return h.Position, decoder, err
 }
 
-// save replaces the checkpoint durably. decoder may be nil.
-func (f Folder) save(at position, decoder *deepmind.Decoder) error {
-	h := header{Magic: checkpointMagic, Position: at}
-	size := binary.Size(h)
-	data := bytes.NewBuffer(make([]byte, size))
+// save replaces the checkpoint durably. decoder may be nil. After an error, abis must be loaded again.
+func (f Folder) save(at position, decoder *deepmind.Decoder, abis *abiFile) error {
+	var rest []byte
 	if decoder != nil {
-		if err := decoder.Save(data); err != nil {
+		state, err := abis.save(decoder)
+		if err != nil {
 			return err
 		}
+		rest, _ = binary.Append(nil, binary.BigEndian, abis.abiExtent) // it has a fixed size
+		rest = append(rest, state...)
 	}
-	h.StateSum = crc32.ChecksumIEEE(data.Bytes()[size:])
+	h := header{Magic: checkpointMagic, Position: at, StateSum: crc32.ChecksumIEEE(rest)}
 	h.Sum = h.checksum()
-	copy(data.Bytes(), h.encode())
-	return durable.Write(f.path(checkpointName), data.Bytes())
+	if err := durable.Write(f.path(checkpointName), append(h.encode(), rest...)); err != nil {
+		return err
+	}
+	abis.removeOther()
+	return nil
 }
 
 // deleteBefore deletes the pieces before a number, except the newest, which the link points to.

@@ -2,10 +2,12 @@ package follow
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 
 	"roundtable/durable"
+	"roundtable/node/reader/internal/block"
 )
 
 const failureName = "failure.json"
@@ -27,14 +29,21 @@ func (f *Failure) Error() string { return f.Text }
 const resumeHint = "Reading then resumes at the next start of nodeos, and the gap is filled from another reader or " +
 	"by a replay"
 
+const tooLargeHint = "to go on after this block, set reader.max_replay = 0, and move the file out of its folder. " +
+	"Reading then resumes at the next start of nodeos, and the blocks until then stay a gap"
+
 // badLine describes the line that begins at a position.
 func badLine(path string, at position, cause error) *Failure {
-	return &Failure{
+	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d (at byte %d): %v", path, at.Line+1, at.Offset, cause),
 		Hint: "if nodeos is newer than this program, upgrade Roundtable: no line is lost. If the file is damaged, " +
 			"move it out of its folder. " + resumeHint,
 		At: at, file: path,
 	}
+	if errors.Is(cause, block.ErrTooLarge) {
+		failure.Hint = tooLargeHint
+	}
+	return failure
 }
 
 func badCheckpoint(path string, cause error) *Failure {
@@ -47,12 +56,16 @@ func badCheckpoint(path string, cause error) *Failure {
 
 // refused describes a block that the sink did not take. Its last line begins at the position.
 func refused(path string, at position, number uint32, cause error) *Failure {
-	return &Failure{
+	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d: cannot keep block %d: %v", path, at.Line+1, number, cause),
 		Hint: "the reader keeps the lines and tries again. If the disk is full, make room. If the node is on the " +
 			"wrong chain, restore it, and move this file and later ones out of their folder",
 		At: at,
 	}
+	if errors.Is(cause, block.ErrTooLarge) {
+		failure.Hint, failure.file = tooLargeHint, path
+	}
+	return failure
 }
 
 func diskFailure(at position, cause error) *Failure {

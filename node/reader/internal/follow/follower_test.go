@@ -217,7 +217,7 @@ func TestDamagedCheckpoint(t *testing.T) {
 		flipped := slices.Clone(good)
 		flipped[i] ^= 1
 		for _, damaged := range [][]byte{flipped, good[:i]} {
-			if _, _, err := parseCheckpoint(damaged); !errors.Is(err, errDamaged) {
+			if _, _, err := parseCheckpoint(damaged, newABIFile(f.folder)); !errors.Is(err, errDamaged) {
 				t.Fatalf("damage at byte %d: %v", i, err)
 			}
 		}
@@ -255,12 +255,12 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-func TestLongestLine(t *testing.T) {
+func TestAVeryLongLine(t *testing.T) {
 	if testing.Short() {
-		t.Skip("writes 400 MiB")
+		t.Skip("writes 250 MiB")
 	}
 	f := newFixture(t)
-	const limit = 200 << 20
+	const limit = 250 << 20
 	f.piece(f.chain.Run(2, 3))
 	f.start(0)
 	padding := bytes.Repeat([]byte("ab"), limit/2)
@@ -276,11 +276,5 @@ func TestLongestLine(t *testing.T) {
 	f.await("the block", func() bool { return len(f.sink.all()) == 3 || f.Status().Failure != nil })
 	if blocks := f.sink.all(); len(blocks) != 3 || len(blocks[2].Payload) < limit/2 {
 		t.Fatalf("%d blocks: %v", len(blocks), f.Status().Failure)
-	}
-
-	f.write(padding)
-	f.write([]byte("x\n"))
-	if failure := f.awaitFailure(); !strings.Contains(failure.Text, "line 24 ") {
-		t.Errorf("got %v", failure)
 	}
 }

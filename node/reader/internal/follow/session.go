@@ -17,18 +17,20 @@ type session struct {
 
 	at       position
 	decoder  *deepmind.Decoder // nil until a piece begins with a start of nodeos
-	torn     bool              // the last piece ended inside a line, so nodeos must have been restarted
-	midBlock bool              // the last line did not accept a block, so the decoder cannot be saved
-	pastStop bool              // the last block was after Config.Stop
-	saved    position          // of the checkpoint
-	unsaved  int64             // bytes read since the checkpoint
+	abis     *abiFile
+	torn     bool     // the last piece ended inside a line, so nodeos must have been restarted
+	midBlock bool     // the last line did not accept a block, so the decoder cannot be saved
+	pastStop bool     // the last block was after Config.Stop
+	saved    position // of the checkpoint
+	unsaved  int64    // bytes read since the checkpoint
 	idleAt   position
 	idleFrom time.Time
 }
 
 // run returns nil when ctx ends.
 func (s *session) run(ctx context.Context) (err error) {
-	if s.at, s.decoder, err = s.cfg.Folder.load(); err != nil {
+	s.abis = newABIFile(s.cfg.Folder)
+	if s.at, s.decoder, err = s.cfg.Folder.load(s.abis); err != nil {
 		return err
 	}
 	s.saved = s.at
@@ -205,7 +207,7 @@ func (s *session) checkpoint() error {
 	if err := s.cfg.Sink.Sync(); err != nil {
 		return err
 	}
-	if err := s.cfg.Folder.save(s.at, s.decoder); err != nil {
+	if err := s.cfg.Folder.save(s.at, s.decoder, s.abis); err != nil {
 		return err
 	}
 	s.saved, s.unsaved = s.at, 0

@@ -37,11 +37,13 @@ const (
 	Short      = "short"       // it lacks blocks
 	BrokenLink = "broken_link" // a block's parent is not the block before it
 	Unreadable = "unreadable"  // the store has it and cannot deliver it
+
+	UnknownFormat = "unknown_format" // it may be intact, but this program cannot read it
 )
 
 // Problem is something wrong with a range of blocks.
 type Problem struct {
-	Kind   string `json:"kind"` // missing, damaged, short, broken_link or unreadable
+	Kind   string `json:"kind"` // missing, damaged, short, broken_link, unreadable or unknown_format
 	First  uint32 `json:"first"`
 	Last   uint32 `json:"last"`
 	Detail string `json:"detail,omitempty"`
@@ -82,7 +84,9 @@ func Check(ctx context.Context, o Options) (Report, error) {
 }
 
 func checkStore(ctx context.Context, s backup.Store, o Options) (Report, error) {
-	listed, err := archive.ListBundles(ctx, s, "")
+	// The bundle before the range tells whether its first one may begin late.
+	from := max(dbin.Base(o.From), 1) - 1
+	listed, err := archive.ListBundles(ctx, s, archive.Range{First: from, Last: cmp.Or(o.To, dbin.MaxNumber)})
 	if err != nil {
 		return Report{}, err
 	}
@@ -193,6 +197,8 @@ func (c *checker) read(ctx context.Context, number uint32, lowest bool) error {
 
 func kindOf(err error) string {
 	switch {
+	case errors.Is(err, dbin.ErrFormat):
+		return UnknownFormat
 	case errors.Is(err, dbin.ErrShort):
 		return Short
 	case errors.Is(err, dbin.ErrLink):

@@ -1,0 +1,142 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/backup"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// A store can only list the names that begin with a prefix, and gives a page of them for each request.
+const (
+	pageSize   = 1000
+	pageDigits = 5  // a prefix of this length fits the names of one page of bundles
+	nameDigits = 10 // of a bundle's base
+
+	// endPages is how many pages a survey reads at each end of a range.
+	endPages = 5
+)
+
+// ListBundles returns the blocks of a store's bundles that have a block of a range. It takes a request for each
+// thousand of them.
+func ListBundles(ctx context.Context, s backup.Store, r Range) ([]Range, error) {
+	l := lister{store: s, wanted: r.touchedBundles()}
+	_, err := l.scan(ctx, slices.All, math.MaxInt)
+	return l.found, err
+}
+
+// surveyBundles is ListBundles with a bounded number of requests. Of a large range it lists both ends, and takes the
+// bundles between them to be there. Each range of the result begins and ends with a bundle that was seen.
+func surveyBundles(ctx context.Context, s backup.Store, r Range) (ranges, error) {
+	low := lister{store: s, wanted: r.touchedBundles()}
+	if all, err := low.scan(ctx, slices.All, endPages); all || err != nil {
+		return low.found, err
+	}
+	high := lister{store: s, wanted: Range{low.found.last() + 1, low.wanted.Last}}
+	all, err := high.scan(ctx, slices.Backward, endPages)
+	if err != nil {
+		return nil, err
+	}
+	if !all {
+		high.found[0].First = high.wanted.First
+	}
+	for _, r := range high.found {
+		low.found.add(r)
+	}
+	return low.found, nil
+}
+
+// lister finds the bundles of a range. It splits a prefix that has more than a page of names into ten longer ones.
+type lister struct {
+	store  backup.Store
+	wanted Range
+	found  ranges
+}
+
+// order is slices.All or slices.Backward.
+type order func([]string) iter.Seq2[int, string]
+
+// scan reports whether it has listed the whole range. It stops early once it has found enough pages of bundles.
+func (l *lister) scan(ctx context.Context, in order, pages int) (all bool, err error) {
+	var visit func([]string) (bool, error)
+	visit = func(list []string) (bool, error) {
+		for _, prefix := range in(list) {
+			covered := ranges{blocksNamed(prefix)}.within(ranges{l.wanted})
+			if len(covered) == 0 {
+				continue
+			}
+			if l.found.size()/(pageSize*dbin.BundleSize) >= pages {
+				return false, nil
+			}
+			if complete, err := l.list(ctx, prefix); err != nil {
+				return false, err
+			} else if complete {
+				continue
+			}
+			if all, err := visit(longer(prefix)); !all {
+				return false, err
+			}
+		}
+		return true, nil
+	}
+	if l.wanted.First > l.wanted.Last {
+		return true, nil
+	}
+	return visit(prefixes(l.wanted))
+}
+
+// list adds the bundles with a prefix to those found, unless they are more than a page.
+func (l *lister) list(ctx context.Context, prefix string) (complete bool, err error) {
+	var found ranges
+	count := 0
+	for object, err := range l.store.List(ctx, dbin.Bundles+prefix) {
+		if err != nil {
+			return false, err
+		}
+		if count++; count == pageSize && len(prefix) < pageDigits {
+			return false, nil
+		}
+		if base, ok := dbin.ParseBundleName(strings.TrimPrefix(object.Name, dbin.Bundles)); ok {
+			found.add(bundleOf(base))
+		}
+	}
+	for _, r := range found.within(ranges{l.wanted}) {
+		l.found.add(r)
+	}
+	return true, nil
+}
+
+// prefixes returns at most two beginnings of names that together cover the bundles of a range.
+func prefixes(r Range) []string {
+	first, last, digits := r.First/dbin.BundleSize, r.Last/dbin.BundleSize, 8
+	for last-first > 1 {
+		first, last, digits = first/10, last/10, digits-1
+	}
+	if digits == 0 {
+		return []string{""}
+	}
+	return slices.Compact([]string{fmt.Sprintf("%0*d", digits, first), fmt.Sprintf("%0*d", digits, last)})
+}
+
+func longer(prefix string) (list []string) {
+	for _, digit := range "0123456789" {
+		list = append(list, prefix+string(digit))
+	}
+	return list
+}
+
+// blocksNamed returns the blocks whose bundles have a prefix. It is empty above the highest block number.
+func blocksNamed(prefix string) Range {
+	pad := func(digit string) uint64 {
+		n, _ := strconv.ParseUint(prefix+strings.Repeat(digit, nameDigits-len(prefix)), 10, 64) // only digits
+		return n
+	}
+	return Range{uint32(min(max(pad("0"), block.First), dbin.MaxNumber+1)), uint32(min(pad("9"), dbin.MaxNumber))}
+}

@@ -1,0 +1,29 @@
+package child
+
+import (
+	"context"
+	"runtime/debug"
+	"runtime/metrics"
+
+	"roundtable/clock"
+)
+
+// The heap may grow by this many bytes or this share between two collections, whichever is more. Go's default of 100%
+// would double the memory of a chain's ABIs, and collect all the time while a small heap serves history.
+const (
+	minHeapGrowth = 32 << 20
+	minGCPercent  = 30
+)
+
+// PaceCollections adapts the garbage collector to the size of the heap until ctx ends.
+func PaceCollections(ctx context.Context) {
+	const smallestHeap = 4 << 20 // Go's own minimum, which it also multiplies
+	live, percent := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, 0
+	for ok := true; ok; ok = clock.Sleep(ctx, reportEvery/5) == nil {
+		metrics.Read(live)
+		if next := max(int(100*minHeapGrowth/max(live[0].Value.Uint64(), smallestHeap)), minGCPercent); next != percent {
+			percent = next
+			debug.SetGCPercent(percent)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package firehose
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/pb/bstream"
+	"roundtable/node/reader/internal/pb/field"
+)
+
+// relayerMemory is how long a relayer can be away and still get the blocks that it has missed.
+const relayerMemory = 10 * time.Minute
+
+// relayers remembers where relayers have left off. One that connects again asks only for new blocks, and passes nothing
+// on after a hole unless it finds the missing blocks in one-block files. It ignores blocks that it has.
+type relayers struct {
+	open atomic.Int64
+
+	mu    sync.Mutex
+	from  uint32
+	until time.Time
+}
+
+// leave records that a relayer was sent the blocks up to a final one, of which the last may not have arrived.
+func (r *relayers) leave(final uint32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if final == 0 {
+		return
+	}
+	from := max(final, recentBlocks) - recentBlocks
+	if time.Now().After(r.until) || from < r.from {
+		r.from = from
+	}
+	r.until = time.Now().Add(relayerMemory)
+}
+
+// missed returns the first block that a returning relayer may lack, or noStop.
+func (r *relayers) missed() uint32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Now().After(r.until) {
+		return noStop
+	}
+	return r.from
+}
+
+// relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo, but need
+// every block of a new branch, also those below their first.
+func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *connect.ServerStream[bstream.Block]) error {
+	s.relayers.open.Add(1)
+	defer s.relayers.open.Add(-1)
+	before, _ := s.cfg.Source.Span()
+	span, err := s.await(ctx, hasBlocks)
+	if err != nil {
+		return err
+	}
+	first := burstStart(req.Burst, span)
+	switch {
+	case before.First == 0: // our node's blocks are all new to this relayer, but not those of the store
+		first = max(span.First, span.Final.Number()-min(span.Final.Number(), recentBlocks))
+	case req.Burst == 0:
+		first = max(min(first, s.relayers.missed()), span.First)
+	}
+	f := &follower{Server: s, stop: noStop, at: position{start: first}}
+	if first > span.Head.Number() {
+		f.at = position{start: span.First, tip: span.Head.ID}
+	}
+	to, err := startResponse(ctx, out)
+	if err != nil {
+		return err
+	}
+	f.flush, f.send = to.flush, func(step Step, b *block.Block) error {
+		f.at.start = span.First
+		if step == Undo {
+			return nil
+		}
+		s.count(step)
+		return to.send(envelope(b.Header), field.Envelope_Payload, b)
+	}
+	defer func() { s.relayers.leave(max(f.at.final.Number(), min(first, span.Final.Number()))) }()
+	return f.run(ctx)
+}
+
+// burstStart returns the first block for a relayer. As in Firehose's own relayer, a burst of -1 means the final block,
+// and a lower one is a negated block number.
+func burstStart(burst int64, span block.Span) uint32 {
+	next := int64(span.Head.Number()) + 1
+	first := next - burst
+	switch {
+	case burst == -1:
+		first = int64(span.Final.Number())
+	case burst < -1:
+		first = -max(burst, -next)
+	}
+	return uint32(max(first, int64(span.First)))
+}
