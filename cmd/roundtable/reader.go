@@ -80,7 +80,8 @@ running. A member with reader = true does not lose them.`,
 	flags.StringVar(&f.workDir, "work-dir", "",
 		"with --out: `DIR` that keeps the state between runs (default: .reader in the output folder, or in "+
 			"~/.cache for a URL)")
-	cmd.AddCommand(readerStatusCommand(), readerPrintCommand(), readerCheckCommand())
+	cmd.AddCommand(readerStatusCommand(), readerPrintCommand(), readerCheckCommand(),
+		readerPlanCommand(), readerBackfillCommand())
 	return cmd
 }
 
@@ -191,13 +192,8 @@ func openDeepMind(name string, con *console) (in io.ReadCloser, size int64, err 
 
 // prepareStore sets the options for --out, and creates its folder.
 func (f *readerFlags) prepareStore(o *reader.ConvertOptions, con *console) (err error) {
-	if o.Store, o.Env, err = storeAccess(f.out, f.envFile); err != nil {
+	if o.Store, o.Env, err = outputStore(f.out, f.envFile); err != nil {
 		return err
-	}
-	if !isURL(f.out) {
-		if err := os.MkdirAll(f.out, 0o755); err != nil {
-			return exit.New(exit.Failed, err.Error(), "--out must name a folder that this user can write to")
-		}
 	}
 	switch cache, home := con.environ("XDG_CACHE_HOME"), con.environ("HOME"); {
 	case f.workDir != "":
@@ -213,6 +209,17 @@ func (f *readerFlags) prepareStore(o *reader.ConvertOptions, con *console) (err 
 		o.WorkDir = filepath.Join(cache, "roundtable", fmt.Sprintf("reader-%.8x", sha256.Sum256([]byte(o.Store))))
 	}
 	return nil
+}
+
+// outputStore is storeAccess for --out, and creates a folder.
+func outputStore(out, envFile string) (storeURL string, env []string, err error) {
+	if storeURL, env, err = storeAccess(out, envFile); err != nil || isURL(out) {
+		return storeURL, env, err
+	}
+	if err := os.MkdirAll(out, 0o755); err != nil {
+		return "", nil, exit.New(exit.Failed, err.Error(), "--out must name a folder that this user can write to")
+	}
+	return storeURL, env, nil
 }
 
 func isURL(place string) bool { return strings.Contains(place, "://") }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -131,10 +132,13 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 		case report.Bundles == 0:
 			return exit.New(exit.Failed, "no bundle was found",
 				"name the folder that contains merged-blocks/. A bundle needs 100 irreversible blocks")
+		case slices.ContainsFunc(report.Problems, func(p reader.CheckProblem) bool { return p.Kind == "unknown_format" }):
+			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
+				"keep the files of an unknown format: check that the store is of an Antelope chain, or use a newer Roundtable")
 		case len(report.Problems) > 0:
 			return exit.New(exit.Failed, "the store has "+view.Plural(len(report.Problems), "problem"),
-				"copy these bundles from another store, or move any bad ones away and pipe a replay of their blocks into: "+
-					"roundtable reader - --out STORE --start-block FIRST --stop-block LAST --work-dir NEW")
+				"move any bad bundles away. Then copy the missing ones from another store, or make them with: "+
+					"roundtable reader backfill")
 		}
 		return nil
 	})

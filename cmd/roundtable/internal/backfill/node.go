@@ -1,0 +1,207 @@
+package backfill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"roundtable/download"
+	"roundtable/internal/child"
+	"roundtable/internal/hint"
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/snapshotfile"
+	"roundtable/node"
+)
+
+const (
+	deepMindPipe = "/dev/fd/3" // the first of a command's ExtraFiles
+
+	downloadRetries = 5
+	downloadStall   = 2 * time.Minute
+)
+
+// process is a nodeos whose state is thrown away afterwards. Reading it gives its deep mind.
+type process struct {
+	*child.Process
+	output *os.File
+	ended  atomic.Bool // its output has
+	log    string
+}
+
+func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, error) {
+	configDir := filepath.Join(dir, "config")
+	if err := j.writeConfig(ctx, configDir); err != nil {
+		return nil, err
+	}
+	flag, path := "--genesis-json", cmp.Or(j.Genesis, j.Snapshot)
+	path, err := j.fetch(ctx, path, filepath.Join(dir, "download"))
+	if err == nil && j.Snapshot != "" {
+		flag = "--snapshot"
+		path, err = j.unpack(ctx, path, filepath.Join(dir, "snapshot.bin"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	log, err := os.Create(logPath)
+	if err != nil {
+		return nil, err
+	}
+	defer log.Close()
+	output, deepMind, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer deepMind.Close()
+	// Any free ports will do, so that ranges can share a host.
+	cmd := exec.CommandContext(ctx, j.Nodeos, "--config-dir", configDir, "--data-dir", filepath.Join(dir, "data"),
+		flag, path, "--http-server-address", "127.0.0.1:0", "--p2p-listen-endpoint", "127.0.0.1:0")
+	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{deepMind}
+	p, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
+	if err != nil {
+		return nil, errors.Join(err, output.Close())
+	}
+	return &process{Process: p, output: output, log: logPath}, nil
+}
+
+// writeConfig gives the node the options of a member that is a reader.
+func (j Job) writeConfig(ctx context.Context, dir string) error {
+	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
+	if err != nil {
+		return hint.With(fmt.Errorf("cannot run %s: %w", j.Nodeos, err), "name the program with --nodeos")
+	}
+	template, err := node.ParseINI(j.Template)
+	if err != nil {
+		return hint.With(err, "correct the file that --nodeos-config names")
+	}
+	hasPeers := len(j.Peers) > 0
+	for _, s := range template {
+		hasPeers = hasPeers || s.Key == "p2p-peer-address"
+		if nodeargs.IsPath(s.Key) && filepath.IsAbs(s.Value) && strings.HasSuffix(s.Key, "-dir") {
+			return hint.With(fmt.Errorf("%s names a folder that all ranges and other nodes would share", s.Key),
+				"remove it from the file that --nodeos-config names: each range has its folders in --work-dir")
+		}
+	}
+	if !hasPeers {
+		return hint.New("nodeos has no peer to get the blocks from", "add --peer HOST:PORT of a node that has them")
+	}
+	deepMind := &node.DeepMind{File: deepMindPipe, TiersUp: tiersUp, NoConsole: !j.Console}
+	logging, err := deepMind.Logging(nil)
+	if err != nil {
+		return err
+	}
+	built, err := node.Build(node.Settings{
+		Template: j.Template, Peers: j.Peers, HTTP: "127.0.0.1:8888", DeepMind: deepMind,
+		Extra: []node.Setting{{Key: "block-log-retain-blocks", Value: "0"}},
+	})
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(filepath.Join(dir, "config.ini"), built.Text, 0o600),
+		os.WriteFile(filepath.Join(dir, "logging.json"), logging, 0o600))
+}
+
+// fetch returns the absolute path of a file, which it first downloads into dir if it is a URL.
+func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
+	if !strings.Contains(source, "://") {
+		if _, err := os.Stat(source); err != nil {
+			return "", hint.With(err, "run this where the plan's files are, or plan with URLs")
+		}
+		return filepath.Abs(source)
+	}
+	from, err := url.Parse(source)
+	if err != nil {
+		return "", errors.New("the range's file is neither a path nor a URL") // the error's text may contain a password
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	j.Say("downloading %s from %s", filepath.Base(from.Path), from.Host)
+	c := download.New(download.Config{Retries: downloadRetries, Stall: downloadStall})
+	defer c.Close()
+	path, _, err := c.Fetch(ctx, download.File{
+		Request: download.Request{URL: from}, Dir: dir,
+		Room: func(int64, int64) error { return nil }, Report: func(int64, int64, string) {}, Step: func(string) {},
+	})
+	return path, err
+}
+
+// unpack returns a snapshot as nodeos reads it: the file itself, or its content in the file to.
+func (j Job) unpack(ctx context.Context, path, to string) (string, error) {
+	if snapshotfile.Readable(path) {
+		return path, nil
+	}
+	j.Say("unpacking the snapshot")
+	packed, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer packed.Close()
+	defer context.AfterFunc(ctx, func() { packed.Close() })()
+	file, err := snapshotfile.Decompress(packed)
+	if err == nil {
+		defer file.Close()
+		err = file.Unwrap(func(snapshot io.Reader) error {
+			out, err := os.Create(to)
+			if err != nil {
+				return err
+			}
+			_, err = io.Copy(out, snapshot)
+			return errors.Join(err, out.Close())
+		})
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot unpack %s: %w", path, err)
+	}
+	return to, nil
+}
+
+func (p *process) Read(b []byte) (int, error) {
+	n, err := p.output.Read(b)
+	if errors.Is(err, io.EOF) {
+		p.ended.Store(true)
+	}
+	return n, err
+}
+
+func (p *process) hasEnded() bool { return p.ended.Load() }
+
+func (p *process) kill() {
+	p.Kill()
+	<-p.Done()
+	p.output.Close()
+}
+
+// failure describes a node that has ended by itself, with the end of its log: a container's files do not outlast it.
+func (p *process) failure() error {
+	const tailBytes, tailLines = 16 << 10, 12
+	how := "nodeos has ended before the range was complete"
+	if code, signal := p.Exit(); signal != 0 {
+		how += ", by the signal " + signal.String()
+	} else {
+		how += fmt.Sprintf(", with exit code %d", code)
+	}
+	if log, err := os.Open(p.log); err == nil {
+		defer log.Close()
+		_, _ = log.Seek(-tailBytes, io.SeekEnd) // a shorter log is read from its start
+		tail, _ := io.ReadAll(log)
+		lines := strings.Split(strings.TrimSpace(string(tail)), "\n")
+		how += ". Its log ends with:"
+		for _, line := range lines[max(len(lines)-tailLines, 0):] {
+			how += "\n" + node.Mask(line)
+		}
+	}
+	return hint.With(errors.New(how), "correct the cause, and run this range again; the whole log is "+p.log)
+}

@@ -1,0 +1,109 @@
+package backfill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
+	"roundtable/node/reader"
+)
+
+// Job is the work on one range.
+type Job struct {
+	Range
+	Store   string   // a URL of package store
+	Env     []string // its credentials
+	WorkDir string   // gets a folder for this range
+
+	Nodeos   string
+	Template string // the text of a config.ini; may be empty
+	Peers    []string
+	Console  bool
+
+	Say      func(format string, args ...any)                  // reports a step
+	Progress func(s reader.ConvertSummary, first, last uint32) // of the blocks that were missing
+}
+
+// Run returns nil only after it has seen all bundles of the range in the store. It can be repeated after any failure.
+func (j Job) Run(ctx context.Context) error {
+	first, last, err := j.missing(ctx)
+	if err != nil || first == 0 {
+		return err
+	}
+	dir, err := filepath.Abs(filepath.Join(j.WorkDir, fmt.Sprintf("range-%d-%d", j.First, j.Last)))
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if err != nil {
+		return hint.With(err, "name a folder that this user can write to with --work-dir")
+	}
+	lock, err := fsutil.TryLockPath(dir, fsutil.Exclusive)
+	if err != nil {
+		return hint.With(fmt.Errorf("cannot lock %s: %w", dir, err), "is this range running already?")
+	}
+	defer lock.Close()
+	// The state of an earlier node is of no use, because it would not print its blocks again.
+	scratch := filepath.Join(dir, "scratch")
+	if err := os.RemoveAll(scratch); err != nil {
+		return err
+	}
+	err = j.convert(ctx, scratch, filepath.Join(dir, "nodeos.log"), first, last)
+	if err := errors.Join(err, os.RemoveAll(scratch)); err != nil {
+		return err
+	}
+	if first, _, err = j.missing(ctx); err == nil && first != 0 {
+		err = hint.With(fmt.Errorf("the store lacks the bundle of block %d", first), "run this range again")
+	}
+	if err != nil {
+		return err
+	}
+	return os.RemoveAll(dir)
+}
+
+// missing returns the first and the last block that the store lacks of the range, or zeros.
+func (j Job) missing(ctx context.Context) (first, last uint32, err error) {
+	report, err := reader.Check(ctx, reader.CheckOptions{
+		Store: j.Store, Env: j.Env, From: j.First, To: j.Last, ListOnly: true,
+	})
+	if holes := report.Problems; err == nil && len(holes) > 0 {
+		return holes[0].First, holes[len(holes)-1].Last, nil
+	}
+	return 0, 0, err
+}
+
+func (j Job) convert(ctx context.Context, dir, log string, first, last uint32) error {
+	n, err := j.startNode(ctx, dir, log)
+	if err != nil {
+		return err
+	}
+	defer n.kill()
+	j.Say("nodeos has started, to make blocks %d to %d; its log is %s", first, last, log)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	_, err = reader.Convert(ctx, n, reader.ConvertOptions{
+		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
+		Progress: func(s reader.ConvertSummary) {
+			if s.First > first { // not only after hours
+				cancel(hint.With(fmt.Errorf("the snapshot is of block %d, too late for block %d", s.First-1, first),
+					"plan again, and give its true block as NUMBER=FILE"))
+			}
+			j.Progress(s, first, last)
+		},
+	})
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case n.hasEnded():
+		return n.failure()
+	}
+	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {
+		return hint.With(failure.Err, failure.Hint)
+	}
+	return err
+}

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/backfill"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/node/reader"
+)
+
+func readerPlanCommand() *cobra.Command {
+	var genesis string
+	var stop uint32
+	cmd := interactive(&cobra.Command{
+		Use: "plan SNAPSHOT...|-", Short: "Divide a chain's history into ranges for a backfill", Args: cobra.ArbitraryArgs,
+		Long: `Prints one range of blocks on each line, as JSON. Each begins with the first bundle after a chain
+snapshot, and ends where the next begins. Without --stop-block, the newest snapshot only ends the
+last range.
+
+A SNAPSHOT is a file or a URL, and is not opened. Its name must contain its block's id, or end with
+its number. Otherwise write it as NUMBER=SNAPSHOT. With -, stdin has one on each line.`,
+		Example: "roundtable reader plan --genesis genesis.json snapshots/* > ranges.jsonl\n" +
+			"roundtable reader plan - --stop-block 449999999 < urls.txt > ranges.jsonl",
+	}, func(_ *cobra.Command, snapshots []string, con *console) error {
+		if len(snapshots) == 1 && snapshots[0] == "-" {
+			snapshots = nil
+			lines := bufio.NewScanner(con.stdin)
+			for lines.Scan() {
+				if line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff")); line != "" {
+					snapshots = append(snapshots, line)
+				}
+			}
+			if err := lines.Err(); err != nil {
+				return exit.From(exit.Failed, fmt.Errorf("cannot read the list of snapshots: %w", err))
+			}
+		}
+		plan, err := backfill.Plan(genesis, snapshots, stop)
+		if err != nil {
+			return exit.From(exit.Usage, err)
+		}
+		out := json.NewEncoder(con.stdout)
+		out.SetEscapeHTML(false)
+		for _, r := range plan {
+			if err := out.Encode(r); err != nil {
+				return err
+			}
+		}
+		con.err.Line("%s, with the indexes 0 to %d, for blocks %d to %d.",
+			view.Plural(len(plan), "range"), len(plan)-1, plan[0].First, plan[len(plan)-1].Last)
+		return nil
+	})
+	cmd.Flags().StringVar(&genesis, "genesis", "", "the chain's genesis.json, a `FILE` or URL, for a range from block 2")
+	cmd.Flags().Uint32Var(&stop, "stop-block", 0, "end with the bundle that contains block `NUMBER`")
+	return cmd
+}
+
+func readerBackfillCommand() *cobra.Command {
+	var job backfill.Job
+	var index int
+	var out, envFile, template string
+	cmd := interactive(&cobra.Command{
+		Use: "backfill PLAN", Short: "Make the bundles of one range of a plan", Args: cobra.ExactArgs(1),
+		Long: `Starts a nodeos from the snapshot of one range in PLAN, which "reader plan" has printed. The node gets
+the blocks from its peers, and their bundles go to the store. If the store has them all, no node is
+started. The command exits with 0 only when it has seen every bundle of the range in the store, and
+can be run again after any failure.
+
+Ranges can run at the same time: on one machine with xargs -P, or on many as an Indexed Job of
+Kubernetes. Each needs the memory and the disk for a state of the chain.`,
+		Example: "roundtable reader backfill ranges.jsonl --index 0 --out blocks --peer archive.example.com:9876\n" +
+			"roundtable reader backfill ranges.jsonl --index 7 --out s3://firehose/eos --nodeos-config nodeos.ini",
+	}, func(cmd *cobra.Command, args []string, con *console) error {
+		if out == "" || !cmd.Flags().Changed("index") {
+			return exit.Usagef("add --out STORE and --index NUMBER", "a backfill needs a store and a range")
+		}
+		plan, err := os.ReadFile(args[0])
+		if err != nil {
+			return exit.New(exit.Failed, err.Error(), "make the plan with: roundtable reader plan")
+		}
+		if job.Range, err = backfill.Select(plan, index); err != nil {
+			return exit.From(exit.Usage, err)
+		}
+		if template != "" {
+			text, err := os.ReadFile(template)
+			if err != nil {
+				return exit.New(exit.Failed, err.Error(), "--nodeos-config names a file like nodeos' config.ini")
+			}
+			job.Template = string(text)
+		}
+		if job.Store, job.Env, err = outputStore(out, envFile); err != nil {
+			return err
+		}
+		ctx, stop := interruptible(cmd)
+		defer stop()
+		context.AfterFunc(ctx, stop) // so that a second signal ends the process
+		return runBackfill(ctx, job, fmt.Sprint("range ", index), con)
+	})
+	flags := cmd.Flags()
+	flags.IntVar(&index, "index", 0, "the range's `NUMBER`; the first line of PLAN is 0")
+	flags.StringVar(&out, "out", "", "write the bundles to a `DIR`, or to a store's URL: s3://, gs:// or azblob://")
+	flags.StringVar(&envFile, "env-file", "", "the store's credentials, a `FILE` of NAME=value lines")
+	flags.StringVar(&job.WorkDir, "work-dir", ".", "`DIR` in which the range keeps its node's state until it ends")
+	flags.StringVar(&job.Nodeos, "nodeos", "nodeos", "the `PROGRAM` to run")
+	flags.StringVar(&template, "nodeos-config", "",
+		"a `FILE` with further options for nodeos, such as chain-state-db-size-mb")
+	flags.StringSliceVar(&job.Peers, "peer", nil, "`HOST:PORT` of a node that has the range's blocks; may be repeated")
+	flags.BoolVar(&job.Console, "console", false, "keep what contracts print in the blocks, like reader.console")
+	return cmd
+}
+
+func runBackfill(ctx context.Context, job backfill.Job, name string, con *console) error {
+	display, shown := con.err.Progress(), con.now()
+	job.Say = func(format string, args ...any) { display.Keep("%s: %s", name, fmt.Sprintf(format, args...)) }
+	job.Progress = func(s reader.ConvertSummary, first, last uint32) {
+		if !display.Live() && con.now().Sub(shown) < progressLineEvery {
+			return
+		}
+		shown = con.now()
+		text := fmt.Sprintf("waiting for block %d, after %s of deep mind", first, view.Size(s.Bytes))
+		if s.Last != 0 {
+			done := 100 * int(s.Last-first+1) / int(last-first+1)
+			text = fmt.Sprintf("%s  block %d of %d to %d", term.Bar(done), s.Last, first, last)
+		}
+		if s.StoreError != nil {
+			text += "; an upload failed and is retried: " + s.StoreError.Error()
+		}
+		display.Show(name + ": " + text)
+	}
+	began := con.now()
+	err := job.Run(ctx)
+	display.Clear()
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return exit.New(exit.Failed, name+" was interrupted", "run it again: it skips the bundles that are stored")
+	case err != nil:
+		return exit.From(exit.Failed, fmt.Errorf("%s: %w", name, err))
+	}
+	con.err.Line("%s: the store has all bundles of blocks %d to %d, after %s.",
+		name, job.First, job.Last, view.Age(con.now().Sub(began).Round(time.Second)))
+	return nil
+}

@@ -1,0 +1,20 @@
+# A backfill: one pod for each range of a plan. docs/reader.md goes through it. Put two files beside this one:
+#
+#	ranges.jsonl   from: roundtable reader plan URL... > ranges.jsonl
+#	store.env      the store's credentials, as NAME=value lines; not for git
+#
+# Then set completions and --out in job.yaml, and the peers in nodeos.ini.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: roundtable
+resources:
+  - job.yaml
+images:
+  - name: roundtable
+    newTag: local # an image that has nodeos
+configMapGenerator:
+  - name: backfill
+    files: [ranges.jsonl, nodeos.ini]
+secretGenerator:
+  - name: backfill
+    envs: [store.env]

@@ -1,0 +1,108 @@
+package reader
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"roundtable/api/wire"
+	"roundtable/test/box"
+	"roundtable/test/files"
+	"roundtable/test/poll"
+)
+
+// TestBackfill runs four ranges at the same time, kills one and runs it again. Their bundles must be those of a member.
+func TestBackfill(t *testing.T) {
+	t.Parallel()
+	const ranges, last = 4, 4*bundleSize - 1
+	var r *rig
+	nodeos := os.Getenv("ROUNDTABLE_TEST_NODEOS")
+	if nodeos == "" {
+		r = newRig(t, 1, "")
+	} else {
+		c := newRealChain(t, "")
+		c.pay(10)
+		r = c.readers[0]
+	}
+	dir, producer := t.TempDir(), nodeClient(t, r.Members[0])
+	command := func(args ...string) *exec.Cmd {
+		cmd := exec.CommandContext(t.Context(), filepath.Join(built, "roundtable"), append([]string{"reader"}, args...)...)
+		cmd.Dir = dir
+		return cmd
+	}
+	plan := []string{"plan", "--genesis", filepath.Join(r.Dir, "genesis.json"), "--stop-block", strconv.Itoa(last)}
+	for i := range uint32(ranges - 1) {
+		r.await("the next hundred", func(s wire.Reader) bool { return s.Head > i*bundleSize })
+		snapshot, err := producer.CreateSnapshot(t.Context())
+		box.Must(t, err)
+		packed := filepath.Join(dir, filepath.Base(snapshot.Path)+".zst")
+		files.Write(t, packed, compressed(t, snapshot.Path))
+		plan = append(plan, packed)
+	}
+	lines, err := command(plan...).Output()
+	if box.Must(t, err); bytes.Count(lines, []byte("\n")) != ranges {
+		t.Fatalf("the plan is:\n%s", lines)
+	}
+	files.Write(t, filepath.Join(dir, "ranges.jsonl"), string(lines))
+	files.Write(t, filepath.Join(dir, "nodeos.ini"), "resource-monitor-not-shutdown-on-threshold-exceeded = true\n")
+	backfill := func(index int, nodeos string) *exec.Cmd {
+		return command("backfill", "ranges.jsonl", "--index", strconv.Itoa(index), "--out", "store", "--console",
+			"--nodeos", cmp.Or(nodeos, filepath.Join(built, "simnodeos")), "--nodeos-config", "nodeos.ini",
+			"--peer", r.Members[0].P2P())
+	}
+
+	// The chain has not reached the end of the last range, so that one cannot be complete when it is killed.
+	victim := backfill(ranges-1, nodeos)
+	var said bytes.Buffer
+	victim.Stderr = &said
+	box.Must(t, victim.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- victim.Wait() }()
+	journal := filepath.Join(dir, fmt.Sprintf("range-%d-%d", last-bundleSize+1, last), "*/reader-state/journal/*")
+	poll.Value(t, 3*time.Minute, "its first block", func() []string {
+		found, _ := filepath.Glob(journal) // the pattern is valid
+		return found
+	}, func(found []string) bool { return len(found) > 0 || len(ended) > 0 })
+	if killed, err := victim.Process.Kill(), <-ended; killed != nil || err == nil {
+		t.Fatalf("the range has ended before it was killed: %v\n%s", err, &said)
+	}
+
+	var all sync.WaitGroup
+	for index := range ranges {
+		all.Go(func() {
+			if out, err := backfill(index, nodeos).CombinedOutput(); err != nil {
+				t.Errorf("range %d: %v\n%s", index, err, out)
+			}
+		})
+	}
+	all.Wait()
+	r.awaitUpload(last)
+	sameBundles(t, r.store(), filepath.Join(dir, "store"), 2, last)
+	if left, _ := filepath.Glob(filepath.Join(dir, "range-*")); len(left) > 0 {
+		t.Errorf("the ranges have left %q", left)
+	}
+
+	if out, err := backfill(1, "/bin/false").CombinedOutput(); err != nil {
+		t.Errorf("a range that is stored needs a node: %v\n%s", err, out)
+	}
+	box.Must(t, os.Remove(bundleFile(filepath.Join(dir, "store"), bundleSize)))
+	files.Write(t, filepath.Join(dir, "nodeos.ini"), "no-such-option = 1\n")
+	if out, err := backfill(1, nodeos).CombinedOutput(); err == nil || !strings.Contains(string(out), "no-such-option") {
+		t.Errorf("with a node that does not start: %v\n%s", err, out)
+	}
+}
+
+func compressed(t *testing.T, file string) string {
+	t.Helper()
+	return string(zstd.EncodeTo(nil, []byte(files.Read(t, file))))
+}
