@@ -26,9 +26,11 @@ func TestBackfill(t *testing.T) {
 	t.Parallel()
 	const ranges, last = 4, 4*bundleSize - 1
 	var r *rig
+	settings := "resource-monitor-not-shutdown-on-threshold-exceeded = true\n"
 	nodeos := os.Getenv("ROUNDTABLE_TEST_NODEOS")
 	if nodeos == "" {
 		r = newRig(t, 1, "")
+		settings += "sim-schedule = " + strings.Join(r.Schedule(), ",") + "\n"
 	} else {
 		c := newRealChain(t, "")
 		c.pay(10)
@@ -54,7 +56,7 @@ func TestBackfill(t *testing.T) {
 		t.Fatalf("the plan is:\n%s", lines)
 	}
 	files.Write(t, filepath.Join(dir, "ranges.jsonl"), string(lines))
-	files.Write(t, filepath.Join(dir, "nodeos.ini"), "resource-monitor-not-shutdown-on-threshold-exceeded = true\n")
+	files.Write(t, filepath.Join(dir, "nodeos.ini"), settings)
 	backfill := func(index int, nodeos string) *exec.Cmd {
 		return command("backfill", "ranges.jsonl", "--index", strconv.Itoa(index), "--out", "store", "--console",
 			"--nodeos", cmp.Or(nodeos, filepath.Join(built, "simnodeos")), "--nodeos-config", "nodeos.ini",

@@ -34,7 +34,8 @@ const (
 type process struct {
 	*child.Process
 	output *os.File
-	ended  atomic.Bool // its output has
+	read   atomic.Int64 // bytes of output
+	ended  atomic.Bool  // the output is at its end
 	log    string
 }
 
@@ -170,6 +171,7 @@ func (j Job) unpack(ctx context.Context, path, to string) (string, error) {
 
 func (p *process) Read(b []byte) (int, error) {
 	n, err := p.output.Read(b)
+	p.read.Add(int64(n))
 	if errors.Is(err, io.EOF) {
 		p.ended.Store(true)
 	}
@@ -184,24 +186,31 @@ func (p *process) kill() {
 	p.output.Close()
 }
 
-// failure describes a node that has ended by itself, with the end of its log: a container's files do not outlast it.
+// failure describes a node that has ended by itself.
 func (p *process) failure() error {
+	code, signal := p.Exit()
+	how := fmt.Sprintf("with exit code %d", code)
+	if signal != 0 {
+		how = "by the signal " + signal.String()
+	}
+	return hint.With(fmt.Errorf("nodeos has ended before the range was complete, %s%s", how, p.logTail()),
+		"correct the cause, and run this range again; the whole log is "+p.log)
+}
+
+// logTail returns the end of the node's log, to follow an error's text: a container's files do not outlast it.
+func (p *process) logTail() string {
 	const tailBytes, tailLines = 16 << 10, 12
-	how := "nodeos has ended before the range was complete"
-	if code, signal := p.Exit(); signal != 0 {
-		how += ", by the signal " + signal.String()
-	} else {
-		how += fmt.Sprintf(", with exit code %d", code)
+	log, err := os.Open(p.log)
+	if err != nil {
+		return ""
 	}
-	if log, err := os.Open(p.log); err == nil {
-		defer log.Close()
-		_, _ = log.Seek(-tailBytes, io.SeekEnd) // a shorter log is read from its start
-		tail, _ := io.ReadAll(log)
-		lines := strings.Split(strings.TrimSpace(string(tail)), "\n")
-		how += ". Its log ends with:"
-		for _, line := range lines[max(len(lines)-tailLines, 0):] {
-			how += "\n" + node.Mask(line)
-		}
+	defer log.Close()
+	_, _ = log.Seek(-tailBytes, io.SeekEnd) // a shorter log is read from its start
+	tail, _ := io.ReadAll(log)
+	lines := strings.Split(strings.TrimSpace(string(tail)), "\n")
+	lines = lines[max(len(lines)-tailLines, 0):]
+	for i, line := range lines {
+		lines[i] = node.Mask(line)
 	}
-	return hint.With(errors.New(how), "correct the cause, and run this range again; the whole log is "+p.log)
+	return ". Its log ends with:\n" + strings.Join(lines, "\n")
 }

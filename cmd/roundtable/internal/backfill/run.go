@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/node/reader"
 )
+
+// stallLimit is how long a range waits for its next block.
+const stallLimit = 15 * time.Minute
 
 // Job is the work on one range.
 type Job struct {
@@ -84,12 +88,19 @@ func (j Job) convert(ctx context.Context, dir, log string, first, last uint32) e
 	j.Say("nodeos has started, to make blocks %d to %d; its log is %s", first, last, log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	read, grew := int64(0), time.Now()
 	_, err = reader.Convert(ctx, n, reader.ConvertOptions{
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
 			if s.First > first { // not only after hours
 				cancel(hint.With(fmt.Errorf("the snapshot is of block %d, too late for block %d", s.First-1, first),
 					"plan again, and give its true block as NUMBER=FILE"))
+			}
+			if now := n.read.Load(); now != read || now == 0 || s.Waiting > 0 { // loading a snapshot may take any time
+				read, grew = now, time.Now()
+			} else if time.Since(grew) > stallLimit {
+				cancel(hint.With(errors.New("nodeos gets no blocks"+n.logTail()),
+					"check that its peers are of this chain, admit it, and have the range's blocks"))
 			}
 			j.Progress(s, first, last)
 		},
