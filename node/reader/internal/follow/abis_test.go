@@ -26,6 +26,23 @@ func TestTheFirstFormatOfCheckpoints(t *testing.T) {
 	}
 }
 
+// An earlier release sees no state, as here.
+func TestNoBlockIsLostWithoutTheStateIfNodeosStartsAgain(t *testing.T) {
+	f := newFixture(t)
+	f.piece(f.chain.Run(2, 3))
+	f.piece(f.chain.Blocks(4, 6))
+	f.start(0)
+	f.awaitBlock(6)
+	f.stop()
+	if r, err := f.folder.readRecord(checkpointName); err != nil || r.Magic != 0x52544301 || len(r.rest) > 0 {
+		t.Fatalf("the checkpoint is %+v, %v", r, err)
+	}
+	f.must(f.folder.removeState())
+	f.piece(f.chain.Run(7, 9))
+	f.start(0)
+	f.expect([2]uint32{2, 6}, [2]uint32{7, 9})
+}
+
 // startWithABIs is a start of nodeos whose chain also has some ABIs of 1 MiB.
 func startWithABIs(head uint32, count int, fill byte) []byte {
 	var lines strings.Builder
@@ -54,8 +71,8 @@ func TestEachABIIsWrittenOnce(t *testing.T) {
 		f.start(1)
 		f.expect([2]uint32{2, last})
 		f.stop()
-		if got := [3]int64{mebibytes(checkpointName), mebibytes("abis-a"), mebibytes("abis-b")}; got != [3]int64{0, a, b} {
-			t.Fatalf("after block %d the checkpoint and its two files of ABIs have %v MiB", last, got)
+		if got := [3]int64{mebibytes(stateName), mebibytes("abis-a"), mebibytes("abis-b")}; got != [3]int64{0, a, b} {
+			t.Fatalf("after block %d the state and its two files of ABIs have %v MiB", last, got)
 		}
 	}
 	step(startWithABIs(last, 20, 'x'), 20, -1)

@@ -17,10 +17,14 @@ import (
 )
 
 const (
+	// The file checkpointName has only a position, in the format of earlier releases: one of them can take over at the
+	// next start of nodeos. They also kept the decoder's state in it, with all ABIs.
 	checkpointName  = "checkpoint"
-	checkpointMagic = 0x52544302 // "RTC" and the format's version
-	// In version 1 no abiExtent follows the header, and the state has the ABIs.
-	oldCheckpointMagic = 0x52544301
+	checkpointMagic = 0x52544301 // "RTC" and the format's version
+	// The file stateName has the position again, an abiExtent and the decoder's state. It is written first, and is
+	// missing if lines were lost before the position.
+	stateName  = "state"
+	stateMagic = 0x52544302
 )
 
 var errDamaged = errors.New("it is damaged, or from a later release")
@@ -36,8 +40,7 @@ func (p position) after(other position) bool {
 	return cmp.Or(cmp.Compare(p.Piece, other.Piece), cmp.Compare(p.Offset, other.Offset)) > 0
 }
 
-// header begins a checkpoint. An abiExtent and the decoder's state follow, or nothing if lines were lost before the
-// position. The header has its own checksum because the manager reads it often and the state can be large.
+// header begins both files. It has its own checksum because the manager reads it often and the rest can be large.
 type header struct {
 	Magic    uint32
 	Position position
@@ -58,7 +61,7 @@ func (h header) checksum() uint32 {
 func readHeader(r io.Reader) (header, error) {
 	var h header
 	err := binary.Read(r, binary.BigEndian, &h)
-	if err != nil || h.Magic != checkpointMagic && h.Magic != oldCheckpointMagic || h.Sum != h.checksum() {
+	if err != nil || h.Magic != checkpointMagic && h.Magic != stateMagic || h.Sum != h.checksum() {
 		return header{}, errDamaged
 	}
 	return h, nil
@@ -75,61 +78,109 @@ func (f Folder) checkpointed() position {
 	return h.Position
 }
 
-// load reads the checkpoint and its ABIs. Without a decoder, reading must resume at a start of nodeos.
-func (f Folder) load(abis *abiFile) (position, *deepmind.Decoder, error) {
-	path := f.path(checkpointName)
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return position{}, nil, nil
-	}
-	if err != nil {
-		return position{}, nil, err
-	}
-	at, decoder, err := parseCheckpoint(data, abis)
-	if err != nil {
-		return position{}, nil, badCheckpoint(path, err)
-	}
-	return at, decoder, nil
+// record is the content of either file.
+type record struct {
+	header
+	path string
+	rest []byte
 }
 
-func parseCheckpoint(data []byte, abis *abiFile) (position, *deepmind.Decoder, error) {
+func parseRecord(data []byte) (record, error) {
 	rest := bytes.NewBuffer(data)
 	h, err := readHeader(rest)
 	if err != nil || h.StateSum != crc32.ChecksumIEEE(rest.Bytes()) {
-		return position{}, nil, errDamaged
+		return record{}, errDamaged
 	}
-	if rest.Len() == 0 {
-		return h.Position, nil, nil
+	return record{header: h, rest: rest.Bytes()}, nil
+}
+
+// readRecord returns the zero record if the file does not exist.
+func (f Folder) readRecord(name string) (record, error) {
+	data, err := os.ReadFile(f.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return record{}, nil
 	}
-	if h.Magic != oldCheckpointMagic {
+	if err != nil {
+		return record{}, err
+	}
+	r, err := parseRecord(data)
+	if r.path = f.path(name); err != nil {
+		return record{}, badCheckpoint(r.path, err)
+	}
+	return r, nil
+}
+
+func (f Folder) writeRecord(name string, magic uint32, at position, rest []byte) error {
+	h := header{Magic: magic, Position: at, StateSum: crc32.ChecksumIEEE(rest)}
+	h.Sum = h.checksum()
+	return durable.Write(f.path(name), append(h.encode(), rest...))
+}
+
+// load reads the checkpoint and its ABIs. Without a decoder, reading must resume at a start of nodeos.
+func (f Folder) load(abis *abiFile) (position, *deepmind.Decoder, error) {
+	newest, err := f.readRecord(checkpointName)
+	if err != nil {
+		return position{}, nil, err
+	}
+	if newest.Magic == 0 {
+		return position{}, nil, f.removeState()
+	}
+	state, err := f.readRecord(stateName)
+	if err != nil {
+		return position{}, nil, err
+	}
+	if state.Magic != 0 && !newest.Position.after(state.Position) {
+		newest = state
+	}
+	decoder, err := newest.decoder(abis)
+	if err != nil {
+		return position{}, nil, badCheckpoint(newest.path, err)
+	}
+	return newest.Position, decoder, nil
+}
+
+// decoder returns nil if the record has no state.
+func (r record) decoder(abis *abiFile) (*deepmind.Decoder, error) {
+	if len(r.rest) == 0 {
+		return nil, nil
+	}
+	rest := bytes.NewReader(r.rest)
+	if r.Magic == stateMagic {
 		if binary.Read(rest, binary.BigEndian, &abis.abiExtent) != nil {
-			return position{}, nil, errDamaged
+			return nil, errDamaged
 		}
 		if err := abis.read(); err != nil {
-			return position{}, nil, err
+			return nil, err
 		}
 	}
-	decoder, err := deepmind.Load(rest, abis.catalog)
-	return h.Position, decoder, err
+	return deepmind.Load(rest, abis.catalog)
 }
 
 // save replaces the checkpoint durably. decoder may be nil. After an error, abis must be loaded again.
 func (f Folder) save(at position, decoder *deepmind.Decoder, abis *abiFile) error {
-	var rest []byte
-	if decoder != nil {
-		state, err := abis.save(decoder)
-		if err != nil {
-			return err
-		}
-		rest, _ = binary.Append(nil, binary.BigEndian, abis.abiExtent) // it has a fixed size
-		rest = append(rest, state...)
-	}
-	h := header{Magic: checkpointMagic, Position: at, StateSum: crc32.ChecksumIEEE(rest)}
-	h.Sum = h.checksum()
-	if err := durable.Write(f.path(checkpointName), append(h.encode(), rest...)); err != nil {
+	if err := f.saveState(at, decoder, abis); err != nil {
 		return err
 	}
 	abis.removeOther()
+	return f.writeRecord(checkpointName, checkpointMagic, at, nil)
+}
+
+func (f Folder) saveState(at position, decoder *deepmind.Decoder, abis *abiFile) error {
+	if decoder == nil {
+		return f.removeState()
+	}
+	state, err := abis.save(decoder)
+	if err != nil {
+		return err
+	}
+	extent, _ := binary.Append(nil, binary.BigEndian, abis.abiExtent) // it has a fixed size
+	return f.writeRecord(stateName, stateMagic, at, append(extent, state...))
+}
+
+func (f Folder) removeState() error {
+	if err := os.Remove(f.path(stateName)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	return nil
 }
 
@@ -156,7 +207,7 @@ func (f Folder) punchHole(at position) error {
 
 // removeTemporary deletes the unfinished files of a process that was killed in durable.Write.
 func (f Folder) removeTemporary() {
-	for _, name := range []string{checkpointName, failureName} {
+	for _, name := range []string{checkpointName, stateName, failureName} {
 		matches, _ := fs.Glob(os.DirFS(string(f)), "."+name+".*") // the pattern is valid
 		for _, match := range matches {
 			_ = os.Remove(f.path(match)) // it only wastes space

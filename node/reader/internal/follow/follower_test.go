@@ -217,7 +217,7 @@ func TestDamagedCheckpoint(t *testing.T) {
 		flipped := slices.Clone(good)
 		flipped[i] ^= 1
 		for _, damaged := range [][]byte{flipped, good[:i]} {
-			if _, _, err := parseCheckpoint(damaged, newABIFile(f.folder)); !errors.Is(err, errDamaged) {
+			if _, err := parseRecord(damaged); !errors.Is(err, errDamaged) {
 				t.Fatalf("damage at byte %d: %v", i, err)
 			}
 		}
