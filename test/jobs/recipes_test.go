@@ -215,7 +215,7 @@ func (c cluster) buildWorker() string {
 	files.Write(c.T, filepath.Join(shell.dir, "main.go"), example(c.T, "worker/main.go"))
 	checkout, err := filepath.Abs(root)
 	box.Must(c.T, err)
-	shell.enter(excerpt(c.T, "build worker.go", "$HOME/roundtable", checkout))
+	shell.enter(excerpt(c.T, "build the Go worker", "$HOME/roundtable", checkout))
 	return shell.dir
 }
 
@@ -233,7 +233,7 @@ func (c cluster) followChain(dir string) {
 
 	// The workers take turns at one job and one database.
 	var job wire.Job
-	for _, w := range []struct{ name, block string }{{"sh1", "start worker.sh"}, {"go1", "start worker.go"}} {
+	for _, w := range []struct{ name, block string }{{"sh1", "start worker.sh"}, {"go1", "start the Go worker"}} {
 		shell.leave(settings + excerpt(t, w.block))
 		job = c.until("blocks", "work done by "+w.name, func(j wire.Job) bool {
 			return slices.ContainsFunc(j.Results, func(r wire.JobResult) bool {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/backup/store"
 	"roundtable/durable"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/block"
@@ -30,7 +31,8 @@ type checkpoint struct {
 	Edges   []savedID  `json:"edges"`
 	Entries [][3]int64 `json:"entries"` // segment, offset, marks
 
-	FirstKnown bool `json:"first_known,omitempty"`
+	// Explored is Archive.origin if that store has said where the blocks begin.
+	Explored string `json:"explored,omitempty"`
 }
 
 type savedTip struct {
@@ -90,7 +92,9 @@ func (a *Archive) Sync() error {
 func (a *Archive) snapshot() checkpoint {
 	c := &a.chain
 	saved := checkpoint{Version: checkpointVersion, End: a.journal.end, Bundled: slices.Clone(c.bundled)}
-	saved.FirstKnown = c.firstKnown
+	if c.firstKnown {
+		saved.Explored = a.origin()
+	}
 	if c.tip.Number() != 0 {
 		saved.Tip = &savedTip{savedID(c.tip.ID), savedID(c.tip.Parent), c.tip.LIB, c.tip.Time}
 	}
@@ -101,6 +105,11 @@ func (a *Archive) snapshot() checkpoint {
 		saved.Entries = append(saved.Entries, [3]int64{int64(e.at.Segment), e.at.Offset, int64(e.marks)})
 	}
 	return saved
+}
+
+// origin names the settings that decide where the archive's blocks begin.
+func (a *Archive) origin() string {
+	return fmt.Sprintf("%s from block %d", store.Mask(a.config.Store), a.config.Start)
 }
 
 // recover restores the chain from the checkpoint and the journal.
@@ -169,7 +178,7 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 
 func (a *Archive) restore(saved checkpoint) error {
 	c := &a.chain
-	c.bundled, c.firstKnown = saved.Bundled, saved.FirstKnown
+	c.bundled, c.firstKnown = saved.Bundled, saved.Explored == a.origin()
 	if t := saved.Tip; t != nil {
 		c.tip = block.Header{ID: block.ID(t.ID), Parent: block.ID(t.Parent), LIB: t.LIB, Time: t.Time}
 	}

@@ -132,6 +132,20 @@ func TestAStoreOfAMainNet(t *testing.T) {
 	})
 }
 
+func TestAnotherStoreIsAskedForHistoryAgain(t *testing.T) {
+	a := open(t, newStore().config(t.TempDir()))
+	feed(t, a, mainChain(500, 510))
+	catchUp(t, a)
+	for _, store := range []string{"", "file:///another"} {
+		config := a.config
+		must(t, a.Close())
+		config.Store = store
+		a = open(t, config)
+		span, _ := a.Span()
+		equal(t, "searching in "+store, span.Searching, store != "")
+	}
+}
+
 func TestSlowClientsHoldNothingThatOthersNeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &largeStore{memoryStore: newStore(), t: t, latency: time.Second, blocks: ranges{{block.First, 99_999}}}

@@ -2,6 +2,7 @@ package firehose
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,33 +22,34 @@ const relayerMemory = 10 * time.Minute
 type relayers struct {
 	open atomic.Int64
 
-	mu    sync.Mutex
-	from  uint32
-	until time.Time
+	mu   sync.Mutex
+	left map[uint32]time.Time // when one last left off at a final block
 }
 
-// leave records that a relayer was sent the blocks up to a final one, of which the last may not have arrived.
+// leave records that a relayer was sent the blocks up to a final one.
 func (r *relayers) leave(final uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if final == 0 {
-		return
+	r.forget()
+	if final != 0 {
+		r.left[final] = time.Now()
 	}
-	from := max(final, recentBlocks) - recentBlocks
-	if time.Now().After(r.until) || from < r.from {
-		r.from = from
-	}
-	r.until = time.Now().Add(relayerMemory)
 }
 
 // missed returns the first block that a returning relayer may lack, or noStop.
 func (r *relayers) missed() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Now().After(r.until) {
-		return noStop
+	r.forget()
+	first := uint32(noStop)
+	for final := range r.left {
+		first = min(first, final-min(final, recentBlocks)) // the last ones may not have arrived
 	}
-	return r.from
+	return first
+}
+
+func (r *relayers) forget() {
+	maps.DeleteFunc(r.left, func(_ uint32, at time.Time) bool { return time.Since(at) > relayerMemory })
 }
 
 // relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo, but need
@@ -83,7 +85,7 @@ func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *conn
 		s.count(step)
 		return to.send(envelope(b.Header), field.Envelope_Payload, b)
 	}
-	defer func() { s.relayers.leave(max(f.at.final.Number(), min(first, span.Final.Number()))) }()
+	defer func() { s.relayers.leave(max(f.at.final.Number(), span.Final.Number())) }()
 	return f.run(ctx)
 }
 

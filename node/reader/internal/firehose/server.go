@@ -64,6 +64,7 @@ func NewServer(cfg Config) *Server {
 			"gzip": {New: func() any { return newGzipWriter() }}, "zstd": {New: func() any { return newZstdWriter() }},
 		},
 		packed:     packedMessages{messages: map[string]weak.Pointer[block.Shared[bytes.Buffer]]{}},
+		relayers:   relayers{left: map[uint32]time.Time{}},
 		readErrors: rate.Sometimes{Interval: time.Minute},
 		calls:      map[*call]struct{}{},
 		streams:    quota{limit: limits.Streams},
