@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"iter"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -182,6 +183,19 @@ func TestBundlesOfAnUnknownFormatAreNeitherSkippedNorAllRead(t *testing.T) {
 	wantSpan(t, a, 100, 50_308, 50_310)
 	wantError(t, "one of their blocks", errorOfNumber(t, a, 700), dbin.ErrFormat)
 	wantFinal(t, a, mainChain(50_100, 50_308), nil)
+}
+
+func TestAHugeBundleHoldsUpNoOther(t *testing.T) {
+	s := newStore()
+	a := open(t, s.config(t.TempDir()))
+	feed(t, a, mainChain(2, 310))
+	must(t, a.pack(t.Context()))
+	must(t, os.Truncate(a.spool.path(100), MaxBundle+1))
+	a = reopen(t, a)
+	if err := a.Finish(t.Context()); err == nil || !slices.Equal(a.Status().Conflicts, []string{err.Error()}) {
+		t.Errorf("Finish: %v; the conflicts are %q", err, a.Status().Conflicts)
+	}
+	s.wantBundles(t, mainChain(2, 99), mainChain(200, 299))
 }
 
 func TestOneBlockFilesAreDeletedOnceTheyAreBundled(t *testing.T) {

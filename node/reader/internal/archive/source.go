@@ -180,6 +180,12 @@ func (a *Archive) downloadAhead(number uint32, ahead readAhead) {
 
 // bundleFile returns a bundle from the spool or from the store.
 func (a *Archive) bundleFile(ctx context.Context, base uint32) ([]byte, error) {
+	a.mu.Lock()
+	err := a.spool.tooLarge(base)
+	a.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
 	data, err := os.ReadFile(a.spool.path(base))
 	if errors.Is(err, fs.ErrNotExist) {
 		return a.remote.bundle(ctx, base)

@@ -40,6 +40,16 @@ func (s *spool) search(number uint32) (int, bool) {
 	})
 }
 
+// tooLarge returns an error if a bundle is in the spool, and stays there because of its size.
+func (s *spool) tooLarge(base uint32) error {
+	if i, ok := s.search(base); ok && s.bundles[i].size > MaxBundle {
+		return fmt.Errorf("%s has %d MiB, and the reader uploads and serves bundles of at most %d MiB: "+
+			"move it to %s in the store yourself, and restart the reader",
+			s.path(base), s.bundles[i].size>>20, MaxBundle>>20, dbin.Bundles)
+	}
+	return nil
+}
+
 func (s *spool) add(b spooled) {
 	i, _ := s.search(b.base)
 	s.bundles = slices.Insert(s.bundles, i, b)

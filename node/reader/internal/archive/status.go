@@ -37,6 +37,9 @@ func (a *Archive) Status() Status {
 	}
 	for _, b := range a.spool.bundles {
 		count(1, b.size, b.made)
+		if err := a.spool.tooLarge(b.base); err != nil {
+			s.Conflicts = append(s.Conflicts, err.Error())
+		}
 	}
 	for _, r := range c.complete() {
 		s.SpooledFiles += int(r.Last-r.First)/dbin.BundleSize + 1

@@ -51,7 +51,7 @@ func (a *Archive) exchange(ctx context.Context) error {
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
-		return a.conflicts[b.base].stands() // the others need not wait
+		return a.conflicts[b.base].stands() || a.spool.tooLarge(b.base) != nil // the others need not wait
 	})
 	a.mu.Unlock()
 	for _, b := range waiting {
