@@ -178,8 +178,6 @@ func (p *process) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (p *process) hasEnded() bool { return p.ended.Load() }
-
 func (p *process) kill() {
 	p.Kill()
 	<-p.Done()

@@ -92,7 +92,7 @@ func (j Job) convert(ctx context.Context, dir, log string, first, last uint32) e
 	_, err = reader.Convert(ctx, n, reader.ConvertOptions{
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
-			if s.First > first { // not only after hours
+			if s.First > first { // fail now, rather than at the end of the range
 				cancel(hint.With(fmt.Errorf("the snapshot is of block %d, too late for block %d", s.First-1, first),
 					"plan again, and give its true block as NUMBER=FILE"))
 			}
@@ -110,7 +110,7 @@ func (j Job) convert(ctx context.Context, dir, log string, first, last uint32) e
 		return nil
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case n.hasEnded():
+	case n.ended.Load():
 		return n.failure()
 	}
 	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {
