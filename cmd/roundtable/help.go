@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,11 +13,28 @@ import (
 )
 
 var groups = []*cobra.Group{
+	{ID: "daily", Title: "Every day:"},
 	{ID: "inspect", Title: "Inspect the cluster:"},
 	{ID: "change", Title: "Change the cluster:"},
 	{ID: "run", Title: "Run a manager:"},
 	{ID: "try", Title: "Try and test it on this machine:"},
 	{ID: "self", Title: "This program:"},
+}
+
+// dailyOrder is the order of the group "daily". The other groups are alphabetical.
+var dailyOrder = []string{"status", "handoff", "history", "logs", "doctor", "maintenance"}
+
+// commandsOf returns the subcommands that the help lists in a group.
+func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
+	list := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool {
+		return c.GroupID != group || !c.IsAvailableCommand() && c.Name() != "help"
+	})
+	if group == "daily" {
+		slices.SortStableFunc(list, func(a, b *cobra.Command) int {
+			return slices.Index(dailyOrder, a.Name()) - slices.Index(dailyOrder, b.Name())
+		})
+	}
+	return list
 }
 
 // helpWidth is the maximum width of the help, and its width without a terminal.
@@ -92,14 +110,9 @@ func usage(cmd *cobra.Command, width int) string {
 		}
 	}
 	list := func(title, group string) {
-		titled := false
-		for _, c := range cmd.Commands() {
-			if c.GroupID != group || !c.IsAvailableCommand() && c.Name() != "help" {
-				continue
-			}
-			if !titled {
+		for i, c := range commandsOf(cmd, group) {
+			if i == 0 {
 				fmt.Fprintf(&b, "\n%s\n", title)
-				titled = true
 			}
 			b.WriteString(hanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4, width) + "\n")
 		}
