@@ -1,4 +1,4 @@
-# Installs a cluster on the hosts of the group "roundtable", or brings it up to date. See docs/install.md.
+# Installs a cluster on the hosts of the group "roundtable", or brings it up to date. See docs/ansible.md.
 - name: Install and start the members that do not run
   hosts: roundtable
   become: true

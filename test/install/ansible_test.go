@@ -15,7 +15,7 @@ import (
 
 const plantedSecret = "planted-secret-of-a-file"
 
-// TestAnsible follows the chapter "Ansible" of docs/install.md with the example inventory, on hosts without nodeos.
+// TestAnsible follows docs/ansible.md with the example inventory, on hosts without nodeos.
 func TestAnsible(t *testing.T) {
 	needAnsible(t)
 	needDebian(t, "v0.0.1", "v0.0.2")
@@ -50,7 +50,7 @@ func newDeployment(t *testing.T, r release) *deployment {
 	docker := fmt.Sprintf("rt-ansible-%d", time.Now().UnixNano())
 	must(t, "docker", "network", "create", docker)
 	t.Cleanup(func() { must(t, "docker", "network", "rm", docker) })
-	d := &deployment{cluster: cluster{t: t}, guide: read(t, "install.md", "## Ansible")}
+	d := &deployment{cluster: cluster{t: t}, guide: read(t, "ansible.md", "## Install")}
 	for i := range 3 {
 		d.hosts = append(d.hosts, boot(t, docker, fmt.Sprintf("bp%d.example.org", i+1)))
 	}
@@ -60,14 +60,14 @@ func newDeployment(t *testing.T, r release) *deployment {
 	}
 	a := newController(t, d.chain.key, plantedSecret)
 	a.connect(d.hosts)
-	d.ansible, d.play = a, d.guide.take("Install", 2, " --ask-vault-pass", "")
+	d.ansible, d.play = a, d.guide.take("", 2, " --ask-vault-pass", "")
 
 	a.write("nodeos/DEBIAN/control", "Package: nodeos\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: a stand-in\n")
 	a.write("nodeos/usr/bin/nodeos", d.chain.nodeos)
 	a.run("mkdir -p nodeos/usr/local/bin; cp " + r.program + " nodeos" + standIn +
 		"; chmod -R 755 nodeos; dpkg-deb -Znone --root-owner-group --build nodeos nodeos.deb")
-	a.write("typed", d.guide.take("Install", 1, "5K...", d.chain.key)+"\nroundtable_files: {s3.env: "+plantedSecret+"}\n")
-	a.run("export EDITOR='cp typed'\n" + d.guide.take("Install", 0, "../../bin/release/roundtable_*_amd64.deb", r.deb))
+	a.write("typed", d.guide.take("", 1, "5K...", d.chain.key)+"\nroundtable_files: {s3.env: "+plantedSecret+"}\n")
+	a.run("export EDITOR='cp typed'\n" + d.guide.take("", 0, "../../bin/release/roundtable_*_amd64.deb", r.deb))
 	must(t, "cp", d.chain.snapshot(t), a.path("snapshot.bin"))
 	d.chain.old.run("systemctl disable --now nodeos")
 	return d
@@ -109,7 +109,9 @@ var restartedHost = regexp.MustCompile(`Restart the manager.*\nchanged: \[(\S+)\
 // upgrade tries the upgrade with --check, then on an unhealthy cluster, and then does it.
 func (d *deployment) upgrade(to release) {
 	a, bp1 := d.ansible, d.hosts[0]
-	replace, play, _ := strings.Cut(d.guide.take("Upgrade and change", 0,
+	d.guide.complete()
+	d.guide = read(d.t, "ansible.md", "## Upgrade and change")
+	replace, play, _ := strings.Cut(d.guide.take("", 0,
 		"../../bin/release/roundtable_*_amd64.deb", to.deb, " --ask-vault-pass", ""), "\n")
 	a.run(replace)
 	if out := a.run(play + " --check"); len(restartedHost.FindAllString(out, -1)) != 3 {
