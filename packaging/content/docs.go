@@ -14,14 +14,19 @@ import (
 // installed are the files and folders of the repository that belong to the documentation, and where they are in it.
 var installed = []struct{ from, to string }{
 	{"docs", "."},
+	{"README.md", "README.md"},
 	{"CHANGELOG.md", "CHANGELOG.md"},
 	{"deploy/prometheus", "deploy/prometheus"},
 	{"deploy/grafana", "deploy/grafana"},
 	{"deploy/volume", "deploy/volume"},
 }
 
-// place is where a path of the repository is installed; "" if it is not.
+// place is where a path of the repository is installed; "" if it is not. Go files are not, because they build only with
+// a checkout.
 func place(file string) string {
+	if path.Ext(file) == ".go" {
+		return ""
+	}
 	for _, i := range installed {
 		if rest, below := strings.CutPrefix(file, i.from); below && (rest == "" || rest[0] == '/') {
 			return path.Join(i.to, rest)
@@ -46,6 +51,10 @@ func copyDocs(root, into string) error {
 			if err != nil {
 				return err
 			}
+			target := place(filepath.ToSlash(rel))
+			if target == "" {
+				return nil
+			}
 			text, err := os.ReadFile(file)
 			if err != nil {
 				return err
@@ -57,7 +66,7 @@ func copyDocs(root, into string) error {
 			if filepath.Ext(file) == ".md" {
 				text = []byte(relink(string(text), filepath.ToSlash(rel)))
 			}
-			to := filepath.Join(into, place(filepath.ToSlash(rel)))
+			to := filepath.Join(into, target)
 			if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 				return err
 			}

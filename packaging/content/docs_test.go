@@ -1,0 +1,42 @@
+package main
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/test/files"
+)
+
+func TestInstalledManual(t *testing.T) {
+	const root = "../.."
+	dir := t.TempDir()
+	if err := copyDocs(root, dir); err != nil {
+		t.Fatal(err)
+	}
+	links := func(file string) [][]string { return link.FindAllStringSubmatch(files.Read(t, file), -1) }
+	if err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
+		switch filepath.Ext(file) {
+		case ".go":
+			t.Errorf("the Go file %s is installed", file)
+		case ".md":
+			for _, m := range links(file) {
+				if _, err := os.Stat(filepath.Join(filepath.Dir(file), m[2])); err != nil {
+					t.Errorf("%s: the link %s leads nowhere", file, m[0])
+				}
+			}
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	got, want := len(links(filepath.Join(dir, "README.md"))), len(links(filepath.Join(root, "README.md")))
+	if got != want || got == 0 {
+		t.Errorf("the installed README has %d of %d links", got, want)
+	}
+	if !strings.Contains(files.Read(t, filepath.Join(dir, "jobs.md")), " `docs/examples/worker/main.go` ") {
+		t.Error("jobs.md does not say where a checkout has the worker in Go")
+	}
+}
