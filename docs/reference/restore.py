@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Restores a backup out of a Roundtable repository, without Roundtable: docs/reference/repository.md tells the format.
+"""Restores a backup out of a Roundtable repository, without Roundtable: docs/reference/backup-format.md describes the format.
 
 Needs Python 3.6, the commands zstd and b3sum, and for an encrypted repository the command age.
 """

@@ -27,7 +27,7 @@ func alarmNames(source string) (names []string) {
 	return slices.Compact(names)
 }
 
-// statusSymptoms returns the phrases in the first column of the first table of the page on troubleshooting, each split at "...".
+// statusSymptoms returns the phrases in the first column of the first table of the messages of status, each split at "...".
 func statusSymptoms(t *testing.T) (list [][]string) {
 	t.Helper()
 	inside := false
@@ -48,7 +48,7 @@ func statusSymptoms(t *testing.T) (list [][]string) {
 	return nil
 }
 
-// TestEveryAlarmIsExplained requires a row in the first table of the page on troubleshooting for every problem that `roundtable status` can report.
+// TestEveryAlarmIsExplained requires a row in the first table of the messages of status for every problem that `roundtable status` can report.
 func TestEveryAlarmIsExplained(t *testing.T) {
 	rows := statusSymptoms(t)
 	explained := func(alarm string) bool {

@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	symptoms = "docs/troubleshooting.md"
-	alerts   = "docs/monitoring.md"
+	symptoms = "docs/reference/status.md"
+	alerts   = "docs/reference/alerts.md"
 	rules    = "deploy/prometheus/alerts.yml"
 )
 
 // TestEveryAlertIsExplained requires exactly one row with an anchor for each alert, and a link to it in the alert.
+// A critical alert may link to the runbook instead.
 func TestEveryAlertIsExplained(t *testing.T) {
 	content, err := os.ReadFile(filepath.Join(root, rules))
 	if err != nil {
@@ -26,6 +27,7 @@ func TestEveryAlertIsExplained(t *testing.T) {
 		Groups []struct {
 			Rules []struct {
 				Alert       string
+				Labels      map[string]string
 				Annotations map[string]string
 			}
 		}
@@ -44,8 +46,10 @@ func TestEveryAlertIsExplained(t *testing.T) {
 			if !anchors[anchor] {
 				t.Errorf("%s has no anchor %s for the alert %s", alerts, anchor, r.Alert)
 			}
-			if url := r.Annotations["runbook_url"]; url != "" && !strings.HasSuffix(url, "monitoring.md#"+anchor) {
-				t.Errorf("the alert %s leads to %s, not to monitoring.md#%s", r.Alert, url, anchor)
+			url := r.Annotations["runbook_url"]
+			toRunbook := r.Labels["severity"] == "critical" && strings.Contains(url, "/runbook.md")
+			if !toRunbook && !strings.HasSuffix(url, "/reference/alerts.md#"+anchor) {
+				t.Errorf("the alert %s leads to %q, not to reference/alerts.md#%s", r.Alert, url, anchor)
 			}
 		}
 	}
@@ -106,13 +110,21 @@ func TestSymptomsAreReal(t *testing.T) {
 	for _, name := range alarmNames(source.String()) {
 		source.WriteString("\n" + name + " at")
 	}
-	text, found, inside := source.String(), 0, false
-	for i, line := range pageOf(t, symptoms).lines {
+	for _, file := range []string{symptoms, "docs/troubleshooting.md"} {
+		checkSymptoms(t, pageOf(t, file), source.String())
+	}
+}
+
+// checkSymptoms looks up the symptoms of one page in the text of the program.
+func checkSymptoms(t *testing.T, p *page, text string) {
+	t.Helper()
+	found, inside := 0, false
+	for i, line := range p.lines {
 		if m := searched.FindStringSubmatch(line); m != nil && !strings.Contains(text, m[1]) {
-			t.Errorf("%s:%d: no line of the log says %q", symptoms, i+1, m[1])
+			t.Errorf("%s:%d: no line of the log says %q", p.file, i+1, m[1])
 		}
 	}
-	for i, line := range pageOf(t, symptoms).lines {
+	for i, line := range p.lines {
 		cells := strings.Split(line, "|")
 		switch {
 		case len(cells) < 3:
@@ -130,12 +142,12 @@ func TestSymptomsAreReal(t *testing.T) {
 				}
 				found++
 				if !strings.Contains(text, part) {
-					t.Errorf("%s:%d: %q stands nowhere in the program", symptoms, i+1, part)
+					t.Errorf("%s:%d: %q stands nowhere in the program", p.file, i+1, part)
 				}
 			}
 		}
 	}
 	if found < 20 {
-		t.Errorf("only %d symptoms were found", found)
+		t.Errorf("only %d symptoms were found in %s", found, p.file)
 	}
 }

@@ -6,10 +6,13 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"unicode"
+
+	"roundtable/test/files"
 )
 
 const root = "../.."
@@ -253,6 +256,44 @@ func TestIndex(t *testing.T) {
 	for _, p := range pages(t) {
 		if strings.HasPrefix(p.file, "docs/") && !strings.Contains(index, "("+p.file+")") {
 			t.Errorf("README.md does not name %s", p.file)
+		}
+	}
+}
+
+// manualLink matches a link into the manual as the program, the web page and the alert rules write it.
+var manualLink = regexp.MustCompile(`((?:reference/|design/)?[a-z-]+\.md)#([\w-]+)`)
+
+// TestLinksIntoTheManual follows the links that an operator gets with an alert.
+func TestLinksIntoTheManual(t *testing.T) {
+	scripts, err := filepath.Glob(filepath.Join(root, "web", "page", "*.js"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	anchors := map[string]map[string]bool{}
+	for _, p := range pages(t) {
+		anchors[p.file] = p.anchors
+	}
+	followed := 0
+	for _, file := range slices.Concat(goFiles(t), scripts, []string{filepath.Join(root, rules)}) {
+		for _, m := range manualLink.FindAllStringSubmatch(files.Read(t, file), -1) {
+			if followed++; !anchors["docs/"+m[1]][m[2]] {
+				t.Errorf("%s: the link %s leads nowhere", file, m[0])
+			}
+		}
+	}
+	if followed < 50 {
+		t.Errorf("only %d links were found", followed)
+	}
+}
+
+// TestGuidesNameNoCommit: only the page on upgrading tells the earlier builds apart.
+func TestGuidesNameNoCommit(t *testing.T) {
+	builds := regexp.MustCompile(`fc2fe94|7c0f58b|df4db59`)
+	for _, p := range pages(t) {
+		for i, line := range p.lines {
+			if commit := builds.FindString(line); commit != "" && p.file != "docs/reference/upgrading.md" {
+				t.Errorf("%s:%d names the commit %s", p.file, i+1, commit)
+			}
 		}
 	}
 }

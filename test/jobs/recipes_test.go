@@ -196,7 +196,7 @@ func (c cluster) feedOracle() {
 		fmt.Fprint(w, `{"price": "0.7312"}`)
 	}))
 	defer prices.Close()
-	files.WriteMode(c.T, filepath.Join(c.JobsDir(), "price.sh"), excerpt(c.T, "price.sh"), 0o755)
+	c.installScript("price.sh")
 	c.install("oracle", "https://prices.example.com", prices.URL)
 	c.run("job", "run", "oracle")
 	c.expectOnChain("oracle")

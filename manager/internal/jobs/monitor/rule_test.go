@@ -200,7 +200,7 @@ func evaluate(tracker *status.Tracker, s *status.Snapshot, j *fsm.Job) []wire.Al
 
 // TestRule also requires a case for every code, and a row in the manual for every alert.
 func TestRule(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/troubleshooting.md")
+	manual, err := os.ReadFile("../../../../docs/reference/status.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +222,7 @@ func TestRule(t *testing.T) {
 		}
 		phrase := strings.NewReplacer("job feed", "", "member m2", "", "a.toml", "").Replace(a.Summary)
 		if phrase = strings.TrimSpace(phrase); !strings.Contains(string(manual), "`"+phrase+"`") {
-			t.Errorf("%s: troubleshooting.md has no row for `%s`", c.name, phrase)
+			t.Errorf("%s: status.md has no row for `%s`", c.name, phrase)
 		}
 		untested = slices.DeleteFunc(untested, func(typ status.AlertType) bool { return typ.Code == a.Code })
 	}

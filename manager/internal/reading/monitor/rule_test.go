@@ -39,7 +39,7 @@ func alertsOf(t *testing.T, r *health.Reader, alive bool, lasts time.Duration) (
 
 // TestRule also requires a case for every code, and a row in the manual for every alert.
 func TestRule(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/troubleshooting.md")
+	manual, err := os.ReadFile("../../../../docs/reference/status.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestRule(t *testing.T) {
 			untested = slices.DeleteFunc(untested, func(typ status.AlertType) bool { return typ.Code == a.Code })
 			_, phrase, _ := strings.Cut(a.Summary, "reader r1 ")
 			if a.Member != "r1" || !strings.Contains(string(manual), phrase+"` |") {
-				t.Errorf("%s: the alert is about %q, or troubleshooting.md has no row for `%s`", name, a.Member, phrase)
+				t.Errorf("%s: the alert is about %q, or status.md has no row for `%s`", name, a.Member, phrase)
 			}
 		}
 		if got := strings.Join(got, "\n"); got != c.want {
