@@ -1,0 +1,142 @@
+// Package onchain asks somebody else's chain API whether a producer signed its last window. It needs no manager, and so
+// few requests that a distant API with a rate limit will do.
+package onchain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+const (
+	maxHeadAge  = 30 * time.Second // each absent producer leaves a gap of 6 s
+	settleSlots = 4                // after a window, for late blocks and short forks
+)
+
+// API is the part of node.Client that public APIs serve.
+type API interface {
+	Info(ctx context.Context) (node.Info, error)
+	Schedule(ctx context.Context) (node.Schedules, error)
+	BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error)
+}
+
+// Verdict is what the chain says about a producer.
+type Verdict string
+
+// The verdicts.
+const (
+	Producing    Verdict = "producing"
+	MissingSlots Verdict = "missing slots"
+	NotProducing Verdict = "not producing"
+	NotScheduled Verdict = "not in the schedule"
+)
+
+// Report is one API's view.
+type Report struct {
+	ChainID   string     `json:"chain_id"`
+	Head      uint32     `json:"head"`
+	Producers []Producer `json:"producers"`
+}
+
+// Producer is the result of an account's last finished window.
+type Producer struct {
+	Name     string    `json:"name"`
+	Verdict  Verdict   `json:"verdict"`
+	WindowAt time.Time `json:"window_at,omitzero"`
+	Signed   int       `json:"signed"`
+}
+
+// String returns the verdict and its evidence.
+func (p Producer) String() string {
+	text := fmt.Sprintf("%s is %s", p.Name, p.Verdict)
+	if p.Verdict == NotScheduled {
+		return text
+	}
+	return fmt.Sprintf("%s: the chain has %d of %d blocks of its last window, at %s",
+		text, p.Signed, chain.WindowSlots, chain.Clock(p.WindowAt.UnixMilli()))
+}
+
+// Ask judges the producers. An error means that the answer is unknown.
+func Ask(ctx context.Context, api API, producers []string, now time.Time) (Report, error) {
+	info, err := api.Info(ctx)
+	if err != nil {
+		return Report{}, err
+	}
+	if info.HeadNum == 0 {
+		return Report{}, errors.New("the API names no head block")
+	}
+	if age := now.Sub(info.HeadTime.Time); age > maxHeadAge {
+		return Report{}, fmt.Errorf("the API's newest block is %s old: it is behind, or the chain has halted",
+			meter.FormatDuration(age))
+	}
+	schedules, err := api.Schedule(ctx)
+	if err != nil {
+		return Report{}, err
+	}
+	schedule := schedules.Active.Names()
+	if len(schedule) == 0 {
+		return Report{}, errors.New("the API names no schedule")
+	}
+	r := Report{ChainID: info.ChainID, Head: info.HeadNum}
+	for _, name := range producers {
+		p, err := judge(ctx, api, info.Head(), schedule, name)
+		if err != nil {
+			return Report{}, err
+		}
+		r.Producers = append(r.Producers, p)
+	}
+	return r, nil
+}
+
+func judge(ctx context.Context, api API, head chain.Block, schedule []string, name string) (Producer, error) {
+	if !slices.Contains(schedule, name) {
+		return Producer{Name: name, Verdict: NotScheduled}, nil
+	}
+	first := (head.Slot - settleSlots).WindowFirst() - chain.WindowSlots
+	for schedule[first.Owner(len(schedule))] != name {
+		first -= chain.WindowSlots
+	}
+	num, err := firstBlockFrom(ctx, api, head, first)
+	if err != nil {
+		return Producer{}, err
+	}
+	p := Producer{Name: name, Verdict: NotProducing, WindowAt: time.UnixMilli(first.UnixMilli()).UTC()}
+	for ; p.Signed < chain.WindowSlots; num++ {
+		b, err := api.BlockInfo(ctx, num)
+		switch {
+		case err != nil:
+			return Producer{}, err
+		case b.Block().Slot > first.WindowLast():
+			return p, nil
+		case b.Producer != name:
+			return Producer{}, errors.New("the schedule has changed within the last round")
+		}
+		p.Signed, p.Verdict = p.Signed+1, MissingSlots
+	}
+	p.Verdict = Producing
+	return p, nil
+}
+
+// firstBlockFrom returns the number of the first block in or after a slot, which must not be later than the head's.
+func firstBlockFrom(ctx context.Context, api API, head chain.Block, slot chain.Slot) (uint32, error) {
+	low, high := head.Num-min(uint32(head.Slot-slot), head.Num-1), head.Num // a slot has at most one block
+	for low < high {
+		middle := low + (high-low)/2
+		b, err := api.BlockInfo(ctx, middle)
+		switch {
+		case err != nil:
+			return 0, err
+		case b.Block().Slot < slot:
+			low = middle + 1
+		default:
+			high = middle
+		}
+	}
+	return low, nil
+}

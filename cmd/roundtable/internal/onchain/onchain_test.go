@@ -1,0 +1,87 @@
+package onchain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/node"
+)
+
+const (
+	producers            = 21
+	round                = producers * chain.WindowSlots
+	window    chain.Slot = 1000 * round // of bp0
+)
+
+type fakeAPI struct {
+	blocks   []node.BlockInfo
+	schedule node.Schedules
+	allowed  int // requests for blocks
+}
+
+// newAPI returns a chain up to a slot. It lacks the first slots of window, and all blocks of bp7.
+func newAPI(head chain.Slot, missed int) *fakeAPI {
+	f := &fakeAPI{allowed: 21}
+	for i := range producers {
+		f.schedule.Active.Producers = append(f.schedule.Active.Producers, node.Producer{Name: fmt.Sprint("bp", i)})
+	}
+	for s := window - round; s <= head; s++ {
+		if owner := s.Owner(producers); owner != 7 && (s < window || s >= window+chain.Slot(missed)) {
+			f.blocks = append(f.blocks, node.BlockInfo{
+				Num: uint32(len(f.blocks) + 1), Producer: fmt.Sprint("bp", owner), Time: node.Time{Time: at(s)},
+			})
+		}
+	}
+	return f
+}
+
+func at(s chain.Slot) time.Time { return time.UnixMilli(s.UnixMilli()).UTC() }
+
+func (f *fakeAPI) Info(context.Context) (node.Info, error) {
+	head := f.blocks[len(f.blocks)-1]
+	return node.Info{HeadNum: head.Num, HeadTime: head.Time}, nil
+}
+
+func (f *fakeAPI) Schedule(context.Context) (node.Schedules, error) { return f.schedule, nil }
+
+func (f *fakeAPI) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, error) {
+	if f.allowed--; f.allowed < 0 {
+		return node.BlockInfo{}, errors.New("too many requests")
+	}
+	return f.blocks[num-1], nil
+}
+
+func TestTheLastWindowIsFoundAtEverySlotOfARound(t *testing.T) {
+	for missed, verdict := range map[int]Verdict{0: Producing, 1: MissingSlots, 11: MissingSlots, 12: NotProducing} {
+		for later := range chain.Slot(round) {
+			head := window + chain.WindowSlots + settleSlots + later
+			r, err := Ask(t.Context(), newAPI(head, missed), []string{"bp0", "standby"}, at(head))
+			want := Producer{"bp0", verdict, at(window), chain.WindowSlots - missed}
+			if err != nil || r.Producers[0] != want || r.Producers[1].Verdict != NotScheduled {
+				t.Fatalf("%d slots later: %v, %v; want %v", later, r, err, want)
+			}
+		}
+	}
+}
+
+func TestDoubtIsNoVerdict(t *testing.T) {
+	const head = window + 200
+	for want, spoil := range map[string]func(*fakeAPI){
+		"it is behind":      func(f *fakeAPI) { f.blocks = f.blocks[:len(f.blocks)-70] },
+		"no head":           func(f *fakeAPI) { f.blocks = []node.BlockInfo{{}} },
+		"no schedule":       func(f *fakeAPI) { f.schedule = node.Schedules{} },
+		"too many requests": func(f *fakeAPI) { f.allowed = 12 },
+		"has changed":       func(f *fakeAPI) { p := f.schedule.Active.Producers; p[0], p[1] = p[1], p[0] },
+	} {
+		f := newAPI(head, 0)
+		spoil(f)
+		if r, err := Ask(t.Context(), f, []string{"bp0"}, at(head)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, %v; want %q", r, err, want)
+		}
+	}
+}
