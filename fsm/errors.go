@@ -29,6 +29,11 @@ func (r *Refusal) with(format string, args ...any) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: clip(r.Message + ": " + fmt.Sprintf(format, args...)), Hint: r.Hint}
 }
 
+// advise returns the refusal with a hint for one of its causes.
+func (r *Refusal) advise(hint string) *Refusal {
+	return &Refusal{Rule: r.Rule, Message: r.Message, Hint: hint}
+}
+
 // The rules. errors.Is compares by rule.
 var (
 	ErrEpoch       = &Refusal{"lease.epoch", "wrong lease epoch", "the lease has changed; read it again and retry"}

@@ -209,9 +209,10 @@ func (s *State) roomForJob(spec JobSpec) error {
 	}
 	switch {
 	case len(jobs) > MaxJobs:
-		return ErrJobLimit.with("%d jobs", MaxJobs)
+		return ErrJobLimit.with("%d jobs", MaxJobs).advise("remove a job")
 	case size > maxJobSpecs:
-		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxJobSpecs)
+		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxJobSpecs).
+			advise("remove a job, or shorten the data or parameters of one")
 	case rate > MaxHourlyFirings:
 		return ErrJobLimit.with("all jobs together would fire %d times an hour; the limit is %d", rate, MaxHourlyFirings)
 	}

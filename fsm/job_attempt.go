@@ -177,7 +177,7 @@ func (s *State) startAttempt(j *Job, e Entry, piece int, on Runner) error {
 	case s.workerBusy(on.Worker):
 		return ErrJobStale.with("worker %q is already running an attempt", on.Worker)
 	case s.RunningAttempts() >= MaxAttempts:
-		return ErrJobLimit.with("%d attempts are running", MaxAttempts)
+		return ErrJobLimit.with("%d attempts are running", MaxAttempts).advise("wait until an attempt has ended")
 	case isWorker:
 		w.Served = e.Index
 		s.Workers = withKey(s.Workers, on.Worker, w)

@@ -350,6 +350,10 @@ func TestJobWorkers(t *testing.T) {
 	}
 	newcomer := stamp(s, register("new")(s))
 	refused(ErrJobLimit, newcomer)
+	_, full := s.Apply(newcomer)
+	if r, ok := errors.AsType[*Refusal](full.Err); !ok || !strings.Contains(r.Hint, "stop a worker") {
+		t.Errorf("the hint is not about workers: %#v", full.Err)
+	}
 	newcomer.At += 3_600_000
 	s, _ = s.Apply(newcomer)
 	if s.Workers["new"].Seen == 0 || s.Workers["w1"].Seen == 0 || s.Workers["w2"].Seen != 0 {

@@ -64,7 +64,8 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 	case s.HasTransaction(c.Tx.ID):
 		return ErrJobStale.with("another firing has signed the same bytes")
 	case unresolved >= MaxTransactions:
-		return ErrJobLimit.with("%d transactions are waiting for an irreversible block", unresolved)
+		return ErrJobLimit.with("%d transactions are waiting for an irreversible block", unresolved).
+			advise("wait for finality; if it has stopped, see: roundtable status")
 	}
 	j.Firing.Tx = &c.Tx
 	s.putJob(j)
