@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"roundtable/api/wire"
@@ -52,7 +54,7 @@ func (s *Server) postSession(w http.ResponseWriter, r *Request) error {
 	}
 	login := !client.OnHost // in a sandbox and on the local socket the token was not checked
 	if login {
-		http.SetCookie(w, sessionCookie(r.Request, token, 0))
+		http.SetCookie(w, sessionCookie(r.Request, cookieNames(r.Request)[0], token, 0))
 	}
 	write(w, http.StatusOK, wire.Session{Actor: client.Actor, Role: client.Role, Login: login})
 	return nil
@@ -60,31 +62,40 @@ func (s *Server) postSession(w http.ResponseWriter, r *Request) error {
 
 // deleteSession clears the cookie. The token stays valid.
 func deleteSession(w http.ResponseWriter, r *Request) error {
-	http.SetCookie(w, sessionCookie(r.Request, "", -1))
+	for _, name := range cookieNames(r.Request) {
+		if _, err := r.Cookie(name); err == nil {
+			http.SetCookie(w, sessionCookie(r.Request, name, "", -1))
+		}
+	}
 	write(w, http.StatusOK, struct{}{})
 	return nil
 }
 
-func sessionCookie(r *http.Request, token string, maxAge int) *http.Cookie {
+func sessionCookie(r *http.Request, name, token string, maxAge int) *http.Cookie {
 	return &http.Cookie{
-		Name: cookieName(r), Value: token, Path: "/", MaxAge: maxAge,
+		Name: name, Value: token, Path: "/", MaxAge: maxAge,
 		HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
 	}
 }
 
-// cookieName uses the prefix __Host-, so that neither a sibling host nor a page without TLS can replace the cookie.
-func cookieName(r *http.Request) string {
+// cookieNames returns the name that a login sets, followed by the one that older versions set. Browsers share cookies
+// between the ports of a host, so the name has the port: another cluster may listen on the next one. With the prefix
+// __Host-, neither a sibling host nor a page without TLS can replace the cookie.
+func cookieNames(r *http.Request) []string {
+	name := "roundtable"
 	if r.TLS != nil {
-		return "__Host-roundtable"
+		name = "__Host-" + name
 	}
-	return "roundtable"
+	port := (&url.URL{Host: r.Host}).Port()
+	return []string{name + "-" + cmp.Or(port, "default"), name}
 }
 
 // sessionToken returns the token in the page's cookie, or "".
 func sessionToken(r *http.Request) string {
-	c, err := r.Cookie(cookieName(r))
-	if err != nil {
-		return ""
+	for _, name := range cookieNames(r) {
+		if c, err := r.Cookie(name); err == nil {
+			return c.Value
+		}
 	}
-	return c.Value
+	return ""
 }

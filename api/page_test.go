@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"net/http"
+	"net/http/cookiejar"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -39,7 +40,7 @@ func TestLogin(t *testing.T) {
 	if in.Code != http.StatusOK || len(cookies) != 1 {
 		t.Fatalf("%d %s, cookies %v", in.Code, in.Body, cookies)
 	}
-	if c := cookies[0]; c.Name != "__Host-roundtable" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode ||
+	if c := cookies[0]; c.Name != "__Host-roundtable-9080" || !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode ||
 		c.Path != "/" || c.Domain != "" || c.Value != tokens[wire.Read] {
 		t.Errorf("the cookie is %v", c)
 	}
@@ -60,6 +61,48 @@ func TestLogin(t *testing.T) {
 	out := browse(s, http.MethodDelete, "/session", "", cookies, nil)
 	if left := out.Result().Cookies(); len(left) != 1 || left[0].Name != cookies[0].Name || left[0].MaxAge >= 0 || left[0].Value != "" {
 		t.Errorf("after the logout the browser keeps %v", left)
+	}
+}
+
+func TestLoginsToTwoPortsOfAHost(t *testing.T) {
+	jar, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(want int, s *Server, method, address, body string) {
+		t.Helper()
+		r, w := httptest.NewRequest(method, address, strings.NewReader(body)), httptest.NewRecorder()
+		for _, c := range jar.Cookies(r.URL) {
+			r.AddCookie(c)
+		}
+		s.ServeHTTP(w, r)
+		jar.SetCookies(r.URL, w.Result().Cookies())
+		if w.Code != want {
+			t.Errorf("%s %s: got %d %s, want %d", method, address, w.Code, w.Body, want)
+		}
+	}
+	const mainURL, testURL = "https://m1.example.org:9080", "https://m1.example.org:9081"
+	mainnet, mainTokens := authServer(t, newWorld(t))
+	testnet, testTokens := authServer(t, newWorld(t))
+	expect(http.StatusOK, mainnet, http.MethodPost, mainURL+"/session", `{"token":"`+mainTokens[wire.Read]+`"}`)
+	expect(http.StatusOK, testnet, http.MethodPost, testURL+"/session", `{"token":"`+testTokens[wire.Read]+`"}`)
+	expect(http.StatusOK, mainnet, http.MethodGet, mainURL+"/cluster", "")
+	expect(http.StatusOK, testnet, http.MethodGet, testURL+"/cluster", "")
+	expect(http.StatusOK, testnet, http.MethodDelete, testURL+"/session", "")
+	expect(http.StatusUnauthorized, testnet, http.MethodGet, testURL+"/cluster", "")
+	expect(http.StatusOK, mainnet, http.MethodGet, mainURL+"/cluster", "")
+}
+
+// A wall screen stays logged in across an upgrade.
+func TestCookieOfAnOlderVersion(t *testing.T) {
+	s, tokens := authServer(t, newWorld(t))
+	old := []*http.Cookie{{Name: "__Host-roundtable", Value: tokens[wire.Read]}}
+	if got := browse(s, http.MethodGet, "/cluster", "", old, nil); got.Code != http.StatusOK {
+		t.Errorf("%d %s", got.Code, got.Body)
+	}
+	cleared := browse(s, http.MethodDelete, "/session", "", old, nil).Result().Cookies()
+	if len(cleared) != 1 || cleared[0].Name != old[0].Name || cleared[0].MaxAge >= 0 {
+		t.Errorf("the logout sets %v", cleared)
 	}
 }
 
