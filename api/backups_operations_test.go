@@ -125,7 +125,7 @@ func TestBadBackupInputChangesNothing(t *testing.T) {
 		{"PATCH /cluster/plans/p", `{"tries":-1}`, `"tries" must be`, ""},
 		{"PATCH /cluster/plans/zz", `{"disabled":true}`, `no such plan: "zz"`, "roundtable plan list"},
 		{"POST /cluster/plans/zz/run", ``, `no such plan: "zz"`, "roundtable plan list"},
-		{"POST /cluster/plans/p/run", `{}`, "takes no body", ""},
+		{"POST /cluster/plans/p/run", `{"now":true}`, "takes no body", ""},
 	} {
 		server.limiters.forget()
 		method, path, _ := strings.Cut(strings.ReplaceAll(tc.request, "ID", id), " ")

@@ -3,6 +3,9 @@ package api
 import (
 	"context"
 	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -30,6 +33,25 @@ func TestAnEmptyBodyIsAnEmptyObject(t *testing.T) {
 		s.limiters.forget()
 		if got := call(t, srv, http.MethodPost, tc.path, tc.body, nil, tc.headers...).StatusCode; got != tc.want {
 			t.Errorf("%s: status %d, want %d", name, got, tc.want)
+		}
+	}
+}
+
+func TestAnEmptyObjectIsNoBody(t *testing.T) {
+	routes := slices.DeleteFunc(slices.Clone(newWorld(t).server(t).routes), func(rt Route) bool {
+		return rt.Body || rt.Method == http.MethodGet || slices.Contains(rt.Query, anyQuery)
+	})
+	if len(routes) == 0 {
+		t.Fatal("no route to try")
+	}
+	for _, rt := range routes {
+		for body, accepted := range map[string]bool{
+			"": true, "{}": true, " { }\r\n": true, `{"force":true}`: false, "{}\n{}": false, "null": false, "{": false,
+		} {
+			r := &Request{Request: httptest.NewRequest(rt.Method, "/", strings.NewReader(body))}
+			if err := rt.checkInput(r); (err == nil) != accepted {
+				t.Errorf("%s %s with %q: %v", rt.Method, rt.Path, body, err)
+			}
 		}
 	}
 }

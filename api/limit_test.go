@@ -281,7 +281,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{name: "twice", method: "GET", path: "/cluster/history?limit=1&limit=2", status: 400, message: `"limit" is given 2 times`, hint: "limit"},
 		{name: "a broken query", method: "GET", path: "/cluster?%zz", status: 400, message: "not well-formed", hint: "percent"},
 		{name: "a body to a read", method: "GET", path: "/cluster", body: "{}", status: 400, message: "takes no body", hint: "without"},
-		{name: "a body to a delete", method: "DELETE", path: fmt.Sprintf("/cluster/operations/%d", id), body: "{}",
+		{name: "a body to a delete", method: "DELETE", path: fmt.Sprintf("/cluster/operations/%d", id), body: `{"force":true}`,
 			status: 400, message: "takes no body", hint: "without"},
 		{name: "a form", method: "POST", path: "/cluster/maintenance", body: "on=true", headers: []string{"Content-Type",
 			"application/x-www-form-urlencoded"}, status: 415, message: "x-www-form-urlencoded", hint: "application/json"},

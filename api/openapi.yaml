@@ -10,15 +10,14 @@ info:
     manager's home directory is an admin, as is every client of a sandbox (loopback only). The history records each change's `actor`: `token:NAME`,
     `member:ID`, `local:UID` or `sandbox`.
 
-    **Roles.** Each request has a minimum role (`x-role`), in ascending order `none`, `read`, `operate` or `admin`. The
-    role `member` requires another member's certificate, and `host` requires `api.sock`. A `worker` token can only claim
-    work and report on it. The only other role that may do so is `admin`.
+    **Roles.** Each request has a minimum role (`x-role`). The page reference/roles.md of the manual describes the roles.
 
     **Changes** return 200 and their raft log `index` once the responding member has applied them. Changes that take
     longer are operations: they return 202 with an ID and a `Location` header, unless you wait for the result with
     `?wait=30s`. `PATCH` leaves omitted fields unchanged. If you repeat a change with the same `Idempotency-Key` and
     content, nothing is done again and you get the first result. This works on any member, except that
-    `/cluster/leader/transfer` must be repeated on the same member. The cluster remembers the last 256 keys.
+    `/cluster/leader/transfer` must be repeated on the same member. The cluster remembers the last 256 keys. A change without
+    required fields takes `{}` or no body.
 
     **Errors** are `{"error":{"code","message","hint"}}`:
 

@@ -8,6 +8,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -164,11 +165,16 @@ func (rt Route) checkInput(r *Request) error {
 	if rt.Body || r.ContentLength == 0 {
 		return nil
 	}
-	if n, err := io.ReadFull(r.Body, make([]byte, 1)); n > 0 || err != io.EOF {
+	// A change may always be sent with {}, so that a caller need not know which routes have fields.
+	body, err := io.ReadAll(r.Body)
+	if err != nil || len(body) > 0 && (rt.Method == http.MethodGet || !noFields.Match(body)) {
 		return badInput("send it without a body", "%s %s takes no body", r.Method, rt.Path)
 	}
 	return nil
 }
+
+// noFields matches the bodies that Request.Decode takes for an empty object.
+var noFields = regexp.MustCompile(`^\s*(\{\s*\}\s*)?$`)
 
 // rawBody is a response body that is already encoded.
 type rawBody struct {
