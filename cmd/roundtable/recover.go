@@ -22,8 +22,8 @@ import (
 )
 
 type recoverOptions struct {
-	lost, off          []string
-	look, clockChecked bool
+	lost, off                      []string
+	look, clockChecked, fromReader bool
 }
 
 func recoverCommand() *cobra.Command {
@@ -36,8 +36,9 @@ func recoverCommand() *cobra.Command {
 a last resort: if you can bring a majority back, do that instead.
 
 Choose the surviving member with the highest last index (--look shows the index and changes
-nothing). Stop the manager and the node of every other member. Then stop the survivor's manager, and
-run this on its host, naming every other member in --lost:
+nothing). Among equals, choose one that can sign, which a witness or a reader cannot.
+Stop the manager and the node of every other member. Then stop the survivor's manager, and run this
+on its host, naming every other member in --lost, even those that survived too:
 
     roundtable recover --home DIR --lost ID,ID
 
@@ -76,6 +77,7 @@ manager again. It joins as a new member. For the founder, first set manager.join
 		"confirm that the nodes of `ID,ID` are off, instead of being asked on the terminal")
 	c.Flags().BoolVar(&o.clockChecked, "clock-checked", false,
 		"confirm that an unsynchronized local clock is correct, instead of being asked on the terminal")
+	c.Flags().BoolVar(&o.fromReader, "from-reader", false, "accept a reader as the survivor, although it never signs")
 	c.Flags().BoolVar(&o.look, "look", false, "show what the home contains, and change nothing")
 	return c
 }
@@ -94,6 +96,10 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	}
 	if err := r.Check(lost); err != nil {
 		return err
+	}
+	if f := r.Found(); f.State.Members[self].Reader && !o.fromReader && !o.look && !f.Unfinished {
+		return exit.Usagef("use a survivor that can sign; if none has as high a last index, add --from-reader",
+			"%s is a reader, so the recovered cluster could not produce until another member joins. Nothing was changed", self)
 	}
 	for range 2 { // check again after the confirmation, which may have taken a while
 		if list := r.Answering(ctx, lost); len(list) > 0 {
@@ -200,6 +206,9 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 	for _, o := range s.RunningOperations() {
 		con.out.Line("  running      %s %d, at step %q", o.Kind, o.ID, o.Current().Name)
 	}
+	if why := whyNoSigner(s, self); why != "" {
+		con.out.Line("  %s", term.Yellow.Paint(self+" is "+why+": after a recovery from this home, "+untilJoined))
+	}
 	if f.Unfinished {
 		con.out.Line("  %s", term.Yellow.Paint("a recovery of this home was started earlier and not finished"))
 	}
@@ -222,6 +231,19 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 		}
 		con.out.Line("    %d  term %d  %s  %s %s", e.Index, e.Term, at, e.Kind, e.By)
 	}
+}
+
+const untilJoined = "nothing is produced until another member has joined."
+
+// whyNoSigner describes a member that never signs, and returns "" for any other.
+func whyNoSigner(s *fsm.State, id string) string {
+	switch m, ok := s.Members[id]; {
+	case ok && !m.HasNode():
+		return "a witness and has no node"
+	case m.Reader:
+		return "a reader and never signs"
+	}
+	return ""
 }
 
 func leaseText(l fsm.Lease) string {
@@ -315,12 +337,8 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("  It also waits until a window of ours has stayed empty, which can take two more rounds.")
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)
-	if m, ok := s.Members[self]; ok && !m.HasNode() {
-		con.out.Line("     %s", term.Yellow.Paint("It is a witness and has no node: "+
-			"nothing is produced until another member has joined."))
-	} else if m.Reader {
-		con.out.Line("     %s", term.Yellow.Paint("It is a reader and never signs: "+
-			"nothing is produced until another member has joined."))
+	if why := whyNoSigner(s, self); why != "" {
+		con.out.Line("     %s", term.Yellow.Paint("It is "+why+": "+untilJoined))
 	}
 	if s.Cluster.Maintenance {
 		con.out.Line("     %s", term.Yellow.Paint("The cluster is in maintenance: nothing is produced until you end it "+

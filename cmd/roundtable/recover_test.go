@@ -18,6 +18,12 @@ import (
 // survivorHome returns the home of m1, whose cluster has two more members that are unreachable.
 func survivorHome(t *testing.T) string {
 	t.Helper()
+	return homeOfSurvivor(t, false)
+}
+
+// homeOfSurvivor is survivorHome with m1 recorded as a reader or as a witness.
+func homeOfSurvivor(t *testing.T, reader bool) string {
+	t.Helper()
 	home := t.TempDir()
 	config := fmt.Sprintf("sandbox = true\n[manager]\nid = \"m1\"\nhome = %q\nwitness = true\napi = \"127.0.0.1:0\"\n"+
 		"raft = \"127.0.0.1:0\"\ngossip = \"127.0.0.1:0\"\n[cluster]\nname = \"t\"\nproducers = [\"bp\"]\n", home)
@@ -31,8 +37,8 @@ func survivorHome(t *testing.T) string {
 	commands := []fsm.Command{fsm.SetCluster{Cluster: fsm.Cluster{Name: "t", Producers: []string{"bp"}, Slots: 4, Maintenance: true}}}
 	for i := 1; i <= 3; i++ {
 		commands = append(commands, fsm.PutMember{
-			Member: fsm.Member{ID: fmt.Sprintf("m%d", i), Incarnation: fmt.Sprintf("%032d", i), Witness: i == 1,
-				P2P: "127.0.0.1:1", EntryVersion: fsm.EntryVersion},
+			Member: fsm.Member{ID: fmt.Sprintf("m%d", i), Incarnation: fmt.Sprintf("%032d", i), Witness: i == 1 && !reader,
+				Reader: i == 1 && reader, P2P: "127.0.0.1:1", EntryVersion: fsm.EntryVersion},
 		})
 	}
 	commands = append(commands, fsm.Grant{Epoch: 1, Holder: "m2", Incarnation: fmt.Sprintf("%032d", 2), First: 100, Last: 104})
@@ -143,6 +149,26 @@ func TestRecoverWithoutATerminal(t *testing.T) {
 	code, out := runRecover("", time.Now, synced, "--home", home, "--lost", "m2,m3")
 	if code != exit.Failed || !strings.Contains(out, "there is no raft log in") {
 		t.Errorf("without a raft folder: %d\n%s", code, out)
+	}
+}
+
+// TestRecoverWithoutASigner: the operator learns that the survivor cannot sign while there is still a choice.
+func TestRecoverWithoutASigner(t *testing.T) {
+	witness, reader := survivorHome(t), homeOfSurvivor(t, true)
+	for _, c := range []struct {
+		home, args string
+		code       int
+		want       string
+	}{
+		{witness, "--look", exit.OK, "m1 is a witness and has no node: after a recovery"},
+		{reader, "--lost m2,m3 --look", exit.OK, "m1 is a reader and never signs: after a recovery"},
+		{reader, "--lost m2,m3 --confirm-off m2,m3", exit.Usage, "add --from-reader"},
+		{reader, "--lost m2,m3 --confirm-off m2,m3 --from-reader", exit.OK, "Recovered: m1"},
+	} {
+		code, out := runRecover("", time.Now, synced, append(strings.Fields(c.args), "--home", c.home)...)
+		if code != c.code || !strings.Contains(out, c.want) {
+			t.Errorf("%s: exit code %d, not %d, or the output lacks %q:\n%s", c.args, code, c.code, c.want, out)
+		}
 	}
 }
 

@@ -14,7 +14,7 @@ const shownLeases = 8
 // Lease prints the lease, the candidates for it and earlier leases.
 func Lease(w *term.Printer, l wire.Lease) {
 	w.Para("", "lease     ", leaseLine(l))
-	if l.Epoch > 0 {
+	if l.Epoch > 0 && !fenced(l) {
 		w.Para("", "granted   ", fmt.Sprintf("from slot %d (%s); now is slot %d", l.First, DateTime(l.FirstAt), l.Slot))
 	}
 	if l.Reserve != nil {
@@ -33,18 +33,25 @@ func Lease(w *term.Printer, l wire.Lease) {
 	rows = [][]any{}
 	for _, p := range l.Past[:min(len(l.Past), shownLeases)] {
 		end := "expired"
-		if p.Released {
+		if p.Holder == "" {
+			end = "recovery"
+		} else if p.Released {
 			end = "released"
 		}
-		rows = append(rows, []any{p.Epoch, p.Holder, p.First, p.Last, DateTime(p.FirstAt), end})
+		rows = append(rows, []any{p.Epoch, OrDash(p.Holder), p.First, p.Last, DateTime(p.FirstAt), end})
 	}
 	w.Table([]string{"epoch", "holder", "first", "last", "from", "end"}, rows)
 }
+
+// fenced reports whether a recovery revoked the lease, which leaves no holder to name.
+func fenced(l wire.Lease) bool { return l.Released && l.Holder == "" }
 
 func leaseLine(l wire.Lease) string {
 	switch {
 	case l.Epoch == 0:
 		return "none yet: " + l.Reason
+	case fenced(l):
+		return fmt.Sprintf("epoch %d, without a holder since the recovery: %s", l.Epoch, l.Reason)
 	case l.Released:
 		return fmt.Sprintf("epoch %d, released by %s at slot %d: %s", l.Epoch, l.Holder, l.Last, l.Reason)
 	case l.SlotsLeft < 0:

@@ -25,3 +25,16 @@ func TestLeaseLineOfALateExtension(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestARecoveryLeavesNoHolderToName(t *testing.T) {
+	l := wire.Lease{Epoch: 2, Released: true, SlotsLeft: -1, Reason: "no member is fit"}
+	for want, got := range map[string]string{
+		"nobody since the recovery":                                      holderLine(wire.Overview{Leader: "m1", Lease: l}),
+		"unknown without a quorum":                                       holderLine(wire.Overview{Lease: l}),
+		"epoch 2, without a holder since the recovery: no member is fit": leaseLine(l),
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -48,6 +48,9 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 // holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
+		if fenced(l) {
+			return "unknown without a quorum"
+		}
 		return "unknown without a quorum; " + l.Holder + " had the lease until " + Clock(l.LastAt)
 	}
 	return holder(o.Lease, o.At)
@@ -62,6 +65,8 @@ func holder(l wire.Lease, now string) string {
 		return "nobody yet"
 	case l.Outdated:
 		return "unknown: this member is cut off; the last lease that it saw ended at " + Clock(l.LastAt)
+	case fenced(l):
+		return "nobody since the recovery"
 	case l.Released:
 		return "nobody: " + l.Holder + " released the lease"
 	case l.SlotsLeft < 0:
