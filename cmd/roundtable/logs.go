@@ -100,12 +100,12 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 			err = log.readSaved(saved, show)
 		}
 	}
-	if err != nil || !follow {
+	if !follow {
 		return err
 	}
 	log.filter.Wait = followWait
-	for pause := followPause; clock.Sleep(ctx, pause) == nil; {
-		switch err := log.read(ctx, show); {
+	for pause := followPause; ; err = log.read(ctx, show) {
+		switch {
 		case err == nil:
 			pause = followPause
 		case !mayRecover(err):
@@ -114,8 +114,10 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 			con.err.Line("%s does not answer; waiting for it: %s", log.member, err)
 			pause = followRetry
 		}
+		if err := clock.Sleep(ctx, pause); err != nil {
+			return err
+		}
 	}
-	return nil
 }
 
 // mayRecover reports whether a member could not be reached.
