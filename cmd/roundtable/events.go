@@ -79,10 +79,10 @@ func historyCommand() *cobra.Command {
 		Use: "history", Short: "Show cluster history, newest first", Args: onlyArgs("list"),
 		Long: `Shows what happened in the cluster, newest first. --incidents shows only unplanned events, such as
 a failover or lost quorum, one per line.`,
-		Example: "roundtable history --limit 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
+		Example: "roundtable history --lines 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if limit < 1 {
-			return exit.Usagef("", "--limit must be 1 or more, not %d", limit)
+			return exit.Usagef("", "--lines (or --limit) must be 1 or more, not %d", limit)
 		}
 		filter, err := parseFilter(from, kind, con.now())
 		if err != nil {
@@ -104,7 +104,8 @@ a failover or lost quorum, one per line.`,
 		}
 		return con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
 	})
-	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of lines")
+	cmd.Flags().IntVarP(&limit, "lines", "n", limit, "show at most `N` lines")
+	addFormerName(cmd, "lines", "limit")
 	addFilterFlags(cmd, &from, &kind)
 	cmd.Flags().BoolVar(&incidents, "incidents", false, "show only unplanned events, one line per incident")
 	return cmd

@@ -13,6 +13,9 @@ import (
 func finalizerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "finalizer", Short: "Manage the local node's finalizer keys", Args: onlyArgs(), Example: "roundtable finalizer reset",
+		Long: `Manages the keys with which the local node votes for the finality of blocks.
+
+To finalize an upgrade of Roundtable, see "roundtable cluster-version".`,
 		RunE: showHelp,
 	}
 	cmd.AddCommand(finalizerResetCommand())

@@ -83,6 +83,12 @@ func apiDuration(flag, text string) (string, error) {
 	return text, nil
 }
 
+// addFormerName keeps a flag working under its former name, which the help does not list.
+func addFormerName(cmd *cobra.Command, name, former string) {
+	f := cmd.Flag(name)
+	cmd.Flags().VarPF(f.Value, former, "", f.Usage).Hidden = true
+}
+
 // addQueue adds --queue to a command that starts an operation.
 func addQueue(cmd *cobra.Command, queue *string) {
 	addDuration(cmd, queue, "queue", "how long to wait for a conflicting operation to end (default: fail immediately)")

@@ -21,7 +21,9 @@ func jobCommand() *cobra.Command {
 runs it fails.
 
 Define a job in a TOML file. Then either copy the file to jobs.d on the members, or add it with
-"roundtable job add".`,
+"roundtable job add".
+
+To schedule backups, see "roundtable plan".`,
 		Example: "roundtable job add claim.toml\nroundtable job list",
 		RunE:    showHelp,
 	}

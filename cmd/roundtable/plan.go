@@ -22,7 +22,9 @@ func planCommand() *cobra.Command {
 the whole cluster, even if the leader changes or members restart.
 
 A handoff that was scheduled with "roundtable handoff --at" is a plan that runs once. These commands
-list and remove it like any other plan.`,
+list and remove it like any other plan.
+
+Plans run Roundtable's own operations. To schedule your own actions and commands, see "roundtable job".`,
 		Example: "roundtable plan add nightly --every 1d --keep 30d\nroundtable plan list",
 		RunE:    showHelp,
 	}
@@ -51,6 +53,7 @@ func planShowCommand() *cobra.Command {
 
 func planAddCommand() *cobra.Command {
 	var p wire.PlanRequest
+	var catchUp bool
 	cmd := remote(&cobra.Command{
 		Use: "add ID", Aliases: []string{"put"}, Short: "Add or change a plan", Args: cobra.ExactArgs(1),
 		Long: `Adds a plan, or replaces the plan with this ID and keeps its history. Needs the operate role.
@@ -61,11 +64,17 @@ func planAddCommand() *cobra.Command {
   sweep   remove failed and expired backups, which managers also do automatically
 
 Each data backup stops a node, so data backups must be at least 10 minutes, or 1200 blocks, apart.`,
-		Example: "roundtable plan add nightly --every 1d --keep 30d --jitter 20m --tries 2\n" +
-			"roundtable plan add snapshots --kind snapshot --every 6h --missed skip\n" +
+		Example: "roundtable plan add nightly --every 1d --keep 30d --jitter 20m --retries 2\n" +
+			"roundtable plan add snapshots --kind snapshot --every 6h --catch-up\n" +
 			"roundtable plan add proof --action verify --trial --every 7d",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		p.ID = args[0]
+		if cmd.Flags().Changed("catch-up") && cmd.Flags().Changed("missed") {
+			return exit.Usagef("leave out --missed", "--catch-up and --missed set the same thing")
+		}
+		if catchUp {
+			p.Missed = wire.CatchUp
+		}
 		if err := checkPlan(&p); err != nil {
 			return err
 		}
@@ -89,11 +98,13 @@ Each data backup stops a node, so data backups must be at least 10 minutes, or 1
 	addDuration(cmd, &p.Jitter, "jitter", "delay each run by a random time up to this long")
 	addDuration(cmd, &p.Blackout, "blackout",
 		"do not start a run within this time of your producer's windows, if the schedule allows; up to 1h")
-	f.StringVar(&p.Missed, "missed", wire.SkipLate,
-		"what to do about missed runs: skip them, or \"catch up\" with a single run")
+	f.BoolVar(&catchUp, "catch-up", false, "make up for missed runs with a single run (default: skip them)")
+	f.StringVar(&p.Missed, "missed", wire.SkipLate, `the former --catch-up: skip or "catch up"`)
+	cmd.Flag("missed").Hidden = true
 	addDuration(cmd, &p.Late, "late",
 		"how late a run may start before it counts as missed (default: until the next run is due)")
-	f.IntVar(&p.Tries, "tries", 0, "number of retries after a failure, on another member if possible")
+	f.IntVar(&p.Tries, "retries", 0, "number of retries after a failure, on another member if possible")
+	addFormerName(cmd, "retries", "tries")
 	addDuration(cmd, &p.Limit, "limit", "time limit per step, up to 7d (default: backup.step_limit at run time)")
 	f.StringVar(&p.Member, "member", "", "`ID` of the member that does the work (default: any fit member)")
 	f.BoolVar(&p.Trial, "trial", false, "for verify: restore to a scratch directory and start a node there")

@@ -20,12 +20,18 @@ import (
 
 func configCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "config", Short: "Manage cluster-wide settings", Args: onlyArgs(),
-		Example: "roundtable config show\nroundtable config set slots=6",
-		Long:    `Settings that all members share. A member's own settings are in its config.toml.`,
-		RunE:    showHelp,
+		Use: "config", Short: "Manage cluster-wide settings, or check a member's config.toml", Args: onlyArgs(),
+		Example: "roundtable config show\nroundtable config set slots=6\nroundtable config check",
+		Long: `A few settings are shared by all members and stored in the cluster. Everything else is in each
+member's config.toml, which these commands never change: edit the file, check it, and apply it with
+"roundtable reload".`,
+		RunE: showHelp,
 	}
-	cmd.AddCommand(configGetCommand(), configSetCommand(), configCheckCommand())
+	cmd.AddGroup(&cobra.Group{ID: "cluster", Title: "The cluster's settings:"},
+		&cobra.Group{ID: "file", Title: "A member's config.toml:"})
+	show, set, check := configGetCommand(), configSetCommand(), configCheckCommand()
+	show.GroupID, set.GroupID, check.GroupID = "cluster", "cluster", "file"
+	cmd.AddCommand(show, set, check)
 	return cmd
 }
 
@@ -82,7 +88,20 @@ var settingKeys = []string{
 	"cluster", "chain_id", "producers", "slots", "fixed_lease", "maintenance", "overlay", "take_over",
 }
 
+// settingOfFileKey maps the keys of config.toml that are also settings of the cluster.
+var settingOfFileKey = map[string]string{
+	"cluster.name": "cluster", "cluster.producers": "producers",
+	"lease.slots": "slots", "lease.fixed": "fixed_lease",
+}
+
 func unknownSetting(key string) error {
+	if own, ok := settingOfFileKey[key]; ok {
+		return exit.Usagef("that is its name in config.toml; the cluster's setting is "+own, "no setting %q", key)
+	}
+	if strings.Contains(key, ".") {
+		return exit.Usagef("a SECTION.KEY is in each member's config.toml; after editing it, run: roundtable reload",
+			"no setting %q in the cluster", key)
+	}
 	return exit.Usagef("there are: "+strings.Join(settingKeys, ", "), "no setting %q", key)
 }
 

@@ -69,10 +69,44 @@ func onlyArgs(words ...string) cobra.PositionalArgs {
 	}
 }
 
+// commandBeforeFlags returns cobra's handler for a bad flag in the command line args. If the command is mistyped, it
+// reports that instead: the flag is probably right for the intended command.
+func commandBeforeFlags(args []string) func(*cobra.Command, error) error {
+	return func(cmd *cobra.Command, badFlag error) error {
+		_, rest, err := cmd.Root().Find(args)
+		cmd.FParseErrWhitelist.UnknownFlags = true
+		if err != nil || cmd.ParseFlags(rest) != nil || cmd.Flags().NArg() == 0 {
+			return badFlag
+		}
+		word := cmd.Flags().Arg(0)
+		if !cmd.HasSubCommands() && len(suggestions(cmd, word)) == 0 {
+			return badFlag
+		}
+		if mistyped, ok := errors.AsType[*exit.Error](cmd.ValidateArgs([]string{word})); ok {
+			return mistyped
+		}
+		return badFlag
+	}
+}
+
+// pathsOf returns the visible commands below cmd that have this name.
+func pathsOf(cmd *cobra.Command, name string) (paths []string) {
+	for _, c := range cmd.Commands() {
+		if c.Name() == name && !c.Hidden {
+			paths = append(paths, c.CommandPath())
+		}
+		paths = append(paths, pathsOf(c, name)...)
+	}
+	return paths
+}
+
 // suggestions returns the commands that the user may have meant.
 func suggestions(cmd *cobra.Command, word string) (list []string) {
 	if own, ok := equivalents[strings.ToLower(word)]; ok && !cmd.HasParent() {
 		return []string{cmd.CommandPath() + " " + own}
+	}
+	if elsewhere := pathsOf(cmd.Root(), word); len(elsewhere) == 1 { // the right word below the wrong command
+		list = elsewhere
 	}
 	const typos = 2
 	cmd.SuggestionsMinimumDistance = typos
@@ -82,11 +116,17 @@ func suggestions(cmd *cobra.Command, word string) (list []string) {
 	return list
 }
 
-// explainMissingArg replaces cobra's error for a missing argument with one that names it.
+// explainMissingArg replaces cobra's error for a missing argument with one that names it, and its error for a stray word
+// with one that suggests a command.
 func explainMissingArg(cmd *cobra.Command, args []string, err error) error {
 	_, wanted, _ := strings.Cut(cmd.Use, " ")
 	var f *exit.Error
-	if err == nil || errors.As(err, &f) || len(args) > 0 || wanted == "" || wanted[0] == '[' {
+	switch {
+	case err == nil || errors.As(err, &f):
+		return err
+	case len(args) > 0 && wanted == "":
+		return onlyArgs()(cmd, args)
+	case len(args) > 0 || wanted == "" || wanted[0] == '[':
 		return err
 	}
 	example, _, _ := strings.Cut(cmd.Example, "\n")

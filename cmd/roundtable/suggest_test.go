@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -38,6 +39,51 @@ func TestSuggestions(t *testing.T) {
 		}
 		if c, _, err := root.Find([]string{word}); err == nil && c != root {
 			t.Errorf("%s is a command of its own", word)
+		}
+	}
+}
+
+func TestAMistypedCommandIsReportedBeforeItsFlags(t *testing.T) {
+	for typed, want := range map[string]string{
+		"statsu --server URL":     "did you mean: roundtable status",
+		"--server URL statsu":     "did you mean: roundtable status",
+		"switchover m2 -y --wait": "did you mean: roundtable handoff",
+		"backup creat --home=DIR": "did you mean: roundtable backup create",
+		"members remvoe m2 --yes": "did you mean: roundtable members remove",
+		"version finalize --yes":  "did you mean: roundtable cluster-version finalize",
+		"status --sever URL":      "unknown flag: --sever",
+		"handoff m2 --wiat":       "unknown flag: --wiat",
+		"operations 7 --wiat":     "unknown flag: --wiat",
+		"history --lines many":    "invalid argument",
+	} {
+		if code, _, errs := command(strings.Fields(typed)...); code != exit.Usage || !strings.Contains(errs, want) {
+			t.Errorf("%s: exit %d: %s, want %s", typed, code, errs, want)
+		}
+	}
+}
+
+// TestWordsWithTwoMeanings: the wrong reading of a word leads to the right command, and sends nothing.
+func TestWordsWithTwoMeanings(t *testing.T) {
+	f := newFakeAPI(t)
+	t.Setenv("ROUNDTABLE_SERVER", f.URL)
+	const finalize = "did you mean: roundtable cluster-version finalize"
+	for typed, want := range map[string]string{
+		"upgrade finalize --yes":     finalize,
+		"finalize":                   finalize,
+		"finalizer finalize":         finalize,
+		"version finalize":           finalize,
+		"upgrade cancel 7":           "roundtable operations cancel",
+		"config reload":              "did you mean: roundtable reload",
+		"config set log.level=debug": "each member's config.toml",
+		"config set lease.slots=6":   "the cluster's setting is slots",
+	} {
+		if code, _, errs := command(strings.Fields(typed)...); code != exit.Usage || !strings.Contains(errs, want) {
+			t.Errorf("%s: exit %d: %s, want %s", typed, code, errs, want)
+		}
+	}
+	for _, r := range f.requests {
+		if r.Method != http.MethodGet {
+			t.Errorf("sent %s %s", r.Method, r.URL)
 		}
 	}
 }

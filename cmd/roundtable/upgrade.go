@@ -19,7 +19,7 @@ func upgradeCommand() *cobra.Command {
 	var req wire.UpgradeRequest
 	var rowText string
 	cmd := withYes(withWait(remote(&cobra.Command{
-		Use: "upgrade TAG", Short: "Upgrade nodeos member by member without missing a slot", Args: cobra.ExactArgs(1),
+		Use: "upgrade TAG", Short: "Upgrade nodeos member by member without missing a slot", Args: oneTag,
 		Long: `Installs the nodeos version TAG on every member, from HOME/versions/TAG or from the source in
 [upgrade] of config.toml. It then switches the nodes one by one, as "roundtable restart --rolling"
 does. The switch starts at once, or when the condition of --at-block, --feature or --row is met. A
@@ -30,7 +30,9 @@ its previous version. If the new version may be unable to read a node's state, t
 chain snapshot before it switches, and keeps the snapshot for a rollback.
 
 Needs the operate role. Prints the operation's ID and returns; --wait waits for the operation to
-finish.`,
+finish.
+
+To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 		Example: "roundtable upgrade v1.2.3 --wait\nroundtable upgrade v1.2.3 --at-block 412345678 --yes\n" +
 			"roundtable upgrade v1.2.3 --row eosio/eosio/global//nodeos=v1.2.3 --undo all\n" +
 			"roundtable upgrade v2.0.0 --at-block 412345678 --hard-fork",
@@ -68,6 +70,28 @@ finish.`,
 	completeFlag(cmd, "members", completeMembers)
 	completeFlag(cmd, "undo", oneOf(wire.UndoMember, wire.UndoAll))
 	return cmd
+}
+
+// notTags maps words that look like subcommands of upgrade to the commands that do their work.
+var notTags = map[string]string{
+	"finalize": "cluster-version finalize",
+	"finalise": "cluster-version finalize",
+	"status":   "operations",
+	"list":     "operations",
+	"show":     "operations",
+	"cancel":   "operations cancel ID",
+	"abort":    "operations cancel ID",
+	"help":     "upgrade --help",
+}
+
+// oneTag accepts one version of nodeos.
+func oneTag(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		if meant, ok := notTags[strings.ToLower(args[0])]; ok {
+			return exit.Usagef("did you mean: roundtable "+meant+"?", "upgrade takes a version of nodeos, not %q", args[0])
+		}
+	}
+	return cobra.ExactArgs(1)(cmd, args)
 }
 
 // parseRow parses CODE/SCOPE/TABLE/KEY/FIELD=VALUE.

@@ -100,7 +100,7 @@ func Plan(w *term.Printer, p wire.Plan) {
 	field("blackout", p.Blackout)
 	field("missed", p.Missed)
 	field("late", p.Late)
-	field("tries", fmt.Sprint(p.Tries))
+	field("retries", fmt.Sprint(p.Tries))
 	field("fired", Plural(int(p.Count), "time"))
 	if p.Operation != "" {
 		last := DateTime(p.Fired) + ", operation " + p.Operation

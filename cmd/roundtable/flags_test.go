@@ -1,0 +1,43 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+)
+
+func TestFormerFlagsOfAPlan(t *testing.T) {
+	f := newFakeAPI(t)
+	f.on("POST /cluster/plans", wire.PlanSet{})
+	add := []string{"plan", "add", "p", "--every", "1d", "--server", f.URL}
+	for _, flags := range [][]string{{"--retries", "2", "--catch-up"}, {"--tries", "2", "--missed", "catch up"}} {
+		mustRun(t, slices.Concat(add, flags)...)
+		if sent := f.bodies[len(f.bodies)-1]; !strings.Contains(sent, `"tries":2`) || !strings.Contains(sent, `"catch up"`) {
+			t.Errorf("%v sent %s", flags, sent)
+		}
+	}
+	if code, _, errs := command(append(add, "--catch-up", "--missed", "skip")...); code != exit.Usage {
+		t.Errorf("contradicting flags: exit %d: %s", code, errs)
+	}
+}
+
+func TestLimitIsADuration(t *testing.T) {
+	for _, c := range commands(rootCommand()) {
+		if f := c.Flag("limit"); f != nil && !f.Hidden {
+			if _, ok := f.Annotations[durationFlag]; !ok {
+				t.Errorf("%s --limit is not a duration", c.CommandPath())
+			}
+		}
+	}
+	f := newFakeAPI(t)
+	f.on("GET /cluster/history", []wire.Event{{Index: 2, Text: "newer"}, {Index: 1, Text: "older"}})
+	for _, flag := range []string{"--lines", "-n", "--limit"} {
+		out := mustRun(t, "history", flag, "1", "--server", f.URL)
+		if !strings.Contains(out, "newer") || strings.Contains(out, "older") {
+			t.Errorf("history %s 1:\n%s", flag, out)
+		}
+	}
+}
