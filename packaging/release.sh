@@ -31,6 +31,7 @@ host=$(go env GOHOSTARCH)
 build "$host"
 program=$work/$host/roundtable
 put 644 deploy/systemd/roundtable.service usr/lib/systemd/system/roundtable.service
+put 644 deploy/systemd/roundtable@.service usr/lib/systemd/system/roundtable@.service
 put 644 deploy/systemd/roundtable.sysusers usr/lib/sysusers.d/roundtable.conf
 put 644 deploy/systemd/roundtable.tmpfiles usr/lib/tmpfiles.d/roundtable.conf
 put 644 packaging/debian/lintian-overrides usr/share/lintian/overrides/roundtable

@@ -41,8 +41,12 @@ func (h scriptHost) run(script string, args ...string) (string, error) {
 }
 
 func TestAttachedHostKeepsThePackage(t *testing.T) {
-	for _, sign := range []string{"var/lib/roundtable/attached.json", "etc/systemd/system/roundtable.service.d/attached.conf"} {
+	for _, sign := range []string{
+		"var/lib/roundtable/attached.json", "etc/systemd/system/roundtable.service.d/attached.conf",
+		"var/lib/roundtable-instances/testnet/attached.json",
+	} {
 		h := newScriptHost(t)
+		h.write("var/lib/roundtable-instances/old.detached-20260101-000000/attached.json", "")
 		if out, err := h.run("prerm", "remove"); err != nil {
 			t.Errorf("a host that is not attached: %v\n%s", err, out)
 		}

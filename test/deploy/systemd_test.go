@@ -4,11 +4,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"roundtable/config"
+	"roundtable/internal/instance"
 	"roundtable/manager"
 )
 
@@ -58,6 +62,34 @@ func TestUnitVerifies(t *testing.T) {
 	out, err := exec.Command(analyze, "verify", "--man=no", file).CombinedOutput()
 	if err != nil || len(strings.TrimSpace(string(out))) > 0 {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
+	}
+}
+
+// TestInstanceUnit: the template has the settings of roundtable.service, with the names that the program expects.
+func TestInstanceUnit(t *testing.T) {
+	const name = instance.Name("testnet")
+	settings := func(text string) []string {
+		return slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
+			return strings.HasPrefix(line, "#") || strings.HasPrefix(line, "Description=")
+		})
+	}
+	standard, keys := unit(t)
+	want := strings.NewReplacer(
+		"--home "+instance.DefaultHome, "--home "+name.Home(),
+		"/etc/roundtable/environment", instance.EnvironmentDir+"/testnet.env",
+		"User=roundtable", "User="+name.User(),
+		"Group=roundtable", "Group="+name.User(),
+		"SyslogIdentifier=roundtable", "SyslogIdentifier="+name.Service(),
+		"StateDirectory=roundtable", "StateDirectory="+strings.TrimPrefix(name.Home(), "/var/lib/"),
+		"InaccessiblePaths="+keys["InaccessiblePaths"],
+		"TemporaryFileSystem="+instance.HomesDir+":ro\nInaccessiblePaths=-"+instance.DefaultHome+" -/etc/roundtable",
+	).Replace(standard)
+	template, err := os.ReadFile(absolute(t, "roundtable@.service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(settings(want), settings(name.Expand(string(template)))); diff != "" {
+		t.Errorf("roundtable@.service (-want +got):\n%s", diff)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"roundtable/backup/store"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/instance"
 	"roundtable/internal/nodeargs"
 	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/command"
@@ -19,8 +20,11 @@ import (
 	"roundtable/textfile"
 )
 
-// hostSecrets are the places of credentials that no setting names.
-var hostSecrets = []string{"/etc/roundtable/environment", "/run/credentials", "/run/secrets", "/var/run/secrets"}
+// hostSecrets are the places of credentials that no setting names, including those of the host's other instances.
+var hostSecrets = []string{
+	"/etc/roundtable/environment", "/run/credentials", "/run/secrets", "/var/run/secrets",
+	instance.HomesDir, instance.EnvironmentDir,
+}
 
 // credentialFiles are the environment variables that name a file with a repository's credentials.
 var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE AWS_SHARED_CREDENTIALS_FILE
@@ -52,6 +56,9 @@ func guard(c *config.Config, jobsDir string, jobs []fsm.JobSpec) command.Guard {
 	g := command.Guard{Jobs: jobsDir, Shared: nodeFiles(c)}
 	secrets := slices.Concat(hostSecrets, SecretFiles(c),
 		[]string{c.Manager.Home, c.File(), c.Node.ConfigDir, c.Node.ConfigTemplate})
+	if instance.InUse(instance.DefaultHome) {
+		secrets = append(secrets, instance.DefaultHome)
+	}
 	if home, err := os.UserHomeDir(); err == nil {
 		for _, name := range []string{".aws", ".azure", ".config/gcloud", ".config/roundtable", "eosio-wallet"} {
 			secrets = append(secrets, filepath.Join(home, name))
