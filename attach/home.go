@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"roundtable/durable"
+	"roundtable/internal/instance"
 	"roundtable/internal/nodedirs"
 )
 
@@ -63,7 +64,7 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
 			return "", err
 		}
-		standard := r.Home == standardHome && r.Manager.Start == ""
+		standard := r.Home == instance.DefaultHome && r.Manager.Start == ""
 		if err := r.retire(); err != nil {
 			return "", err
 		}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/instance"
 	"roundtable/internal/nodedirs"
 	"roundtable/internal/proc"
 	"roundtable/internal/proc/proctest"
@@ -141,7 +142,7 @@ func newMachine(t *testing.T, config string, args ...string) *machine {
 	m.write("data/blocks/blocks.log", "")
 	m.link("proc/41/cwd", "/")
 	m.system = &System{Proc: running.Proc(m.dir + "/proc"), Etc: "/etc", Run: m.run}
-	m.options = Options{Home: standardHome, Member: "m1", Cluster: "prod"}
+	m.options = Options{Home: instance.DefaultHome, Member: "m1", Cluster: "prod"}
 	return m
 }
 

@@ -33,7 +33,7 @@ func (m *move) startManager(ctx context.Context) error {
 			return "", err
 		case runs: // it is starting or stopping
 		case start != nil && (start.err == nil || tries > 1): // a command that has failed gets a second try
-			return "", &Problem{"the manager does not run after it was started", "see its log: journalctl -u roundtable"}
+			return "", &Problem{"the manager does not run after it was started", m.r.logHint()}
 		default:
 			m.Say("starting the manager")
 			m.starts, tries = m.starts+1, tries+1
@@ -51,10 +51,13 @@ func (m *move) runManager(ctx context.Context) error {
 	if line := m.r.Manager.Start; line != "" {
 		return m.System.shell(ctx, m.r.Manager.Dir, line)
 	}
+	if err := m.System.checkUnitIsFree(m.r.Home); err != nil {
+		return err
+	}
 	if err := m.System.install(ctx, m.service); err != nil {
 		return err
 	}
-	_, err := m.System.Run(ctx, "systemctl", "enable", "--now", "roundtable.service")
+	_, err := m.System.Run(ctx, "systemctl", "enable", "--now", m.r.unit())
 	return err
 }
 
@@ -69,7 +72,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 		return state, stateErr
 	}
 	if m.restarts++; m.restarts > maxRestarts || !m.canStartManager() {
-		return state, &Problem{"the manager has ended", "see its log: journalctl -u roundtable"}
+		return state, &Problem{"the manager has ended", m.r.logHint()}
 	}
 	if err := m.startManager(ctx); err != nil {
 		return state, err
@@ -113,12 +116,15 @@ func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) 
 // stopManager stops the manager and its node, and keeps them from starting at boot.
 func (m *move) stopManager(ctx context.Context) error {
 	script := m.r.Manager.Start != ""
+	foreign := !script && m.System.checkUnitIsFree(m.r.Home) != nil
 	switch left, err := m.managerRemains(); {
 	case err != nil:
 		return err
 	case m.r.retired() && left != "":
 		return &Problem{"another manager uses " + m.r.Data + " now", "detach that one instead"}
-	case m.r.retired(): // the unit may run a new member by now
+	case foreign && left != "":
+		return &Problem{m.r.unit() + " does not run the manager in " + m.r.Home, "stop that manager yourself, then try again"}
+	case m.r.retired(), foreign: // the unit may run a new member by now
 		return nil
 	case left == "" && m.starts == 0 && script: // the script might act on the stale pid of an earlier manager
 		return nil
@@ -129,7 +135,7 @@ func (m *move) stopManager(ctx context.Context) error {
 		if script {
 			return m.System.shell(ctx, m.r.Manager.Dir, m.r.Manager.Stop)
 		}
-		_, err := m.System.Run(ctx, "systemctl", "disable", "--now", "roundtable.service")
+		_, err := m.System.Run(ctx, "systemctl", "disable", "--now", m.r.unit())
 		return err
 	})
 	err := m.awaitExit(ctx, "the manager to exit", func(ctx context.Context) (string, error) {

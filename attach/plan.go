@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/instance"
 	"roundtable/internal/nodeargs"
 	"roundtable/node"
 	"roundtable/node/running"
@@ -248,7 +249,7 @@ func (p *Plan) decide(o Options) (err error) {
 // planService plans the manager's unit, or notes what the operator's own command has to provide.
 func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dataLayout) error {
 	n, old := &p.Node, s.Proc.Tuning(p.Node.PID)
-	t := tuner{settings: p.Settings, systemd: o.ManagerStart == ""}
+	t := tuner{settings: p.Settings, systemd: o.ManagerStart == "", instance: instance.Of(o.Home)}
 	if t.systemd {
 		t.tune(old, serviceTuning(s.Proc.Tuning(1)))
 	} else {
@@ -277,6 +278,9 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 	}
 	if slices.Contains(p.unit.writable(), "/") {
 		p.Settings.change("the service's file system is not read-only: nodeos moves files between folders that only share /")
+	}
+	if err := s.checkUnitIsFree(o.Home); err != nil {
+		return err
 	}
 	p.service = p.unit.files()
 	return s.checkUser(ctx, n.UID, n.GID)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"roundtable/internal/instance"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew, to be reviewed")
@@ -19,7 +21,7 @@ func (m *machine) golden() string {
 		return m.symbolic(refusal + "\n")
 	}
 	text := strings.Join(p.Lines(), "\n") + "\n---- nodeos.ini\n" + p.Settings.Template +
-		"---- roundtable.service\n" + p.service[dropInFile]
+		"---- roundtable.service\n" + p.service[dropInFile(instance.DefaultHome)]
 	if p.Public != "" {
 		text = strings.ReplaceAll(text, p.HTTP, "127.0.0.1:FREE")
 	}

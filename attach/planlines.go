@@ -33,7 +33,7 @@ func (p *Plan) Lines() []string {
 		add("not carried over: %s", d)
 	}
 	if r.Manager.Start == "" {
-		add("started: roundtable.service, as user %s, also at boot", userName(n.UID))
+		add("started: %s, as user %s, also at boot", r.unit(), userName(n.UID))
 	} else {
 		add("started: `%s`", r.Manager.Start)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"roundtable/internal/child"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/instance"
 	"roundtable/internal/nodeargs"
 	"roundtable/node"
 )
@@ -45,7 +46,7 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	command := p.rehearsalCommand(ctx, s, dir, sandbox)
 	where := "as user " + userName(p.Node.UID)
 	if sandbox != nil {
-		where += " in the sandbox of roundtable.service"
+		where += " in the sandbox of " + p.record.unit()
 	}
 	if output, err := command.runUntilAPIAnswers(ctx, address); err != nil {
 		return &Problem{
@@ -55,7 +56,7 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	}
 	note(&p.checked, "checked: nodeos starts with the new configuration %s, and works with the signing gate", where)
 	if p.service != nil && sandbox == nil {
-		note(&p.checked, "not checked: the sandbox of roundtable.service, because systemd does not show that unit")
+		note(&p.checked, "not checked: the sandbox of %s, because systemd does not show that unit", p.record.unit())
 	}
 	return nil
 }
@@ -68,14 +69,15 @@ func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
 	if _, err := os.Stat(bootedBySystemd); p.service == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	unit, err := s.Run(ctx, "systemctl", "cat", "roundtable.service")
+	name := instance.Of(p.unit.home)
+	unit, err := s.Run(ctx, "systemctl", "cat", name.Unit())
 	if err != nil {
 		return nil, &Problem{
-			"systemd has no usable roundtable.service: " + err.Error(),
+			"systemd has no usable " + name.Unit() + ": " + err.Error(),
 			"install the package, or name your own commands: --manager-start CMD --manager-stop CMD",
 		}
 	}
-	if installed := executionDirectives(unit); len(installed) > 0 {
+	if installed := executionDirectives(name, unit); len(installed) > 0 {
 		return append(installed, p.unit.directives()...), nil
 	}
 	return nil, nil
@@ -83,7 +85,7 @@ func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
 
 // executionDirectives returns the directives of a unit that shape its processes' view of the machine. Those that
 // create, clean or start something are left out.
-func executionDirectives(unit string) (all []directive) {
+func executionDirectives(name instance.Name, unit string) (all []directive) {
 	prefixes := []string{
 		"Protect", "Private", "Restrict", "SystemCall", "Limit", "Capability", "Ambient", "NoNewPrivileges", "LockPersonality",
 		"MemoryDeny", "UMask", "KeyringMode", "ReadOnlyPaths", "ReadWritePaths", "InaccessiblePaths", "NoExecPaths", "ExecPaths",
@@ -97,7 +99,7 @@ func executionDirectives(unit string) (all []directive) {
 		}
 		prefixed := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 		if section == "[Service]" && slices.ContainsFunc(prefixes, prefixed) {
-			all = append(all, directive{key, strings.ReplaceAll(strings.TrimSpace(value), "%%", "%")})
+			all = append(all, directive{key, name.Expand(strings.TrimSpace(value))})
 		}
 	}
 	return all
@@ -107,7 +109,11 @@ func executionDirectives(unit string) (all []directive) {
 // noexec.
 func (p *Plan) makeRehearsalDir() (string, error) {
 	const pattern = ".roundtable-trial-"
-	dir, err := os.MkdirTemp(fsutil.NearestExisting(filepath.Dir(p.unit.home)), pattern)
+	parent := filepath.Dir(p.unit.home)
+	if parent == instance.HomesDir { // the unit hides that too
+		parent = filepath.Dir(parent)
+	}
+	dir, err := os.MkdirTemp(fsutil.NearestExisting(parent), pattern)
 	if err != nil {
 		return os.MkdirTemp("", pattern)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/internal/instance"
 	"roundtable/node"
 	"roundtable/test/binaries"
 )
@@ -41,7 +42,7 @@ func TestRehearsalTouchesNothingLive(t *testing.T) {
 func TestSandboxOfTheRehearsal(t *testing.T) {
 	unit, err := os.ReadFile("../deploy/systemd/roundtable.service")
 	must(t, err)
-	got := fmt.Sprint(executionDirectives(string(unit) + "[Service]\nRemoveIPC=yes\nReadWritePaths=/a \\\n/100%%\n"))
+	got := fmt.Sprint(executionDirectives(instance.Default, string(unit)+"[Service]\nRemoveIPC=yes\nReadWritePaths=/a \\\n/100%%\n"))
 	// StateDirectory would change the home's owner, and RemoveIPC would delete the live state from /dev/shm.
 	newMachine(t, "").contains(got, "{ProtectHome yes}", "{ProtectSystem strict}", "{SystemCallFilter ~@privileged}", "/100%}",
 		"!StateDirectory", "!RemoveIPC", "!ExecStart", "!Restart", "!notify")

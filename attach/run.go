@@ -168,7 +168,10 @@ func (r *Record) hasHome() bool {
 func (s *Steps) Resume(ctx context.Context, r *Record) error {
 	switch {
 	case r.Step == Attached:
-		return &Problem{r.Home + " is already attached", "see: roundtable status; to undo it: roundtable detach"}
+		return &Problem{
+			r.Home + " is already attached",
+			"see: roundtable status; to undo it: roundtable detach; for another chain's node: roundtable attach --instance NAME",
+		}
 	case r.Others, !r.installed(), r.Step == Returned, r.Step == Kept, r.Step == Detached:
 		return &Problem{r.Home + " is being detached", "finish that first: roundtable detach"}
 	}

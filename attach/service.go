@@ -15,13 +15,11 @@ import (
 	"unicode/utf8"
 
 	"roundtable/durable"
+	"roundtable/internal/instance"
 	"roundtable/internal/nodeargs"
 	"roundtable/internal/nodedirs"
 	"roundtable/node/running"
 )
-
-// standardHome is the home in the unit of the package.
-const standardHome = "/var/lib/roundtable"
 
 // The folders that ProtectHome and PrivateTmp hide from a service.
 var (
@@ -32,7 +30,7 @@ var (
 // directive is a line of a unit's [Service] section. Its value is quoted, but its % signs are not yet escaped.
 type directive struct{ key, value string }
 
-// service holds what roundtable.service needs so that its nodeos can use the data where it is: the old node's user,
+// service holds what the manager's unit needs so that its nodeos can use the data where it is: the old node's user,
 // folders and tuning.
 type service struct {
 	home       string
@@ -132,7 +130,7 @@ func (v service) sandbox() (all []directive) {
 	case uses(userHomes...):
 		all = append(all, directive{"ProtectHome", "read-only"})
 	}
-	if v.home != standardHome {
+	if v.home != instance.Of(v.home).Home() {
 		writable = append([]string{nodedirs.Resolve(v.home)}, writable...)
 	}
 	for _, dir := range writable {
@@ -154,12 +152,6 @@ func (v service) volatile() (all []string) {
 	return all
 }
 
-// The files that attach adds, by path below /etc.
-const (
-	dropInFile   = "systemd/system/roundtable.service.d/attached.conf"
-	tmpfilesFile = "tmpfiles.d/roundtable-attached.conf"
-)
-
 // files are the unit's additions, by path below /etc.
 func (v service) files() map[string]string {
 	var unit, tmpfiles strings.Builder
@@ -168,7 +160,7 @@ func (v service) files() map[string]string {
 		fmt.Fprintf(&unit, "[Unit]\nAfter=%s\n", strings.Join(mounts, " "))
 	}
 	unit.WriteString("[Service]\n")
-	if v.home != standardHome {
+	if v.home != instance.Of(v.home).Home() {
 		home := strings.ReplaceAll(quoted(v.home), "$", "$$")
 		fmt.Fprintf(&unit, "ExecStart=\nExecStart=/usr/bin/roundtable run --home %s\n", home)
 		fmt.Fprintf(&unit, "ExecReload=\nExecReload=/usr/bin/roundtable reload --home %s\n", home)
@@ -185,7 +177,7 @@ func (v service) files() map[string]string {
 		}
 	}
 	escaped := strings.NewReplacer("%", "%%").Replace
-	return map[string]string{dropInFile: escaped(unit.String()), tmpfilesFile: escaped(tmpfiles.String())}
+	return map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
 }
 
 // mountUnits names the mounts that hold the data. One that came up after the service would stay hidden or read-only.
@@ -327,9 +319,9 @@ func (s *System) writeWorldReadable(file, text string) error {
 	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644))
 }
 
-// uninstall removes the unit's additions.
+// uninstall removes the unit's additions, unless they are another home's by now.
 func (s *System) uninstall(ctx context.Context, r *Record) error {
-	if len(r.Files) == 0 {
+	if ours := s.checkUnitIsFree(r.Home) == nil; !ours || len(r.Files) == 0 {
 		return nil
 	}
 	for _, file := range r.Files {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/instance"
 	"roundtable/internal/proc"
 	"roundtable/internal/proc/proctest"
 	"roundtable/node"
@@ -19,7 +20,7 @@ import (
 func (m *machine) unitHas(wanted ...string) *Plan {
 	m.t.Helper()
 	p := m.plan()
-	m.contains(p.service[dropInFile]+p.service[tmpfilesFile], wanted...)
+	m.contains(p.service[dropInFile(instance.DefaultHome)]+p.service[tmpfilesFile(instance.DefaultHome)], wanted...)
 	return p
 }
 
@@ -91,7 +92,7 @@ func TestHiddenFoldersAreOpened(t *testing.T) {
 		"/var/tmp/abi.json": "PrivateTmp=no ReadWritePaths=/tmp /var/tmp",
 	} {
 		var got []string
-		for _, d := range (service{home: standardHome, reads: []string{path}}).sandbox() {
+		for _, d := range (service{home: instance.DefaultHome, reads: []string{path}}).sandbox() {
 			got = append(got, d.key+"="+d.value)
 		}
 		if strings.Join(got, " ") != want {
@@ -268,11 +269,11 @@ func TestSystemdAcceptsTheAdditions(t *testing.T) {
 	m := newMachine(t, producerINI)
 	m.mounts("DIR/a-b xfs")
 	v := service{
-		home: standardHome, uid: 1, gid: 1, groups: []int{2}, privileged: true, proc: m.system.Proc,
+		home: instance.DefaultHome, uid: 1, gid: 1, groups: []int{2}, privileged: true, proc: m.system.Proc,
 		writes: []string{m.dir + "/a-b/50% \"full\"", "/home/bp"},
 		tuning: []directive{{"CPUAffinity", "0-1,4"}, {"LimitSTACK", "infinity"}},
 	}
-	unit := m.write("check.service", v.files()[dropInFile]+"ExecStart=/bin/true\n")
+	unit := m.write("check.service", v.files()[dropInFile(instance.DefaultHome)]+"ExecStart=/bin/true\n")
 	must(t, os.Chmod(unit, 0o644))
 	out, err := exec.CommandContext(t.Context(), analyze, "verify", "--man=no", unit).CombinedOutput()
 	if err != nil || len(out) > 0 {

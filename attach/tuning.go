@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/instance"
 	"roundtable/internal/nodedirs"
 	"roundtable/node/running"
 )
@@ -17,6 +18,7 @@ import (
 // tuner compares the old node's tuning with what the new one would inherit. It carries a difference over as a directive
 // of the unit, or notes that it is lost.
 type tuner struct {
+	instance   instance.Name
 	settings   *Settings
 	systemd    bool // runs the manager
 	directives []directive
@@ -29,7 +31,7 @@ func (t *tuner) carry(what string, directives ...directive) {
 		return
 	}
 	t.directives = append(t.directives, directives...)
-	t.settings.change("%s: now in roundtable.service, for the manager too", what)
+	t.settings.change("%s: now in %s, for the manager too", what, t.instance.Unit())
 }
 
 // serviceLimits are the resource limits of roundtable.service, by their names in /proc. Those with a directive are
@@ -206,7 +208,7 @@ func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
 	for line := range strings.Lines(out) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		if value != "" && (strings.HasPrefix(name, "Exec") || name == "OnFailure") {
-			p.Settings.drop("%s= of %s; add it with: systemctl edit roundtable", name, unit)
+			p.Settings.drop("%s= of %s; add it with: systemctl edit %s", name, unit, instance.Of(p.unit.home).Service())
 		}
 	}
 }

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/instance"
 	"roundtable/internal/nodedirs"
 )
 
-// Unit is the installed roundtable.service, as the properties that systemctl show prints.
+// Unit is a manager's installed unit, as the properties that systemctl show prints.
 type Unit map[string]string
 
 // ParseUnit reads the output of systemctl show.
@@ -34,7 +35,7 @@ func (u Unit) User() string { return cmp.Or(u["User"], "root") }
 
 // Denies returns a *Problem if the unit's sandbox hides a path from the service, or keeps it from writing there.
 func (u Unit) Denies(path string, write bool) error {
-	const edit = "systemctl edit roundtable, and add to [Service]: "
+	edit := "systemctl edit " + strings.TrimSuffix(cmp.Or(u["Id"], "roundtable"), ".service") + ", and add to [Service]: "
 	target := nodedirs.Resolve(path)
 	mounted := u.lists(target, "BindPaths") || !write && u.lists(target, "BindReadOnlyPaths")
 	inAny := func(dirs []string) bool {
@@ -49,12 +50,25 @@ func (u Unit) Denies(path string, write bool) error {
 	case inAny(userHomes) && (protectHome == "yes" || protectHome == "tmpfs" && !mounted):
 		return &Problem{"ProtectHome hides " + path + " from the service", "move it, or run " + edit + "ProtectHome=read-only"}
 	case mounted:
+	case u.lists(target, "InaccessiblePaths"),
+		nodedirs.Within(target, instance.HomesDir) && !u.lists(target, "StateDirectory"):
+		return &Problem{"the unit hides " + path + " from the service", "move it into this instance's home"}
 	case inAny(sharedTemp) && u["PrivateTmp"] == "yes":
 		return &Problem{"PrivateTmp hides " + path + " from the service", "move it out of the temporary folder"}
 	case write && readOnly && !u.lists(target, "ReadWritePaths") && !u.lists(target, "StateDirectory"):
-		return &Problem{"the service may not write to " + path, "run " + edit + "ReadWritePaths=" + quoted(target)}
+		return &Problem{"the service may not write to " + path, "run " + edit + "ReadWritePaths=" + quoted("-"+target)}
 	}
 	return nil
+}
+
+// RequiredPaths returns the writable folders without which systemd does not start the service.
+func (u Unit) RequiredPaths() (paths []string) {
+	for _, entry := range listEntries(u["ReadWritePaths"]) {
+		if !strings.HasPrefix(entry, "-") {
+			paths = append(paths, strings.TrimPrefix(entry, "+"))
+		}
+	}
+	return paths
 }
 
 // lists reports whether a property with a list of folders covers a path.

@@ -1,0 +1,36 @@
+package attach
+
+import (
+	"fmt"
+
+	"roundtable/internal/instance"
+	"roundtable/internal/nodedirs"
+)
+
+// checkUnitIsFree refuses to use a home's unit while that serves another home. Whatever changes, starts or stops the
+// unit asks first, because a record can be older than the other home.
+func (s *System) checkUnitIsFree(home string) error {
+	name := instance.Of(home)
+	other := name.ConfiguredHome(s.Etc)
+	if nodedirs.Resolve(other) == nodedirs.Resolve(home) || !instance.InUse(other) {
+		return nil
+	}
+	return &Problem{
+		fmt.Sprintf("%s belongs to the manager in %s, which stays as it is", name.Unit(), other),
+		"give each cluster on this host its own instance: roundtable attach --instance NAME, without --home",
+	}
+}
+
+// The files that attach adds for a home, by path below /etc.
+func dropInFile(home string) string { return instance.Of(home).DropInDir() + "/attached.conf" }
+func tmpfilesFile(home string) string {
+	return "tmpfiles.d/" + instance.Of(home).Service() + "-attached.conf"
+}
+
+// unit returns the name of the unit that runs the manager, unless a script does.
+func (r *Record) unit() string { return instance.Of(r.Home).Unit() }
+
+// logHint says where the manager's log is.
+func (r *Record) logHint() string {
+	return "see its log: journalctl -u " + instance.Of(r.Home).Service()
+}
