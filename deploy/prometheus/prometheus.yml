@@ -22,6 +22,15 @@ scrape_configs:
     file_sd_configs:
       - files: [targets.yml]
 
+  # Each further cluster has its own CA and token, and so its own job. Rules and dashboard expect the name roundtable@NAME.
+  # - job_name: roundtable@testnet
+  #   scheme: https
+  #   authorization: {credentials_file: secrets/testnet/token}
+  #   tls_config: {ca_file: secrets/testnet/ca.pem}
+  #   static_configs:
+  #     - labels: {cluster: testnet}
+  #       targets: [m1:9081, m2:9081, m3:9081]
+
 # alerting:
 #   alertmanagers:
 #     - static_configs:

@@ -1,5 +1,5 @@
 # The members' APIs, by the names that their certificates have. The label cluster is what alerts and dashboard group by: give
-# each cluster that this Prometheus watches its own entry and its own name.
+# each cluster that this Prometheus watches its own name, and its own job in prometheus.yml.
 - labels:
     cluster: roundtable
   targets:

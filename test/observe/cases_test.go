@@ -133,6 +133,15 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { s.one("m2", "roundtable_slots_doubled_total", "", "0x11 1x5 0"+forever) },
 	},
 	{
+		name: "another instance is down", quiet: "5s", end: "30m",
+		fires: []string{"NobodySigns/critical", "ScrapeDown/warning"},
+		turn:  func(s series) { s[`up{job="roundtable@test",cluster="test",instance="m1:9081"}`] = "0" + forever },
+	},
+	{
+		name: "two instances with one label", quiet: "55s", end: "2m", fires: []string{"ClusterLabelShared/warning"},
+		turn: func(s series) { s[`up{job="roundtable@test",cluster="c",instance="m1:9081"}`] = "1" + forever },
+	},
+	{
 		name: "sealed", quiet: "55s", end: "1m5s", fires: []string{"GateSealed/critical"},
 		turn: func(s series) { s.one("m2", "roundtable_gate_sealed", "", "0x11 1"+forever) },
 	},

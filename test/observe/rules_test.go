@@ -82,6 +82,12 @@ func TestAlertsAreWhole(t *testing.T) {
 				t.Errorf("%s has no %s", a.Alert, key)
 			}
 		}
+		if !strings.Contains(a.Annotations["summary"], "$labels.cluster") {
+			t.Errorf("%s does not name its cluster", a.Alert)
+		}
+		if a.Labels["severity"] == "critical" && !strings.HasSuffix(a.Annotations["runbook_url"], "/runbook.md") {
+			t.Errorf("%s is critical, and does not link to the runbook", a.Alert)
+		}
 		if _, err := time.ParseDuration(a.For); a.For != "" && err != nil {
 			t.Errorf("%s lasts %q", a.Alert, a.For)
 		}
